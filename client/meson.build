@@ -14,7 +14,7 @@ engine_dep = declare_dependency(link_with: conclave_engine, dependencies: wire_d
 conclave_whole = static_library('conclave_whole',
   'library/status.c', 'library/endpoints.c', 'library/owner.c', 'library/handle.c', 'library/groups.c',
   'library/results.c', 'library/start.c', 'library/leases.c', 'library/nodes.c', 'library/locks.c', 'library/keys.c', 'library/txn.c',
-  'library/watch.c', 'library/blocking.c', 'library/blocking_keys.c',
+  'library/watch.c', 'library/blocking.c', 'library/blocking_keys.c', 'library/transport_socket.c',
   'recipes/wait.c', 'recipes/guard.c', 'recipes/count.c', 'recipes/barrier.c', 'recipes/group.c',
   'recipes/rate.c', 'recipes/observer.c',
   include_directories: [inc_public, inc_wire, inc_engine, include_directories('library', 'recipes')],

@@ -42,13 +42,13 @@ static enum conclave_status wait_for_groups(conclave_t *handle, uint64_t timeout
     return CONCLAVE_OK;
 }
 
-static enum conclave_status open_all(conclave_handles_t *all, struct conclave_options options,
-                                     char *error) {
+static enum conclave_status open_all(conclave_handles_t *all, const struct transport_source *source,
+                                     struct conclave_options options, char *error) {
     options.name = NULL;
     do {
         conclave_t **handle = &all->handle[all->count];
         options.group = all->count;
-        enum conclave_status status = conclave_open(&options, handle, error);
+        enum conclave_status status = conclave_private_open(source, &options, handle, error);
         if (status != CONCLAVE_OK) return status;
         if (all->count++ == 0)
             status =
@@ -61,8 +61,9 @@ static enum conclave_status open_all(conclave_handles_t *all, struct conclave_op
     return CONCLAVE_OK;
 }
 
-enum conclave_status conclave_handles_open(const struct conclave_options *options,
-                                           conclave_handles_t **handles, char *error) {
+enum conclave_status conclave_private_handles_open(const struct transport_source *source,
+                                                   const struct conclave_options *options,
+                                                   conclave_handles_t **handles, char *error) {
     char sink[CONCLAVE_ERROR_BYTES];
     if (!error) error = sink;
     *handles = NULL;
@@ -71,13 +72,18 @@ enum conclave_status conclave_handles_open(const struct conclave_options *option
         (void)snprintf(error, CONCLAVE_ERROR_BYTES, "Not enough memory for handles.");
         return CONCLAVE_SYSTEM;
     }
-    enum conclave_status status = open_all(all, *options, error);
+    enum conclave_status status = open_all(all, source, *options, error);
     if (status == CONCLAVE_OK) {
         *handles = all;
     } else {
         conclave_handles_close(all);
     }
     return status;
+}
+
+enum conclave_status conclave_handles_open(const struct conclave_options *options,
+                                           conclave_handles_t **handles, char *error) {
+    return conclave_private_handles_open(&transport_sockets, options, handles, error);
 }
 
 void conclave_handles_close(conclave_handles_t *handles) {

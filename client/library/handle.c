@@ -4,15 +4,12 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <limits.h>
-#include <netinet/in.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
-#include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -106,10 +103,6 @@ static bool convert_options(conclave_t *handle, const struct conclave_options *f
     return true;
 }
 
-static int open_socket(void) {
-    return socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-}
-
 static enum conclave_status create_engine(conclave_t *handle, struct engine_options *options,
                                           char *error) {
     uint64_t random[2];
@@ -120,13 +113,6 @@ static enum conclave_status create_engine(conclave_t *handle, struct engine_opti
     }
     options->seed = random[0];
     options->nonce = random[1];
-    handle->fd = open_socket();
-    if (handle->fd < 0) {
-        (void)snprintf(error, CONCLAVE_ERROR_BYTES,
-                       "Cannot open a UDP socket: %s. Check the limit of open files.",
-                       strerror(errno));
-        return CONCLAVE_SYSTEM;
-    }
     handle->call_count = options->operations;
     handle->calls = calloc(handle->call_count, sizeof *handle->calls);
     handle->watch_count = options->watches;
@@ -146,8 +132,9 @@ static enum conclave_status create_engine(conclave_t *handle, struct engine_opti
     return CONCLAVE_OK;
 }
 
-enum conclave_status conclave_open(const struct conclave_options *options, conclave_t **result,
-                                   char *error) {
+enum conclave_status conclave_private_open(const struct transport_source *source,
+                                           const struct conclave_options *options,
+                                           conclave_t **result, char *error) {
     char sink[CONCLAVE_ERROR_BYTES];
     if (!error) error = sink;
     *result = NULL;
@@ -156,7 +143,6 @@ enum conclave_status conclave_open(const struct conclave_options *options, concl
         (void)set_error(error, "Not enough memory for a handle.");
         return CONCLAVE_SYSTEM;
     }
-    handle->fd = -1;
     handle->next = handle;
     handle->on_notice = options->on_notice;
     handle->on_taken = options->on_taken;
@@ -164,8 +150,9 @@ enum conclave_status conclave_open(const struct conclave_options *options, concl
     struct engine_options engine_options;
     enum conclave_status status = CONCLAVE_BAD_REQUEST;
     if (convert_options(handle, options, &engine_options, error)) {
-        status = create_engine(handle, &engine_options, error);
+        status = source->open(source->context, &handle->transport, error);
     }
+    if (status == CONCLAVE_OK) status = create_engine(handle, &engine_options, error);
     if (status != CONCLAVE_OK) {
         int saved = errno;
         conclave_close(handle);
@@ -176,24 +163,19 @@ enum conclave_status conclave_open(const struct conclave_options *options, concl
     return CONCLAVE_OK;
 }
 
-static void send_datagram(conclave_t *handle, const struct engine_datagram *datagram) {
-    struct sockaddr_in to = {
-        .sin_family = AF_INET,
-        .sin_port = htons((uint16_t)(datagram->endpoint & 0xffff)),
-        .sin_addr.s_addr = htonl((uint32_t)(datagram->endpoint >> 16)),
-    };
-    ssize_t sent = sendto(handle->fd, datagram->bytes, datagram->length, MSG_NOSIGNAL,
-                          (const struct sockaddr *)&to, sizeof to);
-    // The engine sends it again later, like a lost packet.
-    handle->send_errno = sent < 0 && errno != EAGAIN && errno != EINTR ? errno : 0;
-    if (sent < 0) handle->sends_failed++;
+enum conclave_status conclave_open(const struct conclave_options *options, conclave_t **handle,
+                                   char *error) {
+    return conclave_private_open(&transport_sockets, options, handle, error);
 }
 
 // Not in a child process that never used the handle: the session belongs to its parent.
 static void close_session(conclave_t *handle) {
     struct engine_datagram datagram;
     if (!owner_is_here(&handle->owner) || handle->borrowed) return;
-    if (engine_close_session(handle->engine, &datagram)) send_datagram(handle, &datagram);
+    if (!engine_close_session(handle->engine, &datagram)) return;
+    uint64_t now_ns = handle_now_ns();
+    handle->transport->ops->send(handle->transport, now_ns, &datagram);
+    handle->transport->ops->flush(handle->transport, now_ns);
 }
 
 void conclave_close(conclave_t *handle) {
@@ -207,7 +189,7 @@ void conclave_close(conclave_t *handle) {
         handle->calling_back = true;
         engine_close(handle->engine);
     }
-    if (handle->fd >= 0) (void)close(handle->fd);
+    if (handle->transport) handle->transport->ops->close(handle->transport);
     owner_end(&handle->owner);
     free(handle->calls);
     free(handle->watches);
@@ -230,10 +212,7 @@ const char *conclave_endpoint_name(const conclave_t *handle, uint32_t endpoint) 
 }
 
 const char *conclave_problem(const conclave_t *handle) {
-    if (handle->send_errno) {
-        return "The system refused to send the last packet: check routes and firewall of this "
-               "machine.";
-    }
+    if (handle->transport->problem) return handle->transport->problem;
     return engine_problem(handle->engine);
 }
 
@@ -242,21 +221,11 @@ const char *conclave_client_counter_name(uint32_t index) {
 }
 
 uint64_t conclave_client_counter(const conclave_t *handle, uint32_t index) {
-    if (index == ENGINE_COUNTERS) return handle->sends_failed;
+    if (index == ENGINE_COUNTERS) return handle->transport->sends_failed;
     return index < ENGINE_COUNTERS ? engine_counter(handle->engine, (enum engine_counter)index) : 0;
 }
 
 // ---------------------------------------------------------------- driving
-
-// The new socket gets the old descriptor's number, because the program may have given that number
-// to an event loop.
-static bool replace_socket(conclave_t *handle) {
-    int fd = open_socket();
-    if (fd < 0) return false;
-    int replaced = dup3(fd, handle->fd, O_CLOEXEC);
-    (void)close(fd);
-    return replaced >= 0;
-}
 
 void handle_enter(conclave_t *handle) {
     if ((owner_is_here(&handle->owner) && !handle->borrowed) || handle->calling_back) return;
@@ -264,8 +233,7 @@ void handle_enter(conclave_t *handle) {
         engine_forked(handle->engine, handle_now_ns(), draw_random(NULL));
         owner_take(&handle->owner);
     }
-    handle->borrowed = !replace_socket(handle); // the next call tries again
-    handle->send_errno = handle->borrowed ? errno : 0;
+    handle->borrowed = !handle->transport->ops->unshare(handle->transport); // the next call retries
 }
 
 void handle_flush(conclave_t *handle) {
@@ -273,31 +241,33 @@ void handle_flush(conclave_t *handle) {
     if (handle->calling_back || handle->borrowed) return;
     uint64_t now_ns = handle_now_ns();
     struct engine_datagram datagram;
-    while (engine_send(handle->engine, now_ns, &datagram)) send_datagram(handle, &datagram);
+    struct transport *transport = handle->transport;
+    while (engine_send(handle->engine, now_ns, &datagram))
+        transport->ops->send(transport, now_ns, &datagram);
+    transport->ops->flush(transport, now_ns);
 }
 
-static void receive_packets(conclave_t *handle) {
+static void receive_packets(conclave_t *handle, uint64_t now_ns) {
     if (handle->borrowed) return;
-    for (uint32_t i = 0; i < RECEIVE_MAX; i++) {
-        struct sockaddr_in from = {.sin_family = AF_UNSPEC};
-        socklen_t from_bytes = sizeof from;
-        ssize_t length = recvfrom(handle->fd, handle->frame, sizeof handle->frame, 0,
-                                  (struct sockaddr *)&from, &from_bytes);
-        if (length < 0 && (errno == EINTR || errno == ECONNREFUSED)) continue;
-        if (length < 0) return;
-        if (from.sin_family != AF_INET) continue;
-        uint64_t endpoint = wire_endpoint_pack(ntohl(from.sin_addr.s_addr), ntohs(from.sin_port));
-        engine_receive(handle->engine, handle_now_ns(), endpoint, handle->frame, (uint32_t)length);
+    struct engine_datagram burst[TRANSPORT_BURST];
+    uint32_t count = TRANSPORT_BURST;
+    for (uint32_t total = 0; count == TRANSPORT_BURST && total < RECEIVE_MAX; total += count) {
+        count = handle->transport->ops->receive(handle->transport, now_ns, burst);
+        for (uint32_t i = 0; i < count; i++) {
+            engine_receive(handle->engine, handle_now_ns(), burst[i].endpoint, burst[i].bytes,
+                           burst[i].length);
+        }
     }
 }
 
 int conclave_fd(const conclave_t *handle) {
-    return handle->fd;
+    return handle->transport->fd;
 }
 
 static uint64_t timeout_ns(const conclave_t *handle) {
     if (!owner_is_here(&handle->owner)) return 0;
     if (handle->borrowed) return BORROWED_NS;
+    if (conclave_fd(handle) < 0) return 0; // the transport must be polled
     uint64_t next_ns = engine_next_timeout(handle->engine);
     if (next_ns == UINT64_MAX) return UINT64_MAX;
     uint64_t now_ns = handle_now_ns();
@@ -315,8 +285,9 @@ void conclave_process(conclave_t *handle) {
     assert(!handle->calling_back);
     handle_enter(handle);
     handle->calling_back = true;
-    engine_tick(handle->engine, handle_now_ns());
-    receive_packets(handle);
+    uint64_t now_ns = handle_now_ns();
+    engine_tick(handle->engine, now_ns);
+    receive_packets(handle, now_ns);
     engine_tick(handle->engine, handle_now_ns());
     handle->calling_back = false;
     handle_flush(handle);
@@ -345,7 +316,8 @@ static void process_all(conclave_t *handle) {
     } while (each != handle);
 }
 
-bool handle_round(conclave_t *handle, uint64_t wait_ns) {
+// False: a signal interrupted the wait.
+static bool wait_for_work(const conclave_t *handle, uint64_t wait_ns) {
     struct pollfd polls[CONCLAVE_GROUPS_MAX];
     nfds_t count = 0;
     uint64_t ns = wait_ns;
@@ -353,14 +325,19 @@ bool handle_round(conclave_t *handle, uint64_t wait_ns) {
     do {
         uint64_t timer_ns = timeout_ns(each);
         if (timer_ns < ns) ns = timer_ns;
-        polls[count++] = (struct pollfd){.fd = each->fd, .events = POLLIN};
+        polls[count++] = (struct pollfd){.fd = conclave_fd(each), .events = POLLIN};
         each = each->next;
     } while (each != handle);
+    if (ns == 0) return true;
     struct timespec time = {
         .tv_sec = (time_t)(ns / 1000000000ull),
         .tv_nsec = (long)(ns % 1000000000ull),
     };
-    bool uninterrupted = ppoll(polls, count, &time, NULL) >= 0 || errno != EINTR;
+    return ppoll(polls, count, &time, NULL) >= 0 || errno != EINTR;
+}
+
+bool handle_round(conclave_t *handle, uint64_t wait_ns) {
+    bool uninterrupted = wait_for_work(handle, wait_ns);
     process_all(handle);
     return uninterrupted;
 }

@@ -1,10 +1,11 @@
-// A handle of the public API: the engine with a UDP socket, a clock and the caller's callbacks.
+// A handle of the public API: the engine with a transport, a clock and the caller's callbacks.
 #ifndef CONCLAVE_CLIENT_HANDLE_H
 #define CONCLAVE_CLIENT_HANDLE_H
 
 #include "endpoints.h"
 #include "engine.h"
 #include "owner.h"
+#include "transport.h"
 
 struct handle_call {    // an operation of the caller, until its callback
     conclave_t *handle; // NULL: this slot is free
@@ -23,12 +24,10 @@ struct conclave {
     struct engine *engine;
     conclave_t *next; // ring of the handles that are driven together; alone: itself
     void *memory;
-    int fd;
+    struct transport *transport;
     struct owner owner; // the process that uses this handle
-    bool borrowed;      // the socket still belongs to the parent process: don't use it
+    bool borrowed;      // the transport still belongs to the parent process: don't use it
     bool calling_back;  // inside conclave_process(), which sends at its end
-    int send_errno;     // of the last packet; 0: it was sent
-    uint64_t sends_failed;
     uint32_t call_count;
     struct handle_call *calls;
     uint32_t watch_count;
@@ -37,7 +36,6 @@ struct conclave {
     void (*on_taken)(void *context, const char *name, uint64_t token, enum conclave_status reason);
     void *context; // for both
     struct endpoints endpoints;
-    _Alignas(8) uint8_t frame[WIRE_FRAME_MAX + 8]; // larger than a frame, to notice longer packets
 };
 
 uint64_t handle_now_ns(void);

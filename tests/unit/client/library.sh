@@ -12,6 +12,8 @@ same() { # WHAT EXPECTED FOUND: nothing more and nothing less
 
 declared=$(cc -E -P "$include/conclave.h" | grep -oE '\bconclave_[a-z_]+\(' | tr -d '(' | sort -u)
 [ "$(printf '%s\n' "$declared" | wc -l)" -gt 50 ] || { echo "the headers declare hardly anything"; failed=1; }
+# These two are only for libconclave-dpdk.
+declared=$(printf '%s\n' "$declared" conclave_private_{open,handles_open} | sort)
 same "declared (<) and exported by the shared library (>)" "$declared" \
     "$(nm -D --defined-only "$shared" | awk '$2 == "T" {sub(/@.*/, "", $3); print $3}' | sort)"
 same "declared (<) and seen in the static library (>)" "$declared" \
