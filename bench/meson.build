@@ -8,6 +8,8 @@ pairs = executable('pairs', 'pairs.c', 'pairs_report.c', 'wire_client.c', 'clien
   dependencies: [port_udp_dep, port_dpdk_dep, wire_dep, libm])
 
 failover = executable('failover', 'failover.c', dependencies: client_dep)
+growth_client = executable('growth_client', 'growth/main.c', 'growth/run.c', 'growth/kinds.c',
+  dependencies: client_dep)
 
 # The load generator. A driver for another system is built only if the client library of that system is
 # installed.
@@ -81,6 +83,8 @@ endif
 if get_option('tests')
   test('port_veth', find_program('../tests/cluster/port_veth.sh'), args: pingpong,
     suite: 'cluster', timeout: 120, is_parallel: false)
+  test('bench_growth', find_program('../tests/unit/bench/growth.sh'), args: meson.project_build_root(),
+    depends: [growth_client, conclaved, conclave_cli], suite: 'cluster', timeout: 300, is_parallel: false)
   test('bench_micro', find_program('../tests/unit/bench/micro.sh'), args: micro,
     suite: 'unit', timeout: 120)
   fake_node = executable('fake_node', '../tests/unit/bench/fake_node.c',

@@ -1,0 +1,161 @@
+// See run.h.
+#include "run.h"
+
+#include <err.h>
+#include <stdlib.h>
+#include <time.h>
+
+#define OBJECTS_PER_LISTENER 1024u
+#define WARM_S               0.2
+#define PATIENCE_S           60u // for one operation
+
+static double now_s(void) {
+    struct timespec t;
+    clock_gettime(CLOCK_MONOTONIC, &t);
+    return (double)t.tv_sec + (double)t.tv_nsec / 1e9;
+}
+
+void run_require(enum conclave_status status, const char *what) {
+    if (status != CONCLAVE_OK) errx(1, "%s: %s", what, conclave_status_sentence(status));
+}
+
+uint32_t run_number(const struct object *object) {
+    return (uint32_t)(object - object->run->objects);
+}
+
+conclave_t *run_writer(const struct object *object) {
+    return object->run->handles[0];
+}
+
+conclave_t *run_listener(const struct object *object) {
+    return object->run->handles[1 + run_number(object) / OBJECTS_PER_LISTENER];
+}
+
+// ---------------------------------------------------------------- the loop
+
+static struct slot *slot_of(const struct object *object) {
+    return &object->run->slots[run_number(object) % RUN_SLOTS];
+}
+
+static struct object *choose_object(struct run *run, uint32_t slot) {
+    uint32_t owned = (run->count - slot + RUN_SLOTS - 1) / RUN_SLOTS;
+    return &run->objects[slot + (uint32_t)lrand48() % owned * RUN_SLOTS];
+}
+
+// The next object is chosen one write ahead, so that the client's own cache misses don't count.
+static void start_next(struct run *run, struct slot *slot) {
+    uint32_t number = (uint32_t)(slot - run->slots);
+    struct object *object = slot->next;
+    run->in_flight++;
+    if (run->filled) {
+        slot->next = choose_object(run, number);
+        __builtin_prefetch(slot->next);
+        run->kind->write(object);
+    } else {
+        bool more = run_number(object) + RUN_SLOTS < run->count;
+        slot->next = more ? object + RUN_SLOTS : NULL;
+        run->kind->create(object);
+    }
+}
+
+void run_count(struct object *object) {
+    struct run *run = object->run;
+    struct slot *slot = slot_of(object);
+    double at_s = now_s(), waited_s = at_s - slot->sent_s;
+    slot->sent_s = at_s;
+    run->figures.all++;
+    if (at_s < run->from_s) return;
+    if (at_s < run->until_s) run->figures.operations++;
+    if (waited_s > run->figures.longest_s) run->figures.longest_s = waited_s;
+}
+
+void run_finish(struct object *object) {
+    struct run *run = object->run;
+    struct slot *slot = slot_of(object);
+    run_count(object);
+    run->in_flight--;
+    if (run->filled ? slot->sent_s < run->until_s : slot->next != NULL) start_next(run, slot);
+}
+
+static void process_handles(struct run *run) {
+    int wait_ms = 100;
+    for (uint32_t i = 0; i < run->handle_count; i++) {
+        int timeout_ms = conclave_timeout_ms(run->handles[i]);
+        if (timeout_ms >= 0 && timeout_ms < wait_ms) wait_ms = timeout_ms;
+    }
+    (void)poll(run->polls, run->handle_count, wait_ms);
+    for (uint32_t i = 0; i < run->handle_count; i++) {
+        if (run->polls[i].revents != 0 || conclave_timeout_ms(run->handles[i]) == 0)
+            conclave_process(run->handles[i]);
+    }
+}
+
+// Starts all slots, and returns when all have stopped.
+static void run_slots(struct run *run) {
+    for (uint32_t i = 0; i < RUN_SLOTS; i++) {
+        run->slots[i].next = run->filled ? choose_object(run, i) : &run->objects[i];
+        run->slots[i].sent_s = now_s();
+        start_next(run, &run->slots[i]);
+    }
+    for (double progress_s = now_s(); run->in_flight > 0;) {
+        uint64_t before = run->figures.all;
+        process_handles(run);
+        if (run->figures.all != before) progress_s = now_s();
+        if (now_s() > progress_s + PATIENCE_S)
+            errx(1, "%u writes did not finish within %u s", run->in_flight, PATIENCE_S);
+    }
+}
+
+struct figures run_measure(struct run *run, double seconds) {
+    run_require(conclave_put(run->handles[0], "ready", "", 0, NULL, NULL, NULL), "put");
+    run->figures = (struct figures){0};
+    run->from_s = now_s() + WARM_S;
+    run->until_s = run->from_s + seconds;
+    run_slots(run);
+    return run->figures;
+}
+
+// ---------------------------------------------------------------- opening and closing
+
+static void *allocate(size_t count, size_t bytes) {
+    void *memory = calloc(count, bytes);
+    if (!memory) errx(1, "not enough memory: use fewer objects");
+    return memory;
+}
+
+static void open_handles(struct run *run, const char *endpoints) {
+    uint32_t listeners = (run->count + OBJECTS_PER_LISTENER - 1) / OBJECTS_PER_LISTENER;
+    run->handle_count = 1 + (run->kind->listens ? listeners : 0);
+    run->handles = allocate(run->handle_count, sizeof *run->handles);
+    run->polls = allocate(run->handle_count, sizeof *run->polls);
+    for (uint32_t i = 0; i < run->handle_count; i++) {
+        // A callback starts the next operation while its own one is still open.
+        uint32_t room = (i == 0 ? RUN_SLOTS : OBJECTS_PER_LISTENER) + 1;
+        struct conclave_options options = {.endpoints = endpoints,
+                                           .timeout_ms = PATIENCE_S * 1000,
+                                           .operations = room,
+                                           .locks = room,
+                                           .watches = room};
+        char error[CONCLAVE_ERROR_BYTES];
+        if (conclave_open(&options, &run->handles[i], error) != CONCLAVE_OK) errx(1, "%s", error);
+        run->polls[i] = (struct pollfd){.fd = conclave_fd(run->handles[i]), .events = POLLIN};
+    }
+}
+
+void run_open(struct run *run, const char *endpoints, const struct kind *kind, uint32_t count) {
+    *run = (struct run){.kind = kind, .count = count > RUN_SLOTS ? count : RUN_SLOTS};
+    run->objects = allocate(run->count, sizeof *run->objects);
+    for (uint32_t i = 0; i < run->count; i++) run->objects[i].run = run;
+    open_handles(run, endpoints);
+    for (uint32_t i = 0; kind->needs_leases && i < RUN_LEASES; i++)
+        run_require(conclave_lease_grant(run->handles[0], RUN_TTL_MS, &run->leases[i]), "grant");
+    run_slots(run);
+    run->filled = true;
+}
+
+void run_close(struct run *run) {
+    for (uint32_t i = 0; i < run->handle_count; i++) conclave_close(run->handles[i]);
+    free(run->handles);
+    free(run->polls);
+    free(run->objects);
+}
