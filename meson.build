@@ -1,7 +1,7 @@
 # Each layer is a static library that sees only the headers of the layers below it. So an include or a call in the
 # wrong direction does not compile:
 #   dataplane -> storage -> consensus -> wire
-#   client -> wire, include
+#   client -> wire, include; client/dpdk -> port
 project('conclave', 'c',
   version: '0.1.0',
   meson_version: '>= 1.0.0',
@@ -48,7 +48,7 @@ subdir('storage')
 subdir('dataplane')
 subdir('client')
 install_data('docs/configuration.md', 'docs/cli.md', 'docs/recipes.md', 'docs/recipes-data.md',
-  'docs/semantics.md',
+  'docs/semantics.md', 'docs/dpdk-client.md',
   install_dir: get_option('datadir') / 'doc' / 'conclave')
 if get_option('tests')
   subdir('tests')

@@ -39,14 +39,26 @@ import('pkgconfig').generate(libconclave_shared, name: 'conclave', filebase: 'co
   requires_private: 'libisal',
   description: 'Locks, elections, agreed values and watches of a Conclave cluster')
 
+# libconclave-dpdk adds DPDK ports to libconclave. It is installed only as a shared library, like DPDK's drivers.
+conclave_dpdk = static_library('conclave_dpdk', 'dpdk/dpdk.c', 'dpdk/options.c', 'dpdk/channel.c',
+  include_directories: [inc_public, inc_port, inc_engine, include_directories('library')])
+client_dpdk_dep = declare_dependency(link_with: conclave_dpdk, dependencies: [client_dep, port_dpdk_dep])
+libconclave_dpdk = shared_library('conclave-dpdk', link_whole: conclave_dpdk, link_with: libconclave_shared,
+  dependencies: port_dpdk_dep, version: meson.project_version(), soversion: '0',
+  link_args: '-Wl,--version-script=' + meson.current_source_dir() / 'conclave.map',
+  link_depends: files('conclave.map'), install: true)
+install_headers('../include/conclave/dpdk.h', subdir: 'conclave')
+import('pkgconfig').generate(name: 'conclave-dpdk', libraries: ['-L${libdir}', '-lconclave-dpdk'],
+  requires: 'conclave = ' + meson.project_version(), description: 'libconclave over a DPDK port')
+
 # The command line. `dev`, a whole cluster in one process, needs the nodes' libraries.
 cli_text_sources = files('cli/values.c', 'cli/suggest.c', 'cli/lexer.c', 'cli/txn_text.c',
   'cli/args.c', 'cli/output.c') # what people write, and how it is answered: unit tests take them too
 cli_sources = cli_text_sources + files('cli/main.c', 'cli/cli.c', 'cli/exit_status.c',
   'cli/verbs.c', 'cli/help.c', 'cli/complete.c', 'cli/shell.c', 'cli/worker.c', 'cli/dev_verb.c',
-  'cli/loop.c', 'cli/command.c', 'cli/hold.c', 'cli/fanout.c', 'cli/answer.c',
+  'cli/loop.c', 'cli/command.c', 'cli/hold.c', 'cli/fanout.c', 'cli/answer.c', 'cli/network.c',
   'cli/lock.c', 'cli/elect.c', 'cli/claims.c', 'cli/leader.c', 'cli/put.c', 'cli/get.c', 'cli/decide.c',
   'cli/txn.c', 'cli/watch.c', 'cli/lease.c', 'cli/status.c', 'cli/counters.c', 'cli/trace.c', 'cli/cluster.c')
 conclave_cli = executable('conclave', cli_sources,
   c_args: '-DCONCLAVE_VERSION="' + meson.project_version() + '"',
-  dependencies: [client_dep, dev_dep, salvage_dep, dependency('jansson'), dependency('libedit')], install: true)
+  dependencies: [client_dpdk_dep, dev_dep, salvage_dep, dependency('jansson'), dependency('libedit')], install: true)

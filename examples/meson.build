@@ -11,3 +11,8 @@ foreach name, file : {'recipes': '../docs/recipes.md', 'recipes_data': '../docs/
   test('examples_' + name, transcript_runner, args: [conclave_cli, files(file)], env: example_path,
     depends: examples, suite: 'transcript', timeout: 60)
 endforeach
+# It uses the shared libraries, as an installed program does.
+dpdk_queue = executable('dpdk_queue', 'dpdk_queue.c', include_directories: inc_public,
+  link_with: [libconclave_dpdk, libconclave_shared], dependencies: dpdk_dep)
+test('dpdk_client', find_program('../tests/cluster/dpdk_client.sh'), args: meson.project_build_root(),
+  depends: [conclaved, conclave_cli, dpdk_queue], suite: 'cluster', timeout: 120, is_parallel: false)

@@ -14,7 +14,7 @@ PUBLIC = "include include/conclave"
 # Module: (headers that others may include, modules that it may use). Lower layers come first.
 MODULES: dict[str, tuple[str, str]] = {
     "include": ("conclave.h", "include/conclave"),
-    "include/conclave": ("election.h groups.h keys.h recipes.h trace.h watch.h", "include"),
+    "include/conclave": ("dpdk.h election.h groups.h keys.h recipes.h trace.h watch.h", "include"),
     "dataplane/wire": ("conclave_wire.h conclave_ops.h conclave_random.h operations.h wire.h", ""),
     "consensus/containers": ("carve.h index.h pool.h tree.h wheel.h", "dataplane/wire"),
     "consensus/raft": ("raft.h", "dataplane/wire"),
@@ -26,7 +26,8 @@ MODULES: dict[str, tuple[str, str]] = {
     "dataplane/salvage": ("salvage.h", "dataplane/wire consensus/machine storage"),
     "dataplane/daemon": ("dev.h", "dataplane/wire dataplane/port dataplane/node storage"),
     "client/engine": ("engine.h", f"{PUBLIC} dataplane/wire"),
-    "client/library": ("handle.h", f"{PUBLIC} dataplane/wire client/engine"),
+    "client/library": ("handle.h transport.h", f"{PUBLIC} dataplane/wire client/engine"),
+    "client/dpdk": ("", f"{PUBLIC} dataplane/port client/library"),
     "client/recipes": ("", f"{PUBLIC} client/library"),
     "client/cli": ("", f"{PUBLIC} dataplane/daemon dataplane/salvage"),
 }

@@ -18,6 +18,14 @@ const struct option_spec cli_options[] = {
      "time limit for one operation, including retries (default 5s; 1s for status and counters)"},
     {0, "group", "N", OPTION_TEXT, AT(group), 0, 0,
      "in a cluster with several groups: the group to ask, from 0, if no NAME determines it"},
+    {0, "eal", "ARGS", OPTION_TEXT, AT(network.options.eal), 0, 0,
+     "use a DPDK port with these EAL arguments instead of a kernel socket; needs --address"},
+    {0, "device", "NAME,...", OPTION_TEXT, AT(network.options.device), 0, 0,
+     "with --eal: the DPDK devices (default: the only one)"},
+    {0, "address", "IP[/BITS][:PORT]", OPTION_TEXT, AT(network.options.address), 0, 0,
+     "with --eal: this client's own address"},
+    {0, "gateway", "IP", OPTION_TEXT, AT(network.options.gateway), 0, 0,
+     "with --eal: the router to nodes in other subnets"},
     {'h', "help", NULL, OPTION_FLAG, AT(help), 0, 0, "show this help, or the help of a verb"},
     {0},
 };
@@ -55,7 +63,7 @@ int cli_read(struct cli *cli, struct args *args, void *into, struct words *words
         help_verb(cli->verb);
         return EXIT_DONE;
     }
-    if (!read) return EXIT_USAGE;
+    if (!read || !network_check(&cli->network)) return EXIT_USAGE;
     if (words->command && !words->command[0]) {
         output_error("usage", "A command is missing after '--': add one, or leave out '--'.");
         return EXIT_USAGE;
@@ -141,7 +149,6 @@ void cli_close_kept(struct kept_handles *kept) {
 }
 
 enum exit_status cli_open_with(struct cli *cli, struct conclave_options options) {
-    char error[CONCLAVE_ERROR_BYTES];
     if (!cli_take_group(cli, &options.group)) return EXIT_USAGE;
     options.endpoints = cli_endpoints(cli);
     options.timeout_ms = cli_timeout_ms(cli, 5000);
@@ -150,13 +157,9 @@ enum exit_status cli_open_with(struct cli *cli, struct conclave_options options)
     if (!options.operations) options.operations = 8;
     if (!options.leases) options.leases = 2;
     if (!options.locks) options.locks = 2;
-    enum conclave_status status = conclave_open(&options, &cli->handle, error);
-    if (status == CONCLAVE_OK) {
-        keep_handle(cli, &options);
-        return EXIT_DONE;
-    }
-    output_error(conclave_status_name(status), "%s", error);
-    return exit_status_of(status);
+    enum exit_status opened = network_open(&cli->network, &options, &cli->handle);
+    if (opened == EXIT_DONE) keep_handle(cli, &options);
+    return opened;
 }
 
 enum exit_status cli_open(struct cli *cli) {

@@ -9,6 +9,7 @@
 #include "args.h"
 #include "conclave.h"
 #include "exit_status.h"
+#include "network.h"
 #include "output.h"
 #include "values.h"
 #include "verb.h"
@@ -32,6 +33,7 @@ struct cli {
     uint64_t timeout_ms;   // 0: the verb's default
     const char *group;     // from --group; NULL: the verb chooses it
     bool help;             // --help was given
+    struct network network;
     const struct verb *verb;
     conclave_t *handle;        // of cli_open()
     struct kept_handles *kept; // NULL: each verb opens its own

@@ -5,9 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-static enum exit_status open_one(const struct cli *cli, const char *endpoint, uint32_t group,
+static enum exit_status open_one(struct cli *cli, const char *endpoint, uint32_t group,
                                  struct fanout_node *node) {
-    char error[CONCLAVE_ERROR_BYTES];
     struct conclave_options options = {
         .endpoints = endpoint,
         .group = group,
@@ -18,13 +17,10 @@ static enum exit_status open_one(const struct cli *cli, const char *endpoint, ui
     };
     node->endpoint = strdup(endpoint);
     if (!node->endpoint) output_no_memory();
-    enum conclave_status status = conclave_open(&options, &node->handle, error);
-    if (status == CONCLAVE_OK) return EXIT_DONE;
-    output_error(conclave_status_name(status), "%s", error);
-    return exit_status_of(status);
+    return network_open(&cli->network, &options, &node->handle);
 }
 
-static enum exit_status open_all(const struct cli *cli, struct fanout *fanout) {
+static enum exit_status open_all(struct cli *cli, struct fanout *fanout) {
     enum exit_status exit_status = EXIT_DONE;
     uint32_t count = conclave_endpoint_count(cli->handle);
     for (uint32_t i = 0; i < count && exit_status == EXIT_DONE; i++) {

@@ -37,7 +37,8 @@ bool loop_begin(struct loop *loop, conclave_t *handle) {
 }
 
 static int poll_ms(const struct loop *loop, uint64_t until_ms) {
-    int library_ms = conclave_timeout_ms(loop->handle);
+    // A verb can wait for hours, so it polls a DPDK port only once per millisecond.
+    int library_ms = conclave_fd(loop->handle) < 0 ? 1 : conclave_timeout_ms(loop->handle);
     if (until_ms == UINT64_MAX) return library_ms;
     uint64_t now_ms = loop_now_ms();
     uint64_t own_ms = until_ms > now_ms ? until_ms - now_ms : 0;

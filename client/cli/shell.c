@@ -254,6 +254,11 @@ static int run_shell(struct cli *cli, struct args *args) {
     struct words words;
     int ends = cli_read(cli, args, NULL, &words);
     if (ends >= 0) return ends;
+    if (cli->network.options.eal) {
+        output_error("usage", "The shell runs several processes, which cannot share a DPDK port: "
+                              "use --eal with single verbs.");
+        return EXIT_USAGE;
+    }
     struct shell shell = {.cli = cli, .terminal = isatty(STDIN_FILENO)};
     struct sigaction interrupt = {.sa_handler = on_interrupt};
     (void)sigaction(SIGINT, &interrupt, NULL);

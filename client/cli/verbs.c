@@ -148,6 +148,7 @@ int verb_run(const struct verb *verb, struct cli *cli, struct args *args) {
     args->verb = verb->name;
     int status = verb->run(cli, args);
     cli_close(cli);
+    network_end(&cli->network);
     return !output_flush() && status == EXIT_DONE ? EXIT_SYSTEM : status;
 }
 

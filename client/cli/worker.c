@@ -25,6 +25,9 @@ static const struct verb *const quick[] = {
 };
 
 bool worker_takes(char **words, int count) {
+    for (int i = 1; i < count; i++) { // DPDK starts only once in a process
+        if (strncmp(words[i], "--eal", strlen("--eal")) == 0) return false;
+    }
     for (size_t i = 0; i < sizeof quick / sizeof *quick; i++) {
         const char *name = quick[i]->name;
         size_t first = strcspn(name, " ");

@@ -15,7 +15,7 @@ struct worker {
     int socket;    // sends lines, and receives exit statuses
 };
 
-// Can the worker run this line? Not if it waits, holds something or runs a command.
+// Can the worker run this line? Not if it waits, holds something, runs a command or uses DPDK.
 bool worker_takes(char **words, int count);
 // Runs the line, and starts the worker if necessary. False: no process could be started. *status is
 // in the format of waitpid().

@@ -48,8 +48,7 @@ static uint32_t find_only_device(uint16_t ids[PORT_DPDK_DEVICES_MAX], char error
         return 0;
     }
     list_devices(names, sizeof names);
-    snprintf(error, 256,
-             "DPDK found several devices: %s. Set [port] device to those that this node uses",
+    snprintf(error, 256, "DPDK found several devices: %s. Set [port] device to the ones to use",
              names);
     return 0;
 }
@@ -211,6 +210,7 @@ static void set_host(struct dpdk_device *device, const struct port_dpdk_options 
     struct net_host *host = &device->host;
     host->address = (uint32_t)(options->endpoint >> 16);
     host->port = (uint16_t)options->endpoint;
+    host->more_ports = options->more_ports;
     host->gateway = options->gateway;
     host->mask = options->prefix_length ? UINT32_MAX << (32 - options->prefix_length) : 0;
     struct rte_ether_addr mac = {0};
@@ -251,6 +251,36 @@ bool dpdk_device_open(struct dpdk_device *device, uint16_t id,
     return true;
 }
 
+// Checksums are computed in software, because the owner may not have enabled the offloads.
+bool dpdk_device_borrow(struct dpdk_device *device, const struct port_dpdk_options *options,
+                        char error[256]) {
+    const struct port_dpdk_queue *queue = options->borrowed;
+    struct rte_eth_dev_info info;
+    if (!rte_eth_dev_is_valid_port(queue->device) ||
+        rte_eth_dev_info_get(queue->device, &info) != 0 || queue->tx_queue >= info.nb_tx_queues) {
+        snprintf(error, 256, "DPDK has no device %u with a send queue %u: start the device first",
+                 queue->device, queue->tx_queue);
+        return false;
+    }
+    if (rte_pktmbuf_data_room_size(queue->pool) < RTE_PKTMBUF_HEADROOM + NET_FRAME_MAX) {
+        snprintf(error, 256, "the pool's buffers are too small: use RTE_MBUF_DEFAULT_BUF_SIZE");
+        return false;
+    }
+    device->id = queue->device;
+    device->queue = queue->tx_queue;
+    device->pool = queue->pool;
+    device->borrowed = true;
+    device->trust = leaves_checksums_partial(info.driver_name) ? NET_TRUST_PARTIAL : 0;
+    set_host(device, options);
+    return true;
+}
+
+bool dpdk_device_has_link(const struct dpdk_device *device) {
+    struct rte_eth_link link;
+    // A driver that does not report its link is assumed to have one.
+    return rte_eth_link_get_nowait(device->id, &link) != 0 || link.link_status == RTE_ETH_LINK_UP;
+}
+
 void dpdk_device_join(struct dpdk_device *device, const struct dpdk_device *first,
                       const struct port_dpdk_options *options) {
     device->id = first->id;
@@ -264,6 +294,7 @@ void dpdk_device_join(struct dpdk_device *device, const struct dpdk_device *firs
 }
 
 void dpdk_device_close(struct dpdk_device *device) {
+    if (device->borrowed) return;
     rte_eth_dev_stop(device->id);
     rte_eth_dev_close(device->id);
     rte_mempool_free(device->pool);

@@ -18,9 +18,10 @@
 
 struct dpdk_device {
     uint16_t id;
-    uint16_t queue;    // number of this group's send queue, and of its receive queue
-    uint16_t receives; // receive queues of the device, at least one. The first groups have them
-    uint32_t trust;    // enum net_trust, for all its frames
+    uint16_t queue;         // number of this group's send queue, and of its receive queue
+    uint16_t receives;      // receive queues to poll. The first groups have them
+    bool borrowed;          // somebody else has started the device, polls it, and will close it
+    uint32_t trust;         // enum net_trust, for all its frames
     uint64_t offload_flags; // for the mbuf of a datagram. 0: checksums are computed in software
     // Each device has a pool of its own: af_xdp sends without a copy only from the pool of its
     // device.
@@ -40,6 +41,10 @@ uint32_t dpdk_devices_find(const char *names, uint16_t ids[PORT_DPDK_DEVICES_MAX
 // there is nothing to close.
 bool dpdk_device_open(struct dpdk_device *device, uint16_t id,
                       const struct port_dpdk_options *options, char error[256]);
+// The same for options->borrowed, without changing the device.
+bool dpdk_device_borrow(struct dpdk_device *device, const struct port_dpdk_options *options,
+                        char error[256]);
+bool dpdk_device_has_link(const struct dpdk_device *device);
 void dpdk_device_close(struct dpdk_device *device);
 // For another group: uses the open device `first` with the group's own queues. The struct must be
 // zeroed.

@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <pthread.h>
 #include <sched.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -78,6 +79,10 @@ static int add_defaults(int count) {
 }
 
 static void describe_failure(int reason, char error[256]) {
+    if (reason == EALREADY) {
+        snprintf(error, 256, "the program has already started DPDK: pass a queue instead of eal");
+        return;
+    }
     if (reason == EINVAL) {
         snprintf(
             error, 256,
@@ -92,6 +97,15 @@ static void describe_failure(int reason, char error[256]) {
              rte_strerror(reason));
 }
 
+// New threads inherit the mask. Faults stay unblocked: EAL catches SIGBUS when it tests hugepages.
+static void block_signals(sigset_t *before) {
+    sigset_t set;
+    sigfillset(&set);
+    sigdelset(&set, SIGBUS);
+    sigdelset(&set, SIGSEGV);
+    pthread_sigmask(SIG_BLOCK, &set, before);
+}
+
 static bool start_eal(const char *arguments, char error[256]) {
     if (strlen(arguments) >= sizeof text) {
         snprintf(error, 256, "[port] eal is longer than %zu bytes: shorten it", sizeof text - 1);
@@ -104,8 +118,11 @@ static bool start_eal(const char *arguments, char error[256]) {
     count = add_defaults(count);
     cpu_set_t allowed;
     int known = pthread_getaffinity_np(pthread_self(), sizeof allowed, &allowed);
+    sigset_t signals;
+    block_signals(&signals);
     int result = rte_eal_init(count, words);
     int reason = rte_errno;
+    pthread_sigmask(SIG_SETMASK, &signals, NULL);
     if (known == 0) pthread_setaffinity_np(pthread_self(), sizeof allowed, &allowed);
     state = result < 0 ? EAL_FAILED : EAL_RUNNING;
     if (result >= 0) return true;

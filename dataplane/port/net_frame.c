@@ -183,7 +183,8 @@ static enum net_verdict parse_udp(const struct net_host *host, const uint8_t *ip
                                   const uint8_t *udp, uint32_t length, uint32_t trust,
                                   struct net_parsed *parsed) {
     if (length < NET_UDP_BYTES) return NET_DROP_SHORT;
-    if (get16(udp + UDP_DESTINATION) != host->port) return NET_DROP_OTHER;
+    parsed->port_offset = (uint16_t)(get16(udp + UDP_DESTINATION) - host->port);
+    if (parsed->port_offset > host->more_ports) return NET_DROP_OTHER;
     uint32_t udp_length = get16(udp + UDP_LENGTH);
     if (udp_length < NET_UDP_BYTES || udp_length > length) return NET_DROP_SHORT;
     if (udp_length - NET_UDP_BYTES > WIRE_FRAME_MAX) return NET_DROP_OVERSIZE;

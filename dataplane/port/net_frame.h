@@ -26,8 +26,9 @@ struct net_host { // this node
     uint32_t address;
     uint16_t port; // UDP
     uint8_t mac[NET_MAC_BYTES];
-    uint32_t gateway; // router to other subnets. 0: every address is a neighbour
-    uint32_t mask;    // of this node's subnet. 0: every address is a neighbour
+    uint32_t gateway;    // router to other subnets. 0: every address is a neighbour
+    uint32_t mask;       // of this node's subnet. 0: every address is a neighbour
+    uint16_t more_ports; // it also accepts so many UDP ports after `port`
 };
 
 enum net_verdict {
@@ -61,6 +62,7 @@ enum net_trust {
 struct net_parsed {
     uint32_t source_address;
     uint16_t source_port;
+    uint16_t port_offset; // destination port - host.port
     uint16_t payload_length;
     const uint8_t *payload; // inside the frame
     uint8_t source_mac[NET_MAC_BYTES];

@@ -45,14 +45,14 @@ struct net_route net_neighbours_find(struct net_neighbours *table, uint64_t now_
     if (entry == NULL) entry = add_entry(table, address);
     entry->used_ns = now_ns;
     struct net_route route = {0};
-    if (entry->asking && now_ns - entry->first_asked_ns >= NET_NEIGHBOUR_LOST_NS) {
+    if (entry->asking && now_ns >= entry->first_asked_ns + NET_NEIGHBOUR_LOST_NS) {
         entry->resolved = false;
     }
     route.ready = entry->resolved;
     route.link = entry->link;
     memcpy(route.mac, entry->mac, NET_MAC_BYTES);
-    bool doubtful = !entry->resolved || now_ns - entry->confirmed_ns >= NET_NEIGHBOUR_STALE_NS;
-    if (doubtful && (!entry->asking || now_ns - entry->asked_ns >= NET_NEIGHBOUR_ASK_NS)) {
+    bool doubtful = !entry->resolved || now_ns >= entry->confirmed_ns + NET_NEIGHBOUR_STALE_NS;
+    if (doubtful && (!entry->asking || now_ns >= entry->asked_ns + NET_NEIGHBOUR_ASK_NS)) {
         if (!entry->asking) entry->first_asked_ns = now_ns;
         entry->asking = true;
         entry->asked_ns = now_ns;
@@ -70,7 +70,7 @@ void net_neighbours_learn(struct net_neighbours *table, uint64_t now_ns, uint32_
         entry = add_entry(table, address);
     } else if (source == NET_SOURCE_FRAME && entry->resolved &&
                (entry->link != link || memcmp(entry->mac, mac, NET_MAC_BYTES) != 0) &&
-               now_ns - entry->confirmed_ns < NET_NEIGHBOUR_STALE_NS) {
+               now_ns < entry->confirmed_ns + NET_NEIGHBOUR_STALE_NS) {
         // A datagram alone can't move a neighbour that was recently confirmed at another place.
         return;
     }

@@ -20,7 +20,9 @@ struct packet {
     // When the port stage received or sent it. Only while requests are traced (node/trace.h).
     _Atomic uint64_t ticks;
     uint16_t length; // of data in use
-    uint16_t reserved[3];
+    // Only for a port with several UDP ports: the one that receives or sends it, counted from 0.
+    uint16_t port_offset;
+    uint16_t reserved[2];
     _Alignas(8) uint8_t data[WIRE_FRAME_MAX];
     uint8_t pad[2048 - 24 - WIRE_FRAME_MAX];
 };

@@ -8,6 +8,7 @@
 #define CONCLAVE_PORT_H
 
 #include <stdatomic.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "counters.h"
@@ -29,7 +30,7 @@ enum port_counter {
     PORT_COUNT_ARP_REQUESTS, // answered
     PORT_COUNT_ARP_SENT,
     PORT_COUNT_ICMP_ECHO,       // answered
-    PORT_COUNT_RX_DROP_OVERRUN, // udp: the socket buffer was full, because no poll came in time
+    PORT_COUNT_RX_DROP_OVERRUN, // a socket's buffer or a client's inbox was full
     PORT_COUNT_RX_ERRORS,       // the kernel refused to receive
     PORT_COUNT_RX_PASSED,       // dpdk: frames for another group that were passed on to it
     PORT_COUNT_RX_DROP_PASSED,  // dpdk: those that were not, because the ring to the group was full
@@ -77,6 +78,13 @@ struct port *port_udp_open(const struct port_udp_options *options, char error[25
 // and one to the clients.
 #define PORT_DPDK_DEVICES_MAX 8u
 
+struct rte_mbuf;
+struct port_dpdk_queue { // a send queue of a device that somebody else has started, and polls
+    uint16_t device;
+    uint16_t tx_queue;
+    struct rte_mempool *pool;
+};
+
 struct port_dpdk_options {
     uint64_t endpoint; // IPv4 address and UDP port of this node
     const char *eal;   // EAL arguments, separated by blanks, without the program's name
@@ -94,7 +102,24 @@ struct port_dpdk_options {
     uint32_t groups; // 0: the node has only one group
     uint32_t group;
     struct port *first; // NULL: this is the first group
+    // For clients: so many UDP ports after the first one are used too, see packet.port_offset.
+    uint16_t more_ports;
+    // For clients, instead of eal and device. Frames then arrive only through port_dpdk_take().
+    const struct port_dpdk_queue *borrowed;
 };
 struct port *port_dpdk_open(const struct port_dpdk_options *options, char error[256]);
+
+// The remaining functions are for the DPDK ports of clients.
+
+// Sleeps until all devices have a link, at most for wait_ms. False: none of them has one.
+bool port_dpdk_wait_for_links(struct port *port, uint32_t wait_ms);
+// True: a packet to this endpoint would be dropped now, because a MAC address is not known yet. The
+// port asks for it.
+bool port_dpdk_resolving(struct port *port, uint64_t now_ns, uint64_t endpoint);
+// Shows the port a frame of its borrowed device. True: it was a datagram for this port; it is now
+// in `packet`, and the frame is freed. False: the caller keeps the frame, even if it is an ARP
+// packet that the port has learned from or answered.
+bool port_dpdk_take(struct port *port, uint64_t now_ns, struct rte_mbuf *mbuf,
+                    struct packet *packet);
 
 #endif

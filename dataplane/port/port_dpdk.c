@@ -41,6 +41,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <rte_ethdev.h>
 #include <rte_mbuf.h>
@@ -82,6 +83,12 @@ static uint32_t flush_device(struct port_dpdk *dpdk, struct dpdk_device *device)
     return sent.packets;
 }
 
+static uint32_t flush_devices(struct port_dpdk *dpdk) {
+    uint32_t sent = 0;
+    for (uint32_t i = 0; i < dpdk->device_count; i++) sent += flush_device(dpdk, &dpdk->devices[i]);
+    return sent;
+}
+
 // ---------------------------------------------------------------- ARP and ICMP
 
 // A buffer for a frame of the port itself. NULL: there is none left.
@@ -115,7 +122,7 @@ static void announce_address(struct port_dpdk *dpdk, uint64_t now_ns) {
     dpdk->announce_ns = now_ns + ANNOUNCE_GAP_NS;
     // An ARP request for the sender's own address is an announcement.
     send_arp_requests(dpdk, dpdk->devices[0].host.address);
-    for (uint32_t i = 0; i < dpdk->device_count; i++) flush_device(dpdk, &dpdk->devices[i]);
+    flush_devices(dpdk);
 }
 
 static void reply_to(struct port_dpdk *dpdk, struct dpdk_device *device, enum net_verdict verdict,
@@ -146,6 +153,23 @@ static void learn_neighbour(struct port_dpdk *dpdk, const struct dpdk_device *de
 }
 
 // Parses a frame, and learns the address of its sender. If it is a datagram, fills `packet`.
+static enum net_verdict read_frame(struct port_dpdk *dpdk, const struct dpdk_device *device,
+                                   uint64_t now_ns, const struct rte_mbuf *mbuf,
+                                   struct net_parsed *parsed, struct packet *packet) {
+    if (mbuf->nb_segs != 1) return NET_DROP_OVERSIZE; // it is longer than the MTU
+    enum net_verdict verdict = net_parse(&device->host, rte_pktmbuf_mtod(mbuf, const uint8_t *),
+                                         mbuf->data_len, dpdk_device_trust(device, mbuf), parsed);
+    if (verdict >= NET_DROP_SHORT) return verdict;
+    learn_neighbour(dpdk, device, now_ns, verdict, parsed);
+    if (verdict != NET_DATAGRAM) return verdict;
+    memcpy(packet->data, parsed->payload, parsed->payload_length);
+    packet->endpoint = wire_endpoint_pack(parsed->source_address, parsed->source_port);
+    packet->port_offset = parsed->port_offset;
+    packet->length = parsed->payload_length;
+    return verdict;
+}
+
+// The same, and counts the frame if it is dropped.
 static enum net_verdict receive_frame(struct port_dpdk *dpdk, const struct dpdk_device *device,
                                       uint64_t now_ns, const struct rte_mbuf *mbuf,
                                       struct net_parsed *parsed, struct packet *packet) {
@@ -156,21 +180,8 @@ static enum net_verdict receive_frame(struct port_dpdk *dpdk, const struct dpdk_
         [NET_DROP_FRAGMENT] = PORT_COUNT_RX_DROP_FRAGMENT,
         [NET_DROP_OTHER] = PORT_COUNT_RX_DROP_OTHER,
     };
-    enum net_verdict verdict =
-        NET_DROP_OVERSIZE; // a frame in several segments is longer than the MTU
-    if (mbuf->nb_segs == 1) {
-        verdict = net_parse(&device->host, rte_pktmbuf_mtod(mbuf, const uint8_t *), mbuf->data_len,
-                            dpdk_device_trust(device, mbuf), parsed);
-    }
-    if (verdict >= NET_DROP_SHORT) {
-        port_count(&dpdk->port, drops[verdict], 1);
-        return verdict;
-    }
-    learn_neighbour(dpdk, device, now_ns, verdict, parsed);
-    if (verdict != NET_DATAGRAM) return verdict;
-    memcpy(packet->data, parsed->payload, parsed->payload_length);
-    packet->endpoint = wire_endpoint_pack(parsed->source_address, parsed->source_port);
-    packet->length = parsed->payload_length;
+    enum net_verdict verdict = read_frame(dpdk, device, now_ns, mbuf, parsed, packet);
+    if (verdict >= NET_DROP_SHORT) port_count(&dpdk->port, drops[verdict], 1);
     return verdict;
 }
 
@@ -291,8 +302,10 @@ static void stage_packet(struct port_dpdk *dpdk, uint64_t now_ns, const struct p
     uint8_t *frame = rte_pktmbuf_mtod(mbuf, uint8_t *);
     memcpy(frame + NET_HEADERS_BYTES, packet->data, packet->length);
     enum net_checksums checksums = device->offload_flags ? NET_CHECKSUM_DEVICE : NET_CHECKSUM_FULL;
+    struct net_host from = device->host;
+    if (from.more_ports != 0) from.port += packet->port_offset;
     uint32_t length =
-        net_build_udp(&device->host, route.mac, packet->endpoint, packet->length, checksums, frame);
+        net_build_udp(&from, route.mac, packet->endpoint, packet->length, checksums, frame);
     mbuf->data_len = (uint16_t)length;
     mbuf->pkt_len = length;
     mbuf->ol_flags |= device->offload_flags;
@@ -311,8 +324,7 @@ static uint32_t dpdk_tx_burst(struct port *port, uint64_t now_ns, struct packet 
     for (uint32_t at = 0; at < total;) {
         uint32_t end = total - at < PACKET_BURST ? total : at + PACKET_BURST;
         while (at < end) stage_packet(dpdk, now_ns, packets[at++]);
-        for (uint32_t i = 0; i < dpdk->device_count; i++)
-            sent += flush_device(dpdk, &dpdk->devices[i]);
+        sent += flush_devices(dpdk);
     }
     return sent;
 }
@@ -395,10 +407,21 @@ static struct port *open_joined(const struct port_dpdk_options *options, char er
     return &dpdk->port;
 }
 
+static struct port *open_borrowed(const struct port_dpdk_options *options, char error[256]) {
+    struct port_dpdk *dpdk = create_port(options, error);
+    if (dpdk == NULL || !dpdk_device_borrow(&dpdk->devices[0], options, error)) {
+        free(dpdk);
+        return NULL;
+    }
+    dpdk->device_count = 1;
+    return &dpdk->port;
+}
+
 struct port *port_dpdk_open(const struct port_dpdk_options *options, char error[256]) {
     uint16_t ids[PORT_DPDK_DEVICES_MAX];
     if (!check_options(options, error)) return NULL;
     if (options->first != NULL) return open_joined(options, error);
+    if (options->borrowed != NULL) return open_borrowed(options, error);
     if (!dpdk_eal_start(options->eal, error)) return NULL;
     uint32_t device_count = dpdk_devices_find(options->device, ids, error);
     struct port_dpdk *dpdk = device_count > 0 ? create_port(options, error) : NULL;
@@ -406,4 +429,45 @@ struct port *port_dpdk_open(const struct port_dpdk_options *options, char error[
     if (open_devices(dpdk, options, ids, device_count, error)) return &dpdk->port;
     dpdk_close(&dpdk->port);
     return NULL;
+}
+
+// ---------------------------------------------------------------- for clients
+
+bool port_dpdk_wait_for_links(struct port *port, uint32_t wait_ms) {
+    const struct port_dpdk *dpdk = (struct port_dpdk *)port;
+    for (uint32_t waited_ms = 0;; waited_ms++) {
+        uint32_t links = 0;
+        for (uint32_t i = 0; i < dpdk->device_count; i++)
+            links += dpdk_device_has_link(&dpdk->devices[i]);
+        if (links == dpdk->device_count || waited_ms == wait_ms) return links > 0;
+        usleep(1000);
+    }
+}
+
+bool port_dpdk_resolving(struct port *port, uint64_t now_ns, uint64_t endpoint) {
+    struct port_dpdk *dpdk = (struct port_dpdk *)port;
+    uint32_t hop = net_next_hop(&dpdk->devices[0].host, (uint32_t)(endpoint >> 16));
+    if (hop == 0) return false;
+    struct net_route route = net_neighbours_find(&dpdk->neighbours, now_ns, hop);
+    if (route.ask) {
+        send_arp_requests(dpdk, hop);
+        flush_devices(dpdk);
+    }
+    return !route.ready;
+}
+
+bool port_dpdk_take(struct port *port, uint64_t now_ns, struct rte_mbuf *mbuf,
+                    struct packet *packet) {
+    struct port_dpdk *dpdk = (struct port_dpdk *)port;
+    struct dpdk_device *device = &dpdk->devices[0];
+    struct net_parsed parsed;
+    enum net_verdict verdict = read_frame(dpdk, device, now_ns, mbuf, &parsed, packet);
+    if (verdict == NET_ARP_REQUEST) {
+        reply_to(dpdk, device, verdict, &parsed);
+        flush_device(dpdk, device);
+    }
+    if (verdict != NET_DATAGRAM) return false;
+    rte_pktmbuf_free(mbuf);
+    count_received(dpdk, &packet, 1);
+    return true;
 }

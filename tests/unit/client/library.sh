@@ -21,7 +21,7 @@ same "declared (<) and seen in the static library (>)" "$declared" \
 
 # Each header by itself, in the oldest languages it promises.
 for header in conclave.h conclave/election.h conclave/groups.h conclave/keys.h conclave/watch.h \
-    conclave/recipes.h; do
+    conclave/recipes.h conclave/dpdk.h; do
     for language in "c -std=c11" "c++ -std=c++11"; do
         [ "$language" = "c -std=c11" ] || command -v c++ > /dev/null || continue
         # shellcheck disable=SC2086
@@ -52,4 +52,9 @@ case $private in
 *) echo "pkg-config --static forgets what the static library needs: $private" && failed=1 ;;
 esac
 readelf -d "$shared" | grep -q 'SONAME.*libconclave.so.0\]' || { echo "no soname"; failed=1; }
+if readelf -d "$shared" | grep 'NEEDED.*librte'; then echo "libconclave needs DPDK" && failed=1; fi
+case $(PKG_CONFIG_PATH=$pkgconfig pkg-config --libs conclave-dpdk) in
+*-lconclave-dpdk*-lconclave*) ;;
+*) echo "pkg-config does not name both libraries for conclave-dpdk" && failed=1 ;;
+esac
 exit $failed

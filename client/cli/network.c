@@ -1,0 +1,63 @@
+// See network.h.
+#include "network.h"
+
+#include <fcntl.h>
+
+#include "output.h"
+
+// `status` has one handle for the cluster, and one for each group of each node.
+#define HANDLES     (1 + CONCLAVE_ENDPOINTS_MAX * CONCLAVE_GROUPS_MAX)
+#define DESCRIPTORS 1024 // new descriptors get the lowest free numbers
+
+bool network_check(const struct network *network) {
+    const struct conclave_dpdk_options *options = &network->options;
+    if (options->eal && !options->address) {
+        output_error("usage", "--eal needs --address, because a DPDK port has an IPv4 address of "
+                              "its own. Example: --address 10.0.0.9.");
+        return false;
+    }
+    if (!options->eal && (options->device || options->address || options->gateway)) {
+        output_error(
+            "usage",
+            "--device, --address and --gateway are for a DPDK port: add --eal, or leave them out.");
+        return false;
+    }
+    return true;
+}
+
+// DPDK opens its descriptors without O_CLOEXEC. The CMD of `lock` must not inherit them, or its
+// children could keep the device busy. It must still inherit those that our caller has opened.
+static enum conclave_status start_dpdk(struct network *network, char *error) {
+    bool was_open[DESCRIPTORS];
+    for (int fd = 0; fd < DESCRIPTORS; fd++) was_open[fd] = fcntl(fd, F_GETFD) >= 0;
+    network->options.handles = HANDLES;
+    network->options.yield = true;
+    enum conclave_status status = conclave_dpdk_start(&network->options, &network->dpdk, error);
+    for (int fd = 0; fd < DESCRIPTORS; fd++) {
+        if (!was_open[fd]) (void)fcntl(fd, F_SETFD, FD_CLOEXEC);
+    }
+    return status;
+}
+
+static enum conclave_status open_handle(struct network *network,
+                                        const struct conclave_options *options, conclave_t **handle,
+                                        char *error) {
+    if (!network->options.eal) return conclave_open(options, handle, error);
+    enum conclave_status status = network->dpdk ? CONCLAVE_OK : start_dpdk(network, error);
+    return status == CONCLAVE_OK ? conclave_dpdk_open(network->dpdk, options, handle, error)
+                                 : status;
+}
+
+enum exit_status network_open(struct network *network, const struct conclave_options *options,
+                              conclave_t **handle) {
+    char error[CONCLAVE_ERROR_BYTES];
+    enum conclave_status status = open_handle(network, options, handle, error);
+    if (status == CONCLAVE_OK) return EXIT_DONE;
+    output_error(conclave_status_name(status), "%s", error);
+    return exit_status_of(status);
+}
+
+void network_end(struct network *network) {
+    conclave_dpdk_stop(network->dpdk);
+    network->dpdk = NULL;
+}
