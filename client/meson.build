@@ -5,6 +5,7 @@ conclave_engine = static_library('conclave_engine',
   'engine/engine.c', 'engine/request.c', 'engine/send.c', 'engine/reply.c', 'engine/receive.c',
   'engine/session.c', 'engine/route.c', 'engine/seek.c', 'engine/round_trip.c', 'engine/lease.c',
   'engine/claim.c', 'engine/acquire_all.c', 'engine/grant.c', 'engine/watch.c', 'engine/call.c',
+  'engine/admit.c', 'engine/retry.c', 'engine/timers.c',
   include_directories: inc_public, dependencies: wire_dep)
 # For the simulator and the tests: the engine without the library.
 engine_dep = declare_dependency(link_with: conclave_engine, dependencies: wire_dep,

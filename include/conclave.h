@@ -176,8 +176,8 @@ struct conclave_options {
 // `error` contains a sentence. `error` has CONCLAVE_ERROR_BYTES bytes, or is NULL.
 enum conclave_status conclave_open(const struct conclave_options *options, conclave_t **handle,
                                    char *error);
-// Ends open operations with CONCLAVE_CLOSED and frees everything. Never waits: it sends at
-// most one packet, to close the session. Leases that are still open expire at the cluster after
+// Ends open operations with CONCLAVE_CLOSED and frees everything. Never waits: it only sends
+// a request to close each session. Leases that are still open expire at the cluster after
 // their TTL, and their locks with them. Don't call it from a callback. NULL is allowed.
 void conclave_close(conclave_t *handle);
 
@@ -213,6 +213,13 @@ void conclave_process(conclave_t *handle);
 // processes once, without waiting. It returns early if a signal arrives. Don't call it from a
 // callback.
 void conclave_pump(conclave_t *handle, uint32_t wait_ms);
+
+// Operations that share packets cost much less. So those that you start between these two calls are
+// sent together at the end. conclave_process(), conclave_pump() and blocking calls also end a
+// batch. You don't need one in callbacks, or for changes while 32 or more are in flight: the handle
+// gathers those by itself, until conclave_process() at the latest.
+void conclave_batch_begin(conclave_t *handle);
+void conclave_batch_end(conclave_t *handle);
 
 // ---------------------------------------------------------------- results of asynchronous calls
 

@@ -53,6 +53,7 @@ static void watch_lock(struct engine *engine, struct engine_claim *claim, uint64
     };
     claim->request = watch_ask(engine, &question, on_lock_changed, claim);
     claim->state = CLAIM_WATCHING;
+    claim_wake_at(claim, claim->wait_ends_ns);
 }
 
 static void on_lock_changed(void *context, const struct engine_result *answer) {
@@ -60,9 +61,9 @@ static void on_lock_changed(void *context, const struct engine_result *answer) {
     struct engine *engine = claim->engine;
     claim->request = NULL;
     claim->poll_ns = engine->now_ns;
+    claim_wake_at(claim, claim->poll_ns);
     if (answer->status != WIRE_OK) {
         claim->poll_ns += engine_jitter(engine, POLL_NS_FIRST);
-        engine_wake_at(engine, claim->poll_ns);
         return;
     }
     uint8_t last = 0;
@@ -131,13 +132,12 @@ static void request_all(struct engine *engine, struct engine_claim *claim, uint6
     };
     claim->state = CLAIM_REQUESTED;
     claim->request = request_create(engine, &call, false, on_all_answered, claim);
-    assert(claim->request);
 }
 
 void acquire_all_tick(struct engine *engine, struct engine_claim *claim) {
-    if (engine_is_due(engine, claim->wait_ends_ns)) {
+    if (claim_is_due(claim, claim->wait_ends_ns)) {
         claim_fail(engine, claim, WIRE_WAIT_TIMEOUT);
-    } else if (!claim->request && engine_is_due(engine, claim->poll_ns)) {
+    } else if (!claim->request && claim_is_due(claim, claim->poll_ns)) {
         engine_count(engine, ENGINE_COUNT_RETRIES_ALL);
         // The request may stay open until the wait is over, so that it survives a time without a
         // leader, as a place in a queue does.
@@ -194,12 +194,11 @@ uint16_t engine_acquire_all(struct engine *engine, uint64_t now_ns, const void *
         return request_finish_later(engine, &lost, done, context);
     }
     if (any_is_claimed(engine, list, length, lease)) return WIRE_BUSY;
-    struct engine_claim *claim = claim_new(engine, locks);
+    struct engine_claim *claim = claim_new(engine, NULL, locks, lease);
     if (!claim) return ENGINE_LIMIT;
     claim->wanted = engine_take_block(engine);
     claim->wanted_length = (uint16_t)length;
     memcpy(claim->wanted, list, length);
-    claim->lease = lease;
     claim->wait_ends_ns = bounded ? engine->now_ns + wait_ms * MS_NS : NEVER;
     claim->deadline_ns = time_add(claim->wait_ends_ns, engine->options.timeout_ns);
     claim->tries_once = wait_ms == 0;

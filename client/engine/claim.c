@@ -34,6 +34,11 @@ static void claim_finish(struct engine *engine, struct engine_claim *claim,
     if (claim->wanted) engine_free_block(engine, claim->wanted);
     claim->wanted = NULL;
     engine->owned--;
+    engine->claimed -= claim->lock_count ? claim->lock_count : 1;
+    timer_stop(&engine->claim_timers, &claim->timer);
+    list_remove(&claim->by_id);
+    list_remove(&claim->by_lease);
+    list_append(&engine->free_claims, &claim->by_name);
     if (done) done(context, &result);
 }
 
@@ -78,12 +83,13 @@ void claim_refused(struct engine *engine, struct engine_claim *claim,
 static void wait_for_event(struct engine *engine, struct engine_claim *claim) {
     claim->state = CLAIM_QUEUED;
     claim->poll_ns = engine->now_ns + engine_jitter(engine, claim->poll_interval_ns);
+    claim->poll_ns -= claim->poll_ns % POLL_NS_STEP;
     claim->poll_interval_ns *= 2;
     if (claim->poll_interval_ns > POLL_NS_MAX) claim->poll_interval_ns = POLL_NS_MAX;
     // Poll once more just after the wait should have ended.
     uint64_t after_ns = time_add(claim->wait_ends_ns, 10 * MS_NS);
     if (engine->now_ns < after_ns && claim->poll_ns > after_ns) claim->poll_ns = after_ns;
-    engine_wake_at(engine, claim->poll_ns);
+    claim_wake_at(claim, claim->poll_ns);
 }
 
 // Sends WIRE_OP_CLAIM or WIRE_OP_CANCEL for this claim.
@@ -99,7 +105,6 @@ static void send_about_claim(struct engine *engine, struct engine_claim *claim, 
     };
     if (claim->request) request_cancel(engine, claim->request);
     claim->request = request_create(engine, &call, false, done, claim);
-    assert(claim->request); // a slot is set aside for each of the caller's operations
 }
 
 static void on_polled(void *context, const struct engine_result *result) {
@@ -141,10 +146,12 @@ void claim_queued(struct engine *engine, struct engine_claim *claim,
                   const struct engine_result *answer) {
     claim->session = answer->session;
     claim->id = answer->queued_claim;
+    list_append(hash_bucket(&engine->claims_by_id, claim->id), &claim->by_id);
     claim->poll_interval_ns = POLL_NS_FIRST;
     wait_for_event(engine, claim);
     // The first copy of a repeated request may have been queued, and even granted, some time ago.
     if (answer->attempts > 1) claim->poll_ns = engine->now_ns;
+    claim_wake_at(claim, engine->now_ns); // it may have been cancelled meanwhile
 }
 
 static void on_answered(void *context, const struct engine_result *result) {
@@ -171,39 +178,47 @@ static bool claim_wants(const struct engine_claim *claim, const struct engine_na
     return false;
 }
 
-struct engine_claim *claim_for(const struct engine *engine, const struct engine_name *name,
-                               uint64_t lease) {
-    for (uint32_t i = 0; i < engine->claims_used; i++) {
-        struct engine_claim *claim = &engine->claims[i];
-        if (claim->state != CLAIM_FREE && claim->lease == lease && claim_wants(claim, name))
-            return claim;
+// name NULL: for claims of several locks.
+static struct list *name_bucket(const struct engine *engine, const struct engine_name *name,
+                                uint64_t lease) {
+    return hash_bucket(&engine->claims_by_name,
+                       lease + (name ? text_hash(name->text, name->length) : 0));
+}
+
+static struct engine_claim *find_in(const struct list *bucket, const struct engine_name *name,
+                                    uint64_t lease) {
+    EACH(engine_claim, claim, bucket, by_name) {
+        if (claim->lease == lease && claim_wants(claim, name)) return claim;
     }
     return NULL;
 }
 
-// Will there be slots for all grants if all claims are granted?
-static bool grants_have_room(const struct engine *engine, uint32_t locks) {
-    uint32_t used = grant_count(engine) + locks;
-    for (uint32_t i = 0; i < engine->claims_used; i++) {
-        const struct engine_claim *claim = &engine->claims[i];
-        if (claim->state != CLAIM_FREE) used += claim->lock_count ? claim->lock_count : 1;
-    }
-    return used <= engine->options.locks;
+struct engine_claim *claim_for(const struct engine *engine, const struct engine_name *name,
+                               uint64_t lease) {
+    struct engine_claim *claim = find_in(name_bucket(engine, name, lease), name, lease);
+    return claim ? claim : find_in(name_bucket(engine, NULL, lease), name, lease);
 }
 
-struct engine_claim *claim_new(struct engine *engine, uint32_t locks) {
-    if (engine->owned >= engine->options.operations || !grants_have_room(engine, locks)) {
+struct engine_claim *claim_new(struct engine *engine, const struct engine_name *name,
+                               uint32_t locks, uint64_t lease) {
+    // There must be slots for all grants if all claims are granted.
+    if (engine->owned >= engine->options.operations ||
+        engine->claimed + locks > engine->free_grants.count) {
         engine_count(engine, ENGINE_COUNT_LIMIT);
         return NULL;
     }
-    struct engine_claim *claim = engine->claims;
-    while (claim->state != CLAIM_FREE) claim++;
-    if (claim == engine->claims + engine->claims_used) engine->claims_used++;
+    struct engine_claim *claim = OBJECT_OF(list_pop(&engine->free_claims), engine_claim, by_name);
+    assert(claim); // there is one for each operation of the caller
     memset(claim, 0, offsetof(struct engine_claim, name));
     claim->state = CLAIM_REQUESTED;
-    claim->lock_count = locks > 1 ? (uint8_t)locks : 0;
+    claim->lock_count = name ? 0 : (uint8_t)locks;
+    claim->lease = lease;
     claim->engine = engine;
+    if (name) name_set(&claim->name, name->space, name->text, name->length);
+    list_append(name_bucket(engine, name, lease), &claim->by_name);
+    list_append(hash_bucket(&engine->claims_by_lease, lease), &claim->by_lease);
     engine->owned++;
+    engine->claimed += locks;
     return claim;
 }
 
@@ -255,7 +270,6 @@ static void request_claim(struct engine *engine, struct engine_claim *claim,
         .wait_ms = options->wait_ms,
     };
     claim->request = request_create(engine, &call, false, on_answered, claim);
-    assert(claim->request);
 }
 
 uint16_t engine_acquire(struct engine *engine, uint64_t now_ns,
@@ -275,11 +289,9 @@ uint16_t engine_acquire(struct engine *engine, uint64_t now_ns,
     bool kept = engine_lease_remaining_ns(engine, engine->now_ns, options->lease) > 0;
     if (grant && kept) return acquire_again(engine, options, grant, done, context);
     if (claim_for(engine, &name, options->lease)) return WIRE_BUSY;
-    struct engine_claim *claim = claim_new(engine, 1);
+    struct engine_claim *claim = claim_new(engine, &name, 1, options->lease);
     if (!claim) return ENGINE_LIMIT;
-    claim->name = name;
     claim->mode = options->mode;
-    claim->lease = options->lease;
     claim->wait_ends_ns =
         options->wait_ms == WIRE_WAIT_FOREVER ? NEVER : engine->now_ns + options->wait_ms * MS_NS;
     claim->deadline_ns = time_add(claim->wait_ends_ns, engine->options.timeout_ns);
@@ -298,7 +310,7 @@ uint16_t engine_cancel(struct engine *engine, uint64_t now_ns, uint8_t space, co
     struct engine_claim *claim = claim_for(engine, &key, lease);
     if (!claim) return WIRE_NOT_FOUND;
     claim->cancelled = true;
-    engine_wake_at(engine, engine->now_ns);
+    claim_wake_at(claim, engine->now_ns);
     return WIRE_OK;
 }
 
@@ -310,8 +322,7 @@ static bool claim_is_queued(const struct engine_claim *claim) {
 }
 
 bool claim_event(struct engine *engine, const struct wire_event *event) {
-    for (uint32_t i = 0; i < engine->claims_used; i++) {
-        struct engine_claim *claim = &engine->claims[i];
+    EACH(engine_claim, claim, hash_bucket(&engine->claims_by_id, event->claim), by_id) {
         if (!claim_is_queued(claim) || claim->id != event->claim) continue;
         if (claim->lease != event->lease || claim->session != event->session) continue;
         struct engine_result result = {
@@ -342,42 +353,45 @@ bool claim_event(struct engine *engine, const struct wire_event *event) {
 }
 
 void claim_leader_changed(struct engine *engine) {
-    for (uint32_t i = 0; i < engine->claims_used; i++) {
+    for (uint32_t i = 0; i < engine->options.operations; i++) {
         struct engine_claim *claim = &engine->claims[i];
         if (claim->state != CLAIM_QUEUED) continue;
         claim->poll_interval_ns = POLL_NS_FIRST;
         claim->poll_ns = engine->now_ns;
+        claim_wake_at(claim, claim->poll_ns);
     }
 }
 
 void claim_lease_closing(struct engine *engine, uint64_t lease) {
-    for (uint32_t i = 0; i < engine->claims_used; i++) {
-        struct engine_claim *claim = &engine->claims[i];
-        if (claim->state != CLAIM_FREE && claim->lease == lease) claim->lease_closing = true;
+    EACH(engine_claim, claim, hash_bucket(&engine->claims_by_lease, lease), by_lease) {
+        if (claim->lease == lease) claim->lease_closing = true;
     }
 }
 
 void claim_fail_lease(struct engine *engine, uint64_t lease, uint16_t status) {
-    for (uint32_t i = 0; i < engine->claims_used; i++) {
-        struct engine_claim *claim = &engine->claims[i];
-        if (claim->state != CLAIM_FREE && claim->lease == lease) claim_fail(engine, claim, status);
+    struct list failing = {0}; // the callbacks may change the bucket
+    EACH(engine_claim, claim, hash_bucket(&engine->claims_by_lease, lease), by_lease) {
+        if (claim->lease == lease) list_append(&failing, &claim->by_lease);
     }
+    while (failing.first)
+        claim_fail(engine, OBJECT_OF(failing.first, engine_claim, by_lease), status);
 }
 
 void claim_close_all(struct engine *engine) {
-    for (uint32_t i = 0; i < engine->claims_used; i++) {
+    for (uint32_t i = 0; i < engine->options.operations; i++) {
         if (engine->claims[i].state != CLAIM_FREE)
             claim_fail(engine, &engine->claims[i], ENGINE_CLOSED);
     }
 }
 
 void claim_abandon_all(struct engine *engine) {
-    for (uint32_t i = 0; i < engine->claims_used; i++) {
+    for (uint32_t i = 0; i < engine->options.operations; i++) {
         struct engine_claim *claim = &engine->claims[i];
         if (claim->state == CLAIM_FREE) continue;
         if (claim->request) request_cancel(engine, claim->request);
         claim->request = NULL;
         claim->state = CLAIM_ABANDONED;
+        claim_wake_at(claim, engine->now_ns);
     }
 }
 
@@ -397,24 +411,22 @@ static void cancel_claim(struct engine *engine, struct engine_claim *claim) {
     }
     send_about_claim(engine, claim, WIRE_OP_CANCEL, on_cancelled);
     claim->state = CLAIM_CANCELLING;
+    claim_wake_at(claim, claim->deadline_ns);
 }
 
-void claim_tick(struct engine *engine) {
-    for (uint32_t i = 0; i < engine->claims_used; i++) {
-        struct engine_claim *claim = &engine->claims[i];
-        if (claim->state == CLAIM_FREE) continue;
-        if (claim->state == CLAIM_ABANDONED) {
-            claim_fail(engine, claim, WIRE_UNKNOWN);
-        } else if (can_cancel(claim)) {
-            cancel_claim(engine, claim);
-        } else if (claim->state == CLAIM_WATCHING) {
-            acquire_all_tick(engine, claim);
-        } else if (claim_is_queued(claim) && engine_is_due(engine, claim->deadline_ns)) {
-            claim_fail(engine, claim, WIRE_UNKNOWN);
-        } else if (claim->state == CLAIM_QUEUED && engine_is_due(engine, claim->poll_ns)) {
-            send_about_claim(engine, claim, WIRE_OP_CLAIM, on_polled);
-            claim->state = CLAIM_POLLING;
-            engine_count(engine, ENGINE_COUNT_POLLS);
-        }
+void claim_tick(struct engine *engine, struct timer *timer) {
+    struct engine_claim *claim = OBJECT_OF(timer, engine_claim, timer);
+    if (claim->state == CLAIM_ABANDONED) {
+        claim_fail(engine, claim, WIRE_UNKNOWN);
+    } else if (can_cancel(claim)) {
+        cancel_claim(engine, claim);
+    } else if (claim->state == CLAIM_WATCHING) {
+        acquire_all_tick(engine, claim);
+    } else if (claim_is_queued(claim) && claim_is_due(claim, claim->deadline_ns)) {
+        claim_fail(engine, claim, WIRE_UNKNOWN);
+    } else if (claim->state == CLAIM_QUEUED && claim_is_due(claim, claim->poll_ns)) {
+        send_about_claim(engine, claim, WIRE_OP_CLAIM, on_polled);
+        claim->state = CLAIM_POLLING;
+        engine_count(engine, ENGINE_COUNT_POLLS);
     }
 }

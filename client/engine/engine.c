@@ -8,26 +8,77 @@
 #include "conclave_random.h"
 #include "engine_internal.h"
 
-static uint32_t request_slots(const struct engine_options *options) {
-    // One for each operation of the caller, lease and watch. One for seek.c. Two that open the
-    // session and ask for the cluster's id.
-    return options->operations + options->leases + options->watches + GRANT_CHECKS_MAX + 1 +
-           REQUEST_FIRST;
+struct layout {
+    uint8_t *memory; // NULL: only count the bytes
+    size_t bytes;
+};
+
+static void *take_array(struct layout *layout, size_t count, size_t size) {
+    void *array = layout->memory ? layout->memory + layout->bytes : NULL;
+    layout->bytes += (count * size + 63u) & ~(size_t)63u;
+    return array;
 }
 
-static size_t round_up(size_t bytes) {
-    return (bytes + 63u) & ~(size_t)63u;
+static struct hash_table take_hash_table(struct layout *layout, uint32_t objects) {
+    return (struct hash_table){take_array(layout, objects + 1, sizeof(struct list)), objects + 1};
+}
+
+static struct timers take_timers(struct layout *layout, uint32_t objects) {
+    return (struct timers){.heap = take_array(layout, objects + 1, sizeof(struct timer_entry))};
+}
+
+// Places all tables in the memory behind the engine. Returns the blocks for values.
+static uint8_t *place_tables(struct engine *engine, struct layout *layout) {
+    const struct engine_options *options = &engine->options;
+    uint32_t sessions = 1 + options->more_sessions;
+    // One for each operation of the caller, lease, watch, session and check of a grant. Two more
+    // ask for the leader and for the cluster's id.
+    engine->request_count =
+        options->operations + options->leases + options->watches + sessions + GRANT_CHECKS_MAX + 2;
+    (void)take_array(layout, 1, sizeof *engine);
+    engine->sessions = take_array(layout, sessions, sizeof *engine->sessions);
+    engine->requests = take_array(layout, engine->request_count, sizeof *engine->requests);
+    engine->open_requests = take_hash_table(layout, engine->request_count);
+    engine->releases = take_hash_table(layout, options->operations);
+    engine->request_timers = take_timers(layout, engine->request_count);
+    engine->claims = take_array(layout, options->operations, sizeof *engine->claims);
+    engine->claims_by_name = take_hash_table(layout, options->operations);
+    engine->claims_by_lease = take_hash_table(layout, options->operations);
+    engine->claims_by_id = take_hash_table(layout, options->operations);
+    engine->claim_timers = take_timers(layout, options->operations);
+    engine->grants = take_array(layout, options->locks, sizeof *engine->grants);
+    engine->grants_by_name = take_hash_table(layout, options->locks);
+    engine->grants_by_lease = take_hash_table(layout, options->leases);
+    engine->leases = take_array(layout, options->leases, sizeof *engine->leases);
+    engine->leases_by_id = take_hash_table(layout, options->leases);
+    engine->lease_timers = take_timers(layout, options->leases);
+    engine->lost = take_array(layout, options->leases, LOST_PER_LEASE * sizeof *engine->lost);
+    engine->watches = take_array(layout, options->watches, sizeof *engine->watches);
+    engine->watch_timers = take_timers(layout, options->watches);
+    return take_array(layout, options->operations, WIRE_VALUE_MAX);
+}
+
+static void list_free_slots(struct engine *engine, uint8_t *blocks) {
+    const struct engine_options *options = &engine->options;
+    for (uint32_t i = engine->request_count; i-- > 0;)
+        list_append(&engine->free_requests, &engine->requests[i].queue);
+    for (uint32_t i = options->operations; i-- > 0;) {
+        list_append(&engine->free_claims, &engine->claims[i].by_name);
+        engine_free_block(engine, blocks + (size_t)i * WIRE_VALUE_MAX);
+    }
+    for (uint32_t i = options->locks; i-- > 0;)
+        list_append(&engine->free_grants, &engine->grants[i].by_name);
+    for (uint32_t i = options->leases; i-- > 0;)
+        list_append(&engine->free_leases, &engine->leases[i].by_id);
+    for (uint32_t i = options->more_sessions; i > 0; i--)
+        list_append(&engine->more_sessions.unused, &engine->sessions[i].link);
 }
 
 size_t engine_bytes(const struct engine_options *options) {
-    return round_up(sizeof(struct engine)) +
-           round_up(request_slots(options) * sizeof(struct engine_request)) +
-           round_up(options->operations * sizeof(struct engine_claim)) +
-           round_up(options->locks * sizeof(struct engine_grant)) +
-           round_up(options->leases * sizeof(struct engine_lease)) +
-           round_up(options->watches * sizeof(struct engine_watch)) +
-           round_up(LOST_PER_LEASE * options->leases * sizeof(uint64_t)) +
-           (size_t)options->operations * WIRE_VALUE_MAX;
+    struct engine engine = {.options = *options};
+    struct layout layout = {0};
+    (void)place_tables(&engine, &layout);
+    return layout.bytes;
 }
 
 struct engine *engine_create(void *memory, const struct engine_options *options, uint64_t now_ns) {
@@ -37,29 +88,16 @@ struct engine *engine_create(void *memory, const struct engine_options *options,
     assert(options->leases <= ENGINE_LEASES_MAX && options->locks <= ENGINE_LOCKS_MAX);
     assert(options->watches <= ENGINE_WATCHES_MAX);
     assert(options->timeout_ns > 0);
+    assert(options->more_sessions <= ENGINE_OPERATIONS_MAX &&
+           options->window <= WIRE_SESSION_WINDOW);
     struct engine *engine = memory;
-    uint8_t *next = (uint8_t *)memory + round_up(sizeof *engine);
     engine->options = *options;
-    engine->requests = (struct engine_request *)(void *)next;
-    engine->request_count = request_slots(options);
-    next += round_up(engine->request_count * sizeof *engine->requests);
-    engine->claims = (struct engine_claim *)(void *)next;
-    next += round_up(options->operations * sizeof *engine->claims);
-    engine->grants = (struct engine_grant *)(void *)next;
-    next += round_up(options->locks * sizeof *engine->grants);
-    engine->leases = (struct engine_lease *)(void *)next;
-    next += round_up(options->leases * sizeof *engine->leases);
-    engine->watches = (struct engine_watch *)(void *)next;
-    next += round_up(options->watches * sizeof *engine->watches);
-    engine->lost = (uint64_t *)(void *)next;
-    next += round_up(LOST_PER_LEASE * options->leases * sizeof *engine->lost);
-    for (uint32_t i = 0; i < options->operations; i++) {
-        engine_free_block(engine, next + (size_t)i * WIRE_VALUE_MAX);
-    }
+    if (options->window == 0) engine->options.window = WIRE_SESSION_WINDOW;
+    list_free_slots(engine, place_tables(engine, &(struct layout){.memory = memory}));
 
     engine->now_ns = now_ns;
     engine->random = options->seed;
-    engine->used = REQUEST_FIRST;
+    engine->sessions->nonce = options->nonce;
     // Replies to an earlier client with the same address must not match these requests.
     engine->read_sequence = engine_random(engine) >> 1;
     for (uint32_t i = 0; i < options->endpoint_count; i++) {
@@ -112,19 +150,35 @@ void engine_advance(struct engine *engine, uint64_t now_ns) {
     if (now_ns > engine->now_ns) engine->now_ns = now_ns;
 }
 
+// Callbacks may set timers that are due at once. The limit keeps them from doing so for ever.
+static inline void fire_timers(struct engine *engine, struct timers *timers,
+                               void (*tick)(struct engine *, struct timer *)) {
+    for (uint32_t left = timers->count; left > 0 && timers_next_ns(timers) <= engine->now_ns;
+         left--)
+        tick(engine, timers_take_next(timers));
+}
+
 void engine_tick(struct engine *engine, uint64_t now_ns) {
     engine_advance(engine, now_ns);
     engine->wake_ns = NEVER; // from here on engine_is_due() finds the next time again
-    lease_tick(engine);      // first: see the top of this file
-    grant_tick(engine);
-    claim_tick(engine);
-    watch_tick(engine);
+    fire_timers(engine, &engine->lease_timers, lease_tick); // first: see the top of this file
+    if (engine->suspects.first) grant_tick(engine);
+    fire_timers(engine, &engine->claim_timers, claim_tick);
+    fire_timers(engine, &engine->watch_timers, watch_tick);
     seek_tick(engine);
-    request_tick(engine);
+    fire_timers(engine, &engine->request_timers, request_tick);
+    if (engine->finished.first) request_report_finished(engine);
+}
+
+static uint64_t earlier(uint64_t time_ns, const struct timers *timers) {
+    return timers_next_ns(timers) < time_ns ? timers_next_ns(timers) : time_ns;
 }
 
 uint64_t engine_next_timeout(const struct engine *engine) {
-    return engine->wake_ns;
+    uint64_t next_ns = earlier(engine->wake_ns, &engine->lease_timers);
+    next_ns = earlier(next_ns, &engine->claim_timers);
+    next_ns = earlier(next_ns, &engine->watch_timers);
+    return earlier(next_ns, &engine->request_timers);
 }
 
 uint64_t engine_cluster(const struct engine *engine) {
@@ -140,7 +194,7 @@ void engine_learn_cluster(struct engine *engine) {
     engine->learn_requested = true;
 }
 uint64_t engine_session(const struct engine *engine) {
-    return engine->session;
+    return engine->sessions->id;
 }
 uint64_t engine_leader(const struct engine *engine) {
     return engine->endpoints[engine->leader].address;
@@ -241,6 +295,8 @@ const char *engine_counter_name(uint32_t counter) {
         [ENGINE_COUNT_KEEPALIVES] = "keepalives",
         [ENGINE_COUNT_KEEPALIVES_FAILED] = "keepalives_failed",
         [ENGINE_COUNT_LEASES_LOST] = "leases_lost",
+        [ENGINE_COUNT_SESSIONS_REFUSED] = "sessions_refused",
+        [ENGINE_COUNT_RETRIES_HELD] = "retries_held",
     };
     static_assert(sizeof names / sizeof *names == ENGINE_COUNTERS, "every counter has a name");
     return counter < ENGINE_COUNTERS ? names[counter] : NULL;

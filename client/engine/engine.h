@@ -6,9 +6,10 @@
 //
 // Exactly once: a logged operation gets a session and a sequence number when it is first sent, and
 // every retry repeats them. The cluster executes it once. It stores the replies to the last
-// WIRE_SESSION_WINDOW sequence numbers of a session, so the engine never has more of them open. If
-// no reply arrives before the deadline, the status is WIRE_UNKNOWN if the operation was ever sent,
-// and ENGINE_TIMEOUT if it was not: then nothing has happened. Reads can be repeated freely.
+// WIRE_SESSION_WINDOW sequence numbers of a session, so the engine never has more of them open, and
+// opens more sessions for more operations. If no reply arrives before the deadline, the status is
+// WIRE_UNKNOWN if the operation was ever sent, and ENGINE_TIMEOUT if it was not: then nothing has
+// happened. Reads can be repeated freely.
 //
 // How to drive the engine: call engine_tick(), and then engine_send() until it returns false, after
 // every start of an operation, after every datagram received, and when engine_next_timeout() has
@@ -60,11 +61,13 @@ struct engine_options {
     // copies of this process would otherwise open the same one. NULL: the engine derives nonces
     // from `nonce`.
     uint64_t (*draw_random)(void *context);
-    uint64_t timeout_ns; // of an operation
-    uint32_t operations; // limit: open operations of the caller
-    uint32_t leases;     // limit: leases that the engine renews
-    uint32_t locks;      // limit: locks and leaderships that the caller holds or waits for
-    uint32_t watches;    // limit: open watches
+    uint64_t timeout_ns;    // of an operation
+    uint32_t operations;    // limit: open operations of the caller
+    uint32_t leases;        // limit: leases that the engine renews
+    uint32_t locks;         // limit: locks and leaderships that the caller holds or waits for
+    uint32_t watches;       // limit: open watches
+    uint32_t more_sessions; // limit: sessions beside the first one
+    uint32_t window;        // limit: open sequence numbers of a session; 0: WIRE_SESSION_WINDOW
     engine_notice_fn notice;
     engine_taken_fn taken;
     void *context; // for draw_random, notice and taken
@@ -120,10 +123,10 @@ size_t engine_bytes(const struct engine_options *options);
 struct engine *engine_create(void *memory, const struct engine_options *options, uint64_t now_ns);
 // Ends everything that is open with ENGINE_CLOSED. Nothing can be started afterwards.
 void engine_close(struct engine *engine);
-// To be called before engine_close(): closes the session, so that the cluster has room for another
-// one. Send the datagram once, and don't wait for a reply. If it is lost, or if the cluster runs
-// the first release, the session ends when it has been idle for long enough. False: there is
-// nothing to send.
+// To be called before engine_close(), until it returns false: closes the sessions, so that the
+// cluster has room for others. Send each datagram once, and don't wait for a reply. If it is lost,
+// or if the cluster runs the first release, its sessions end when they have been idle for long
+// enough.
 bool engine_close_session(struct engine *engine, struct engine_datagram *datagram);
 // To be called in a child process after fork(): session.c explains what happens to the parent's
 // leases and requests.
@@ -248,6 +251,10 @@ void engine_receive(struct engine *engine, uint64_t now_ns, uint64_t from, const
 void engine_tick(struct engine *engine, uint64_t now_ns);
 // Fills in the next datagram to send. False: there is none at present.
 bool engine_send(struct engine *engine, uint64_t now_ns, struct engine_datagram *datagram);
+// May be called after the start of an operation. True: so many changes are in flight that the new
+// one should share a datagram with those that follow. The caller then need not call engine_send()
+// now, and engine_next_timeout() has come.
+bool engine_postpone_send(struct engine *engine);
 // The time of the next work for engine_tick() or engine_send(), once engine_send() has returned
 // false. It may be in the past: then there is work now. UINT64_MAX: there is no work until the
 // caller starts something.
@@ -260,7 +267,7 @@ uint32_t engine_groups(const struct engine *engine);  // number of groups; 0: no
 uint32_t engine_group(const struct engine *engine);   // valid once engine_groups() is not 0
 // Asks for the cluster's id and number of groups now, even if no operation needs them yet.
 void engine_learn_cluster(struct engine *engine);
-uint64_t engine_session(const struct engine *engine); // 0: none
+uint64_t engine_session(const struct engine *engine); // the first one; 0: none
 uint64_t engine_leader(const struct engine *engine);  // the endpoint that gets requests at present
 // A sentence that says why nothing goes forward, or which table of the cluster was full. NULL:
 // there is no problem.
@@ -308,6 +315,8 @@ enum engine_counter {
     ENGINE_COUNT_KEEPALIVES,
     ENGINE_COUNT_KEEPALIVES_FAILED,
     ENGINE_COUNT_LEASES_LOST,
+    ENGINE_COUNT_SESSIONS_REFUSED, // further sessions that could not be opened
+    ENGINE_COUNT_RETRIES_HELD,     // held back, because enough other requests are being repeated
     ENGINE_COUNTERS
 };
 uint64_t engine_counter(const struct engine *engine, enum engine_counter counter);

@@ -3,7 +3,9 @@
 //   engine.c   create, close and tick the engine; counters and messages
 //
 //   requests   request.c      an operation, from its start to its callback
-//              send.c         which requests may be sent now, and the datagrams that carry them
+//              admit.c        which requests may be sent for the first time
+//              retry.c        when they are sent again
+//              send.c         the datagrams that carry them
 //              reply.c        replies to open requests
 //              receive.c      datagrams from the network
 //              session.c      sessions, and what happens after fork() and in cloned machines
@@ -19,288 +21,23 @@
 //              watch.c        watches
 //              call.c         which requests are valid
 //
-// Each table is an array that is searched from its beginning. A client has tens of operations open,
-// not thousands, so this is cheaper than maintaining lists.
+// A client may have thousands of operations open, and those that wait must cost nothing. So objects
+// are found through queues and hash tables (list.h). Only rare events, such as a new leader or a
+// lost session, visit all of them.
 //
-// Timers: code that tests whether a time has come calls engine_is_due(). If it has not come yet,
-// engine_is_due() remembers the earliest of these times, and engine_next_timeout() returns it. So
-// each timer is written only once. engine_tick() and engine_send() repeat all tests. Other code
-// that sets a timer, for example a callback, calls engine_wake_at(). It may name a time that is too
-// early.
+// Timers: each request, claim, lease and watch has one (timers.h). When it fires, the object's
+// *_tick() function tests all its times with timer_is_due(), which sets the timer to the earliest
+// one that has not come yet. Other code that changes such a time calls timer_wake_at(). It may name
+// a time that is too early. engine_is_due() and engine_wake_at() do the same for the times of the
+// engine itself, which engine_tick() and engine_send() test.
 #ifndef CONCLAVE_CLIENT_ENGINE_INTERNAL_H
 #define CONCLAVE_CLIENT_ENGINE_INTERNAL_H
 
 #include <assert.h>
 #include <string.h>
 
-#include "engine.h"
+#include "engine_state.h"
 #include "operations.h"
-#include "wire.h"
-
-#define MS_NS (1000ull * 1000ull)
-#define NEVER UINT64_MAX
-
-// ---------------------------------------------------------------- nodes
-
-// Nodes that the engine knows only from hints of other nodes, beside the configured ones.
-#define ROUTE_HINTED_MAX 9u
-#define ROUTE_MAX        (ENGINE_ENDPOINTS_MAX + ROUTE_HINTED_MAX)
-// After this many unanswered datagrams to the known leader, the engine tries another node. One may
-// just be a lost packet. If no leader is known yet, one is enough.
-#define ROUTE_SILENT 2u
-
-struct engine_endpoint {
-    uint64_t address;
-    uint64_t heard_ns;
-    uint64_t silence_ns; // when `silent` was last raised
-    uint32_t silent;     // unanswered datagrams in a row
-};
-
-// ---------------------------------------------------------------- requests
-
-// The engine sends a request again after the measured round trip, and then doubles the time.
-#define RETRY_NS_FIRST (100ull * MS_NS) // before anything was measured
-#define RETRY_NS_MIN   (20ull * MS_NS)
-#define RETRY_NS_MAX   (1000ull * MS_NS)
-// The engine follows this many redirections at once. Later ones wait, because two nodes may name
-// each other as the leader.
-#define REDIRECTS_AT_ONCE 2u
-#define REDIRECT_NS       (10ull * MS_NS)
-#define REDIRECT_NS_MAX   (250ull * MS_NS)
-// After WIRE_BUSY the engine waits for a quarter of the time since the first attempt, within these
-// limits. So a short overload does not cause a long pause.
-#define BUSY_NS     (2ull * MS_NS)
-#define BUSY_NS_MAX (500ull * MS_NS)
-// The engine polls a queued claim at these intervals, because the event that grants it may be lost.
-#define POLL_NS_FIRST (100ull * MS_NS)
-#define POLL_NS_MAX   (1000ull * MS_NS)
-// The cluster keeps a session for at least a minute after its last request (machine.h). So a
-// request that was sent once, less than half a minute ago, and got WIRE_NO_SESSION was never
-// executed.
-#define SESSION_SURE_NS (30000ull * MS_NS)
-
-enum request_state {
-    REQUEST_FREE = 0,
-    REQUEST_FINISHED, // the result is known; the next tick reports it
-    REQUEST_WAITING,  // for the cluster's id, a session, or room in its window; not sent yet
-    REQUEST_OPEN,     // sent, or to be sent now; has its sequence number
-};
-
-struct engine_request {
-    uint8_t state; // enum request_state
-    bool urgent;
-    bool owned;       // belongs to the caller: counts towards engine_options.operations
-    bool awaiting;    // nothing has come back since it was last sent
-    bool window_full; // has waited for the session's window, and was counted
-    uint32_t attempts;
-    uint32_t redirects;
-    uint32_t endpoint; // the node that must answer; ROUTE_MAX: the leader
-    uint32_t target;   // the node to which it was last sent
-    uint64_t order;    // rises with each request that is started
-    uint64_t deadline_ns;
-    uint64_t next_ns; // not to be sent, or sent again, before this time
-    uint64_t first_sent_ns;
-    uint64_t last_sent_ns;
-    uint64_t silent_ns; // when it was first sent to `target` without any reply since
-    engine_done_fn done;
-    void *context;
-    const void *value;           // wire.value_length bytes
-    void *block;                 // contains the value; NULL: no value, or not the request's own
-    struct engine_result result; // REQUEST_FINISHED
-    struct wire_request wire;    // `head` is filled in when it is sent
-    char name[WIRE_NAME_MAX];
-};
-
-// ---------------------------------------------------------------- locks and elections
-
-struct engine_name {
-    uint8_t space; // enum wire_space
-    uint8_t length;
-    char text[WIRE_NAME_MAX];
-};
-
-enum claim_state {
-    CLAIM_FREE = 0,
-    CLAIM_REQUESTED,
-    CLAIM_QUEUED,
-    CLAIM_POLLING,
-    CLAIM_CANCELLING,
-    CLAIM_WATCHING,  // several locks, old cluster: watches the lock that another client holds
-    CLAIM_ABANDONED, // belongs to the parent process; the next tick reports this
-};
-
-// A lock or leadership that the caller waits for. It becomes a grant, or ends.
-struct engine_claim {
-    uint8_t state;         // enum claim_state
-    uint8_t mode;          // enum wire_mode; in an election enum wire_policy
-    bool lease_closing;    // its lease is being revoked, so a grant that still arrives is void
-    bool cancelled;        // by the caller; the cluster has not confirmed it yet
-    bool tries_once;       // several locks: the caller does not want to wait
-    bool tries_repeatedly; // several locks: the cluster is too old to queue for them
-    uint8_t lock_count;    // several locks: how many, in `wanted`. 0: one, in `name`
-    uint8_t blocking;      // several locks: position of the last one that another client held
-    uint16_t wanted_length;
-    void *wanted;                   // struct wire_wanted[], in a block
-    struct engine_request *request; // NULL while CLAIM_QUEUED
-    uint64_t lease;
-    uint64_t session;      // of the request
-    uint64_t id;           // as the cluster calls this claim
-    uint64_t wait_ends_ns; // when the cluster should have ended the wait; may be NEVER
-    uint64_t deadline_ns;  // when the engine no longer expects an answer; may be NEVER
-    uint64_t poll_ns;
-    uint64_t poll_interval_ns;
-    engine_done_fn done;
-    void *context;
-    struct engine *engine;
-    struct engine_name name;
-};
-
-// When the engine suspects that grants were taken away, it asks the cluster for this many at once.
-#define GRANT_CHECKS_MAX 8u
-
-struct engine_grant {    // a lock or leadership that the caller holds
-    uint32_t depth;      // how often the caller has acquired it; 0: this slot is free
-    uint8_t mode;        // as in engine_claim
-    bool suspect;        // it may have been taken away: ask the cluster
-    bool one_of_several; // acquired with others, so an event does not say which of them it means
-    struct engine_request *check; // asks the cluster; or NULL
-    uint64_t lease;
-    uint64_t claim;
-    uint64_t token;
-    struct engine *engine;
-    struct engine_name name;
-};
-
-// ---------------------------------------------------------------- leases
-
-enum lease_state { LEASE_FREE = 0, LEASE_OPENING, LEASE_KEPT };
-// The engine remembers the ids of this many lost leases.
-#define LOST_PER_LEASE         8u
-#define LEASE_LOST_MAX(engine) (LOST_PER_LEASE * (engine)->options.leases)
-
-struct engine_lease {
-    uint8_t state; // enum lease_state
-    uint64_t id;   // 0 until it is granted
-    uint64_t ttl_ms;
-    uint64_t margin_ms; // 0: default
-    uint64_t deadline_ns;
-    uint64_t renew_ns;
-    uint64_t taken;                 // the cluster's count of grants taken from this lease
-    uint64_t taken_index;           // log index at which that count is last known to have risen
-    struct engine_request *renewal; // the open keepalive, or NULL
-    conclave_lost_fn lost;
-    void *lost_context;
-    engine_done_fn done; // while LEASE_OPENING
-    void *context;
-    struct engine *engine;
-};
-
-// ---------------------------------------------------------------- watches
-
-enum watch_state {
-    WATCH_FREE = 0,
-    WATCH_READING,  // asks for the present revision ...
-    WATCH_LOCATING, // ... and then for the revision at the time when the watch was opened
-    WATCH_RUNNING,
-    WATCH_CHECKING, // a node has not reached our revision yet: has the leader?
-};
-
-struct engine_watch {
-    uint8_t state; // enum watch_state
-    bool prefix;
-    uint8_t locate_attempts;
-    uint8_t compacted; // nodes that no longer have the next event, since one of them said so first
-    uint32_t endpoint; // the node asked last
-    uint64_t id;
-    uint64_t revision; // position of the next event: this revision or later ...
-    uint64_t number;   // ... and this number in it, or later
-    uint64_t oldest;   // the oldest revision that some node still has
-    uint64_t ask_ns;   // not before
-    uint64_t opened_ns;
-    uint64_t known_revision;        // the newest one that the engine knew when the watch was opened
-    struct engine_request *request; // or NULL
-    engine_event_fn on_event;
-    engine_watch_end_fn on_end;
-    void *context;
-    struct engine *engine;
-    struct engine_name name;
-};
-
-// ---------------------------------------------------------------- the engine
-
-enum engine_trouble {
-    TROUBLE_NONE = 0,
-    TROUBLE_SILENT,
-    TROUBLE_NO_LEADER,
-    TROUBLE_BUSY,
-    TROUBLE_CLUSTER,
-    TROUBLE_GROUP,
-    TROUBLE_FULL,
-};
-
-struct engine {
-    struct engine_options options;
-    uint64_t now_ns;
-    uint64_t wake_ns; // engine_next_timeout()
-    uint64_t random;
-    uint64_t order; // of the last request or watch that was started
-    bool closed;
-    enum engine_trouble trouble;
-    uint16_t full; // enum wire_table, with TROUBLE_FULL
-
-    // 0: not known yet. Until then the configured endpoints are those of the first group.
-    uint64_t cluster;
-    uint32_t group;       // wire_group_pack(); known together with the cluster
-    bool learn_requested; // engine_learn_cluster()
-    uint64_t session;
-    uint64_t session_count; // sessions that were given up so far
-    uint64_t sequence;      // of the next logged request
-    uint64_t read_sequence; // of the next other request
-    uint64_t newest;        // the newest revision that any reply has named
-
-    struct engine_endpoint endpoints[ROUTE_MAX];
-    uint32_t endpoint_count;
-    uint32_t hinted_next;      // the slot that the next new hint takes when all are in use
-    uint32_t leader;           // the node that gets the requests
-    uint32_t leader_confirmed; // the last one that answered as leader; ROUTE_MAX: none
-
-    struct engine_request *seek_request; // asks a node who leads; or NULL
-    uint32_t seek_endpoint;              // the node asked last
-    uint64_t seek_asked_ns;
-    uint64_t leaderless_ns; // when a node first said that there is no leader; 0: there is one
-    uint32_t foreign; // a bit for each configured endpoint that now belongs to another cluster
-
-    bool measured;
-    uint64_t round_trip_ns; // smoothed, RFC 6298
-    uint64_t variation_ns;
-    uint64_t shortest_ns; // round trip
-
-    uint32_t request_count;
-    uint32_t owned; // requests and claims of the caller
-    uint32_t used;  // 1 + the highest request slot in use, so that free slots are not searched
-    uint32_t claims_used; // the same for claims and leases, but it never falls
-    uint32_t leases_used;
-    struct engine_request *requests; // [0] opens sessions, [1] asks for the cluster's id
-    struct engine_claim *claims;
-    struct engine_grant *grants;
-    struct engine_lease *leases;
-    struct engine_watch *watches;
-    uint64_t *lost; // ids of lost leases; 0: forgotten since
-    uint32_t lost_used;
-    uint32_t lost_next; // the slot for the next one
-    void *block;        // first free block of WIRE_VALUE_MAX bytes; it begins with the address of
-                        // the next one
-    bool suspects;      // some grant may be suspect and not asked for yet
-    uint32_t checks;    // grants that the cluster is being asked for
-    uint32_t watch_count;
-
-    uint64_t counters[ENGINE_COUNTERS];
-    _Alignas(8) uint8_t frame[WIRE_FRAME_MAX];
-};
-
-#define REQUEST_SESSION 0u
-#define REQUEST_LEARN   1u
-#define REQUEST_FIRST   2u
 
 static inline void engine_count(struct engine *engine, enum engine_counter counter) {
     engine->counters[counter]++;
@@ -320,6 +57,11 @@ static inline bool request_is_active(const struct engine_request *request) {
 }
 static inline bool text_equal(const char *a, uint32_t a_length, const char *b, uint32_t b_length) {
     return a_length == b_length && memcmp(a, b, a_length) == 0;
+}
+static inline uint64_t text_hash(const char *text, uint32_t length) { // FNV-1a
+    uint64_t hash = 0xcbf29ce484222325ull;
+    for (uint32_t i = 0; i < length; i++) hash = (hash ^ (uint8_t)text[i]) * 0x100000001b3ull;
+    return hash;
 }
 static inline bool name_is(const struct engine_name *name, uint8_t space, const char *text,
                            uint32_t length) {
@@ -352,11 +94,19 @@ void engine_free_block(struct engine *engine, void *block);
 bool call_is_possible(const struct engine *engine, const struct engine_call *call);
 
 // ---- request.c
+// NULL: the caller has reached its limit. Slots are set aside for requests that it does not own.
 struct engine_request *request_create(struct engine *engine, const struct engine_call *call,
                                       bool owned, engine_done_fn done, void *context);
-// Initializes a request in a slot that is set aside for it.
-void request_init(struct engine *engine, struct engine_request *request,
-                  const struct engine_call *call, bool owned);
+// From WAITING to OPEN, with these numbers.
+void request_open(struct engine *engine, struct engine_request *request, uint64_t session,
+                  uint64_t sequence);
+// From OPEN back to WAITING, as if it had never been sent. It is admitted after the pause.
+void request_start_again(struct engine *engine, struct engine_request *request, uint64_t pause_ns);
+// Takes the request out of its queue until this time.
+void request_sleep(struct engine *engine, struct engine_request *request, uint64_t until_ns);
+// To FINISHED: the next tick reports this result.
+void request_set_result(struct engine *engine, struct engine_request *request,
+                        const struct engine_result *result);
 // For a result that is already known: the next tick reports it.
 uint16_t request_finish_later(struct engine *engine, const struct engine_result *result,
                               engine_done_fn done, void *context);
@@ -366,6 +116,8 @@ void request_finish(struct engine *engine, struct engine_request *request,
 void request_fail(struct engine *engine, struct engine_request *request, uint16_t status);
 // Frees the request without calling back.
 void request_cancel(struct engine *engine, struct engine_request *request);
+// Cancels a request of the engine itself that is no longer needed, and sets *own to NULL.
+void request_give_up(struct engine *engine, struct engine_request **own);
 // Begins a result with what is known of the request. Inline, as every reply needs it.
 static inline void request_describe(const struct engine_request *request,
                                     struct engine_result *result) {
@@ -390,12 +142,43 @@ static inline bool request_acquires(const struct engine_request *request) {
 static inline bool request_is_for_one_node(uint16_t op) { // not for the leader
     return wire_op_is_local(op) || op == WIRE_OP_WATCH;
 }
-void request_tick(struct engine *engine);
+static inline bool request_needs_session(const struct engine_request *request) {
+    return wire_op_is_logged(request->wire.op) && request->wire.op != WIRE_OP_SESSION_OPEN;
+}
+static inline struct engine_request *request_in_queue(struct link *link) {
+    return OBJECT_OF(link, engine_request, queue);
+}
+static inline struct list *request_bucket(const struct engine *engine, uint64_t session,
+                                          uint64_t sequence) {
+    return hash_bucket(&engine->open_requests, session * 0xff51afd7ed558ccdull + sequence);
+}
+static inline struct list *release_bucket(const struct engine *engine, const char *name,
+                                          uint32_t length) {
+    return hash_bucket(&engine->releases, text_hash(name, length));
+}
+void request_tick(struct engine *engine, struct timer *timer);
+void request_report_finished(struct engine *engine);
 void request_close_all(struct engine *engine);
 
-// ---- send.c: engine_send()
+// ---- admit.c
+void admit_enqueue(struct engine *engine, struct engine_request *request); // a WAITING one
+void admit_requests(struct engine *engine); // opens all that can be sent
+
+// ---- retry.c
+void retry_now(struct engine *engine, struct engine_request *request);
+// A node has refused the request. It is sent again after the pause, unless it is held back.
+void retry_refused(struct engine *engine, struct engine_request *request, uint64_t pause_ns);
+void retry_answered(struct engine *engine, struct engine_request *request); // by the leader
 // Another node leads: sends it all requests that went elsewhere, without waiting for their time.
-void request_resend_all(struct engine *engine, uint32_t leader);
+void retry_all_at(struct engine *engine, uint32_t leader);
+void retry_requests(struct engine *engine); // passes on to send.c all whose turn has come
+
+// ---- send.c: engine_send()
+static inline void send_enqueue(struct engine *engine, struct engine_request *request) {
+    list_append(&engine->to_send[request->endpoint], &request->queue);
+}
+void send_finish_datagram(struct engine *engine, struct engine_datagram *datagram,
+                          struct wire_writer *writer, uint32_t target);
 
 // ---- reply.c
 void request_reply(struct engine *engine, uint32_t from, const struct wire_reply *reply);
@@ -418,13 +201,16 @@ void route_leader_answered(struct engine *engine, uint32_t endpoint);
 bool route_follow(struct engine *engine, uint32_t from, uint64_t hint);
 
 // ---- session.c
-void session_request(struct engine *engine); // starts the request
+// While there is no first session: requests it for exactly as long as it is needed.
+void session_open_first(struct engine *engine, bool needed);
+void session_open_more(struct engine *engine, uint32_t changes); // enough for so many, if possible
+// Opens the request in a session. False: no window has room.
+bool session_admit(struct engine *engine, struct engine_request *request, bool only_first);
+void session_leave(struct engine *engine, struct engine_request *request); // it has a session
 // The cluster no longer knows the session of this request.
 void session_lost(struct engine *engine, struct engine_request *refused);
-// The cluster knows a sequence number of this session that this engine has not used.
-void session_is_shared(struct engine *engine, uint64_t session);
-// Before this request gets its sequence number: skips some, if it is a keepalive.
-void session_skip_sequences(struct engine *engine, const struct engine_request *next);
+// The cluster knows a sequence number that this engine has not used.
+void session_is_shared(struct engine *engine);
 
 // ---- seek.c
 void seek_tick(struct engine *engine);
@@ -435,7 +221,7 @@ bool seek_cluster_is_missing(struct engine *engine);
 void seek_foreign(struct engine *engine, uint32_t endpoint);
 
 // ---- lease.c
-void lease_tick(struct engine *engine);
+void lease_tick(struct engine *engine, struct timer *timer);
 void lease_close_all(struct engine *engine);
 void lease_expire_all(struct engine *engine); // lost from now on; the next tick reports it
 // Did the engine renew this lease, and lose it? Then nothing may be acquired under it.
@@ -456,11 +242,20 @@ void claim_queued(struct engine *engine, struct engine_claim *claim,
 void claim_refused(struct engine *engine, struct engine_claim *claim,
                    const struct engine_result *answer);
 void claim_fail(struct engine *engine, struct engine_claim *claim, uint16_t status);
-// A new claim, for `locks` locks. NULL: the caller has reached a limit.
-struct engine_claim *claim_new(struct engine *engine, uint32_t locks);
+// A new claim for one name, or for several locks if name is NULL. Returns NULL if the caller has
+// reached a limit.
+struct engine_claim *claim_new(struct engine *engine, const struct engine_name *name,
+                               uint32_t locks, uint64_t lease);
+static inline void claim_wake_at(struct engine_claim *claim, uint64_t time_ns) {
+    timer_wake_at(&claim->engine->claim_timers, &claim->timer, time_ns);
+}
+static inline bool claim_is_due(struct engine_claim *claim, uint64_t time_ns) {
+    return timer_is_due(&claim->engine->claim_timers, &claim->timer, time_ns,
+                        claim->engine->now_ns);
+}
 struct engine_claim *claim_for(const struct engine *engine, const struct engine_name *name,
                                uint64_t lease);
-void claim_tick(struct engine *engine);
+void claim_tick(struct engine *engine, struct timer *timer);
 bool claim_event(struct engine *engine, const struct wire_event *event); // false: no such claim
 void claim_leader_changed(struct engine *engine);
 void claim_fail_lease(struct engine *engine, uint64_t lease, uint16_t status);
@@ -480,15 +275,16 @@ void acquire_all_tick(struct engine *engine, struct engine_claim *claim);
 // ---- grant.c
 struct engine_grant *grant_find(const struct engine *engine, const struct engine_name *name,
                                 uint64_t lease);
-uint32_t grant_count(const struct engine *engine);
 void grant_add(struct engine *engine, const struct engine_claim *claim, uint64_t token);
 bool grant_event(struct engine *engine, const struct wire_event *event); // false: no such grant
 // Why the cluster took away a grant whose lease is alive, if it no longer knows the reason.
 uint16_t grant_taken_reason(const struct engine_name *name, uint8_t mode);
 void grant_suspect_lease(struct engine *engine, uint64_t lease); // all its grants
 void grant_drop_lease(struct engine *engine, uint64_t lease);    // all its grants; no callbacks
-// Is the name that this request acquires still being released under the same lease?
-bool grant_is_being_released(const struct engine *engine, const struct engine_request *request);
+// An earlier request that still releases a name which this one acquires under the same lease; or
+// NULL.
+struct engine_request *grant_find_release(const struct engine *engine,
+                                          const struct engine_request *request);
 void grant_tick(struct engine *engine);
 
 // ---- watch.c
@@ -504,11 +300,13 @@ struct engine_request *watch_ask(struct engine *engine, const struct watch_quest
                                  engine_done_fn done, void *context);
 // The event at *at in an answer; moves *at behind it. NULL: there are no more. *at starts at 0.
 const struct wire_happened *watch_next_event(const struct engine_result *answer, uint32_t *at);
-void watch_tick(struct engine *engine);
+void watch_tick(struct engine *engine, struct timer *timer);
 void watch_end_all(struct engine *engine, uint16_t status);
 void watch_ask_again(struct engine *engine); // the answers go to the parent process
 // A watch does not know its first revision yet. Until then no new request of the caller may be
 // sent, so that the watch reports what the request changes.
-bool watch_is_starting(const struct engine *engine);
+static inline bool watch_is_starting(const struct engine *engine) {
+    return engine->starting_watches.first != NULL;
+}
 
 #endif

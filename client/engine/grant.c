@@ -8,38 +8,30 @@
 // lease are suspect, and the engine asks the cluster for each of them.
 #include "engine_internal.h"
 
-static struct engine_grant *next_grant(const struct engine *engine, uint32_t *at) {
-    while (*at < engine->options.locks) {
-        struct engine_grant *grant = &engine->grants[(*at)++];
-        if (grant->depth) return grant;
-    }
-    return NULL;
+static struct list *name_bucket(const struct engine *engine, const char *name, uint32_t length) {
+    return hash_bucket(&engine->grants_by_name, text_hash(name, length));
 }
-#define EACH_GRANT(engine, grant)                                                                  \
-    uint32_t at = 0;                                                                               \
-    for (struct engine_grant * grant; (grant = next_grant(engine, &at)) != NULL;)
+
+static struct list *lease_bucket(const struct engine *engine, uint64_t lease) {
+    return hash_bucket(&engine->grants_by_lease, lease);
+}
 
 struct engine_grant *grant_find(const struct engine *engine, const struct engine_name *name,
                                 uint64_t lease) {
-    EACH_GRANT(engine, grant) {
+    EACH(engine_grant, grant, name_bucket(engine, name->text, name->length), by_name) {
         if (grant->lease == lease && name_equal(&grant->name, name)) return grant;
     }
     return NULL;
 }
 
-uint32_t grant_count(const struct engine *engine) {
-    uint32_t count = 0;
-    EACH_GRANT(engine, grant) count++;
-    return count;
-}
-
 static void suspect_grant(struct engine *engine, struct engine_grant *grant) {
-    grant->suspect = true;
-    engine->suspects = true;
+    if (!grant->check) list_append(&engine->suspects, &grant->suspect);
 }
 
 static void drop_grant(struct engine *engine, struct engine_grant *grant) {
-    grant->depth = 0;
+    list_remove(&grant->suspect);
+    list_remove(&grant->by_lease);
+    list_append(&engine->free_grants, &grant->by_name);
     if (!grant->check) return;
     request_cancel(engine, grant->check);
     grant->check = NULL;
@@ -56,12 +48,12 @@ static bool grants_conflict(const struct engine_grant *a, const struct engine_gr
 
 void grant_add(struct engine *engine, const struct engine_claim *claim, uint64_t token) {
     struct engine_grant *slot = grant_find(engine, &claim->name, claim->lease);
-    for (uint32_t i = 0; i < engine->options.locks && !slot; i++) {
-        if (engine->grants[i].depth == 0) slot = &engine->grants[i];
-    }
+    if (slot) drop_grant(engine, slot);
+    slot = OBJECT_OF(list_pop(&engine->free_grants), engine_grant, by_name);
     assert(slot); // claim_new() has counted the slots
-    drop_grant(engine, slot);
+    struct list *bucket = name_bucket(engine, claim->name.text, claim->name.length);
     *slot = (struct engine_grant){
+        .depth = 1,
         .mode = claim->mode,
         .one_of_several = claim->lock_count > 0,
         .lease = claim->lease,
@@ -71,11 +63,12 @@ void grant_add(struct engine *engine, const struct engine_claim *claim, uint64_t
         .name = claim->name,
     };
     if (lease_grant_is_suspect(engine, claim->lease, token)) suspect_grant(engine, slot);
-    EACH_GRANT(engine, grant) {
+    EACH(engine_grant, grant, bucket, by_name) {
         if (grants_conflict(grant, slot))
             suspect_grant(engine, grant->token < token ? grant : slot);
     }
-    slot->depth = 1;
+    list_append(bucket, &slot->by_name);
+    list_append(lease_bucket(engine, slot->lease), &slot->by_lease);
 }
 
 // ---------------------------------------------------------------- grants that are taken away
@@ -95,7 +88,7 @@ bool grant_event(struct engine *engine, const struct wire_event *event) {
     // The reply that reports this grant may still be on its way.
     lease_note_taken(engine, event->lease, event->index);
     bool found = false;
-    EACH_GRANT(engine, grant) {
+    EACH(engine_grant, grant, lease_bucket(engine, event->lease), by_lease) {
         if (grant->lease != event->lease || grant->claim != event->claim) continue;
         found = true;
         suspect_grant(engine, grant);
@@ -107,7 +100,7 @@ bool grant_event(struct engine *engine, const struct wire_event *event) {
 }
 
 void grant_suspect_lease(struct engine *engine, uint64_t lease) {
-    EACH_GRANT(engine, grant) {
+    EACH(engine_grant, grant, lease_bucket(engine, lease), by_lease) {
         if (grant->lease == lease) suspect_grant(engine, grant);
     }
 }
@@ -125,10 +118,9 @@ static void on_checked(void *context, const struct engine_result *result) {
     switch (result->status) {
     case WIRE_OK:
     case ENGINE_CLOSED:
-        grant->suspect = false;
         return;
     case ENGINE_TIMEOUT: // ask again
-        engine->suspects = true;
+        suspect_grant(engine, grant);
         engine_wake_at(engine, engine->now_ns);
         return;
     case WIRE_NO_LEASE:
@@ -145,10 +137,9 @@ static void on_checked(void *context, const struct engine_result *result) {
 }
 
 void grant_tick(struct engine *engine) {
-    if (!engine->suspects) return;
-    EACH_GRANT(engine, grant) {
+    EACH(engine_grant, grant, &engine->suspects, suspect) {
         if (engine->checks == GRANT_CHECKS_MAX) return; // the others follow when replies arrive
-        if (!grant->suspect || grant->check) continue;
+        list_remove(&grant->suspect);
         struct engine_call call = {
             .op = WIRE_OP_CLAIM,
             .mode = grant->name.space,
@@ -158,14 +149,12 @@ void grant_tick(struct engine *engine) {
             .claim = grant->claim,
         };
         grant->check = request_create(engine, &call, false, on_checked, grant);
-        assert(grant->check); // GRANT_CHECKS_MAX slots are set aside
         engine->checks++;
     }
-    engine->suspects = false;
 }
 
 void grant_drop_lease(struct engine *engine, uint64_t lease) {
-    EACH_GRANT(engine, grant) {
+    EACH(engine_grant, grant, lease_bucket(engine, lease), by_lease) {
         if (grant->lease == lease) drop_grant(engine, grant);
     }
 }
@@ -176,7 +165,7 @@ void grant_drop_lease(struct engine *engine, uint64_t lease) {
 static struct engine_grant *find_released(const struct engine *engine,
                                           const struct engine_release_options *options) {
     struct engine_grant *found = NULL;
-    EACH_GRANT(engine, grant) {
+    EACH(engine_grant, grant, name_bucket(engine, options->name, options->name_length), by_name) {
         if (grant->token != options->token) continue;
         if (!name_is(&grant->name, options->space, options->name, options->name_length)) continue;
         if (options->lease && grant->lease != options->lease) continue;
@@ -213,27 +202,36 @@ uint16_t engine_release(struct engine *engine, uint64_t now_ns,
     return status;
 }
 
-// If the new request overtook the release, the cluster would answer it with the old grant, which
-// the release then ends.
-bool grant_is_being_released(const struct engine *engine, const struct engine_request *request) {
-    uint16_t op = request->wire.op;
-    uint8_t space = op == WIRE_OP_CAMPAIGN ? WIRE_SPACE_ELECTION : WIRE_SPACE_LOCK;
-    for (uint32_t i = REQUEST_FIRST; i < engine->used; i++) {
-        const struct engine_request *release = &engine->requests[i];
-        if (release->wire.op != WIRE_OP_RELEASE || !request_is_active(release)) continue;
+static struct engine_request *find_release_of(const struct engine *engine,
+                                              const struct engine_request *request,
+                                              const char *name, uint32_t length) {
+    uint8_t space = request->wire.op == WIRE_OP_CAMPAIGN ? WIRE_SPACE_ELECTION : WIRE_SPACE_LOCK;
+    EACH(engine_request, release, release_bucket(engine, name, length), by_name) {
         if (release->order > request->order || release->wire.mode != space) continue;
         if (release->wire.lease != 0 && release->wire.lease != request->wire.lease) continue;
-        if (op == WIRE_OP_ACQUIRE_ALL || text_equal(release->name, release->wire.name_length,
-                                                    request->name, request->wire.name_length))
-            return true;
+        if (text_equal(release->name, release->wire.name_length, name, length)) return release;
     }
-    return false;
+    return NULL;
+}
+
+// If the new request overtook the release, the cluster would answer it with the old grant, which
+// the release then ends.
+struct engine_request *grant_find_release(const struct engine *engine,
+                                          const struct engine_request *request) {
+    if (request->wire.op != WIRE_OP_ACQUIRE_ALL)
+        return find_release_of(engine, request, request->name, request->wire.name_length);
+    struct engine_request *release = NULL;
+    struct wanted_lock lock;
+    uint32_t at = 0;
+    while (!release && wanted_next(request->value, request->wire.value_length, &at, &lock))
+        release = find_release_of(engine, request, lock.name.text, lock.name.length);
+    return release;
 }
 
 uint64_t engine_held_token(const struct engine *engine, uint64_t now_ns, uint8_t space,
                            const char *name, uint32_t name_length) {
     uint64_t token = 0;
-    EACH_GRANT(engine, grant) {
+    EACH(engine_grant, grant, name_bucket(engine, name, name_length), by_name) {
         if (grant->token <= token || !name_is(&grant->name, space, name, name_length)) continue;
         if (engine_lease_remaining_ns(engine, now_ns, grant->lease) > 0) token = grant->token;
     }

@@ -21,11 +21,19 @@
 
 static struct engine_lease *find_lease(const struct engine *engine, uint64_t id) {
     if (id == 0) return NULL;
-    for (uint32_t i = 0; i < engine->leases_used; i++) {
-        struct engine_lease *lease = &engine->leases[i];
-        if (lease->state != LEASE_FREE && lease->id == id) return lease;
+    EACH(engine_lease, lease, hash_bucket(&engine->leases_by_id, id), by_id) {
+        if (lease->id == id) return lease;
     }
     return NULL;
+}
+
+static void set_id(struct engine *engine, struct engine_lease *lease, uint64_t id) {
+    lease->id = id;
+    if (id != 0) list_append(hash_bucket(&engine->leases_by_id, id), &lease->by_id);
+}
+
+static void wake_at(struct engine_lease *lease, uint64_t time_ns) {
+    timer_wake_at(&lease->engine->lease_timers, &lease->timer, time_ns);
 }
 
 // The slot of this id among the lost ones; LEASE_LOST_MAX(engine): it is not there.
@@ -66,11 +74,14 @@ static void extend_deadline(struct engine_lease *lease, uint64_t first_sent_ns) 
         lease->deadline_ns = deadline_ns;
         lease->renew_ns = first_sent_ns + ttl_ns / 3;
     }
+    wake_at(lease, lease->renew_ns); // the margin is so small that this is before the deadline
 }
 
 static void free_lease(struct engine *engine, struct engine_lease *lease) {
     if (lease->renewal) request_cancel(engine, lease->renewal);
-    *lease = (struct engine_lease){0};
+    lease->state = LEASE_FREE;
+    timer_stop(&engine->lease_timers, &lease->timer);
+    list_append(&engine->free_leases, &lease->by_id);
 }
 
 static void lose_lease(struct engine *engine, struct engine_lease *lease, uint16_t reason) {
@@ -91,7 +102,7 @@ bool lease_ended(struct engine *engine, uint64_t id, uint16_t reason) {
 }
 
 bool lease_is_lost(const struct engine *engine, uint64_t id) {
-    return find_lost(engine, id) != LEASE_LOST_MAX(engine);
+    return !find_lease(engine, id) && find_lost(engine, id) != LEASE_LOST_MAX(engine);
 }
 
 void lease_note_taken(struct engine *engine, uint64_t id, uint64_t index) {
@@ -134,7 +145,7 @@ static void on_renewed(void *context, const struct engine_result *result) {
     uint64_t pause_ns = lease->ttl_ms * MS_NS / 20;
     lease->renew_ns =
         engine->now_ns + engine_jitter(engine, pause_ns < 500 * MS_NS ? pause_ns : 500 * MS_NS);
-    engine_wake_at(engine, lease->renew_ns);
+    wake_at(lease, lease->renew_ns);
 }
 
 static void renew_lease(struct engine *engine, struct engine_lease *lease) {
@@ -147,19 +158,16 @@ static void renew_lease(struct engine *engine, struct engine_lease *lease) {
         .timeout_ns = patience_ns,
     };
     lease->renewal = request_create(engine, &call, false, on_renewed, lease);
-    assert(lease->renewal); // a slot is set aside for each lease
     engine_count(engine, ENGINE_COUNT_KEEPALIVES);
 }
 
-void lease_tick(struct engine *engine) {
-    for (uint32_t i = 0; i < engine->leases_used; i++) {
-        struct engine_lease *lease = &engine->leases[i];
-        if (lease->state != LEASE_KEPT) continue;
-        if (engine_is_due(engine, lease->deadline_ns)) {
-            lose_lease(engine, lease, WIRE_UNKNOWN);
-        } else if (!lease->renewal && engine_is_due(engine, lease->renew_ns)) {
-            renew_lease(engine, lease);
-        }
+void lease_tick(struct engine *engine, struct timer *timer) {
+    struct engine_lease *lease = OBJECT_OF(timer, engine_lease, timer);
+    struct timers *timers = &engine->lease_timers;
+    if (timer_is_due(timers, timer, lease->deadline_ns, engine->now_ns)) {
+        lose_lease(engine, lease, WIRE_UNKNOWN);
+    } else if (!lease->renewal && timer_is_due(timers, timer, lease->renew_ns, engine->now_ns)) {
+        renew_lease(engine, lease);
     }
 }
 
@@ -173,7 +181,7 @@ static void on_opened(void *context, const struct engine_result *answer) {
     void *done_context = lease->context;
     lease->renewal = NULL;
     if (result.status == WIRE_OK) {
-        if (result.op == WIRE_OP_LEASE_GRANT) lease->id = result.new_lease;
+        if (result.op == WIRE_OP_LEASE_GRANT) set_id(engine, lease, result.new_lease);
         lease->ttl_ms = result.ttl_ms;
         result.lease = lease->id;
         if (lease->id == 0 || !margin_is_sound(lease->ttl_ms, lease->margin_ms)) {
@@ -210,10 +218,7 @@ uint16_t engine_lease_keep(struct engine *engine, uint64_t now_ns,
     engine_advance(engine, now_ns);
     if (engine->closed) return ENGINE_CLOSED;
     if (!options_are_sound(engine, options)) return WIRE_BAD_REQUEST;
-    struct engine_lease *lease = NULL;
-    for (uint32_t i = 0; i < engine->options.leases && !lease; i++) {
-        if (engine->leases[i].state == LEASE_FREE) lease = &engine->leases[i];
-    }
+    struct engine_lease *lease = OBJECT_OF(engine->free_leases.last, engine_lease, by_id);
     bool grant = options->lease == 0;
     struct engine_call call = {
         .op = grant ? WIRE_OP_LEASE_GRANT : WIRE_OP_LEASE_KEEPALIVE,
@@ -225,10 +230,9 @@ uint16_t engine_lease_keep(struct engine *engine, uint64_t now_ns,
     struct engine_request *request =
         lease ? request_create(engine, &call, true, on_opened, lease) : NULL;
     if (!request) return ENGINE_LIMIT;
-    if (lease == engine->leases + engine->leases_used) engine->leases_used++;
+    list_remove(&lease->by_id);
     *lease = (struct engine_lease){
         .state = LEASE_OPENING,
-        .id = options->lease,
         .ttl_ms = options->ttl_ms,
         .margin_ms = options->margin_ms,
         .renewal = request,
@@ -238,6 +242,7 @@ uint16_t engine_lease_keep(struct engine *engine, uint64_t now_ns,
         .context = context,
         .engine = engine,
     };
+    set_id(engine, lease, options->lease);
     return WIRE_OK;
 }
 
@@ -272,13 +277,19 @@ uint64_t engine_lease_remaining_ns(const struct engine *engine, uint64_t now_ns,
 }
 
 void lease_close_all(struct engine *engine) {
-    for (uint32_t i = 0; i < engine->leases_used; i++) {
+    for (uint32_t i = 0; i < engine->options.leases; i++) {
         struct engine_lease *lease = &engine->leases[i];
         if (lease->state == LEASE_KEPT) free_lease(engine, lease);
     }
 }
 
 void lease_expire_all(struct engine *engine) {
-    for (uint32_t i = 0; i < engine->leases_used; i++) engine->leases[i].deadline_ns = 0;
-    engine_wake_at(engine, engine->now_ns);
+    for (uint32_t i = 0; i < engine->options.leases; i++) {
+        struct engine_lease *lease = &engine->leases[i];
+        if (lease->state != LEASE_KEPT) continue;
+        if (lease->renewal) request_cancel(engine, lease->renewal); // its reply must not revive it
+        lease->renewal = NULL;
+        lease->deadline_ns = 0;
+        wake_at(lease, engine->now_ns);
+    }
 }

@@ -11,10 +11,9 @@ static bool frame_answers_status(const struct engine *engine, const void *bytes,
         if (head->type != WIRE_REPLY) continue;
         const struct wire_reply *reply = (const struct wire_reply *)(const void *)head;
         if (reply->op != WIRE_OP_STATUS || reply->status != WIRE_OK) continue;
-        for (uint32_t i = 0; i < engine->used; i++) {
-            const struct engine_request *request = &engine->requests[i];
-            if (request->state == REQUEST_OPEN && request->wire.op == WIRE_OP_STATUS &&
-                request->wire.sequence == reply->sequence && request->target == from) {
+        EACH(engine_request, request, request_bucket(engine, 0, reply->sequence), by_sequence) {
+            if (request->wire.op == WIRE_OP_STATUS && request->wire.sequence == reply->sequence &&
+                request->target == from) {
                 return true;
             }
         }

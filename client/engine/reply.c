@@ -3,12 +3,11 @@
 
 static struct engine_request *find_open(struct engine *engine, uint32_t from,
                                         const struct wire_reply *reply) {
-    for (uint32_t i = 0; i < engine->used; i++) {
-        struct engine_request *request = &engine->requests[i];
-        if (request->state != REQUEST_OPEN || request->attempts == 0) continue;
-        if (request->wire.sequence != reply->sequence || request->wire.op != reply->op) continue;
-        bool opens = reply->op == WIRE_OP_SESSION_OPEN; // the reply may name the new session
-        if (request->wire.session != reply->session && !opens) continue;
+    // The reply that opens a session may name the new session.
+    uint64_t session = reply->op == WIRE_OP_SESSION_OPEN ? 0 : reply->session;
+    EACH(engine_request, request, request_bucket(engine, session, reply->sequence), by_sequence) {
+        if (request->wire.session != session || request->wire.sequence != reply->sequence) continue;
+        if (request->wire.op != reply->op || request->attempts == 0) continue;
         // The node answers only for itself, so the reply must come from the node that was asked.
         bool own = request_is_for_one_node(reply->op) || reply->status == WIRE_NOT_LEADER ||
                    reply->status == WIRE_BUSY;
@@ -21,25 +20,20 @@ static struct engine_request *find_open(struct engine *engine, uint32_t from,
 static void on_not_leader(struct engine *engine, struct engine_request *request, uint32_t from,
                           uint64_t hint) {
     route_not_leader(engine, from, hint);
-    request->awaiting = false;
-    request->silent_ns = 0;
     uint32_t times = request->redirects++;
-    request->next_ns = engine->now_ns;
-    if (times >= REDIRECTS_AT_ONCE) {
-        request->next_ns +=
-            engine_backoff(engine, REDIRECT_NS, REDIRECT_NS_MAX, times - REDIRECTS_AT_ONCE);
-    }
+    uint64_t pause_ns = 0;
+    if (times >= REDIRECTS_AT_ONCE)
+        pause_ns = engine_backoff(engine, REDIRECT_NS, REDIRECT_NS_MAX, times - REDIRECTS_AT_ONCE);
+    retry_refused(engine, request, pause_ns);
 }
 
 static void on_busy(struct engine *engine, struct engine_request *request) {
     engine_count(engine, ENGINE_COUNT_BUSY);
     engine->trouble = TROUBLE_BUSY;
-    request->awaiting = false;
-    request->silent_ns = 0;
     uint64_t wait_ns = (engine->now_ns - request->first_sent_ns) / 4;
     if (wait_ns < BUSY_NS) wait_ns = BUSY_NS;
     if (wait_ns > BUSY_NS_MAX) wait_ns = BUSY_NS_MAX;
-    request->next_ns = engine->now_ns + engine_jitter(engine, wait_ns);
+    retry_refused(engine, request, engine_jitter(engine, wait_ns));
 }
 
 static void finish_with_reply(struct engine *engine, struct engine_request *request,
@@ -86,16 +80,19 @@ void request_reply(struct engine *engine, uint32_t from, const struct wire_reply
         return;
     }
     uint64_t order = request->order;
-    if (!wire_op_is_local(reply->op)) route_leader_answered(engine, from);
+    if (!wire_op_is_local(reply->op)) {
+        retry_answered(engine, request);
+        route_leader_answered(engine, from);
+    }
     // A callback may have ended this request.
     if (request->state != REQUEST_OPEN || request->order != order) return;
     if (reply->status == WIRE_NO_SESSION && request->wire.session != 0) {
         session_lost(engine, request);
     } else if (reply->status == WIRE_STALE_SEQUENCE) {
-        uint64_t session = request->wire.session;
+        bool noticed = !request->session; // and the session was given up
         engine_count(engine, ENGINE_COUNT_STALE_SEQUENCE);
         request_fail(engine, request, WIRE_UNKNOWN);
-        session_is_shared(engine, session);
+        if (!noticed) session_is_shared(engine);
     } else {
         if (reply->status == WIRE_FULL) {
             engine->trouble = TROUBLE_FULL;

@@ -10,26 +10,84 @@
 //
 //   FINISHED  for results that are known without asking the cluster. The next tick reports them
 //
-// The engine has two requests of its own: one opens the session, one asks for the cluster's id.
-// They exist only while another request needs them.
+// A request is either in the queue for its next step, or it sleeps until its next_ns.
 #include "engine_internal.h"
+
+// ---------------------------------------------------------------- states
+
+void request_open(struct engine *engine, struct engine_request *request, uint64_t session,
+                  uint64_t sequence) {
+    request->state = REQUEST_OPEN;
+    request->wire.session = session;
+    request->wire.sequence = sequence;
+    list_append(request_bucket(engine, session, sequence), &request->by_sequence);
+    if (request->endpoint == ROUTE_MAX) list_append(&engine->for_leader, &request->for_leader);
+    send_enqueue(engine, request);
+}
+
+// Takes the request out of the lists of OPEN requests.
+static void withdraw(struct engine *engine, struct engine_request *request) {
+    list_remove(&request->by_sequence);
+    list_remove(&request->for_leader);
+    list_remove(&request->silence);
+    list_remove(&request->probe);
+    if (request->session) session_leave(engine, request);
+}
+
+// The request will not be sent any more.
+static void deactivate(struct engine *engine, struct engine_request *request) {
+    withdraw(engine, request);
+    timer_stop(&engine->request_timers, &request->timer);
+    list_remove(&request->by_name);
+    EACH(engine_request, blocked, &request->blocked, queue) admit_enqueue(engine, blocked);
+}
+
+void request_sleep(struct engine *engine, struct engine_request *request, uint64_t until_ns) {
+    list_remove(&request->queue);
+    request->next_ns = until_ns;
+    timer_wake_at(&engine->request_timers, &request->timer, until_ns);
+}
+
+void request_start_again(struct engine *engine, struct engine_request *request, uint64_t pause_ns) {
+    withdraw(engine, request);
+    request->state = REQUEST_WAITING;
+    request->wire.session = 0;
+    request->awaiting = false;
+    request->attempts = 0;
+    request_sleep(engine, request, engine->now_ns + pause_ns);
+}
+
+void request_set_result(struct engine *engine, struct engine_request *request,
+                        const struct engine_result *result) {
+    deactivate(engine, request);
+    request->state = REQUEST_FINISHED;
+    request->result = *result;
+    list_append(&engine->finished, &request->queue);
+    engine_wake_at(engine, engine->now_ns);
+}
 
 // ---------------------------------------------------------------- ending
 
 void request_cancel(struct engine *engine, struct engine_request *request) {
+    assert(request->state != REQUEST_FREE);
+    deactivate(engine, request);
     request->state = REQUEST_FREE;
     if (request->block) engine_free_block(engine, request->block);
-    request->block = NULL;
     if (request->owned) engine->owned--;
-    while (engine->used > REQUEST_FIRST &&
-           engine->requests[engine->used - 1].state == REQUEST_FREE) {
-        engine->used--;
-    }
+    list_append(&engine->free_requests, &request->queue);
+}
+
+// If it has no reply yet, the next one goes to another node. Otherwise a caller with short timeouts
+// would ask a dead node for ever.
+void request_give_up(struct engine *engine, struct engine_request **own) {
+    struct engine_request *request = *own;
+    if (request->awaiting) route_silence(engine, request->target, request->last_sent_ns);
+    request_cancel(engine, request);
+    *own = NULL;
 }
 
 void request_finish(struct engine *engine, struct engine_request *request,
                     const struct engine_result *result) {
-    assert(request->state != REQUEST_FREE);
     engine_done_fn done = request->done;
     void *context = request->context;
     request_cancel(engine, request);
@@ -52,10 +110,8 @@ static bool requests_equal(const struct engine_request *a, const struct engine_r
 }
 
 bool request_release_in_background(struct engine *engine, struct engine_request *request) {
-    for (uint32_t i = REQUEST_FIRST; i < engine->used; i++) {
-        const struct engine_request *other = &engine->requests[i];
-        if (other != request && request_is_active(other) && other->deadline_ns == NEVER &&
-            requests_equal(other, request))
+    EACH(engine_request, other, request->by_name.list, by_name) {
+        if (other != request && other->deadline_ns == NEVER && requests_equal(other, request))
             return false;
     }
     struct engine_result result;
@@ -66,6 +122,7 @@ bool request_release_in_background(struct engine *engine, struct engine_request 
     request->done = NULL;
     request->awaiting = false;
     request->deadline_ns = NEVER;
+    timer_wake_at(&engine->request_timers, &request->timer, request->next_ns);
     if (done) done(request->context, &result);
     return true;
 }
@@ -84,29 +141,17 @@ static void time_out_request(struct engine *engine, struct engine_request *reque
 
 // ---------------------------------------------------------------- starting
 
-static struct engine_request *take_slot(struct engine *engine, bool owned) {
-    if (owned && engine->owned >= engine->options.operations) return NULL;
-    for (uint32_t i = REQUEST_FIRST; i < engine->request_count; i++) {
-        struct engine_request *request = &engine->requests[i];
-        if (request->state != REQUEST_FREE) continue;
-        if (i >= engine->used) engine->used = i + 1;
-        if (owned) engine->owned++;
-        return request;
-    }
-    return NULL;
-}
-
-void request_init(struct engine *engine, struct engine_request *request,
-                  const struct engine_call *call, bool owned) {
+static void request_init(struct engine *engine, struct engine_request *request,
+                         const struct engine_call *call, bool owned) {
     uint64_t timeout_ns = call->timeout_ns ? call->timeout_ns : engine->options.timeout_ns;
-    memset(request, 0, offsetof(struct engine_request, name));
+    memset(request, 0, offsetof(struct engine_request, queue)); // its links are in no list
+    request->wire = (struct wire_request){0};
     request->state = REQUEST_WAITING;
     request->owned = owned;
     request->urgent = call->urgent;
     request->endpoint = request_is_for_one_node(call->op) ? call->endpoint : ROUTE_MAX;
     request->order = ++engine->order;
     request->deadline_ns = time_add(engine->now_ns, timeout_ns);
-    request->next_ns = engine->now_ns;
     request->wire.op = call->op;
     request->wire.mode = call->mode;
     request->wire.count = call->count;
@@ -118,21 +163,29 @@ void request_init(struct engine *engine, struct engine_request *request,
     if (call->name_length) memcpy(request->name, call->name, call->name_length);
     request->value = call->value;
     if (call->value_length == 0 || call->value_stays) return;
-    request->value = request->block = engine_take_block(engine);
-    memcpy(request->block, call->value, call->value_length);
+    uint32_t offset = wire_pad(call->name_length);
+    if (offset + call->value_length > sizeof request->name)
+        request->block = engine_take_block(engine);
+    void *copy = request->block ? request->block : request->name + offset;
+    request->value = memcpy(copy, call->value, call->value_length);
 }
 
 struct engine_request *request_create(struct engine *engine, const struct engine_call *call,
                                       bool owned, engine_done_fn done, void *context) {
-    struct engine_request *request = take_slot(engine, owned);
-    if (!request) {
+    if (owned && engine->owned >= engine->options.operations) {
         engine_count(engine, ENGINE_COUNT_LIMIT);
         return NULL;
     }
+    struct engine_request *request = request_in_queue(list_pop(&engine->free_requests));
+    assert(request);
+    if (owned) engine->owned++;
     request_init(engine, request, call, owned);
     request->done = done;
     request->context = context;
-    engine_wake_at(engine, request->deadline_ns);
+    if (call->op == WIRE_OP_RELEASE)
+        list_append(release_bucket(engine, request->name, call->name_length), &request->by_name);
+    timer_wake_at(&engine->request_timers, &request->timer, request->deadline_ns);
+    admit_enqueue(engine, request);
     return request;
 }
 
@@ -141,9 +194,7 @@ uint16_t request_finish_later(struct engine *engine, const struct engine_result 
     struct engine_call call = {.op = result->op, .endpoint = ROUTE_MAX};
     struct engine_request *request = request_create(engine, &call, true, done, context);
     if (!request) return ENGINE_LIMIT;
-    request->state = REQUEST_FINISHED;
-    request->result = *result;
-    engine_wake_at(engine, engine->now_ns);
+    request_set_result(engine, request, result);
     return WIRE_OK;
 }
 
@@ -173,19 +224,30 @@ static void report_finished(struct engine *engine, struct engine_request *reques
     request_finish(engine, request, &result);
 }
 
-void request_tick(struct engine *engine) {
-    for (uint32_t i = 0; i < engine->used; i++) {
-        struct engine_request *request = &engine->requests[i];
-        if (request->state == REQUEST_FINISHED) {
-            report_finished(engine, request);
-        } else if (request_is_active(request) && engine_is_due(engine, request->deadline_ns)) {
-            time_out_request(engine, request);
-        }
+// Results that the callbacks add wait for the next tick.
+void request_report_finished(struct engine *engine) {
+    for (uint32_t left = engine->finished.count; left > 0 && engine->finished.first; left--)
+        report_finished(engine, request_in_queue(engine->finished.first));
+}
+
+void request_tick(struct engine *engine, struct timer *timer) {
+    struct engine_request *request = OBJECT_OF(timer, engine_request, timer);
+    struct timers *timers = &engine->request_timers;
+    if (timer_is_due(timers, timer, request->deadline_ns, engine->now_ns)) {
+        time_out_request(engine, request);
+        return;
+    }
+    if (request->queue.list || !timer_is_due(timers, timer, request->next_ns, engine->now_ns))
+        return;
+    if (request->state == REQUEST_WAITING) {
+        admit_enqueue(engine, request);
+    } else { // engine_send() decides, because the reply may be received before
+        list_append(&engine->retry.due, &request->queue);
     }
 }
 
 void request_close_all(struct engine *engine) {
-    for (uint32_t i = 0; i < engine->used; i++) {
+    for (uint32_t i = 0; i < engine->request_count; i++) {
         struct engine_request *request = &engine->requests[i];
         if (request->state != REQUEST_FREE) request_fail(engine, request, ENGINE_CLOSED);
     }

@@ -22,6 +22,8 @@ void round_trip_measure(struct engine *engine, const struct engine_request *answ
 uint64_t round_trip_patience_ns(const struct engine *engine) {
     if (!engine->measured) return RETRY_NS_FIRST;
     uint64_t ns = engine->round_trip_ns + 4 * engine->variation_ns;
+    // Replies that arrive together have taken equally long, which hides the variation.
+    if (ns < 2 * engine->round_trip_ns) ns = 2 * engine->round_trip_ns;
     if (ns < RETRY_NS_MIN) return RETRY_NS_MIN;
     return ns < RETRY_NS_MAX ? ns : RETRY_NS_MAX;
 }

@@ -106,6 +106,6 @@ void route_leader_answered(struct engine *engine, uint32_t endpoint) {
         engine->options.notice(engine->options.context, ENGINE_NOTICE_LEADER,
                                engine->endpoints[endpoint].address);
     }
-    request_resend_all(engine, endpoint);
+    retry_all_at(engine, endpoint);
     claim_leader_changed(engine);
 }

@@ -13,24 +13,11 @@
 
 // When the leader began to owe us an answer without saying anything. NEVER: it does not owe one.
 static uint64_t silent_since_ns(const struct engine *engine) {
-    uint64_t since_ns = NEVER;
-    for (uint32_t i = 0; i < engine->used; i++) {
-        const struct engine_request *request = &engine->requests[i];
-        if (request->state != REQUEST_OPEN || !request->awaiting) continue;
-        if (request->endpoint != ROUTE_MAX || request->target != engine->leader) continue;
-        if (request->silent_ns < since_ns) since_ns = request->silent_ns;
-    }
-    if (since_ns == NEVER) return NEVER;
+    const struct engine_request *oldest =
+        OBJECT_OF(engine->silences[engine->leader].first, engine_request, silence);
+    if (!oldest) return NEVER;
     uint64_t heard_ns = engine->endpoints[engine->leader].heard_ns;
-    return heard_ns > since_ns ? heard_ns : since_ns;
-}
-
-static bool any_request_needs_leader(const struct engine *engine) {
-    for (uint32_t i = 0; i < engine->used; i++) {
-        const struct engine_request *request = &engine->requests[i];
-        if (request->state == REQUEST_OPEN && request->endpoint == ROUTE_MAX) return true;
-    }
-    return false;
+    return heard_ns > oldest->silent_ns ? heard_ns : oldest->silent_ns;
 }
 
 // When to ask the next node. NEVER: there is no reason to ask.
@@ -38,7 +25,7 @@ static uint64_t question_due_ns(const struct engine *engine) {
     uint64_t since_ns = NEVER, first_ns;
     if (engine->cluster == 0) return NEVER; // the ports of our group are not known yet
     if (engine->leaderless_ns != 0) {
-        if (any_request_needs_leader(engine)) since_ns = engine->leaderless_ns;
+        if (engine->for_leader.first) since_ns = engine->leaderless_ns;
         first_ns = since_ns;
     } else {
         uint64_t trip_ns =
@@ -63,7 +50,7 @@ static void on_leader_named(void *context, const struct engine_result *result) {
     if (!route_follow(engine, leaderless ? ROUTE_MAX : engine->leader, status->leader_endpoint))
         return;
     engine->leaderless_ns = 0;
-    request_resend_all(engine, engine->leader);
+    retry_all_at(engine, engine->leader);
 }
 
 // The node replies when it knows another leader than this one. If there was none, any leader is
@@ -107,7 +94,8 @@ static uint64_t missing_at_ns(const struct engine *engine) {
     if (engine->cluster == 0 || engine->options.cluster != 0) return NEVER;
     if (wire_group_number(engine->group) != 0)
         return NEVER; // its ports are not the configured ones
-    if (engine->used <= REQUEST_FIRST) return NEVER;
+    uint32_t requests = engine->request_count - engine->free_requests.count;
+    if (requests == (engine->learn_request ? 1 : 0)) return NEVER; // nobody needs the cluster
     uint64_t heard_ns = 0;
     for (uint32_t i = 0; i < engine->endpoint_count; i++) {
         if (engine->endpoints[i].heard_ns > heard_ns) heard_ns = engine->endpoints[i].heard_ns;

@@ -1,6 +1,10 @@
 // Sessions: opened when a request needs one, closed with the handle, and given up when the cluster
 // has forgotten them or when another process uses them, too.
 //
+// A session has a window of WIRE_SESSION_WINDOW sequence numbers. A change uses the first session
+// if its window has room, and otherwise any other. If all windows are full, the engine opens more
+// sessions. If the cluster refuses them, changes just wait longer.
+//
 // Two processes can have copies of the same engine after fork(), or in a cloned virtual machine.
 // They must not share a session, because both would use the same sequence numbers for different
 // commands. They must not share a lease either, because both would believe that they alone hold its
@@ -19,16 +23,20 @@
 // Two clones that only renew their leases would send the same keepalives with the same sequence
 // numbers, and both would get replies. So the engine skips a random number of sequence numbers
 // before a keepalive. The clones draw different numbers, and after one or two keepalives the
-// cluster refuses the clone that is behind.
+// cluster refuses the clone that is behind. This needs a session that both clones have, so the
+// engine renews its leases only in the first one.
 #include "engine_internal.h"
+
+#define REFUSED_PAUSE_NS (1000ull * MS_NS) // after a further session could not be opened
+#define SKIP_LENGTHS     20u // each is twice the one before. 64 bits last for centuries
 
 // ---------------------------------------------------------------- opening
 
 // The request for the session failed, so the requests that wait for it fail for the same reason.
 static void fail_waiting(struct engine *engine, const struct engine_result *reason) {
-    for (uint32_t i = REQUEST_FIRST; i < engine->used; i++) {
+    for (uint32_t i = 0; i < engine->request_count; i++) {
         struct engine_request *request = &engine->requests[i];
-        if (request->state != REQUEST_WAITING || !wire_op_is_logged(request->wire.op)) continue;
+        if (request->state != REQUEST_WAITING || !request_needs_session(request)) continue;
         struct engine_result result;
         request_describe(request, &result);
         result.status = reason->status;
@@ -37,53 +45,138 @@ static void fail_waiting(struct engine *engine, const struct engine_result *reas
     }
 }
 
-static void on_session_opened(void *context, const struct engine_result *result) {
-    struct engine *engine = context;
-    if (result->status != WIRE_OK) {
-        if (result->status != ENGINE_CLOSED) fail_waiting(engine, result);
-        return;
-    }
-    engine->session = result->new_session;
-    engine->sequence = 1;
-    engine_count(engine, ENGINE_COUNT_SESSIONS_OPENED);
-    if (engine->options.notice) {
-        engine->options.notice(engine->options.context, ENGINE_NOTICE_SESSION_OPENED,
-                               engine->session);
-    }
+static void do_without(struct engine *engine, struct engine_session *session) {
+    list_append(&engine->more_sessions.unused, &session->link);
+    engine->more_sessions.open_ns = engine->now_ns + engine_jitter(engine, REFUSED_PAUSE_NS);
+    if (engine->trouble == TROUBLE_FULL) engine->trouble = TROUBLE_NONE; // no operation fails
+    engine_count(engine, ENGINE_COUNT_SESSIONS_REFUSED);
 }
 
-static uint64_t next_nonce(const struct engine *engine) {
-    uint64_t nonce = engine->options.nonce + engine->session_count * 0x9e3779b97f4a7c15ull;
+static void on_session_opened(void *context, const struct engine_result *result) {
+    struct engine_session *session = context;
+    struct engine *engine = session->engine;
+    bool first = session == engine->sessions;
+    session->opening = NULL;
+    if (result->status == ENGINE_CLOSED) return;
+    if (result->status != WIRE_OK) {
+        if (first) fail_waiting(engine, result);
+        if (!first) do_without(engine, session);
+        return;
+    }
+    session->used_ns = engine->now_ns;
+    if (!first) list_append(&engine->more_sessions.usable, &session->link);
+    if (session->id == result->new_session) return; // it was idle, and the cluster still has it
+    session->id = result->new_session;
+    session->sequence = 0;
+    engine_count(engine, ENGINE_COUNT_SESSIONS_OPENED);
+    if (engine->options.notice)
+        engine->options.notice(engine->options.context, ENGINE_NOTICE_SESSION_OPENED, session->id);
+}
+
+static uint64_t next_nonce(struct engine *engine) {
+    const struct engine_options *options = &engine->options;
+    uint64_t nonce = options->draw_random ? options->draw_random(options->context) : options->nonce;
+    nonce += ++engine->nonces * 0x9e3779b97f4a7c15ull;
     return nonce ? nonce : 1;
 }
 
-void session_request(struct engine *engine) {
-    struct engine_request *request = &engine->requests[REQUEST_SESSION];
+static void request_session(struct engine *engine, struct engine_session *session,
+                            uint64_t timeout_ns) {
+    if (session->nonce == 0) session->nonce = next_nonce(engine);
     struct engine_call call = {
-        .op = WIRE_OP_SESSION_OPEN, .nonce = next_nonce(engine), .timeout_ns = NEVER};
-    request_init(engine, request, &call, false);
-    request->done = on_session_opened;
-    request->context = engine;
+        .op = WIRE_OP_SESSION_OPEN, .nonce = session->nonce, .timeout_ns = timeout_ns};
+    session->engine = engine;
+    session->opening = request_create(engine, &call, false, on_session_opened, session);
+}
+
+void session_open_first(struct engine *engine, bool needed) {
+    struct engine_session *first = engine->sessions;
+    if (needed && !first->opening) request_session(engine, first, NEVER);
+    if (!needed && first->opening) request_give_up(engine, &first->opening);
+}
+
+void session_open_more(struct engine *engine, uint32_t changes) {
+    struct engine_more_sessions *more = &engine->more_sessions;
+    while (more->unused.last && more->opening.count * engine->options.window < changes &&
+           engine_is_due(engine, more->open_ns)) {
+        struct engine_session *session = OBJECT_OF(more->unused.last, engine_session, link);
+        list_append(&more->opening, &session->link);
+        request_session(engine, session, engine->options.timeout_ns);
+    }
+}
+
+// ---------------------------------------------------------------- windows
+
+static bool window_has_room(const struct engine *engine, const struct engine_session *session) {
+    const struct engine_request *oldest =
+        OBJECT_OF(session->requests.first, engine_request, in_session);
+    return !oldest || session->sequence + 1 - oldest->wire.sequence < engine->options.window;
+}
+
+// The cluster may have forgotten a session that was idle for long, and changes in it would end as
+// WIRE_UNKNOWN. So such a session is first opened again. With the same nonce, the cluster returns
+// the same session if it still has it.
+static struct engine_session *find_further_session(struct engine *engine) {
+    EACH(engine_session, session, &engine->more_sessions.usable, link) {
+        if (session->requests.first || engine->now_ns - session->used_ns < SESSION_SURE_NS)
+            return session;
+        list_append(&engine->more_sessions.unused, &session->link);
+    }
+    return NULL;
+}
+
+// Before a keepalive, so that clones notice each other.
+static void skip_sequences(struct engine *engine, struct engine_session *session) {
+    if (session != engine->sessions || !engine->options.draw_random) return;
+    if (session->requests.first) return; // it must stay in the window
+    uint64_t random = engine->options.draw_random(engine->options.context);
+    session->sequence += ((uint64_t)WIRE_SESSION_WINDOW << random % SKIP_LENGTHS) +
+                         (random >> 32) % WIRE_SESSION_WINDOW;
+}
+
+bool session_admit(struct engine *engine, struct engine_request *request, bool only_first) {
+    struct engine_session *session = engine->sessions;
+    if (!window_has_room(engine, session))
+        session = only_first ? NULL : find_further_session(engine);
+    if (!session) return false;
+    if (request->wire.op == WIRE_OP_LEASE_KEEPALIVE) skip_sequences(engine, session);
+    request_open(engine, request, session->id, ++session->sequence);
+    request->session = session;
+    list_append(&session->requests, &request->in_session);
+    session->used_ns = engine->now_ns;
+    engine->open_changes++;
+    if (!window_has_room(engine, session)) list_remove(&session->link);
+    return true;
+}
+
+void session_leave(struct engine *engine, struct engine_request *request) {
+    struct engine_session *session = request->session;
+    request->session = NULL;
+    list_remove(&request->in_session);
+    engine->open_changes--;
+    if (session != engine->sessions && !session->link.list && window_has_room(engine, session))
+        list_append(&engine->more_sessions.usable, &session->link);
 }
 
 // ---------------------------------------------------------------- giving up
 
-// The next request that needs a session opens a new one.
-static void abandon_session(struct engine *engine) {
-    engine->session = 0;
-    engine->session_count++;
-    if (engine->options.draw_random)
-        engine->options.nonce = engine->options.draw_random(engine->options.context);
+// Its requests that were sent stay open with their numbers. The others wait for another session.
+static void abandon_session(struct engine *engine, struct engine_session *session) {
+    EACH(engine_request, request, &session->requests, in_session) {
+        session_leave(engine, request);
+        if (request->attempts == 0) request_start_again(engine, request, 0);
+    }
+    if (session->opening) request_cancel(engine, session->opening);
+    session->opening = NULL;
+    session->id = 0;
+    session->nonce = 0;
+    if (session != engine->sessions) list_append(&engine->more_sessions.unused, &session->link);
 }
 
 static void send_in_next_session(struct engine *engine, struct engine_request *request) {
-    request->state = REQUEST_WAITING;
-    request->wire.session = 0;
-    request->awaiting = false;
-    request->attempts = 0;
     // If sessions are lost again and again, something is wrong: don't flood the cluster.
-    request->next_ns =
-        engine->now_ns + engine_backoff(engine, REDIRECT_NS, REDIRECT_NS_MAX, request->redirects++);
+    request_start_again(engine, request,
+                        engine_backoff(engine, REDIRECT_NS, REDIRECT_NS_MAX, request->redirects++));
 }
 
 // Requests that were certainly not executed are sent in the next session. So are releases, because
@@ -91,20 +184,16 @@ static void send_in_next_session(struct engine *engine, struct engine_request *r
 void session_lost(struct engine *engine, struct engine_request *refused) {
     uint64_t session = refused->wire.session;
     bool sure = refused->attempts == 1 && engine->now_ns - refused->first_sent_ns < SESSION_SURE_NS;
-    if (session == engine->session) {
-        abandon_session(engine);
+    if (refused->session) {
+        abandon_session(engine, refused->session);
         engine_count(engine, ENGINE_COUNT_SESSIONS_LOST);
     }
     if (sure) send_in_next_session(engine, refused);
-    for (uint32_t i = REQUEST_FIRST; i < engine->used; i++) {
+    for (uint32_t i = 0; i < engine->request_count; i++) {
         struct engine_request *request = &engine->requests[i];
-        if (request->state != REQUEST_OPEN || !wire_op_is_logged(request->wire.op)) continue;
-        if (request->wire.session != session) continue;
-        if (request->attempts == 0) { // it has a sequence number, but was never sent
-            request->state = REQUEST_WAITING;
-        } else if (request->wire.op == WIRE_OP_RELEASE &&
-                   (request->deadline_ns == NEVER ||
-                    request_release_in_background(engine, request))) {
+        if (request->state != REQUEST_OPEN || request->wire.session != session) continue;
+        if (request->wire.op == WIRE_OP_RELEASE &&
+            (request->deadline_ns == NEVER || request_release_in_background(engine, request))) {
             // Unless the callback has closed the engine.
             if (request->state == REQUEST_OPEN) send_in_next_session(engine, request);
         } else {
@@ -118,60 +207,38 @@ void session_lost(struct engine *engine, struct engine_request *refused) {
 
 // ---------------------------------------------------------------- copies of this process
 
-#define SKIP_LENGTHS 20u // each is twice the one before. 64 bits last for centuries
-
-void session_skip_sequences(struct engine *engine, const struct engine_request *next) {
-    if (next->wire.op != WIRE_OP_LEASE_KEEPALIVE || !engine->options.draw_random) return;
-    for (uint32_t i = REQUEST_FIRST; i < engine->used; i++) { // it must stay in the window
-        const struct engine_request *request = &engine->requests[i];
-        if (request->state == REQUEST_OPEN && wire_op_is_logged(request->wire.op)) return;
-    }
-    uint64_t random = engine->options.draw_random(engine->options.context);
-    engine->sequence += ((uint64_t)WIRE_SESSION_WINDOW << random % SKIP_LENGTHS) +
-                        (random >> 32) % WIRE_SESSION_WINDOW;
+static void abandon_all_sessions(struct engine *engine) {
+    for (uint32_t i = 0; i <= engine->options.more_sessions; i++)
+        abandon_session(engine, &engine->sessions[i]);
 }
 
-void session_is_shared(struct engine *engine, uint64_t session) {
-    if (session != engine->session) return; // noticed before
-    abandon_session(engine);
+void session_is_shared(struct engine *engine) {
+    abandon_all_sessions(engine);
     engine_count(engine, ENGINE_COUNT_SESSIONS_SHARED);
-    for (uint32_t i = REQUEST_FIRST; i < engine->used; i++) { // these were never sent
-        struct engine_request *request = &engine->requests[i];
-        if (request->state == REQUEST_OPEN && request->attempts == 0 &&
-            request->wire.session == session && wire_op_is_logged(request->wire.op)) {
-            request->state = REQUEST_WAITING;
-        }
-    }
     lease_expire_all(engine);
 }
 
-static void send_again(struct engine *engine, struct engine_request *request) {
-    request->awaiting = false;
-    request->next_ns = engine->now_ns;
-}
-
 // The parent completes this request. The next tick reports WIRE_UNKNOWN to the child.
-static void abandon_request(struct engine_request *request) {
-    request->state = REQUEST_FINISHED;
-    request->result = (struct engine_result){
+static void abandon_request(struct engine *engine, struct engine_request *request) {
+    struct engine_result result = {
         .op = request->wire.op, .status = WIRE_UNKNOWN, .lease = request->wire.lease};
+    request_set_result(engine, request, &result);
 }
 
 void engine_forked(struct engine *engine, uint64_t now_ns, uint64_t seed) {
     engine_advance(engine, now_ns);
     engine->random = seed;
-    abandon_session(engine);
+    abandon_all_sessions(engine);
     lease_expire_all(engine);
     claim_abandon_all(engine);
     watch_ask_again(engine);
-    engine->requests[REQUEST_SESSION].state = REQUEST_FREE;
-    for (uint32_t i = REQUEST_LEARN; i < engine->used; i++) {
+    for (uint32_t i = 0; i < engine->request_count; i++) {
         struct engine_request *request = &engine->requests[i];
         if (!request_is_active(request)) continue;
         if (wire_op_is_logged(request->wire.op)) {
-            abandon_request(request);
+            abandon_request(engine, request);
         } else if (request->state == REQUEST_OPEN) {
-            send_again(engine, request);
+            retry_now(engine, request);
         }
     }
     engine_wake_at(engine, engine->now_ns);
@@ -182,30 +249,29 @@ void engine_forked(struct engine *engine, uint64_t now_ns, uint64_t seed) {
 // The cluster does not execute requests that arrive after their session was closed. So while a
 // change has no reply, the session must stay open until it ends by itself. Keepalives don't matter:
 // a caller that closes the handle no longer needs its leases.
-static bool any_change_is_open(const struct engine *engine) {
-    for (uint32_t i = REQUEST_FIRST; i < engine->used; i++) {
-        const struct engine_request *request = &engine->requests[i];
-        if (request->state == REQUEST_OPEN && request->attempts > 0 &&
-            wire_op_is_logged(request->wire.op) && request->wire.op != WIRE_OP_LEASE_KEEPALIVE)
-            return true;
+static bool any_change_is_open(const struct engine_session *session) {
+    EACH(engine_request, request, &session->requests, in_session) {
+        if (request->attempts > 0 && request->wire.op != WIRE_OP_LEASE_KEEPALIVE) return true;
     }
     return false;
 }
 
 bool engine_close_session(struct engine *engine, struct engine_datagram *datagram) {
-    if (engine->session == 0 || any_change_is_open(engine)) return false;
     struct wire_writer writer;
+    bool any = false;
     wire_begin(&writer, engine->frame, sizeof engine->frame, engine->cluster, engine->group, 0);
-    struct wire_request *request = wire_add(&writer, WIRE_REQUEST, 0, (uint32_t)sizeof *request);
-    struct wire_head head = request->head;
-    *request = (struct wire_request){.head = head,
-                                     .op = WIRE_OP_SESSION_CLOSE,
-                                     .session = engine->session,
-                                     .sequence = engine->sequence++};
-    engine->session = 0;
-    datagram->endpoint = engine->endpoints[engine->leader].address;
-    datagram->bytes = engine->frame;
-    datagram->length = wire_finish(&writer);
-    engine_count(engine, ENGINE_COUNT_DATAGRAMS_SENT);
-    return true;
+    for (uint32_t i = 0; i <= engine->options.more_sessions; i++) {
+        struct engine_session *session = &engine->sessions[i];
+        if (session->id == 0 || any_change_is_open(session)) continue;
+        struct wire_request *request =
+            wire_add(&writer, WIRE_REQUEST, 0, (uint32_t)sizeof *request);
+        if (!request) break;
+        request->op = WIRE_OP_SESSION_CLOSE;
+        request->session = session->id;
+        request->sequence = ++session->sequence;
+        abandon_session(engine, session);
+        any = true;
+    }
+    if (any) send_finish_datagram(engine, datagram, &writer, engine->leader);
+    return any;
 }

@@ -36,7 +36,6 @@ struct engine_request *watch_ask(struct engine *engine, const struct watch_quest
         .timeout_ns = question->wait_ms * MS_NS + RETRY_NS_FIRST + round_trip_patience_ns(engine),
     };
     struct engine_request *request = request_create(engine, &call, false, done, context);
-    assert(request); // a slot is set aside for each watch, and for each claim
     engine_count(engine, ENGINE_COUNT_WATCH_QUESTIONS);
     return request;
 }
@@ -53,9 +52,17 @@ const struct wire_happened *watch_next_event(const struct engine_result *answer,
 
 // ---------------------------------------------------------------- events
 
-// The next tick sends the next question.
+static void set_state(struct engine_watch *watch, enum watch_state state) {
+    watch->state = (uint8_t)state;
+    list_remove(&watch->starting);
+    if (state == WATCH_READING || state == WATCH_LOCATING)
+        list_append(&watch->engine->starting_watches, &watch->starting);
+}
+
+// The watch has no request any more. The next tick sends the next question.
 static void ask_again(struct engine_watch *watch) {
-    engine_wake_at(watch->engine, watch->ask_ns);
+    watch->request = NULL;
+    timer_wake_at(&watch->engine->watch_timers, &watch->timer, watch->engine->now_ns);
 }
 
 static void ask_next_node(struct engine *engine, struct engine_watch *watch) {
@@ -63,12 +70,11 @@ static void ask_next_node(struct engine *engine, struct engine_watch *watch) {
     do {
         watch->endpoint = (watch->endpoint + 1) % engine->endpoint_count;
     } while (engine->endpoints[watch->endpoint].silent >= ROUTE_SILENT && tries-- > 0);
-    ask_again(watch);
 }
 
 static void free_watch(struct engine_watch *watch) {
-    watch->state = WATCH_FREE;
-    watch->engine->watch_count--;
+    set_state(watch, WATCH_FREE);
+    timer_stop(&watch->engine->watch_timers, &watch->timer);
 }
 
 static void end_watch(struct engine_watch *watch, uint16_t status) {
@@ -117,14 +123,14 @@ static void on_compacted(struct engine *engine, struct engine_watch *watch, uint
 static void on_events(void *context, const struct engine_result *answer) {
     struct engine_watch *watch = context;
     struct engine *engine = watch->engine;
-    watch->request = NULL;
+    ask_again(watch);
     switch (answer->status) {
     case WIRE_OK:
         watch->compacted = 0;
         if (!report_events(engine, watch, answer)) return;
         move_watch_to(watch, answer->revision, answer->next_event);
         if (answer->value_length == 0) ask_next_node(engine, watch);
-        if (answer->index + 1 < watch->revision) watch->state = WATCH_CHECKING;
+        if (answer->index + 1 < watch->revision) set_state(watch, WATCH_CHECKING);
         return;
     case WIRE_COMPACTED:
         on_compacted(engine, watch, answer->revision);
@@ -152,12 +158,11 @@ static void on_events(void *context, const struct engine_result *answer) {
 
 static void on_revision_read(void *context, const struct engine_result *answer) {
     struct engine_watch *watch = context;
-    watch->request = NULL;
-    // The result does not matter, only the revision at which it was true.
     ask_again(watch);
+    // The result does not matter, only the revision at which it was true.
     if (answer->index == 0) return; // no answer
     watch->revision = answer->index + 1;
-    watch->state = WATCH_LOCATING;
+    set_state(watch, WATCH_LOCATING);
 }
 
 // The watch must also report what others change between the call that opens it and the arrival of
@@ -185,14 +190,13 @@ static bool reply_was_slow(const struct engine *engine, const struct engine_resu
 
 static void on_located(void *context, const struct engine_result *answer) {
     struct engine_watch *watch = context;
-    watch->request = NULL;
+    ask_again(watch);
     if (answer->status == WIRE_OK && reply_was_slow(watch->engine, answer) &&
         ++watch->locate_attempts < LOCATE_ATTEMPTS_MAX)
         return; // ask again, for a more exact start
-    ask_again(watch);
-    watch->state = WATCH_RUNNING;
+    set_state(watch, WATCH_RUNNING);
     if (answer->status == ENGINE_TIMEOUT)
-        watch->state = WATCH_READING; // perhaps another node leads now
+        set_state(watch, WATCH_READING); // perhaps another node leads now
     // A node of the first release refuses. Then the watch starts at the revision that was read.
     if (answer->status != WIRE_OK || answer->value_length == 0) return;
     uint64_t revision = find_start(watch, answer) + 1;
@@ -211,33 +215,22 @@ static void locate_start(struct engine *engine, struct engine_watch *watch) {
         .timeout_ns = RETRY_NS_FIRST + round_trip_patience_ns(engine),
     };
     watch->request = request_create(engine, &call, false, on_located, watch);
-    assert(watch->request);
 }
 
 // Any linearizable read returns the present revision. This one is the shortest.
 static void read_revision(struct engine *engine, struct engine_watch *watch, engine_done_fn done) {
     struct engine_call call = {.op = WIRE_OP_LEASE_TTL, .lease = 1};
     watch->request = request_create(engine, &call, false, done, watch);
-    assert(watch->request);
 }
 
 static void on_position_checked(void *context, const struct engine_result *answer) {
     struct engine_watch *watch = context;
-    watch->request = NULL;
     ask_again(watch);
     if (answer->index == 0) return; // no answer
-    watch->state = WATCH_RUNNING;
+    set_state(watch, WATCH_RUNNING);
     if (answer->index + 1 >= watch->revision) return; // the other node was behind
     watch->oldest = answer->index + 1;
     end_watch(watch, WIRE_COMPACTED);
-}
-
-bool watch_is_starting(const struct engine *engine) {
-    if (engine->watch_count == 0) return false;
-    for (uint32_t i = 0; i < engine->options.watches; i++)
-        if (engine->watches[i].state == WATCH_READING || engine->watches[i].state == WATCH_LOCATING)
-            return true;
-    return false;
 }
 
 // ---------------------------------------------------------------- opening and closing
@@ -259,7 +252,8 @@ uint16_t engine_watch_open(struct engine *engine, uint64_t now_ns,
     }
     memset(watch, 0, offsetof(struct engine_watch, name));
     name_set(&watch->name, options->space, options->name, options->name_length);
-    watch->state = options->from ? WATCH_RUNNING : WATCH_READING;
+    watch->engine = engine;
+    set_state(watch, options->from ? WATCH_RUNNING : WATCH_READING);
     watch->prefix = options->prefix;
     watch->endpoint = (uint32_t)(engine_random(engine) % engine->endpoint_count);
     watch->id = ++engine->order;
@@ -269,9 +263,7 @@ uint16_t engine_watch_open(struct engine *engine, uint64_t now_ns,
     watch->on_event = options->on_event;
     watch->on_end = options->on_end;
     watch->context = options->context;
-    watch->engine = engine;
-    engine->watch_count++;
-    engine_wake_at(engine, engine->now_ns);
+    ask_again(watch);
     *id = watch->id;
     return WIRE_OK;
 }
@@ -292,7 +284,6 @@ void watch_end_all(struct engine *engine, uint16_t status) {
         struct engine_watch *watch = &engine->watches[i];
         if (watch->state == WATCH_FREE) continue;
         if (watch->request) request_cancel(engine, watch->request);
-        watch->request = NULL;
         end_watch(watch, status);
     }
 }
@@ -302,7 +293,7 @@ void watch_ask_again(struct engine *engine) {
         struct engine_watch *watch = &engine->watches[i];
         if (watch->state == WATCH_FREE || !watch->request) continue;
         request_cancel(engine, watch->request);
-        watch->request = NULL;
+        ask_again(watch);
     }
 }
 
@@ -320,15 +311,11 @@ static void ask_for_events(struct engine *engine, struct engine_watch *watch) {
     watch->request = watch_ask(engine, &question, on_events, watch);
 }
 
-void watch_tick(struct engine *engine) {
-    if (engine->watch_count == 0) return;
-    for (uint32_t i = 0; i < engine->options.watches; i++) {
-        struct engine_watch *watch = &engine->watches[i];
-        if (watch->state == WATCH_FREE || watch->request) continue;
-        if (!engine_is_due(engine, watch->ask_ns)) continue;
-        if (watch->state == WATCH_READING) read_revision(engine, watch, on_revision_read);
-        if (watch->state == WATCH_LOCATING) locate_start(engine, watch);
-        if (watch->state == WATCH_CHECKING) read_revision(engine, watch, on_position_checked);
-        if (watch->state == WATCH_RUNNING) ask_for_events(engine, watch);
-    }
+void watch_tick(struct engine *engine, struct timer *timer) {
+    struct engine_watch *watch = OBJECT_OF(timer, engine_watch, timer);
+    if (!timer_is_due(&engine->watch_timers, timer, watch->ask_ns, engine->now_ns)) return;
+    if (watch->state == WATCH_READING) read_revision(engine, watch, on_revision_read);
+    if (watch->state == WATCH_LOCATING) locate_start(engine, watch);
+    if (watch->state == WATCH_CHECKING) read_revision(engine, watch, on_position_checked);
+    if (watch->state == WATCH_RUNNING) ask_for_events(engine, watch);
 }

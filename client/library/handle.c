@@ -84,6 +84,8 @@ static bool convert_options(conclave_t *handle, const struct conclave_options *f
         .taken = tell_taken,
         .context = handle,
     };
+    // Twice as many as fit, because one late reply keeps the whole window of its session closed.
+    to->more_sessions = 2 * (to->operations / WIRE_SESSION_WINDOW);
     memcpy(to->endpoints, handle->endpoints.address, sizeof to->endpoints);
     if (from->timeout_ms > CONCLAVE_TTL_MS_MAX) {
         return set_error(error, "The timeout is too long: use at most 24 hours.");
@@ -113,8 +115,7 @@ static enum conclave_status create_engine(conclave_t *handle, struct engine_opti
     }
     options->seed = random[0];
     options->nonce = random[1];
-    handle->call_count = options->operations;
-    handle->calls = calloc(handle->call_count, sizeof *handle->calls);
+    handle->calls = calloc(options->operations, sizeof *handle->calls);
     handle->watch_count = options->watches;
     handle->watches = calloc(handle->watch_count, sizeof *handle->watches);
     size_t bytes = engine_bytes(options);
@@ -125,6 +126,10 @@ static enum conclave_status create_engine(conclave_t *handle, struct engine_opti
                        bytes);
         errno = ENOMEM;
         return CONCLAVE_SYSTEM;
+    }
+    for (uint32_t i = 0; i < options->operations; i++) {
+        handle->calls[i].handle = handle;
+        handle_free_call(&handle->calls[i]);
     }
     memset(handle->memory, 0, bytes);
     handle->engine = engine_create(handle->memory, options, handle_now_ns());
@@ -168,13 +173,13 @@ enum conclave_status conclave_open(const struct conclave_options *options, concl
     return conclave_private_open(&transport_sockets, options, handle, error);
 }
 
-// Not in a child process that never used the handle: the session belongs to its parent.
-static void close_session(conclave_t *handle) {
+// Not in a child process that never used the handle: the sessions belong to its parent.
+static void close_sessions(conclave_t *handle) {
     struct engine_datagram datagram;
     if (!owner_is_here(&handle->owner) || handle->borrowed) return;
-    if (!engine_close_session(handle->engine, &datagram)) return;
     uint64_t now_ns = handle_now_ns();
-    handle->transport->ops->send(handle->transport, now_ns, &datagram);
+    while (engine_close_session(handle->engine, &datagram))
+        handle->transport->ops->send(handle->transport, now_ns, &datagram);
     handle->transport->ops->flush(handle->transport, now_ns);
 }
 
@@ -185,7 +190,7 @@ void conclave_close(conclave_t *handle) {
     while (before->next != handle) before = before->next;
     before->next = handle->next;
     if (handle->engine) {
-        close_session(handle);
+        close_sessions(handle);
         handle->calling_back = true;
         engine_close(handle->engine);
     }
@@ -238,7 +243,7 @@ void handle_enter(conclave_t *handle) {
 
 void handle_flush(conclave_t *handle) {
     handle_enter(handle);
-    if (handle->calling_back || handle->borrowed) return;
+    if (handle->calling_back || handle->batching || handle->borrowed) return;
     uint64_t now_ns = handle_now_ns();
     struct engine_datagram datagram;
     struct transport *transport = handle->transport;
@@ -250,9 +255,10 @@ void handle_flush(conclave_t *handle) {
 static void receive_packets(conclave_t *handle, uint64_t now_ns) {
     if (handle->borrowed) return;
     struct engine_datagram burst[TRANSPORT_BURST];
-    uint32_t count = TRANSPORT_BURST;
-    for (uint32_t total = 0; count == TRANSPORT_BURST && total < RECEIVE_MAX; total += count) {
+    handle->unread = true;
+    for (uint32_t total = 0, count; handle->unread && total < RECEIVE_MAX; total += count) {
         count = handle->transport->ops->receive(handle->transport, now_ns, burst);
+        handle->unread = count == TRANSPORT_BURST || handle->transport->more;
         for (uint32_t i = 0; i < count; i++) {
             engine_receive(handle->engine, handle_now_ns(), burst[i].endpoint, burst[i].bytes,
                            burst[i].length);
@@ -268,6 +274,7 @@ static uint64_t timeout_ns(const conclave_t *handle) {
     if (!owner_is_here(&handle->owner)) return 0;
     if (handle->borrowed) return BORROWED_NS;
     if (conclave_fd(handle) < 0) return 0; // the transport must be polled
+    if (handle->unread || handle->batching) return 0;
     uint64_t next_ns = engine_next_timeout(handle->engine);
     if (next_ns == UINT64_MAX) return UINT64_MAX;
     uint64_t now_ns = handle_now_ns();
@@ -290,7 +297,7 @@ void conclave_process(conclave_t *handle) {
     receive_packets(handle, now_ns);
     engine_tick(handle->engine, handle_now_ns());
     handle->calling_back = false;
-    handle_flush(handle);
+    conclave_batch_end(handle);
 }
 
 void handle_join(conclave_t *handle, conclave_t *other) {

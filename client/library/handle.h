@@ -7,8 +7,9 @@
 #include "owner.h"
 #include "transport.h"
 
-struct handle_call {    // an operation of the caller, until its callback
-    conclave_t *handle; // NULL: this slot is free
+struct handle_call { // an operation of the caller, until its callback
+    conclave_t *handle;
+    struct handle_call *next_free;
     conclave_done_fn done;
     void *context;
 };
@@ -28,8 +29,10 @@ struct conclave {
     struct owner owner; // the process that uses this handle
     bool borrowed;      // the transport still belongs to the parent process: don't use it
     bool calling_back;  // inside conclave_process(), which sends at its end
-    uint32_t call_count;
+    bool batching;      // after conclave_batch_begin()
+    bool unread;        // the last round has left datagrams in the transport
     struct handle_call *calls;
+    struct handle_call *free_calls;
     uint32_t watch_count;
     struct handle_watch *watches;
     void (*on_notice)(void *context, enum conclave_notice notice, uint64_t value);
@@ -42,7 +45,7 @@ uint64_t handle_now_ns(void);
 // Every function that drives or changes a handle calls this first. In a child process after fork(),
 // the first call makes the handle the child's own: see client/engine/session.c.
 void handle_enter(conclave_t *handle);
-void handle_flush(conclave_t *handle); // sends packets, unless a callback is running
+void handle_flush(conclave_t *handle); // sends packets, unless in a callback or a batch
 // From now on, drives this handle together with `other` and its ring.
 void handle_join(conclave_t *handle, conclave_t *other);
 // Is a callback of this handle running, or of another one in its ring?
@@ -59,6 +62,10 @@ struct handle_target { // what the engine calls at the end of the operation
 // Reserves a slot for the caller's callback. False: all slots are in use.
 bool handle_take_call(conclave_t *handle, conclave_done_fn done, void *context,
                       struct handle_target *target);
+static inline void handle_free_call(struct handle_call *call) {
+    call->next_free = call->handle->free_calls;
+    call->handle->free_calls = call;
+}
 // To be called with the status of the engine's start function. Frees the slot if the operation was
 // not started, and sends packets.
 enum conclave_status handle_started(conclave_t *handle, const struct handle_target *target,

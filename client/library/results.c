@@ -407,7 +407,7 @@ static void take_refusal(struct conclave_result *to, const struct engine_result 
 
 void handle_tell(void *context, const struct engine_result *from) {
     struct handle_call call = *(struct handle_call *)context;
-    ((struct handle_call *)context)->handle = NULL;
+    handle_free_call(context);
     struct room room;
     room.used = 0;
     struct conclave_result result = {

@@ -9,20 +9,20 @@ bool handle_take_call(conclave_t *handle, conclave_done_fn done, void *context,
     handle_enter(handle);
     *target = (struct handle_target){0};
     if (!done) return true;
-    for (uint32_t i = 0; i < handle->call_count; i++) {
-        struct handle_call *call = &handle->calls[i];
-        if (call->handle) continue;
-        *call = (struct handle_call){.handle = handle, .done = done, .context = context};
-        *target = (struct handle_target){.done = handle_tell, .call = call};
-        return true;
-    }
-    return false;
+    struct handle_call *call = handle->free_calls;
+    if (!call) return false;
+    handle->free_calls = call->next_free;
+    call->done = done;
+    call->context = context;
+    *target = (struct handle_target){.done = handle_tell, .call = call};
+    return true;
 }
 
 enum conclave_status handle_started(conclave_t *handle, const struct handle_target *target,
                                     uint16_t status) {
-    if (status != WIRE_OK && target->call) target->call->handle = NULL;
-    handle_flush(handle);
+    if (status != WIRE_OK && target->call) handle_free_call(target->call);
+    bool later = handle->calling_back || handle->batching || engine_postpone_send(handle->engine);
+    if (!later) handle_flush(handle);
     return (enum conclave_status)status;
 }
 
@@ -33,6 +33,15 @@ enum conclave_status handle_start(conclave_t *handle, const struct engine_call *
     return handle_started(
         handle, &target,
         engine_start(handle->engine, handle_now_ns(), engine_call, target.done, target.call));
+}
+
+void conclave_batch_begin(conclave_t *handle) {
+    handle->batching = true;
+}
+
+void conclave_batch_end(conclave_t *handle) {
+    handle->batching = false;
+    handle_flush(handle);
 }
 
 bool handle_take_name(const char *name, uint32_t *length) {

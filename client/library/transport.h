@@ -18,8 +18,9 @@ struct transport_ops {
                  const struct engine_datagram *datagram);
     // Ends a burst of send() calls. The burst may be empty.
     void (*flush)(struct transport *transport, uint64_t now_ns);
-    // Returns the number of datagrams. Fewer than TRANSPORT_BURST: no more are waiting. Their bytes
-    // are aligned to 8, and valid until the next receive() of this transport.
+    // Returns the number of datagrams. Fewer than TRANSPORT_BURST: no more are waiting, unless
+    // `more` is set. Their bytes are aligned to 8, and valid until the next receive() of this
+    // transport.
     uint32_t (*receive)(struct transport *transport, uint64_t now_ns,
                         struct engine_datagram datagrams[TRANSPORT_BURST]);
     // In a child process after fork(): stops sharing the transport with the parent. False:
@@ -32,6 +33,7 @@ struct transport {
     const struct transport_ops *ops;
     // Readable when a datagram waits. -1: the transport must be polled, so nobody may sleep.
     int fd;
+    bool more; // the last receive() may have left datagrams, even if `fd` is not readable
     uint64_t sends_failed;
     const char *problem; // a sentence for conclave_problem(); NULL: the last datagram was sent
 };

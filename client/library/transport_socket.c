@@ -1,7 +1,11 @@
 // The transport of libconclave: a UDP socket of the kernel.
+//
+// The way through the kernel costs more than all the rest of a request. So datagrams of the same
+// length for the same node take it together, as a train (UDP_SEGMENT and UDP_GRO).
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
+#include <netinet/udp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,57 +17,181 @@
 #define REFUSED                                                                                    \
     "The system refused to send the last packet: check routes and firewall of this machine."
 
+#define ARRIVALS      4u     // trains that one system call receives
+#define ARRIVAL_BYTES 65536u // the longest train
+// The kernel may queue this much, if net.core.rmem_max and wmem_max allow it.
+#define QUEUE_BYTES (4 << 20)
+
+struct train { // all its datagrams except the last have `segment` bytes
+    uint64_t endpoint;
+    uint8_t *bytes;
+    uint32_t length;
+    uint32_t segment;
+};
+
+struct control { // the length of a train's segments, for the kernel or from it
+    _Alignas(struct cmsghdr) uint8_t bytes[CMSG_SPACE(sizeof(int))];
+};
+
 struct transport_socket {
     struct transport transport; // first: ops get this
-    // Each is larger than a frame, to notice longer packets.
-    _Alignas(8) uint8_t frames[TRANSPORT_BURST][WIRE_FRAME_MAX + 8];
+    bool sends_trains;
+    struct train departure;
+    struct train arrivals[ARRIVALS];
+    uint32_t arrived, taken; // trains of the last system call, and how many the handle already has
+    // Pages of these buffers use memory only when a train is long enough to reach them.
+    uint8_t departure_bytes[TRANSPORT_BURST * WIRE_FRAME_MAX];
+    _Alignas(8) uint8_t arrival_bytes[ARRIVALS][ARRIVAL_BYTES];
 };
-static_assert(WIRE_FRAME_MAX % 8 == 0, "every frame is aligned");
 
-static int create_socket(void) {
-    return socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+static struct engine_datagram take_datagram(struct train *train) {
+    uint32_t length = train->length < train->segment ? train->length : train->segment;
+    struct engine_datagram datagram = {train->endpoint, length, train->bytes};
+    train->bytes += length;
+    train->length -= length;
+    return datagram;
+}
+
+// ---------------------------------------------------------------- sending
+
+// Returns 0 or an errno.
+static int send_train(int fd, const struct train *train) {
+    struct sockaddr_in to = {
+        .sin_family = AF_INET,
+        .sin_port = htons((uint16_t)(train->endpoint & 0xffff)),
+        .sin_addr.s_addr = htonl((uint32_t)(train->endpoint >> 16)),
+    };
+    if (train->length <= train->segment)
+        return sendto(fd, train->bytes, train->length, MSG_NOSIGNAL, (const struct sockaddr *)&to,
+                      sizeof to) < 0
+                   ? errno
+                   : 0;
+    uint16_t segment = (uint16_t)train->segment;
+    struct control control = {0};
+    struct iovec data = {train->bytes, train->length};
+    struct msghdr message = {.msg_name = &to,
+                             .msg_namelen = sizeof to,
+                             .msg_iov = &data,
+                             .msg_iovlen = 1,
+                             .msg_control = &control,
+                             .msg_controllen = sizeof control};
+    struct cmsghdr *header = CMSG_FIRSTHDR(&message);
+    *header = (struct cmsghdr){CMSG_LEN(sizeof segment), IPPROTO_UDP, UDP_SEGMENT};
+    memcpy(CMSG_DATA(header), &segment, sizeof segment);
+    return sendmsg(fd, &message, MSG_NOSIGNAL) < 0 ? errno : 0;
+}
+
+static void socket_flush(struct transport *transport, uint64_t now_ns) {
+    struct transport_socket *udp = (struct transport_socket *)transport;
+    while (udp->departure.length > 0) {
+        struct train part = udp->departure;
+        if (!udp->sends_trains && part.length > part.segment) part.length = part.segment;
+        int error = send_train(transport->fd, &part);
+        if (part.length > part.segment && (error == EIO || error == EINVAL || error == EMSGSIZE)) {
+            udp->sends_trains = false; // the device can't split them, or its MTU is too small
+            continue;
+        }
+        transport->problem = error != 0 && error != EAGAIN && error != EINTR ? REFUSED : NULL;
+        if (error != 0) transport->sends_failed += (part.length + part.segment - 1) / part.segment;
+        udp->departure.bytes += part.length;
+        udp->departure.length -= part.length;
+    }
+}
+
+static bool can_join(const struct train *train, const struct engine_datagram *datagram) {
+    return train->length > 0 && train->endpoint == datagram->endpoint &&
+           datagram->length <= train->segment && train->length % train->segment == 0 &&
+           train->length / train->segment < TRANSPORT_BURST;
 }
 
 static void socket_send(struct transport *transport, uint64_t now_ns,
                         const struct engine_datagram *datagram) {
-    struct sockaddr_in to = {
-        .sin_family = AF_INET,
-        .sin_port = htons((uint16_t)(datagram->endpoint & 0xffff)),
-        .sin_addr.s_addr = htonl((uint32_t)(datagram->endpoint >> 16)),
-    };
-    ssize_t sent = sendto(transport->fd, datagram->bytes, datagram->length, MSG_NOSIGNAL,
-                          (const struct sockaddr *)&to, sizeof to);
-    transport->problem = sent < 0 && errno != EAGAIN && errno != EINTR ? REFUSED : NULL;
-    if (sent < 0) transport->sends_failed++;
+    struct transport_socket *udp = (struct transport_socket *)transport;
+    struct train *train = &udp->departure;
+    if (!can_join(train, datagram)) {
+        socket_flush(transport, now_ns);
+        *train = (struct train){.endpoint = datagram->endpoint,
+                                .bytes = udp->departure_bytes,
+                                .segment = datagram->length};
+    }
+    memcpy(train->bytes + train->length, datagram->bytes, datagram->length);
+    train->length += datagram->length;
 }
 
-static void socket_flush(struct transport *transport, uint64_t now_ns) {
-    // socket_send() keeps nothing back.
+// ---------------------------------------------------------------- receiving
+
+// The length of a frame is a multiple of 8. A train of other datagrams is not split, so that all
+// datagrams are aligned. The engine drops it.
+static uint32_t segment_of(const struct mmsghdr *message) {
+    const struct cmsghdr *header = CMSG_FIRSTHDR(&message->msg_hdr);
+    uint32_t segment = 0;
+    if (header && header->cmsg_level == IPPROTO_UDP && header->cmsg_type == UDP_GRO)
+        memcpy(&segment, CMSG_DATA(header), sizeof segment);
+    return segment > 0 && segment % 8 == 0 ? segment : message->msg_len;
+}
+
+static void receive_trains(struct transport_socket *udp) {
+    struct mmsghdr messages[ARRIVALS];
+    struct sockaddr_in from[ARRIVALS] = {0};
+    struct iovec data[ARRIVALS];
+    struct control controls[ARRIVALS];
+    for (uint32_t i = 0; i < ARRIVALS; i++) {
+        data[i] = (struct iovec){udp->arrival_bytes[i], ARRIVAL_BYTES};
+        messages[i].msg_hdr = (struct msghdr){.msg_name = &from[i],
+                                              .msg_namelen = sizeof from[i],
+                                              .msg_iov = &data[i],
+                                              .msg_iovlen = 1,
+                                              .msg_control = &controls[i],
+                                              .msg_controllen = sizeof controls[i]};
+    }
+    int received = recvmmsg(udp->transport.fd, messages, ARRIVALS, MSG_DONTWAIT, NULL);
+    udp->arrived = received > 0 ? (uint32_t)received : 0;
+    udp->taken = 0;
+    for (uint32_t i = 0; i < udp->arrived; i++) {
+        udp->arrivals[i] = (struct train){
+            .endpoint = wire_endpoint_pack(ntohl(from[i].sin_addr.s_addr), ntohs(from[i].sin_port)),
+            .bytes = udp->arrival_bytes[i],
+            .length = messages[i].msg_len,
+            .segment = segment_of(&messages[i]),
+        };
+    }
 }
 
 static uint32_t socket_receive(struct transport *transport, uint64_t now_ns,
                                struct engine_datagram datagrams[TRANSPORT_BURST]) {
     struct transport_socket *udp = (struct transport_socket *)transport;
+    bool left_over = udp->taken < udp->arrived;
+    if (!left_over) receive_trains(udp);
     uint32_t count = 0;
-    for (; count < TRANSPORT_BURST; count++) {
-        struct sockaddr_in from = {0};
-        socklen_t from_bytes = sizeof from;
-        ssize_t length = recvfrom(transport->fd, udp->frames[count], sizeof udp->frames[count], 0,
-                                  (struct sockaddr *)&from, &from_bytes);
-        if (length < 0) break;
-        datagrams[count] = (struct engine_datagram){
-            .endpoint = wire_endpoint_pack(ntohl(from.sin_addr.s_addr), ntohs(from.sin_port)),
-            .length = (uint32_t)length,
-            .bytes = udp->frames[count],
-        };
+    while (count < TRANSPORT_BURST && udp->taken < udp->arrived) {
+        struct train *train = &udp->arrivals[udp->taken];
+        datagrams[count++] = take_datagram(train);
+        if (train->length == 0) udp->taken++;
     }
+    transport->more = left_over || udp->arrived == ARRIVALS;
     return count;
+}
+
+// ---------------------------------------------------------------- opening and closing
+
+// The socket also works without its options. But a kernel that does not know UDP_SEGMENT would send
+// a train as one datagram.
+static int create_socket(struct transport_socket *udp) {
+    int fd = socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (fd < 0) return fd;
+    const int off = 0, on = 1, bytes = QUEUE_BYTES;
+    (void)setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &bytes, sizeof bytes);
+    (void)setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &bytes, sizeof bytes);
+    (void)setsockopt(fd, IPPROTO_UDP, UDP_GRO, &on, sizeof on);
+    udp->sends_trains = setsockopt(fd, IPPROTO_UDP, UDP_SEGMENT, &off, sizeof off) == 0;
+    udp->departure.length = udp->arrived = udp->taken = 0;
+    return fd;
 }
 
 // The new socket gets the old descriptor's number, because the program may have given that number
 // to an event loop.
 static bool socket_unshare(struct transport *transport) {
-    int fd = create_socket();
+    int fd = create_socket((struct transport_socket *)transport);
     bool replaced = fd >= 0 && dup3(fd, transport->fd, O_CLOEXEC) >= 0;
     if (fd >= 0) (void)close(fd);
     transport->problem = replaced ? NULL : REFUSED;
@@ -86,7 +214,7 @@ static const struct transport_ops socket_ops = {
 static enum conclave_status socket_open(void *context, struct transport **transport,
                                         char error[CONCLAVE_ERROR_BYTES]) {
     struct transport_socket *udp = malloc(sizeof *udp);
-    int fd = udp ? create_socket() : -1;
+    int fd = udp ? create_socket(udp) : -1;
     if (fd < 0) {
         (void)snprintf(error, CONCLAVE_ERROR_BYTES,
                        "Cannot open a UDP socket: %s. Check the limit of open files.",

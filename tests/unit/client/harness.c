@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "wire.h"
+
 uint64_t harness_random(struct harness *harness) {
     uint64_t z = harness->random += 0x9e3779b97f4a7c15ull;
     z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9ull;
@@ -100,13 +102,9 @@ void harness_close(struct harness *harness) {
 }
 
 static void look(struct harness *harness, uint32_t node, const struct engine_datagram *datagram) {
-    uint32_t offset = sizeof(struct wire_frame);
-    while (harness->watch && offset < datagram->length) {
-        const struct wire_request *request =
-            (const struct wire_request *)(const void *)((const uint8_t *)datagram->bytes + offset);
+    uint32_t offset = 0;
+    for (const void *request; harness->watch && (request = wire_next(datagram->bytes, &offset));)
         harness->watch(harness, node, request);
-        offset += request->head.length;
-    }
 }
 
 static void pump(struct harness *harness) {

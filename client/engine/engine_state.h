@@ -1,0 +1,356 @@
+// The engine's state and constants. engine_internal.h declares the functions that work on them.
+#ifndef CONCLAVE_CLIENT_ENGINE_STATE_H
+#define CONCLAVE_CLIENT_ENGINE_STATE_H
+
+#include "engine.h"
+#include "list.h"
+#include "timers.h"
+#include "wire.h"
+
+#define MS_NS (1000ull * 1000ull)
+
+// ---------------------------------------------------------------- nodes
+
+// Nodes that the engine knows only from hints of other nodes, beside the configured ones.
+#define ROUTE_HINTED_MAX 9u
+#define ROUTE_MAX        (ENGINE_ENDPOINTS_MAX + ROUTE_HINTED_MAX)
+// After this many unanswered datagrams to the known leader, the engine tries another node. One may
+// just be a lost packet. If no leader is known yet, one is enough.
+#define ROUTE_SILENT 2u
+
+struct engine_endpoint {
+    uint64_t address;
+    uint64_t heard_ns;
+    uint64_t silence_ns; // when `silent` was last raised
+    uint32_t silent;     // unanswered datagrams in a row
+};
+
+// ---------------------------------------------------------------- requests
+
+// The engine sends a request again after the measured round trip, and then doubles the time.
+#define RETRY_NS_FIRST (100ull * MS_NS) // before anything was measured
+#define RETRY_NS_MIN   (20ull * MS_NS)
+#define RETRY_NS_MAX   (1000ull * MS_NS)
+// The engine follows this many redirections at once. Later ones wait, because two nodes may name
+// each other as the leader.
+#define REDIRECTS_AT_ONCE 2u
+#define REDIRECT_NS       (10ull * MS_NS)
+#define REDIRECT_NS_MAX   (250ull * MS_NS)
+// After WIRE_BUSY the engine waits for a quarter of the time since the first attempt, within these
+// limits. So a short overload does not cause a long pause.
+#define BUSY_NS     (2ull * MS_NS)
+#define BUSY_NS_MAX (500ull * MS_NS)
+// The engine polls a queued claim at these intervals, because the event that grants it may be lost.
+#define POLL_NS_FIRST (100ull * MS_NS)
+#define POLL_NS_MAX   (1000ull * MS_NS)
+// Polls are due at multiples of this time, so that those of many claims share datagrams.
+#define POLL_NS_STEP (20ull * MS_NS)
+// engine_postpone_send() gathers at most this many changes.
+#define GATHER_MAX 64u
+// The cluster keeps a session for at least a minute after its last request (machine.h). So a
+// request that was sent once, less than half a minute ago, and got WIRE_NO_SESSION was never
+// executed.
+#define SESSION_SURE_NS (30000ull * MS_NS)
+
+enum request_state {
+    REQUEST_FREE = 0,
+    REQUEST_FINISHED, // the result is known; the next tick reports it
+    REQUEST_WAITING,  // for the cluster's id, a session, or room in its window; not sent yet
+    REQUEST_OPEN,     // sent, or to be sent now; has its sequence number
+};
+
+struct engine_request {
+    uint8_t state; // enum request_state
+    bool urgent;
+    bool owned;       // belongs to the caller: counts towards engine_options.operations
+    bool awaiting;    // nothing has come back since it was last sent
+    bool window_full; // has waited for the session's window, and was counted
+    uint32_t attempts;
+    uint32_t redirects;
+    uint32_t endpoint; // the node that must answer; ROUTE_MAX: the leader
+    uint32_t target;   // the node to which it was last sent
+    struct timer timer;
+    uint64_t order; // rises with each request that is started
+    uint64_t deadline_ns;
+    uint64_t next_ns; // while it is in no queue: when it is sent, or sent again
+    uint64_t first_sent_ns;
+    uint64_t last_sent_ns;
+    uint64_t silent_ns; // when it was first sent to `target` without any reply since
+    engine_done_fn done;
+    void *context;
+    const void *value;              // wire.value_length bytes
+    void *block;                    // contains the value; NULL: no value, or not the request's own
+    struct engine_session *session; // NULL: it has none, or that session was given up
+    struct link queue;              // in the queue for its next step, or in engine.free_requests
+    struct link by_sequence;        // in engine.open_requests
+    struct link for_leader;         // in engine.for_leader
+    struct link in_session;         // in engine_session.requests
+    struct link silence;            // in engine.silences
+    struct link probe;              // in engine_retry.probes
+    struct link by_name;            // in engine.releases
+    struct list blocked;            // of a release: the requests that acquire its name again
+    struct wire_request wire;       // `head` is filled in when it is sent
+    char name[WIRE_NAME_MAX];       // followed by the value, if that fits
+    struct engine_result result;    // REQUEST_FINISHED
+};
+
+struct engine_waiting {   // admit.c: the queues of WAITING requests
+    struct list renewals; // of leases that the engine renews
+    struct list urgent;   // other urgent changes
+    struct list changes;
+    struct list reads;       // and all others that need no session
+    struct list for_cluster; // reads that need the cluster's id
+    struct list for_watch;   // reads that wait because watch_is_starting()
+};
+
+struct engine_retry { // retry.c
+    struct list due;  // their next_ns has come
+    struct list unanswered;
+    struct list refused;
+    struct list probes;
+    uint64_t resumed_ns; // when the leader began to answer again; 0: it has not
+    uint64_t lost_ns;    // after that: when the unanswered requests count as lost
+};
+
+struct engine_session {
+    uint64_t id;       // 0: none
+    uint64_t nonce;    // 0: not drawn yet
+    uint64_t sequence; // the last one that was used
+    uint64_t used_ns;
+    struct engine_request *opening; // or NULL
+    struct list requests;           // the open ones, by rising sequence number
+    struct link link;               // in a list of engine.more_sessions, unless its window is full
+    struct engine *engine;
+};
+
+struct engine_more_sessions { // session.c: all but the first one
+    struct list unused;
+    struct list opening;
+    struct list usable;
+    uint64_t open_ns; // none is opened before this time
+};
+
+// ---------------------------------------------------------------- locks and elections
+
+struct engine_name {
+    uint8_t space; // enum wire_space
+    uint8_t length;
+    char text[WIRE_NAME_MAX];
+};
+
+enum claim_state {
+    CLAIM_FREE = 0,
+    CLAIM_REQUESTED,
+    CLAIM_QUEUED,
+    CLAIM_POLLING,
+    CLAIM_CANCELLING,
+    CLAIM_WATCHING,  // several locks, old cluster: watches the lock that another client holds
+    CLAIM_ABANDONED, // belongs to the parent process; the next tick reports this
+};
+
+// A lock or leadership that the caller waits for. It becomes a grant, or ends.
+struct engine_claim {
+    uint8_t state;         // enum claim_state
+    uint8_t mode;          // enum wire_mode; in an election enum wire_policy
+    bool lease_closing;    // its lease is being revoked, so a grant that still arrives is void
+    bool cancelled;        // by the caller; the cluster has not confirmed it yet
+    bool tries_once;       // several locks: the caller does not want to wait
+    bool tries_repeatedly; // several locks: the cluster is too old to queue for them
+    uint8_t lock_count;    // several locks: how many, in `wanted`. 0: one, in `name`
+    uint8_t blocking;      // several locks: position of the last one that another client held
+    uint16_t wanted_length;
+    void *wanted;                   // struct wire_wanted[], in a block
+    struct engine_request *request; // NULL while CLAIM_QUEUED
+    uint64_t lease;
+    uint64_t session;      // of the request
+    uint64_t id;           // as the cluster calls this claim
+    uint64_t wait_ends_ns; // when the cluster should have ended the wait; may be NEVER
+    uint64_t deadline_ns;  // when the engine no longer expects an answer; may be NEVER
+    uint64_t poll_ns;
+    uint64_t poll_interval_ns;
+    struct timer timer;
+    struct link by_name; // or in engine.free_claims
+    struct link by_lease;
+    struct link by_id; // once it is queued
+    engine_done_fn done;
+    void *context;
+    struct engine *engine;
+    struct engine_name name;
+};
+
+// When the engine suspects that grants were taken away, it asks the cluster for this many at once.
+#define GRANT_CHECKS_MAX 8u
+
+struct engine_grant {    // a lock or leadership that the caller holds
+    uint32_t depth;      // how often the caller has acquired it
+    uint8_t mode;        // as in engine_claim
+    bool one_of_several; // acquired with others, so an event does not say which of them it means
+    struct engine_request *check; // asks the cluster; or NULL
+    uint64_t lease;
+    uint64_t claim;
+    uint64_t token;
+    struct link by_name; // or in engine.free_grants
+    struct link by_lease;
+    struct link suspect; // in engine.suspects
+    struct engine *engine;
+    struct engine_name name;
+};
+
+// ---------------------------------------------------------------- leases
+
+enum lease_state { LEASE_FREE = 0, LEASE_OPENING, LEASE_KEPT };
+// The engine remembers the ids of this many lost leases.
+#define LOST_PER_LEASE         8u
+#define LEASE_LOST_MAX(engine) (LOST_PER_LEASE * (engine)->options.leases)
+
+struct engine_lease {
+    uint8_t state; // enum lease_state
+    uint64_t id;   // 0 until it is granted
+    uint64_t ttl_ms;
+    uint64_t margin_ms; // 0: default
+    uint64_t deadline_ns;
+    uint64_t renew_ns;
+    uint64_t taken;                 // the cluster's count of grants taken from this lease
+    uint64_t taken_index;           // log index at which that count is last known to have risen
+    struct engine_request *renewal; // the open keepalive, or NULL
+    struct timer timer;
+    struct link by_id; // or in engine.free_leases
+    conclave_lost_fn lost;
+    void *lost_context;
+    engine_done_fn done; // while LEASE_OPENING
+    void *context;
+    struct engine *engine;
+};
+
+// ---------------------------------------------------------------- watches
+
+enum watch_state {
+    WATCH_FREE = 0,
+    WATCH_READING,  // asks for the present revision ...
+    WATCH_LOCATING, // ... and then for the revision at the time when the watch was opened
+    WATCH_RUNNING,
+    WATCH_CHECKING, // a node has not reached our revision yet: has the leader?
+};
+
+struct engine_watch {
+    uint8_t state; // enum watch_state
+    bool prefix;
+    uint8_t locate_attempts;
+    uint8_t compacted; // nodes that no longer have the next event, since one of them said so first
+    uint32_t endpoint; // the node asked last
+    uint64_t id;
+    uint64_t revision; // position of the next event: this revision or later ...
+    uint64_t number;   // ... and this number in it, or later
+    uint64_t oldest;   // the oldest revision that some node still has
+    uint64_t ask_ns;   // not before
+    uint64_t opened_ns;
+    uint64_t known_revision;        // the newest one that the engine knew when the watch was opened
+    struct engine_request *request; // or NULL
+    struct timer timer;
+    struct link starting; // in engine.starting_watches
+    engine_event_fn on_event;
+    engine_watch_end_fn on_end;
+    void *context;
+    struct engine *engine;
+    struct engine_name name;
+};
+
+// ---------------------------------------------------------------- the engine
+
+enum engine_trouble {
+    TROUBLE_NONE = 0,
+    TROUBLE_SILENT,
+    TROUBLE_NO_LEADER,
+    TROUBLE_BUSY,
+    TROUBLE_CLUSTER,
+    TROUBLE_GROUP,
+    TROUBLE_FULL,
+};
+
+struct engine {
+    struct engine_options options;
+    uint64_t now_ns;
+    uint64_t wake_ns; // the engine's own timer
+    uint64_t random;
+    uint64_t order; // of the last request or watch that was started
+    bool closed;
+    enum engine_trouble trouble;
+    uint16_t full; // enum wire_table, with TROUBLE_FULL
+
+    // 0: not known yet. Until then the configured endpoints are those of the first group.
+    uint64_t cluster;
+    uint32_t group;                       // wire_group_pack(); known together with the cluster
+    bool learn_requested;                 // engine_learn_cluster()
+    struct engine_request *learn_request; // asks for the cluster's id; or NULL
+    struct engine_session *sessions;      // the first one, and engine_options.more_sessions
+    struct engine_more_sessions more_sessions;
+    uint64_t nonces;        // drawn so far
+    uint64_t read_sequence; // of the next request without a session
+    uint64_t newest;        // the newest revision that any reply has named
+
+    struct engine_endpoint endpoints[ROUTE_MAX];
+    uint32_t endpoint_count;
+    uint32_t hinted_next;      // the slot that the next new hint takes when all are in use
+    uint32_t leader;           // the node that gets the requests
+    uint32_t leader_confirmed; // the last one that answered as leader; ROUTE_MAX: none
+
+    struct engine_request *seek_request; // asks a node who leads; or NULL
+    uint32_t seek_endpoint;              // the node asked last
+    uint64_t seek_asked_ns;
+    uint64_t leaderless_ns; // when a node first said that there is no leader; 0: there is one
+    uint32_t foreign; // a bit for each configured endpoint that now belongs to another cluster
+
+    bool measured;
+    uint64_t round_trip_ns; // smoothed, RFC 6298
+    uint64_t variation_ns;
+    uint64_t shortest_ns; // round trip
+
+    uint32_t request_count;
+    uint32_t owned;        // requests and claims of the caller
+    uint32_t open_changes; // OPEN requests in sessions
+    struct engine_request *requests;
+    struct list free_requests;
+    struct list finished;
+    struct engine_waiting waiting;
+    struct engine_retry retry;
+    struct list to_send[ROUTE_MAX + 1]; // by engine_request.endpoint
+    struct list for_leader;             // OPEN requests that the leader must answer
+    struct list silences[ROUTE_MAX];    // those that each node has not answered, by silent_ns
+    struct hash_table open_requests;    // by session and sequence number
+    struct hash_table releases;         // WAITING or OPEN, by name
+    struct timers request_timers;
+    // The first free block of WIRE_VALUE_MAX bytes. It begins with the address of the next one.
+    void *block;
+
+    struct engine_claim *claims;
+    struct list free_claims;
+    struct hash_table claims_by_name; // and lease; with several locks, only by lease
+    struct hash_table claims_by_lease;
+    struct hash_table claims_by_id;
+    struct timers claim_timers;
+    uint32_t claimed; // locks that all claims want
+
+    struct engine_grant *grants;
+    struct list free_grants;
+    struct hash_table grants_by_name;
+    struct hash_table grants_by_lease;
+    struct list suspects; // grants that may have been taken away; the cluster was not asked yet
+    uint32_t checks;      // grants that the cluster is being asked for
+
+    struct engine_lease *leases;
+    struct list free_leases;
+    struct hash_table leases_by_id;
+    struct timers lease_timers;
+    uint64_t *lost; // ids of lost leases; 0: forgotten since
+    uint32_t lost_used;
+    uint32_t lost_next; // the slot for the next one
+
+    struct engine_watch *watches;
+    struct list starting_watches; // READING or LOCATING
+    struct timers watch_timers;
+
+    uint64_t counters[ENGINE_COUNTERS];
+    _Alignas(8) uint8_t frame[WIRE_FRAME_MAX];
+};
+
+#endif

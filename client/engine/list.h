@@ -1,0 +1,76 @@
+// Doubly linked lists, and hash tables made of them. The links are fields of the listed objects, so
+// nothing is allocated. A zeroed list is empty, and a zeroed link is in no list.
+#ifndef CONCLAVE_CLIENT_LIST_H
+#define CONCLAVE_CLIENT_LIST_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+struct link {
+    struct list *list; // NULL: in none
+    struct link *next;
+    struct link *previous;
+};
+
+struct list {
+    struct link *first;
+    struct link *last;
+    uint32_t count;
+};
+
+static inline void *object_at(void *field, size_t offset) {
+    return field ? (char *)field - offset : NULL;
+}
+// The `struct type` that has this link or timer as its `field`. NULL stays NULL.
+#define OBJECT_OF(pointer, type, field)                                                            \
+    ((struct type *)object_at(pointer, offsetof(struct type, field)))
+
+// Visits the objects of a list. The body may remove the current object, but no other.
+#define EACH(type, object, list, field)                                                            \
+    for (struct type *object = OBJECT_OF((list)->first, type, field), *following;                  \
+         object && (following = OBJECT_OF(object->field.next, type, field), 1);                    \
+         object = following)
+
+// Does nothing if the link is in no list.
+static inline void list_remove(struct link *link) {
+    struct list *list = link->list;
+    if (!list) return;
+    *(link->previous ? &link->previous->next : &list->first) = link->next;
+    *(link->next ? &link->next->previous : &list->last) = link->previous;
+    list->count--;
+    link->list = NULL;
+}
+
+// Moves the link from the list that it is in, if any, to the place before `next`. NULL: to the end.
+static inline void list_insert(struct list *list, struct link *link, struct link *next) {
+    list_remove(link);
+    struct link *previous = next ? next->previous : list->last;
+    *link = (struct link){.list = list, .next = next, .previous = previous};
+    *(previous ? &previous->next : &list->first) = link;
+    *(next ? &next->previous : &list->last) = link;
+    list->count++;
+}
+
+static inline void list_append(struct list *list, struct link *link) {
+    list_insert(list, link, NULL);
+}
+
+// Removes the last link and returns it. NULL: the list is empty.
+static inline struct link *list_pop(struct list *list) {
+    struct link *link = list->last;
+    if (link) list_remove(link);
+    return link;
+}
+
+struct hash_table {
+    struct list *buckets;
+    uint32_t size; // at least 1
+};
+
+// The list for objects with this key. It may also contain objects with other keys.
+static inline struct list *hash_bucket(const struct hash_table *table, uint64_t key) {
+    uint64_t hash = key * 0x9e3779b97f4a7c15ull >> 32;
+    return &table->buckets[hash * table->size >> 32];
+}
+
+#endif

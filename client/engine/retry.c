@@ -1,0 +1,98 @@
+// When a request is sent again.
+//
+// If the leader stalls or refuses, thousands of requests may be affected at the same moment.
+// Sending all of them again would multiply its load when it can least bear it. So only a few, the
+// *probes*, are repeated by their own timers. The engine holds the others back:
+//
+//   unanswered   These are probably just late. When the leader answers again, and their replies
+//                have stopped coming, the remaining ones were lost and are sent again.
+//   refused      Each request that the leader completes lets two of them go (TCP's slow start).
+//
+// A new leader gets all requests at once. Those of the first session are never held back, because
+// the renewals of leases need its window.
+#include "engine_internal.h"
+
+#define PROBES_MAX 16u
+// Late replies postpone the repetition of unanswered requests at most by this time.
+#define POSTPONE_NS_MAX (250ull * MS_NS)
+
+// May this request be repeated by its own timer? It becomes a probe if necessary and possible.
+static bool take_turn(struct engine *engine, struct engine_request *request) {
+    if (request->endpoint != ROUTE_MAX || request->session == engine->sessions) return true;
+    if (!request->probe.list && engine->retry.probes.count < PROBES_MAX)
+        list_append(&engine->retry.probes, &request->probe);
+    return request->probe.list != NULL;
+}
+
+static void hold_back(struct engine *engine, struct engine_request *request, struct list *queue) {
+    engine_count(engine, ENGINE_COUNT_RETRIES_HELD);
+    list_append(queue, &request->queue);
+}
+
+void retry_now(struct engine *engine, struct engine_request *request) {
+    request->awaiting = false;
+    send_enqueue(engine, request);
+}
+
+void retry_refused(struct engine *engine, struct engine_request *request, uint64_t pause_ns) {
+    request->awaiting = false;
+    list_remove(&request->silence);
+    if (pause_ns == 0) {
+        retry_now(engine, request);
+    } else if (take_turn(engine, request)) {
+        request_sleep(engine, request, engine->now_ns + pause_ns);
+    } else {
+        hold_back(engine, request, &engine->retry.refused);
+    }
+}
+
+void retry_answered(struct engine *engine, struct engine_request *request) {
+    struct engine_retry *retry = &engine->retry;
+    for (uint32_t i = 0; i < 2 && retry->refused.first; i++)
+        retry_now(engine, request_in_queue(retry->refused.first));
+    if (!retry->unanswered.first) return;
+    bool late = request->queue.list == &retry->unanswered;
+    bool resumes = retry->resumed_ns == 0 && (late || request->probe.list);
+    if (resumes) retry->resumed_ns = engine->now_ns;
+    if (resumes || (late && engine->now_ns - retry->resumed_ns < POSTPONE_NS_MAX))
+        retry->lost_ns = engine->now_ns + round_trip_patience_ns(engine);
+}
+
+void retry_all_at(struct engine *engine, uint32_t leader) {
+    EACH(engine_request, request, &engine->for_leader, for_leader) {
+        if (request->target != leader || !request->awaiting) retry_now(engine, request);
+    }
+}
+
+static void repeat(struct engine *engine, struct engine_request *request) {
+    if (request->awaiting) route_silence(engine, request->target, request->last_sent_ns);
+    retry_now(engine, request);
+}
+
+// Replaces probes that have ended.
+static void add_probes(struct engine *engine, const struct list *held) {
+    EACH(engine_request, request, held, queue) {
+        if (!take_turn(engine, request)) return;
+        repeat(engine, request);
+    }
+}
+
+void retry_requests(struct engine *engine) {
+    struct engine_retry *retry = &engine->retry;
+    if (retry->resumed_ns != 0 && engine_is_due(engine, retry->lost_ns)) {
+        EACH(engine_request, request, &retry->unanswered, queue) retry_now(engine, request);
+    }
+    if (!retry->unanswered.first) {
+        retry->resumed_ns = 0;
+    } else if (retry->resumed_ns == 0) {
+        add_probes(engine, &retry->unanswered);
+    }
+    if (retry->refused.first) add_probes(engine, &retry->refused);
+    EACH(engine_request, request, &retry->due, queue) {
+        if (take_turn(engine, request)) {
+            repeat(engine, request);
+        } else {
+            hold_back(engine, request, &retry->unanswered);
+        }
+    }
+}
