@@ -14,8 +14,8 @@ growth_client = executable('growth_client', 'growth/main.c', 'growth/run.c', 'gr
 # The load generator. A driver for another system is built only if the client library of that system is
 # installed.
 load_drivers = ['conclave']
-load_sources = files('wire_client.c', 'client_port.c', 'load/driver_conclave.c')
-load_deps = [port_udp_dep, port_dpdk_dep, wire_dep, libm]
+load_sources = files('wire_client.c', 'client_port.c', 'load/driver_conclave.c', 'load/driver_bare.c')
+load_deps = [client_dpdk_dep, port_udp_dep, port_dpdk_dep, wire_dep, libm]
 
 nghttp2 = dependency('libnghttp2', required: get_option('peers'))
 protobuf = dependency('libprotobuf-c', required: get_option('peers'))

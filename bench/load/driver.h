@@ -28,8 +28,9 @@ enum load_op {
     LOAD_OPS
 };
 
-#define DRIVER_MANY     128u // number of leases
-#define DRIVER_ONE_EACH "it renews one at a time; see keepalive"
+#define DRIVER_PLACES_MAX 65536u
+#define DRIVER_MANY       128u // number of leases
+#define DRIVER_ONE_EACH   "it renews one at a time; see keepalive"
 
 enum load_outcome {
     LOAD_DONE,
@@ -83,6 +84,8 @@ struct driver_kind {
 
 // The drivers in this program. The list ends with NULL.
 extern const struct driver_kind *const driver_kinds[];
+// Conclave through the library, and without it. The second one is not in the list.
+extern const struct driver_kind driver_conclave, driver_bare;
 
 #define DRIVER_NAME_BYTES 48u
 #define DRIVER_NAME_MOST  40u // the longest driver_name(). Drivers put a prefix before it

@@ -11,7 +11,6 @@
 
 enum { EXIT_DONE, EXIT_UNFINISHED, EXIT_USAGE, EXIT_LACKS };
 
-#define PLACES_MAX  65536u // a node has room for this many leases by default
 #define LEASES_MAX  4000000u
 #define TTL_MIN_MS  60000u // longer than the run and a failover
 #define PATIENCE_NS 10000000000ull
@@ -36,6 +35,9 @@ static const char help[] =
     "      --replicas N       redis: wait for N replicas after each burst of writes\n"
     "      --pids ID,ID       process ids of the servers, to measure their CPU time\n"
     "      --own ADDR:PORT --eal ARGS --device NAME   conclave: use a DPDK port\n"
+    "      --bare             conclave: use a minimal client instead of the library; --own "
+    "without\n"
+    "                         --eal implies it\n"
     "      --group N          conclave: use names of group N (from 0)\n"
     "  -w, --write FORMAT     simple or json (default simple)\n\n"
     "Exit status: 0 done; 1 could not start; 2 usage; 3 the system does not have the operation.\n"
@@ -45,7 +47,7 @@ struct arguments {
     const struct driver_kind *kind;
     struct driver_options driver;
     struct run_options run;
-    bool json;
+    bool json, bare;
 };
 
 static void exit_with_usage(const char *what, const char *value) {
@@ -117,6 +119,7 @@ enum {
     OWN,
     EAL,
     DEVICE,
+    BARE,
     GROUP
 };
 
@@ -139,6 +142,7 @@ static const struct option options[] = {{"driver", required_argument, NULL, 'd'}
                                         {"eal", required_argument, NULL, EAL},
                                         {"device", required_argument, NULL, DEVICE},
                                         {"group", required_argument, NULL, GROUP},
+                                        {"bare", no_argument, NULL, BARE},
                                         {"drivers", no_argument, NULL, 'D'},
                                         {"mixes", no_argument, NULL, 'M'},
                                         {"help", no_argument, NULL, 'h'},
@@ -191,7 +195,8 @@ static void parse_what(struct arguments *a, int option, char *value) {
 static void parse_option(struct arguments *a, int option, char *value) {
     switch (option) {
     case 'c':
-        a->run.places = parse_count(value, PLACES_MAX, "--clients takes a number from 1 to 65536");
+        a->run.places =
+            parse_count(value, DRIVER_PLACES_MAX, "--clients takes a number from 1 to 65536");
         break;
     case 'r':
         a->run.rate = parse_number(value, 0.1, 1e8, "--rate takes operations a second");
@@ -203,15 +208,19 @@ static void parse_option(struct arguments *a, int option, char *value) {
     case WARM:
         a->run.warm_ns = (uint64_t)(1e9 * parse_number(value, 0, 1e5, "--warm takes seconds"));
         break;
+    case BARE:
+        a->bare = true;
+        break;
     case EVEN:
         a->run.poisson = false;
         break;
     case TOGETHER:
         a->run.together =
-            parse_count(value, PLACES_MAX, "--together takes a number from 1 to 65536");
+            parse_count(value, DRIVER_PLACES_MAX, "--together takes a number from 1 to 65536");
         break;
     case CONTENDERS:
-        a->run.contenders = parse_count(value, PLACES_MAX, "--contenders takes a number from 1 up");
+        a->run.contenders =
+            parse_count(value, DRIVER_PLACES_MAX, "--contenders takes a number from 1 up");
         break;
     case LEASES:
         a->run.leases = parse_count(value, LEASES_MAX, "--leases takes a number from 1 to 4000000");
@@ -234,6 +243,10 @@ static void parse_option(struct arguments *a, int option, char *value) {
 // Options that depend on others.
 static void complete(struct arguments *a) {
     struct run_options *run = &a->run;
+    if (a->bare && a->kind != &driver_conclave)
+        exit_with_usage("--bare needs the driver conclave", a->kind->name);
+    bool binds_socket = a->driver.own != NULL && a->driver.eal == NULL; // the library does not
+    if (a->kind == &driver_conclave && (a->bare || binds_socket)) a->kind = &driver_bare;
     if (run->leases < run->places || !run->mix->any_lease) run->leases = run->places;
     if (run->leases < run->mix->leases) run->leases = run->mix->leases;
     if (run->contenders == 0 || run->contenders > run->places) run->contenders = run->places;

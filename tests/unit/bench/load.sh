@@ -22,7 +22,8 @@ refused 2 "load --drivers" -d oracle
 refused 2 "load --mixes" -d conclave -m everything
 refused 2 "clients" -d conclave -c 0
 refused 2 "process ids" -d conclave --pids 1,x
-refused 1 "endpoints" -d conclave -e nonsense
+refused 1 "nonsense" -d conclave -e nonsense
+refused 1 "endpoints" -d conclave -e nonsense --bare
 "$load" --drivers | grep -q '^conclave ' || fail "conclave is not among the drivers"
 "$load" --mixes | grep -q '^lock ' || fail "lock is not among the mixes"
 
@@ -69,6 +70,8 @@ jq -e '.loop == "open" and .offered == 500 and .operation.count > 50' "$work/jso
     fail "open loop: $(cat "$work/json")"
 measured contended -d conclave -e "$at" -c 8 --contenders 4
 measured keepalive -d conclave -e "$at" -c 8 --leases 100
+measured put -d conclave -e "$at" -c 200
+measured lock -d conclave -e "$at" -c 40 --bare
 measured holder -d conclave -e "$at" -c 8
 "$load" -d conclave -e "$at" -m try -c 8 -t 0.3 --warm 0 | grep -Eq 'held by others [1-9]' || fail "no try was refused"
 for _ in $(seq 100); do # followers learn that an entry is committed with the next message

@@ -1,0 +1,44 @@
+# ./scripts/bench library: one handle of the public library beside a bare client, which speaks the wire
+# format itself. Sourced by scripts/bench.
+# shellcheck shell=bash
+
+library_rate() { # LOAD-ARGUMENT...: operations per second
+    "$BIN/bench/load" -d conclave -e "$ENDPOINTS" -m "${OPTION[--mix]:-put}" --warm 0.1 -t "${OPTION[--seconds]:-1}" -w json "$@" |
+        jq -e 'select(.failed == 0 and .achieved > 0) | .achieved' || die "operations failed in: load $*"
+}
+
+# Prints one line for each round. The two clients take turns at going first.
+library_pairs() { # IN-FLIGHT
+    local round library bare
+    for round in $(seq "${OPTION[--rounds]:-10}"); do
+        if ((round % 2)); then bare=$(library_rate -c "$1" --bare); fi
+        library=$(library_rate -c "$1")
+        if ! ((round % 2)); then bare=$(library_rate -c "$1" --bare); fi
+        echo "{\"library\": $library, \"bare\": $bare}"
+    done
+}
+
+library_rows() { # DURABILITY
+    local in_flight counts=${OPTION[--in-flight]:-1,16,64,512,4096}
+    release_cluster udp "$1" -
+    cluster_start 1 2 3
+    cluster_wait_settled
+    for in_flight in ${counts//,/ }; do
+        library_pairs "$in_flight" |
+            jq -rs 'def median: sort | (.[(length - 1) / 2 | floor] + .[length / 2 | floor]) / 2;
+                [(map(.library), map(.bare) | median), (map(.library / .bare) | median, min, max)] | @tsv' |
+            awk -v durability="$1" -v in_flight="$in_flight" \
+                '{printf "  %-10s %9d %10.0f %10.0f %6.2f %7.2f %7.2f\n", durability, in_flight, $1, $2, $3, $4, $5}'
+    done
+}
+
+library() {
+    take_options "--rounds= --seconds= --only= --in-flight= --mix=" "$@"
+    local durability
+    release_build
+    say "medians of ${OPTION[--rounds]:-10} pairs of runs; the client and three nodes share $(nproc) cores"
+    printf '  %-10s %9s %10s %10s %6s %7s %7s\n' durability 'in flight' library/s bare/s ratio lowest highest
+    for durability in ${OPTION[--only]:-disk memory}; do
+        (library_rows "$durability")
+    done
+}
