@@ -5,7 +5,7 @@ conclave_engine = static_library('conclave_engine',
   'engine/engine.c', 'engine/request.c', 'engine/send.c', 'engine/reply.c', 'engine/receive.c',
   'engine/session.c', 'engine/route.c', 'engine/seek.c', 'engine/round_trip.c', 'engine/lease.c',
   'engine/claim.c', 'engine/acquire_all.c', 'engine/grant.c', 'engine/watch.c', 'engine/call.c',
-  'engine/admit.c', 'engine/retry.c', 'engine/timers.c',
+  'engine/admit.c', 'engine/retry.c', 'engine/timers.c', 'engine/train.c',
   include_directories: inc_public, dependencies: wire_dep)
 # For the simulator and the tests: the engine without the library.
 engine_dep = declare_dependency(link_with: conclave_engine, dependencies: wire_dep,
@@ -58,7 +58,7 @@ cli_text_sources = files('cli/values.c', 'cli/suggest.c', 'cli/lexer.c', 'cli/tx
 cli_sources = cli_text_sources + files('cli/main.c', 'cli/cli.c', 'cli/exit_status.c',
   'cli/verbs.c', 'cli/help.c', 'cli/complete.c', 'cli/shell.c', 'cli/worker.c', 'cli/dev_verb.c',
   'cli/loop.c', 'cli/command.c', 'cli/hold.c', 'cli/fanout.c', 'cli/answer.c', 'cli/network.c',
-  'cli/lock.c', 'cli/elect.c', 'cli/claims.c', 'cli/leader.c', 'cli/put.c', 'cli/get.c', 'cli/decide.c',
+  'cli/lock.c', 'cli/elect.c', 'cli/claims.c', 'cli/leader.c', 'cli/put.c', 'cli/get.c', 'cli/listing.c', 'cli/decide.c',
   'cli/txn.c', 'cli/watch.c', 'cli/lease.c', 'cli/status.c', 'cli/counters.c', 'cli/trace.c', 'cli/cluster.c')
 conclave_cli = executable('conclave', cli_sources,
   c_args: '-DCONCLAVE_VERSION="' + meson.project_version() + '"',

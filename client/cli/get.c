@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "listing.h"
+
 // ---------------------------------------------------------------- get
 
 struct get {
@@ -11,9 +13,6 @@ struct get {
     bool decisions; // instead of keys
     uint64_t limit;
     struct records records;
-    char last[CONCLAVE_NAME_MAX + 1]; // last name read
-    size_t first;                     // first record of the current group
-    uint64_t count; // total number of keys in the group, according to the last page
 };
 
 static const struct option_spec get_options[] = {
@@ -60,47 +59,33 @@ static void read_key(void *context, const struct conclave_result *result) {
     if (!get->raw && !ended) (void)putchar('\n');
 }
 
-static void read_page(void *context, const struct conclave_result *result) {
-    struct get *get = context;
-    for (uint32_t i = 0; i < result->listed; i++) {
-        if (get->limit && get->records.count - get->first >= get->limit) break;
-        add_key(get, &result->keys[i]);
+// at_once: prints each page, so that the records of a million keys are never in memory together.
+static void add_pages(struct get *get, const struct listing *listing, bool at_once) {
+    for (const struct listing_page *page = listing->pages; page; page = page->next) {
+        for (uint32_t i = 0; i < page->count; i++) add_key(get, &page->keys[i]);
+        if (!at_once) continue;
+        records_print_simple(&get->records);
+        records_cut(&get->records, 0);
     }
-    if (result->listed) {
-        (void)snprintf(get->last, sizeof get->last, "%s", result->keys[result->listed - 1].name);
-    }
-    get->count = result->count;
-}
-
-// Reads the keys of one group, page by page. Each page is correct at its own moment. A key that
-// exists all the time is listed exactly once.
-static enum conclave_status read_group(struct cli *cli, struct get *get, const char *prefix) {
-    enum conclave_status status = CONCLAVE_OK;
-    get->first = get->records.count;
-    get->last[0] = 0;
-    for (size_t before = SIZE_MAX;
-         status == CONCLAVE_OK && before != get->records.count - get->first;) {
-        before = get->records.count - get->first;
-        if (before && (before >= get->count || before == get->limit)) break;
-        struct answer answer = {.read = read_page, .context = get};
-        enum conclave_status (*start)(conclave_t *, const char *, const char *, uint32_t, bool,
-                                      conclave_done_fn, void *) =
-            get->decisions ? conclave_decisions_start : conclave_range_start;
-        status = answer_wait(
-            cli, &answer,
-            start(cli->handle, prefix, get->last, 0, get->keys_only, answer_told, &answer));
-    }
-    return status;
 }
 
 static int list_keys(struct cli *cli, struct get *get, const char *prefix) {
+    const struct listing_options options = {.prefix = prefix,
+                                            .decisions = get->decisions,
+                                            .names_only = get->keys_only,
+                                            .limit = get->limit};
     uint64_t count = 0;
     enum conclave_status status;
+    bool one_group;
     do {
-        status = read_group(cli, get, prefix);
-        count += get->count;
+        struct listing listing;
+        status = listing_read(cli->handle, &options, &listing);
+        one_group = cli->one_group || conclave_groups(cli->handle) == 1;
+        add_pages(get, &listing, one_group && output_manner.format == OUTPUT_SIMPLE);
+        count += listing.total;
+        listing_free(&listing);
     } while (status == CONCLAVE_OK && cli_next_group(cli));
-    if (get->first > 0) records_merge(&get->records, get->limit);
+    if (!one_group && get->records.count > 0) records_merge(&get->records, get->limit);
     if (status != CONCLAVE_OK) {
         records_end(&get->records);
         return (int)cli_failed(
@@ -177,17 +162,20 @@ static const struct option_spec del_options[] = {
 
 static enum conclave_status delete_group(struct cli *cli, const char *prefix, bool decisions,
                                          uint64_t *deleted) {
-    struct get get = {.keys_only = true, .decisions = decisions};
-    records_begin(&get.records, key_columns);
-    enum conclave_status status = read_group(cli, &get, prefix);
-    for (size_t i = 0; status == CONCLAVE_OK && i < get.records.count; i++) {
-        const char *name = get.records.cells[i * get.records.column_count].text;
-        status = decisions ? conclave_forget(cli->handle, name, 0)
-                           : conclave_delete(cli->handle, name, 0, NULL);
-        *deleted += status == CONCLAVE_OK;
-        if (status == CONCLAVE_NOT_FOUND) status = CONCLAVE_OK; // another client was faster
+    const struct listing_options options = {
+        .prefix = prefix, .decisions = decisions, .names_only = true};
+    struct listing listing;
+    enum conclave_status status = listing_read(cli->handle, &options, &listing);
+    for (const struct listing_page *page = listing.pages; page; page = page->next) {
+        for (uint32_t i = 0; status == CONCLAVE_OK && i < page->count; i++) {
+            const char *name = page->keys[i].name;
+            status = decisions ? conclave_forget(cli->handle, name, 0)
+                               : conclave_delete(cli->handle, name, 0, NULL);
+            *deleted += status == CONCLAVE_OK;
+            if (status == CONCLAVE_NOT_FOUND) status = CONCLAVE_OK; // another client was faster
+        }
     }
-    records_end(&get.records);
+    listing_free(&listing);
     return status;
 }
 

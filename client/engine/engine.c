@@ -297,6 +297,7 @@ const char *engine_counter_name(uint32_t counter) {
         [ENGINE_COUNT_LEASES_LOST] = "leases_lost",
         [ENGINE_COUNT_SESSIONS_REFUSED] = "sessions_refused",
         [ENGINE_COUNT_RETRIES_HELD] = "retries_held",
+        [ENGINE_COUNT_TRAINS_LOST] = "trains_lost",
     };
     static_assert(sizeof names / sizeof *names == ENGINE_COUNTERS, "every counter has a name");
     return counter < ENGINE_COUNTERS ? names[counter] : NULL;

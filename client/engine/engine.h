@@ -116,6 +116,7 @@ struct engine_datagram {
     uint64_t endpoint;
     uint32_t length;
     const void *bytes; // valid until the next call into the engine
+    bool joins;        // it may be sent in one train with the previous datagram (train.c)
 };
 
 size_t engine_bytes(const struct engine_options *options);
@@ -317,6 +318,7 @@ enum engine_counter {
     ENGINE_COUNT_LEASES_LOST,
     ENGINE_COUNT_SESSIONS_REFUSED, // further sessions that could not be opened
     ENGINE_COUNT_RETRIES_HELD,     // held back, because enough other requests are being repeated
+    ENGINE_COUNT_TRAINS_LOST,
     ENGINE_COUNTERS
 };
 uint64_t engine_counter(const struct engine *engine, enum engine_counter counter);

@@ -6,6 +6,7 @@
 //              admit.c        which requests may be sent for the first time
 //              retry.c        when they are sent again
 //              send.c         the datagrams that carry them
+//              train.c        which datagrams are sent together
 //              reply.c        replies to open requests
 //              receive.c      datagrams from the network
 //              session.c      sessions, and what happens after fork() and in cloned machines
@@ -179,6 +180,13 @@ static inline void send_enqueue(struct engine *engine, struct engine_request *re
 }
 void send_finish_datagram(struct engine *engine, struct engine_datagram *datagram,
                           struct wire_writer *writer, uint32_t target);
+
+// ---- train.c
+// For each datagram: its first request, its length, and whether more follow at once. Returns
+// engine_datagram.joins.
+bool train_add(struct engine *engine, struct engine_request *first, uint32_t length, bool more);
+void train_test_answered(struct engine *engine, const struct engine_request *test);
+void train_test_unanswered(struct engine *engine, const struct engine_request *test);
 
 // ---- reply.c
 void request_reply(struct engine *engine, uint32_t from, const struct wire_reply *reply);

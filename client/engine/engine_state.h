@@ -23,6 +23,14 @@ struct engine_endpoint {
     uint64_t heard_ns;
     uint64_t silence_ns; // when `silent` was last raised
     uint32_t silent;     // unanswered datagrams in a row
+    bool trains_work;
+    uint64_t trains_from_ns; // it gets no trains before this time
+};
+
+struct engine_train { // train.c: the datagrams that the next one may join
+    uint32_t count;
+    uint32_t target;
+    uint32_t length; // of each
 };
 
 // ---------------------------------------------------------------- requests
@@ -65,6 +73,7 @@ struct engine_request {
     bool owned;       // belongs to the caller: counts towards engine_options.operations
     bool awaiting;    // nothing has come back since it was last sent
     bool window_full; // has waited for the session's window, and was counted
+    bool tests_train;
     uint32_t attempts;
     uint32_t redirects;
     uint32_t endpoint; // the node that must answer; ROUTE_MAX: the leader
@@ -313,6 +322,7 @@ struct engine {
     struct list finished;
     struct engine_waiting waiting;
     struct engine_retry retry;
+    struct engine_train train;
     struct list to_send[ROUTE_MAX + 1]; // by engine_request.endpoint
     struct list for_leader;             // OPEN requests that the leader must answer
     struct list silences[ROUTE_MAX];    // those that each node has not answered, by silent_ns

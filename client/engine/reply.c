@@ -64,6 +64,7 @@ void request_reply(struct engine *engine, uint32_t from, const struct wire_reply
         return;
     }
     engine_count(engine, ENGINE_COUNT_REPLIES);
+    if (request->tests_train) train_test_answered(engine, request);
     if (reply->index > engine->newest) engine->newest = reply->index;
     if (reply->op == WIRE_OP_WATCH) { // shows neither who leads nor how long a packet takes
         if (engine->trouble == TROUBLE_SILENT) engine->trouble = TROUBLE_NONE;

@@ -89,6 +89,7 @@ void retry_requests(struct engine *engine) {
     }
     if (retry->refused.first) add_probes(engine, &retry->refused);
     EACH(engine_request, request, &retry->due, queue) {
+        if (request->tests_train && request->awaiting) train_test_unanswered(engine, request);
         if (take_turn(engine, request)) {
             repeat(engine, request);
         } else {

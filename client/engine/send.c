@@ -3,8 +3,8 @@
 // All requests for the same node go together into one datagram, as many as fit.
 #include "engine_internal.h"
 
-// The kernel can send datagrams of equal length together, at a fraction of the cost. So a frame is
-// padded if more requests follow and at most this many bytes are left.
+// Only datagrams of equal length can form a train. So a frame is padded if more requests follow and
+// at most this many bytes are left.
 #define PADDING_MAX 256u
 
 // False: the frame is full. Inline, because almost every call is the one in write_queue().
@@ -33,6 +33,7 @@ __attribute__((always_inline)) static inline bool write_request(struct engine *e
     }
     request->target = target;
     request->awaiting = true;
+    request->tests_train = false;
     // These are never sent again. The reply to a watch may take long. If a node does not say who
     // leads, seek.c asks the next one.
     bool once = request->wire.op == WIRE_OP_WATCH || request == engine->seek_request;
@@ -46,6 +47,7 @@ __attribute__((always_inline)) static inline bool write_request(struct engine *e
 void send_finish_datagram(struct engine *engine, struct engine_datagram *datagram,
                           struct wire_writer *writer, uint32_t target) {
     datagram->endpoint = engine->endpoints[target].address;
+    datagram->joins = false;
     datagram->bytes = engine->frame;
     datagram->length = wire_finish(writer);
     engine_count(engine, ENGINE_COUNT_DATAGRAMS_SENT);
@@ -95,8 +97,11 @@ bool engine_send(struct engine *engine, uint64_t now_ns, struct engine_datagram 
     }
     struct wire_writer writer;
     wire_begin(&writer, engine->frame, sizeof engine->frame, engine->cluster, engine->group, 0);
-    if (to_leader->first) write_queue(engine, &writer, to_leader, target);
+    struct engine_request *first = request_in_queue(to_leader->first);
+    if (first) write_queue(engine, &writer, to_leader, target);
     if (!to_leader->first) write_queue(engine, &writer, &engine->to_send[target], target);
     send_finish_datagram(engine, datagram, &writer, target);
+    if (first)
+        datagram->joins = train_add(engine, first, datagram->length, to_leader->first != NULL);
     return true;
 }

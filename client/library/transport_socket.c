@@ -1,7 +1,9 @@
 // The transport of libconclave: a UDP socket of the kernel.
 //
 // The way through the kernel costs more than all the rest of a request. So datagrams of the same
-// length for the same node take it together, as a train (UDP_SEGMENT and UDP_GRO).
+// length for the same node take it together, as a train (UDP_SEGMENT and UDP_GRO). The engine
+// says which ones may.
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
@@ -98,22 +100,18 @@ static void socket_flush(struct transport *transport, uint64_t now_ns) {
     }
 }
 
-static bool can_join(const struct train *train, const struct engine_datagram *datagram) {
-    return train->length > 0 && train->endpoint == datagram->endpoint &&
-           datagram->length <= train->segment && train->length % train->segment == 0 &&
-           train->length / train->segment < TRANSPORT_BURST;
-}
-
 static void socket_send(struct transport *transport, uint64_t now_ns,
                         const struct engine_datagram *datagram) {
     struct transport_socket *udp = (struct transport_socket *)transport;
     struct train *train = &udp->departure;
-    if (!can_join(train, datagram)) {
+    if (!datagram->joins || train->length == 0 ||
+        train->length >= TRANSPORT_BURST * train->segment) {
         socket_flush(transport, now_ns);
         *train = (struct train){.endpoint = datagram->endpoint,
                                 .bytes = udp->departure_bytes,
                                 .segment = datagram->length};
     }
+    assert(train->endpoint == datagram->endpoint && datagram->length <= train->segment);
     memcpy(train->bytes + train->length, datagram->bytes, datagram->length);
     train->length += datagram->length;
 }

@@ -3,7 +3,7 @@ client_harness = static_library('client_harness', 'fake_cluster.c', 'fake_watch.
   '../../../dataplane/node/watch_past.c',
   include_directories: [inc_public, include_directories('../../../dataplane/node')],
   dependencies: [engine_dep, machine_dep])
-foreach name : ['engine', 'seek', 'locks', 'holding', 'several', 'watch', 'groups', 'session']
+foreach name : ['engine', 'seek', 'locks', 'holding', 'several', 'watch', 'groups', 'session', 'many', 'timers']
   test('client_' + name,
     executable('test_client_' + name, 'test_' + name + '.c', link_with: client_harness,
       include_directories: include_directories('../../../dataplane/node'),
@@ -19,6 +19,10 @@ test('client_words', executable('test_client_words', 'test_words.c', cli_text_so
 test('client_observer', executable('test_client_observer', 'test_observer.c',
   '../../../client/recipes/observer.c', include_directories: inc_public,
   dependencies: cmocka), suite: 'unit')
+
+test('client_listing', executable('test_client_listing', 'test_listing.c', '../../../client/cli/listing.c',
+  include_directories: [inc_public, include_directories('../../../client/cli')],
+  dependencies: [wire_dep, cmocka]), suite: 'unit', timeout: 60)
 
 # What a program sees of the library: exported names, headers by themselves, pkg-config's answer.
 test('client_library', files('library.sh'), suite: 'unit', timeout: 60,

@@ -180,6 +180,35 @@ static void lost_leases_can_always_be_replaced(void **state) {
     conclave_handles_close(all);
 }
 
+static void count_success(void *context, const struct conclave_result *result) {
+    ok(result->status);
+    ++*(uint32_t *)context;
+}
+
+static void a_batch_of_many_changes_is_sent_together(void **state) {
+    enum { CHANGES = 2000, DATAGRAMS_SENT = 0 };
+    struct conclave_options options = {
+        .endpoints = live_endpoints(), .name = "batch", .operations = CHANGES, .timeout_ms = 30000};
+    conclave_t *c = NULL;
+    uint32_t done = 0;
+    int64_t sum = 0;
+    ok(conclave_open(&options, &c, NULL));
+    ok(conclave_add(c, "batch", 1, &sum));
+    uint64_t sent = conclave_client_counter(c, DATAGRAMS_SENT);
+    conclave_batch_begin(c);
+    for (uint32_t i = 0; i < CHANGES; i++)
+        ok(conclave_add_start(c, "batch", 1, count_success, &done));
+    assert_int_equal(conclave_client_counter(c, DATAGRAMS_SENT), sent);
+    assert_int_equal(conclave_timeout_ms(c), 0);
+    conclave_batch_end(c);
+    assert_true(conclave_client_counter(c, DATAGRAMS_SENT) > sent);
+    while (done < CHANGES) conclave_pump(c, 1);
+    conclave_batch_begin(c); // a blocking call ends it
+    ok(conclave_add(c, "batch", 1, &sum));
+    assert_int_equal(sum, CHANGES + 2);
+    conclave_close(c);
+}
+
 int main(int argc, char **argv) {
     if (argc != 2) return 2;
     live_conclave = argv[1];
@@ -191,6 +220,7 @@ int main(int argc, char **argv) {
         cmocka_unit_test(a_lost_lease_is_replaced),
         cmocka_unit_test(waiting_recipes_renew_the_leases_of_all_groups),
         cmocka_unit_test(lost_leases_can_always_be_replaced),
+        cmocka_unit_test(a_batch_of_many_changes_is_sent_together),
         cmocka_unit_test(recipes_work_with_braces),
         cmocka_unit_test(callbacks_may_not_block_on_any),
         cmocka_unit_test(calls_fail_when_no_node_answers),

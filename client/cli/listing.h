@@ -1,0 +1,33 @@
+// Reads all keys or decisions with a prefix from one group, several pages at a time.
+//
+// Each page is correct at its own moment. A key that exists all the time is listed exactly once.
+#ifndef CONCLAVE_CLI_LISTING_H
+#define CONCLAVE_CLI_LISTING_H
+
+#include "conclave.h"
+
+struct listing_options {
+    const char *prefix;
+    bool decisions; // instead of keys
+    bool names_only;
+    uint64_t limit; // list only the first so many keys; 0: all
+};
+
+struct listing_page {
+    struct listing_page *next;
+    uint32_t count;
+    struct conclave_key keys[]; // their names and values follow
+};
+
+struct listing {
+    struct listing_page *pages; // in the order of the names
+    uint64_t total;             // keys with the prefix, according to the page that arrived last
+};
+
+// Waits until all pages have arrived. After an error the listing has none. CONCLAVE_SYSTEM: out of
+// memory.
+enum conclave_status listing_read(conclave_t *handle, const struct listing_options *options,
+                                  struct listing *listing);
+void listing_free(struct listing *listing);
+
+#endif
