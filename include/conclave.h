@@ -143,8 +143,9 @@ enum conclave_notice {
     CONCLAVE_NOTICE_LEADER = 3,         // value: address << 16 | port of the new leader
 };
 
-// Zero or NULL selects the default of a field. A handle with default limits uses 256 KB of memory.
-// Each additional operation takes 1.9 KB, each lease 0.7, each lock 0.3, each watch 0.9.
+// Zero or NULL selects the default of a field. A handle with default limits uses 420 KB of memory.
+// Each additional operation takes 2.4 KB, each lease 1.0, each lock 0.4, each watch 1.2. Under
+// heavy load, buffers for packets take up to 300 KB more.
 struct conclave_options {
     // Required: "HOST:PORT,HOST:PORT,...", one to CONCLAVE_ENDPOINTS_MAX nodes of one cluster. A
     // host is an IPv4 address or a name that resolves to one.
