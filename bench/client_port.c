@@ -9,7 +9,7 @@ struct port *client_port_open(const char *own, const char *eal, const char *devi
                               char error[256]) {
     uint64_t endpoint = own != NULL ? wire_client_parse(own) : 0;
     if (endpoint == 0 && (own != NULL || eal != NULL)) {
-        snprintf(error, 256, "the own address is to be an IPv4 ADDRESS:PORT, and not '%s'%s",
+        snprintf(error, 256, "the client's address must be an IPv4 ADDRESS:PORT, not '%s'%s",
                  own != NULL ? own : "", eal != NULL ? "; a DPDK port always needs it" : "");
         return NULL;
     }

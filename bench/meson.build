@@ -4,10 +4,11 @@ pingpong = executable('pingpong', 'pingpong.c', dependencies: [port_udp_dep, por
 floor_disk = executable('floor_disk', 'floor_disk.c', dependencies: threads)
 
 libm = cc.find_library('m')
-pairs = executable('pairs', 'pairs.c', 'pairs_report.c', 'wire_client.c', 'client_port.c',
-  dependencies: [port_udp_dep, port_dpdk_dep, wire_dep, libm])
-
-failover = executable('failover', 'failover.c', dependencies: client_dep)
+locker_deps = [client_dpdk_dep, port_udp_dep, wire_dep, libm]
+locker = static_library('locker', 'locker.c', 'locker_library.c', 'locker_bare.c', 'wire_client.c', 'client_port.c',
+  dependencies: locker_deps)
+pairs = executable('pairs', 'pairs.c', 'pairs_report.c', link_with: locker, dependencies: locker_deps)
+failover = executable('failover', 'failover.c', link_with: locker, dependencies: locker_deps)
 growth_client = executable('growth_client', 'growth/main.c', 'growth/run.c', 'growth/kinds.c',
   dependencies: client_dep)
 

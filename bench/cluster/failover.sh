@@ -29,7 +29,7 @@ failovers() {
             leader=$(cluster_leader)
             [ -n "$leader" ] || continue
             # Nothing is measured if this node has lost the leadership in the meantime.
-            pause=$(in_net ${realtime:+chrt -f 10} "$BIN/bench/failover" \
+            pause=$(in_net ${realtime:+chrt -f 10} "$BIN/bench/failover" ${OPTION[--bare]:+--bare} \
                 -e "$ENDPOINTS" -p "${CLUSTER_PID[$leader]}" -s "$4") || pause=""
             [ -z "$pause" ] ||
                 jq -c -n --arg port "$1" --arg durability "$2" --arg profile "$3" --arg signal "$4" \
@@ -44,7 +44,7 @@ failovers() {
 }
 
 failover() {
-    take_options "--kills= --profile= --only= --realtime" "$@"
+    take_options "--kills= --profile= --only= --realtime --bare" "$@"
     local count=${OPTION[--kills]:-50} profile durability
     release_build
     FIGURES=$PWD/build-release/failover.jsonl

@@ -16,10 +16,10 @@ def floor_us(line):
 
 
 def latencies(settings):
-    rows = [["durability", "port", "acquire p50", "p99", "p99.9", "pair p50", "floor p50", "multiple"]]
-    for (durability, port), rounds in sorted(settings.items()):
+    rows = [["durability", "port", "client", "acquire p50", "p99", "p99.9", "pair p50", "floor p50", "multiple"]]
+    for (durability, port, client), rounds in sorted(settings.items()):
         acquire = [r["pairs"]["acquire"] for r in rounds]
-        rows.append([durability, port,
+        rows.append([durability, port, client,
                      spread([a["p50_us"] for a in acquire]),
                      spread([a["p99_us"] for a in acquire]),
                      spread([a["p999_us"] for a in acquire], 0),
@@ -52,7 +52,7 @@ def main():
             pauses.setdefault(tuple(line["failover"].values()), []).append(line["ms"])
         else:
             port = "udp" if line["driver"] == "-" else line["driver"]
-            key = (line["durability"], f"{port}, {line['links']}")
+            key = (line["durability"], f"{port}, {line['links']}", line["client"])
             settings.setdefault(key, []).append(line)
     if settings:
         latencies(settings)

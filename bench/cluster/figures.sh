@@ -3,7 +3,7 @@
 # shellcheck shell=bash disable=SC2034
 
 # Measures one setting with a new cluster, and adds a line of JSON to $FIGURES.
-figures_of_setting() { # PORT DURABILITY DRIVER LINKS
+figures_of_setting() { # PORT DURABILITY DRIVER LINKS library|bare
     (
         CLUSTER_LINKS=$4 # for cluster_init
         release_cluster "$1" "$2" "$3"
@@ -16,11 +16,13 @@ figures_of_setting() { # PORT DURABILITY DRIVER LINKS
         cluster_wait_settled
         local own=()
         [ "$4" != memif ] || own=(-l 10.77.0.100:7100 --eal "$(cluster_eal 0)" --device "$(cluster_devices 0)")
+        [ "$5" = library ] || own+=(--bare)
         bind_leader "$(cluster_leader_process)" "${CLUSTER_PID[@]}"
         in_net "$BIN/bench/pairs" -e "$ENDPOINTS" -n 10000 -w json "${own[@]}" > "$CLUSTER_DIR/pairs.json"
-        jq -c -n --arg port "$1" --arg durability "$2" --arg driver "$3" --arg links "$4" \
+        jq -c -n --arg port "$1" --arg durability "$2" --arg driver "$3" --arg links "$4" --arg client "$5" \
             --slurpfile floor "$CLUSTER_DIR/floor.json" --slurpfile pairs "$CLUSTER_DIR/pairs.json" \
-            '{port: $port, durability: $durability, driver: $driver, links: $links, pairs: $pairs[0], floor: $floor[0]}' \
+            '{port: $port, durability: $durability, driver: $driver, links: $links, client: $client,
+              pairs: $pairs[0], floor: $floor[0]}' \
             >> "$FIGURES"
     )
 }
@@ -36,7 +38,8 @@ figures_settings() { # PORT DURABILITY
 }
 
 figures() {
-    take_options "--rounds= --only=" "$@"
+    take_options "--rounds= --only= --bare" "$@"
+    local client=${OPTION[--bare]:+bare}
     local rounds=${OPTION[--rounds]:-3} only=${OPTION[--only]:-} ports="dpdk udp" round port durability setting
     if [ "$(id -u)" != 0 ]; then
         say "DPDK ports need root and are left out"
@@ -51,7 +54,11 @@ figures() {
         for port in $ports; do
             for durability in ${only:-disk memory}; do
                 for setting in $(figures_settings "$port" "$durability"); do
-                    figures_of_setting "$port" "$durability" "${setting%:*}" "${setting#*:}"
+                    figures_of_setting "$port" "$durability" "${setting%:*}" "${setting#*:}" "${client:-library}"
+                    # Only memif is fast enough to show what the library costs.
+                    if [ "${setting#*:}" = memif ] && [ -z "$client" ]; then
+                        figures_of_setting "$port" "$durability" "${setting%:*}" memif bare
+                    fi
                 done
             done
             [ -n "$only" ] || failovers "$port" disk default 9 3

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The measuring programs print what scripts can read, and fail in words when they cannot measure.
+# Tests floor_disk and pairs: their output for scripts, and their messages when they cannot measure.
 #
 #   json.sh PATH-OF-FLOOR_DISK PATH-OF-PAIRS PATH-OF-FAKE_NODE
 set -euo pipefail
@@ -30,18 +30,19 @@ if [ "$(stat -f -c %T /dev/shm)" = tmpfs ]; then
     refused 1 "is in memory" "$floor_disk" /dev/shm
 fi
 
-# Nobody listens on a port of this address: nothing answers, and patience ends soon.
+# Nothing listens at this address, so requests time out.
 nobody=127.0.0.1:9
 started=$SECONDS
 refused 1 "is a majority of the nodes running" "$pairs" -e $nobody -n 10 --patience 0.3 -w json
 [ $((SECONDS - started)) -le 5 ] || fail "pairs took $((SECONDS - started)) s to give up after 0.3"
 refused 2 usage "$pairs"
-refused 2 "ADDRESS:PORT" "$pairs" -e nonsense
+refused 2 "HOST:PORT" "$pairs" -e nonsense
+refused 2 "ADDRESS:PORT" "$pairs" --bare -e nonsense
 refused 2 "-n" "$pairs" -e $nobody -n many
 refused 2 "patience" "$pairs" -e $nobody --patience 0
 refused 2 "simple or json" "$pairs" -e $nobody -w yaml
 
-# serve SCENARIO: nodes that do not exist (fake_node.c), at $at until `unserve`.
+# serve SCENARIO: starts fake nodes (fake_node.c), which listen at $at until `unserve`.
 serve() {
     mkfifo "$work/hold" # they live while somebody holds it open
     "$fake_node" "$1" < "$work/hold" > "$work/at" 2> "$work/node.err" &
@@ -68,23 +69,23 @@ serve plain
 valid '.pairs == 500'
 unserve
 serve plain
-"$pairs" -e "$at" -n 500 > "$work/table"
+"$pairs" --bare -e "$at" -n 500 > "$work/table"
 grep -Eq '^acquire \+ release +[0-9.]+ +[0-9.]+ ' "$work/table" || fail "pairs: no table"
 marks=$(grep -Ec '^ +[0-9.]+ - [0-9.]+ +[0-9]+ +[0-9.]+ %  [#.]' "$work/table") || true
 counted=$(awk '$2 == "-" && $5 ~ /%/ {n += $4} $2 == "-" && $6 == "%" {n += $4} END {print n}' "$work/table")
 [ "$marks" -ge 2 ] && [ "$counted" = 500 ] || fail "the histogram has $marks lines of $counted samples"
 unserve
 
-# Lost datagrams are asked for again, 20 ms later, with the same number; the pause shows it.
+# Lost requests are sent again, 20 ms later, with the same number; the pause shows it.
 serve lossy
-"$pairs" -e "$at" -n 200 -t 10 -w json > "$work/pairs.json"
+"$pairs" --bare -e "$at" -n 200 -t 10 -w json > "$work/pairs.json"
 valid '.pairs == 200 and .resent >= 8 and .longest_pause_ms >= 19 and .longest_pause_ms < 2000'
 unserve
 
-# A promise that is broken ends the run with a status of its own.
+# A wrong answer ends the run with status 3.
 serve falling
 refused 3 "tokens must rise" "$pairs" -e "$at" -n 500 -w json
 unserve
 serve silent
-refused 1 "outcome is unknown" "$pairs" -e "$at" -n 500 --patience 0.5 -w json
+refused 1 "outcome is unknown" "$pairs" --bare -e "$at" -n 500 --patience 0.5 -w json
 unserve
