@@ -21,7 +21,8 @@ struct channel {
     struct transport transport; // first: ops get this
     conclave_dpdk_t *dpdk;
     uint16_t port_offset;
-    // The inbox is a ring with `count` packets from `first`. The handle still reads the first `lent` of them.
+    // The inbox is a ring with `count` packets from `first`. The handle still reads the first
+    // `lent` of them.
     uint32_t first, count, lent;
     struct packet inbox[];
 };
@@ -104,11 +105,9 @@ static uint32_t channel_receive(struct transport *transport, uint64_t now_ns,
     channel->count -= channel->lent;
     // An empty ring starts again at its first packet, which is still in the CPU's cache.
     channel->first = channel->count ? (channel->first + channel->lent) % INBOX_PACKETS : 0;
+    // Yielding before the poll, instead of after the last one, lets a reply be handled at once.
+    if (channel->dpdk->yield && channel->lent + channel->count == 0) (void)sched_yield();
     if (channel->count < TRANSPORT_BURST) poll_port(channel->dpdk, now_ns);
-    if (channel->count == 0 && channel->dpdk->yield) {
-        (void)sched_yield();
-        poll_port(channel->dpdk, now_ns);
-    }
     channel->lent = channel->count < TRANSPORT_BURST ? channel->count : TRANSPORT_BURST;
     for (uint32_t i = 0; i < channel->lent; i++) {
         const struct packet *packet = &channel->inbox[(channel->first + i) % INBOX_PACKETS];

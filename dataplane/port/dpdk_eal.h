@@ -13,7 +13,8 @@
 //   --log-level    `warning`, or the value of CONCLAVE_EAL_LOG in the environment, for example
 //                  `debug`, `info` or `lib.eal:debug`.
 //
-// EAL binds the calling thread to one CPU. This function restores its affinity. EAL's own threads block signals, so that a signal reaches the threads of the program.
+// EAL binds the calling thread to one CPU. This function restores its affinity. EAL's own threads
+// block signals, so that a signal reaches the threads of the program.
 bool dpdk_eal_start(const char *arguments, char error[256]);
 
 // Registers the calling thread with EAL. Only registered threads can use the caches of memory

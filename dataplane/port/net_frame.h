@@ -28,7 +28,7 @@ struct net_host { // this node
     uint8_t mac[NET_MAC_BYTES];
     uint32_t gateway;    // router to other subnets. 0: every address is a neighbour
     uint32_t mask;       // of this node's subnet. 0: every address is a neighbour
-    uint16_t more_ports; // it also accepts so many UDP ports after `port`
+    uint16_t more_ports; // number of further UDP ports, which follow `port`
 };
 
 enum net_verdict {

@@ -1,6 +1,7 @@
 // The table of neighbours: their MAC addresses, and the link (network card) to each of them. It
 // learns them from ARP (RFC 826) and from accepted frames. The functions are pure: the caller
-// passes in the time, and sends the ARP requests on all its links. The time of a call may be a little earlier than that of the previous one.
+// passes in the time, and sends the ARP requests on all its links. The time of a call may be a
+// little earlier than that of the previous one.
 //
 // The table has a fixed size. An address can only be in one small set of entries, and a new one
 // replaces the entry of its set that was unused for the longest time. So a flood of invented

@@ -102,7 +102,7 @@ struct port_dpdk_options {
     uint32_t groups; // 0: the node has only one group
     uint32_t group;
     struct port *first; // NULL: this is the first group
-    // For clients: so many UDP ports after the first one are used too, see packet.port_offset.
+    // For clients: the number of further UDP ports after the first one. See packet.port_offset.
     uint16_t more_ports;
     // For clients, instead of eal and device. Frames then arrive only through port_dpdk_take().
     const struct port_dpdk_queue *borrowed;

@@ -42,6 +42,7 @@ static void execute(const struct wire_request *request, struct wire_reply *reply
     token++;
     if (request->op == WIRE_OP_LOCK_ACQUIRE && ++grants == 10 && scenario == FALLING) token -= 2;
     reply->token = token;
+    if (request->op == WIRE_OP_LEASE_GRANT) reply->ttl_ms = request->ttl_ms;
 }
 
 // Returns false if there is no reply.
