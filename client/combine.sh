@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# combine.sh WHOLE.a OUT.a: one object of everything, in which only conclave_* can be seen from outside.
-# So the static library shows what the shared one does, and its inner names cannot meet a program's.
+# combine.sh WHOLE.a OUT.a: links everything into one object, in which only conclave_* is visible.
+# So the static library exports the same names as the shared one, and internal names can't clash with a program's.
 set -euo pipefail
 object=$2.o
 ${LD:-ld} -r --whole-archive "$1" -o "$object"

@@ -24,16 +24,15 @@
 #define STEPS_MAX     6u
 #define OPEN_MAX      (STEPS_MAX + 2)
 
-// With eight sectors unsynced every set of them is tried: 256 sets. Of more, eight at the edges of
-// the writes (their first and last sectors, where headers and ends of records lie) in every set,
-// each with all of the others and with none.
+// With up to eight unsynced sectors, all 256 sets are tried. With more, the test picks eight at the
+// edges of the writes, where headers and ends of records are. It tries every set of these, once
+// with all other sectors and once with none.
 #define SECTORS_ALL 8u
 // A crash in the writes after the recovery from a crash: one edge and the rest, so four sets each,
 // or the product would take minutes; with --long three edges, sixteen sets.
 #define SECTORS_AGAIN      1u
 #define SECTORS_AGAIN_LONG 3u
-// Up to three sectors under way, one may be torn in itself, behind its first bytes: in the middle
-// of any header.
+// With up to three unfinished sectors, one may also be torn after its first bytes, inside a header.
 #define TORN_SECTORS 3u
 #define TORN_BYTES   30u
 #define SECTORS_MAX  2048u
@@ -136,7 +135,7 @@ void fill_chunk(uint8_t *data, const struct snapshot_model *snapshot, uint32_t o
 void log_apply(struct log_model *log, const struct batch *batch);
 // Starts a store on the disk as it is. False: refused, with a sentence.
 bool crash_open(struct machine *machine, struct store_recovered *found, char *error);
-// The disk holds what a crash left: all that follows from it.
+// Runs all checks on the disk as a crash has left it.
 void crash_check(const struct expected *expect);
 
 // crash_run.c

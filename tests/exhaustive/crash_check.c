@@ -84,8 +84,8 @@ static bool same_log(const struct log_model *found, const struct log_model *want
     return true;
 }
 
-// The log is the reported one and the first so many of the writes that were under way. A RESET does
-// not count without its snapshot.
+// The log must be the reported one, followed by a prefix of the unfinished writes. A RESET does not
+// count without its snapshot.
 static void compare_log(const struct found *found, const struct expected *expect) {
     static struct log_model wanted;
     uint64_t covered = found->recovered.snapshot_index;
@@ -142,7 +142,7 @@ static void compare_snapshot(const struct found *found, struct expected *expect)
     compare_content(&expect->snapshot);
 }
 
-// Starts, compares, and leaves in *expect what has been read and may not be unread any more.
+// Starts a store and compares. *expect gets what was read, which later starts must find too.
 static void recover(struct expected *expect) {
     static struct found found;
     read_back(&found);

@@ -122,8 +122,7 @@ static void reported(struct expected *expect, const struct store_request *r) {
     }
 }
 
-// Until the store has nothing more to do by itself: one poll takes what has landed, the next begins
-// the write that follows from it.
+// Polls until the store is idle. One poll takes finished writes, and the next starts new ones.
 void crash_poll(struct machine *machine, struct expected *expect) {
     struct store_request *done[STORE_DONE_MAX];
     for (uint32_t i = 0; i < 3; i++) {
@@ -235,7 +234,7 @@ static bool waits(const struct step *step, const struct expected *expect) {
                            disk_memory_pending(crash.disk) > 0);
 }
 
-// From the prepared disk along the path. False: its last choice is not there to take.
+// Replays the path from the prepared disk. False: its last choice does not exist.
 static bool run(uint32_t *submitted) {
     struct expected *expect = &crash.expect;
     disk_memory_rollback(crash.disk, prepared.disk);

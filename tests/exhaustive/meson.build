@@ -1,4 +1,4 @@
-# Small scopes gone through in full: every crash of the store, every order of events in the Raft core.
+# Exhaustive searches of small scopes: every crash of the store, every order of events in the Raft core.
 crash = executable('crash', 'crash_scopes.c', 'crash_run.c', 'crash_check.c', '../disk/disk_memory.c',
   include_directories: inc_test_disk, dependencies: [storage_dep])
 test('crash_scopes', crash, suite: 'exhaustive', timeout: 120)

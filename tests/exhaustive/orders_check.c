@@ -18,7 +18,7 @@ static bool same(const struct record *a, const struct record *b) {
     return a->term == b->term && a->body == b->body && a->type == b->type;
 }
 
-// A node speaks for one candidate a term, itself or another, over all its lives.
+// A node votes for only one candidate in a term, even across restarts.
 void check_sent(uint8_t node, const struct raft_message *message) {
     bool prevote = message->flags & WIRE_VOTE_PREVOTE;
     uint16_t candidate = 0;

@@ -66,7 +66,7 @@ static bool judge_leases(const struct judge *j, const struct history_operation *
         well = lease != NULL && part->c == lease->ttl_ms && part->d == lease->delay_ms &&
                part->count == claims_of(m, part->a) && part->more == keys_of(m, part->a);
     }
-    return well || wrong(j, o, "so many leases, or one of them is not as told", m->lease_count, 0);
+    return well || wrong(j, o, "wrong number of leases, or one of them differs", m->lease_count, 0);
 }
 
 // ---------------------------------------------------------------- claims

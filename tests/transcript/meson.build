@@ -5,7 +5,7 @@ foreach name : ['usage', 'help', 'unreachable', 'lock', 'queue', 'lost', 'lease'
   test('transcript_' + name, transcript_runner, args: [conclave_cli, files(name + '.txt')],
     suite: 'transcript', timeout: 60)
 endforeach
-# The examples of the manual are true.
+# Runs the examples of the manual.
 test('transcript_manual', transcript_runner, args: [conclave_cli, files('../../docs/cli.md')],
   suite: 'transcript', timeout: 60)
 # The daemon by itself.

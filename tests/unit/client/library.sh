@@ -19,7 +19,7 @@ same "declared (<) and exported by the shared library (>)" "$declared" \
 same "declared (<) and seen in the static library (>)" "$declared" \
     "$(nm --extern-only --defined-only "$static" 2> /dev/null | awk 'NF == 3 {print $3}' | sort)"
 
-# Each header by itself, in the oldest languages it promises.
+# Each header compiles alone, as C11 and C++11.
 for header in conclave.h conclave/election.h conclave/groups.h conclave/keys.h conclave/watch.h \
     conclave/recipes.h conclave/dpdk.h; do
     for language in "c -std=c11" "c++ -std=c++11"; do

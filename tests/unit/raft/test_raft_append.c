@@ -71,7 +71,7 @@ static void test_two_followers_commit_without_the_leaders_disk(void **state) {
     solo_close(&s);
 }
 
-// An ack of what it has received but not written is none: `match` is what counts, not `hint`.
+// Entries that a peer has received but not written don't count: `match` decides, not `hint`.
 static void test_received_is_not_durable(void **state) {
     open_three();
     solo_elect(&s);
@@ -151,7 +151,7 @@ static void test_strangers_count_nothing(void **state) {
 
 // ---------------------------------------------------------------- the follower
 
-// Its own tail beyond what this append speaks of is not known to be the leader's.
+// Entries after those of this append may differ from the leader's.
 static void test_follower_commits_only_what_the_append_covers(void **state) {
     static const uint64_t terms[] = {1, 1, 1, 1, 1};
     open_follower(5, terms);
@@ -282,7 +282,7 @@ static void test_completion_is_told_by_its_epoch(void **state) {
     solo_close(&s);
 }
 
-// The part of a write that was not truncated may be believed, or written again; never more.
+// The part of a write that was not truncated may count as durable, or be written again.
 static void test_completion_before_and_after_a_later_truncation(void **state) {
     static const uint64_t terms[] = {1, 1, 1, 1}, newer[] = {2};
     open_three();
@@ -298,8 +298,8 @@ static void test_completion_before_and_after_a_later_truncation(void **state) {
     solo_close(&s);
 }
 
-// What is in memory only is as safe there as it gets: no writer is asked for, nor waited for. Term
-// and vote are on disk all the same.
+// With durability = memory, entries are not written, and nothing waits for the disk. Term and vote
+// are still written.
 static void test_in_memory_entries_count_at_once(void **state) {
     static const uint64_t terms[] = {1, 1};
     struct raft_options options = options_of(1, 3);

@@ -26,8 +26,8 @@ static void test_time_out_is_between_one_and_two_election_times(void **state) {
     assert_true(latest - earliest > ELECTION / 2); // else nodes would collide
 }
 
-// Who has heard the same leader stands one after the other, whatever chance says: so the first has
-// been elected, or has come to nothing, before the next one asks.
+// Followers of the same leader start their elections one after the other, whatever random numbers
+// they draw. So the first one has won or lost before the next one begins.
 static void test_followers_of_one_leader_start_elections_in_turn(void **state) {
     for (uint16_t leader = 1; leader <= 5; leader++) {
         uint64_t waited[6] = {0};
@@ -52,8 +52,8 @@ static void test_followers_of_one_leader_start_elections_in_turn(void **state) {
     }
 }
 
-// With a time-out shorter than a disk's hiccup votes come too late, again and again. So each
-// attempt is given more time than the one before: else there would be no end.
+// If the timeout is shorter than a slow disk write, votes always come too late. So each election
+// gets more time than the one before.
 static void test_elections_in_vain_are_given_more_time(void **state) {
     struct raft_options options = options_of(1, 3);
     options.election_ns = ELECTION / 10;
@@ -281,8 +281,8 @@ static void test_a_log_vote_counts_what_is_in_memory_too(void **state) {
     solo_close(&s);
 }
 
-// It does not stand itself while its disk takes nothing. Were it to insist on what it has in memory
-// only, which it never acknowledged, nobody might ever lead.
+// A node with a stalled disk starts no election. If it refused votes because of entries that it has
+// only in memory, and never acknowledged, there might never be a leader.
 static void test_node_with_a_stalled_disk_votes_by_its_durable_log(void **state) {
     static const uint64_t terms[] = {1, 1, 1};
     for (uint64_t last = 1; last <= 3; last++) {
@@ -465,8 +465,8 @@ static void test_leader_declares_recovered_when_caught_up(void **state) {
     solo_close(&s);
 }
 
-// "Recovered" is believed only by a node that has what stands before it: a word that was meant for
-// a former life of this node must not let it vote.
+// A node accepts "recovered" only if it has the entries before it. A message to an earlier
+// incarnation of this node must not allow it to vote.
 static void test_recovered_is_not_believed_ahead_of_the_log(void **state) {
     struct raft_options options = options_of(1, 3);
     options.recovering = true;

@@ -36,7 +36,7 @@ static void test_window_is_filled_and_not_exceeded(void **state) {
     solo_close(&s);
 }
 
-// Received but not yet durable opens no window: it bounds what an ack may still be owed for.
+// Entries that are received but not durable stay in the window: it limits unacknowledged entries.
 static void test_each_entry_is_sent_once_while_acks_come(void **state) {
     open_three();
     solo_lead(&s);
@@ -55,7 +55,7 @@ static void test_each_entry_is_sent_once_while_acks_come(void **state) {
     solo_close(&s);
 }
 
-// What gathered in one step travels together.
+// The entries of one step are sent together.
 static void test_proposals_of_one_step_are_one_append(void **state) {
     open_three();
     solo_lead(&s);
@@ -131,7 +131,7 @@ static void test_heartbeats_while_the_disk_never_completes(void **state) {
     solo_close(&s);
 }
 
-// An append is lost: the next heartbeat names what the peer lacks, and it says so.
+// An append is lost. The peer notices the gap at the next heartbeat, and reports it.
 static void test_lost_append_is_sent_again(void **state) {
     open_three();
     solo_lead(&s);
@@ -188,9 +188,8 @@ static void test_rejection_finds_the_common_point(void **state) {
 
 // ---------------------------------------------------------------- proposals and the ring
 
-// Peer 2 begins anew with an empty log, though it had acknowledged all: somebody has emptied its
-// disk. Its answers take longer than the time between heartbeats, so that none is ever to the
-// newest.
+// Peer 2 had acknowledged everything, but restarts with an empty disk. Its replies take longer than
+// the heartbeat interval, so they never answer the newest heartbeat.
 static void test_a_lost_log_is_seen_over_a_slow_link(void **state) {
     static struct {
         struct raft_message message;
@@ -240,7 +239,7 @@ static void test_proposals_are_refused_when_not_leader(void **state) {
     solo_close(&s);
 }
 
-// The election that ends in the same step as a proposal arrives: whichever, the count is true.
+// An election ends in the same step in which a proposal arrives. The count must still be right.
 static void test_deposed_in_the_same_step(void **state) {
     open_three();
     solo_lead(&s);
@@ -300,8 +299,7 @@ static void test_full_log_refuses_and_goes_on_after_a_snapshot(void **state) {
     solo_close(&s);
 }
 
-// However full, there is room for the no-op of an election: else the cluster could not get the
-// leader it needs to become less full.
+// Even a full log has room for a new leader's no-op. Without a leader, it would stay full.
 static void test_a_full_log_still_elects(void **state) {
     open_three();
     solo_lead(&s);
@@ -433,7 +431,7 @@ static void test_small_cluster_carries_load(void **state) {
     cluster_close(c);
 }
 
-// Leaders change and each replaces the tail: the room of what is truncated is given back.
+// Leaders change, and each replaces the tail. Truncated entries must free their room.
 static void test_truncated_entries_give_back_their_room(void **state) {
     static const uint8_t body[RAFT_ENTRY_MAX];
     open_three();

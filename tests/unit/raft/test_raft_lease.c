@@ -21,7 +21,8 @@ static void promise(uint16_t peer, uint64_t context, uint64_t ns) {
     solo_hear(&s, m);
 }
 
-// Leads; its newest heartbeat, sent at the time returned, is answered 5 ms later by one promise.
+// Makes the node the leader. One peer answers its newest heartbeat 5 ms later with a promise.
+// Returns the time of that heartbeat.
 static uint64_t open_bound(uint64_t promise_ns) {
     struct raft_options options = leased(1);
     solo_open(&s, &options);
@@ -46,7 +47,7 @@ static void test_a_promise_spares_asking(void **state) {
     solo_close(&s);
 }
 
-// It counts from when the question was sent, and a thousandth less than was said.
+// A promise counts from when the heartbeat was sent, and for 0.1 % less than its duration.
 static void test_a_promise_ends_in_time(void **state) {
     for (uint32_t late = 0; late <= 1; late++) {
         uint64_t sent_ns = open_bound(ELECTION / 2);
@@ -92,7 +93,7 @@ static bool votes(uint64_t term) {
     return reply != NULL && reply->flags & WIRE_VOTE_GRANTED;
 }
 
-// Whatever else it hears meanwhile, and over a restart, which forgets.
+// A node keeps its promise whatever messages it gets, and also after a restart.
 static void test_a_promise_is_kept(void **state) {
     struct raft_options options = leased(1);
     solo_open(&s, &options);

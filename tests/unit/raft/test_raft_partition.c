@@ -170,7 +170,7 @@ static void test_leader_with_a_stalled_disk_is_replaced(void **state) {
     cluster_close(c);
 }
 
-// One that could not write as a leader does not ask to become one.
+// A node that could not write as the leader does not start an election.
 static void test_node_with_a_stalled_disk_does_not_campaign(void **state) {
     static const uint64_t terms[] = {1, 1};
     struct raft_options options = options_of(1, 3);
@@ -276,7 +276,7 @@ static void test_new_leader_continues_the_time_of_its_log(void **state) {
     solo_close(&s);
 }
 
-// Leaders that die before they write anything but their first entry: time goes on all the same.
+// Cluster time advances even if each leader dies after its first entry.
 static void test_short_lived_leaders_do_not_stop_cluster_time(void **state) {
     struct cluster *c = cluster_open(3);
     cluster_make_leader(c, 1);

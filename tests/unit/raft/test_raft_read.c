@@ -86,7 +86,7 @@ static void test_contexts_are_not_reused_by_a_later_leadership(void **state) {
     solo_close(&s);
 }
 
-// A restarted leader must not take up answers to its former self.
+// A restarted leader must ignore replies to messages from before its restart.
 static void test_no_answer_to_a_former_life_counts(void **state) {
     open_leader();
     uint64_t context = raft_context(s.raft), term = raft_term(s.raft);
@@ -103,7 +103,7 @@ static void test_no_answer_to_a_former_life_counts(void **state) {
     solo_close(&s);
 }
 
-// 6.4 step 1: until an entry of its own term is committed, a leader does not know what is.
+// 6.4 step 1: a leader knows the commit index only after it has committed an entry of its term.
 static void test_reads_wait_for_a_commit_of_the_leaders_term(void **state) {
     struct raft_options options = options_of(1, 3);
     solo_create(&s, &options);

@@ -69,9 +69,9 @@ static void test_a_late_answer_of_the_former_disk_does_not_count(void **state) {
     solo_close(&s);
 }
 
-// Node 1 leads and stands still together with its clock. Nodes 2 and 3 go on without it. Then 3
-// loses its disk and 2 is down: node 1 wakes up, still believes to lead, and must not make node 3
-// whole, since together they would be a majority that knows nothing of what was committed.
+// The leader, node 1, is paused together with its clock. Nodes 2 and 3 continue. Then 3 loses its
+// disk and 2 goes down. Node 1 wakes up and still thinks that it leads. It must not complete the
+// recovery of node 3: together they would be a majority that lacks committed entries.
 static void test_a_deposed_leader_makes_nobody_whole(void **state) {
     struct cluster *c = cluster_open(3);
     cluster_make_leader(c, 1);
@@ -259,7 +259,7 @@ static void test_nodes_damaged_in_different_places_elect_the_whole_one(void **st
     cluster_close(c);
 }
 
-// A follower that lags may know of more than it has. Whoever has less than that never leads.
+// A lagging follower may know of entries that it lacks. A node without them must never lead.
 static void test_what_a_leader_called_committed_is_asked_of_candidates(void **state) {
     open_with(options_of(1, 3));
     static const uint64_t terms[] = {1, 1};

@@ -200,7 +200,7 @@ static void test_installed_snapshot_keeps_a_matching_log(void **state) {
     solo_close(&s);
 }
 
-// A write in flight when the log restarts is of another log.
+// A write that is in flight when the log restarts belongs to the old log.
 static void test_completion_from_before_the_snapshot_is_stale(void **state) {
     static const uint64_t terms[] = {1, 1, 1, 1, 1, 1, 1, 1, 1, 1};
     open_three();
@@ -277,7 +277,7 @@ static void test_chunks_hold_off_the_election(void **state) {
     solo_close(&s);
 }
 
-// Chunks of a deposed leader. (Its heartbeats are what it hears of the newer term by.)
+// Chunks of a deposed leader. It learns the newer term from the replies to its heartbeats.
 static void test_chunk_of_an_older_term_holds_off_nothing(void **state) {
     struct raft_options options = options_of(1, 3);
     solo_create(&s, &options);

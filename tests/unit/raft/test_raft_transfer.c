@@ -119,8 +119,7 @@ static void test_the_transferee_starts_an_election_at_once_if_it_has_the_whole_l
     solo_close(&s);
 }
 
-// The word was long on its way: others have elected since, and what a promise binds its voters to
-// holds for them.
+// The TimeoutNow was delayed. Another leader has been elected since, and promises to it still hold.
 static void test_timeout_now_of_an_older_term_is_ignored(void **state) {
     struct raft_options options = options_of(1, 3);
     solo_open(&s, &options);

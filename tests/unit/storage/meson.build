@@ -2,13 +2,13 @@ test('store', executable('test_store', 'test_store.c', '../../sim/sim_disk.c', '
     '../../sim/sim_files.c', '../../sim/sim_ledger.c',
     include_directories: include_directories('../../sim'),
     dependencies: [model_dep, node_dep, cmocka]), suite: 'unit', timeout: 60)
-# Every completion is the test's to decide.
+# These tests decide when each write finishes.
 inc_test_disk = include_directories('../../disk')
 foreach name : ['any_damage', 'condition', 'crash', 'damage', 'log_end', 'members', 'ring', 'tail']
   test('store_' + name, executable('test_store_' + name, 'test_store_' + name + '.c', '../../disk/disk_memory.c',
       include_directories: inc_test_disk, dependencies: [storage_dep, cmocka, xxhash.partial_dependency(compile_args: true, includes: true)]), suite: 'unit', timeout: 60)
 endforeach
-# The real disk, whose names a power cut may take.
+# The real disk, where a power failure can lose directory entries.
 test('disk_uring', executable('test_disk_uring', 'test_disk_uring.c', '../../disk/durable_names.c',
     include_directories: inc_test_disk, dependencies: [storage_dep, cmocka]), suite: 'unit', timeout: 60)
 test('disk_identity', executable('test_disk_identity', 'test_disk_identity.c',

@@ -65,7 +65,8 @@ static void test_a_new_file_has_a_durable_name(void **state) {
     assert_true(is_there("wal-00.seg"));
 }
 
-// Somebody else made it and was killed before the directory was synced: whoever finds it does it.
+// Another process created it, and was killed before it synced the directory. The next one must
+// sync.
 static void test_a_file_found_has_a_durable_name(void **state) {
     (void)state;
     struct disk *disk = open_disk();
@@ -124,7 +125,7 @@ static void test_a_scratch_file_leaves_nothing(void **state) {
     disk->ops->close(disk);
 }
 
-// Who sleeps until the descriptor tells must not sleep through a write.
+// A finished write must wake a caller that waits for the descriptor.
 static void test_a_descriptor_tells_or_is_not_given(void **state) {
     (void)state;
     struct disk *disk = open_disk();

@@ -142,7 +142,7 @@ static void test_log_behind_a_lost_snapshot_is_not_replayed(void **state) {
     assert_int_equal(f.last, 0);
 }
 
-// A client's value may look like a batch that proves damage: it is a value all the same.
+// A client's value may look like a batch that proves damage. It must not be taken for one.
 static void test_no_value_passes_for_a_batch(void **state) {
     (void)state;
     hard_state(1, 0, false);
@@ -440,7 +440,7 @@ static void test_failed_reset_is_reported(void **state) {
     assert_int_equal(store_state(f.store), STORE_FAILED);
 }
 
-// It may be there all the same, and be believed after a restart.
+// It may still be on the disk, and be used after a restart.
 static void test_failed_snapshot_header_ends_the_store(void **state) {
     (void)state;
     fail_install(2, -EIO);

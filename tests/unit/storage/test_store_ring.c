@@ -1,7 +1,7 @@
 // The ring of segments: which ones are still needed, and which ones may be overwritten.
 #include "crash_fixture.h"
 
-// Until so many bytes are left of the segment that the next batch goes to; returns the last index.
+// Writes until the segment of the next batch has this many bytes left. Returns the last index.
 static uint64_t fill_segment(uint64_t last, uint64_t left) {
     do {
         append(last + 1, 4, 1300, 1);
