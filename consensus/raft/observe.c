@@ -137,6 +137,7 @@ const char *raft_counter_name(enum raft_counter counter) {
         [RAFT_COUNT_TRANSFERS_FAILED] = "hand_overs_in_vain",
         [RAFT_COUNT_READS_BY_LEASE] = "reads_by_lease",
         [RAFT_COUNT_PEERS_OUTDATED] = "peers_outdated",
+        [RAFT_COUNT_COMMIT_NOTICES] = "commit_notices",
     };
     return names[counter];
 }

@@ -43,7 +43,7 @@ struct raft *raft_create(void *memory, const struct raft_options *options) {
     raft->floor_term = options->floor_term;
     raft->floor_index = options->floor_index;
     raft->persist_next = 1;
-    raft->vote_resend_ns = UINT64_MAX;
+    raft->vote_resend_ns = raft->notice_due_ns = UINT64_MAX;
     raft_stop_transfer(raft);
     raft_log_init(&raft->log, (uint8_t *)memory + raft_struct_bytes(), options->log_entries,
                   options->log_bytes);

@@ -230,6 +230,10 @@ struct raft_effects {
 
 // ---------------------------------------------------------------- create and restore
 
+// A busy leader waits this long for another entry before it tells followers of a commit in a message
+// of its own. It is longer than a client in the same data centre needs to send its next request.
+#define RAFT_NOTICE_DELAY_NS (400ull * 1000)
+
 struct raft_options {
     uint16_t id;
     uint16_t node_count; // voters, including this node: 1 to RAFT_NODES_MAX
@@ -355,6 +359,7 @@ enum raft_counter {
     RAFT_COUNT_TRANSFERS_FAILED, // the old leader went on
     RAFT_COUNT_READS_BY_LEASE,
     RAFT_COUNT_PEERS_OUTDATED, // a follower no longer had entries that it had acknowledged
+    RAFT_COUNT_COMMIT_NOTICES, // messages that were sent only to tell a follower of a commit
     RAFT_COUNTERS
 };
 uint64_t raft_counter(const struct raft *raft, enum raft_counter counter);

@@ -109,7 +109,8 @@ struct raft {
     uint64_t vote_resend_ns;        // candidates ask again then
     uint64_t elections_deferred_ns; // when a stalled disk began to defer elections; 0: it does not
     uint64_t heartbeat_due_ns;
-    bool work_left; // this step could not send all messages: the caller steps again at once
+    uint64_t notice_due_ns; // of a commit: see replicate.c
+    bool work_left;         // this step could not send all messages: the caller steps again at once
 
     // The node's own disk.
     uint64_t durable;          // the log is on disk up to here
@@ -139,8 +140,9 @@ struct raft {
     uint64_t time_base_ns; // cluster time at led_since_ns
     uint64_t noop_index;   // the first entry of this leader's term
     uint64_t context;      // counts heartbeats and read batches. Peers return the newest they got
-    bool helps_recovery;   // a peer was recovering at some time in this term
-    bool lease_disabled;   // TimeoutNow was sent, so promises of this term do not hold any more
+    uint64_t commit_ns, commit_context; // when the commit index last rose
+    bool helps_recovery;                // a peer was recovering at some time in this term
+    bool lease_disabled; // TimeoutNow was sent, so promises of this term do not hold any more
     struct raft_heartbeat heartbeats[RAFT_HEARTBEATS]; // ring
     uint32_t heartbeat_next;
     uint32_t reads_waiting;         // not yet in a batch

@@ -6,6 +6,10 @@
 //
 // Heartbeats detect lost messages. They name the last entry that was sent, and a follower that does
 // not have it says so.
+//
+// Every message carries the commit index, which followers need for their watchers. When the last
+// entry is committed, no further message may be due until the next heartbeat. The leader then sends
+// a commit notice: an ordinary AppendEntries without entries.
 #include "raft_internal.h"
 
 void raft_truncate(struct raft *raft, uint64_t from) {
@@ -109,6 +113,14 @@ static void replicate_to(struct raft *raft, struct raft_peer *peer) {
     }
 }
 
+// Newer entries, a heartbeat or a read may have carried the commit index meanwhile.
+static void send_commit_notice(struct raft *raft) {
+    raft->notice_due_ns = UINT64_MAX;
+    if (raft->commit < raft->log.last || raft->context > raft->commit_context) return;
+    raft->context++; // each peer gets a message for a new context
+    RAFT_COUNT_N(raft, COMMIT_NOTICES, raft->peer_count);
+}
+
 void raft_replicate(struct raft *raft) {
     if (raft->role != WIRE_ROLE_LEADER) return;
     // A new context for each heartbeat, even while entries are being sent anyway: a peer is alive
@@ -118,11 +130,23 @@ void raft_replicate(struct raft *raft) {
         raft->context++;
         raft_note_heartbeat(raft);
     }
+    if (raft->now_ns >= raft->notice_due_ns) send_commit_notice(raft);
     for (uint32_t i = 0; i < raft->peer_count; i++) replicate_to(raft, &raft->peers[i]);
 }
 
 static uint64_t match_of(const struct raft_peer *peer) {
     return peer->match;
+}
+
+// If the last entry followed the previous commit closely, the next one will probably follow this
+// commit closely, so the notice waits for it. Otherwise it waits only for the next step, which lets
+// the replies to clients leave first.
+static void commit_up_to(struct raft *raft, uint64_t index) {
+    bool more_soon = raft->last_entry_ns < raft->commit_ns + RAFT_NOTICE_DELAY_NS;
+    raft->notice_due_ns = raft->now_ns + (more_soon ? RAFT_NOTICE_DELAY_NS : 1);
+    raft->commit = index;
+    raft->commit_ns = raft->now_ns;
+    raft->commit_context = raft->context;
 }
 
 void raft_advance_commit(struct raft *raft) {
@@ -132,5 +156,5 @@ void raft_advance_commit(struct raft *raft) {
     // Only entries of the leader's own term are committed by counting copies. Earlier entries are
     // committed with them (3.6.2).
     if (index > raft->commit && raft_log_term(&raft->log, index) == raft->term)
-        raft->commit = index;
+        commit_up_to(raft, index);
 }

@@ -1,7 +1,7 @@
 // Timers: what the core does because time has passed.
 //
 // Each timer is a deadline. raft_tick() acts when one has passed, and raft_wake_ns() tells the
-// caller the earliest one. Heartbeats and TimeoutNow are sent at the end of a step (replicate.c,
+// caller the earliest one. Heartbeats, commit notices and TimeoutNow are sent at the end of a step (replicate.c,
 // leadership_transfer.c), but their deadlines are used here as well.
 #include "conclave_random.h"
 #include "raft_internal.h"
@@ -110,6 +110,6 @@ uint64_t raft_wake_ns(const struct raft *raft) {
     if (raft->role != WIRE_ROLE_LEADER)
         return earlier(raft->election_deadline_ns, raft->vote_resend_ns);
     uint64_t wake_ns = earlier(raft->heartbeat_due_ns, quorum_deadline_ns(raft));
-    wake_ns = earlier(wake_ns, stall_deadline_ns(raft));
+    wake_ns = earlier(wake_ns, earlier(raft->notice_due_ns, stall_deadline_ns(raft)));
     return earlier(wake_ns, earlier(raft->transfer_deadline_ns, raft->timeout_now_due_ns));
 }

@@ -27,6 +27,7 @@ static uint64_t open_bound(uint64_t promise_ns) {
     struct raft_options options = leased(1);
     solo_open(&s, &options);
     solo_lead(&s);
+    solo_pass(&s, MS); // for the commit notice
     solo_forget(&s);
     while (solo_sent(&s, WIRE_APPEND, 2) == 0) solo_pass(&s, MS);
     uint64_t sent_ns = s.now_ns, context = solo_last_sent(&s, WIRE_APPEND, 2)->append.context;
