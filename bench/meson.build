@@ -11,6 +11,7 @@ pairs = executable('pairs', 'pairs.c', 'pairs_report.c', link_with: locker, depe
 failover = executable('failover', 'failover.c', link_with: locker, dependencies: locker_deps)
 growth_client = executable('growth_client', 'growth/main.c', 'growth/run.c', 'growth/kinds.c',
   dependencies: client_dep)
+executable('watch_conclave', 'watch/main.c', 'watch/conclave.c', dependencies: client_dep)
 
 # The load generator. A driver for another system is built only if the client library of that system is
 # installed.
@@ -28,6 +29,8 @@ if nghttp2.found() and protobuf.found() and protoc.found()
   load_drivers += ['etcd', 'etcd_lock']
   load_sources += [etcd_messages, files('load/driver_etcd.c', 'load/etcd_request.c', 'load/grpc.c')]
   load_deps += [nghttp2, protobuf]
+  executable('watch_etcd', 'watch/main.c', 'watch/etcd.c', 'load/etcd_request.c', 'load/grpc.c',
+    etcd_messages, dependencies: [nghttp2, protobuf])
 endif
 
 zookeeper = cc.find_library('zookeeper_st', has_headers: 'zookeeper/zookeeper.h',

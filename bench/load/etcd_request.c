@@ -79,6 +79,14 @@ struct etcd_request etcd_put(const struct etcd_key *key, const char *value) {
     return pack("/etcdserverpb.KV/Put", &m.base);
 }
 
+struct etcd_request etcd_watch(const struct etcd_key *key) {
+    Etcd__WatchCreateRequest create = ETCD__WATCH_CREATE_REQUEST__INIT;
+    create.key = binary(key);
+    Etcd__WatchRequest m = ETCD__WATCH_REQUEST__INIT;
+    m.create = &create;
+    return pack("/etcdserverpb.Watch/Watch", &m.base);
+}
+
 struct etcd_request etcd_lock(const struct etcd_key *name, int64_t lease) {
     Etcd__LockRequest m = ETCD__LOCK_REQUEST__INIT;
     m.name = binary(name);

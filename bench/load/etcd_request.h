@@ -26,6 +26,7 @@ struct etcd_request etcd_create(const struct etcd_key *key, int64_t lease);
 struct etcd_request etcd_delete(const struct etcd_key *key);
 struct etcd_request etcd_get(const struct etcd_key *key);
 struct etcd_request etcd_put(const struct etcd_key *key, const char *value);
+struct etcd_request etcd_watch(const struct etcd_key *key); // a message for the stream at `path`
 // etcd's own lock service, which waits. The reply contains the key for the unlock.
 struct etcd_request etcd_lock(const struct etcd_key *name, int64_t lease);
 struct etcd_request etcd_unlock(const struct etcd_key *key);

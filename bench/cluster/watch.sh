@@ -1,0 +1,61 @@
+# ./scripts/bench watch: how soon each node of an idle cluster tells a watcher of a change, for Conclave and etcd.
+# Sourced by scripts/bench.
+# shellcheck shell=bash disable=SC2034
+
+watch_cpu_ns() { # PROCESS...
+    local process
+    for process in "$@"; do cat /proc/"$process"/task/*/schedstat; done | awk '{ns += $1} END {printf "%.0f", ns}'
+}
+
+# Measures the CPU time of a second without clients, then a watcher at each node. Adds lines to $WATCH_LINES.
+watch_nodes() { # TITLE PROGRAM LEADER ENDPOINTS PROCESS...
+    local title=$1 program=$2 leader=$3 endpoints=$4 endpoint node followers=0 idle_ns
+    shift 4
+    idle_ns=$(watch_cpu_ns "$@")
+    sleep 1
+    idle_ns=$((($(watch_cpu_ns "$@") - idle_ns) / $#))
+    for endpoint in ${endpoints//,/ }; do
+        if [ "$endpoint" = "$leader" ]; then node=leader; else node="follower $((++followers))"; fi
+        "$BIN/bench/$program" "$leader" "$endpoint" 60 |
+            jq -sc --arg title "$title" --arg node "$node" --argjson idle_ns "$idle_ns" \
+                '{$title, $node, $idle_ns, puts: .}' >> "$WATCH_LINES"
+    done
+}
+
+watch_conclave() ( # DURABILITY IDLE
+    CLUSTER_IDLE=$2
+    . scripts/cluster.sh
+    trap cluster_remove EXIT
+    cluster_init udp "$1"
+    cluster_start 1 2 3
+    cluster_wait_settled
+    watch_nodes "$1: conclave, idle $2" watch_conclave "$(cut -d, -f"$(cluster_leader)" <<< "$ENDPOINTS")" \
+        "$ENDPOINTS" "${CLUSTER_PID[@]}"
+)
+
+watch_etcd() ( # DURABILITY
+    trap peer_stop EXIT
+    peer_start etcd "$1"
+    watch_nodes "$1: etcd" watch_etcd "$PEER_ENDPOINTS" "$(seq -s, -f 127.0.0.1:%g $((PEER_PORT + 1)) $((PEER_PORT + 3)))" \
+        "${PEER_PIDS[@]}"
+)
+
+watch() {
+    take_options "--rounds= --only= --build=" "$@"
+    local rounds=${OPTION[--rounds]:-3} round durability etcd=''
+    BIN=$(realpath "${OPTION[--build]:-build-release}")
+    [ -n "${OPTION[--build]:-}" ] || compare_prepare
+    if [ -x "$BIN/bench/watch_etcd" ] && [ -x "$PEERS_BUILD/etcd" ]; then etcd=$(peer_settings etcd disk); fi
+    say "etcd ${etcd:-is left out: it or its client is not built}"
+    WATCH_LINES=$BIN/watch.jsonl
+    : > "$WATCH_LINES"
+    for round in $(seq "$rounds"); do
+        say "round $round of $rounds"
+        for durability in ${OPTION[--only]:-disk memory}; do
+            watch_conclave "$durability" auto
+            watch_conclave "$durability" yield
+            [ -z "$etcd" ] || watch_etcd "$durability"
+        done
+    done
+    python3 bench/cluster/watch.py "$WATCH_LINES"
+}
