@@ -1,7 +1,7 @@
 // The real disk: the files of one directory, with io_uring.
 //
 // Blocking calls are plain system calls. The ring belongs to the polling thread, which creates it
-// at the first submit. If the kernel supports them, it uses SINGLE_ISSUER and DEFER_TASKRUN, so
+// when it needs it. If the kernel supports them, it uses SINGLE_ISSUER and DEFER_TASKRUN, so
 // finished operations do not interrupt that thread. Without operations in flight, poll makes no
 // system call. Otherwise it makes one only if there is something to submit, or if the kernel
 // reports a finished operation.
@@ -280,8 +280,9 @@ static uint32_t uring_poll(struct disk *disk, struct disk_completion *completion
 // With DEFER_TASKRUN, the kernel does not wake a thread when an operation has finished. So as long
 // as there is one, the caller must poll. Without one, the descriptor never becomes readable.
 static int uring_wait_fd(struct disk *disk) {
-    const struct disk_uring *d = (const struct disk_uring *)disk;
-    return d->ring_made && d->in_flight + d->unsubmitted == 0 ? d->ring.ring_fd : -1;
+    struct disk_uring *d = (struct disk_uring *)disk;
+    if (!d->ring_made && make_ring(d) != 0) return -1;
+    return d->in_flight + d->unsubmitted == 0 ? d->ring.ring_fd : -1;
 }
 
 static uint64_t uring_identity(struct disk *disk) {

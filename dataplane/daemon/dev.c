@@ -91,6 +91,7 @@ static void fill_config(const struct dev *dev, uint32_t number, struct config *c
             (struct node_peer){.id = (uint16_t)(i + 1),
                                .endpoint = wire_endpoint_pack(LOOPBACK, (uint16_t)port_of(dev, i))};
     config->groups = dev->groups;
+    config->topology.idle = CONFIG_IDLE_YIELD; // not auto: --idle alone decides about sleeping
     o->election_ns = DEV_ELECTION_NS;
     o->log_entries = DEV_LOG_ENTRIES;
     o->log_bytes = DEV_LOG_BYTES;

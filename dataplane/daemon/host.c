@@ -100,6 +100,7 @@ struct host *host_open(const struct config *config, host_dpdk_fn dpdk, const str
     }
     memset(host, 0, sizeof *host);
     host->config = *config;
+    host->activity.heartbeat_ns = config->node.heartbeat_ns;
     set_names(host);
     if (open_parts(host, dpdk, first, error)) return host;
     host_close(host);

@@ -5,6 +5,7 @@
 
 #include <stdatomic.h>
 
+#include "activity.h"
 #include "host.h"
 
 enum { STAGE_PORT, STAGE_CONSENSUS, STAGE_WAL, STAGES };
@@ -47,6 +48,7 @@ struct host {
     char stage_names[STAGES][24]; // "port", or "port 2" for group 2
     struct host_reported reported;
     _Alignas(64) struct host_published published;
+    _Alignas(64) struct activity activity; // of the consensus thread
 };
 
 uint64_t host_clock(void *context); // CLOCK_MONOTONIC; context is not used

@@ -13,6 +13,9 @@ static uint32_t poll_wal(void *context, uint64_t now_ns) {
 static uint32_t poll_consensus(void *context, uint64_t now_ns) {
     struct host *host = context;
     uint32_t work = node_poll_consensus(host->node, now_ns);
+    if (work > 0)
+        activity_note_work(&host->activity, now_ns, node_leads(host->node),
+                           node_requests(host->node));
     if (now_ns - host->published.written_ns >= HOST_STATUS_NS) host_publish(host, now_ns);
     return work;
 }
@@ -33,12 +36,37 @@ static int disk_fd(void *context) {
     struct disk *disk = ((struct host *)context)->disk;
     return disk->ops->wait_fd(disk);
 }
+static uint64_t port_quiet(void *context, uint64_t now_ns) {
+    const struct host *host = context;
+    return now_ns < host->activity.until_ns ? 0 : node_wake_port(host->node);
+}
+static uint64_t consensus_quiet(void *context, uint64_t now_ns) {
+    return node_wake_consensus(((struct host *)context)->node);
+}
+static uint64_t wal_quiet(void *context, uint64_t now_ns) {
+    return node_wake_wal(((struct host *)context)->node);
+}
 
 static const struct topology_stage stages[STAGES] = {
-    [STAGE_PORT] = {.poll = poll_port, .finish_round = send_port, .wait_fd = port_fd},
-    [STAGE_CONSENSUS] = {.poll = poll_consensus, .finish_round = complete_consensus},
-    [STAGE_WAL] = {.poll = poll_wal, .wait_fd = disk_fd},
+    [STAGE_PORT] = {.poll = poll_port,
+                    .finish_round = send_port,
+                    .wait_fd = port_fd,
+                    .quiet_until_ns = port_quiet},
+    [STAGE_CONSENSUS] = {.poll = poll_consensus,
+                         .finish_round = complete_consensus,
+                         .quiet_until_ns = consensus_quiet},
+    [STAGE_WAL] = {.poll = poll_wal, .wait_fd = disk_fd, .quiet_until_ns = wal_quiet},
 };
+
+// Neither a DPDK port nor a stage on another thread can wake a sleeper. Timed sleeps would add their
+// length to each hop of a request, so `auto` keeps polling in these cases.
+static bool sleeps_when_unused(struct host *host) {
+    const struct config *c = &host->config;
+    bool one_thread =
+        c->topology.port.count == 0 || (c->topology.port.cpu[0] == c->topology.consensus.cpu[0] &&
+                                        c->topology.port.cpu[0] == c->topology.wal.cpu[0]);
+    return c->topology.idle == CONFIG_IDLE_AUTO && one_thread && port_fd(host) >= 0;
+}
 
 static bool bind_stage(struct host *host, struct topology *topology, int lcore, uint32_t which,
                        char error[256]) {
@@ -47,6 +75,7 @@ static bool bind_stage(struct host *host, struct topology *topology, int lcore, 
     stage.context = host;
     stage.owner = host->config.node.id;
     stage.failure = stage_failure;
+    if (!sleeps_when_unused(host)) stage.quiet_until_ns = NULL;
     if (lcore >= 0 && topology_bind(topology, lcore, &stage)) return true;
     snprintf(error, 256,
              "this process would need more than %u threads or %u stages; run fewer nodes or groups "

@@ -93,33 +93,71 @@ static void remove_failed_stages(struct lcore *lcore) {
 
 static_assert(TOPOLOGY_SLEEP_MIN_NS << 4 <= TOPOLOGY_SLEEP_MAX_NS, "the sleep doubles four times");
 
-static void lcore_sleep(struct lcore *lcore, uint32_t empty) {
+struct descriptors {
     struct pollfd fds[TOPOLOGY_STAGES_MAX];
-    nfds_t count = 0;
-    bool all_have_fds = !lcore->fed_by_others; // a descriptor announces all work
+    nfds_t count;
+};
+
+// False: a stage has no descriptor at the moment, so its work can't wake the thread.
+static bool collect_descriptors(const struct lcore *lcore, struct descriptors *descriptors) {
+    bool complete = true;
+    descriptors->count = 0;
     for (uint32_t i = 0; i < lcore->stage_count; i++) {
         const struct topology_stage *stage = &lcore->stages[i];
         if (stage->wait_fd == NULL) continue;
         int fd = stage->wait_fd(stage->context);
-        if (fd >= 0) fds[count++] = (struct pollfd){.fd = fd, .events = POLLIN};
-        all_have_fds = all_have_fds && fd >= 0;
+        if (fd >= 0) descriptors->fds[descriptors->count++] = (struct pollfd){fd, POLLIN};
+        complete = complete && fd >= 0;
     }
-    uint32_t doublings = empty - TOPOLOGY_YIELDS_FIRST;
-    long ns = TOPOLOGY_SLEEP_MAX_NS;
-    if (!all_have_fds && doublings < 5) ns = (long)TOPOLOGY_SLEEP_MIN_NS << doublings;
-    struct timespec time_out = {.tv_nsec = ns};
-    COUNTER_ADD(lcore->counters[TOPOLOGY_COUNT_SLEEPS], 1);
-    ppoll(fds, count, &time_out, NULL);
+    return complete;
 }
 
-static void lcore_idle(struct lcore *lcore) {
+static void wait_for(struct lcore *lcore, struct descriptors *descriptors, uint64_t ns) {
+    struct timespec time_out = {.tv_nsec = (long)ns};
+    COUNTER_ADD(lcore->counters[TOPOLOGY_COUNT_SLEEPS], 1);
+    ppoll(descriptors->fds, descriptors->count, &time_out, NULL);
+}
+
+static void lcore_sleep(struct lcore *lcore, uint32_t empty) {
+    struct descriptors descriptors;
+    bool wakes = collect_descriptors(lcore, &descriptors) && !lcore->fed_by_others;
+    uint32_t doublings = empty - TOPOLOGY_YIELDS_FIRST;
+    wait_for(lcore, &descriptors,
+             wakes || doublings > 4 ? TOPOLOGY_SLEEP_MAX_NS : TOPOLOGY_SLEEP_MIN_NS << doublings);
+}
+
+// For how long all stages permit the thread to sleep.
+static uint64_t quiet_ns(const struct lcore *lcore, uint64_t now_ns) {
+    uint64_t ns = TOPOLOGY_QUIET_MAX_NS;
+    for (uint32_t i = 0; i < lcore->stage_count; i++) {
+        const struct topology_stage *stage = &lcore->stages[i];
+        if (stage->quiet_until_ns == NULL) return 0;
+        uint64_t until_ns = stage->quiet_until_ns(stage->context, now_ns);
+        if (until_ns <= now_ns) return 0;
+        if (until_ns - now_ns < ns) ns = until_ns - now_ns;
+    }
+    return ns;
+}
+
+static void lcore_yield(struct lcore *lcore, uint64_t now_ns) {
+    struct descriptors descriptors;
+    uint64_t ns = quiet_ns(lcore, now_ns);
+    if (ns >= TOPOLOGY_SLEEP_MIN_NS && collect_descriptors(lcore, &descriptors))
+        wait_for(lcore, &descriptors, ns);
+    else
+        sched_yield();
+}
+
+static void lcore_idle(struct lcore *lcore, uint64_t now_ns) {
     uint32_t empty = lcore->empty_rounds++;
     lcore->last_ns = 0;
     if (lcore->idle == TOPOLOGY_SPIN) {
 #if defined(__x86_64__)
         __builtin_ia32_pause();
 #endif
-    } else if (lcore->idle == TOPOLOGY_YIELD || empty < TOPOLOGY_YIELDS_FIRST) {
+    } else if (lcore->idle == TOPOLOGY_YIELD) {
+        lcore_yield(lcore, now_ns);
+    } else if (empty < TOPOLOGY_YIELDS_FIRST) {
         sched_yield();
     } else {
         lcore_sleep(lcore, empty);
@@ -162,7 +200,7 @@ static void lcore_round(struct lcore *lcore) {
         return;
     }
     COUNTER_ADD(lcore->counters[TOPOLOGY_COUNT_EMPTY], 1);
-    lcore_idle(lcore);
+    lcore_idle(lcore, now_ns);
 }
 
 // ---------------------------------------------------------------- threads

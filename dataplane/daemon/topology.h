@@ -5,7 +5,8 @@
 // In each round, an lcore reads the clock once and polls each stage once. If no stage had work, the
 // idle policy decides what happens next:
 //   spin   the next round, at once: for a CPU that runs nothing else
-//   yield  sched_yield(), then the next round: takes all idle time, but lets other programs run
+//   yield  sched_yield(), then the next round: takes all idle time, but lets other programs run.
+//          If all stages permit it (quiet_until_ns), the thread waits for their descriptors instead
 //   sleep  yields a few times, then waits for the stages' file descriptors. It waits at most
 //          TOPOLOGY_SLEEP_MAX_NS, because the stages also have timers. Work can also arrive without
 //          a descriptor: from a stage on another thread, or on a port that must be polled. Then the
@@ -27,6 +28,8 @@
 #define TOPOLOGY_SLEEP_MAX_NS (1000u * 1000u)
 // The kernel's timer slack makes shorter sleeps this long.
 #define TOPOLOGY_SLEEP_MIN_NS (50u * 1000u)
+// The longest sleep of quiet stages. Orders of other threads, such as to stop, wait this long.
+#define TOPOLOGY_QUIET_MAX_NS (10u * 1000u * 1000u)
 // Enough for a reply from another process on the same machine. With 2, a single client waits a
 // third longer. With 32, it gains nothing, and 2,300 requests a second take three times as much CPU
 // time.
@@ -47,6 +50,9 @@ struct topology_stage {
     const char *(*failure)(void *context); // NULL unless the stage has failed. Any thread
     // Optional. Returns a descriptor that is readable when there is work; -1: none at the moment.
     int (*wait_fd)(void *context);
+    // Optional. The stage need not be polled before this time, unless a descriptor of its thread is
+    // readable. Never set it for a stage that gets work from another thread.
+    uint64_t (*quiet_until_ns)(void *context, uint64_t now_ns);
 };
 
 enum topology_counter {

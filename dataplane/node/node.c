@@ -208,6 +208,12 @@ uint64_t node_wake_wal(const struct node *node) {
 const char *node_failure(const struct node *node) {
     return __atomic_load_n(&node->consensus.failure, __ATOMIC_ACQUIRE);
 }
+bool node_leads(const struct node *node) {
+    return raft_role(node->consensus.raft) == WIRE_ROLE_LEADER;
+}
+uint64_t node_requests(const struct node *node) {
+    return node->consensus.counters[CONSENSUS_COUNT_REQUESTS];
+}
 void node_status(const struct node *node, struct wire_status *status) {
     stage_consensus_status(&node->consensus, status);
 }

@@ -51,7 +51,9 @@ uint64_t node_wake_wal(const struct node *node);
 // a state that differs from the other nodes', and [limits] that are too small. A failed node does
 // nothing any more, and the caller must close it.
 const char *node_failure(const struct node *node);
-// Call these two on the thread that polls consensus.
+// Call these four on the thread that polls consensus.
+bool node_leads(const struct node *node);
+uint64_t node_requests(const struct node *node); // of clients, since the start
 void node_status(const struct node *node, struct wire_status *status);
 void node_health(const struct node *node, struct wire_health *health);
 

@@ -316,6 +316,44 @@ static void busy_rounds_do_not_idle(void **state) {
     topology_destroy(topology);
 }
 
+static uint64_t always_quiet(void *context, uint64_t now_ns) {
+    return UINT64_MAX;
+}
+static uint64_t never_quiet(void *context, uint64_t now_ns) {
+    return 0;
+}
+
+// Runs a quiet stage and a second one on a thread that yields. Did the thread sleep?
+static bool sleeps_with(struct topology_stage second) {
+    struct topology *topology = topology_create();
+    struct fake fake = {.fd = -1};
+    struct topology_stage stages[] = {{.quiet_until_ns = always_quiet}, second};
+    int lcore = topology_lcore(topology, -1, TOPOLOGY_YIELD);
+    for (uint32_t i = 0; i < 2; i++) {
+        stages[i].context = &fake;
+        stages[i].poll = poll_fake;
+        stages[i].failure = failure_of;
+        assert_true(topology_bind(topology, lcore, &stages[i]));
+    }
+    start_topology(topology);
+    wait_polls(&fake, 6);
+    topology_stop(topology);
+    bool slept = topology_counter(topology, 0, TOPOLOGY_COUNT_SLEEPS) > 0;
+    topology_destroy(topology);
+    return slept;
+}
+
+static void test_sleeps_only_if_all_stages_are_quiet(void **state) {
+    assert_true(sleeps_with((struct topology_stage){.quiet_until_ns = always_quiet}));
+    assert_false(sleeps_with((struct topology_stage){.quiet_until_ns = never_quiet}));
+    assert_false(sleeps_with((struct topology_stage){0}));
+}
+
+static void test_stage_without_descriptor_is_polled(void **state) {
+    assert_false(
+        sleeps_with((struct topology_stage){.quiet_until_ns = always_quiet, .wait_fd = fd_of}));
+}
+
 static _Atomic uint32_t prepared;
 static void prepare(void) {
     prepared++;
@@ -367,6 +405,8 @@ int main(void) {
         cmocka_unit_test(sleeping_is_cheap),
         cmocka_unit_test(who_sleeps_hears_its_descriptor),
         cmocka_unit_test(busy_rounds_do_not_idle),
+        cmocka_unit_test(test_sleeps_only_if_all_stages_are_quiet),
+        cmocka_unit_test(test_stage_without_descriptor_is_polled),
         cmocka_unit_test(threads_are_prepared_and_the_table_is_bounded),
         cmocka_unit_test(isolated_cpus_are_read),
     };
