@@ -12,15 +12,20 @@
 // its sectors can't be read. Then the condition of the directory is STORE_LOST.
 #include <string.h>
 
-#define XXH_INLINE_ALL
-#include <xxhash.h>
-
 #include "store_internal.h"
 
-static void note_entry(struct store *store, uint64_t term, uint64_t index) {
-    if (!is_later(term, index, store->shown.term, store->shown.index)) return;
-    store->shown.term = term;
-    store->shown.index = index;
+static void note_entry(struct wal_shown *shown, uint64_t term, uint64_t index) {
+    if (!is_later(term, index, shown->term, shown->index)) return;
+    shown->term = term;
+    shown->index = index;
+}
+
+static void add_shown(struct wal_shown *shown, const struct wal_shown *more) {
+    if (more->boot_count > shown->boot_count) shown->boot_count = more->boot_count;
+    note_entry(shown, more->term, more->index);
+    if (is_later(more->newest.boot_count, more->newest.sequence, shown->newest.boot_count,
+                 shown->newest.sequence))
+        shown->newest = more->newest;
 }
 
 // Does this batch prove that the log was longer than it is now? A batch of a later start continued
@@ -36,35 +41,61 @@ static bool is_misplaced(const struct wal *wal, const struct wal_batch_header *h
     return header->sequence == wal->sequence && header->previous_hash == wal->last_hash;
 }
 
-static void note_batch(struct store *store, struct wal_place place,
-                       const struct wal_batch_header *header, bool sound) {
+// What the batch that was read last shows.
+static struct wal_shown shown_by(const struct store *store, struct wal_place place,
+                                 const struct wal_batch_header *header, bool sound, uint64_t hash) {
     struct wal_place end = {place.segment, place.offset + wal_padded_bytes(header)};
     uint64_t last = header->first_index + header->entries - !(header->flags & WAL_RESET);
     uint64_t term = header->term;
-    if (header->boot_count > store->shown.boot_count) store->shown.boot_count = header->boot_count;
-    if (proves_more(&store->wal, header) || (sound && is_misplaced(&store->wal, header)))
-        store->shown.loss = true;
     // In format 1, only the records have the term. If they are damaged, use the highest possible
     // term.
     if (term == 0) term = sound ? wal_term_in_batch(store, header, last) : store->found.term;
-    note_entry(store, term, last);
-    if (!is_later(header->boot_count, header->sequence, store->shown.newest.boot_count,
-                  store->shown.newest.sequence))
-        return;
-    store->shown.newest.boot_count = header->boot_count;
-    store->shown.newest.sequence = header->sequence;
-    store->shown.newest.hash =
-        sound ? XXH3_64bits(store->batch, sizeof *header + header->bytes) : 0;
-    store->shown.newest.end = end;
+    return (struct wal_shown){.boot_count = header->boot_count,
+                              .term = term,
+                              .index = last,
+                              .newest = {header->boot_count, header->sequence, hash, end}};
 }
 
-// Reads all batches on the disk. It skips the records of valid batches, because a client's value
+static void note_batch(struct store *store, struct wal_place place,
+                       const struct wal_batch_header *header, bool sound) {
+    uint64_t hash = sound ? wal_batch_hash(store, header) : 0;
+    struct wal_shown shown = shown_by(store, place, header, sound, hash);
+    add_shown(&store->shown, &shown);
+    if (proves_more(&store->wal, header) || (sound && is_misplaced(&store->wal, header)))
+        store->shown.loss = true;
+}
+
+void evidence_remember(struct store *store, struct wal_place place,
+                       const struct wal_batch_header *header, uint64_t hash) {
+    struct wal_seen *seen = &store->seen[place.segment];
+    if (place.offset != seen->bytes) return;
+    struct wal_shown shown = shown_by(store, place, header, true, hash);
+    add_shown(&seen->shown, &shown);
+    seen->bytes += wal_padded_bytes(header);
+    if (header->sequence > seen->sequence) seen->sequence = header->sequence;
+    if (header->durable > seen->durable) seen->durable = header->durable;
+}
+
+// Notes the remembered batches of a segment, and returns their bytes. If one of them is newer than
+// the log, it could prove a loss. Then this returns 0, so that each of them is read and judged.
+static uint64_t note_remembered(struct store *store, uint32_t segment) {
+    const struct wal_seen *seen = &store->seen[segment];
+    const struct wal *wal = &store->wal;
+    bool newer = seen->shown.boot_count > wal->boot_count || seen->durable > wal->durable ||
+                 seen->sequence >= wal->sequence;
+    if (newer) return 0;
+    add_shown(&store->shown, &seen->shown);
+    return seen->bytes;
+}
+
+// Notes all batches on the disk. It skips the records of valid batches, because a client's value
 // could look like a batch.
 static void scan_all_batches(struct store *store) {
     struct wal_batch_header header;
     for (uint32_t i = 0; i < store->options.segment_count; i++) {
         uint32_t bytes;
-        for (uint64_t offset = 0; offset < store->options.segment_bytes; offset += bytes) {
+        uint64_t from = note_remembered(store, i);
+        for (uint64_t offset = from; offset < store->options.segment_bytes; offset += bytes) {
             struct wal_place place = {i, offset};
             bytes = STORE_BLOCK;
             if (!wal_read_header(store, place, &header)) continue;
@@ -88,8 +119,8 @@ bool evidence_of_loss(struct store *store) {
     const struct wal *wal = &store->wal;
     const struct log_end_block *mark = &store->end.mark;
     memset(&store->shown, 0, sizeof store->shown);
-    note_entry(store, mark->term, mark->index);
-    note_entry(store, store->snapshot.shown_term, store->snapshot.shown_index);
+    note_entry(&store->shown, mark->term, mark->index);
+    note_entry(&store->shown, store->snapshot.shown_term, store->snapshot.shown_index);
     scan_all_batches(store);
     struct wal_place end = {wal->current, wal->offset};
     if (!log_end_fits(store, wal->boot_count, wal->durable) || lacks_snapshot(store) ||

@@ -1,17 +1,11 @@
 // Finds the log when a node starts. Batches form a chain, because each has the hash of the previous
 // one. Several chains can be on the disk: the log, and remains of older batches. Recovery chooses
 // the right one and follows it to its end. evidence.c decides whether something is missing there.
+//
+// An undamaged disk is read once. Only the entries after the snapshot are read again, for the replay.
 #include <errno.h>
-#include <string.h>
-
-#define XXH_INLINE_ALL
-#include <xxhash.h>
 
 #include "store_internal.h"
-
-static uint64_t batch_hash(const struct store *store, const struct wal_batch_header *header) {
-    return XXH3_64bits(store->batch, sizeof *header + header->bytes);
-}
 
 // Finds the next batch of a chain: at *place, or at the start of the next segment.
 static bool next_in_chain(struct store *store, struct wal_place *place, uint64_t sequence,
@@ -47,11 +41,11 @@ static uint32_t order_segments(struct store *store, uint32_t order[STORE_SEGMENT
 }
 
 struct chain {
-    struct wal_place start; // the first batch that is needed
-    uint64_t boot_count;    // of the last batch
-    uint64_t last;          // sequence of the last batch; 0: there is none
-    bool complete;          // reaches the end that log-end recorded
-    bool whole;             // continues the snapshot without a gap
+    struct wal log;      // from the first batch that is needed
+    uint64_t boot_count; // of the last batch
+    uint64_t last;       // sequence of the last batch; 0: there is none
+    bool complete;       // reaches the end that log-end recorded
+    bool whole;          // continues the snapshot without a gap
 };
 
 // Does this batch have the snapshot's last entry? Then the rest of the chain continues the
@@ -63,15 +57,60 @@ static bool has_last_of_snapshot(const struct store *store, const struct wal_bat
     return wal_term_in_batch(store, header, snapshot->index) == snapshot->term;
 }
 
+// Empties store->wal. Its first batch will be the one at `start`, with this sequence.
+static void begin_log(struct store *store, struct wal_place start, uint64_t sequence) {
+    store->wal = (struct wal){.start = start, .replay_from = sequence};
+    wal_init(store);
+}
+
+// Continues store->wal with the batch that was read last.
+static void extend_log(struct store *store, const struct wal_place *place,
+                       const struct wal_batch_header *header, uint64_t hash) {
+    struct wal *wal = &store->wal;
+    struct wal_segment *segment = &wal->segments[place->segment];
+    if (place->offset == 0 || segment->first_sequence == 0)
+        *segment = (struct wal_segment){.first_sequence = header->sequence};
+    if (header->flags & WAL_RESET) {
+        wal->start = *place;
+        wal->replay_from = header->sequence + 1;
+        wal->last_index = header->first_index;
+        wal->last_term = header->term;
+        wal->replay_entries = 0;
+        for (uint32_t i = 0; i < store->options.segment_count; i++) wal->segments[i].max_index = 0;
+    } else {
+        // The snapshot covers the entries before this batch, and the batch replaces all others.
+        if (header->first_index <= store->snapshot.header.index + 1) {
+            wal->start = *place;
+            wal->replay_from = header->sequence;
+            wal->replay_bytes = 0;
+            wal->replay_entries = 0;
+        }
+        wal_replace(store, header->first_index);
+        wal->replay_entries += header->entries;
+        wal->replay_bytes += header->bytes - header->entries * sizeof(struct wal_record);
+        uint64_t last = header->first_index + header->entries - 1;
+        if (last > segment->max_index) segment->max_index = last;
+        wal->last_index = last;
+        if (header->entries > 0) wal->last_term = wal_term_in_batch(store, header, last);
+    }
+    wal->current = place->segment;
+    wal->offset = place->offset + wal_padded_bytes(header);
+    wal->sequence = header->sequence + 1;
+    wal->last_hash = hash;
+    wal->boot_count = header->boot_count;
+}
+
 // Follows the chain that starts at `first`. Raises reached[i] to the end of the chain in segment i.
+// It builds the chain's log in store->wal, so take_chain() must follow.
 static struct chain follow_chain(struct store *store, struct wal_place first,
                                  uint64_t reached[STORE_SEGMENTS_MAX]) {
     struct wal_batch_header header;
     struct wal_place place = first;
-    struct chain chain = {.start = first};
+    struct chain chain = {0};
     uint64_t covered = store->snapshot.header.index;
     if (!wal_read_batch(store, first, &header)) return chain;
     uint64_t hash, last = 0;
+    begin_log(store, first, header.sequence);
     do {
         // Before damage, the log may have had other entries than the snapshot's.
         bool joins = first.offset == 0 || has_last_of_snapshot(store, &header);
@@ -81,16 +120,19 @@ static struct chain follow_chain(struct store *store, struct wal_place first,
         } else if (header.first_index > (last > covered ? last : covered) + 1) {
             chain.whole = false; // it continues a snapshot that is missing
         } else if (!chain.whole && header.first_index <= covered + 1 && joins) {
-            chain.start = place;
+            begin_log(store, place, header.sequence);
             chain.whole = true;
         }
         last = header.first_index + header.entries - !(header.flags & WAL_RESET);
         chain.boot_count = header.boot_count;
         chain.last = header.sequence;
-        hash = batch_hash(store, &header);
+        hash = wal_batch_hash(store, &header);
+        extend_log(store, &place, &header, hash);
+        evidence_remember(store, place, &header, hash);
         place.offset += wal_padded_bytes(&header);
         if (place.offset > reached[place.segment]) reached[place.segment] = place.offset;
     } while (next_in_chain(store, &place, chain.last + 1, hash, &header));
+    chain.log = store->wal;
     chain.complete = log_end_fits(store, chain.boot_count, chain.last);
     if (log_end_passed(store, chain.boot_count, chain.last)) chain.whole = false;
     return chain;
@@ -135,57 +177,15 @@ static struct chain find_chain_behind_damage(struct store *store, struct chain b
     return best;
 }
 
-static void note_batch(struct store *store, const struct wal_place *place,
-                       const struct wal_batch_header *header, struct store_recovered *recovered) {
-    struct wal *wal = &store->wal;
-    struct wal_segment *segment = &wal->segments[place->segment];
-    if (place->offset == 0 || segment->first_sequence == 0)
-        *segment = (struct wal_segment){.first_sequence = header->sequence};
-    if (header->flags & WAL_RESET) {
-        wal->replay_from = header->sequence + 1;
-        wal->last_index = header->first_index;
-        wal->last_term = header->term;
-        recovered->entries = 0;
-        for (uint32_t i = 0; i < store->options.segment_count; i++) wal->segments[i].max_index = 0;
-    } else {
-        // The snapshot covers the entries before this batch, and the batch replaces all others.
-        if (header->first_index <= store->snapshot.header.index + 1) {
-            wal->replay_from = header->sequence;
-            wal->replay_bytes = 0;
-            recovered->entries = 0;
-        }
-        wal_replace(store, header->first_index);
-        recovered->entries += header->entries;
-        wal->replay_bytes += header->bytes - header->entries * sizeof(struct wal_record);
-        uint64_t last = header->first_index + header->entries - 1;
-        if (last > segment->max_index) segment->max_index = last;
-        wal->last_index = last;
-        if (header->entries > 0) wal->last_term = wal_term_in_batch(store, header, last);
-    }
-}
-
-// Makes this chain the log: follows it once more, and continues the log at its end.
+// Makes this chain the log, which then continues at its end.
 static void take_chain(struct store *store, const struct chain *chain,
                        struct store_recovered *recovered) {
     struct wal *wal = &store->wal;
-    struct wal_batch_header header;
-    struct wal_place place = chain->start;
-    memset(wal, 0, sizeof *wal);
-    wal_init(store);
-    recovered->entries = 0;
-    wal->start = place;
-    if (chain->last > 0 && wal_read_batch(store, place, &header)) {
-        wal->replay_from = header.sequence;
-        do {
-            note_batch(store, &place, &header, recovered);
-            wal->current = place.segment;
-            wal->offset = place.offset + wal_padded_bytes(&header);
-            wal->sequence = header.sequence + 1;
-            wal->last_hash = batch_hash(store, &header);
-            wal->boot_count = header.boot_count;
-            place.offset = wal->offset;
-        } while (next_in_chain(store, &place, wal->sequence, wal->last_hash, &header));
-    }
+    if (chain->last > 0)
+        *wal = chain->log;
+    else
+        begin_log(store, (struct wal_place){0}, 0);
+    recovered->entries = wal->replay_entries;
     wal->durable = wal->sequence - 1;
     wal->durable_end =
         (struct wal_end){wal->boot_count, wal->last_hash, wal->last_term, wal->last_index};
@@ -232,7 +232,7 @@ void wal_recover(struct store *store, struct store_recovered *recovered) {
 }
 
 bool wal_next_batch(struct store *store, struct wal_place *place, struct wal_batch_header *header) {
-    uint64_t hash = batch_hash(store, header);
+    uint64_t hash = wal_batch_hash(store, header);
     place->offset += wal_padded_bytes(header);
     return next_in_chain(store, place, header->sequence + 1, hash, header);
 }

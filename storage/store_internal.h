@@ -79,9 +79,25 @@ struct wal {
     uint64_t flight_first, flight_last; // ring, without modulo
 
     // For store_replay().
-    struct wal_place start;          // of the log that recovery has found
-    uint64_t replay_from, replay_to; // batches with the entries that are needed
-    uint64_t replay_bytes;           // size of these entries
+    struct wal_place start;                // no needed entry is before this batch
+    uint64_t replay_from, replay_to;       // batches with the entries that are needed
+    uint64_t replay_entries, replay_bytes; // number and size of these entries
+};
+
+struct wal_shown {        // what a set of batches shows: see evidence.c
+    bool loss;            // acknowledged entries may be missing
+    uint64_t boot_count;  // the highest
+    uint64_t term, index; // of the highest entry
+    struct {              // the newest batch
+        uint64_t boot_count, sequence, hash;
+        struct wal_place end;
+    } newest;
+};
+
+struct wal_seen { // the valid batches at the start of a segment that recovery has read already
+    uint64_t bytes;
+    uint64_t sequence, durable; // the highest in their headers
+    struct wal_shown shown;
 };
 
 // ---------------------------------------------------------------- snapshots
@@ -149,16 +165,8 @@ struct store {
         bool end_lost;                      // it is not known how far the log went
     } found;
 
-    // What the batches on the disk show, whether or not they belong to the log: see evidence.c.
-    struct {
-        bool loss;            // acknowledged entries may be missing
-        uint64_t boot_count;  // the highest
-        uint64_t term, index; // of the highest entry
-        struct {              // the newest batch with entries
-            uint64_t boot_count, sequence, hash;
-            struct wal_place end;
-        } newest;
-    } shown;
+    struct wal_shown shown; // by all batches on the disk, whether or not they belong to the log
+    struct wal_seen seen[STORE_SEGMENTS_MAX];
 
     uint8_t *reset_block; // STORE_BLOCK, for the batch with WAL_RESET
     uint8_t *scan;        // STORE_BATCH_BYTES, for blocking reads and writes
@@ -206,6 +214,7 @@ bool wal_segment_free(const struct store *store, uint32_t segment);
 bool wal_read_header(struct store *store, struct wal_place at, struct wal_batch_header *header);
 bool wal_read_batch(struct store *store, struct wal_place at, struct wal_batch_header *header);
 uint32_t wal_padded_bytes(const struct wal_batch_header *header);
+uint64_t wal_batch_hash(const struct store *store, const struct wal_batch_header *header);
 // Term of an entry in the batch that was read last; 0: the entry is not in this batch.
 uint64_t wal_term_in_batch(const struct store *store, const struct wal_batch_header *header,
                            uint64_t index);
@@ -232,6 +241,9 @@ int wal_replay_chain(struct store *store, struct wal_place place, uint64_t from,
                      store_entry_fn fn, void *context);
 
 // evidence.c
+// Notes the valid batch that was read last, so that evidence_of_loss() need not read it again.
+void evidence_remember(struct store *store, struct wal_place place,
+                       const struct wal_batch_header *header, uint64_t hash);
 bool evidence_of_loss(struct store *store); // fills store->shown. Is something missing?
 void evidence_judge(struct store *store, struct store_recovered *recovered);
 

@@ -1,6 +1,9 @@
 // Reads and checks batches. Reads up to a megabyte ahead.
 #include <string.h>
 
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
 #include "store_internal.h"
 
 // Reads bytes of a segment, or takes them from the window. store->batch points to them until the
@@ -71,6 +74,10 @@ bool wal_read_batch(struct store *store, struct wal_place at, struct wal_batch_h
     if (padded > STORE_BLOCK && !read_bytes(store, at, padded)) return false;
     const uint8_t *body = store->batch + sizeof *header;
     return store_crc(body, header->bytes) == header->body_crc && records_fit(header, body);
+}
+
+uint64_t wal_batch_hash(const struct store *store, const struct wal_batch_header *header) {
+    return XXH3_64bits(store->batch, sizeof *header + header->bytes);
 }
 
 uint64_t wal_term_in_batch(const struct store *store, const struct wal_batch_header *header,

@@ -70,12 +70,52 @@ static void test_what_is_replaced_stays_till_the_other_is_there(void **state) {
     assert_int_equal(f.last, 215);
 }
 
+static const struct disk_ops *plain_ops;
+static uint64_t log_bytes_read;
+
+static int32_t counted_read(struct disk *disk, uint32_t file, uint64_t offset, void *buffer,
+                            uint32_t bytes) {
+    if (file < options.segment_count) log_bytes_read += bytes;
+    return plain_ops->read(disk, file, offset, buffer, bytes);
+}
+
+static void test_start_reads_the_ring_once(void **state) {
+    hard_state(1, 0, false);
+    uint64_t last = fill_segment(fill_segment(0, 0), 0);
+    snapshot(last, false);
+    last = fill_segment(fill_segment(last, 0), SEGMENT / 8);
+    snapshot(last, false);
+    append(last + 1, 4, 100, 1);
+    plain_ops = f.disk->ops;
+    struct disk_ops counting = *plain_ops;
+    counting.read = counted_read;
+    f.disk->ops = &counting;
+    boot();
+    f.disk->ops = plain_ops;
+    assert_false(f.found.damaged);
+    assert_int_equal(f.last, last + 4);
+    assert_in_range(log_bytes_read, 3 * SEGMENT, 3 * SEGMENT + SEGMENT / 2); // it reads ahead
+}
+
+// The chain in the second segment does not become the log, but it was read in the search for it.
+static void test_chain_that_was_not_taken_proves_a_loss(void **state) {
+    hard_state(1, 0, false);
+    uint64_t last = fill_segment(0, 0);
+    append(last + 1, 4, 1300, 1);
+    memset(disk_memory_file(f.disk, 0, 0) + SEGMENT / 2, 0, SEGMENT / 2);
+    boot();
+    assert_true(f.found.damaged);
+    assert_int_equal(f.found.floor_index, last + 4);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void) {
     const struct CMUnitTest tests[] = {
         TEST(test_replaced_entries_hold_no_segment),
         TEST(test_what_is_replaced_stays_till_the_other_is_there),
+        TEST(test_start_reads_the_ring_once),
+        TEST(test_chain_that_was_not_taken_proves_a_loss),
     };
     return cmocka_run_group_tests_name("store_ring", tests, NULL, NULL);
 }
