@@ -53,9 +53,9 @@ void raft_on_snapshot_sent(struct raft *raft, uint16_t id, uint64_t index) {
     if (raft->role != WIRE_ROLE_LEADER || peer == NULL || peer->state != RAFT_PEER_SNAPSHOT ||
         index > raft->log.last)
         return;
-    if (index > peer->match) peer->match = index;
-    peer->match_context = peer->context_acked;
-    peer->next = peer->match + 1;
+    // This is no acknowledgement: a peer also reports a snapshot as received if it has its entries
+    // only in memory. The reply to the probe says what is on its disk.
+    peer->next = (index > peer->match ? index : peer->match) + 1;
     peer->state = RAFT_PEER_PROBE;
     peer->probe_sent = false;
 }

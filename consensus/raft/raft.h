@@ -136,7 +136,7 @@ enum raft_event_type {
     RAFT_EVENT_HARD_STATE_DURABLE, // a hard state is on disk
     RAFT_EVENT_COMPACT,            // a durable snapshot has the entries up to an index
 
-    RAFT_EVENT_SNAPSHOT_SENT,   // a peer has the snapshot on its disk
+    RAFT_EVENT_SNAPSHOT_SENT,   // a peer has the snapshot, or the entries that it covers
     RAFT_EVENT_SNAPSHOT_FAILED, // the caller has given up sending it to the peer
     // This node has received a snapshot, and it is durable. If the log does not have the snapshot's
     // last entry by now, the log starts anew after it: raft_first() is then index + 1, and the

@@ -90,6 +90,7 @@ static void test_peer_behind_the_log_needs_a_snapshot(void **state) {
     assert_true(s.effects.snapshot_peers & 4u); // repeated until it is told
     solo_forget(&s);
     snapshot_event(RAFT_EVENT_SNAPSHOT_SENT, 3, 50, raft_term(s.raft));
+    assert_true(raft_match(s.raft, 3) < 50); // the entries may not be on its disk yet
     solo_pass(&s, 2 * HEARTBEAT);
     assert_int_equal(s.effects.snapshot_peers, 0);
     const struct raft_message *m = solo_last_sent(&s, WIRE_APPEND, 3);
