@@ -1,12 +1,14 @@
 # The client: engine (pure), library (sockets, clock), recipes, command line. Below them is only the
 # wire format.
 inc_engine = include_directories('engine')
+# Otherwise gcc clears requests and results with `rep stos`, which takes long to start.
+client_args = cc.get_supported_arguments('-mstringop-strategy=libcall')
 conclave_engine = static_library('conclave_engine',
   'engine/engine.c', 'engine/request.c', 'engine/send.c', 'engine/reply.c', 'engine/receive.c',
   'engine/session.c', 'engine/route.c', 'engine/seek.c', 'engine/round_trip.c', 'engine/lease.c',
   'engine/claim.c', 'engine/acquire_all.c', 'engine/grant.c', 'engine/watch.c', 'engine/call.c',
   'engine/admit.c', 'engine/retry.c', 'engine/timers.c', 'engine/train.c',
-  include_directories: inc_public, dependencies: wire_dep)
+  include_directories: inc_public, dependencies: wire_dep, c_args: client_args)
 # For the simulator and the tests: the engine without the library.
 engine_dep = declare_dependency(link_with: conclave_engine, dependencies: wire_dep,
   include_directories: [inc_public, inc_engine])
@@ -19,7 +21,7 @@ conclave_whole = static_library('conclave_whole',
   'recipes/wait.c', 'recipes/guard.c', 'recipes/count.c', 'recipes/barrier.c', 'recipes/group.c',
   'recipes/rate.c', 'recipes/observer.c',
   include_directories: [inc_public, inc_wire, inc_engine, include_directories('library', 'recipes')],
-  link_whole: [conclave_engine, conclave_wire, conclave_operations], dependencies: isal_dep)
+  link_whole: [conclave_engine, conclave_wire, conclave_operations], dependencies: isal_dep, c_args: client_args)
 libconclave_shared = shared_library('conclave', link_whole: conclave_whole,
   dependencies: isal_dep, version: meson.project_version(), soversion: '0',
   link_args: '-Wl,--version-script=' + meson.current_source_dir() / 'conclave.map',

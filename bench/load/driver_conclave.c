@@ -15,7 +15,8 @@
 
 struct place {
     struct library *library;
-    struct load_call call;
+    enum load_op op;
+    uint64_t *lease;
     uint64_t token; // of the grant
     uint32_t name;  // number of the name below
     char text[DRIVER_NAME_BYTES];
@@ -40,8 +41,8 @@ static void on_result(void *context, const struct conclave_result *result) {
     struct driver *driver = &place->library->driver;
     enum conclave_status status = result->status;
     if (status == CONCLAVE_CLOSED) return; // the run is over
-    if (place->call.op == LOAD_GRANT) place->library->leases[place->call.lease] = result->lease;
-    if (place->call.op == LOAD_RENEW_MANY && status == CONCLAVE_OK &&
+    if (place->op == LOAD_GRANT) *place->lease = result->lease;
+    if (place->op == LOAD_RENEW_MANY && status == CONCLAVE_OK &&
         (result->renewed[0] & result->renewed[1]) != UINT64_MAX)
         status = CONCLAVE_NO_LEASE;
     place->token = result->token;
@@ -51,16 +52,13 @@ static void on_result(void *context, const struct conclave_result *result) {
     if (outcome == LOAD_FAILED)
         snprintf(driver->trouble, sizeof driver->trouble, "an operation ended with %s",
                  conclave_status_name(status));
-    driver->done(driver->context, place->call.place, outcome);
+    driver->done(driver->context, (uint32_t)(place - place->library->places), outcome);
 }
 
-static const char *name_of(struct place *place) {
-    const struct library *library = place->library;
-    if (place->text[0] == 0 || place->name != place->call.name) {
-        place->name = place->call.name;
-        driver_name(stpcpy(place->text, library->braces), library->options.run, place->name);
-    }
-    return place->text;
+static void set_name(struct place *place, uint32_t number) {
+    if (place->text[0] != 0 && place->name == number) return;
+    place->name = number;
+    driver_name(stpcpy(place->text, place->library->braces), place->library->options.run, number);
 }
 
 static enum conclave_status start_call(conclave_t *handle, struct place *place) {
@@ -68,8 +66,9 @@ static enum conclave_status start_call(conclave_t *handle, struct place *place) 
                                                               .value = DRIVER_VALUE,
                                                               .value_length =
                                                                   sizeof DRIVER_VALUE - 1};
-    const uint64_t *lease = &place->library->leases[place->call.lease];
-    switch (place->call.op) {
+    const uint64_t *lease = place->lease;
+    const char *name = place->text;
+    switch (place->op) {
     case LOAD_GRANT:
         return conclave_lease_grant_start(handle, place->library->options.ttl_ms, on_result, place);
     case LOAD_RENEW:
@@ -80,22 +79,22 @@ static enum conclave_status start_call(conclave_t *handle, struct place *place) 
         return conclave_lease_revoke_start(handle, *lease, on_result, place);
     case LOAD_TAKE:
     case LOAD_TRY:
-        return conclave_lock_acquire_start(handle, name_of(place), *lease, 0, on_result, place);
+        return conclave_lock_acquire_start(handle, name, *lease, 0, on_result, place);
     case LOAD_WAIT:
-        return conclave_lock_acquire_start(handle, name_of(place), *lease, CONCLAVE_WAIT_FOREVER,
-                                           on_result, place);
+        return conclave_lock_acquire_start(handle, name, *lease, CONCLAVE_WAIT_FOREVER, on_result,
+                                           place);
     case LOAD_RELEASE:
-        return conclave_lock_release_under_start(handle, name_of(place), place->token, *lease,
-                                                 on_result, place);
+        return conclave_lock_release_under_start(handle, name, place->token, *lease, on_result,
+                                                 place);
     case LOAD_CAMPAIGN:
-        return conclave_campaign_start(handle, name_of(place), *lease, &campaign, on_result, place);
+        return conclave_campaign_start(handle, name, *lease, &campaign, on_result, place);
     case LOAD_RESIGN:
-        return conclave_resign_start(handle, name_of(place), place->token, on_result, place);
+        return conclave_resign_start(handle, name, place->token, on_result, place);
     case LOAD_HOLDER:
-        return conclave_lock_holders_start(handle, name_of(place), on_result, place);
+        return conclave_lock_holders_start(handle, name, on_result, place);
     default:
-        return conclave_put_start(handle, name_of(place), DRIVER_VALUE, sizeof DRIVER_VALUE - 1,
-                                  NULL, on_result, place);
+        return conclave_put_start(handle, name, DRIVER_VALUE, sizeof DRIVER_VALUE - 1, NULL,
+                                  on_result, place);
     }
 }
 
@@ -104,7 +103,9 @@ static void library_start(struct driver *driver, const struct load_call *call) {
     conclave_t *handle = library->handles[call->place / HANDLE_PLACES];
     struct place *place = &library->places[call->place];
     place->library = library;
-    place->call = *call;
+    place->op = call->op;
+    place->lease = &library->leases[call->lease];
+    if (call->op > LOAD_REVOKE) set_name(place, call->name);
     conclave_batch_begin(handle);
     enum conclave_status status = start_call(handle, place);
     if (status != CONCLAVE_OK) on_result(place, &(struct conclave_result){.status = status});

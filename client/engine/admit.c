@@ -13,13 +13,7 @@ static struct list *queue_for(struct engine *engine, const struct engine_request
 }
 
 void admit_enqueue(struct engine *engine, struct engine_request *request) {
-    struct list *queue = queue_for(engine, request);
-    struct link *next = NULL;
-    if (queue->last && request_in_queue(queue->last)->order > request->order) { // it waited before
-        next = queue->first;
-        while (request_in_queue(next)->order < request->order) next = next->next;
-    }
-    list_insert(queue, &request->queue, next);
+    request_enqueue(queue_for(engine, request), request);
 }
 
 // ---------------------------------------------------------------- the cluster's id

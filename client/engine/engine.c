@@ -166,6 +166,7 @@ void engine_tick(struct engine *engine, uint64_t now_ns) {
     fire_timers(engine, &engine->claim_timers, claim_tick);
     fire_timers(engine, &engine->watch_timers, watch_tick);
     seek_tick(engine);
+    while (request_young_ns(engine) <= engine->now_ns) request_start_timer(engine);
     fire_timers(engine, &engine->request_timers, request_tick);
     if (engine->finished.first) request_report_finished(engine);
 }
@@ -178,6 +179,7 @@ uint64_t engine_next_timeout(const struct engine *engine) {
     uint64_t next_ns = earlier(engine->wake_ns, &engine->lease_timers);
     next_ns = earlier(next_ns, &engine->claim_timers);
     next_ns = earlier(next_ns, &engine->watch_timers);
+    if (request_young_ns(engine) < next_ns) next_ns = request_young_ns(engine);
     return earlier(next_ns, &engine->request_timers);
 }
 

@@ -149,10 +149,28 @@ static inline bool request_needs_session(const struct engine_request *request) {
 static inline struct engine_request *request_in_queue(struct link *link) {
     return OBJECT_OF(link, engine_request, queue);
 }
+// Moves the request to this queue, before the requests that were started after it.
+static inline void request_enqueue(struct list *queue, struct engine_request *request) {
+    struct link *next = NULL;
+    if (queue->last && request_in_queue(queue->last)->order > request->order) {
+        next = queue->first;
+        while (request_in_queue(next)->order < request->order) next = next->next;
+    }
+    list_insert(queue, &request->queue, next);
+}
+// Requests that follow each other get neighbouring buckets, which avoids cache misses.
 static inline struct list *request_bucket(const struct engine *engine, uint64_t session,
                                           uint64_t sequence) {
-    return hash_bucket(&engine->open_requests, session * 0xff51afd7ed558ccdull + sequence);
+    uint64_t key =
+        session ? session * WIRE_SESSION_WINDOW + sequence % WIRE_SESSION_WINDOW : sequence;
+    return &engine->open_requests.buckets[(uint32_t)key % engine->open_requests.size];
 }
+// When the oldest of the young requests needs its timer. request_start_timer() then starts it.
+static inline uint64_t request_young_ns(const struct engine *engine) {
+    struct link *oldest = engine->young_requests.first;
+    return oldest ? OBJECT_OF(oldest, engine_request, young)->young_ns : NEVER;
+}
+void request_start_timer(struct engine *engine);
 static inline struct list *release_bucket(const struct engine *engine, const char *name,
                                           uint32_t length) {
     return hash_bucket(&engine->releases, text_hash(name, length));
@@ -166,6 +184,8 @@ void admit_enqueue(struct engine *engine, struct engine_request *request); // a 
 void admit_requests(struct engine *engine); // opens all that can be sent
 
 // ---- retry.c
+// A request has become OPEN. It is sent now, unless refused ones are still held back.
+void retry_first_attempt(struct engine *engine, struct engine_request *request);
 void retry_now(struct engine *engine, struct engine_request *request);
 // A node has refused the request. It is sent again after the pause, unless it is held back.
 void retry_refused(struct engine *engine, struct engine_request *request, uint64_t pause_ns);

@@ -79,7 +79,8 @@ struct engine_request {
     uint32_t endpoint; // the node that must answer; ROUTE_MAX: the leader
     uint32_t target;   // the node to which it was last sent
     struct timer timer;
-    uint64_t order; // rises with each request that is started
+    uint64_t order;    // rises with each request that is started
+    uint64_t young_ns; // it is in engine.young_requests until this time
     uint64_t deadline_ns;
     uint64_t next_ns; // while it is in no queue: when it is sent, or sent again
     uint64_t first_sent_ns;
@@ -91,6 +92,7 @@ struct engine_request {
     void *block;                    // contains the value; NULL: no value, or not the request's own
     struct engine_session *session; // NULL: it has none, or that session was given up
     struct link queue;              // in the queue for its next step, or in engine.free_requests
+    struct link young;              // in engine.young_requests
     struct link by_sequence;        // in engine.open_requests
     struct link for_leader;         // in engine.for_leader
     struct link in_session;         // in engine_session.requests
@@ -98,7 +100,7 @@ struct engine_request {
     struct link probe;              // in engine_retry.probes
     struct link by_name;            // in engine.releases
     struct list blocked;            // of a release: the requests that acquire its name again
-    struct wire_request wire;       // `head` is filled in when it is sent
+    struct wire_request wire;       // without its `head`
     char name[WIRE_NAME_MAX];       // followed by the value, if that fits
     struct engine_result result;    // REQUEST_FINISHED
 };
@@ -115,7 +117,9 @@ struct engine_waiting {   // admit.c: the queues of WAITING requests
 struct engine_retry { // retry.c
     struct list due;  // their next_ns has come
     struct list unanswered;
-    struct list refused;
+    struct list refused_changes;
+    struct list refused_reads;
+    uint32_t completed; // requests, while others were held back as refused
     struct list probes;
     uint64_t resumed_ns; // when the leader began to answer again; 0: it has not
     uint64_t lost_ns;    // after that: when the unanswered requests count as lost
@@ -328,6 +332,7 @@ struct engine {
     struct list silences[ROUTE_MAX];    // those that each node has not answered, by silent_ns
     struct hash_table open_requests;    // by session and sequence number
     struct hash_table releases;         // WAITING or OPEN, by name
+    struct list young_requests;         // by age; request.c explains them
     struct timers request_timers;
     // The first free block of WIRE_VALUE_MAX bytes. It begins with the address of the next one.
     void *block;

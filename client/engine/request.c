@@ -11,7 +11,17 @@
 //   FINISHED  for results that are known without asking the cluster. The next tick reports them
 //
 // A request is either in the queue for its next step, or it sleeps until its next_ns.
+//
+// Almost all requests end long before any of their times has come. So a *young* request usually has
+// no timer, only a place in a list, which costs much less.
 #include "engine_internal.h"
+
+#define YOUNG_NS (RETRY_NS_MIN * 3 / 4) // the earliest retry, with jitter
+
+static void wake_at(struct engine *engine, struct engine_request *request, uint64_t time_ns) {
+    if (request->young.list && time_ns >= request->young_ns) return;
+    timer_wake_at(&engine->request_timers, &request->timer, time_ns);
+}
 
 // ---------------------------------------------------------------- states
 
@@ -22,7 +32,7 @@ void request_open(struct engine *engine, struct engine_request *request, uint64_
     request->wire.sequence = sequence;
     list_append(request_bucket(engine, session, sequence), &request->by_sequence);
     if (request->endpoint == ROUTE_MAX) list_append(&engine->for_leader, &request->for_leader);
-    send_enqueue(engine, request);
+    retry_first_attempt(engine, request);
 }
 
 // Takes the request out of the lists of OPEN requests.
@@ -37,7 +47,8 @@ static void withdraw(struct engine *engine, struct engine_request *request) {
 // The request will not be sent any more.
 static void deactivate(struct engine *engine, struct engine_request *request) {
     withdraw(engine, request);
-    timer_stop(&engine->request_timers, &request->timer);
+    list_remove(&request->young);
+    if (request->timer.position) timer_stop(&engine->request_timers, &request->timer);
     list_remove(&request->by_name);
     EACH(engine_request, blocked, &request->blocked, queue) admit_enqueue(engine, blocked);
 }
@@ -45,7 +56,7 @@ static void deactivate(struct engine *engine, struct engine_request *request) {
 void request_sleep(struct engine *engine, struct engine_request *request, uint64_t until_ns) {
     list_remove(&request->queue);
     request->next_ns = until_ns;
-    timer_wake_at(&engine->request_timers, &request->timer, until_ns);
+    wake_at(engine, request, until_ns);
 }
 
 void request_start_again(struct engine *engine, struct engine_request *request, uint64_t pause_ns) {
@@ -122,7 +133,7 @@ bool request_release_in_background(struct engine *engine, struct engine_request 
     request->done = NULL;
     request->awaiting = false;
     request->deadline_ns = NEVER;
-    timer_wake_at(&engine->request_timers, &request->timer, request->next_ns);
+    wake_at(engine, request, request->next_ns);
     if (done) done(request->context, &result);
     return true;
 }
@@ -184,7 +195,9 @@ struct engine_request *request_create(struct engine *engine, const struct engine
     request->context = context;
     if (call->op == WIRE_OP_RELEASE)
         list_append(release_bucket(engine, request->name, call->name_length), &request->by_name);
-    timer_wake_at(&engine->request_timers, &request->timer, request->deadline_ns);
+    request->young_ns = engine->now_ns + YOUNG_NS;
+    list_append(&engine->young_requests, &request->young);
+    wake_at(engine, request, request->deadline_ns);
     admit_enqueue(engine, request);
     return request;
 }
@@ -228,6 +241,13 @@ static void report_finished(struct engine *engine, struct engine_request *reques
 void request_report_finished(struct engine *engine) {
     for (uint32_t left = engine->finished.count; left > 0 && engine->finished.first; left--)
         report_finished(engine, request_in_queue(engine->finished.first));
+}
+
+void request_start_timer(struct engine *engine) {
+    struct engine_request *request = OBJECT_OF(engine->young_requests.first, engine_request, young);
+    list_remove(&request->young);
+    if (!request->queue.list) wake_at(engine, request, request->next_ns);
+    wake_at(engine, request, request->deadline_ns);
 }
 
 void request_tick(struct engine *engine, struct timer *timer) {

@@ -6,19 +6,23 @@
 //
 //   unanswered   These are probably just late. When the leader answers again, and their replies
 //                have stopped coming, the remaining ones were lost and are sent again.
-//   refused      Each request that the leader completes lets two of them go (TCP's slow start).
+//   refused      Each request that the leader completes lets one of them go, and sometimes two, so
+//                that the load rises again. New requests wait behind them. Reads and changes have
+//                separate queues, because the leader has separate limits for them.
 //
 // A new leader gets all requests at once. Those of the first session are never held back, because
 // the renewals of leases need its window.
 #include "engine_internal.h"
 
 #define PROBES_MAX 16u
+#define RISE_EVERY 4u // so many completed requests let one more refused request go
 // Late replies postpone the repetition of unanswered requests at most by this time.
 #define POSTPONE_NS_MAX (250ull * MS_NS)
 
 // May this request be repeated by its own timer? It becomes a probe if necessary and possible.
 static bool take_turn(struct engine *engine, struct engine_request *request) {
     if (request->endpoint != ROUTE_MAX || request->session == engine->sessions) return true;
+    if (request == engine->sessions->opening) return true;
     if (!request->probe.list && engine->retry.probes.count < PROBES_MAX)
         list_append(&engine->retry.probes, &request->probe);
     return request->probe.list != NULL;
@@ -27,6 +31,20 @@ static bool take_turn(struct engine *engine, struct engine_request *request) {
 static void hold_back(struct engine *engine, struct engine_request *request, struct list *queue) {
     engine_count(engine, ENGINE_COUNT_RETRIES_HELD);
     list_append(queue, &request->queue);
+}
+
+static struct list *refused_like(struct engine *engine, const struct engine_request *request) {
+    return wire_op_is_logged(request->wire.op) ? &engine->retry.refused_changes
+                                               : &engine->retry.refused_reads;
+}
+
+void retry_first_attempt(struct engine *engine, struct engine_request *request) {
+    struct list *refused = refused_like(engine, request);
+    if (refused->first && !take_turn(engine, request)) {
+        hold_back(engine, request, refused);
+    } else {
+        send_enqueue(engine, request);
+    }
 }
 
 void retry_now(struct engine *engine, struct engine_request *request) {
@@ -42,14 +60,16 @@ void retry_refused(struct engine *engine, struct engine_request *request, uint64
     } else if (take_turn(engine, request)) {
         request_sleep(engine, request, engine->now_ns + pause_ns);
     } else {
-        hold_back(engine, request, &engine->retry.refused);
+        hold_back(engine, request, refused_like(engine, request));
     }
 }
 
 void retry_answered(struct engine *engine, struct engine_request *request) {
     struct engine_retry *retry = &engine->retry;
-    for (uint32_t i = 0; i < 2 && retry->refused.first; i++)
-        retry_now(engine, request_in_queue(retry->refused.first));
+    const struct list *refused = refused_like(engine, request);
+    if (refused->first) retry_now(engine, request_in_queue(refused->first));
+    if (refused->first && ++retry->completed % RISE_EVERY == 0)
+        retry_now(engine, request_in_queue(refused->first));
     if (!retry->unanswered.first) return;
     bool late = request->queue.list == &retry->unanswered;
     bool resumes = retry->resumed_ns == 0 && (late || request->probe.list);
@@ -64,9 +84,11 @@ void retry_all_at(struct engine *engine, uint32_t leader) {
     }
 }
 
+// The request goes before younger ones, because an overloaded leader refuses the end of a burst.
 static void repeat(struct engine *engine, struct engine_request *request) {
     if (request->awaiting) route_silence(engine, request->target, request->last_sent_ns);
-    retry_now(engine, request);
+    request->awaiting = false;
+    request_enqueue(&engine->to_send[request->endpoint], request);
 }
 
 // Replaces probes that have ended.
@@ -87,7 +109,8 @@ void retry_requests(struct engine *engine) {
     } else if (retry->resumed_ns == 0) {
         add_probes(engine, &retry->unanswered);
     }
-    if (retry->refused.first) add_probes(engine, &retry->refused);
+    if (retry->refused_reads.first) add_probes(engine, &retry->refused_reads);
+    if (retry->refused_changes.first) add_probes(engine, &retry->refused_changes);
     EACH(engine_request, request, &retry->due, queue) {
         if (request->tests_train && request->awaiting) train_test_unanswered(engine, request);
         if (take_turn(engine, request)) {

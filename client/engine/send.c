@@ -7,17 +7,22 @@
 // at most this many bytes are left.
 #define PADDING_MAX 256u
 
+// When a request that is sent now, after so many earlier attempts, is sent again.
+static uint64_t retry_time_ns(struct engine *engine, uint32_t attempts) {
+    return engine->now_ns +
+           engine_backoff(engine, round_trip_patience_ns(engine), RETRY_NS_MAX, attempts);
+}
+
 // False: the frame is full. Inline, because almost every call is the one in write_queue().
-__attribute__((always_inline)) static inline bool write_request(struct engine *engine,
-                                                                struct wire_writer *writer,
-                                                                struct engine_request *request,
-                                                                uint32_t target) {
+__attribute__((always_inline)) static inline bool
+write_request(struct engine *engine, struct wire_writer *writer, struct engine_request *request,
+              uint32_t target, uint64_t retry_ns) {
     uint32_t name_length = request->wire.name_length;
     uint32_t length = (uint32_t)sizeof request->wire + name_length + request->wire.value_length;
     struct wire_request *message = wire_add(writer, WIRE_REQUEST, 0, length);
     if (!message) return false;
-    request->wire.head = message->head;
-    *message = request->wire;
+    const size_t head = sizeof message->head;
+    memcpy((uint8_t *)message + head, (uint8_t *)&request->wire + head, sizeof *message - head);
     memcpy(message + 1, request->name, name_length);
     if (request->wire.value_length) {
         memcpy((uint8_t *)(message + 1) + name_length, request->value, request->wire.value_length);
@@ -37,9 +42,7 @@ __attribute__((always_inline)) static inline bool write_request(struct engine *e
     // These are never sent again. The reply to a watch may take long. If a node does not say who
     // leads, seek.c asks the next one.
     bool once = request->wire.op == WIRE_OP_WATCH || request == engine->seek_request;
-    uint64_t patience_ns =
-        engine_backoff(engine, round_trip_patience_ns(engine), RETRY_NS_MAX, request->attempts);
-    request_sleep(engine, request, once ? NEVER : engine->now_ns + patience_ns);
+    request_sleep(engine, request, once ? NEVER : retry_ns);
     request->attempts++;
     return true;
 }
@@ -57,14 +60,20 @@ void send_finish_datagram(struct engine *engine, struct engine_datagram *datagra
 static void ask_for_cluster_again(struct engine *engine, struct engine_datagram *datagram) {
     struct wire_writer writer;
     wire_begin(&writer, engine->frame, sizeof engine->frame, 0, 0, 0);
-    (void)write_request(engine, &writer, engine->learn_request, engine->leader);
+    (void)write_request(engine, &writer, engine->learn_request, engine->leader,
+                        retry_time_ns(engine, engine->learn_request->attempts));
     send_finish_datagram(engine, datagram, &writer, engine->leader);
 }
 
+// Requests that are sent together are also repeated together.
 static void write_queue(struct engine *engine, struct wire_writer *writer, const struct list *queue,
                         uint32_t target) {
+    uint32_t attempts = UINT32_MAX;
+    uint64_t retry_ns = NEVER;
     EACH(engine_request, request, queue, queue) {
-        if (write_request(engine, writer, request, target)) continue;
+        if (request->attempts != attempts) retry_ns = retry_time_ns(engine, request->attempts);
+        attempts = request->attempts;
+        if (write_request(engine, writer, request, target, retry_ns)) continue;
         if (wire_room(writer) <= PADDING_MAX) wire_fill(writer);
         return;
     }
@@ -99,7 +108,8 @@ bool engine_send(struct engine *engine, uint64_t now_ns, struct engine_datagram 
     wire_begin(&writer, engine->frame, sizeof engine->frame, engine->cluster, engine->group, 0);
     struct engine_request *first = request_in_queue(to_leader->first);
     if (first) write_queue(engine, &writer, to_leader, target);
-    if (!to_leader->first) write_queue(engine, &writer, &engine->to_send[target], target);
+    const struct list *to_node = &engine->to_send[target];
+    if (to_node->first && !to_leader->first) write_queue(engine, &writer, to_node, target);
     send_finish_datagram(engine, datagram, &writer, target);
     if (first)
         datagram->joins = train_add(engine, first, datagram->length, to_leader->first != NULL);

@@ -140,8 +140,8 @@ bool session_admit(struct engine *engine, struct engine_request *request, bool o
         session = only_first ? NULL : find_further_session(engine);
     if (!session) return false;
     if (request->wire.op == WIRE_OP_LEASE_KEEPALIVE) skip_sequences(engine, session);
-    request_open(engine, request, session->id, ++session->sequence);
     request->session = session;
+    request_open(engine, request, session->id, ++session->sequence);
     list_append(&session->requests, &request->in_session);
     session->used_ns = engine->now_ns;
     engine->open_changes++;

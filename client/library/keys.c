@@ -3,18 +3,18 @@
 
 #include "handle.h"
 
-static enum conclave_status start_key_call(conclave_t *handle, struct engine_call call,
+static enum conclave_status start_key_call(conclave_t *handle, struct engine_call *call,
                                            const char *name, const void *value,
                                            uint32_t value_length, conclave_done_fn done,
                                            void *context) {
     uint32_t length;
     if (!handle_take_name(name, &length)) return CONCLAVE_BAD_REQUEST;
     if (value_length > CONCLAVE_VALUE_MAX) return CONCLAVE_TOO_LARGE;
-    call.name = name;
-    call.name_length = (uint8_t)length;
-    call.value = value;
-    call.value_length = (uint16_t)value_length;
-    return handle_start(handle, &call, done, context);
+    call->name = name;
+    call->name_length = (uint8_t)length;
+    call->value = value;
+    call->value_length = (uint16_t)value_length;
+    return handle_start(handle, call, done, context);
 }
 
 enum conclave_status conclave_put_start(conclave_t *handle, const char *name, const void *value,
@@ -27,31 +27,31 @@ enum conclave_status conclave_put_start(conclave_t *handle, const char *name, co
         call.version = options->version;
         call.lease = options->lease;
     }
-    return start_key_call(handle, call, name, value, value_length, done, context);
+    return start_key_call(handle, &call, name, value, value_length, done, context);
 }
 
 enum conclave_status conclave_get_start(conclave_t *handle, const char *name, conclave_done_fn done,
                                         void *context) {
     struct engine_call call = {.op = WIRE_OP_GET, .mode = WIRE_SPACE_KEY};
-    return start_key_call(handle, call, name, NULL, 0, done, context);
+    return start_key_call(handle, &call, name, NULL, 0, done, context);
 }
 
 enum conclave_status conclave_delete_start(conclave_t *handle, const char *name, uint64_t version,
                                            conclave_done_fn done, void *context) {
     struct engine_call call = {.op = WIRE_OP_DELETE, .version = version};
-    return start_key_call(handle, call, name, NULL, 0, done, context);
+    return start_key_call(handle, &call, name, NULL, 0, done, context);
 }
 
 enum conclave_status conclave_add_start(conclave_t *handle, const char *name, int64_t addend,
                                         conclave_done_fn done, void *context) {
     struct engine_call call = {.op = WIRE_OP_ADD, .addend = (uint64_t)addend};
-    return start_key_call(handle, call, name, NULL, 0, done, context);
+    return start_key_call(handle, &call, name, NULL, 0, done, context);
 }
 
 enum conclave_status conclave_raise_start(conclave_t *handle, const char *name, int64_t least,
                                           conclave_done_fn done, void *context) {
     struct engine_call call = {.op = WIRE_OP_RAISE, .least = (uint64_t)least};
-    return start_key_call(handle, call, name, NULL, 0, done, context);
+    return start_key_call(handle, &call, name, NULL, 0, done, context);
 }
 
 static enum conclave_status start_range(conclave_t *handle, uint8_t mode, const char *prefix,
@@ -91,18 +91,18 @@ enum conclave_status conclave_decisions_start(conclave_t *handle, const char *pr
 enum conclave_status conclave_forget_start(conclave_t *handle, const char *name, uint64_t revision,
                                            conclave_done_fn done, void *context) {
     struct engine_call call = {.op = WIRE_OP_FORGET, .revision = revision};
-    return start_key_call(handle, call, name, NULL, 0, done, context);
+    return start_key_call(handle, &call, name, NULL, 0, done, context);
 }
 
 enum conclave_status conclave_decide_start(conclave_t *handle, const char *name, const void *value,
                                            uint32_t value_length, conclave_done_fn done,
                                            void *context) {
     struct engine_call call = {.op = WIRE_OP_DECIDE};
-    return start_key_call(handle, call, name, value, value_length, done, context);
+    return start_key_call(handle, &call, name, value, value_length, done, context);
 }
 
 enum conclave_status conclave_decided_start(conclave_t *handle, const char *name,
                                             conclave_done_fn done, void *context) {
     struct engine_call call = {.op = WIRE_OP_GET, .mode = WIRE_SPACE_DECISION};
-    return start_key_call(handle, call, name, NULL, 0, done, context);
+    return start_key_call(handle, &call, name, NULL, 0, done, context);
 }

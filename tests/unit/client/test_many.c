@@ -241,6 +241,22 @@ static void a_busy_leader_is_not_flooded(void **state) {
     harness_close(h);
 }
 
+static void new_changes_wait_behind_refused_ones_but_reads_do_not(void **state) {
+    struct harness *h = open_warm();
+    const struct engine_call ttl = {.op = WIRE_OP_LEASE_TTL, .lease = 1};
+    struct outcome change = {0}, read = {0};
+    h->fake.before = refuse_all;
+    start_adds(h, MANY - 2);
+    harness_run(h, 3 * MS);
+    h->fake.before = NULL;
+    assert_int_equal(harness_grant(h, &change), WIRE_OK);
+    assert_int_equal(engine_start(h->engine, h->now_ns, &ttl, outcome_done, &read), WIRE_OK);
+    harness_run(h, 3 * MS);
+    assert_true(read.told && !change.told);
+    assert_true(harness_until(h, &change.told, 20 * MS));
+    harness_close(h);
+}
+
 // ---------------------------------------------------------------- datagrams
 
 static void trains_pause_if_they_never_arrive(void **state) {
@@ -296,6 +312,7 @@ int main(void) {
         cmocka_unit_test(a_stall_does_not_repeat_all_requests),
         cmocka_unit_test(lost_requests_are_repeated_when_the_leader_answers),
         cmocka_unit_test(a_busy_leader_is_not_flooded),
+        cmocka_unit_test(new_changes_wait_behind_refused_ones_but_reads_do_not),
         cmocka_unit_test(trains_pause_if_they_never_arrive),
         cmocka_unit_test(changes_are_gathered_only_while_many_are_in_flight),
         cmocka_unit_test(the_polls_of_many_waiters_share_datagrams),
