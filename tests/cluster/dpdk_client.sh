@@ -15,6 +15,10 @@ over_dpdk() { in_net "${client[@]}" "$@"; }
 same() { [ "$2" = "$3" ] || die "$1: '$3' instead of '$2'"; } # WHAT EXPECTED FOUND
 is_free() { [ "$(holder_token "$1")" = 0 ]; }
 
+say "wrong arguments for DPDK"
+same "output" "" "$(conclave get a --eal "--no-pci --wrong" --address 10.77.0.100 2> "$out")"
+grep -q "DPDK refused its arguments" "$out" || die "the error is not explained"
+
 say "keys, and the status of all groups"
 for name in a b c d; do conclave --timeout 20s put "key/$name" "$name" > "$out"; done
 over_dpdk --device net_af_packet0 put key/e e > "$out"
