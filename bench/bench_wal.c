@@ -111,7 +111,7 @@ static bool open_store(struct log *log) {
     options.disk = log->disk = disk_uring_open(log->directory, error);
     size_t bytes = (store_bytes(&options) + 4095) & ~(size_t)4095;
     log->memory = aligned_alloc(4096, bytes);
-    log->snapshot.data = aligned_alloc(4096, STORE_SNAPSHOT_BYTES);
+    log->snapshot.data = aligned_alloc(4096, STORE_BATCH_BYTES);
     log->hard.data = aligned_alloc(4096, STORE_BLOCK);
     if (log->disk == NULL || log->memory == NULL || log->snapshot.data == NULL ||
         log->hard.data == NULL) {

@@ -16,7 +16,7 @@ MODULES: dict[str, tuple[str, str]] = {
     "include": ("conclave.h", "include/conclave"),
     "include/conclave": ("dpdk.h election.h groups.h keys.h recipes.h trace.h watch.h", "include"),
     "dataplane/wire": ("conclave_wire.h conclave_ops.h conclave_random.h operations.h wire.h", ""),
-    "consensus/containers": ("carve.h index.h pool.h tree.h wheel.h", "dataplane/wire"),
+    "consensus/containers": ("carve.h index.h pack.h pool.h tree.h wheel.h", "dataplane/wire"),
     "consensus/raft": ("raft.h", "dataplane/wire"),
     "consensus/machine": ("machine.h journal.h", "dataplane/wire consensus/containers consensus/raft"),
     "storage": ("store.h disk.h", "dataplane/wire consensus/raft"),

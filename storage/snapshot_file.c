@@ -1,128 +1,75 @@
-// Snapshots, in two files that take turns. A new snapshot overwrites the older file: first the
-// content, then the table of checksums, and then the header, which makes it the newest. A crash
-// before that leaves the previous snapshot.
+// Writes and reads snapshots. A snapshot is a sequence of parts in two files (wal_format.h). A new
+// part goes behind the newest one, or to the start of the other file if no part there is needed.
+// First its content is written, then the table of checksums, and then the header, which makes it the
+// newest. No needed part is ever overwritten, so a crash before that leaves the previous snapshot.
 //
 // After the installation of a leader's snapshot, the log gets a batch with WAL_RESET, so the
 // entries before it never come back.
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
 
 #include "store_internal.h"
 
-static_assert(STORE_BATCH_BYTES % STORE_SNAPSHOT_BYTES == 0, "whole chunks fit the scan buffer");
+static_assert(STORE_BATCH_BYTES % STORE_SNAPSHOT_BYTES == 0, "whole chunks fit a buffer");
 
-static uint64_t table_offset(uint64_t bytes) {
-    uint64_t end = STORE_BLOCK + bytes;
-    return (end + STORE_BLOCK - 1) & ~(uint64_t)(STORE_BLOCK - 1);
-}
-static uint32_t table_padded(uint32_t chunks) {
-    return (uint32_t)((chunks * sizeof(uint32_t) + STORE_BLOCK - 1) & ~(size_t)(STORE_BLOCK - 1));
-}
+// ---------------------------------------------------------------- parts
 
-static bool read_header(struct store *store, uint32_t file, struct snapshot_file_header *header) {
-    int32_t got = store->disk->ops->read(store->disk, STORE_FILE_SNAP + file, 0,
-                                         store->snapshot.block, STORE_BLOCK);
-    if (got != (int32_t)STORE_BLOCK) return false;
-    memcpy(header, store->snapshot.block, sizeof *header);
-    struct snapshot_file_header plain = *header;
-    plain.crc = 0;
-    return header->magic == SNAPSHOT_MAGIC && header->version == WAL_VERSION &&
-           header->crc == store_crc(&plain, sizeof plain) &&
-           header->cluster == store->options.cluster && header->node == store->options.node &&
-           header->group == store->options.group && header->chunks <= STORE_CHUNKS_MAX &&
-           header->chunks == (header->bytes + STORE_SNAPSHOT_BYTES - 1) / STORE_SNAPSHOT_BYTES;
+uint64_t snapshot_part_bytes(const struct snapshot_file_header *header) {
+    return STORE_BLOCK + store_padded(header->bytes) +
+           store_padded(header->chunks * sizeof(uint32_t));
 }
 
-static bool read_table(struct store *store, uint32_t file,
-                       const struct snapshot_file_header *header) {
-    uint32_t padded = table_padded(header->chunks);
-    int32_t got =
-        store->disk->ops->read(store->disk, STORE_FILE_SNAP + file, table_offset(header->bytes),
-                               store->snapshot.table, padded);
-    return got == (int32_t)padded &&
-           store_crc(store->snapshot.table, header->chunks * 4) == header->table_crc;
+uint64_t snapshot_header_hash(const struct snapshot_part_header *header) {
+    return XXH3_64bits(header, sizeof *header) | 1;
 }
 
-// Checks the content against the table, which was read before.
-static bool content_sound(struct store *store, uint32_t file,
-                          const struct snapshot_file_header *header) {
-    for (uint64_t at = 0; at < header->bytes; at += STORE_BATCH_BYTES) {
-        uint64_t left = header->bytes - at;
-        uint32_t bytes = left < STORE_BATCH_BYTES ? (uint32_t)left : STORE_BATCH_BYTES;
-        uint32_t padded = (bytes + STORE_BLOCK - 1) & ~(STORE_BLOCK - 1);
-        int32_t got = store->disk->ops->read(store->disk, STORE_FILE_SNAP + file, STORE_BLOCK + at,
-                                             store->scan, padded);
-        if (got != (int32_t)padded) return false;
-        for (uint32_t i = 0; i < bytes; i += STORE_SNAPSHOT_BYTES) {
-            uint32_t chunk = bytes - i < STORE_SNAPSHOT_BYTES ? bytes - i : STORE_SNAPSHOT_BYTES;
-            if (store->snapshot.table[(at + i) / STORE_SNAPSHOT_BYTES] !=
-                store_crc(store->scan + i, chunk))
-                return false;
-        }
+void snapshot_seal(const struct store *store, struct snapshot_part_header *header) {
+    struct snapshot_file_header *head = &header->head;
+    head->magic = SNAPSHOT_MAGIC;
+    head->version = header->previous != 0 ? SNAPSHOT_VERSION_LINKED : WAL_VERSION;
+    head->node = store->options.node;
+    head->cluster = store->options.cluster;
+    head->group = store->options.group;
+    head->crc = header->crc = 0;
+    head->crc = store_crc(head, sizeof *head);
+    if (header->previous != 0) header->crc = store_crc(header, sizeof *header);
+}
+
+static const struct snapshot_part *newest_part(const struct snapshot_file *s) {
+    return &s->parts[s->part_count - 1];
+}
+
+// The number of chunks in the newest `count` parts.
+static uint32_t chunks_of_newest(const struct snapshot_file *s, uint32_t count) {
+    if (count == 0) return 0;
+    return newest_part(s)->chunk + s->header.chunks - s->parts[s->part_count - count].chunk;
+}
+
+uint64_t snapshot_stream_bytes(const struct snapshot_file *s) {
+    if (s->part_count == 0) return 0;
+    return (uint64_t)newest_part(s)->chunk * STORE_SNAPSHOT_BYTES + s->header.bytes;
+}
+
+void snapshot_add_part(struct snapshot_file *s, const struct snapshot_part_header *header,
+                       uint32_t file, uint64_t offset, uint32_t keep) {
+    uint32_t chunks = chunks_of_newest(s, keep),
+             dropped = chunks_of_newest(s, s->part_count) - chunks;
+    if (dropped > 0) {
+        memmove(s->parts, s->parts + s->part_count - keep, keep * sizeof *s->parts);
+        memmove(s->table, s->table + dropped, chunks * sizeof *s->table);
+        for (uint32_t i = 0; i < keep; i++) s->parts[i].chunk -= dropped;
     }
-    return true;
-}
-
-// Chooses the newest valid snapshot. If the newest one is damaged, the log after the older one may
-// still be there. If it is not, recovery notices it.
-static void choose_newest(struct store *store, const struct snapshot_file_header headers[2],
-                          bool valid[2], struct store_recovered *recovered) {
-    struct snapshot_file *s = &store->snapshot;
-    for (uint32_t round = 0; round < 2; round++) {
-        uint32_t best =
-            valid[0] && (!valid[1] || headers[0].sequence > headers[1].sequence) ? 0 : 1;
-        if (!valid[best]) return;
-        if (round == 0) {
-            s->shown_index = headers[best].index;
-            s->shown_term = headers[best].term;
-        }
-        if (read_table(store, best, &headers[best]) && content_sound(store, best, &headers[best])) {
-            s->newest = best;
-            s->header = headers[best];
-            return;
-        }
-        valid[best] = false;
-        store->found.snapshot_lost = true;
-        condition_trouble(recovered, "snapshot-%c is damaged", best == 0 ? 'a' : 'b');
-        STORE_COUNT(store, DAMAGED, 1);
-    }
-}
-
-int snapshot_open(struct store *store, struct store_recovered *recovered, char *error) {
-    struct snapshot_file *s = &store->snapshot;
-    struct snapshot_file_header headers[2];
-    bool valid[2];
-    s->newest = 2;
-    for (uint32_t i = 0; i < 2; i++) {
-        bool created;
-        const char *name = i == 0 ? "snapshot-a" : "snapshot-b";
-        // With durability = memory, no snapshot is read after a restart. A temporary file is
-        // enough, and the log does not have to wait for a slow disk.
-        if (store->options.memory) name = NULL;
-        int result =
-            store->disk->ops->open(store->disk, STORE_FILE_SNAP + i, name, STORE_BLOCK, &created);
-        if (result < 0) {
-            snprintf(error, STORE_ERROR_BYTES,
-                     "cannot create a snapshot file: %s: check free space and permissions",
-                     strerror(-result));
-            return result;
-        }
-        valid[i] = name != NULL && read_header(store, i, &headers[i]);
-    }
-    choose_newest(store, headers, valid, recovered);
-    recovered->snapshot_index = s->header.index;
-    recovered->snapshot_term = s->header.term;
-    recovered->snapshot_time_ns = s->header.time_ns;
-    recovered->snapshot_bytes = s->header.bytes;
-    return 0;
+    memcpy(s->table + chunks, s->next_table, header->head.chunks * sizeof *s->table);
+    s->parts[keep] = (struct snapshot_part){offset, header->head.bytes, file, chunks};
+    s->part_count = keep + 1;
+    s->header = header->head;
+    s->header_hash = snapshot_header_hash(header);
 }
 
 // ---------------------------------------------------------------- writing
-
-static uint32_t next_file(const struct snapshot_file *s) {
-    return s->newest == 0 ? 1 : 0;
-}
 
 static void finish_request(struct store *store, int32_t status) {
     struct snapshot_file *s = &store->snapshot;
@@ -136,89 +83,108 @@ static void finish_request(struct store *store, int32_t status) {
     store_finish(store, request, status);
 }
 
+// Chooses the place of the next part, and the earlier parts that it needs.
+static void begin_part(struct snapshot_file *s, const struct store_request *request) {
+    enum store_part kind = request->snapshot.part;
+    s->written = s->next_offset = s->next_file = 0;
+    s->next = (struct snapshot_part_header){.head.index = request->snapshot.index};
+    if (s->part_count == 0) return;
+    uint32_t file = newest_part(s)->file, elsewhere = 0;
+    while (s->parts[elsewhere].file != file) elsewhere++;
+    bool new_file = elsewhere == 0 && (kind == STORE_PART_WHOLE || kind == STORE_PART_MERGE_BEGIN);
+    s->next_file = new_file ? !file : file;
+    if (!new_file) s->next_offset = newest_part(s)->offset + snapshot_part_bytes(&s->header);
+    if (kind != STORE_PART_WHOLE)
+        s->next.earlier = s->part_count - (kind == STORE_PART_MERGE_END ? elsewhere : 0);
+    if (kind != STORE_PART_WHOLE || !new_file) s->next.previous = s->header_hash;
+}
+
+static int32_t check_write(const struct snapshot_file *s, const struct store_request *request) {
+    bool full = request->bytes % STORE_SNAPSHOT_BYTES == 0 || request->snapshot.final;
+    if (request->snapshot.offset != s->written || !full || request->bytes == 0 ||
+        request->snapshot.index != s->next.head.index ||
+        (request->snapshot.part != STORE_PART_WHOLE && s->part_count == 0))
+        return -EINVAL;
+    uint64_t room =
+        (uint64_t)(STORE_CHUNKS_MAX - chunks_of_newest(s, s->next.earlier)) * STORE_SNAPSHOT_BYTES;
+    return s->next.earlier == STORE_PARTS_MAX || s->written + request->bytes > room ? -EFBIG : 0;
+}
+
 bool snapshot_write(struct store *store, struct store_request *request) {
     struct snapshot_file *s = &store->snapshot;
     if (s->request != NULL) return false;
-    if (request->snapshot.offset == 0) {
-        s->written = 0;
-        s->next = (struct snapshot_file_header){.index = request->snapshot.index};
-    }
+    if (request->snapshot.offset == 0) begin_part(s, request);
     s->request = request;
-    bool full = request->bytes == STORE_SNAPSHOT_BYTES || request->snapshot.final;
-    if (request->snapshot.offset != s->written || !full || request->bytes == 0 ||
-        request->snapshot.index != s->next.index || s->next.chunks == STORE_CHUNKS_MAX) {
-        finish_request(store, -EINVAL);
+    int32_t status = check_write(s, request);
+    if (status != 0) {
+        finish_request(store, status);
         return true;
     }
     s->step = STEP_DATA;
-    uint32_t padded = (request->bytes + STORE_BLOCK - 1) & ~(STORE_BLOCK - 1);
-    memset(request->data + request->bytes, 0, padded - request->bytes);
-    s->next_table[s->next.chunks++] = store_crc(request->data, request->bytes);
+    memset(request->data + request->bytes, 0, store_padded(request->bytes) - request->bytes);
+    for (uint32_t at = 0; at < request->bytes; at += STORE_SNAPSHOT_BYTES)
+        s->next_table[s->next.head.chunks++] =
+            store_crc(request->data + at, snapshot_chunk_bytes(request->bytes - at));
     return true;
 }
 
 static void fill_header(struct store *store) {
     struct snapshot_file *s = &store->snapshot;
-    const struct store_request *request = s->request;
-    s->next.magic = SNAPSHOT_MAGIC;
-    s->next.version = WAL_VERSION;
-    s->next.node = store->options.node;
-    s->next.cluster = store->options.cluster;
-    s->next.group = store->options.group;
-    s->next.sequence = s->header.sequence + 1;
-    s->next.term = request->snapshot.term;
-    s->next.time_ns = request->snapshot.time_ns;
-    s->next.bytes = s->written;
-    s->next.table_crc = store_crc(s->next_table, s->next.chunks * 4);
-    s->next.crc = 0;
-    s->next.crc = store_crc(&s->next, sizeof s->next);
+    struct snapshot_file_header *head = &s->next.head;
+    head->sequence = s->highest_sequence + 1;
+    head->term = s->request->snapshot.term;
+    head->time_ns = s->request->snapshot.time_ns;
+    head->bytes = s->written;
+    head->table_crc = store_crc(s->next_table, head->chunks * 4);
+    snapshot_seal(store, &s->next);
     memset(s->block, 0, STORE_BLOCK);
     memcpy(s->block, &s->next, sizeof s->next);
+}
+
+// `offset` counts from the header of the next part.
+static bool submit_write(struct store *store, uint64_t offset, const void *data, uint32_t bytes) {
+    const struct snapshot_file *s = &store->snapshot;
+    uint32_t padded = (uint32_t)store_padded(bytes);
+    return store->disk->ops->submit_write(store->disk, STORE_FILE_SNAP + s->next_file,
+                                          s->next_offset + offset, data, padded,
+                                          COOKIE(COOKIE_SNAPSHOT, padded));
 }
 
 // Submits the write of the current step, if this was not done yet.
 bool snapshot_move(struct store *store) {
     struct snapshot_file *s = &store->snapshot;
-    struct disk *disk = store->disk;
-    uint32_t file = STORE_FILE_SNAP + next_file(s);
     if (s->request == NULL || s->moving) return false;
-    bool went = false;
     switch (s->step) {
     case STEP_IDLE:
-        return false;
-    case STEP_DATA: {
-        uint32_t padded = (s->request->bytes + STORE_BLOCK - 1) & ~(STORE_BLOCK - 1);
-        went = disk->ops->submit_write(disk, file, STORE_BLOCK + s->written, s->request->data,
-                                       padded, COOKIE(COOKIE_SNAPSHOT, padded));
         break;
-    }
+    case STEP_DATA:
+        s->moving =
+            submit_write(store, STORE_BLOCK + s->written, s->request->data, s->request->bytes);
+        break;
     case STEP_TABLE: {
-        uint32_t padded = table_padded(s->next.chunks);
-        memset((uint8_t *)s->next_table + s->next.chunks * 4, 0, padded - s->next.chunks * 4);
-        went = disk->ops->submit_write(disk, file, table_offset(s->written), s->next_table, padded,
-                                       COOKIE(COOKIE_SNAPSHOT, padded));
+        uint32_t bytes = s->next.head.chunks * (uint32_t)sizeof *s->next_table;
+        memset((uint8_t *)s->next_table + bytes, 0, store_padded(bytes) - bytes);
+        s->moving =
+            submit_write(store, STORE_BLOCK + store_padded(s->written), s->next_table, bytes);
         break;
     }
     case STEP_HEADER:
         fill_header(store);
-        went = disk->ops->submit_write(disk, file, 0, s->block, STORE_BLOCK,
-                                       COOKIE(COOKIE_SNAPSHOT, STORE_BLOCK));
+        s->moving = submit_write(store, 0, s->block, STORE_BLOCK);
         break;
     case STEP_RESET:
-        went = wal_append_reset(store, &s->next);
+        s->moving = wal_append_reset(store, &s->header);
         break;
     }
-    s->moving = went;
-    return went;
+    return s->moving;
 }
 
 static void make_newest(struct store *store) {
     struct snapshot_file *s = &store->snapshot;
-    s->newest = next_file(s);
-    s->header = s->next;
-    uint32_t *table = s->table;
-    s->table = s->next_table;
-    s->next_table = table;
+    snapshot_add_part(s, &s->next, s->next_file, s->next_offset, s->next.earlier);
+    s->highest_sequence = s->header.sequence;
+    s->written = UINT64_MAX;
+    s->request->snapshot.total = snapshot_stream_bytes(s);
     STORE_COUNT(store, SNAPSHOTS, 1);
 }
 
@@ -232,6 +198,7 @@ void snapshot_landed(struct store *store, int32_t result, int32_t expected) {
         finish_request(store, result < 0 ? result : -ENOSPC);
         return;
     }
+    STORE_COUNT(store, SNAPSHOT_BYTES_WRITTEN, (uint32_t)result);
     switch (s->step) {
     case STEP_DATA:
         s->written += s->request->bytes;
@@ -262,29 +229,42 @@ void snapshot_reset_landed(struct store *store, int32_t status) {
 
 // ---------------------------------------------------------------- reading
 
-static bool chunk_sound(const struct snapshot_file *s, uint64_t offset, const void *data,
-                        uint32_t bytes) {
-    return s->table[offset / STORE_SNAPSHOT_BYTES] == store_crc(data, bytes);
+// False: no chunk of the stream begins at this offset.
+static bool locate_chunk(const struct snapshot_file *s, uint64_t offset,
+                         struct snapshot_chunk *chunk) {
+    uint64_t total = snapshot_stream_bytes(s), number = offset / STORE_SNAPSHOT_BYTES;
+    if (offset % STORE_SNAPSHOT_BYTES != 0 || offset >= total) return false;
+    const struct snapshot_part *part = newest_part(s);
+    while (part->chunk > number) part--;
+    uint64_t inside = (number - part->chunk) * STORE_SNAPSHOT_BYTES;
+    *chunk = (struct snapshot_chunk){.offset = part->offset + STORE_BLOCK + inside,
+                                     .file = STORE_FILE_SNAP + part->file,
+                                     .stored = snapshot_chunk_bytes(part->bytes - inside),
+                                     .bytes = snapshot_chunk_bytes(total - offset),
+                                     .crc = s->table[number]};
+    return true;
 }
 
-static uint32_t chunk_bytes(const struct snapshot_file *s, uint64_t offset) {
-    uint64_t left = s->header.bytes - offset;
-    return left < STORE_SNAPSHOT_BYTES ? (uint32_t)left : STORE_SNAPSHOT_BYTES;
+// Checks what the disk has returned, and adds the zeros between parts. 0 or -errno.
+static int32_t finish_chunk(const struct snapshot_chunk *chunk, uint8_t *data, int32_t result) {
+    if (result < 0) return result;
+    if ((uint32_t)result < chunk->stored || store_crc(data, chunk->stored) != chunk->crc)
+        return -EBADMSG;
+    memset(data + chunk->stored, 0, chunk->bytes - chunk->stored);
+    return 0;
 }
 
 bool snapshot_read(struct store *store, struct store_request *request) {
     struct snapshot_file *s = &store->snapshot;
-    uint64_t offset = request->snapshot.offset;
+    struct snapshot_chunk *chunk = &s->read_chunk;
     if (s->read != NULL) return false;
-    if (s->newest == 2 || offset % STORE_SNAPSHOT_BYTES != 0 || offset >= s->header.bytes) {
+    if (!locate_chunk(s, request->snapshot.offset, chunk)) {
         store_finish(store, request, -EINVAL);
         return true;
     }
-    s->read_bytes = chunk_bytes(s, offset);
-    uint32_t padded = (s->read_bytes + STORE_BLOCK - 1) & ~(STORE_BLOCK - 1);
-    if (!store->disk->ops->submit_read(store->disk, STORE_FILE_SNAP + s->newest,
-                                       STORE_BLOCK + offset, request->data, padded,
-                                       COOKIE(COOKIE_READ, padded)))
+    if (!store->disk->ops->submit_read(store->disk, chunk->file, chunk->offset, request->data,
+                                       (uint32_t)store_padded(chunk->stored),
+                                       COOKIE(COOKIE_READ, 0)))
         return false;
     s->read = request;
     return true;
@@ -294,23 +274,17 @@ void snapshot_read_landed(struct store *store, int32_t result) {
     struct snapshot_file *s = &store->snapshot;
     struct store_request *request = s->read;
     s->read = NULL;
-    int32_t status = result < 0 ? result : 0;
-    if (status == 0 && ((uint32_t)result < s->read_bytes ||
-                        !chunk_sound(s, request->snapshot.offset, request->data, s->read_bytes)))
-        status = -EBADMSG;
-    request->bytes = s->read_bytes;
-    store_finish(store, request, status);
+    request->bytes = s->read_chunk.bytes;
+    store_finish(store, request, finish_chunk(&s->read_chunk, request->data, result));
 }
 
 int32_t store_snapshot_load(struct store *store, uint64_t offset, void *buffer, uint32_t capacity) {
-    struct snapshot_file *s = &store->snapshot;
-    if (s->newest == 2 || offset >= s->header.bytes) return 0;
-    if (offset % STORE_SNAPSHOT_BYTES != 0 || capacity < STORE_SNAPSHOT_BYTES) return -EINVAL;
-    uint32_t bytes = chunk_bytes(s, offset);
-    uint32_t padded = (bytes + STORE_BLOCK - 1) & ~(STORE_BLOCK - 1);
-    int32_t got = store->disk->ops->read(store->disk, STORE_FILE_SNAP + s->newest,
-                                         STORE_BLOCK + offset, buffer, padded);
-    if (got < 0) return got;
-    if (got != (int32_t)padded || !chunk_sound(s, offset, buffer, bytes)) return -EBADMSG;
-    return (int32_t)bytes;
+    struct snapshot_chunk chunk;
+    if (offset >= snapshot_stream_bytes(&store->snapshot)) return 0;
+    if (!locate_chunk(&store->snapshot, offset, &chunk) || capacity < STORE_SNAPSHOT_BYTES)
+        return -EINVAL;
+    int32_t got = store->disk->ops->read(store->disk, chunk.file, chunk.offset, buffer,
+                                         (uint32_t)store_padded(chunk.stored));
+    int32_t status = finish_chunk(&chunk, buffer, got);
+    return status != 0 ? status : (int32_t)chunk.bytes;
 }

@@ -19,7 +19,7 @@ uint32_t store_crc(const void *bytes, uint32_t length) {
 #define TABLE_BYTES ((size_t)STORE_CHUNKS_MAX * sizeof(uint32_t))
 
 static size_t struct_bytes(void) {
-    return (sizeof(struct store) + STORE_BLOCK - 1) & ~(size_t)(STORE_BLOCK - 1);
+    return store_padded(sizeof(struct store));
 }
 
 size_t store_bytes(const struct store_options *options) {
@@ -81,6 +81,7 @@ int store_open(void *memory, const struct store_options *options, struct store *
     if (result == 0) result = snapshot_open(store, recovered, error);
     if (result == 0 && !options->memory) result = open_segments(store, error);
     if (result == 0 && !options->memory) result = log_end_open(store, error);
+    if (result == 0) snapshot_check_mark(store, recovered);
     if (result == 0) result = members_open(store, error);
     if (result == 0 && !options->memory) wal_recover(store, recovered);
     if (result == 0) condition_judge(store, recovered);
@@ -108,7 +109,7 @@ int store_register_buffers(struct store *store, struct store_request **requests,
     for (uint32_t i = 0; i < count && n < STORE_DONE_MAX - 3; i++) {
         if (requests[i]->type == STORE_HARD_STATE) continue; // uses store->hard_block
         buffers[n] = requests[i]->data;
-        bytes[n++] = requests[i]->type == STORE_APPEND ? STORE_BATCH_BYTES : STORE_SNAPSHOT_BYTES;
+        bytes[n++] = STORE_BATCH_BYTES;
     }
     buffers[n] = store->hard_block; // and the blocks after it
     bytes[n++] = BLOCKS * STORE_BLOCK;
@@ -228,6 +229,8 @@ const char *store_counter_name(enum store_counter counter) {
         [STORE_COUNT_IO_ERRORS] = "io_errors",
         [STORE_COUNT_TORN_TAILS] = "torn_tails",
         [STORE_COUNT_DAMAGED] = "damaged",
+        [STORE_COUNT_SNAPSHOT_BYTES_WRITTEN] = "snapshot_bytes_written",
+        [STORE_COUNT_SNAPSHOT_BYTES_LOADED] = "snapshot_bytes_loaded",
     };
     return names[counter];
 }

@@ -2,7 +2,7 @@
 //
 //   wal-NN.seg      the log: files of fixed size, used in a ring
 //   hard-state      term and vote, in two copies
-//   snapshot-a, -b  the newest snapshot, and the one that is being written
+//   snapshot-a, -b  the parts of the newest snapshot
 //   log-end         how far the log has come, so that a start notices if its end is missing
 //   members         this node, its cluster, and the cluster's nodes
 //   lock            locked while a node runs, so that no two nodes use the same directory
@@ -44,6 +44,14 @@
 
 struct disk; // disk.h
 
+// Gets the content of the snapshot while store_open() checks it, so that it is read only once. If
+// it turns out to be damaged, an older one begins, or there is none (store_recovered).
+struct store_loader {
+    void (*begin)(void *context);
+    void (*take)(void *context, const void *bytes, uint32_t length);
+    void *context;
+};
+
 struct store_options {
     struct disk *disk;
     uint64_t cluster;
@@ -58,9 +66,10 @@ struct store_options {
     // before a snapshot frees a segment. So a part of the segments, at most half, is reserved for
     // that.
     uint32_t log_bytes;
-    uint32_t log_entries; // 0: no limit
-    uint64_t random;      // seed for the disk id of a new directory
-    bool rebuild;         // allows store_rebuild_begin()
+    uint32_t log_entries;       // 0: no limit
+    uint64_t random;            // seed for the disk id of a new directory
+    bool rebuild;               // allows store_rebuild_begin()
+    struct store_loader loader; // optional
 };
 
 // What a start concludes about the data directory. With any condition but STORE_WHOLE, the node
@@ -105,15 +114,25 @@ enum store_state { STORE_RUNNING = 0, STORE_FAILED };
 enum store_request_type {
     STORE_APPEND = 1,
     STORE_HARD_STATE,
-    STORE_SNAPSHOT_WRITE, // chunks in order, from offset 0. The `final` one makes it the newest
-    STORE_SNAPSHOT_READ,  // a chunk of the newest snapshot
+    // Whole chunks of a part, in order, from offset 0. The `final` request may be shorter, and makes
+    // the part count. -EFBIG: there are too many parts or bytes. Write a whole snapshot instead.
+    STORE_SNAPSHOT_WRITE,
+    // A chunk of the stream: all parts of the newest snapshot, each but the last filled up to whole
+    // chunks with zeros. Only WHOLE and MERGE_END parts change what is already in the stream.
+    STORE_SNAPSHOT_READ,
+};
+
+enum store_part {
+    STORE_PART_WHOLE,       // needs no earlier part
+    STORE_PART_DELTA,       // needs all parts of the newest snapshot
+    STORE_PART_MERGE_BEGIN, // the same
+    STORE_PART_MERGE_END,   // needs only the parts from the last MERGE_BEGIN or WHOLE on
 };
 
 struct store_request {
     enum store_request_type type;
     int32_t status; // result: 0 or -errno, usually -ENOSPC or -EIO
-    // Buffer aligned to STORE_BLOCK: STORE_BATCH_BYTES for appends, STORE_SNAPSHOT_BYTES for
-    // snapshots.
+    // Buffer aligned to STORE_BLOCK: STORE_BATCH_BYTES, or one chunk if it is not registered.
     uint8_t *data;
     uint32_t bytes; // used
     union {
@@ -132,6 +151,8 @@ struct store_request {
             uint64_t term;
             uint64_t time_ns;
             uint64_t offset;
+            uint64_t total; // result of a final write: bytes in the stream
+            enum store_part part;
             bool final;
             bool install;  // received from the leader: the log starts anew after `index`
             uint16_t peer; // the store ignores it
@@ -223,6 +244,8 @@ enum store_counter {
     STORE_COUNT_IO_ERRORS,
     STORE_COUNT_TORN_TAILS,
     STORE_COUNT_DAMAGED,
+    STORE_COUNT_SNAPSHOT_BYTES_WRITTEN,
+    STORE_COUNT_SNAPSHOT_BYTES_LOADED, // at start
     STORE_COUNTERS
 };
 uint64_t store_counter(const struct store *store, enum store_counter counter);

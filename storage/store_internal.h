@@ -7,6 +7,7 @@
 //   members.c        the nodes of the cluster    tail.c           entries after the damage
 //   survey.c         which files there are       condition.c      what the node may rely on
 //   rebuild.c        conclave cluster recover    disk*.c          the device
+//   snapshot_open.c  finds the newest snapshot
 #ifndef CONCLAVE_STORE_INTERNAL_H
 #define CONCLAVE_STORE_INTERNAL_H
 
@@ -17,8 +18,9 @@
 #define STORE_SEGMENTS_MAX 32u
 // Log writes in flight. More than one only helps disks that overlap flushes.
 #define STORE_IN_FLIGHT 8u
-// Chunks of a snapshot, and so the size of the table of their checksums: 4 GiB of state.
-#define STORE_CHUNKS_MAX 65536u
+// Chunks of a snapshot, and so the size of the table of their checksums: 8 GiB in all parts.
+#define STORE_CHUNKS_MAX 131072u
+#define STORE_PARTS_MAX  1536u
 // Recovery reads this much ahead. Reading 64 MiB takes 0.1 s this way, and 0.8 s block by block.
 #define STORE_WINDOW_BYTES (1024u * 1024u)
 #define STORE_GLANCE_BYTES (32u * 1024u) // the first read at a new place
@@ -104,22 +106,42 @@ struct wal_seen { // the valid batches at the start of a segment that recovery h
 
 enum snapshot_step { STEP_IDLE, STEP_DATA, STEP_TABLE, STEP_HEADER, STEP_RESET };
 
+struct snapshot_part {
+    uint64_t offset; // of its header
+    uint64_t bytes;  // of its content
+    uint32_t file;   // 0 or 1
+    uint32_t chunk;  // number of its first chunk in the stream
+};
+
+struct snapshot_chunk {
+    uint64_t offset;
+    uint32_t file;
+    uint32_t stored, bytes; // on disk, and in the stream
+    uint32_t crc;
+};
+
 struct snapshot_file {
-    uint32_t newest; // file 0 or 1; 2: there is no snapshot
-    struct snapshot_file_header header;
-    uint32_t *table;                  // checksums of the newest
+    uint32_t part_count;                // 0: there is no snapshot
+    struct snapshot_file_header header; // of the newest part
+    uint64_t header_hash;
+    uint32_t *table;                  // checksums of all chunks in the stream
+    uint64_t highest_sequence;        // of all parts, including damaged ones
     uint64_t shown_term, shown_index; // of the newest header, even if its content is damaged
     struct store_request *read;       // one at a time
-    uint32_t read_bytes;
+    struct snapshot_chunk read_chunk;
 
-    // The next snapshot, which is written to the other file.
+    // The next part.
     enum snapshot_step step;
     struct store_request *request;
     bool moving; // a write is on its way
-    struct snapshot_file_header next;
+    struct snapshot_part_header next;
+    uint32_t next_file;
+    uint64_t next_offset;
     uint64_t written;
     uint32_t *next_table;
     uint8_t *block; // STORE_BLOCK, for the header
+
+    struct snapshot_part parts[STORE_PARTS_MAX]; // of the newest snapshot, oldest first
 };
 
 // ---------------------------------------------------------------- the store
@@ -186,6 +208,9 @@ struct store {
 
 #define STORE_COUNT(store, name, n) ((store)->counters[STORE_COUNT_##name] += (n))
 
+static inline uint64_t store_padded(uint64_t bytes) {
+    return (bytes + STORE_BLOCK - 1) & ~(uint64_t)(STORE_BLOCK - 1);
+}
 uint32_t store_crc(const void *bytes, uint32_t length);
 void store_finish(struct store *store, struct store_request *request, int32_t status);
 void store_failed(struct store *store);
@@ -298,8 +323,23 @@ enum store_condition condition_after(const struct store *store, bool recovering)
 __attribute__((format(printf, 2, 3))) void condition_trouble(struct store_recovered *recovered,
                                                              const char *format, ...);
 
-// snapshot_file.c
+// snapshot_open.c
 int snapshot_open(struct store *store, struct store_recovered *recovered, char *error);
+// After log-end was read: reports if it knows of a newer part than the files have.
+void snapshot_check_mark(struct store *store, struct store_recovered *recovered);
+
+// snapshot_file.c
+static inline uint32_t snapshot_chunk_bytes(uint64_t left) {
+    return left < STORE_SNAPSHOT_BYTES ? (uint32_t)left : STORE_SNAPSHOT_BYTES;
+}
+uint64_t snapshot_part_bytes(const struct snapshot_file_header *header); // in its file
+uint64_t snapshot_stream_bytes(const struct snapshot_file *s);
+uint64_t snapshot_header_hash(const struct snapshot_part_header *header); // never 0
+// Sets the version, the owner and the checksums.
+void snapshot_seal(const struct store *store, struct snapshot_part_header *header);
+// The snapshot now consists of its newest `keep` parts and this one, whose checksums are in next_table.
+void snapshot_add_part(struct snapshot_file *s, const struct snapshot_part_header *header,
+                       uint32_t file, uint64_t offset, uint32_t keep);
 bool snapshot_write(struct store *store, struct store_request *request);
 bool snapshot_read(struct store *store, struct store_request *request);
 void snapshot_landed(struct store *store, int32_t result, int32_t expected);

@@ -44,7 +44,7 @@ void wal_init(struct store *store) {
 
 bool wal_segment_free(const struct store *store, uint32_t segment) {
     const struct wal_segment *s = &store->wal.segments[segment];
-    bool covered = store->snapshot.newest < 2 && s->max_index <= store->snapshot.header.index;
+    bool covered = store->snapshot.part_count > 0 && s->max_index <= store->snapshot.header.index;
     return segment != store->wal.current && (s->first_sequence == 0 || covered);
 }
 
@@ -97,7 +97,7 @@ static bool write_batch(struct store *store, uint8_t *data, uint32_t bytes, uint
                         struct store_request *request) {
     struct wal *wal = &store->wal;
     struct wal_batch_header *header = (struct wal_batch_header *)data;
-    uint32_t padded = (bytes + STORE_BLOCK - 1) & ~(STORE_BLOCK - 1);
+    uint32_t padded = (uint32_t)store_padded(bytes);
     bool urgent = request == NULL || request->append.urgent;
     if (wal->flight_last - wal->flight_first == STORE_IN_FLIGHT ||
         !make_room(store, padded, urgent))

@@ -3,8 +3,8 @@
 // A segment of the log is a sequence of batches. One write makes one batch durable. Batches start
 // on 4 KiB boundaries:
 //
-//   +------------------+--------------------+--------------------+-----+------+ | wal_batch_header
-//   | wal_record + bytes | wal_record + bytes | ... | zero |
+//   +------------------+--------------------+--------------------+-----+------+
+//   | wal_batch_header | wal_record + bytes | wal_record + bytes | ... | zero |
 //   +------------------+--------------------+--------------------+-----+------+
 //
 // Batches are numbered across all segments, and each has the hash of the previous one. This chain
@@ -150,8 +150,8 @@ struct members_block { // two copies, each in its own 4 KiB block
 static_assert(sizeof(struct members_block) == 56, "members are 56 bytes");
 
 #define SNAPSHOT_MAGIC 0x504e5343u // "CSNP"
-// A snapshot file has this block, the content in chunks of 64 KiB and, from the next 4 KiB boundary
-// on, a CRC32C for each chunk. The header is written last.
+// A snapshot file is a sequence of parts. Each has a block with its header, the content in chunks of
+// 64 KiB and, from the next 4 KiB boundary on, a CRC32C for each chunk. The header is written last.
 struct snapshot_file_header {
     uint32_t magic;
     uint16_t version;
@@ -168,5 +168,16 @@ struct snapshot_file_header {
     uint32_t table_crc;
 };
 static_assert(sizeof(struct snapshot_file_header) == 72, "snapshot header is 72 bytes");
+
+// A whole snapshot at the start of a file has only that header, as in format 1. All other parts have
+// this one.
+#define SNAPSHOT_VERSION_LINKED 2
+struct snapshot_part_header {
+    struct snapshot_file_header head;
+    uint64_t previous; // hash of this struct in the part that was the newest before
+    uint32_t earlier;  // the snapshot consists of so many previous parts, and this one
+    uint32_t crc;      // CRC32C of this struct with this field zero
+};
+static_assert(sizeof(struct snapshot_part_header) == 88, "part header is 88 bytes");
 
 #endif

@@ -87,12 +87,12 @@ class LocalCluster:
                 log = self.data(node).with_suffix(".log").read_text().splitlines()
                 raise Failure(f"node {node} ended with status {process.returncode}: {' '.join(log[-3:])}")
 
-    def answers(self, verb: str) -> Iterator[list[dict[str, Any]]]:
+    def answers(self, *verb: str) -> Iterator[list[dict[str, Any]]]:
         """Runs `conclave VERB` again and again, and yields its output whenever all nodes have answered."""
         deadline = time.monotonic() + PATIENCE_S
         while time.monotonic() < deadline:
             self.check_alive()
-            output = subprocess.run([self.build / "client/conclave", verb, "--endpoints", self.endpoints, "-w", "json"],
+            output = subprocess.run([self.build / "client/conclave", *verb, "--endpoints", self.endpoints, "-w", "json"],
                                     capture_output=True, check=False).stdout
             nodes = json.loads(output or "{}").get("nodes")
             if nodes and all(node["reachable"] for node in nodes):
@@ -106,7 +106,7 @@ class LocalCluster:
                     if leader["role"] == "leader" and all(node["applied"] >= leader["commit"] for node in nodes))
 
     def counters(self) -> dict[int, dict[str, int]]:
-        return {node: answer["counters"] for node, answer in zip(NODES, next(self.answers("counters")))}
+        return {node: answer["counters"] for node, answer in zip(NODES, next(self.answers("counters", "--all-zero")))}
 
     def resident_bytes(self, node: int) -> int:
         status = Path(f"/proc/{self.processes[node].pid}/status").read_text()

@@ -3,64 +3,130 @@
 
 #include "containers/carve.h"
 
+// A scan loads objects into the cache this many groups ahead. Changed objects are far apart, so the
+// CPU does not do that by itself.
+#define PREFETCH_GROUPS 4u
+
+static size_t groups_up_to(uint32_t slot) {
+    return (size_t)slot / POOL_GROUP + 1;
+}
+
+static size_t bitmap_bytes(uint32_t slot) {
+    return groups_up_to(slot) * sizeof(uint64_t);
+}
+
 size_t pool_bytes(uint32_t capacity, uint32_t item_bytes) {
     size_t slots = (size_t)capacity + 1;
-    return 2 * carve_bytes(slots * item_bytes) + 2 * carve_bytes(slots);
+    return carve_bytes(slots * item_bytes) +
+           carve_bytes(slots * (sizeof(struct pool_copy) + item_bytes)) + carve_bytes(slots) +
+           2 * carve_bytes(bitmap_bytes(capacity));
 }
 
 void pool_create(struct pool *pool, uint32_t capacity, uint32_t item_bytes, uint8_t **memory) {
-    assert(item_bytes >= sizeof(uint32_t));
+    assert(item_bytes > 0 && item_bytes % sizeof(uint64_t) == 0);
     size_t slots = (size_t)capacity + 1;
     *pool = (struct pool){.item_bytes = item_bytes, .capacity = capacity, .limit = capacity};
-    pool->items = carve(memory, slots * item_bytes);
-    pool->aside = carve(memory, slots * item_bytes);
+    pool->changed = carve(memory, bitmap_bytes(capacity));
+    pool->selected = carve(memory, bitmap_bytes(capacity));
     pool->live = carve(memory, slots);
-    pool->saved = carve(memory, slots);
+    pool->items = carve(memory, slots * item_bytes);
+    pool->copies = carve(memory, slots * (sizeof(struct pool_copy) + item_bytes));
 }
 
 void pool_clear(struct pool *pool) {
     memset(pool->live, 0, (size_t)pool->high + 1);
-    pool->used = pool->high = pool->free = 0;
-    pool->scanning = false;
+    memset(pool->changed, 0, bitmap_bytes(pool->high));
+    pool_unselect(pool);
+    pool_scan_end(pool);
+    pool_set_high(pool, 0);
+    pool->used = pool->free = 0;
 }
 
-void pool_save(struct pool *pool, uint32_t slot) {
-    if (slot < pool->scan_next || slot >= pool->scan_end || pool->saved[slot] != POOL_UNTOUCHED)
-        return;
-    pool->saved[slot] = pool->live[slot] ? POOL_ASIDE : POOL_ABSENT;
-    if (pool->live[slot]) memcpy(pool_aside(pool, slot), pool_at(pool, slot), pool->item_bytes);
+static struct pool_copy *copy_at(const struct pool *pool, uint32_t number) {
+    return (void *)(pool->copies + number * (sizeof(struct pool_copy) + pool->item_bytes));
 }
 
-void pool_scan_begin(struct pool *pool) {
-    memset(pool->saved, 0, (size_t)pool->high + 1);
-    pool->scanning = true;
+void pool_note_first_change(struct pool *pool, uint32_t slot) {
+    pool_set_bit(pool->changed, slot);
+    if (slot < pool->scan_next || slot >= pool->scan_end || !pool_bit(pool->selected, slot)) return;
+    struct pool_copy *copy = copy_at(pool, pool->copy_count);
+    *copy = (struct pool_copy){.slot = slot, .live = pool->live[slot]};
+    memcpy(copy + 1, pool_at(pool, slot), pool->item_bytes);
+    if (++pool->copy_count > pool->copies_high)
+        __atomic_store_n(&pool->copies_high, pool->copy_count, __ATOMIC_RELAXED);
+}
+
+// ---------------------------------------------------------------- snapshots
+
+uint32_t pool_scan_begin(struct pool *pool) {
+    uint32_t count = 0;
+    for (size_t group = 0; group < groups_up_to(pool->high); group++) {
+        pool->selected[group] |= pool->changed[group];
+        pool->changed[group] = 0;
+        count += (uint32_t)__builtin_popcountll(pool->selected[group]);
+    }
     pool->scan_next = 1;
     pool->scan_end = pool->high + 1;
+    return count;
 }
 
-const void *pool_scan(struct pool *pool, uint32_t *slot, uint32_t *budget) {
-    while (pool->scan_next<pool->scan_end && * budget> 0) {
-        uint32_t at = pool->scan_next++;
-        *slot = at;
-        --*budget;
-        if (pool->saved[at] == POOL_ASIDE) return pool_aside(pool, at);
-        if (pool->saved[at] == POOL_UNTOUCHED && pool->live[at]) return pool_at(pool, at);
+// Bit i: slot i of this group has an object.
+static uint64_t live_bits(const struct pool *pool, size_t group) {
+    uint64_t bits = 0, bytes;
+    for (uint32_t i = 0; i < POOL_GROUP; i += 8) {
+        memcpy(&bytes, pool->live + group * POOL_GROUP + i, sizeof bytes);
+        bits |= (bytes * 0x0102040810204080ull >> 56) << i; // collects the lowest bit of each byte
     }
-    return NULL;
+    return bits;
+}
+
+bool pool_select_more(struct pool *pool, uint32_t *group, uint64_t *bytes, uint64_t enough) {
+    for (; *group < groups_up_to(pool->high); ++*group) {
+        uint64_t more = live_bits(pool, *group) & ~pool->selected[*group];
+        if (more != 0 && *bytes >= enough) return false;
+        pool->selected[*group] |= more;
+        *bytes += (uint64_t)__builtin_popcountll(more) * pool->item_bytes;
+    }
+    return true;
+}
+
+static void prefetch_group(const struct pool *pool, size_t group) {
+    if (group * POOL_GROUP >= pool->scan_end || pool->selected[group] == UINT64_MAX) return;
+    for (uint64_t bits = pool->selected[group]; bits != 0; bits &= bits - 1)
+        pool_prefetch(pool, group * POOL_GROUP + (size_t)__builtin_ctzll(bits));
+}
+
+struct pool_object pool_scan(struct pool *pool, uint32_t *budget) {
+    if (pool->copy_count > 0 && *budget > 0) {
+        const struct pool_copy *copy = copy_at(pool, --pool->copy_count);
+        --*budget;
+        return (struct pool_object){copy->slot, copy->live ? copy + 1 : NULL};
+    }
+    while (pool->scan_next < pool->scan_end && *budget != 0) {
+        uint32_t group = pool->scan_next / POOL_GROUP, skip = pool->scan_next % POOL_GROUP;
+        // A slot that has changed during this scan was returned as a copy.
+        uint64_t bits = (pool->selected[group] & ~pool->changed[group]) >> skip;
+        --*budget;
+        if (skip == 0) prefetch_group(pool, group + PREFETCH_GROUPS);
+        if (bits != 0) {
+            uint32_t slot = pool->scan_next + (uint32_t)__builtin_ctzll(bits);
+            pool->scan_next = slot + 1;
+            return (struct pool_object){slot, pool->live[slot] ? pool_at(pool, slot) : NULL};
+        }
+        pool->scan_next += POOL_GROUP - skip;
+    }
+    return (struct pool_object){0};
 }
 
 void pool_scan_end(struct pool *pool) {
-    pool->scanning = false;
+    pool->scan_end = pool->copy_count = 0;
 }
 
-bool pool_put(struct pool *pool, uint32_t slot, const void *item) {
-    if (slot == 0 || slot > pool->limit || pool->live[slot]) return false;
-    memcpy(pool_at(pool, slot), item, pool->item_bytes);
-    pool->live[slot] = 1;
-    pool->used++;
-    if (slot > pool->high) pool->high = slot;
-    return true;
+void pool_unselect(struct pool *pool) {
+    memset(pool->selected, 0, bitmap_bytes(pool->high));
 }
+
+// ---------------------------------------------------------------- restoring
 
 void pool_put_end(struct pool *pool) {
     pool->free = 0;

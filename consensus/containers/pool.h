@@ -5,10 +5,12 @@
 // slots can differ between nodes, and nothing that is replicated depends on them. Freed slots are
 // used again first, so a pool only touches as much memory as it needs.
 //
-// Snapshots (copy on write): between pool_scan_begin() and pool_scan_end(), pool_scan() returns the
-// objects as they were at the beginning. If an object changes before the scan reaches it, the old
-// content is copied first. So every change must go through pool_edit(). pool_take() and pool_free()
-// do that themselves. There is room for a copy of each object.
+// A pool knows which slots have changed since the last snapshot. So every change must go through
+// pool_edit(). pool_take() and pool_free() do that themselves.
+//
+// A snapshot selects the changed slots, and any number of the others. Between pool_scan_begin() and
+// pool_scan_end(), pool_scan() returns the selected slots as they were at the beginning. If one of
+// them changes before the scan reaches it, the old content is copied first (copy on write).
 #ifndef CONCLAVE_CONTAINERS_POOL_H
 #define CONCLAVE_CONTAINERS_POOL_H
 
@@ -18,21 +20,28 @@
 #include <stdint.h>
 #include <string.h>
 
-enum pool_saved { POOL_UNTOUCHED = 0, POOL_ASIDE, POOL_ABSENT };
+#define POOL_GROUP 64u // slots in one word of a bitmap
+
+struct pool_copy { // the object follows
+    uint32_t slot;
+    uint32_t live;
+};
 
 struct pool {
     uint8_t *items; // (capacity + 1) * item_bytes
-    uint8_t *aside; // copies for the snapshot, same size as items
     uint8_t *live;
-    uint8_t *saved; // enum pool_saved, while scanning
+    uint64_t *changed; // bitmap: since the last scan began
     uint32_t item_bytes;
     uint32_t capacity;
     uint32_t limit; // the same on all nodes; at most capacity
     uint32_t used;
-    uint32_t high; // highest slot ever used
+    uint32_t high; // highest slot ever used; any thread may read it
     uint32_t free; // list of freed slots. The first bytes of each contain the next one
-    bool scanning;
+    uint32_t copy_count;
+    uint32_t copies_high;         // highest copy_count ever; any thread may read it
     uint32_t scan_next, scan_end; // slots that the snapshot has not read yet: [next, end)
+    uint64_t *selected;           // bitmap
+    uint8_t *copies; // a stack, with room for all slots. Only its beginning is used in practice
 };
 
 size_t pool_bytes(uint32_t capacity, uint32_t item_bytes);
@@ -45,16 +54,38 @@ static inline void *pool_at(const struct pool *pool, uint32_t slot) {
     return pool->items + (size_t)slot * pool->item_bytes;
 }
 
-static inline void *pool_aside(const struct pool *pool, uint32_t slot) {
-    return pool->aside + (size_t)slot * pool->item_bytes;
+static inline bool pool_bit(const uint64_t *bitmap, uint32_t slot) {
+    return bitmap[slot / POOL_GROUP] >> slot % POOL_GROUP & 1;
 }
 
-// Copies the object for the snapshot, if it was not read or copied yet.
-void pool_save(struct pool *pool, uint32_t slot);
+static inline void pool_set_bit(uint64_t *bitmap, uint32_t slot) {
+    bitmap[slot / POOL_GROUP] |= 1ull << slot % POOL_GROUP;
+}
+
+// gcc removes calls of functions that only prefetch. The empty statement prevents that.
+static inline void prefetch(const void *memory) {
+    __builtin_prefetch(memory);
+    __asm__ volatile("");
+}
+
+// Loads an object into the cache. Slot 0 does no harm.
+static inline void pool_prefetch(const struct pool *pool, size_t slot) {
+    prefetch(pool->items + slot * pool->item_bytes);
+    prefetch(pool->items + (slot + 1) * pool->item_bytes - 1);
+}
+
+static inline void pool_set_high(struct pool *pool, uint32_t slot) {
+    __atomic_store_n(&pool->high, slot, __ATOMIC_RELAXED);
+}
+
+void pool_note_first_change(struct pool *pool, uint32_t slot);
+static inline void pool_note_change(struct pool *pool, uint32_t slot) {
+    if (__builtin_expect(!pool_bit(pool->changed, slot), 0)) pool_note_first_change(pool, slot);
+}
 
 // Returns the object for changes.
 static inline void *pool_edit(struct pool *pool, uint32_t slot) {
-    if (pool->scanning) pool_save(pool, slot);
+    pool_note_change(pool, slot);
     return pool_at(pool, slot);
 }
 
@@ -65,9 +96,9 @@ static inline uint32_t pool_take(struct pool *pool) {
     if (slot != 0)
         pool->free = *(const uint32_t *)pool_at(pool, slot);
     else
-        slot = ++pool->high;
+        pool_set_high(pool, slot = pool->high + 1);
     assert(slot <= pool->capacity && !pool->live[slot]);
-    if (pool->scanning) pool_save(pool, slot);
+    pool_note_change(pool, slot);
     pool->live[slot] = 1;
     pool->used++;
     return slot;
@@ -81,18 +112,39 @@ static inline void pool_free(struct pool *pool, uint32_t slot) {
     pool->used--;
 }
 
-void pool_scan_begin(struct pool *pool);
-// Returns the next object of the snapshot and its slot. Each slot that it checks costs 1 of
-// *budget. NULL: the budget is used up, or all objects were read. pool_scanned() tells which.
-const void *pool_scan(struct pool *pool, uint32_t *slot, uint32_t *budget);
+// ---------------------------------------------------------------- snapshots
+
+// Selects the slots that have changed, and returns the number of all selected ones.
+uint32_t pool_scan_begin(struct pool *pool);
+// Directly after that: also selects the other objects, from this group of slots on, and adds their
+// size to *bytes. False: it has stopped at *group, because *bytes was `enough`.
+bool pool_select_more(struct pool *pool, uint32_t *group, uint64_t *bytes, uint64_t enough);
+
+struct pool_object {
+    uint32_t slot;
+    const void *item; // valid until the next change. NULL: the slot is free
+};
+// Returns each selected slot once, in any order. Each slot, and each group without one, costs 1 of
+// *budget. Slot 0: the budget is used up, or all were read. pool_scanned() tells which.
+struct pool_object pool_scan(struct pool *pool, uint32_t *budget);
 static inline bool pool_scanned(const struct pool *pool) {
-    return pool->scan_next >= pool->scan_end;
+    return pool->scan_next >= pool->scan_end && pool->copy_count == 0;
 }
 void pool_scan_end(struct pool *pool);
+// Call this when the snapshot is stored. Otherwise its slots stay selected for the next one.
+void pool_unselect(struct pool *pool);
 
-// Restores an object into its old slot. The pool must have been empty at first. False: the slot is
-// out of range or taken.
-bool pool_put(struct pool *pool, uint32_t slot, const void *item);
+// ---------------------------------------------------------------- restoring
+
+// Makes a slot used or free, whatever it was before. The caller then writes the object. False: the
+// slot is out of range.
+static inline bool pool_put(struct pool *pool, uint32_t slot, bool live) {
+    if (slot == 0 || slot > pool->limit) return false;
+    pool->used += (uint32_t)live - pool->live[slot];
+    pool->live[slot] = live;
+    if (slot > pool->high) pool_set_high(pool, slot);
+    return true;
+}
 void pool_put_end(struct pool *pool); // after the last object: frees the slots between them
 
 #endif

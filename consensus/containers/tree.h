@@ -12,6 +12,7 @@
 #ifndef CONCLAVE_CONTAINERS_TREE_H
 #define CONCLAVE_CONTAINERS_TREE_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -79,5 +80,39 @@ struct tree_span tree_span(const struct tree *tree, const void *name, uint32_t l
 // Starts at the key that has `rank` keys before it.
 void tree_walk(struct tree_walk *walk, const struct tree *tree, uint32_t rank);
 uint32_t tree_next(struct tree_walk *walk); // 0: there are no more keys
+
+// ---------------------------------------------------------------- building a whole tree
+
+// Several times faster than tree_add() for each name. The caller makes an entry for each name, and
+// calls tree_build_step() until it returns false. All names must be different.
+struct tree_entry {
+    uint64_t window; // at first tree_window(name, length, 0)
+    uint32_t slot;
+};
+
+struct tree_range { // entries that become one subtree
+    struct tree_entry *entries;
+    uint32_t count;
+    uint32_t from;          // their windows begin at this byte. All earlier bytes are equal
+    struct tree_entry used; // the entry whose number no tree node in this subtree may have
+    uint32_t *link;         // gets the subtree
+};
+
+struct tree_builder {
+    struct tree *tree;
+    uint32_t range_count;
+    struct tree_range ranges[33];
+};
+
+// A few bytes of a name, from byte `from` on, as a number that sorts like the name.
+uint64_t tree_window(const void *name, uint32_t length, uint32_t from);
+// Returns tree_window() of the name in `slot`. It may prefetch the name in slot `soon`.
+typedef uint64_t (*tree_window_fn)(const void *context, uint32_t slot, uint32_t from,
+                                   uint32_t soon);
+void tree_build_begin(struct tree_builder *builder, struct tree *tree, struct tree_entry *entries,
+                      uint32_t count);
+// Handles ranges with `budget` entries in total, but at least one range. False: the tree is complete.
+bool tree_build_step(struct tree_builder *builder, tree_window_fn window, const void *context,
+                     uint32_t budget);
 
 #endif

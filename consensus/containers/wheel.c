@@ -7,7 +7,8 @@
 
 #include "containers/carve.h"
 
-#define DIGIT_BITS 8u
+#define DIGIT_BITS  8u
+#define LEVEL_WORDS (WHEEL_SLOTS / 64)
 
 size_t wheel_bytes(uint32_t capacity) {
     return carve_bytes(((size_t)capacity + 1) * sizeof(struct wheel_link));
@@ -21,14 +22,13 @@ void wheel_create(struct wheel *wheel, uint32_t capacity, uint8_t **memory) {
 
 void wheel_clear(struct wheel *wheel, uint64_t now_ns) {
     struct wheel_link *links = wheel->links;
-    uint32_t capacity = wheel->capacity;
     for (uint32_t level = 0; level < WHEEL_LEVELS; level++)
         for (uint32_t digit = 0; digit < WHEEL_SLOTS; digit++)
             for (uint32_t item = wheel->heads[level][digit]; item != 0; item = links[item].next)
                 links[item].when_ns = 0;
-    memset(wheel, 0, sizeof *wheel);
-    wheel->links = links;
-    wheel->capacity = capacity;
+    memset(wheel->heads, 0, sizeof wheel->heads);
+    memset(wheel->occupied, 0, sizeof wheel->occupied);
+    wheel->occupied_words = wheel->moving_level = 0;
     wheel->tick = now_ns >> WHEEL_TICK_SHIFT;
 }
 
@@ -55,6 +55,7 @@ static void add_to_slot(struct wheel *wheel, uint32_t item) {
     if (*head != 0) wheel->links[*head].prev = item;
     *head = item;
     wheel->occupied[level][digit / 64] |= 1ull << (digit % 64);
+    wheel->occupied_words |= 1u << (level * LEVEL_WORDS + digit / 64);
 }
 
 // Removes an item from its slot. when_ns stays.
@@ -66,8 +67,10 @@ static void remove_from_slot(struct wheel *wheel, uint32_t item) {
     else
         wheel->heads[level][digit] = link->next;
     if (link->next != 0) wheel->links[link->next].prev = link->prev;
-    if (wheel->heads[level][digit] == 0)
-        wheel->occupied[level][digit / 64] &= ~(1ull << (digit % 64));
+    if (wheel->heads[level][digit] != 0) return;
+    wheel->occupied[level][digit / 64] &= ~(1ull << (digit % 64));
+    if (wheel->occupied[level][digit / 64] == 0)
+        wheel->occupied_words &= ~(1u << (level * LEVEL_WORDS + digit / 64));
 }
 
 static void remove_item(struct wheel *wheel, uint32_t item) {
@@ -88,18 +91,14 @@ void wheel_remove(struct wheel *wheel, uint32_t item) {
 
 // The lowest used slot of the lowest used level, and the tick at which it starts.
 static bool next_slot(const struct wheel *wheel, uint32_t *level, uint32_t *digit, uint64_t *tick) {
-    for (*level = 0; *level < WHEEL_LEVELS; (*level)++) {
-        for (uint32_t word = 0; word < WHEEL_SLOTS / 64; word++) {
-            uint64_t bits = wheel->occupied[*level][word];
-            if (bits == 0) continue;
-            *digit = word * 64 + (uint32_t)__builtin_ctzll(bits);
-            uint32_t shift = *level * DIGIT_BITS;
-            uint64_t above = wheel->tick >> (shift + DIGIT_BITS) << (shift + DIGIT_BITS);
-            *tick = above | (uint64_t)*digit << shift;
-            return true;
-        }
-    }
-    return false;
+    if (wheel->occupied_words == 0) return false;
+    uint32_t lowest = (uint32_t)__builtin_ctz(wheel->occupied_words), word = lowest % LEVEL_WORDS;
+    *level = lowest / LEVEL_WORDS;
+    *digit = word * 64 + (uint32_t)__builtin_ctzll(wheel->occupied[*level][word]);
+    uint32_t shift = *level * DIGIT_BITS;
+    uint64_t above = wheel->tick >> (shift + DIGIT_BITS) << (shift + DIGIT_BITS);
+    *tick = above | (uint64_t)*digit << shift;
+    return true;
 }
 
 // Moves the items of the slot that the wheel has reached to lower levels. False: the budget is used

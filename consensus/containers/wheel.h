@@ -35,6 +35,7 @@ struct wheel {
     uint32_t capacity;
     uint32_t moving_level; // of the slot that is being moved down; 0: none
     uint32_t moving_digit;
+    uint32_t occupied_words; // a bit for each word of `occupied` that is not 0
     uint64_t occupied[WHEEL_LEVELS][WHEEL_SLOTS / 64];
     uint32_t heads[WHEEL_LEVELS][WHEEL_SLOTS];
 };

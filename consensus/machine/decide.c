@@ -133,12 +133,7 @@ bool restore_check_decision(const struct machine *m, const struct key *key) {
 // Is the list of forgotten decisions intact, and does it contain all of them?
 bool restore_check_forgotten(struct machine *m) {
     const struct pool *keys = &m->pools[TABLE_KEY];
-    uint32_t left = 0, prev = 0;
-    for (uint32_t slot = 1; slot <= keys->high; slot++) {
-        if (!keys->live[slot] || key_at(m, slot)->forgotten_s == 0) continue;
-        if (key_at(m, slot)->lease_prev == 0) m->forgotten = slot;
-        left++;
-    }
+    uint32_t left = m->in.forgotten, prev = 0;
     for (uint32_t at = m->forgotten; at != 0; at = key_at(m, at)->lease_next) {
         if (!restore_is_live(m, TABLE_KEY, at) || left-- == 0) return false;
         const struct key *key = key_at(m, at);

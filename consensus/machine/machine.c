@@ -1,56 +1,7 @@
-// The state machine's memory, and machine_apply(), which executes committed entries.
-#include "containers/carve.h"
+// machine_apply(), which executes committed entries.
 #include "machine/hash.h"
 #include "machine/machine_internal.h"
 #include "raft/raft.h"
-
-// ---------------------------------------------------------------- memory
-
-// Keys and decisions together, and the pieces of both.
-static uint32_t all_keys(const struct machine_limits *limits) {
-    return limits->keys + decisions_max(limits->keys);
-}
-static uint32_t all_pieces(const struct machine_limits *limits) {
-    return limits->pieces + decisions_max(limits->pieces);
-}
-
-size_t machine_bytes(const struct machine_limits *l) {
-    uint32_t keys = all_keys(l), pieces = all_pieces(l);
-    return carve_bytes(sizeof(struct machine)) + pool_bytes(l->sessions, sizeof(struct session)) +
-           pool_bytes(l->leases, sizeof(struct lease)) + pool_bytes(l->locks, sizeof(struct lock)) +
-           pool_bytes(l->claims, sizeof(struct claim)) + pool_bytes(keys, sizeof(struct key)) +
-           index_bytes(keys) + tree_bytes(keys) + pool_bytes(pieces, sizeof(struct piece)) +
-           2 * index_bytes(l->sessions) + index_bytes(l->leases) + index_bytes(l->locks) +
-           index_bytes(l->claims) + carve_bytes(((size_t)l->sessions + 1) * sizeof(uint64_t)) +
-           carve_bytes(((size_t)l->locks + 1) * sizeof(uint32_t)) + wheel_bytes(l->leases) +
-           wheel_bytes(l->claims);
-}
-
-struct machine *machine_create(void *memory, const struct machine_limits *limits) {
-    struct machine *m = memory;
-    uint8_t *at = (uint8_t *)memory + carve_bytes(sizeof *m);
-    m->capacity = *limits;
-    pool_create(&m->pools[TABLE_SESSION], limits->sessions, sizeof(struct session), &at);
-    pool_create(&m->pools[TABLE_LEASE], limits->leases, sizeof(struct lease), &at);
-    pool_create(&m->pools[TABLE_LOCK], limits->locks, sizeof(struct lock), &at);
-    pool_create(&m->pools[TABLE_CLAIM], limits->claims, sizeof(struct claim), &at);
-    pool_create(&m->pools[TABLE_KEY], all_keys(limits), sizeof(struct key), &at);
-    pool_create(&m->pools[TABLE_PIECE], all_pieces(limits), sizeof(struct piece), &at);
-    index_create(&m->sessions, limits->sessions, &at);
-    index_create(&m->nonces, limits->sessions, &at);
-    index_create(&m->leases, limits->leases, &at);
-    index_create(&m->locks, limits->locks, &at);
-    index_create(&m->claims, limits->claims, &at);
-    index_create(&m->keys, all_keys(limits), &at);
-    tree_create(&m->names, all_keys(limits), &at);
-    m->decided = m->names;
-    m->unsettled_next = carve(&at, ((size_t)limits->locks + 1) * sizeof(uint32_t));
-    m->session_last = carve(&at, ((size_t)limits->sessions + 1) * sizeof(uint64_t));
-    wheel_create(&m->lease_wheel, limits->leases, &at);
-    wheel_create(&m->wait_wheel, limits->claims, &at);
-    assert(at == (uint8_t *)memory + machine_bytes(limits));
-    return m;
-}
 
 void machine_set_notice(struct machine *m, machine_notice_fn notice, void *context) {
     m->notice = notice;
@@ -62,13 +13,14 @@ void machine_set_journal(struct machine *m, struct journal *journal) {
 }
 
 void machine_clear(struct machine *m) {
-    for (uint32_t t = 0; t < TABLES; t++) pool_clear(&m->pools[t]);
+    // Most of the time goes into the indexes, and those of an unused pool are empty.
+    if (m->pools[TABLE_LEASE].high > 0) index_clear(&m->leases);
+    if (m->pools[TABLE_LOCK].high > 0) index_clear(&m->locks);
+    if (m->pools[TABLE_CLAIM].high > 0) index_clear(&m->claims);
+    if (m->pools[TABLE_KEY].high > 0) index_clear(&m->keys);
     index_clear(&m->sessions);
     index_clear(&m->nonces);
-    index_clear(&m->leases);
-    index_clear(&m->locks);
-    index_clear(&m->claims);
-    index_clear(&m->keys);
+    for (uint32_t t = 0; t < TABLES; t++) pool_clear(&m->pools[t]);
     m->restored_number = 0;
     m->names.root = m->decided.root = 0;
     m->decisions = m->decided_pieces = m->forgotten = m->forgotten_last = 0;
@@ -81,6 +33,7 @@ void machine_clear(struct machine *m) {
     m->hashes[0] = 0;
     m->hashes_from = 0;
     m->out = (struct snapshot_out){0};
+    m->stored = (struct snapshot_link){0};
     if (m->journal != NULL) journal_clear(m->journal, (struct journal_place){0});
 }
 

@@ -49,7 +49,8 @@ struct machine; // opaque
 // The feature level is the version of the replicated state. At level 0 the state machine behaves
 // exactly like the first release. RAISE_LEVEL raises the level when all nodes support the new one.
 // Until then, each node behaves exactly like an older one.
-#define MACHINE_LEVEL_NEWEST 2u
+#define MACHINE_LEVEL_NEWEST 3u
+#define MACHINE_LEVEL_DELTAS 3u // from here on, snapshots are packed and can have several parts
 
 enum machine_fault {
     MACHINE_FAULT_NONE = 0,
@@ -92,15 +93,26 @@ typedef void (*machine_notice_fn)(void *context, const struct machine_notice *no
 // and aligned to 64 bytes.
 size_t machine_bytes(const struct machine_limits *limits);
 struct machine *machine_create(void *memory, const struct machine_limits *limits);
+// A machine uses little of its memory until its tables fill. This lists the regions that it uses
+// before any table has grown by `ahead_bytes`, always in the same order. So the caller can reserve
+// addresses for all of it, and provide the pages later. Any thread may call this at any time.
+// Returns the number of claim slots in these regions.
+#define MACHINE_REGIONS 24u
+struct machine_region {
+    void *start;
+    size_t bytes;
+};
+uint32_t machine_regions(struct machine *machine, size_t ahead_bytes,
+                         struct machine_region regions[MACHINE_REGIONS]);
 // Are this node's limits higher than the cluster's? The leader proposes RAISE_LIMITS when all nodes
 // have the same limits as the leader.
 bool machine_has_spare(const struct machine *machine);
 // A hash of the limits, not 0. Nodes compare it to find out whether their limits are equal.
 uint32_t machine_limits_mark(const struct machine_limits *limits);
 // For programs that read a node's data without its configuration. These functions raise `room` to
-// the limits that a machine needs for this snapshot or this entry. The first 4096 bytes of the
-// snapshot's stream are enough.
-void machine_room_for_stream(const void *stream, uint32_t length, struct machine_limits *room);
+// the limits that a machine needs: for the last restore, as far as it has come, or for this entry.
+// True: the restore has failed because this machine's limits are lower.
+bool machine_room_for_restore(const struct machine *machine, struct machine_limits *room);
 void machine_room_for_entry(uint8_t type, const void *data, uint32_t length,
                             struct machine_limits *room);
 void machine_set_notice(struct machine *machine, machine_notice_fn notice, void *context);
@@ -162,7 +174,8 @@ struct machine_sizes {
     uint32_t pieces;
 };
 struct machine_sizes machine_sizes(const struct machine *machine);
-uint64_t machine_applied(const struct machine *machine); // log index of the last applied entry
+uint64_t machine_state_bytes(const struct machine *machine); // of all objects
+uint64_t machine_applied(const struct machine *machine);     // log index of the last applied entry
 // Its number: the log index plus the cluster's first number. Tokens, revisions and ids are such
 // numbers. If a cluster is set up again, it gets a first number above all tokens that it has used
 // before.
@@ -179,21 +192,51 @@ uint64_t machine_hash(const struct machine *machine); // rolling hash of all ent
 // is slow, so only tests use it.
 uint64_t machine_digest(const struct machine *machine);
 
-// A snapshot contains the state at the time of machine_snapshot_begin(). The machine can apply
-// entries while the caller reads the snapshot: before it changes an object, it keeps a copy. Each
-// read writes up to `capacity` bytes (at least 4096), returns their number, and does a limited
-// amount of work. It returns 0 when the snapshot is complete. There can be only one at a time.
-void machine_snapshot_begin(struct machine *machine);
+// ---------------------------------------------------------------- snapshots
+//
+// A snapshot is a sequence of parts. Each part contains the objects that have changed since the
+// previous one, so its cost does not depend on the size of the state.
+//
+// A merge keeps the sequence short. During a merge, each part also contains some of the unchanged
+// objects. When all have had their turn, the parts from before the merge are no longer needed. A
+// part that both begins and ends a merge is a whole snapshot.
+struct machine_part {
+    bool begins_merge;
+    bool ends_merge;
+};
+struct machine_merging {
+    // In a merge, each part gets so many bytes of unchanged objects, or this percentage of its
+    // changed ones if that is more. If no more than `bytes` are unchanged, the part is whole.
+    uint32_t bytes;
+    uint32_t percent;
+    bool postpone; // the caller is reading the stored parts, and wants to keep them
+};
+
+// A part contains the state at the time when it begins. The machine can apply entries while the
+// caller reads it: before it changes an object, it keeps a copy. There can be only one at a time.
+// The part continues the snapshot that was last stored or restored. It is whole if there is none,
+// or if `rules` is NULL.
+struct machine_part machine_snapshot_begin(struct machine *machine,
+                                           const struct machine_merging *rules);
+// Writes up to `capacity` bytes (at least 4096), returns their number, and does a limited amount of
+// work. 0: the part is complete.
 uint32_t machine_snapshot_read(struct machine *machine, void *buffer, uint32_t capacity);
 void machine_snapshot_end(struct machine *machine); // call this also to give up early
+// The part that has just ended is durable. Without this call, the next part takes its place.
+void machine_snapshot_stored(struct machine *machine);
 bool machine_snapshot_active(const struct machine *machine);
+// How much of the part has been read, from 0 to `scale`.
+uint32_t machine_snapshot_progress(const struct machine *machine, uint32_t scale);
 
-// Replaces the whole state with a snapshot. The caller passes the bytes from
-// machine_snapshot_read() in any portions. False: the stream is damaged, or needs higher limits
-// than this node has. The machine is then empty. When machine_restore_end() returns true, the
-// applied index, time, hash and digest are those of the snapshot.
+// Replaces the whole state with a snapshot. The caller passes the bytes of its parts in any
+// portions. Words of 8 zero bytes may stand between parts. False: the stream is damaged, or needs
+// higher limits than this node has. The machine is then empty. When machine_restore_end() returns
+// true, the applied index, time, hash and digest are those of the last part.
 void machine_restore_begin(struct machine *machine);
 bool machine_restore_write(struct machine *machine, const void *bytes, uint32_t length);
+// After the last byte, all objects are checked and indexed. A caller that must not block calls this
+// until it returns false. Otherwise machine_restore_end() does all of that work.
+bool machine_restore_step(struct machine *machine);
 bool machine_restore_end(struct machine *machine);
 
 #endif

@@ -20,7 +20,9 @@
 //   read_key.c    reads of keys
 //   journal.c     recent changes, for watches
 //   level.c       feature level, birth id and first number of the cluster
-//   snapshot.c    writes snapshots; restore.c and restore_key.c read and check them
+//   snapshot.c    writes snapshots; snapshot_plan.c chooses their content
+//   restore.c     reads them; restore_check.c and restore_key.c check and index the objects
+//   memory.c      where the tables are in memory
 //   digest.c      a hash of the whole state
 //   room.c        the limits that a machine needs for a given state
 //   warm.c        loads data into the CPU's cache before a burst of requests
@@ -28,6 +30,7 @@
 #define CONCLAVE_MACHINE_INTERNAL_H
 
 #include "containers/index.h"
+#include "containers/pack.h"
 #include "containers/pool.h"
 #include "containers/tree.h"
 #include "containers/wheel.h"
@@ -199,26 +202,32 @@ enum machine_table { // snapshots contain the tables in this order
 // an earlier entry, and each node compares it with its own. A leader has fewer entries in flight.
 #define MACHINE_HASHES 16384u
 
-// A snapshot is a stream of units. Each unit begins with a snapshot_mark.
+// Each part of a snapshot is a stream of units. Each unit begins with a snapshot_mark.
 //   head      SNAPSHOT_HEAD, then struct snapshot_stream_header
 //   cluster   SNAPSHOT_CLUSTER, then struct machine_cluster; always from level 1 on, else never
-//   object    table and slot, then the object
+//   link      SNAPSHOT_LINK, then struct snapshot_link; always in the packed format, else never
+//   block     packed format: SNAPSHOT_BLOCK and its length, then struct snapshot_block and records
+//   object    older formats: table and slot, then the object
 //   place     SNAPSHOT_PLACE, then a journal_place: from here on, no event is missing
 //   event     SNAPSHOT_EVENT and its length, then an event of the journal
 //   filler    SNAPSHOT_FILLER, without content. A read returns it if it has found nothing else
-//   end       SNAPSHOT_END, then the hash of all units before it
+//   end       SNAPSHOT_END, then the hash of all units of this part before it
 #define SNAPSHOT_HEAD     0x434e434cu
 #define SNAPSHOT_FILLER   0x20202020u
 #define SNAPSHOT_END      0x21444e45u
 #define SNAPSHOT_EVENT    0x544e5645u
 #define SNAPSHOT_PLACE    0x43414c50u
 #define SNAPSHOT_CLUSTER  0x54534c43u
+#define SNAPSHOT_LINK     0x4b4e494cu
+#define SNAPSHOT_BLOCK    0x4b434c42u
 #define SNAPSHOT_FORMAT_0 5u // at level 0
-#define SNAPSHOT_FORMAT   6u
+#define SNAPSHOT_FORMAT_1 6u // from level 1 on
+#define SNAPSHOT_PACKED   7u // from MACHINE_LEVEL_DELTAS on
+#define SNAPSHOT_UNIT_MAX 4096u
 
 struct snapshot_mark {
     uint32_t what; // enum machine_table, or one of the above
-    uint32_t slot; // objects: slot; events: length in bytes
+    uint32_t slot; // objects: slot; events and blocks: length in bytes
 };
 
 struct snapshot_stream_header { // the store has a header of its own in front of the stream
@@ -230,6 +239,31 @@ struct snapshot_stream_header { // the store has a header of its own in front of
 static_assert(sizeof(struct snapshot_stream_header) == 8 + 48 + 4 * TABLES &&
                   sizeof(struct snapshot_stream_header) % 8 == 0,
               "no padding");
+
+struct snapshot_link {     // how a part continues the earlier ones, see snapshot_plan.c
+    uint64_t previous;     // applied index of the previous part; 0: this one is whole
+    uint64_t weight;       // of all parts that are needed
+    uint64_t merge_weight; // of the parts since the last merge began
+    uint32_t merging;      // 1: the next part continues a merge, at this table and group of slots
+    uint32_t merge_table, merge_group;
+    uint32_t reserved;
+};
+static_assert(sizeof(struct snapshot_link) == 40, "no padding");
+
+// A record is a slot of 4 bytes, and the object, packed against the block's previous one (pack.h).
+// A slot with SNAPSHOT_FREED has no object. Zeros pad the block to a multiple of 8 bytes.
+//
+// A block names its table and the size of its objects, and a value of any length is a list of
+// pieces. So new tables, new fields and larger values need no other format.
+struct snapshot_block {
+    uint16_t table;
+    uint16_t object_bytes; // if objects have more today, the rest is zero
+    uint32_t records;
+};
+static_assert(sizeof(struct snapshot_block) == 8, "no padding");
+#define SNAPSHOT_FREED                    0x80000000u
+#define SNAPSHOT_RECORD_MAX(object_bytes) (sizeof(uint32_t) + PACK_BYTES_MAX(object_bytes))
+extern const struct session snapshot_zeros; // comes before the first object of each block
 
 // One call looks at no more than this many entries of a timer wheel, even if thousands of leases
 // expire at the same time. Each entry can cause a cache miss, so this takes about 50 us. The next
@@ -244,10 +278,12 @@ struct snapshot_out { // the snapshot that is being written
     uint64_t sum;          // hash of all units so far
     uint64_t event;        // offset of the next event in the journal; 0: none has been written yet
     uint64_t events_first; // offset of the first event of the snapshot
-    struct journal_place events_from; // from here on, no event is missing
-    uint64_t events_end;              // offset after the last event of the snapshot
-    struct journal_place events_next; // place after it
+    struct journal_place events_from;       // from here on, no event is missing
+    uint64_t events_end;                    // offset after the last event of the snapshot
+    struct journal_place events_next;       // place after it
+    uint64_t selected_bytes, scanned_bytes; // of objects: in this part, and written so far
     // The state when the snapshot began.
+    struct snapshot_link link;
     struct snapshot_stream_header header;
     struct machine_cluster cluster;
 };
@@ -255,17 +291,27 @@ struct snapshot_out { // the snapshot that is being written
 struct snapshot_in { // the snapshot that is being restored
     bool active;
     bool bad;          // the stream is damaged
-    bool begun;        // the header has been read
-    bool complete;     // the cluster unit has been read, or there is none
-    bool ended;        // the end has been read
-    bool placed;       // a journal_place has been read
-    uint64_t sum;      // hash of all units so far
+    bool ended;        // the end of a part was the last thing read
+    bool placed;       // a journal_place of this part has been read
+    uint32_t expected; // the unit that must come next; 0: any content of a part
     uint32_t buffered; // bytes of an incomplete unit in the buffer
+    uint64_t sum;      // hash of this part's units so far
+    uint64_t previous; // applied index of the previous part; 0: there was none
     struct snapshot_stream_header header;
-    // Sessions and events are the largest units.
-    _Alignas(8) uint8_t buffer[sizeof(struct snapshot_mark) + JOURNAL_EVENT_MAX];
+    struct snapshot_link link;
+
+    // restore_check.c
+    uint32_t pass, checked; // the current pass, and the last slot that it has seen
+    uint64_t claims_of_locks, claims_of_leases, claims_with_lease;
+    uint64_t keys_of_leases, keys_with_lease, pieces_of_texts;
+    uint32_t forgotten, names;
+    struct tree_builder tree;
+
+    // The last record of a damaged block can reach beyond the unit. Sessions are the largest objects.
+    _Alignas(8) uint8_t buffer[SNAPSHOT_UNIT_MAX + SNAPSHOT_RECORD_MAX(sizeof(struct session))];
 };
-static_assert(sizeof(struct session) <= JOURNAL_EVENT_MAX, "a unit fits the buffer");
+static_assert(sizeof(struct snapshot_mark) + JOURNAL_EVENT_MAX <= SNAPSHOT_UNIT_MAX,
+              "an event fits the buffer");
 
 struct machine {
     struct machine_limits capacity; // limits of this node, for which it has memory
@@ -297,12 +343,13 @@ struct machine {
     uint64_t term;
     uint64_t entry_hash;                        // of its bytes; 0 at level 0
     _Alignas(8) uint8_t answer[WIRE_VALUE_MAX]; // value of the reply
+    struct snapshot_link stored; // of the last stored part, with its own index as `previous`
     struct snapshot_out out;
     struct snapshot_in in;
 };
 
 // *_at() is for reading, and for objects that were created by this entry. Before any other change,
-// call *_edit(): if a snapshot is being written, it keeps a copy of the old object.
+// call *_edit(): only then does the next snapshot contain the change.
 static inline struct session *session_at(const struct machine *m, uint32_t slot) {
     return pool_at(&m->pools[TABLE_SESSION], slot);
 }
@@ -600,16 +647,22 @@ void journal_write(struct machine *m, enum wire_what what, const struct label *l
 bool journal_restore(struct journal *journal, uint64_t applied, const struct wire_happened *event,
                      uint32_t bytes);
 
+// snapshot_plan.c
+// Selects the objects of the part that begins now, and sets its link.
+struct machine_part snapshot_plan(struct machine *m, const struct machine_merging *rules);
+
 // restore_key.c
 bool restore_is_live(const struct machine *m, enum machine_table table, uint32_t slot);
 // Does this text have this number of pieces, none of which is also part of another text? Call it
 // only once for each text.
 bool restore_check_text(struct machine *m, uint32_t first, uint32_t pieces);
 bool restore_check_label(struct machine *m, const struct label *label);
-bool restore_check_key(struct machine *m, const struct key *key); // called when the key arrives
-// These two are called at the end. Each key with a lease must be in the list of that lease.
-bool restore_check_leases_of_keys(const struct machine *m);
-bool restore_check_replies(struct machine *m); // the cached replies of all sessions
+// These are steps of the passes in restore_check.c.
+bool restore_admit_key(struct machine *m, uint32_t slot);
+bool restore_check_keys_of_lease(struct machine *m, uint32_t slot);
+bool restore_check_replies(struct machine *m, uint32_t slot); // the cached replies of a session
+// After all passes: builds the tree of names, in steps. False: it is complete.
+bool restore_sort_names(struct machine *m);
 
 // level.c
 enum machine_fault level_check(const struct wire_request *request); // checks a RAISE_LEVEL

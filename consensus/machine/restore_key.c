@@ -1,43 +1,53 @@
-// Checks restored keys and cached replies. In a snapshot, the pieces of names and values come
-// before the keys. So each key can be checked, and added to the tree of names, when it arrives. If
-// this were done at the end, a million keys would block the node for most of a second.
+// Checks restored names, values, keys and cached replies, and sorts the keys. See restore_check.c.
 #include "machine/machine_internal.h"
+
+#define SORT_STEP_ENTRIES 32768u // about 100 us
 
 bool restore_is_live(const struct machine *m, enum machine_table table, uint32_t slot) {
     const struct pool *pool = &m->pools[table];
     return slot > 0 && slot <= pool->high && pool->live[slot];
 }
 
-// A restore does not need the pools' marks for copied objects. So it uses them to mark the pieces
-// that already belong to a text.
+// No snapshot is written during a restore. So the pool's selection is free to mark the pieces that
+// already belong to a text.
 bool restore_check_text(struct machine *m, uint32_t first, uint32_t pieces) {
     const struct pool *pool = &m->pools[TABLE_PIECE];
     uint32_t count = 0;
     for (uint32_t at = first; at != 0; count++) {
-        if (!restore_is_live(m, TABLE_PIECE, at) || pool->saved[at] != POOL_UNTOUCHED) return false;
-        pool->saved[at] = POOL_ASIDE;
+        if (!restore_is_live(m, TABLE_PIECE, at) || pool_bit(pool->selected, at)) return false;
+        pool_set_bit(pool->selected, at);
         at = ((const struct piece *)pool_at(pool, at))->next;
     }
+    m->in.pieces_of_texts += count;
     return count == pieces;
 }
 
+// The whole name. Only a long one is copied to the buffer.
+static const uint8_t *name_of(const struct machine *m, const struct label *label,
+                              uint8_t buffer[WIRE_NAME_MAX]) {
+    if (label->more == 0) return label->bytes;
+    label_copy(m, label, buffer);
+    return buffer;
+}
+
 bool restore_check_label(struct machine *m, const struct label *label) {
-    uint8_t name[WIRE_NAME_MAX];
-    for (uint32_t i = label->length; i < LABEL_INLINE; i++)
-        if (label->bytes[i] != 0) return false; // the journal copies these bytes as padding
+    uint8_t buffer[WIRE_NAME_MAX];
+    uint32_t here = label_here(label->length);
+    // The journal copies the bytes after the name as padding.
+    if (memcmp(label->bytes + here, &snapshot_zeros, LABEL_INLINE - here) != 0) return false;
     if (label->length == 0 || !restore_check_text(m, label->more, label_pieces(label->length)))
         return false;
-    label_copy(m, label, name);
-    return label->hash == (uint32_t)label_hash(label->space, name, label->length);
+    return label->hash ==
+           (uint32_t)label_hash(label->space, name_of(m, label, buffer), label->length);
 }
 
 static bool name_is_unique(const struct machine *m, const struct label *label) {
-    uint8_t name[WIRE_NAME_MAX];
-    label_copy(m, label, name);
-    return key_find(m, label->space, name, label->length) == 0;
+    uint8_t buffer[WIRE_NAME_MAX];
+    return index_first(&m->keys, label->hash).slot == 0 ||
+           key_find(m, label->space, name_of(m, label, buffer), label->length) == 0;
 }
 
-bool restore_check_key(struct machine *m, const struct key *key) {
+static bool key_is_valid(struct machine *m, const struct key *key) {
     if (key->created == 0 || key->created > key->modified || key->version == 0 ||
         key->modified > m->number || key->value_length > WIRE_VALUE_MAX)
         return false;
@@ -48,31 +58,51 @@ bool restore_check_key(struct machine *m, const struct key *key) {
            restore_check_text(m, key->value, text_pieces(key->value_length));
 }
 
-// The number of keys in the list of this lease. UINT32_MAX: the list is damaged.
-static uint32_t count_keys_of_lease(const struct machine *m, uint32_t slot) {
+// The keys that have to be sorted. They use the pool's room for copies.
+static struct tree_entry *unsorted_names(const struct machine *m) {
+    return (void *)m->pools[TABLE_KEY].copies;
+}
+
+static uint64_t window_of(const void *machine, uint32_t slot, uint32_t from, uint32_t soon) {
+    const struct label *label = &key_at(machine, slot)->label;
+    uint8_t buffer[WIRE_NAME_MAX];
+    prefetch(key_at(machine, soon)->label.bytes);
+    return tree_window(name_of(machine, label, buffer), label->length, from);
+}
+
+bool restore_admit_key(struct machine *m, uint32_t slot) {
+    const struct key *key = key_at(m, slot);
+    if (!key_is_valid(m, key)) return false;
+    key_index(m, slot);
+    m->in.keys_with_lease += key->lease != 0;
+    if (key->label.space == WIRE_SPACE_KEY) {
+        unsorted_names(m)[m->in.names++] = (struct tree_entry){window_of(m, slot, 0, slot), slot};
+        return true;
+    }
+    key_sort(m, slot);
+    decision_count_new(m, slot);
+    m->in.forgotten += key->forgotten_s != 0;
+    if (key->forgotten_s != 0 && key->lease_prev == 0) m->forgotten = slot;
+    return true;
+}
+
+bool restore_sort_names(struct machine *m) {
+    struct tree_builder *builder = &m->in.tree;
+    if (builder->tree == NULL) tree_build_begin(builder, &m->names, unsorted_names(m), m->in.names);
+    return tree_build_step(builder, window_of, m, SORT_STEP_ENTRIES);
+}
+
+bool restore_check_keys_of_lease(struct machine *m, uint32_t slot) {
     const struct lease *lease = lease_at(m, slot);
     uint32_t count = 0, prev = 0;
     for (uint32_t at = lease->keys; at != 0; at = key_at(m, at)->lease_next) {
-        if (!restore_is_live(m, TABLE_KEY, at) || count++ == lease->key_count) return UINT32_MAX;
+        if (!restore_is_live(m, TABLE_KEY, at) || count++ == lease->key_count) return false;
         const struct key *key = key_at(m, at);
-        if (key->lease != slot || key->lease_prev != prev) return UINT32_MAX;
+        if (key->lease != slot || key->lease_prev != prev) return false;
         prev = at;
     }
-    return count == lease->key_count ? count : UINT32_MAX;
-}
-
-bool restore_check_leases_of_keys(const struct machine *m) {
-    const struct pool *keys = &m->pools[TABLE_KEY], *leases = &m->pools[TABLE_LEASE];
-    uint64_t by_key = 0, by_lease = 0;
-    for (uint32_t slot = 1; slot <= keys->high; slot++)
-        by_key += keys->live[slot] && key_at(m, slot)->lease != 0;
-    for (uint32_t slot = 1; slot <= leases->high; slot++) {
-        if (!leases->live[slot]) continue;
-        uint32_t bound = count_keys_of_lease(m, slot);
-        if (bound == UINT32_MAX) return false;
-        by_lease += bound;
-    }
-    return by_key == by_lease;
+    m->in.keys_of_leases += count;
+    return count == lease->key_count;
 }
 
 static bool cached_reply_is_valid(struct machine *m, const struct cached_reply *cached) {
@@ -87,10 +117,8 @@ static bool cached_reply_is_valid(struct machine *m, const struct cached_reply *
            key_at(m, cached->value)->created == cached->token;
 }
 
-bool restore_check_replies(struct machine *m) {
-    const struct pool *sessions = &m->pools[TABLE_SESSION];
-    for (uint32_t slot = 1; slot <= sessions->high; slot++)
-        for (uint32_t i = 0; i < WIRE_SESSION_WINDOW && sessions->live[slot]; i++)
-            if (!cached_reply_is_valid(m, &session_at(m, slot)->replies[i])) return false;
+bool restore_check_replies(struct machine *m, uint32_t slot) {
+    for (uint32_t i = 0; i < WIRE_SESSION_WINDOW; i++)
+        if (!cached_reply_is_valid(m, &session_at(m, slot)->replies[i])) return false;
     return true;
 }

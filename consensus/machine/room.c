@@ -16,14 +16,9 @@ static void raise_to(struct machine_limits *room, const struct machine_limits *l
     room->pieces = greater(room->pieces, limits->pieces);
 }
 
-void machine_room_for_stream(const void *stream, uint32_t length, struct machine_limits *room) {
-    struct {
-        struct snapshot_mark mark;
-        struct snapshot_stream_header header;
-    } begin;
-    if (length < sizeof begin) return;
-    memcpy(&begin, stream, sizeof begin);
-    if (begin.mark.what == SNAPSHOT_HEAD) raise_to(room, &begin.header.head.agreed);
+bool machine_room_for_restore(const struct machine *m, struct machine_limits *room) {
+    raise_to(room, &m->in.header.head.agreed);
+    return !machine_limits_fit(m, &m->in.header.head.agreed);
 }
 
 void machine_room_for_entry(uint8_t type, const void *data, uint32_t length,

@@ -34,7 +34,7 @@ void session_index(struct machine *m, uint32_t slot) {
     m->session_last[slot] = session->last_index;
 }
 
-static struct session *session_touch(struct machine *m, uint32_t slot) {
+static inline struct session *session_touch(struct machine *m, uint32_t slot) {
     struct session *session = pool_edit(&m->pools[TABLE_SESSION], slot);
     session->last_index = m->session_last[slot] = m->number;
     session->last_ns = m->head.time_ns;

@@ -4,58 +4,107 @@
 #include "machine/hash.h"
 #include "machine/machine_internal.h"
 
-// One read looks at this many slots for each byte of its capacity. An empty slot takes about as
-// long as copying a few bytes. So a read of 16 KiB takes far less than 100 us, even if most slots
-// are empty.
-#define SLOTS_PER_BYTE 1u
+// One read looks at one slot, or group of slots, for this many bytes of its capacity. So a read of
+// 16 KiB takes far less than 100 us, even if it finds nothing.
+#define BYTES_PER_SLOT 8u
 
 // A snapshot contains this much of the journal's newest events, so that clients can continue their
 // watches after a node has restarted. It is not more, because each snapshot writes it to disk.
 // Clients that are further behind continue at a node that did not restart.
 #define JOURNAL_BYTES (256u << 10)
 
-void machine_snapshot_begin(struct machine *m) {
+const struct session snapshot_zeros;
+
+static uint32_t format_of(uint32_t level) {
+    if (level >= MACHINE_LEVEL_DELTAS) return SNAPSHOT_PACKED;
+    return level > 0 ? SNAPSHOT_FORMAT_1 : SNAPSHOT_FORMAT_0;
+}
+
+struct machine_part machine_snapshot_begin(struct machine *m, const struct machine_merging *rules) {
     struct snapshot_out *out = &m->out;
     assert(!out->active);
     *out = (struct snapshot_out){.active = true};
-    out->header.format = m->cluster.level > 0 ? SNAPSHOT_FORMAT : SNAPSHOT_FORMAT_0;
+    out->header.format = format_of(m->cluster.level);
     out->cluster = m->cluster;
     out->header.tables = TABLES;
     out->header.head = m->head;
-    for (uint32_t t = 0; t < TABLES; t++) {
-        out->header.counts[t] = m->pools[t].used;
-        pool_scan_begin(&m->pools[t]);
+    for (uint32_t t = 0; t < TABLES; t++) out->header.counts[t] = m->pools[t].used;
+    if (m->journal != NULL) {
+        out->events_first = journal_newest(m->journal, JOURNAL_BYTES, &out->events_from);
+        out->events_end = m->journal->last;
+        out->events_next = m->journal->next;
     }
-    if (m->journal == NULL) return;
-    out->events_first = journal_newest(m->journal, JOURNAL_BYTES, &out->events_from);
-    out->events_end = m->journal->last;
-    out->events_next = m->journal->next;
+    return snapshot_plan(m, rules);
 }
 
-// Writes one unit to `at`, and adds it to the hash of the stream.
-static uint32_t write_unit(struct snapshot_out *out, uint8_t *at, uint32_t what, uint32_t slot,
-                           const void *bytes, uint32_t length) {
+// Writes the mark in front of a unit's content, and adds the unit to the hash of the stream.
+static uint32_t finish_unit(struct snapshot_out *out, uint8_t *at, uint32_t what, uint32_t slot,
+                            uint32_t length) {
     struct snapshot_mark mark = {.what = what, .slot = slot};
     memcpy(at, &mark, sizeof mark);
-    if (length > 0) memcpy(at + sizeof mark, bytes, length);
     out->sum = hash_bytes(out->sum, at, sizeof mark + length);
     return (uint32_t)sizeof mark + length;
+}
+
+static uint32_t write_unit(struct snapshot_out *out, uint8_t *at, uint32_t what, uint32_t slot,
+                           const void *bytes, uint32_t length) {
+    if (length > 0) memcpy(at + sizeof(struct snapshot_mark), bytes, length);
+    return finish_unit(out, at, what, slot, length);
+}
+
+// Like pool_scan(). A whole snapshot does not mention free slots.
+static struct pool_object next_object(struct snapshot_out *out, struct pool *pool,
+                                      uint32_t *budget) {
+    struct pool_object object;
+    while ((object = pool_scan(pool, budget)).slot != 0) {
+        out->scanned_bytes += pool->item_bytes;
+        if (object.item != NULL || out->link.previous != 0) break;
+    }
+    return object;
+}
+
+// These two write a unit with objects of the current table, and return its length. 0: there is no
+// room, no budget or no object left.
+static uint32_t write_object(struct machine *m, uint8_t *at, uint32_t room, uint32_t *budget) {
+    struct pool *pool = &m->pools[m->out.table];
+    if (room < sizeof(struct snapshot_mark) + pool->item_bytes) return 0;
+    struct pool_object object = next_object(&m->out, pool, budget);
+    if (object.slot == 0) return 0;
+    return write_unit(&m->out, at, m->out.table, object.slot, object.item, pool->item_bytes);
+}
+
+static uint32_t write_block(struct machine *m, uint8_t *at, uint32_t room, uint32_t *budget) {
+    struct pool *pool = &m->pools[m->out.table];
+    struct snapshot_block block = {(uint16_t)m->out.table, (uint16_t)pool->item_bytes};
+    const void *previous = &snapshot_zeros;
+    uint32_t end = sizeof(struct snapshot_mark) + sizeof block;
+    room = room < SNAPSHOT_UNIT_MAX ? room & ~7u : SNAPSHOT_UNIT_MAX;
+    for (; end + SNAPSHOT_RECORD_MAX(block.object_bytes) <= room; block.records++) {
+        struct pool_object object = next_object(&m->out, pool, budget);
+        if (object.slot == 0) break;
+        uint32_t slot = object.slot | (object.item == NULL ? SNAPSHOT_FREED : 0);
+        memcpy(at + end, &slot, sizeof slot);
+        end += sizeof slot;
+        if (object.item == NULL) continue;
+        end += pack_object(at + end, object.item, previous, block.object_bytes);
+        previous = object.item;
+    }
+    if (block.records == 0) return 0;
+    while (end % 8 != 0) at[end++] = 0;
+    memcpy(at + sizeof(struct snapshot_mark), &block, sizeof block);
+    uint32_t length = end - (uint32_t)sizeof(struct snapshot_mark);
+    return finish_unit(&m->out, at, SNAPSHOT_BLOCK, length, length);
 }
 
 // Writes objects of the current table. False: the buffer is full or the budget is used up, and the
 // table has more objects.
 static bool write_table(struct machine *m, uint8_t *buffer, uint32_t capacity, uint32_t *written,
                         uint32_t *budget) {
-    struct snapshot_out *out = &m->out;
-    struct pool *pool = &m->pools[out->table];
-    uint32_t slot;
-    const void *item;
-    while (capacity - *written >= sizeof(struct snapshot_mark) + pool->item_bytes) {
-        item = pool_scan(pool, &slot, budget);
-        if (item == NULL) return pool_scanned(pool);
-        *written += write_unit(out, buffer + *written, out->table, slot, item, pool->item_bytes);
-    }
-    return false;
+    bool packed = m->out.header.format == SNAPSHOT_PACKED;
+    for (uint32_t bytes = 1; bytes > 0; *written += bytes)
+        bytes = (packed ? write_block : write_object)(m, buffer + *written, capacity - *written,
+                                                      budget);
+    return pool_scanned(&m->pools[m->out.table]);
 }
 
 // Writes the journal's events from before the snapshot began. The journal may remove some of them
@@ -88,13 +137,16 @@ uint32_t machine_snapshot_read(struct machine *m, void *buffer, uint32_t capacit
     struct snapshot_out *out = &m->out;
     assert(out->active && capacity >= 4096);
     uint8_t *at = buffer;
-    uint32_t written = 0, budget = capacity * SLOTS_PER_BYTE;
+    uint32_t written = 0, budget = capacity / BYTES_PER_SLOT;
     if (out->ended) return 0;
     if (!out->begun) {
         written = write_unit(out, at, SNAPSHOT_HEAD, 0, &out->header, sizeof out->header);
         if (out->cluster.level > 0)
             written += write_unit(out, at + written, SNAPSHOT_CLUSTER, 0, &out->cluster,
                                   sizeof out->cluster);
+        if (out->header.format == SNAPSHOT_PACKED)
+            written +=
+                write_unit(out, at + written, SNAPSHOT_LINK, 0, &out->link, sizeof out->link);
         out->begun = true;
     }
     while (out->table < TABLES && write_table(m, at, capacity, &written, &budget)) out->table++;
@@ -115,4 +167,8 @@ void machine_snapshot_end(struct machine *m) {
 
 bool machine_snapshot_active(const struct machine *m) {
     return m->out.active;
+}
+
+uint32_t machine_snapshot_progress(const struct machine *m, uint32_t scale) {
+    return (uint32_t)(scale * (m->out.scanned_bytes + 1) / (m->out.selected_bytes + 1));
 }

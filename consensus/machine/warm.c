@@ -26,14 +26,11 @@ struct ahead {
     uint32_t branch;           // of the tree of names; 0: the tree is not searched
 };
 
-static void prefetch(const void *memory) {
-    __builtin_prefetch(memory);
-}
-
-static void prefetch_item(const struct pool *pool, uint32_t slot) {
+// The object, and the bit that says whether it has changed.
+static inline void prefetch_item(const struct pool *pool, uint32_t slot) {
     if (slot == 0) return;
-    prefetch(pool_at(pool, slot));
-    prefetch((const uint8_t *)pool_at(pool, slot) + pool->item_bytes - 1);
+    pool_prefetch(pool, slot);
+    prefetch(&pool->changed[slot / POOL_GROUP]);
 }
 
 // Step 1: the buckets of the indexes.
@@ -64,15 +61,23 @@ static void fetch_records(const struct machine *m, struct ahead *ahead, uint32_t
         if (one->index != NULL) one->slot = index_first(one->index, one->hash).slot;
         prefetch_item(&m->pools[TABLE_LEASE], one->lease);
         prefetch_item(one->pool, one->slot);
+        if (one->request->op != WIRE_OP_LEASE_REVOKE) continue;
+        prefetch(&m->lease_wheel.links[one->lease]);
+        prefetch(&m->pools[TABLE_LEASE].live[one->lease]);
     }
 }
 
 // Step 3: what the records refer to. That is the value of a key, or the first holder of a lock and,
-// for a release, the claims next to it.
+// for a release, the claims next to it. For a revoked lease, it is its neighbours in the wheel.
 static void fetch_linked(const struct machine *m, struct ahead *ahead, uint32_t count) {
     for (uint32_t i = 0; i < count; i++) {
         struct ahead *one = &ahead[i];
         if (one->lease != 0) prefetch_item(&m->pools[TABLE_CLAIM], lease_at(m, one->lease)->claims);
+        if (one->request->op == WIRE_OP_LEASE_REVOKE) {
+            const struct wheel_link *links = m->lease_wheel.links;
+            prefetch(&links[links[one->lease].prev]);
+            prefetch(&links[links[one->lease].next]);
+        }
         if (one->slot == 0) continue;
         if (one->index == &m->keys)
             prefetch_item(&m->pools[TABLE_PIECE], key_at(m, one->slot)->value);
@@ -88,8 +93,8 @@ static void fetch_linked(const struct machine *m, struct ahead *ahead, uint32_t 
         prefetch(&m->pools[TABLE_CLAIM].live[holder]);
         const struct claim *claim = claim_at(m, holder);
         if (claim->lease != 0) prefetch(&lease_at(m, claim->lease)->claims);
-        if (claim->lease_prev != 0) prefetch(&claim_at(m, claim->lease_prev)->lease_next);
-        if (claim->lease_next != 0) prefetch(&claim_at(m, claim->lease_next)->lease_prev);
+        prefetch_item(&m->pools[TABLE_CLAIM], claim->lease_prev);
+        prefetch_item(&m->pools[TABLE_CLAIM], claim->lease_next);
     }
 }
 

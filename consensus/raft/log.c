@@ -35,11 +35,6 @@ void raft_log_reset(struct raft_log *log, uint64_t index, uint64_t term, uint64_
     log->tail = 0;
 }
 
-static struct raft_log_slot *slot_at(const struct raft_log *log, uint64_t index) {
-    assert(index >= log->first && index <= log->last);
-    return &log->slots[index & (log->slot_count - 1)];
-}
-
 // Position of the next entry, if it has `length` bytes.
 static uint64_t next_position(const struct raft_log *log, uint64_t length) {
     uint64_t offset = log->head & (log->byte_count - 1);
@@ -68,7 +63,7 @@ bool raft_log_append(struct raft_log *log, const struct raft_entry *entry) {
     assert(entry->term >= raft_log_last_term(log));
 
     log->last++;
-    struct raft_log_slot *slot = slot_at(log, log->last);
+    struct raft_log_slot *slot = raft_log_slot_at(log, log->last);
     slot->term = entry->term;
     slot->time_ns = entry->time_ns;
     slot->position = position;
@@ -82,35 +77,24 @@ bool raft_log_append(struct raft_log *log, const struct raft_entry *entry) {
 
 void raft_log_truncate(struct raft_log *log, uint64_t from) {
     assert(from >= log->first && from <= log->last);
-    log->head = slot_at(log, from)->position;
+    log->head = raft_log_slot_at(log, from)->position;
     log->last = from - 1;
     if (log->last < log->first) log->tail = log->head;
 }
 
 void raft_log_compact(struct raft_log *log, uint64_t upto) {
     assert(upto >= log->first && upto <= log->last);
-    const struct raft_log_slot *slot = slot_at(log, upto);
+    const struct raft_log_slot *slot = raft_log_slot_at(log, upto);
     log->base_term = slot->term;
     log->base_time_ns = slot->time_ns;
-    log->tail = upto == log->last ? log->head : slot_at(log, upto + 1)->position;
+    log->tail = upto == log->last ? log->head : raft_log_slot_at(log, upto + 1)->position;
     log->first = upto + 1;
-}
-
-struct raft_entry raft_log_entry(const struct raft_log *log, uint64_t index) {
-    const struct raft_log_slot *slot = slot_at(log, index);
-    return (struct raft_entry){
-        .term = slot->term,
-        .time_ns = slot->time_ns,
-        .data = log->bytes + (slot->position & (log->byte_count - 1)),
-        .length = slot->length,
-        .type = slot->type,
-    };
 }
 
 uint64_t raft_log_term(const struct raft_log *log, uint64_t index) {
     if (index + 1 == log->first) return log->base_term;
     if (index < log->first || index > log->last) return 0;
-    return slot_at(log, index)->term;
+    return raft_log_slot_at(log, index)->term;
 }
 
 uint64_t raft_log_last_term(const struct raft_log *log) {
@@ -118,14 +102,14 @@ uint64_t raft_log_last_term(const struct raft_log *log) {
 }
 
 uint64_t raft_log_last_time_ns(const struct raft_log *log) {
-    return log->last < log->first ? log->base_time_ns : slot_at(log, log->last)->time_ns;
+    return log->last < log->first ? log->base_time_ns : raft_log_slot_at(log, log->last)->time_ns;
 }
 
-uint32_t raft_log_percent(const struct raft_log *log, uint64_t after) {
+uint32_t raft_log_share(const struct raft_log *log, uint64_t after, uint32_t scale) {
     if (after >= log->last) return 0;
     uint64_t from = after < log->first ? log->first : after + 1;
-    uint64_t tail = from == log->first ? log->tail : slot_at(log, from)->position;
-    uint64_t by_slots = (log->last + 1 - from) * 100 / log->slot_count;
-    uint64_t by_bytes = (log->head - tail) * 100 / log->byte_count;
+    uint64_t tail = from == log->first ? log->tail : raft_log_slot_at(log, from)->position;
+    uint64_t by_slots = (log->last + 1 - from) * scale >> __builtin_ctz(log->slot_count);
+    uint64_t by_bytes = (log->head - tail) * scale >> __builtin_ctz(log->byte_count);
     return (uint32_t)(by_slots > by_bytes ? by_slots : by_bytes);
 }

@@ -9,6 +9,7 @@
 #ifndef CONCLAVE_RAFT_LOG_H
 #define CONCLAVE_RAFT_LOG_H
 
+#include <assert.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -46,13 +47,28 @@ bool raft_log_append(struct raft_log *log, const struct raft_entry *entry);
 bool raft_log_has_room(const struct raft_log *log, uint32_t entries, uint32_t bytes);
 // After an entry of `length`, would there still be room for so many entries and bytes?
 bool raft_log_leaves(const struct raft_log *log, uint32_t length, uint32_t entries, uint32_t bytes);
-void raft_log_truncate(struct raft_log *log, uint64_t from); // removes [from, last]
-void raft_log_compact(struct raft_log *log, uint64_t upto);  // removes [first, upto]
-struct raft_entry raft_log_entry(const struct raft_log *log, uint64_t index);
+void raft_log_truncate(struct raft_log *log, uint64_t from);        // removes [from, last]
+void raft_log_compact(struct raft_log *log, uint64_t upto);         // removes [first, upto]
 uint64_t raft_log_term(const struct raft_log *log, uint64_t index); // 0: not in memory
 uint64_t raft_log_last_term(const struct raft_log *log);
 uint64_t raft_log_last_time_ns(const struct raft_log *log);
-// Part of the memory that the entries after `after` use.
-uint32_t raft_log_percent(const struct raft_log *log, uint64_t after);
+// Part of the memory that the entries after `after` use, from 0 to `scale`.
+uint32_t raft_log_share(const struct raft_log *log, uint64_t after, uint32_t scale);
+
+static inline struct raft_log_slot *raft_log_slot_at(const struct raft_log *log, uint64_t index) {
+    assert(index >= log->first && index <= log->last);
+    return &log->slots[index & (log->slot_count - 1)];
+}
+
+static inline struct raft_entry raft_log_entry(const struct raft_log *log, uint64_t index) {
+    const struct raft_log_slot *slot = raft_log_slot_at(log, index);
+    return (struct raft_entry){
+        .term = slot->term,
+        .time_ns = slot->time_ns,
+        .data = log->bytes + (slot->position & (log->byte_count - 1)),
+        .length = slot->length,
+        .type = slot->type,
+    };
+}
 
 #endif

@@ -2,7 +2,7 @@
 #include "raft_internal.h"
 
 struct raft_entry raft_entry_at(const struct raft *raft, uint64_t index) {
-    return raft_log_entry(&raft->log, index);
+    return raft_log_entry(raft_log_with(raft, index), index);
 }
 
 struct raft_hard_state raft_hard_state(const struct raft *raft) {
@@ -96,8 +96,15 @@ bool raft_has_room(const struct raft *raft, uint32_t entries, uint32_t bytes) {
                              bytes + raft_noop_bytes(raft));
 }
 
-uint32_t raft_log_used_percent(const struct raft *raft, uint64_t after) {
-    return raft_log_percent(&raft->log, after);
+uint32_t raft_log_usable(const struct raft *raft, uint32_t scale) {
+    uint64_t bytes = raft_noop_bytes(raft) + 2 * RAFT_ENTRY_MAX;
+    uint64_t by_slots = (uint64_t)RAFT_NOOP_RESERVE * scale / raft->log.slot_count;
+    uint64_t by_bytes = bytes * scale / raft->log.byte_count;
+    return scale - (uint32_t)(by_slots > by_bytes ? by_slots : by_bytes);
+}
+
+uint32_t raft_log_used(const struct raft *raft, uint64_t after, uint32_t scale) {
+    return raft_log_share(&raft->log, after, scale);
 }
 
 uint64_t raft_term_at(const struct raft *raft, uint64_t index) {
@@ -138,6 +145,8 @@ const char *raft_counter_name(enum raft_counter counter) {
         [RAFT_COUNT_READS_BY_LEASE] = "reads_by_lease",
         [RAFT_COUNT_PEERS_OUTDATED] = "peers_outdated",
         [RAFT_COUNT_COMMIT_NOTICES] = "commit_notices",
+        [RAFT_COUNT_BACKLOG_ENTRIES] = "backlog_entries",
+        [RAFT_COUNT_BACKLOG_DROPPED] = "backlog_dropped",
     };
     return names[counter];
 }

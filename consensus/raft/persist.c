@@ -40,11 +40,12 @@ void raft_on_durable(struct raft *raft, uint64_t index, uint64_t term, uint64_t 
     raft->disk_progress_ns = raft->now_ns;
 }
 
-void raft_on_compact(struct raft *raft, uint64_t index) {
+void raft_on_compact(struct raft *raft, uint64_t index, const struct raft_keep *keep) {
     // Number 8 in raft.h: the snapshot may only replace entries that are on this node's disk.
     uint64_t limit = raft->commit < raft->durable ? raft->commit : raft->durable;
     if (index > limit) index = limit;
     if (index < raft->log.first) return;
+    raft_keep_backlog(raft, index, keep);
     raft_log_compact(&raft->log, index);
 }
 

@@ -203,7 +203,7 @@ static void handle_event(struct raft *raft, const struct raft_event *event, bool
         raft_on_hard_state_durable(raft, event->hard_state.sequence);
         break;
     case RAFT_EVENT_COMPACT:
-        raft_on_compact(raft, event->snapshot.index);
+        raft_on_compact(raft, event->snapshot.index, &event->snapshot.keep);
         break;
     case RAFT_EVENT_SNAPSHOT_SENT:
         raft_on_snapshot_sent(raft, event->snapshot.peer, event->snapshot.index);

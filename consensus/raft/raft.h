@@ -154,6 +154,11 @@ enum raft_event_type {
     RAFT_EVENT_REPAIR_LOG, // another node's log has the entry that follows this node's damaged log
 };
 
+struct raft_keep {    // for followers that still need compacted entries, see backlog.c
+    uint64_t bytes;   // size of a backlog that begins now. 0: none begins
+    uint64_t offered; // index of the snapshot that the snapshot_peers get
+};
+
 struct raft_event {
     enum raft_event_type type;
     union {
@@ -174,7 +179,8 @@ struct raft_event {
             uint16_t peer;
             uint64_t index; // of the last entry in the snapshot
             uint64_t term;
-            uint64_t time_ns; // only INSTALLED
+            uint64_t time_ns;      // only INSTALLED
+            struct raft_keep keep; // only COMPACT
         } snapshot;
         struct {
             uint16_t peer;
@@ -248,6 +254,10 @@ struct raft_options {
     uint16_t noop_length;
     bool lease_reads; // answer reads without asking a majority (6.4.1): see read.c
     bool memory;      // there is no log on disk: entries count as durable at once
+    // The largest backlog: a power of two, at least log_bytes, and raft_backlog_memory() for it. Not
+    // needed if no RAFT_EVENT_COMPACT asks for a backlog.
+    uint32_t backlog_bytes;
+    void *backlog;
 
     // From the hard state on disk, and from what the store says about the data directory.
     bool recovering; // the node may have lost its vote or entries that it had acknowledged
@@ -261,6 +271,7 @@ struct raft;
 
 // Bytes of memory that raft_create() needs, aligned to 64.
 size_t raft_bytes(const struct raft_options *options);
+size_t raft_backlog_memory(uint32_t backlog_bytes);
 // NULL: an option is out of range. The memory stays the caller's.
 struct raft *raft_create(void *memory, const struct raft_options *options);
 
@@ -300,14 +311,16 @@ uint64_t raft_hard_sequence(const struct raft *raft); // raft_hard_state().seque
 
 // The first entry in memory; raft_last() + 1 if there is none.
 uint64_t raft_first(const struct raft *raft);
+uint64_t raft_oldest(const struct raft *raft); // the same, including the backlog
 uint64_t raft_last(const struct raft *raft);
 uint64_t raft_commit(const struct raft *raft);
 uint64_t raft_durable(const struct raft *raft); // this node's disk has the entries up to here
 struct raft_entry raft_entry_at(const struct raft *raft, uint64_t index); // in memory
 uint64_t raft_term_at(const struct raft *raft, uint64_t index);           // 0: not known
-// The part of the log's memory that the entries after `after` use, 0 to 100. The caller takes a
+// The part of the log's memory that the entries after `after` use, 0 to `scale`. The caller takes a
 // snapshot when the entries after the last snapshot use too much.
-uint32_t raft_log_used_percent(const struct raft *raft, uint64_t after);
+uint32_t raft_log_used(const struct raft *raft, uint64_t after, uint32_t scale);
+uint32_t raft_log_usable(const struct raft *raft, uint32_t scale); // beyond this, proposals fail
 bool raft_has_room(const struct raft *raft, uint32_t entries, uint32_t bytes);
 
 // Leader: would proposals of this total size be accepted? Always false on other nodes.
@@ -328,6 +341,8 @@ uint64_t raft_time(const struct raft *raft, uint64_t now_ns);
 uint64_t raft_local_time(const struct raft *raft, uint64_t time_ns);
 uint64_t raft_context(const struct raft *raft); // leader: the newest, for chunks of snapshots
 
+// Leader: has one of the snapshot_peers answered recently?
+bool raft_snapshot_awaited(const struct raft *raft);
 // Should this node accept a chunk of this snapshot from `peer`?
 bool raft_wants_snapshot(const struct raft *raft, uint16_t peer, uint64_t term,
                          uint64_t last_index);
@@ -358,8 +373,10 @@ enum raft_counter {
     RAFT_COUNT_TRANSFERS,
     RAFT_COUNT_TRANSFERS_FAILED, // the old leader went on
     RAFT_COUNT_READS_BY_LEASE,
-    RAFT_COUNT_PEERS_OUTDATED, // a follower no longer had entries that it had acknowledged
-    RAFT_COUNT_COMMIT_NOTICES, // messages that were sent only to tell a follower of a commit
+    RAFT_COUNT_PEERS_OUTDATED,  // a follower no longer had entries that it had acknowledged
+    RAFT_COUNT_COMMIT_NOTICES,  // messages that were sent only to tell a follower of a commit
+    RAFT_COUNT_BACKLOG_ENTRIES, // kept for a follower after they had left the log
+    RAFT_COUNT_BACKLOG_DROPPED, // of these, because the backlog was full
     RAFT_COUNTERS
 };
 uint64_t raft_counter(const struct raft *raft, enum raft_counter counter);

@@ -88,8 +88,9 @@ struct raft_heartbeat {
 struct raft {
     struct raft_options options;
     struct raft_log log;
-    uint64_t now_ns; // of this step
-    uint64_t random; // state of the generator
+    struct raft_log backlog; // see backlog.c. It counts only if the log continues it
+    uint64_t now_ns;         // of this step
+    uint64_t random;         // state of the generator
 
     // Figure 3.1, persistent state. The caller writes it as part of struct raft_hard_state.
     uint64_t term;
@@ -200,6 +201,13 @@ struct raft_peer *raft_peer_by_id(struct raft *raft, uint16_t id);
 // for more: the caller may leave it at that, because there will be another step at once.
 struct raft_message *raft_send(struct raft *raft, uint16_t peer, uint16_t type);
 
+// backlog.c
+// Call this before the entries up to `upto` leave the log.
+void raft_keep_backlog(struct raft *raft, uint64_t upto, const struct raft_keep *keep);
+static inline const struct raft_log *raft_log_with(const struct raft *raft, uint64_t index) {
+    return index >= raft->log.first ? &raft->log : &raft->backlog;
+}
+
 // role.c
 void raft_become_follower(struct raft *raft, uint64_t term, uint16_t leader);
 void raft_become_leader(struct raft *raft);
@@ -251,7 +259,7 @@ void raft_note_promise(struct raft *raft, struct raft_peer *peer,
 void raft_change_hard_state(struct raft *raft, uint64_t term, uint16_t vote);
 void raft_on_durable(struct raft *raft, uint64_t index, uint64_t term, uint64_t epoch);
 void raft_on_hard_state_durable(struct raft *raft, uint64_t sequence);
-void raft_on_compact(struct raft *raft, uint64_t index);
+void raft_on_compact(struct raft *raft, uint64_t index, const struct raft_keep *keep);
 void raft_on_snapshot_sent(struct raft *raft, uint16_t peer, uint64_t index);
 void raft_on_snapshot_installed(struct raft *raft, uint64_t index, uint64_t term, uint64_t time_ns);
 

@@ -86,7 +86,7 @@ void raft_recv_append_reply(struct raft *raft, const struct raft_message *messag
     case RAFT_PEER_SNAPSHOT:
         // The peer has more entries than expected. If the rest is still in the log, it needs no
         // snapshot.
-        if (peer->match + 1 >= raft->log.first && peer->match > 0) {
+        if (peer->match + 1 >= raft_oldest(raft) && peer->match > 0) {
             peer->state = RAFT_PEER_REPLICATE;
             peer->next = peer->match + 1;
         }

@@ -46,8 +46,9 @@ static bool send_append(struct raft *raft, struct raft_peer *peer, uint32_t limi
     uint32_t room = WIRE_APPEND_ENTRY_BYTES;
     uint32_t count = 0;
     uint64_t index = peer->next;
-    while (count < limit && index <= raft->log.last) {
-        uint32_t length = raft_log_entry(&raft->log, index).length;
+    const struct raft_log *log = raft_log_with(raft, index);
+    while (count < limit && index <= log->last) {
+        uint32_t length = raft_log_entry(log, index).length;
         uint32_t bytes = (uint32_t)sizeof(struct wire_entry) + ((length + 7u) & ~7u);
         if (bytes > room) break;
         room -= bytes;
@@ -58,7 +59,7 @@ static bool send_append(struct raft *raft, struct raft_peer *peer, uint32_t limi
     message->flags = recovered ? WIRE_APPEND_RECOVERED : 0;
     message->append.incarnation = recovered ? peer->incarnation : 0;
     message->append.prev_index = peer->next - 1;
-    message->append.prev_term = raft_log_term(&raft->log, peer->next - 1);
+    message->append.prev_term = raft_log_term(log, peer->next - 1);
     message->append.commit = raft->commit;
     message->append.context = raft->context;
     message->append.count = count;
@@ -90,7 +91,8 @@ static void send_new_entries(struct raft *raft, struct raft_peer *peer) {
 }
 
 static void replicate_to(struct raft *raft, struct raft_peer *peer) {
-    if (peer->state != RAFT_PEER_SNAPSHOT && peer->next < raft->log.first) {
+    if (peer->state != RAFT_PEER_SNAPSHOT && peer->next < raft->log.first &&
+        peer->next < raft_oldest(raft)) {
         peer->state = RAFT_PEER_SNAPSHOT;
         peer->probe_sent = false;
     }

@@ -16,9 +16,9 @@
 // Exit statuses. They are also in --help and docs/configuration.md.
 enum { EXIT_OK = 0, EXIT_START = 1, EXIT_USAGE = 2, EXIT_FAILED = 3 };
 
-// How often the main thread checks the node for failures and news. People do not notice the delay,
-// and 20 wake-ups a second take almost no CPU time.
-#define WATCH_NS (50l * 1000 * 1000)
+// How often the main thread checks the node for failures and news, and provides memory for its
+// tables. 50 wake-ups a second take almost no CPU time.
+#define WATCH_NS (20l * 1000 * 1000)
 
 static const char help[] =
     "conclaved: runs one node of a Conclave cluster (locks and leases, replicated by Raft)\n"
@@ -131,6 +131,7 @@ static int watch_groups(struct groups *groups, struct topology *topology, const 
             return EXIT_OK;
         }
         for (uint32_t i = 0; i < groups->count; i++) {
+            host_provide_memory(groups->hosts[i]);
             log_news(groups->hosts[i]);
             if (log_failure(groups->hosts[i])) return EXIT_FAILED;
         }

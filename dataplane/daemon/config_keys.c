@@ -36,9 +36,8 @@
 #define SEGMENTS_MAX 32u
 // The log must have room for entries that arrive while the snapshot is written.
 #define SNAPSHOT_MAX 90u
-// The tables are allocated at start. These limits prevent a typing error from taking all memory. The
-// largest tables take 2.2 GiB for sessions, 0.5 GiB for leases, 2.7 GiB for locks and 1.3 GiB for
-// claims.
+// Tables take memory as they fill. Full ones of these sizes take 4.5 GiB together, which a snapshot
+// can still hold.
 #define SESSIONS_MAX (1024u * 1024)
 #define LEASES_MAX   (4u * 1024 * 1024)
 #define LOCKS_MAX    (4u * 1024 * 1024)
@@ -121,11 +120,11 @@ static const struct config_key keys[] = {
      .min = 1, .max = SNAPSHOT_MAX},
 
     TABLE("sessions", sessions, "16384", 1, SESSIONS_MAX),
-    TABLE("leases", leases, "65536", 1, LEASES_MAX),
-    TABLE("locks", locks, "65536", 1, LOCKS_MAX),
-    TABLE("claims", claims, "131072", 1, CLAIMS_MAX),
-    TABLE("keys", keys, "65536", 1, KEYS_MAX),
-    TABLE("pieces", pieces, "262144", 1024, PIECES_MAX),
+    TABLE("leases", leases, "1048576", 1, LEASES_MAX),
+    TABLE("locks", locks, "1048576", 1, LOCKS_MAX),
+    TABLE("claims", claims, "2097152", 1, CLAIMS_MAX),
+    TABLE("keys", keys, "1048576", 1, KEYS_MAX),
+    TABLE("pieces", pieces, "4194304", 1024, PIECES_MAX),
     {"limits", "history", CONFIG_KIND_SIZE, false, FIELD(node.history_bytes), .fallback = "4MiB",
      .min = JOURNAL_BYTES_MIN, .max = HISTORY_MAX, .power_of_two = true},
     {"limits", "watches", CONFIG_KIND_NUMBER, false, FIELD(node.watches), .fallback = "16384",

@@ -14,6 +14,10 @@
 // How much of the log in memory may hold entries that a snapshot already covers. At full load, half
 // of it lasts a third of a second. A follower that did not run for that long needs no snapshot.
 #define KEEP_PERCENT 50u
+// During a merge, each part of a snapshot has twice as many unchanged objects as changed ones.
+#define MERGE_PERCENT 200u
+// A state below a quarter of the log's size is small: it is always written and sent whole.
+#define SMALL_STATE_DIVISOR 4u
 
 uint64_t host_clock(void *context) {
     (void)context;
@@ -58,12 +62,15 @@ static bool open_node(struct host *host, char error[256]) {
     options->port = host->port;
     options->disk = host->disk;
     options->keep_percent = KEEP_PERCENT;
+    options->merge_percent = MERGE_PERCENT;
+    options->merge_bytes = options->large_state_bytes = options->log_bytes / SMALL_STATE_DIVISOR;
     options->clock = host_clock;
     if (getrandom(&options->seed, sizeof options->seed, 0) != sizeof options->seed) {
         snprintf(error, 256, "the kernel returned no random numbers: %s", strerror(errno));
         return false;
     }
     host->node = node_open(options, host_clock(NULL), error);
+    if (host->node != NULL) host_provide_memory(host);
     return host->node != NULL;
 }
 
@@ -115,6 +122,10 @@ void host_close(struct host *host) {
     if (host->port != NULL) host->port->ops->close(host->port);
     if (host->disk != NULL) host->disk->ops->close(host->disk);
     free(host);
+}
+
+void host_provide_memory(struct host *host) {
+    node_provide_memory(host->node);
 }
 
 const struct config *host_config(const struct host *host) {

@@ -67,7 +67,7 @@ static uint64_t apply_limit(const struct stage_consensus *stage) {
 }
 
 bool consensus_apply_due(const struct stage_consensus *stage) {
-    return !stage->restoring && apply_limit(stage) > machine_applied(stage->machine);
+    return !consensus_restoring(stage) && apply_limit(stage) > machine_applied(stage->machine);
 }
 
 // Loads what the next entries will touch into the cache, for all of them at once.
@@ -85,7 +85,7 @@ static void prefetch_entries(const struct stage_consensus *stage, uint64_t next,
 }
 
 uint32_t consensus_apply(struct stage_consensus *stage) {
-    if (stage->restoring || stage->failure != NULL) return 0;
+    if (consensus_restoring(stage) || stage->failure != NULL) return 0;
     uint64_t next = machine_applied(stage->machine) + 1;
     uint64_t last = apply_limit(stage);
     uint32_t applied = 0;

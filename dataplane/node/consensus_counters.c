@@ -45,6 +45,10 @@ const char *consensus_counter_name(uint32_t counter) {
         [CONSENSUS_COUNT_MENDS_ASKED] = "mends_asked",
         [CONSENSUS_COUNT_MENDS_ANSWERED] = "mends_answered",
         [CONSENSUS_COUNT_MENDS_REFUSED] = "mends_refused",
+        [CONSENSUS_COUNT_DELTAS] = "snapshot_deltas",
+        [CONSENSUS_COUNT_MERGES] = "snapshot_merges",
+        [CONSENSUS_COUNT_PACED] = "paced",
+        [CONSENSUS_COUNT_LOAD_US] = "load_us",
     };
     return names[counter];
 }

@@ -47,6 +47,10 @@ enum consensus_counter {
     CONSENSUS_COUNT_MENDS_ASKED,       // questions for entries that damage has cut from this log
     CONSENSUS_COUNT_MENDS_ANSWERED,    // other nodes' questions that this node could answer
     CONSENSUS_COUNT_MENDS_REFUSED,     // other nodes' questions about entries that this log lacks
+    CONSENSUS_COUNT_DELTAS,            // snapshots that only added a part to the previous one
+    CONSENSUS_COUNT_MERGES,            // of these, the ones that ended a merge
+    CONSENSUS_COUNT_PACED,             // commands that waited for a snapshot to advance
+    CONSENSUS_COUNT_LOAD_US,           // time to read, check and index the snapshot at the start
     CONSENSUS_COUNTERS
 };
 

@@ -1,5 +1,5 @@
 // Puts a node together: the store, the three stages, and the rings between them. After node_open(),
-// a node takes no more memory.
+// a node allocates nothing.
 #include "node.h"
 
 #include <stdatomic.h>
@@ -94,6 +94,7 @@ static bool open_store(struct node *node, const struct node_options *o, char err
         .segment_count = o->segment_count,
         .log_bytes = o->log_bytes,
         .log_entries = o->log_entries,
+        .loader = stage_consensus_loader(&node->consensus),
     };
     for (uint32_t i = 0; i < o->node_count; i++) store.nodes[i] = o->nodes[i].id;
     void *memory = node_memory_take(&node->memory, store_bytes(&store), error);
@@ -126,7 +127,7 @@ static bool open_port(struct node *node, const struct node_options *o, char erro
     return false;
 }
 
-static bool open_consensus(struct node *node, const struct node_options *options, char error[256]) {
+static bool open_consensus(struct node *node, char error[256]) {
     const struct consensus_links links = {
         .from_port = node->rings[PORT_TO_CONSENSUS],
         .to_port_empty = node->rings[CONSENSUS_TO_PORT_EMPTY],
@@ -140,8 +141,7 @@ static bool open_consensus(struct node *node, const struct node_options *options
         .port_traced = &node->port.traced,
         .counters = &node->counters,
     };
-    return stage_consensus_open(&node->consensus, options, &links, node->wal.store,
-                                &node->recovered, error);
+    return stage_consensus_open(&node->consensus, &links, node->wal.store, &node->recovered, error);
 }
 
 struct node *node_open(const struct node_options *options, uint64_t now_ns, char error[256]) {
@@ -149,8 +149,9 @@ struct node *node_open(const struct node_options *options, uint64_t now_ns, char
     struct node *node = node_memory_take(&memory, sizeof *node, error);
     if (node == NULL) return NULL;
     node->memory = memory;
-    if (open_rings(node, error) && open_store(node, options, error) &&
-        open_port(node, options, error) && open_consensus(node, options, error) &&
+    if (open_rings(node, error) && stage_consensus_create(&node->consensus, options, error) &&
+        open_store(node, options, error) && open_port(node, options, error) &&
+        open_consensus(node, error) &&
         stage_consensus_recover(&node->consensus, node->wal.store, &node->recovered, now_ns,
                                 error)) {
         list_counters(node, options->port);
@@ -158,6 +159,10 @@ struct node *node_open(const struct node_options *options, uint64_t now_ns, char
     }
     node_close(node);
     return NULL;
+}
+
+void node_provide_memory(struct node *node) {
+    stage_consensus_provide_memory(&node->consensus);
 }
 
 void node_rest(struct node *node) {

@@ -69,6 +69,10 @@ bool node_take_stranger(struct node *node, uint64_t *endpoint, uint64_t *cluster
 // thread may call this. It returns at once, and does not report whether the transfer succeeds.
 void node_transfer_leadership(struct node *node, uint16_t to);
 
+// Large tables get their pages as they fill. Call this every few milliseconds on one thread that does
+// not poll. It provides the pages ahead of their use, so that no stage waits for a page fault.
+void node_provide_memory(struct node *node);
+
 const struct counters *node_counters(const struct node *node);
 // What node_open() found on the disk.
 const struct store_recovered *node_recovered(const struct node *node);

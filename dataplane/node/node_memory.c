@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 // Requests read the tables at random places. With huge pages, each such read misses one cache less.
 #define HUGE_PAGE_BYTES (2u << 20)
@@ -19,32 +20,61 @@ static void *allocate_zeroed(size_t bytes, size_t page) {
     return block;
 }
 
+static void *add_block(struct node_memory *memory, void *start, size_t mapped, char error[256]) {
+    assert(memory->count < NODE_MEMORY_BLOCKS);
+    if (start == NULL)
+        snprintf(error, 256,
+                 "not enough memory for this node's tables: lower [limits] or [raft] log_size");
+    else
+        memory->blocks[memory->count++] = (struct node_block){start, mapped};
+    return start;
+}
+
 void *node_memory_take(struct node_memory *memory, size_t bytes, char error[256]) {
     struct node_lender *lender = memory->lender;
     size_t page = lender == NULL && bytes >= HUGE_PAGE_BYTES ? HUGE_PAGE_BYTES : 4096u;
     size_t rounded = (bytes + page - 1) & ~(page - 1);
-    assert(memory->count < NODE_MEMORY_BLOCKS);
     void *block = lender != NULL ? lender->lend(lender, rounded) : allocate_zeroed(rounded, page);
-    if (block == NULL)
-        snprintf(error, 256,
-                 "not enough memory for this node's tables: lower [limits] or [raft] log_size");
-    else
-        memory->blocks[memory->count++] = block;
-    return block;
+    return add_block(memory, block, 0, error);
 }
 
-static void return_block(struct node_lender *lender, void *block) {
-    if (lender == NULL)
-        free(block);
+void *node_memory_reserve(struct node_memory *memory, size_t bytes, bool huge, char error[256]) {
+    if (memory->lender != NULL || bytes < HUGE_PAGE_BYTES)
+        return node_memory_take(memory, bytes, error);
+    bytes = (bytes + HUGE_PAGE_BYTES - 1) / HUGE_PAGE_BYTES * HUGE_PAGE_BYTES;
+    void *block = mmap(NULL, bytes, PROT_READ | PROT_WRITE,
+                       MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    if (block == MAP_FAILED) return add_block(memory, NULL, 0, error);
+    madvise(block, bytes, huge ? MADV_HUGEPAGE : MADV_NOHUGEPAGE);
+    return add_block(memory, block, bytes, error);
+}
+
+void node_memory_provide(void *start, size_t bytes, size_t *provided) {
+    if (bytes <= *provided) return;
+    size_t page = (size_t)sysconf(_SC_PAGESIZE);
+    uint8_t *from = (uint8_t *)start + *provided, *end = (uint8_t *)start + bytes;
+    uint8_t *aligned = from - (uintptr_t)from % page;
+    *provided = bytes;
+    if (madvise(aligned, (size_t)(end - aligned), MADV_POPULATE_WRITE) == 0) return;
+    // Linux before 5.14 does not have that.
+    for (; from < end; from += page - (uintptr_t)from % page)
+        __atomic_fetch_add((volatile uint8_t *)from, 0, __ATOMIC_RELAXED);
+}
+
+static void return_block(struct node_lender *lender, struct node_block block) {
+    if (block.mapped > 0)
+        munmap(block.start, block.mapped);
+    else if (lender == NULL)
+        free(block.start);
     else
-        lender->take_back(lender, block);
+        lender->take_back(lender, block.start);
 }
 
 void node_memory_return(struct node_memory *memory, void *block) {
     uint32_t i = 0;
-    while (memory->blocks[i] != block) i++;
+    while (memory->blocks[i].start != block) i++;
+    return_block(memory->lender, memory->blocks[i]);
     memory->blocks[i] = memory->blocks[--memory->count];
-    return_block(memory->lender, block);
 }
 
 void node_memory_return_all(struct node_memory *memory) {

@@ -7,6 +7,19 @@
 
 // ---------------------------------------------------------------- tables
 
+// A table has pages for this much more than it uses. No table grows that fast between two calls of
+// node_provide_memory().
+#define AHEAD_BYTES       (4u << 20)
+#define BACKLOG_BYTES_MAX (1u << 30)
+
+// Enough for the largest state and its snapshot.
+static uint32_t largest_backlog(const struct node_options *o) {
+    uint32_t bytes = o->log_bytes;
+    while (bytes < 2 * machine_bytes(&o->limits) && bytes != 0 && bytes < BACKLOG_BYTES_MAX)
+        bytes *= 2;
+    return bytes;
+}
+
 static bool open_raft(struct stage_consensus *stage, const struct store_recovered *found,
                       char error[256]) {
     const struct node_options *o = &stage->options;
@@ -20,6 +33,7 @@ static bool open_raft(struct stage_consensus *stage, const struct store_recovere
         .window_entries = o->window_entries,
         .lease_reads = o->lease_reads,
         .memory = o->memory,
+        .backlog_bytes = largest_backlog(o),
         .seed = o->seed,
         .noop = &o->limits,
         .noop_length = sizeof o->limits,
@@ -31,6 +45,9 @@ static bool open_raft(struct stage_consensus *stage, const struct store_recovere
     for (uint32_t i = 0; i < o->node_count; i++) options.nodes[i] = o->nodes[i].id;
     void *memory = node_memory_take(&stage->memory, raft_bytes(&options), error);
     if (memory == NULL) return false;
+    options.backlog = node_memory_reserve(&stage->memory,
+                                          raft_backlog_memory(options.backlog_bytes), false, error);
+    if (options.backlog == NULL) return false;
     stage->raft = raft_create(memory, &options);
     if (stage->raft == NULL)
         snprintf(error, 256,
@@ -39,11 +56,13 @@ static bool open_raft(struct stage_consensus *stage, const struct store_recovere
     return stage->raft != NULL;
 }
 
-static bool open_machine(struct stage_consensus *stage, char error[256]) {
-    const struct node_options *o = &stage->options;
+bool stage_consensus_create(struct stage_consensus *stage, const struct node_options *o,
+                            char error[256]) {
+    stage->options = *o;
+    stage->memory.lender = o->lender;
     struct consensus_watches *watches = &stage->watches;
     uint32_t history_bytes = o->history_bytes != 0 ? o->history_bytes : JOURNAL_BYTES_MIN;
-    void *machine = node_memory_take(&stage->memory, machine_bytes(&o->limits), error);
+    void *machine = node_memory_reserve(&stage->memory, machine_bytes(&o->limits), true, error);
     if (machine == NULL) return false;
     void *history = node_memory_take(&stage->memory, history_bytes, error);
     if (history == NULL) return false;
@@ -68,7 +87,10 @@ static bool open_clients(struct stage_consensus *stage, char error[256]) {
     size_t reads_bytes = READS_MAX * sizeof *reads->waiting;
     proposals->pending_mask = o->log_entries - 1;
     return (proposals->pending = node_memory_take(&stage->memory, pending_bytes, error)) != NULL &&
-           (stage->waiters = node_memory_take(&stage->memory, waiters_bytes, error)) != NULL &&
+           (stage->waiters = node_memory_reserve(&stage->memory, waiters_bytes, true, error)) !=
+               NULL &&
+           (stage->pace.queue =
+                node_memory_take(&stage->memory, PACE_QUEUE_BYTES(o->log_bytes), error)) != NULL &&
            (reads->waiting = node_memory_take(&stage->memory, reads_bytes, error)) != NULL;
 }
 
@@ -79,7 +101,7 @@ static bool open_writer(struct stage_consensus *stage, struct store *store, char
         struct store_request *request = all[i] = &writer->requests[i];
         bool append = i < STAGE_APPENDS;
         bool hard = !append && i < STAGE_APPENDS + STAGE_HARD_STATES;
-        uint32_t bytes = append ? STORE_BATCH_BYTES : hard ? STORE_BLOCK : STORE_SNAPSHOT_BYTES;
+        uint32_t bytes = hard ? STORE_BLOCK : STORE_BATCH_BYTES;
         request->type = append ? STORE_APPEND : hard ? STORE_HARD_STATE : STORE_SNAPSHOT_WRITE;
         request->data = node_memory_take(&stage->memory, bytes, error);
         if (request->data == NULL) return false;
@@ -98,18 +120,25 @@ static bool open_writer(struct stage_consensus *stage, struct store *store, char
 static_assert(STAGE_APPENDS + STAGE_HARD_STATES + STAGE_SNAPSHOTS == STAGE_WAL_REQUESTS,
               "the wal rings hold every request there is");
 
-bool stage_consensus_open(struct stage_consensus *stage, const struct node_options *options,
-                          const struct consensus_links *links, struct store *store,
-                          const struct store_recovered *found, char error[256]) {
-    stage->options = *options;
+bool stage_consensus_open(struct stage_consensus *stage, const struct consensus_links *links,
+                          struct store *store, const struct store_recovered *found,
+                          char error[256]) {
     stage->links = *links;
-    stage->memory.lender = options->lender;
     if (!packet_pool_create(&stage->outbox.packets, OUTBOX_PACKETS)) {
         snprintf(error, 256, "not enough memory for the packets that this node sends");
         return false;
     }
-    return open_machine(stage, error) && open_clients(stage, error) &&
-           open_writer(stage, store, error) && open_raft(stage, found, error);
+    return open_clients(stage, error) && open_writer(stage, store, error) &&
+           open_raft(stage, found, error);
+}
+
+void stage_consensus_provide_memory(struct stage_consensus *stage) {
+    struct machine_region regions[MACHINE_REGIONS + 1];
+    uint32_t claims = machine_regions(stage->machine, AHEAD_BYTES, regions);
+    regions[MACHINE_REGIONS] =
+        (struct machine_region){stage->waiters, claims * sizeof *stage->waiters};
+    for (uint32_t i = 0; i <= MACHINE_REGIONS; i++)
+        node_memory_provide(regions[i].start, regions[i].bytes, &stage->provided[i]);
 }
 
 void stage_consensus_close(struct stage_consensus *stage) {
@@ -119,44 +148,45 @@ void stage_consensus_close(struct stage_consensus *stage) {
 
 // ---------------------------------------------------------------- recovery
 
-static bool load_snapshot(struct stage_consensus *stage, struct store *store,
-                          const struct store_recovered *found, char error[256]) {
-    struct machine *machine = stage->machine;
-    uint8_t *buffer = node_memory_take(&stage->memory, STORE_SNAPSHOT_BYTES, error);
-    if (buffer == NULL) return false;
-    int32_t bytes = 1;
-    bool fits = true;
-    machine_restore_begin(machine);
-    for (uint64_t offset = 0; fits && offset < found->snapshot_bytes; offset += (uint32_t)bytes) {
-        bytes = store_snapshot_load(store, offset, buffer, STORE_SNAPSHOT_BYTES);
-        if (bytes <= 0) break;
-        fits = machine_restore_write(machine, buffer, (uint32_t)bytes);
-    }
-    node_memory_return(&stage->memory, buffer);
-    if (bytes < 0) {
-        snprintf(error, 256,
-                 "cannot read the snapshot on disk: %s. Check the disk, then start this node again",
-                 strerror(-bytes));
-        return false;
-    }
-    fits = fits && bytes > 0 && machine_restore_end(machine) &&
-           machine_applied(machine) == found->snapshot_index;
-    if (!fits)
+static uint64_t read_clock(const struct stage_consensus *stage) {
+    return stage->options.clock != NULL ? stage->options.clock(stage->options.clock_context) : 0;
+}
+
+static void begin_loading(void *context) {
+    struct stage_consensus *stage = context;
+    stage->load_began_ns = read_clock(stage);
+    machine_restore_begin(stage->machine);
+}
+
+static void load_bytes(void *context, const void *bytes, uint32_t length) {
+    struct stage_consensus *stage = context;
+    (void)machine_restore_write(stage->machine, bytes, length); // its end reports a failure
+    stage->load_ns = read_clock(stage) - stage->load_began_ns;
+}
+
+struct store_loader stage_consensus_loader(struct stage_consensus *stage) {
+    return (struct store_loader){begin_loading, load_bytes, stage};
+}
+
+static bool recover_snapshot(struct stage_consensus *stage, const struct store_recovered *found,
+                             char error[256]) {
+    uint64_t began_ns = read_clock(stage);
+    // This drops what has been loaded from a snapshot that turned out to be damaged.
+    if (found->snapshot_index == 0) machine_restore_begin(stage->machine);
+    bool fits = machine_restore_end(stage->machine);
+    if (found->snapshot_index == 0) return true;
+    if (!fits || machine_applied(stage->machine) != found->snapshot_index) {
         snprintf(error, 256,
                  "the snapshot on disk does not fit this node's tables. Set [limits] at least as "
                  "large as on the other nodes");
-    return fits;
-}
-
-static bool recover_snapshot(struct stage_consensus *stage, struct store *store,
-                             const struct store_recovered *found, char error[256]) {
-    if (!load_snapshot(stage, store, found, error)) return false;
+        return false;
+    }
     raft_restore_snapshot(stage->raft, found->snapshot_index, found->snapshot_term,
                           found->snapshot_time_ns);
-    stage->snapshot.newest_index = found->snapshot_index;
-    stage->snapshot.newest_term = found->snapshot_term;
-    stage->snapshot.newest_time_ns = found->snapshot_time_ns;
-    stage->snapshot.newest_bytes = found->snapshot_bytes;
+    stage->snapshots.newest = (struct snapshot_id){found->snapshot_index, found->snapshot_term,
+                                                   found->snapshot_time_ns, found->snapshot_bytes};
+    consensus_count(stage, CONSENSUS_COUNT_LOAD_US,
+                    (stage->load_ns + read_clock(stage) - began_ns) / 1000);
     return true;
 }
 
@@ -203,8 +233,7 @@ bool stage_consensus_recover(struct stage_consensus *stage, struct store *store,
     bool on_disk = !stage->options.memory;
     stage->started_ns = stage->now_ns = now_ns;
     raft_restore_hard_state(stage->raft, found->term, found->vote);
-    if (on_disk && found->snapshot_index > 0 && !recover_snapshot(stage, store, found, error))
-        return false;
+    if (on_disk && !recover_snapshot(stage, found, error)) return false;
     if (on_disk && !recover_log(stage, store, error)) return false;
     raft_start(stage->raft, now_ns);
     consensus_roll_call_begin(stage, found);

@@ -54,6 +54,10 @@ struct node_options {
     // Share of the log that may keep entries that a snapshot already covers. Followers that are a
     // little behind then need no snapshot.
     uint32_t keep_percent;
+    // From this size of the state on, the leader keeps a backlog for followers that are further
+    // behind. A smaller state is sent sooner than their entries. 0: every state counts as small.
+    uint32_t large_state_bytes;
+    uint32_t merge_bytes, merge_percent; // see struct machine_merging
     uint64_t seed;
     // For a cluster that begins with this node: tokens and revisions start here. So they can be
     // higher than those of an earlier cluster whose data is lost. 0: they start at 1.
@@ -71,8 +75,7 @@ struct node_options {
     // clock and polling.
     uint64_t (*clock)(void *context);
     void *clock_context;
-    // NULL: the process allocates the memory, and writes to all of it at once, so that there are no
-    // page faults later.
+    // NULL: the memory comes from the process. See node_provide_memory().
     struct node_lender *lender;
 };
 

@@ -58,7 +58,7 @@ static bool append_due(const struct stage_consensus *stage) {
     uint64_t first, epoch;
     // While a received snapshot replaces the log, no write may begin: it could belong to the old
     // log and end up in the new one.
-    if (stage->writer.free_append_count == 0 || consensus_transfer_closing(stage) ||
+    if (stage->writer.free_append_count == 0 || stage->snapshots.job == JOB_INSTALL ||
         raft_unpersisted(stage->raft, &first, &epoch) == 0)
         return false;
     return !term_start_is_urgent(stage) ||
@@ -149,16 +149,8 @@ static void complete_request(struct stage_consensus *stage, struct store_request
         complete_hard_state(stage, request);
         return;
     case STORE_SNAPSHOT_WRITE:
-        if (request->snapshot.install)
-            consensus_transfer_written(stage, request);
-        else
-            consensus_snapshot_written(stage, request);
-        return;
     case STORE_SNAPSHOT_READ:
-        if (request->snapshot.peer != 0)
-            consensus_transfer_read(stage, request);
-        else
-            consensus_restore_read(stage, request);
+        consensus_snapshot_completed(stage, request);
         return;
     }
 }

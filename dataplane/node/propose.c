@@ -4,8 +4,8 @@
 
 #include "stage_consensus.h"
 
-static void add_proposal(struct stage_consensus *stage, uint64_t endpoint,
-                         const struct wire_request *request) {
+void consensus_add_proposal(struct stage_consensus *stage, uint64_t endpoint,
+                            const struct wire_request *request) {
     struct consensus_proposals *proposals = &stage->proposals;
     struct raft_event *event = consensus_add_event(stage, RAFT_EVENT_PROPOSE);
     event->propose.data = request;
@@ -15,13 +15,15 @@ static void add_proposal(struct stage_consensus *stage, uint64_t endpoint,
 
 void consensus_propose(struct stage_consensus *stage, uint64_t endpoint,
                        const struct wire_request *request) {
-    if (!raft_leader_ready(stage->raft) || stage->restoring || consensus_awaits_birth(stage)) {
+    bool ready = raft_leader_ready(stage->raft) && !consensus_restoring(stage) &&
+                 !consensus_awaits_birth(stage);
+    if (ready && !stage->pace.holding) {
+        if (stage->trace.armed) consensus_trace_request(stage, request, stage->proposals.count);
+        consensus_add_proposal(stage, endpoint, request);
+    } else if (!ready || !consensus_pace_hold(stage, endpoint, request)) {
         consensus_count(stage, CONSENSUS_COUNT_BUSY_LOG, 1);
         consensus_refuse(stage, endpoint, request, WIRE_BUSY);
-        return;
     }
-    if (stage->trace.armed) consensus_trace_request(stage, request, stage->proposals.count);
-    add_proposal(stage, endpoint, request);
 }
 
 struct wire_request *consensus_propose_own(struct stage_consensus *stage, uint16_t op,
@@ -37,7 +39,7 @@ struct wire_request *consensus_propose_own(struct stage_consensus *stage, uint16
     request->head.length = (uint16_t)length;
     request->op = op;
     request->value_length = (uint16_t)bytes;
-    add_proposal(stage, 0, request);
+    consensus_add_proposal(stage, 0, request);
     return request;
 }
 

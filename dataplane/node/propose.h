@@ -32,6 +32,9 @@ struct stage_consensus;
 
 void consensus_propose(struct stage_consensus *stage, uint64_t endpoint,
                        const struct wire_request *request);
+// The same for a command that has waited for its turn (pace.h).
+void consensus_add_proposal(struct stage_consensus *stage, uint64_t endpoint,
+                            const struct wire_request *request);
 // Proposes a command of the leader itself, with a value of `bytes` bytes that the caller writes.
 // NULL: the log is full, or this round already has enough of them.
 struct wire_request *consensus_propose_own(struct stage_consensus *stage, uint16_t op,

@@ -90,7 +90,7 @@ static void answer_read(struct stage_consensus *stage, const struct consensus_re
 
 bool consensus_reads_due(const struct stage_consensus *stage) {
     const struct consensus_reads *reads = &stage->reads;
-    return reads->first != reads->ready && !stage->restoring &&
+    return reads->first != reads->ready && !consensus_restoring(stage) &&
            machine_applied(stage->machine) >= reads->index;
 }
 

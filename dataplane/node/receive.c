@@ -29,7 +29,7 @@ static void decode_append(struct stage_consensus *stage, const struct wire_appen
 
 // Fills in the body of the Raft message. False: this message is not for Raft.
 static bool decode_message(struct stage_consensus *stage, const struct wire_head *head,
-                           uint64_t endpoint, struct raft_message *m) {
+                           struct raft_message *m) {
     switch (head->type) {
     case WIRE_VOTE: {
         const struct wire_vote *in = (const struct wire_vote *)head;
@@ -65,7 +65,7 @@ static bool decode_message(struct stage_consensus *stage, const struct wire_head
         m->snapshot.last_index = in->last_index;
         m->snapshot.last_term = in->last_term;
         m->snapshot.context = in->context;
-        consensus_keep_chunk(stage, head, endpoint, m->peer);
+        consensus_keep_chunk(stage, head, m->peer);
         return true;
     }
     case WIRE_SNAPSHOT_REPLY: {
@@ -73,7 +73,7 @@ static bool decode_message(struct stage_consensus *stage, const struct wire_head
         m->term = in->term;
         m->snapshot.last_index = in->last_index;
         m->snapshot.context = in->context;
-        consensus_keep_chunk(stage, head, endpoint, m->peer);
+        consensus_keep_chunk(stage, head, m->peer);
         return true;
     }
     default:
@@ -94,7 +94,7 @@ static void handle_node_message(struct stage_consensus *stage, const struct wire
     event->message.peer = source;
     event->message.type = head->type;
     event->message.flags = head->flags;
-    if (decode_message(stage, head, endpoint, &event->message)) return;
+    if (decode_message(stage, head, &event->message)) return;
     stage->event_count--;
     consensus_count(stage, CONSENSUS_COUNT_DROP_TYPE, 1);
 }
@@ -106,7 +106,7 @@ static void handle_node_message(struct stage_consensus *stage, const struct wire
 static uint16_t check_level(const struct stage_consensus *stage,
                             const struct wire_request *request) {
     if (machine_level_of(request) <= machine_level(stage->machine)) return WIRE_OK;
-    bool behind = !raft_leader_ready(stage->raft) || stage->restoring ||
+    bool behind = !raft_leader_ready(stage->raft) || consensus_restoring(stage) ||
                   machine_applied(stage->machine) < raft_commit(stage->raft);
     return behind ? WIRE_BUSY : WIRE_BAD_REQUEST;
 }

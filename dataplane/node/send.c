@@ -179,7 +179,7 @@ static void send_raft_message(struct stage_consensus *stage, const struct raft_m
         return;
     }
     default:
-        return; // transfer.c sends snapshots
+        return; // snapshot_send.c sends snapshots
     }
 }
 

@@ -1,214 +1,202 @@
-// Snapshots of this node's own state machine. Each round copies a small slice, while the state
-// machine goes on applying entries. The second part restores the state machine from a snapshot on
-// disk.
+// Decides when a snapshot is taken or sent, and which entries leave the log. See snapshot.h.
 #include <stdatomic.h>
-#include <string.h>
 
 #include "stage_consensus.h"
 
-// Try again this long after a snapshot has failed.
-#define RETRY_NS (1000ull * 1000 * 1000)
+// Entries that leave the log in one round. They may have to be copied to the backlog.
+#define COMPACT_ENTRIES_MAX 2048u
+
+// ---------------------------------------------------------------- taking and sending
 
 // How much of the log is taken by entries that no snapshot covers: on disk or in memory, whichever
 // is fuller.
 static uint32_t log_used_percent(const struct stage_consensus *stage) {
     uint32_t wal = atomic_load_explicit(stage->links.wal_used_percent, memory_order_relaxed);
-    uint32_t log = raft_log_used_percent(stage->raft, stage->snapshot.newest_index);
+    uint32_t log = raft_log_used(stage->raft, stage->snapshots.newest.index, 100);
     return wal > log ? wal : log;
 }
 
 bool consensus_log_fills(const struct stage_consensus *stage) {
-    return log_used_percent(stage) >= stage->options.snapshot_percent;
-}
-
-bool consensus_snapshot_wanted(const struct stage_consensus *stage) {
-    uint32_t used = log_used_percent(stage), limit = stage->options.snapshot_percent;
-    // If the newest snapshot can't be read, a node that needs it waits for another one. So take
-    // one, even if almost nothing has changed since.
-    bool again = stage->snapshot.unreadable;
-    if ((used < limit && !again) || stage->snapshot.state != SNAPSHOT_IDLE || stage->restoring ||
-        stage->receiver.peer != 0 ||
-        (machine_applied(stage->machine) <= stage->snapshot.newest_index && !again))
-        return false;
-    // A snapshot that is being sent comes first, as long as this node's own log still has room.
-    return again || stage->sender.peer == 0 || used >= limit + (100 - limit) / 2;
-}
-
-bool consensus_snapshot_due(const struct stage_consensus *stage) {
-    return stage->now_ns >= stage->snapshot.retry_ns && consensus_snapshot_wanted(stage);
-}
-
-static void begin_snapshot(struct stage_consensus *stage) {
-    struct consensus_snapshot *s = &stage->snapshot;
-    s->state = SNAPSHOT_WRITING;
-    s->index = machine_applied(stage->machine);
-    s->term = raft_term_at(stage->raft, s->index);
-    s->time_ns = machine_time(stage->machine);
-    s->offset = 0;
-    s->spill_bytes = 0;
-    s->failed = false;
-    machine_snapshot_begin(stage->machine);
-}
-
-static void push_filled(struct stage_consensus *stage, bool final) {
-    struct consensus_snapshot *s = &stage->snapshot;
-    struct store_request *request = s->filling;
-    s->filling = NULL;
-    request->type = STORE_SNAPSHOT_WRITE;
-    request->snapshot.index = s->index;
-    request->snapshot.term = s->term;
-    request->snapshot.time_ns = s->time_ns;
-    request->snapshot.offset = s->offset;
-    request->snapshot.final = final;
-    s->offset += request->bytes;
-    s->in_flight++;
-    consensus_submit(stage, request);
-}
-
-// Copies a slice from the state machine, or what is left of the last slice, into a request. A full
-// request is submitted only when there is more data, because the last request must be marked as
-// final.
-static void write_slice(struct stage_consensus *stage) {
-    struct consensus_snapshot *s = &stage->snapshot;
-    if (s->filling == NULL) s->filling = consensus_take_snapshot_request(stage);
-    if (s->filling == NULL) return;
-    if (s->spill_bytes == 0) {
-        s->spill_from = 0;
-        s->spill_bytes = machine_snapshot_read(stage->machine, s->spill, sizeof s->spill);
-        if (s->spill_bytes == 0) {
-            machine_snapshot_end(stage->machine);
-            push_filled(stage, true);
-            s->state = SNAPSHOT_FINISHING;
-            return;
-        }
-    }
-    uint32_t room = STORE_SNAPSHOT_BYTES - s->filling->bytes;
-    if (room == 0) {
-        push_filled(stage, false);
-        return;
-    }
-    uint32_t take = s->spill_bytes < room ? s->spill_bytes : room;
-    memcpy(s->filling->data + s->filling->bytes, s->spill + s->spill_from, take);
-    s->filling->bytes += take;
-    s->spill_from += take;
-    s->spill_bytes -= take;
-}
-
-static void end_failed_snapshot(struct stage_consensus *stage) {
-    struct consensus_snapshot *s = &stage->snapshot;
-    if (s->in_flight > 0) return; // the wal stage still has some of its requests
-    if (machine_snapshot_active(stage->machine)) machine_snapshot_end(stage->machine);
-    consensus_return_snapshot_request(stage, s->filling);
-    s->filling = NULL;
-    s->state = SNAPSHOT_IDLE;
-    s->retry_ns = stage->now_ns + RETRY_NS;
-    consensus_count(stage, CONSENSUS_COUNT_SNAPSHOTS_FAILED, 1);
+    return !stage->options.memory && log_used_percent(stage) >= stage->options.snapshot_percent;
 }
 
 bool consensus_waits_for_commit(const struct stage_consensus *stage) {
-    return machine_applied(stage->machine) <= stage->snapshot.newest_index;
+    return machine_applied(stage->machine) <= stage->snapshots.newest.index;
 }
 
-// Removes old entries from the log. Entries that the snapshot covers can stay for followers that
-// are a little behind: without them, such a follower would need the whole snapshot. They stay while
-// they take at most keep_percent, and while the log has room for new entries. Otherwise the oldest
-// quarter of them goes.
-static void compact_log(struct stage_consensus *stage) {
-    const struct node_options *o = &stage->options;
-    const struct raft *raft = stage->raft;
-    uint64_t newest = stage->snapshot.newest_index, first = raft_first(raft);
-    if (stage->restoring || first > newest) return;
-    uint32_t kept = raft_log_used_percent(raft, 0) - raft_log_used_percent(raft, newest);
-    if (kept <= o->keep_percent && raft_has_room(raft, o->log_entries / 8, o->log_bytes / 8))
-        return;
-    consensus_add_event(stage, RAFT_EVENT_COMPACT)->snapshot.index = first + (newest - first) / 4;
+// Could a follower continue from the newest snapshot?
+static bool newest_is_useful(const struct stage_consensus *stage) {
+    const struct consensus_snapshots *s = &stage->snapshots;
+    return s->newest.index != 0 && !s->unreadable &&
+           s->newest.index + 1 >= raft_oldest(stage->raft);
 }
 
-uint32_t consensus_snapshot_step(struct stage_consensus *stage) {
-    struct consensus_snapshot *s = &stage->snapshot;
-    consensus_restore_continue(stage);
-    compact_log(stage);
-    if (s->failed && s->state != SNAPSHOT_IDLE) {
-        end_failed_snapshot(stage);
-        return 0;
-    }
-    switch (s->state) {
-    case SNAPSHOT_IDLE:
-        // A snapshot contains only entries that are durable in this node's own log (raft.h, duty
-        // 8).
-        if (!consensus_snapshot_due(stage) ||
-            machine_applied(stage->machine) > raft_durable(stage->raft))
-            return 0;
-        begin_snapshot(stage);
-        return 1;
-    case SNAPSHOT_WRITING:
-        write_slice(stage);
-        return 1;
-    case SNAPSHOT_FINISHING:
-        return 0;
-    }
-    return 0;
+static bool take_wanted(const struct stage_consensus *stage) {
+    const struct consensus_snapshots *s = &stage->snapshots;
+    // If the newest snapshot can't be read, a node that needs it waits for another one. So take
+    // one, even if almost nothing has changed since.
+    if (s->unreadable) return true;
+    // Without a log on disk, only followers need snapshots.
+    if (stage->options.memory)
+        return stage->effects.snapshot_peers != 0 && raft_snapshot_awaited(stage->raft) &&
+               !newest_is_useful(stage);
+    uint32_t limit = stage->options.snapshot_percent;
+    // A whole snapshot would end a transfer. It waits as long as this node's own log has room.
+    if (s->sender.peer != 0 && machine_level(stage->machine) < MACHINE_LEVEL_DELTAS)
+        limit += (100 - limit) / 2;
+    return log_used_percent(stage) >= limit && !consensus_waits_for_commit(stage);
 }
 
-void consensus_snapshot_written(struct stage_consensus *stage, struct store_request *request) {
-    struct consensus_snapshot *s = &stage->snapshot;
-    s->in_flight--;
-    if (request->status != 0) s->failed = true;
-    if (request->snapshot.final && request->status == 0) {
-        s->newest_index = s->index;
-        s->newest_term = s->term;
-        s->newest_time_ns = s->time_ns;
-        s->newest_bytes = s->offset;
-        s->unreadable = false;
-        s->state = SNAPSHOT_IDLE;
-        consensus_count(stage, CONSENSUS_COUNT_SNAPSHOTS, 1);
-        consensus_transfer_restart(stage); // a snapshot that is being sent is outdated now
-    }
-    consensus_return_snapshot_request(stage, request);
+// A snapshot contains only entries that are durable in this node's own log (raft.h, duty 8).
+static uint64_t take_due_ns(const struct stage_consensus *stage) {
+    bool due = take_wanted(stage) && machine_applied(stage->machine) <= raft_durable(stage->raft);
+    return due ? stage->snapshots.taker.retry_ns : UINT64_MAX;
 }
 
-// ---------------------------------------------------------------- restoring
+static bool replaces_stream(enum store_part part) {
+    return part == STORE_PART_WHOLE || part == STORE_PART_MERGE_END;
+}
 
-static void read_next_block(struct stage_consensus *stage) {
-    struct store_request *request = consensus_take_snapshot_request(stage);
-    if (request == NULL) return; // the next round tries again
-    request->type = STORE_SNAPSHOT_READ;
-    request->snapshot.offset = stage->restore_offset;
-    request->bytes = STORE_SNAPSHOT_BYTES;
-    stage->restore_reading = true;
+bool snapshot_may_send(const struct stage_consensus *stage) {
+    const struct consensus_snapshots *s = &stage->snapshots;
+    if (!newest_is_useful(stage)) return false;
+    if (s->job == JOB_TAKE) return !replaces_stream(s->taker.part);
+    return s->job == JOB_NONE && (stage->now_ns < s->taker.retry_ns || !take_wanted(stage));
+}
+
+void snapshot_submit(struct stage_consensus *stage, struct store_request *request,
+                     const struct snapshot_id *id, uint64_t offset, bool final) {
+    request->type = STORE_SNAPSHOT_WRITE;
+    request->snapshot.index = id->index;
+    request->snapshot.term = id->term;
+    request->snapshot.time_ns = id->time_ns;
+    request->snapshot.offset = offset;
+    request->snapshot.final = final;
     consensus_submit(stage, request);
 }
 
-void consensus_restore_begin(struct stage_consensus *stage) {
-    stage->restoring = true;
-    stage->restore_offset = 0;
-    if (machine_snapshot_active(stage->machine)) machine_snapshot_end(stage->machine);
-    machine_restore_begin(stage->machine);
-    read_next_block(stage);
+void snapshot_set_newest(struct stage_consensus *stage, const struct store_request *final) {
+    struct consensus_snapshots *s = &stage->snapshots;
+    s->newest = (struct snapshot_id){final->snapshot.index, final->snapshot.term,
+                                     final->snapshot.time_ns, final->snapshot.total};
+    // The leader's objects have other slots than this node's, until it restores them.
+    s->needs_whole = final->snapshot.install;
+    if (final->snapshot.part == STORE_PART_WHOLE) s->unreadable = false;
+    if (replaces_stream(final->snapshot.part)) snapshot_send_end(stage);
 }
 
-void consensus_restore_continue(struct stage_consensus *stage) {
-    if (stage->restoring && !stage->restore_reading && stage->failure == NULL)
-        read_next_block(stage);
+// ---------------------------------------------------------------- the log
+
+// The backlog must last while the snapshot is sent and the state is restored, so it has the size of
+// both. A small state has a backlog only for the entries after a snapshot that a follower needs.
+static struct raft_keep backlog_wanted(const struct stage_consensus *stage) {
+    const struct consensus_snapshots *s = &stage->snapshots;
+    uint64_t bytes = machine_state_bytes(stage->machine) + 1;
+    uint32_t large = stage->options.large_state_bytes;
+    bool small = (large == 0 || bytes < large) && stage->effects.snapshot_peers == 0;
+    const struct snapshot_id *offered = s->sender.peer != 0 ? &s->sender.id : &s->newest;
+    if (s->job == JOB_TAKE && replaces_stream(s->taker.part)) offered = &s->taker.id;
+    return (struct raft_keep){.bytes = small ? 0 : bytes + s->newest.bytes,
+                              .offered = offered->index};
 }
 
-void consensus_restore_read(struct stage_consensus *stage, struct store_request *request) {
-    stage->restore_reading = false;
-    bool good = request->status == 0 &&
-                machine_restore_write(stage->machine, request->data, request->bytes);
-    stage->restore_offset += request->bytes;
-    bool done = stage->restore_offset >= stage->snapshot.newest_bytes;
-    if (good && done) good = machine_restore_end(stage->machine);
-    if (good && done && machine_applied(stage->machine) != stage->snapshot.newest_index)
-        good = false;
-    if (!good)
-        consensus_fail(stage,
-                       "cannot load the snapshot from the leader. It may need larger [limits]: "
-                       "set them at least as large as on the other nodes");
-    consensus_return_snapshot_request(stage, request);
-    if (!good) return;
-    if (done)
-        stage->restoring = false;
+// Removes old entries from the log. Entries that this node needs no more can stay for followers that
+// are a little behind. They stay while they take at most keep_percent, and while the log has room
+// for new entries.
+static void compact_log(struct stage_consensus *stage) {
+    const struct node_options *o = &stage->options;
+    const struct raft *raft = stage->raft;
+    uint32_t used = raft_log_used(raft, 0, 100);
+    bool room = raft_has_room(raft, o->log_entries / 8, o->log_bytes / 8);
+    if ((used <= o->keep_percent && room) || consensus_restoring(stage)) return;
+    uint64_t first = raft_first(raft);
+    uint64_t covered = o->memory ? machine_applied(stage->machine) : stage->snapshots.newest.index;
+    if (first > covered || (used - raft_log_used(raft, covered, 100) <= o->keep_percent && room))
+        return;
+    struct raft_event *event = consensus_add_event(stage, RAFT_EVENT_COMPACT);
+    event->snapshot.index = first + earlier((covered - first) / 4, COMPACT_ENTRIES_MAX);
+    event->snapshot.keep = backlog_wanted(stage);
+}
+
+// ---------------------------------------------------------------- the round
+
+void consensus_snapshot_completed(struct stage_consensus *stage, struct store_request *request) {
+    if (request->snapshot.peer != 0)
+        snapshot_send_read(stage, request);
+    else if (stage->snapshots.job == JOB_TAKE)
+        snapshot_take_written(stage, request);
+    else if (stage->snapshots.job == JOB_RESTORE)
+        snapshot_restore_read(stage, request);
     else
-        read_next_block(stage);
+        snapshot_receive_written(stage, request);
+}
+
+void consensus_keep_chunk(struct stage_consensus *stage, const struct wire_head *head,
+                          uint16_t peer) {
+    struct consensus_snapshots *s = &stage->snapshots;
+    if (s->message_count == PACKET_BURST) {
+        consensus_count(stage, CONSENSUS_COUNT_CHUNKS_REFUSED, 1);
+        return;
+    }
+    s->messages[s->message_count].head = head;
+    s->messages[s->message_count++].peer = peer;
+}
+
+void consensus_snapshot_stepped(struct stage_consensus *stage) {
+    struct consensus_snapshots *s = &stage->snapshots;
+    // Has a received snapshot replaced the log?
+    if (s->needs_whole && s->job == JOB_NONE &&
+        raft_first(stage->raft) > machine_applied(stage->machine) + 1)
+        snapshot_restore_begin(stage);
+    for (uint32_t i = 0; i < s->message_count; i++) {
+        const struct wire_head *head = s->messages[i].head;
+        if (head->type == WIRE_SNAPSHOT)
+            snapshot_receive_chunk(stage, (const struct wire_snapshot *)head, s->messages[i].peer);
+        else
+            snapshot_send_report(stage, (const struct wire_snapshot_reply *)head,
+                                 s->messages[i].peer);
+    }
+    s->message_count = 0;
+}
+
+static uint32_t step_job(struct stage_consensus *stage, uint32_t applied) {
+    switch (stage->snapshots.job) {
+    case JOB_NONE:
+        if (stage->now_ns < take_due_ns(stage)) return 0;
+        snapshot_take_begin(stage);
+        return 1;
+    case JOB_TAKE:
+        return snapshot_take_step(stage, applied);
+    case JOB_RESTORE:
+        return snapshot_restore_step(stage);
+    default:
+        snapshot_receive_step(stage);
+        return 0;
+    }
+}
+
+static uint64_t job_wake_ns(const struct stage_consensus *stage) {
+    switch (stage->snapshots.job) {
+    case JOB_NONE:
+        return take_due_ns(stage);
+    case JOB_TAKE:
+        return snapshot_take_wake_ns(stage);
+    case JOB_RESTORE:
+        return snapshot_restore_wake_ns(stage);
+    default:
+        return snapshot_receive_wake_ns(stage);
+    }
+}
+
+uint32_t consensus_snapshot_step(struct stage_consensus *stage, uint32_t applied) {
+    // The sender comes first: it needs one request, and a job takes all that are free.
+    bool sends = (stage->snapshots.sender.peer | stage->effects.snapshot_peers) != 0;
+    uint32_t work = sends ? snapshot_send_step(stage) : 0;
+    work += step_job(stage, applied);
+    compact_log(stage);
+    return work;
+}
+
+uint64_t consensus_snapshot_wake_ns(const struct stage_consensus *stage) {
+    return earlier(job_wake_ns(stage), snapshot_send_wake_ns(stage));
 }

@@ -1,44 +1,141 @@
-// Snapshots of this node's own state machine, and restoring it from one.
+// Everything that a node does with snapshots.
+//
+//   snapshot.c          which job may run, and which entries leave the log
+//   snapshot_take.c     writes the next part of this node's snapshot
+//   snapshot_send.c     sends the newest snapshot to a follower (thesis 5.3), with chunk_window.c
+//   snapshot_receive.c  receives and installs the leader's
+//   snapshot_restore.c  rebuilds the state machine from it
+//
+// A node has one job at a time, and a new one begins only when there is none. Sending is no job,
+// because it only reads.
 #ifndef CONCLAVE_NODE_SNAPSHOT_H
 #define CONCLAVE_NODE_SNAPSHOT_H
 
+#include "chunk_window.h"
+#include "packet.h"
 #include "store.h"
 
-#define SNAPSHOT_SLICE_BYTES (16u * 1024u) // copied in a round: about 10 us
+enum snapshot_job { //  apply entries   write the log   begin to send
+    JOB_NONE,       //  yes             yes             yes
+    JOB_TAKE,       //  yes             yes             unless the new part replaces others
+    JOB_RECEIVE,    //  yes             yes             no
+    JOB_INSTALL,    //  yes             no              no
+    JOB_RESTORE,    //  no              yes             no
+};
 
-enum consensus_snapshot_state { SNAPSHOT_IDLE, SNAPSHOT_WRITING, SNAPSHOT_FINISHING };
+struct snapshot_id {
+    uint64_t index, term, time_ns; // of its last entry. Index 0: there is none
+    uint64_t bytes;
+};
 
-struct consensus_snapshot {
-    enum consensus_snapshot_state state;
-    uint64_t index, term, time_ns;    // of the last entry in the snapshot that is being written
-    uint64_t offset;                  // in the snapshot, of the request that is being filled
+#define SNAPSHOT_SLICE_BYTES (8u * 1024u) // taken from the state machine at once: about 10 us
+
+struct snapshot_taker {
+    struct snapshot_id id; // bytes: submitted so far
+    enum store_part part;
     struct store_request *filling;    // NULL: no request was free yet
     uint32_t in_flight;               // requests that the wal stage is writing
-    uint32_t spill_from, spill_bytes; // the part of `spill` that is not in a request yet
+    uint32_t slice_from, slice_bytes; // the part of `slice` that is not in a request yet
     bool failed;
     uint64_t retry_ns; // after a failure, the next attempt begins at this time
-    // The newest durable snapshot, taken or received. Index 0: there is none.
-    uint64_t newest_index, newest_term, newest_time_ns, newest_bytes;
-    bool unreadable; // the disk can't read the newest snapshot, so another one is needed
-    uint8_t spill[SNAPSHOT_SLICE_BYTES];
+    uint8_t slice[SNAPSHOT_SLICE_BYTES];
+};
+
+struct snapshot_sender { // to one node at a time
+    uint16_t peer;       // 0: idle
+    uint32_t number;     // its position in options.nodes. It stays when the transfer ends
+    struct snapshot_id id;
+    struct chunk_window window;
+    struct store_request *block; // the stream at block->snapshot.offset
+    bool reading;                // the disk is still reading that block
+    bool stale;                  // the stream has been replaced, so this transfer must end
+};
+
+struct received_block {            // one request's share of the snapshot that is being received
+    struct store_request *request; // NULL: no chunk of it has arrived
+    uint64_t have;                 // bit i: chunk i has arrived
+};
+
+struct snapshot_receiver {
+    uint16_t peer;
+    struct snapshot_id id;
+    uint64_t received; // all bytes before this offset have arrived
+    uint64_t heard_ns;
+    uint64_t context;                // of the newest chunk
+    struct received_block blocks[2]; // the block of the next missing byte, and the one after it
+    uint32_t in_flight;              // blocks that the wal stage is writing
+    bool failed;
+};
+
+struct snapshot_restorer {
+    uint64_t asked, restored; // offsets in the stream
+};
+
+struct consensus_snapshots {
+    enum snapshot_job job;
+    uint32_t message_count;
+    struct snapshot_id newest; // durable: taken or received
+    bool needs_whole;          // the next part can't continue the newest snapshot
+    bool unreadable;           // the disk can't read the newest snapshot, so another one is needed
+    struct snapshot_sender sender;
+    struct snapshot_receiver receiver;
+    struct snapshot_restorer restorer;
+    struct {                          // of this round. They are handled after raft_step()
+        const struct wire_head *head; // WIRE_SNAPSHOT or WIRE_SNAPSHOT_REPLY
+        uint16_t peer;
+    } messages[PACKET_BURST];
+    struct snapshot_taker taker;
 };
 
 struct stage_consensus;
 
-uint32_t consensus_snapshot_step(struct stage_consensus *stage);
-// True: a new snapshot should begin as soon as the last failure is long enough ago.
-bool consensus_snapshot_wanted(const struct stage_consensus *stage);
-bool consensus_snapshot_due(const struct stage_consensus *stage); // it should begin now
+// ---- for the rest of the stage, in the order of a round
+
+void consensus_snapshot_completed(struct stage_consensus *stage, struct store_request *request);
+void consensus_keep_chunk(struct stage_consensus *stage, const struct wire_head *head,
+                          uint16_t peer);
+void consensus_snapshot_stepped(struct stage_consensus *stage); // after raft_step()
+// `applied`: entries in this round. The more there were, the more of a snapshot is written.
+uint32_t consensus_snapshot_step(struct stage_consensus *stage, uint32_t applied);
+uint64_t consensus_snapshot_wake_ns(const struct stage_consensus *stage);
 // True: the log is so full, on disk or in memory, that it needs a snapshot.
 bool consensus_log_fills(const struct stage_consensus *stage);
 // True: all applied entries are in the newest snapshot. Another one would free no room until more
 // entries are committed.
 bool consensus_waits_for_commit(const struct stage_consensus *stage);
-void consensus_snapshot_written(struct stage_consensus *stage, struct store_request *request);
 
-// Restoring: the state machine is rebuilt from the newest snapshot on disk.
-void consensus_restore_begin(struct stage_consensus *stage);
-void consensus_restore_continue(struct stage_consensus *stage);
-void consensus_restore_read(struct stage_consensus *stage, struct store_request *request);
+// ---- for the files above. *_wake_ns() is when *_step() next has something to do
+
+bool snapshot_may_send(const struct stage_consensus *stage);
+// Submits a request with request->bytes of this snapshot.
+void snapshot_submit(struct stage_consensus *stage, struct store_request *request,
+                     const struct snapshot_id *id, uint64_t offset, bool final);
+void snapshot_set_newest(struct stage_consensus *stage, const struct store_request *final);
+
+void snapshot_take_begin(struct stage_consensus *stage);
+uint32_t snapshot_take_step(struct stage_consensus *stage, uint32_t applied);
+uint64_t snapshot_take_wake_ns(const struct stage_consensus *stage);
+void snapshot_take_written(struct stage_consensus *stage, struct store_request *request);
+
+uint32_t snapshot_send_step(struct stage_consensus *stage);
+uint64_t snapshot_send_wake_ns(const struct stage_consensus *stage);
+void snapshot_send_read(struct stage_consensus *stage, struct store_request *request);
+void snapshot_send_report(struct stage_consensus *stage, const struct wire_snapshot_reply *reply,
+                          uint16_t peer);
+void snapshot_send_end(struct stage_consensus *stage);
+
+void snapshot_receive_chunk(struct stage_consensus *stage, const struct wire_snapshot *chunk,
+                            uint16_t peer);
+void snapshot_receive_step(struct stage_consensus *stage);
+uint64_t snapshot_receive_wake_ns(const struct stage_consensus *stage);
+void snapshot_receive_written(struct stage_consensus *stage, struct store_request *request);
+
+void snapshot_restore_begin(struct stage_consensus *stage);
+uint32_t snapshot_restore_step(struct stage_consensus *stage);
+uint64_t snapshot_restore_wake_ns(const struct stage_consensus *stage);
+void snapshot_restore_read(struct stage_consensus *stage, struct store_request *request);
+
+// Sender and receiver end a transfer after this time without progress.
+#define SNAPSHOT_GIVE_UP_NS (5000ull * 1000 * 1000)
 
 #endif

@@ -67,6 +67,7 @@ uint32_t stage_consensus_poll(struct stage_consensus *stage, uint64_t now_ns) {
     uint32_t work = consensus_collect_completions(stage);
     take_transfer_order(stage);
     consensus_upkeep(stage);
+    if (stage->pace.holding || stage->snapshots.job == JOB_TAKE) consensus_pace_release(stage);
     uint32_t received = consensus_receive(stage);
     // Read the clock again after the last message was taken, see raft_step().
     if (received > 0 && stage->options.clock != NULL)
@@ -78,9 +79,8 @@ uint32_t stage_consensus_poll(struct stage_consensus *stage, uint64_t now_ns) {
     consensus_send_raft_messages(stage); // before this node's own write begins (thesis 10.2.1)
     consensus_flush(stage);
     work += consensus_persist(stage);
-    consensus_transfer_messages(stage);
+    consensus_snapshot_stepped(stage);
 
-    if (consensus_restore_due(stage)) consensus_restore_begin(stage);
     uint32_t applied = consensus_apply(stage);
     if (applied > 0) consensus_note_past(stage);
     work += applied;
@@ -88,8 +88,7 @@ uint32_t stage_consensus_poll(struct stage_consensus *stage, uint64_t now_ns) {
     consensus_release_reads(stage);
     work += consensus_answer_reads(stage);
     if (stage->watches.table.count > 0) work += consensus_answer_watches(stage);
-    work += consensus_snapshot_step(stage);
-    work += consensus_transfer_step(stage);
+    work += consensus_snapshot_step(stage, applied);
     if (roll_call_is_due(&stage->roll_call, &stage->effects, stage->now_ns))
         work += consensus_roll_call(stage);
     if (stage->mend.next != NULL) work += consensus_mend(stage);

@@ -6,7 +6,7 @@
 //   propose.c    commands for the log                      persist.c   writes to the disk
 //   apply.c      committed entries                         reads.c     linearizable reads
 //   upkeep.c     what the leader proposes by itself        watch.c     watches
-//   snapshot.c   this node's snapshots                     transfer.c  snapshots to other nodes
+//   snapshot.c   snapshots: taken, sent and received       pace.c      commands that wait for room
 //   roll_call.c  what the disks of all nodes contain       mend.c      repair of a damaged log
 //   seek.c       clients that miss their leader            audit.c     forced releases
 //   trace.c      where requests spend their time           status.c    answers about this node
@@ -28,6 +28,7 @@
 #include "counters.h"
 #include "mend.h"
 #include "node_memory.h"
+#include "pace.h"
 #include "persist.h"
 #include "propose.h"
 #include "reads.h"
@@ -37,7 +38,6 @@
 #include "send.h"
 #include "snapshot.h"
 #include "trace.h"
-#include "transfer.h"
 #include "upkeep.h"
 #include "watch.h"
 
@@ -60,7 +60,6 @@ struct stage_consensus {
     const char *failure;  // why the stage has stopped. NULL: it has not
     uint64_t birth;       // id of the cluster, chosen when it began. 0: not known yet
     bool founder;         // the cluster begins with this node's state, and has not begun yet
-    bool restoring;       // the state machine is being rebuilt from the newest snapshot
     uint32_t limits_mark; // of this node's [limits], see machine_limits_mark()
     uint32_t event_count; // events for the next raft_step()
     _Atomic uint32_t transfer_to; // another thread asks for a leadership transfer. 0: no
@@ -74,16 +73,11 @@ struct stage_consensus {
     struct consensus_outbox outbox;
     struct consensus_upkeep upkeep;
     struct consensus_roll_call roll_call;
-    struct consensus_receiver receiver; // transfer.c
-    struct consensus_sender sender;     // transfer.c
-    uint32_t sender_turn;               // transfer.c: the node that gets a snapshot next
-    bool restore_reading;               // snapshot.c: a block is being read
-    uint64_t restore_offset;            // snapshot.c: of that block
+    struct consensus_pace pace;
     struct consensus_inbox inbox;
     struct consensus_proposals proposals;
-    struct consensus_chunks chunks; // transfer.c
     struct consensus_watches watches;
-    struct consensus_snapshot snapshot;
+    struct consensus_snapshots snapshots;
     struct consensus_seekers seekers;
     struct consensus_audit audit;
     struct consensus_trace trace;
@@ -93,17 +87,23 @@ struct stage_consensus {
     struct raft_event events[RAFT_EVENTS_MAX];
     struct raft_effects effects; // of the last raft_step()
     uint64_t started_ns;
+    uint64_t load_began_ns, load_ns; // open.c: how long the snapshot took at the start
     struct node_memory memory;
+    size_t provided[MACHINE_REGIONS + 1]; // open.c: bytes that have pages, the last for `waiters`
     char failure_text[256];
 };
 
 // ---- for node.c
 
-// Takes all memory that the stage will ever need. False: `error` says what to do. In either case,
-// the caller must close the stage.
-bool stage_consensus_open(struct stage_consensus *stage, const struct node_options *options,
-                          const struct consensus_links *links, struct store *store,
-                          const struct store_recovered *found, char error[256]);
+// Creates the state machine. False, here and below: `error` says what to do. In either case, the
+// caller must close the stage.
+bool stage_consensus_create(struct stage_consensus *stage, const struct node_options *options,
+                            char error[256]);
+struct store_loader stage_consensus_loader(struct stage_consensus *stage); // for store_open()
+// Takes all other memory that the stage will ever need.
+bool stage_consensus_open(struct stage_consensus *stage, const struct consensus_links *links,
+                          struct store *store, const struct store_recovered *found,
+                          char error[256]);
 // Rebuilds log and state from the disk. The stage can then be polled.
 bool stage_consensus_recover(struct stage_consensus *stage, struct store *store,
                              const struct store_recovered *found, uint64_t now_ns, char error[256]);
@@ -116,7 +116,8 @@ uint64_t stage_consensus_wake_ns(const struct stage_consensus *stage);
 
 void stage_consensus_status(const struct stage_consensus *stage, struct wire_status *status);
 void stage_consensus_health(const struct stage_consensus *stage, struct wire_health *health);
-// These two are for other threads.
+// These three are for other threads.
+void stage_consensus_provide_memory(struct stage_consensus *stage);
 bool stage_consensus_next_forced(struct stage_consensus *stage, struct node_forced *forced);
 void stage_consensus_transfer_leadership(struct stage_consensus *stage, uint16_t to);
 
@@ -142,9 +143,9 @@ static inline bool consensus_awaits_birth(const struct stage_consensus *stage) {
     return stage->roll_call.first_start && consensus_may_set_birth(stage);
 }
 
-// True: a received snapshot has replaced the log, so the state machine must be rebuilt from it.
-static inline bool consensus_restore_due(const struct stage_consensus *stage) {
-    return !stage->restoring && raft_first(stage->raft) > machine_applied(stage->machine) + 1;
+// True: the state machine is being rebuilt from a snapshot, and nothing may use it.
+static inline bool consensus_restoring(const struct stage_consensus *stage) {
+    return stage->snapshots.job == JOB_RESTORE;
 }
 
 static inline uint64_t earlier(uint64_t a, uint64_t b) {

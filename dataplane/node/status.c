@@ -18,7 +18,7 @@ void stage_consensus_status(const struct stage_consensus *stage, struct wire_sta
         .applied = machine_applied(stage->machine),
         .durable = raft_durable(raft),
         .first = raft_first(raft),
-        .snapshot = stage->snapshot.newest_index,
+        .snapshot = stage->snapshots.newest.index,
         .uptime_ms = (stage->now_ns - stage->started_ns) / 1000000,
         .sessions = sizes.sessions,
         .leases = sizes.leases,

@@ -159,7 +159,7 @@ static void propose_tick(struct stage_consensus *stage, uint64_t time_ns) {
 // ---------------------------------------------------------------- each round
 
 void consensus_upkeep(struct stage_consensus *stage) {
-    if (!raft_leader_ready(stage->raft) || stage->restoring) return;
+    if (!raft_leader_ready(stage->raft) || consensus_restoring(stage)) return;
     uint64_t time_ns = raft_time(stage->raft, stage->now_ns);
     if (!stage->upkeep.level_is_newest) raise_level(stage);
     if (machine_next_due(stage->machine) <= time_ns) {
@@ -171,7 +171,7 @@ void consensus_upkeep(struct stage_consensus *stage) {
 
 uint64_t consensus_upkeep_wake_ns(const struct stage_consensus *stage) {
     const struct raft *raft = stage->raft;
-    if (!raft_leader_ready(raft) || stage->restoring) return UINT64_MAX;
+    if (!raft_leader_ready(raft) || consensus_restoring(stage)) return UINT64_MAX;
     uint64_t wake_ns = raft_local_time(raft, machine_next_due(stage->machine));
     // A full log takes neither a tick nor a level. An event wakes the stage when there is room
     // again.

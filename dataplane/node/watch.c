@@ -18,7 +18,7 @@ static_assert(MOMENTS_MAX * sizeof(struct wire_moment) <= WIRE_VALUE_MAX,
               "the moments fit in one reply");
 
 void consensus_note_past(struct stage_consensus *stage) {
-    if (stage->restoring) return;
+    if (consensus_restoring(stage)) return;
     watch_past_note(&stage->watches.past, stage->now_ns, machine_applied(stage->machine),
                     machine_number(stage->machine), raft_last(stage->raft));
 }
@@ -51,13 +51,13 @@ void consensus_watch(struct stage_consensus *stage, uint64_t endpoint,
                      const struct wire_request *request) {
     _Alignas(8) uint8_t room[WIRE_COMMAND_MAX];
     request = correct_first_revision(stage, request, room);
-    if (request->revision == 0 && request->ago_ns != 0 && !stage->restoring) {
+    if (request->revision == 0 && request->ago_ns != 0 && !consensus_restoring(stage)) {
         answer_with_moments(stage, endpoint, request);
         return;
     }
     uint64_t wait_ms = request->wait_ms < WAIT_MS_MAX ? request->wait_ms : WAIT_MS_MAX;
     consensus_count(stage, CONSENSUS_COUNT_WATCHES, 1);
-    if (!stage->restoring &&
+    if (!consensus_restoring(stage) &&
         watch_table_ask(&stage->watches.table, endpoint, request, machine_number(stage->machine),
                         stage->now_ns + wait_ms * 1000000u))
         return;
@@ -80,7 +80,7 @@ static void send_watch_answer(struct stage_consensus *stage, const struct watch_
 }
 
 uint32_t consensus_answer_watches(struct stage_consensus *stage) {
-    if (stage->restoring) return 0;
+    if (consensus_restoring(stage)) return 0;
     uint64_t applied = machine_number(stage->machine);
     uint32_t work = watch_table_look(&stage->watches.table, applied, stage->now_ns),
              budget = WATCH_BUDGET;
@@ -92,6 +92,6 @@ uint32_t consensus_answer_watches(struct stage_consensus *stage) {
 }
 
 uint64_t consensus_watches_wake_ns(const struct stage_consensus *stage) {
-    if (stage->restoring) return UINT64_MAX;
+    if (consensus_restoring(stage)) return UINT64_MAX;
     return watch_table_wake_ns(&stage->watches.table, machine_number(stage->machine));
 }

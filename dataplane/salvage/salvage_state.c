@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <time.h>
 
 static void *allocate_zeroed(size_t bytes) {
@@ -84,15 +85,25 @@ static bool open_store(struct salvage_state *state, struct disk *disk, char *err
     memcpy(options.nodes, owner->nodes, sizeof options.nodes);
     state->store_memory = allocate_zeroed(store_bytes(&options));
     state->buffer = allocate_zeroed(2 * (size_t)STORE_SNAPSHOT_BYTES);
-    if (state->store_memory == NULL || state->buffer == NULL) return no_memory(error);
+    state->journal_memory = allocate_zeroed(JOURNAL_BYTES_MIN);
+    if (state->store_memory == NULL || state->journal_memory == NULL || state->buffer == NULL)
+        return no_memory(error);
     return store_open(state->store_memory, &options, &state->store, &state->found, error) == 0;
 }
 
+static void free_machine(struct salvage_state *state) {
+    if (state->machine_bytes > 0) munmap(state->machine_memory, state->machine_bytes);
+    state->machine_bytes = 0;
+}
+
+// Most of the tables usually stay empty, so they get their pages only when they are used.
 static bool make_machine(struct salvage_state *state, const struct machine_limits *room,
                          char *error) {
-    state->machine_memory = allocate_zeroed(machine_bytes(room));
-    state->journal_memory = allocate_zeroed(JOURNAL_BYTES_MIN);
-    if (state->machine_memory == NULL || state->journal_memory == NULL) return no_memory(error);
+    free_machine(state);
+    state->machine_memory = mmap(NULL, machine_bytes(room), PROT_READ | PROT_WRITE,
+                                 MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    if (state->machine_memory == MAP_FAILED) return no_memory(error);
+    state->machine_bytes = machine_bytes(room);
     state->machine = machine_create(state->machine_memory, room);
     journal_create(&state->journal, state->journal_memory, JOURNAL_BYTES_MIN);
     machine_set_journal(state->machine, &state->journal);
@@ -118,9 +129,16 @@ static bool restore_snapshot(struct salvage_state *state, char *error) {
     return false;
 }
 
+// Any part of the snapshot may need higher limits. Then it starts again with a larger machine.
+static bool load_snapshot(struct salvage_state *state, struct machine_limits *room, char *error) {
+    while (make_machine(state, room, error)) {
+        if (restore_snapshot(state, error)) return true;
+        if (!machine_room_for_restore(state->machine, room)) break;
+    }
+    return false;
+}
+
 static bool load_state(struct salvage_state *state, struct reading *reading, char *error) {
-    int32_t bytes = store_snapshot_load(state->store, 0, state->buffer, STORE_SNAPSHOT_BYTES);
-    if (bytes > 0) machine_room_for_stream(state->buffer, (uint32_t)bytes, &reading->room);
     reading->base = reading->last = state->found.snapshot_index;
     state->last_term = state->found.snapshot_term;
     if (store_replay(state->store, count_record, reading) != 0 || reading->gap) {
@@ -129,8 +147,7 @@ static bool load_state(struct salvage_state *state, struct reading *reading, cha
     }
     state->last_index = reading->last;
     if (reading->last == 0) return true;
-    if (!make_machine(state, &reading->room, error) || !restore_snapshot(state, error))
-        return false;
+    if (!load_snapshot(state, &reading->room, error)) return false;
     reading->record = 0;
     int result = store_replay(state->store, apply_record, reading);
     if (result == 0 && machine_applied(state->machine) == reading->last) return true;
@@ -167,7 +184,7 @@ enum salvage_result salvage_load(struct salvage_state *state, struct disk *disk,
 void salvage_unload(struct salvage_state *state) {
     if (state->store != NULL) store_close(state->store);
     free(state->store_memory);
-    free(state->machine_memory);
+    free_machine(state);
     free(state->journal_memory);
     free(state->buffer);
     memset(state, 0, sizeof *state);
@@ -208,7 +225,7 @@ static bool write_state(struct salvage_state *state, uint64_t term, char *error)
                                                  .term = term,
                                                  .time_ns = machine_time(state->machine),
                                                  .install = true}};
-    machine_snapshot_begin(state->machine);
+    machine_snapshot_begin(state->machine, NULL);
     while ((read = machine_snapshot_read(state->machine, state->buffer + have,
                                          2 * STORE_SNAPSHOT_BYTES - have)) > 0) {
         have += read;

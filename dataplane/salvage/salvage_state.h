@@ -17,6 +17,7 @@ struct salvage_state {
     struct journal journal;
     void *store_memory, *machine_memory, *journal_memory;
     uint8_t *buffer;
+    size_t machine_bytes; // 0: there is no machine_memory
 };
 
 // Loads the newest snapshot and all entries after it, whether or not they were committed. Call

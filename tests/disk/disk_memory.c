@@ -294,6 +294,10 @@ uint32_t disk_memory_pending(const struct disk *disk) {
     return memory_of(disk)->pending_count;
 }
 
+uint32_t disk_memory_pending_file(const struct disk *disk, uint32_t which) {
+    return memory_of(disk)->pending[which].file;
+}
+
 static struct operation take(struct disk_memory *m, uint32_t which) {
     assert(which < m->pending_count);
     struct operation o = m->pending[which];

@@ -23,6 +23,7 @@ void disk_memory_swap(struct disk *disk, uint32_t file, struct disk *other, uint
 void disk_memory_set_identity(struct disk *disk, uint64_t identity);
 
 uint32_t disk_memory_pending(const struct disk *disk);
+uint32_t disk_memory_pending_file(const struct disk *disk, uint32_t which);
 // Finishes a pending operation (0: the oldest). The next poll reports it.
 void disk_memory_land(struct disk *disk, uint32_t which);
 // Interrupts a write, as a power failure does: only these bytes reach the file, and nothing is

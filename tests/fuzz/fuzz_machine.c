@@ -340,7 +340,7 @@ static void read_one(void) {
 
 static void begin_snapshot(void) {
     if (machine_snapshot_active(f.first.machine)) return;
-    machine_snapshot_begin(f.first.machine);
+    machine_snapshot_begin(f.first.machine, NULL);
     f.taken_at = f.last;
     f.taken_hash = machine_hash(f.first.machine);
     f.taken_digest = machine_digest(f.first.machine);

@@ -64,7 +64,10 @@ static void print_summary(const struct sim_stats *s, uint64_t lives, double simu
     printf("world      %" PRIu64 " datagrams, %" PRIu64 " on links that were cut; %" PRIu64
            " disk writes, %" PRIu64 " without room, %" PRIu64 " sectors lost in crashes\n",
            s->datagrams, s->cut_off, s->writes, s->no_space, s->sectors_torn);
-    printf("faults  ");
+    printf("counted    by nodes that went down:");
+    for (uint32_t i = 0; i < SIM_COUNTED; i++)
+        printf(" %s %" PRIu64, sim_counted[i], s->counted[i]);
+    printf("\nfaults  ");
     for (uint32_t i = 0; i < SIM_FAULTS; i++)
         printf("%s%10" PRIu64 " %-13s %-29s", i % 2 == 0 ? "\n" : "", s->faults[i],
                sim_fault_kinds[i].name, sim_fault_kinds[i].what);

@@ -118,12 +118,18 @@ void sim_disk_fail_next(struct disk *disk, const char *prefix);
 void sim_disk_crash_keeping(struct disk *disk, uint32_t sectors);
 // Reads the beginning of a file. Returns the number of bytes; 0: no such file.
 uint64_t sim_disk_peek(struct disk *disk, const char *name, void *buffer, uint32_t bytes);
+uint64_t sim_disk_snapshot_index(struct disk *disk); // the highest in any header of a part
 void sim_disk_poke(struct disk *disk, const char *name, uint64_t offset,
                    uint8_t byte); // damages it
 
 // ---------------------------------------------------------------- statistics
+// Counters that show whether the lives have reached the rarer paths of snapshots.
+#define SIM_COUNTED 6u
+extern const char *const sim_counted[SIM_COUNTED];
+
 struct sim_stats {
-    uint64_t faults[SIM_FAULTS]; // how often each one struck
+    uint64_t faults[SIM_FAULTS];   // how often each one struck
+    uint64_t counted[SIM_COUNTED]; // sums of the nodes' counters in sim_counted
     uint64_t datagrams, cut_off, writes, no_space, sectors_torn;
     uint64_t restarts, stops, refused_starts, recoveries, spared, plots, replaced;
     uint64_t beyond, halted; // lives with damage anywhere, and how many of them halted

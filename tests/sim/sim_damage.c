@@ -124,3 +124,16 @@ void sim_disk_poke(struct disk *disk, const char *name, uint64_t offset, uint8_t
     sim_file_write(disk_named(d, name), offset, &byte, 1);
     d->on.faulty = d->on.damaged = true;
 }
+
+uint64_t sim_disk_snapshot_index(struct disk *disk) {
+    struct snapshot_file_header header;
+    uint64_t highest = 0;
+    for (uint32_t i = 0; i < DISK_FILES_MAX; i++) {
+        const struct sim_file *f = &((struct sim_disk *)disk)->on.files[i];
+        for (uint64_t at = 0; is_snapshot(f) && at + STORE_BLOCK <= f->size; at += STORE_BLOCK) {
+            (void)sim_file_read(f, at, &header, sizeof header);
+            if (header.magic == SNAPSHOT_MAGIC && header.index > highest) highest = header.index;
+        }
+    }
+    return highest;
+}

@@ -112,6 +112,9 @@ static bool submit(struct sim_disk *d, const struct operation *wanted) {
     o->due_ns = d->sim->now_ns + SCRATCH_NS;
     if (!is_scratch(disk_file(d, o->file)))
         o->due_ns += d->least_ns + (d->spread_ns ? sim_draw(d->sim, d->spread_ns) : 0);
+    if (d->sim->now_ns < d->sim->slow_snapshots_ns && o->write &&
+        is_snapshot(disk_file(d, o->file)))
+        o->due_ns += sim_draw(d->sim, 300 * SIM_MS);
     d->sim->stats.writes += o->write;
     return true;
 }
@@ -166,7 +169,7 @@ static void tear(struct sim_disk *d, const struct operation *o) {
 
 // A node gives up a snapshot after a failed write. But its header may be on disk anyway.
 static bool dooms(const struct sim_file *f, const struct operation *o) {
-    return !is_snapshot(f) || o->offset == 0;
+    return !is_snapshot(f) || *(const uint32_t *)o->buffer == SNAPSHOT_MAGIC;
 }
 
 static bool may_fail(const struct sim_disk *d, const struct sim_file *f,

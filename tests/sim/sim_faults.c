@@ -173,6 +173,10 @@ void sim_faults_draw(struct sim *sim) {
     // one snapshot after the other.
     sim->snapshot_percent = (sim->small_logs ? 10 : 30) + (uint32_t)sim_draw(sim, 40);
     sim->busy = sim_draw(sim, 12) == 0; // each costs as much as four others
+    if (sim->small_logs && sim->options.seed % 7 < 2) {
+        sim->slow_snapshots_ns = sim->options.faulty_ns;
+        sim->snapshot_percent += 15;
+    }
     sim->memory = sim->node_count > 1 && sim_draw(sim, 5) == 0;
     sim->lease_reads = sim_draw(sim, 3) == 0;
     // A jump would break the clock limits that lease reads rely on.
@@ -192,8 +196,21 @@ bool sim_can_be_lost(const struct sim *sim, const struct sim_machine *machine) {
     return whole > sim->node_count / 2;
 }
 
+const char *const sim_counted[SIM_COUNTED] = {"node.snapshots",       "node.snapshot_deltas",
+                                              "node.snapshot_merges", "node.snapshots_received",
+                                              "node.paced",           "raft.backlog_entries"};
+
+static void add_counters(struct sim *sim, const struct node *node) {
+    struct wire_counter all[256];
+    uint32_t count = counters_read(node_counters(node), 0, all, 256);
+    for (uint32_t i = 0; i < count; i++)
+        for (uint32_t k = 0; k < SIM_COUNTED && all[i].value > 0; k++)
+            if (strcmp(all[i].name, sim_counted[k]) == 0) sim->stats.counted[k] += all[i].value;
+}
+
 static void power_off(struct sim *sim, struct sim_machine *machine) {
     sim_disk_crash(machine->disk);
+    if (machine->node != NULL) add_counters(sim, machine->node);
     if (machine->node != NULL) node_close(machine->node);
     machine->node = NULL;
     machine->ambushed = false;

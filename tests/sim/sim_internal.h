@@ -120,8 +120,9 @@ struct sim {
     bool lease_reads;
     bool busy;       // clients hardly rest, and the log is small: there are always snapshots
     bool small_logs; // many snapshots, and nodes are down so long that they need one
-    uint32_t snapshot_percent; // of the log, or of the WAL, at which a snapshot is taken
-    uint64_t inodes;           // number of files created so far
+    uint64_t slow_snapshots_ns; // until then, snapshots take so long that the log fills meanwhile
+    uint32_t snapshot_percent;  // of the log, or of the WAL, at which a snapshot is taken
+    uint64_t inodes;            // number of files created so far
     struct sim_workload *workload;
     struct sim_reader *reader;
     struct sim_logs *logs;

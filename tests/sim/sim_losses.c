@@ -206,12 +206,10 @@ bool sim_damage_several(struct sim *sim, bool rot) {
 
 // A node no longer has the entries before its newest snapshot.
 static uint64_t newest_snapshot(struct sim *sim) {
-    static const char *const names[] = {"snapshot-a", "snapshot-b"};
     uint64_t newest = 0;
-    for (uint32_t i = 0; i < 2 * sim->node_count; i++) {
-        struct snapshot_file_header header = {0};
-        (void)sim_disk_peek(sim->machines[i / 2].disk, names[i % 2], &header, sizeof header);
-        if (header.magic == SNAPSHOT_MAGIC && header.index > newest) newest = header.index;
+    for (uint32_t i = 0; i < sim->node_count; i++) {
+        uint64_t index = sim_disk_snapshot_index(sim->machines[i].disk);
+        if (index > newest) newest = index;
     }
     return newest;
 }

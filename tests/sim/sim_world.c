@@ -73,6 +73,10 @@ void sim_boot(struct sim *sim, struct sim_machine *machine) {
         .segment_count = 3,
         .snapshot_percent = sim->snapshot_percent,
         .keep_percent = sim->small_logs ? 2 : 50, // decides whether a late node needs a snapshot
+        // Merges that take many parts, merges that take few, and mostly whole snapshots.
+        .merge_bytes = sim->options.seed % 5 == 0 ? 4096 : 0,
+        .merge_percent = sim->options.seed % 5 == 1 ? 10 : 0,
+        .large_state_bytes = sim->options.seed % 3 == 2,
         .seed = sim_draw(sim, UINT32_MAX) + 1,
         .first_number = sim->options.seed % 4 == 0 ? 0 : SIM_FIRST_NUMBER,
         .port = machine->port,

@@ -64,8 +64,8 @@ static void defaults_are_those_documented(void **state) {
     assert_true(o->election_ns == 150000000 && o->heartbeat_ns == 30000000);
     assert_true(o->log_entries == 262144 && o->log_bytes == 16 << 20 && o->window_entries == 1024);
     assert_true(o->segment_bytes == 64 << 20 && o->segment_count == 4 && o->snapshot_percent == 50);
-    assert_true(o->limits.sessions == 16384 && o->limits.leases == 65536 &&
-                o->limits.locks == 65536 && o->limits.claims == 131072);
+    assert_true(o->limits.sessions == 16384 && o->limits.leases == 1048576 &&
+                o->limits.locks == 1048576 && o->limits.claims == 2097152);
     assert_true(o->history_bytes == 4 << 20 && o->watches == 16384);
     assert_true(config.durability == CONFIG_DISK && config.port.type == CONFIG_UDP);
     assert_true(config.port.buffer_bytes == 4 << 20 && config.port.eal[0] == 0);

@@ -198,12 +198,16 @@ struct machine_reply lab_apply(struct lab *lab, const struct ask *ask) {
 }
 
 void lab_raise(struct lab *lab, uint64_t first_number) {
+    lab_raise_to(lab, MACHINE_LEVEL_NEWEST, first_number);
+}
+
+void lab_raise_to(struct lab *lab, uint32_t to, uint64_t first_number) {
     struct wire_level level = {.birth = LAB_BIRTH, .first_number = first_number};
     lab_apply(lab, &(struct ask){.op = WIRE_OP_RAISE_LEVEL,
-                                 .amount = MACHINE_LEVEL_NEWEST,
+                                 .amount = to,
                                  .value = &level,
                                  .value_length = sizeof level});
-    assert_int_equal(machine_level(lab->machine), MACHINE_LEVEL_NEWEST);
+    assert_int_equal(machine_level(lab->machine), to);
 }
 
 struct machine_reply lab_follow(struct lab *lab, const struct lab *leader) {

@@ -104,6 +104,7 @@ void lab_close(struct lab *lab);
 // Raises the feature level to the newest one, as a leader does.
 #define LAB_BIRTH 0xb1127ull
 void lab_raise(struct lab *lab, uint64_t first_number);
+void lab_raise_to(struct lab *lab, uint32_t level, uint64_t first_number);
 
 struct machine_reply lab_noop(struct lab *lab, const struct machine_limits *limits);
 struct machine_reply lab_apply(struct lab *lab, const struct ask *ask);
@@ -188,6 +189,16 @@ struct stream {
 bool stream_pull(struct stream *stream, struct lab *lab);
 struct stream stream_of(struct lab *lab);
 void stream_free(struct stream *stream);
+// The parts of a snapshot that are still needed, as a store keeps them. Between the two calls, the
+// test pulls the next part into `stream`.
+#define PARTS_PADDING 16u
+struct parts {
+    struct stream stream;
+    uint32_t stored, merge_from; // offsets
+    struct machine_part current;
+};
+void parts_begin(struct parts *parts, struct lab *lab, const struct machine_merging *rules);
+void parts_end(struct parts *parts, struct lab *lab, bool stored);
 // Restores in pieces with these sizes, repeated in a cycle. Returns what the machine returns.
 bool lab_restore(struct lab *lab, const struct stream *stream, const uint32_t *pieces,
                  uint32_t piece_count);

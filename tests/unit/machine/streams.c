@@ -22,7 +22,7 @@ bool stream_pull(struct stream *stream, struct lab *lab) {
 
 struct stream stream_of(struct lab *lab) {
     struct stream stream = {0};
-    machine_snapshot_begin(lab->machine);
+    machine_snapshot_begin(lab->machine, NULL);
     assert_true(machine_snapshot_active(lab->machine));
     while (stream_pull(&stream, lab)) assert_true(stream.length < 1u << 30);
     machine_snapshot_end(lab->machine);
@@ -34,6 +34,30 @@ struct stream stream_of(struct lab *lab) {
 void stream_free(struct stream *stream) {
     free(stream->bytes);
     *stream = (struct stream){0};
+}
+
+void parts_begin(struct parts *parts, struct lab *lab, const struct machine_merging *rules) {
+    parts->current = machine_snapshot_begin(lab->machine, rules);
+    if (parts->stored == 0) return;
+    memset(parts->stream.bytes + parts->stored, 0, PARTS_PADDING); // the last pull has left room
+    parts->stream.length += PARTS_PADDING;
+}
+
+void parts_end(struct parts *parts, struct lab *lab, bool stored) {
+    struct stream *stream = &parts->stream;
+    machine_snapshot_end(lab->machine);
+    if (!stored) {
+        stream->length = parts->stored;
+        return;
+    }
+    machine_snapshot_stored(lab->machine);
+    if (parts->current.begins_merge && parts->stored > 0)
+        parts->merge_from = parts->stored + PARTS_PADDING;
+    if (parts->current.ends_merge) {
+        stream->length -= parts->merge_from;
+        memmove(stream->bytes, stream->bytes + parts->merge_from, stream->length);
+    }
+    parts->stored = stream->length;
 }
 
 bool lab_restore(struct lab *lab, const struct stream *stream, const uint32_t *pieces,

@@ -116,7 +116,7 @@ static void what_is_pushed_out_meanwhile_is_missing(void **state) {
         apply_entries(&from, 900, 2, 20);
         uint64_t index = machine_applied(from.lab->machine);
         struct journal_place behind = from.journal.next;
-        machine_snapshot_begin(from.lab->machine);
+        machine_snapshot_begin(from.lab->machine, NULL);
         while (stream_pull(&stream, from.lab)) {
             tick(from.lab);
             apply_entry(&from, each, 20);

@@ -71,7 +71,7 @@ struct life {
     struct proposal stalled[STALLED];
     uint32_t stalled_count;
     struct machine_reply *replies; // to each entry
-    struct stream stream;          // of the snapshot under way
+    struct parts parts;            // of the snapshot
     struct happened *all;
 };
 
@@ -701,22 +701,17 @@ static void catch_up(struct life *l) {
 
 static void snapshot_step(struct life *l) {
     if (!machine_snapshot_active(l->lab->machine)) {
-        if (one_in(l, 150)) machine_snapshot_begin(l->lab->machine);
+        if (one_in(l, 100)) parts_begin(&l->parts, l->lab, &(struct machine_merging){0});
         return;
     }
-    if (stream_pull(&l->stream, l->lab)) {
-        if (one_in(l, 200)) { // given up
-            machine_snapshot_end(l->lab->machine);
-            stream_free(&l->stream);
-        }
-        return;
-    }
-    machine_snapshot_end(l->lab->machine);
+    bool stored = !one_in(l, 30); // otherwise it is given up, before or after its end
+    if (stream_pull(&l->parts.stream, l->lab) && stored) return;
+    parts_end(&l->parts, l->lab, stored);
+    if (!stored) return;
     catch_up(l);
     if (l->third != NULL) lab_close(l->third);
-    l->third = lab_restored(&l->twin->limits, &l->stream);
+    l->third = lab_restored(&l->twin->limits, &l->parts.stream);
     l->all->restores++;
-    stream_free(&l->stream);
 }
 
 // ---------------------------------------------------------------- a life
@@ -800,7 +795,7 @@ static struct life *begin_life(uint64_t seed) {
 
 static void end_life(struct life *l) {
     if (machine_snapshot_active(l->lab->machine)) machine_snapshot_end(l->lab->machine);
-    stream_free(&l->stream);
+    stream_free(&l->parts.stream);
     if (l->third != NULL) lab_close(l->third);
     lab_close(l->twin);
     lab_close(l->lab);

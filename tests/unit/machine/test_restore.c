@@ -107,11 +107,11 @@ static struct lab *original(void) {
     return lab;
 }
 
-// The same at the newest level. A client waits for several names, one of them free, and some
-// decisions are forgotten.
+// The same at the last level whose objects are not packed. A client waits for several names, one of
+// them free, and some decisions are forgotten.
 static struct lab *newer_original(void) {
     struct lab *lab = original();
-    lab_raise(lab, 0);
+    lab_raise_to(lab, MACHINE_LEVEL_DELTAS - 1, 0);
     struct client client = client_open(lab);
     uint64_t lease = grant(lab, &client, 2000);
     struct ask ask = {.op = WIRE_OP_ACQUIRE_ALL,
@@ -259,7 +259,7 @@ static void a_wrong_word_is_refused_or_harmless(void **state) {
     try_wrong_words(original());
 }
 
-static void nor_at_the_newest_level(void **state) {
+static void nor_at_a_higher_level(void **state) {
     try_wrong_words(newer_original());
 }
 
@@ -465,7 +465,7 @@ static void a_wrong_value_shows_when_it_is_read(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_wrong_word_is_refused_or_harmless),
-        cmocka_unit_test(nor_at_the_newest_level),
+        cmocka_unit_test(nor_at_a_higher_level),
         cmocka_unit_test(what_nobody_would_notice_is_refused),
         cmocka_unit_test(a_decision_stays_what_it_is),
         cmocka_unit_test(no_name_is_compared_before_it_is_known_to_be_whole),

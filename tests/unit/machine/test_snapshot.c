@@ -124,7 +124,7 @@ static void taken_while_entries_go_on(void **state) {
     grow(&b, 2000, 1500, 5000);
     struct mark begin = mark_of(b.lab->machine);
     struct stream stream = {0};
-    machine_snapshot_begin(b.lab->machine);
+    machine_snapshot_begin(b.lab->machine, NULL);
     uint32_t reads = 0;
     do {
         assert_true(machine_snapshot_active(b.lab->machine));
@@ -155,7 +155,7 @@ static void taken_while_all_of_it_is_replaced(void **state) {
     grow(&b, 1000, 700, 2500);
     struct mark begin = mark_of(b.lab->machine);
     struct stream stream = {0};
-    machine_snapshot_begin(b.lab->machine);
+    machine_snapshot_begin(b.lab->machine, NULL);
     assert_true(stream_pull(&stream, b.lab));
     for (uint32_t i = 0; i < b.lease_count; i++) revoke(b.lab, &b.clients[i % 12], b.leases[i]);
     assert_sizes(b.lab, 12, 0, 0, 0);
@@ -190,7 +190,7 @@ static void each_change_alone_is_kept_out(void **state) {
         assert_int_equal(due_leases(lab, &due, 1), 1);
         assert_int_equal(due_waits(lab, &wait, 1), 1);
         struct mark begin = mark_of(lab->machine);
-        machine_snapshot_begin(lab->machine);
+        machine_snapshot_begin(lab->machine, NULL);
         if (change == 0) keepalive(lab, &c, lease[1]);
         if (change == 1) revoke(lab, &c, lease[0]);
         if (change == 2) revoke(lab, &c, lease[2]);
@@ -243,7 +243,7 @@ static void the_same_state_may_be_taken_again_and_given_up(void **state) {
     grow(&b, 100, 60, 200);
     for (int round = 0; round < 6; round++) {
         struct stream dropped = {0};
-        machine_snapshot_begin(b.lab->machine);
+        machine_snapshot_begin(b.lab->machine, NULL);
         for (int i = 0; i < round; i++) stream_pull(&dropped, b.lab);
         for (int i = 0; i < 50; i++) stir(&b);
         machine_snapshot_end(b.lab->machine); // given up, before or after its end
@@ -269,7 +269,7 @@ static void taking_one_changes_nothing(void **state) {
     struct busy a = {.lab = lab_open(&limits)};
     grow(&a, 200, 100, 400);
     struct lab *plain = lab_bare(&limits);
-    machine_snapshot_begin(a.lab->machine);
+    machine_snapshot_begin(a.lab->machine, NULL);
     struct stream stream = {0};
     for (int i = 0; i < 300; i++) {
         stir(&a);

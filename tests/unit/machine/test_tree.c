@@ -124,6 +124,22 @@ static void assert_found(const struct name *name) {
     assert_int_equal(span.keys, alike);
 }
 
+static uint64_t window_of(const void *context, uint32_t slot, uint32_t from, uint32_t soon) {
+    return tree_window(names[slot].bytes, names[slot].length, from);
+}
+
+// Replaces the tree with one that is built at once. Later changes must work as before.
+static void rebuild(void) {
+    struct tree_entry entries[ITEMS];
+    struct tree_builder builder;
+    for (uint32_t slot = 1, i = 0; slot <= ITEMS; slot++)
+        if (names[slot].length != 0)
+            entries[i++] = (struct tree_entry){window_of(NULL, slot, 0, 0), slot};
+    memset(memory, 0, tree_bytes(ITEMS));
+    tree_build_begin(&builder, &tree, entries, count);
+    while (tree_build_step(&builder, window_of, NULL, 100)) continue;
+}
+
 static void as_a_sorted_array(void **state) {
     for (uint32_t round = 0; round < 20; round++) {
         uint32_t grows = 1 + draw(99); // percent: so the tree reaches different sizes
@@ -134,6 +150,7 @@ static void as_a_sorted_array(void **state) {
             else if (count > 0)
                 drop(draw(count));
             if (count > 0 && i % 7 == 0) assert_found(&name);
+            if (i % 500 == 0) rebuild();
             if (i % 50 == 0) assert_in_order();
         }
     }
@@ -156,6 +173,7 @@ static void the_deepest_names(void **state) {
         }
     }
     for (uint32_t i = 0; i < 50; i++) assert_in_order();
+    rebuild();
     while (count > 0) {
         drop(draw(count));
         if (count % 10 == 0) assert_in_order();

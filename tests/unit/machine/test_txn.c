@@ -412,7 +412,7 @@ static void an_evicted_session_leaves_nothing(void **state) {
     }
     lab_later(s.lab, MACHINE_SESSION_IDLE_NS);
     client_open(s.lab);
-    machine_snapshot_begin(s.lab->machine); // the snapshot must still contain them
+    machine_snapshot_begin(s.lab->machine, NULL); // the snapshot must still contain them
     client_open(s.lab);
     assert_int_equal(machine_sizes(s.lab->machine).pieces, 0);
     struct stream stream = {0};

@@ -121,7 +121,7 @@ static void count_with(bool memory) {
                (unsigned long long)(t->freed[DONE] - t->freed[COUNTING]));
     }
     assert_true(count.pairs >= PAIRS);
-    assert_true(snapshots > 0);
+    assert_true(memory || snapshots > 0); // in memory, only a late follower needs one
     assert_true(watched > 1000);
     assert_true(memory || rolls > 0);
     for (uint32_t i = 0; i < LOOPBACK_THREADS; i++) {

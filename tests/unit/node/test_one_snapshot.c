@@ -23,7 +23,7 @@ static void make_snapshot(uint64_t index) {
         machine_apply(machine, i, 1, 0, RAFT_ENTRY_COMMAND, &open, sizeof open, &reply);
         assert_int_equal(reply.status, WIRE_OK);
     }
-    machine_snapshot_begin(machine);
+    machine_snapshot_begin(machine, NULL);
     uint32_t got;
     for (stream_bytes = 0;
          (got = machine_snapshot_read(machine, stream + stream_bytes, 16384)) > 0;)

@@ -1,9 +1,10 @@
-// A snapshot is sent between two whole nodes, over links that reorder datagrams. The test checks
-// how long that takes, and how much is sent more than once. Time is simulated.
+// Three whole nodes with a state that is many times as large as their logs, on links that reorder
+// datagrams. How long does a snapshot take, and what do clients notice of it? Time is simulated.
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,6 +13,7 @@
 #include "disk_memory.h"
 #include "node.h"
 #include "port/port.h"
+#include "store_internal.h"
 #include "wire/wire.h"
 
 #define MS       1000000ull
@@ -19,7 +21,8 @@
 #define NODES    3u
 #define FLYING   1024u
 #define CLUSTER  0x7a5fu
-#define SESSIONS 6000u // each needs about 700 bytes in a snapshot
+#define KEYS     6000u // each with a value of 1,000 random bytes
+#define CLIENTS  8u    // each with one request in flight
 
 struct datagram {
     uint64_t from, to;
@@ -35,7 +38,31 @@ static struct {
 static struct datagram *flying;
 static uint64_t due_ns[FLYING]; // when each datagram arrives. 0: this slot is free
 static uint64_t now_ns, random_state;
-static uint32_t lost_per_million, answered;
+static uint32_t lost_per_million;
+static bool in_memory;
+static uint32_t snapshot_rounds; // a write of a snapshot takes so many. 0: none
+
+static struct load {
+    struct client {
+        uint64_t session, sequence;
+        uint64_t sent_ns; // 0: no request is in flight
+    } clients[CLIENTS];
+    uint32_t left, next_key, value_bytes, answered, refused;
+    uint64_t longest_ns;
+} load;
+
+static void take_replies(const void *frame) {
+    const struct wire_reply *reply;
+    for (uint32_t offset = 0; (reply = (const void *)wire_next(frame, &offset)) != NULL;) {
+        struct client *client = load.clients;
+        while (client->session != reply->session) client++;
+        if (client->session == 0) client->session = reply->new_session;
+        if (now_ns - client->sent_ns > load.longest_ns) load.longest_ns = now_ns - client->sent_ns;
+        client->sent_ns = 0;
+        load.answered++;
+        load.refused += reply->status != WIRE_OK;
+    }
+}
 
 static uint64_t draw(uint64_t below) {
     uint64_t z = random_state += 0x9e3779b97f4a7c15ull;
@@ -53,7 +80,7 @@ static void send(uint64_t from, uint64_t to, const void *data, uint16_t length) 
     for (uint32_t i = 0; i < NODES; i++)
         if (to == endpoint(i) && n[i].node == NULL) return;
     if (to == endpoint(NODES)) {
-        answered++;
+        take_replies(data);
         return;
     }
     static uint32_t at;
@@ -105,12 +132,15 @@ static void boot(uint32_t number) {
                                    .log_entries = 1024,
                                    .log_bytes = 1u << 17,
                                    .window_entries = 256,
-                                   .limits = {.sessions = 8192,
+                                   .limits = {.sessions = 64,
                                               .leases = 64,
                                               .locks = 64,
                                               .claims = 64,
-                                              .keys = 64,
-                                              .pieces = 65536},
+                                              .keys = KEYS,
+                                              .pieces = 131072},
+                                   .memory = in_memory,
+                                   .merge_percent = 200,
+                                   .large_state_bytes = 1,
                                    .segment_bytes = 1u << 20,
                                    .segment_count = 4,
                                    .snapshot_percent = 40,
@@ -125,17 +155,57 @@ static void boot(uint32_t number) {
     if (n[number].node == NULL) fail_msg("%s", error);
 }
 
+static struct node *leader(void) {
+    for (uint32_t i = 0; i < NODES; i++)
+        if (n[i].node != NULL && raft_leader_ready(node_raft(n[i].node))) return n[i].node;
+    return NULL;
+}
+
+static void send_request(struct client *client) {
+    _Alignas(8) uint8_t frame[WIRE_FRAME_MAX];
+    struct wire_writer writer;
+    uint32_t bytes = client->session != 0 ? 8 + load.value_bytes : 0;
+    wire_begin(&writer, frame, sizeof frame, CLUSTER, 0, 0);
+    struct wire_request *request =
+        wire_add(&writer, WIRE_REQUEST, 0, (uint32_t)sizeof *request + bytes);
+    request->op = bytes > 0 ? WIRE_OP_PUT : WIRE_OP_SESSION_OPEN;
+    request->session = client->session;
+    request->sequence = ++client->sequence;
+    request->nonce = bytes > 0 ? 0 : now_ns;
+    if (bytes > 0) {
+        char *text = (char *)(request + 1);
+        request->name_length = (uint8_t)sprintf(text, "k/%06u", load.next_key++ % KEYS);
+        request->value_length = (uint16_t)load.value_bytes;
+        for (uint32_t i = 8; i < bytes; i++) text[i] = (char)draw(256);
+    }
+    client->sent_ns = now_ns;
+    send(endpoint(NODES), endpoint(raft_leader(node_raft(leader())) - 1u), frame,
+         (uint16_t)wire_finish(&writer));
+}
+
+static void finish_writes(struct disk *disk) {
+    bool turn = snapshot_rounds == 0 || now_ns / ROUND_NS % snapshot_rounds == 0;
+    for (uint32_t i = disk_memory_pending(disk); i-- > 0;)
+        if (turn || disk_memory_pending_file(disk, i) < STORE_FILE_SNAP) disk_memory_land(disk, i);
+}
+
 static void run(uint64_t ns) {
-    for (uint64_t until = now_ns + ns; now_ns < until; now_ns += ROUND_NS)
+    for (uint64_t until = now_ns + ns; now_ns < until; now_ns += ROUND_NS) {
+        struct client *client = &load.clients[now_ns / ROUND_NS % CLIENTS];
+        if (load.left > 0 && client->sent_ns == 0) {
+            load.left--;
+            send_request(client);
+        }
         for (uint32_t i = 0; i < NODES; i++) {
             struct node *node = n[i].node;
             if (node == NULL) continue;
             node_poll_port(node, now_ns);
             node_poll_consensus(node, now_ns);
             node_poll_wal(node, now_ns);
-            disk_memory_land_all(n[i].disk);
+            finish_writes(n[i].disk);
             if (node_failure(node) != NULL) fail_msg("%s", node_failure(node));
         }
+    }
 }
 
 static int setup(void **state) {
@@ -144,7 +214,8 @@ static int setup(void **state) {
     memset(due_ns, 0, sizeof due_ns);
     now_ns = 1000 * MS;
     random_state = 1;
-    lost_per_million = answered = 0;
+    lost_per_million = snapshot_rounds = in_memory = 0;
+    load = (struct load){0};
     for (uint32_t i = 0; i < NODES; i++) {
         n[i].disk = disk_memory_create();
         n[i].port = (struct port){.ops = &port_ops, .endpoint = endpoint(i)};
@@ -163,25 +234,6 @@ static int teardown(void **state) {
     return 0;
 }
 
-static struct node *leader(void) {
-    for (uint32_t i = 0; i < NODES; i++)
-        if (n[i].node != NULL && raft_leader_ready(node_raft(n[i].node))) return n[i].node;
-    return NULL;
-}
-
-static void open_session(uint32_t number) {
-    _Alignas(8) uint8_t frame[WIRE_FRAME_MAX];
-    struct wire_writer writer;
-    struct wire_status status;
-    node_status(leader(), &status);
-    wire_begin(&writer, frame, sizeof frame, CLUSTER, 0, 0);
-    struct wire_request *open = wire_add(&writer, WIRE_REQUEST, 0, sizeof *open);
-    open->op = WIRE_OP_SESSION_OPEN;
-    open->sequence = 1;
-    open->token = number + 1;
-    send(endpoint(NODES), endpoint(status.node - 1u), frame, (uint16_t)wire_finish(&writer));
-}
-
 static uint64_t counter(const struct node *node, const char *name) {
     struct wire_counter all[256];
     uint32_t count = counters_read(node_counters(node), 0, all, 256);
@@ -191,34 +243,38 @@ static uint64_t counter(const struct node *node, const char *name) {
     return 0;
 }
 
-// Two nodes have a state of about 4 MiB. Then the third one starts, and gets it. Returns how long
-// that takes.
-static uint64_t bring_up(uint32_t loss) {
+// Two nodes get a state of 7 MiB.
+static void fill(void) {
     boot(0);
     boot(1);
-    while (leader() == NULL) run(10 * MS);
-    for (uint32_t i = 0; i < SESSIONS; i++) {
-        open_session(i);
-        if (i % 32 == 31) run(MS);
+    run(600 * MS);
+    for (uint32_t i = 0; i < CLIENTS; i++) {
+        send_request(&load.clients[i]);
+        run(MS);
     }
-    run(300 * MS);
+    load.value_bytes = 1000;
+    for (load.left = KEYS; load.left > 0;) run(10 * MS);
+    run(10 * MS);
+    assert_int_equal(machine_sizes(node_machine(leader())).keys, KEYS);
+    assert_int_equal(load.refused, 0);
+}
+
+// Then the third one starts, and gets it. Returns how long that takes for each 7 MB.
+static uint64_t bring_up(uint32_t loss) {
+    fill();
     const struct node *from = leader();
-    assert_true(raft_first(node_raft(from)) > 1);
-    struct wire_status status;
-    node_status(leader(), &status);
-    assert_int_equal(status.sessions, SESSIONS);
     lost_per_million = loss;
     boot(2);
     uint64_t began_ns = now_ns;
-    while (raft_commit(node_raft(n[2].node)) < status.snapshot) {
+    while (counter(from, "node.snapshots_sent") == 0) {
         run(ROUND_NS);
         assert_true(now_ns < began_ns + 3000 * MS);
     }
-    while (counter(from, "node.snapshots_sent") == 0) run(ROUND_NS);
-    return now_ns - began_ns;
+    uint64_t chunks = counter(from, "node.chunks_sent") - counter(n[2].node, "node.chunks_refused");
+    return (now_ns - began_ns) * (7000000 / 1344) / chunks;
 }
 
-// About 7 MB in 80 ms. Chunks that are sent twice have already arrived.
+// 7 MB take about 80 ms. Chunks that are sent twice have already arrived.
 static void links_that_reorder(void **state) {
     (void)state;
     uint64_t took_ns = bring_up(0);
@@ -237,10 +293,54 @@ static void links_that_lose(void **state) {
     assert_true(took_ns < 250 * MS);
 }
 
+// The clients fill the log many times while the snapshot is on its way. One snapshot must be enough.
+static void a_follower_catches_up_under_load(void **state) {
+    fill();
+    load.value_bytes = 400;
+    load.left = UINT32_MAX;
+    boot(2);
+    run(700 * MS);
+    assert_true(machine_applied(node_machine(n[2].node)) + 100 > raft_commit(node_raft(leader())));
+    assert_int_equal(counter(n[2].node, "node.snapshots_received"), 1);
+    assert_true(counter(leader(), "raft.backlog_entries") > 1024);
+    assert_int_equal(load.refused, 0);
+    load.left = 0;
+    // It continues the leader's snapshot with parts of its own, and can start from them.
+    assert_true(in_memory || counter(n[2].node, "node.snapshot_deltas") > 0);
+    node_close(n[2].node);
+    disk_memory_crash(n[2].disk);
+    boot(2);
+    run(300 * MS);
+    assert_int_equal(machine_digest(node_machine(n[2].node)),
+                     machine_digest(node_machine(leader())));
+}
+
+static void in_memory_only_followers_cause_snapshots(void **state) {
+    in_memory = true;
+    a_follower_catches_up_under_load(state);
+    assert_in_range(counter(n[0].node, "node.snapshots") + counter(n[1].node, "node.snapshots"), 1,
+                    4);
+}
+
+// A snapshot takes 45 ms and more, and the clients would fill the rest of the log in 15 ms.
+static void a_slow_snapshot_slows_clients_down(void **state) {
+    fill();
+    snapshot_rounds = 1500;
+    load.value_bytes = 200;
+    load.left = UINT32_MAX;
+    run(500 * MS);
+    assert_true(counter(leader(), "node.paced") > 0);
+    assert_int_equal(load.refused, 0);
+    assert_true(load.answered > KEYS + 1000 && load.longest_ns < 100 * MS);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(links_that_reorder, setup, teardown),
         cmocka_unit_test_setup_teardown(links_that_lose, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_follower_catches_up_under_load, setup, teardown),
+        cmocka_unit_test_setup_teardown(in_memory_only_followers_cause_snapshots, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_slow_snapshot_slows_clients_down, setup, teardown),
     };
     return cmocka_run_group_tests_name("transfer", tests, NULL, NULL);
 }

@@ -285,7 +285,7 @@ static void test_full_log_refuses_and_goes_on_after_a_snapshot(void **state) {
         assert_true(taken <= s.options.log_entries);
     }
     assert_in_range(taken, s.options.log_entries / 2, s.options.log_entries);
-    assert_true(raft_log_used_percent(s.raft, 0) >= 100 * taken / s.options.log_entries);
+    assert_true(raft_log_used(s.raft, 0, 100) >= 100 * taken / s.options.log_entries);
     assert_false(raft_can_propose(s.raft, 1, 8));
     assert_true(raft_counter(s.raft, RAFT_COUNT_PROPOSALS_REFUSED) >= 1);
     solo_event(&s, (struct raft_event){.type = RAFT_EVENT_COMPACT, .snapshot.index = 100});

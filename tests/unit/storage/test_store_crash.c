@@ -134,7 +134,7 @@ static void test_log_behind_a_lost_snapshot_is_not_replayed(void **state) {
     boot();
     assert_false(f.found.damaged);
     assert_int_equal(f.last, 53);
-    uint32_t newest = STORE_FILE_SNAP + f.store->snapshot.newest;
+    uint32_t newest = STORE_FILE_SNAP + f.store->snapshot.parts[0].file;
     disk_memory_file(f.disk, newest, 0)[8192] ^= 1;
     boot();
     assert_true(f.found.damaged);
@@ -468,7 +468,7 @@ static void test_rotten_snapshot_is_not_read(void **state) {
     struct store_request *done[4];
     append(1, 1, 100, 1);
     snapshot(1, false);
-    uint32_t newest = STORE_FILE_SNAP + f.store->snapshot.newest;
+    uint32_t newest = STORE_FILE_SNAP + f.store->snapshot.parts[0].file;
     disk_memory_file(f.disk, newest, 0)[STORE_BLOCK + 50] ^= 1;
     f.snapshot.type = STORE_SNAPSHOT_READ;
     f.snapshot.snapshot.offset = 0;

@@ -5,7 +5,7 @@
 #include "crash_fixture.h"
 
 static uint32_t newest_snapshot(void) {
-    return STORE_FILE_SNAP + f.store->snapshot.newest;
+    return STORE_FILE_SNAP + f.store->snapshot.parts[0].file;
 }
 
 static void rot(uint32_t file, uint64_t offset) {

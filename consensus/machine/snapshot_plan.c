@@ -1,0 +1,75 @@
+// Chooses what the next part of a snapshot contains. machine.h explains parts and merges.
+//
+// The weight of a part is the size of its objects and events in memory. A merge begins when the
+// parts weigh MERGE_AT times as much as a whole snapshot. So merges write 1 / (MERGE_AT - 1) bytes
+// for each byte that has changed, however large the state is.
+#include "machine/machine_internal.h"
+
+#define MERGE_AT        3u
+#define MERGE_AT_LATEST 8u // even if the caller wants to keep the parts
+// Each part weighs at least this fraction of the state, and each step of a merge covers at least
+// as much. This limits the number of parts.
+#define SMALLEST_SHARE 128u
+
+static uint64_t greater(uint64_t a, uint64_t b) {
+    return a > b ? a : b;
+}
+
+uint64_t machine_state_bytes(const struct machine *m) {
+    uint64_t bytes = 0;
+    for (uint32_t t = 0; t < TABLES; t++)
+        bytes += (uint64_t)m->pools[t].used * m->pools[t].item_bytes;
+    return bytes;
+}
+
+static void begin_merge(struct snapshot_link *link) {
+    link->merging = true;
+    link->merge_table = link->merge_group = 0;
+    link->merge_weight = 0;
+}
+
+// Selects the next unchanged objects. True: the merge has now covered all tables.
+static bool advance_merge(struct machine *m, uint64_t bytes) {
+    struct snapshot_out *out = &m->out;
+    struct snapshot_link *link = &out->link;
+    uint64_t enough = out->selected_bytes + bytes;
+    for (; link->merge_table < TABLES; link->merge_table++, link->merge_group = 0)
+        if (!pool_select_more(&m->pools[link->merge_table], &link->merge_group,
+                              &out->selected_bytes, enough))
+            return false;
+    link->merging = false;
+    return true;
+}
+
+struct machine_part snapshot_plan(struct machine *m, const struct machine_merging *rules) {
+    struct snapshot_out *out = &m->out;
+    struct snapshot_link *link = &out->link;
+    struct machine_part part = {0};
+    *link = m->stored;
+    for (uint32_t t = 0; t < TABLES; t++)
+        out->selected_bytes += (uint64_t)pool_scan_begin(&m->pools[t]) * m->pools[t].item_bytes;
+    uint64_t state = machine_state_bytes(m), changed = out->selected_bytes;
+    uint64_t events = out->events_end - out->events_first, whole_weight = state + events;
+    uint64_t least = state / SMALLEST_SHARE + 1;
+
+    bool whole = rules == NULL || link->previous == 0 || m->cluster.level < MACHINE_LEVEL_DELTAS;
+    if (whole || !rules->postpone || link->weight >= MERGE_AT_LATEST * whole_weight) {
+        whole = whole || (rules->bytes > 0 && state <= changed + rules->bytes);
+        uint64_t step = whole ? state : greater(rules->bytes, changed * rules->percent / 100);
+        part.begins_merge = whole || (!link->merging && link->weight >= MERGE_AT * whole_weight);
+        if (part.begins_merge) begin_merge(link);
+        if (link->merging) part.ends_merge = advance_merge(m, greater(step, least));
+    }
+    uint64_t weight = greater(out->selected_bytes, least) + events;
+    link->merge_weight += weight;
+    link->weight = part.ends_merge ? link->merge_weight : link->weight + weight;
+    if (part.begins_merge && part.ends_merge) link->previous = 0;
+    return part;
+}
+
+void machine_snapshot_stored(struct machine *m) {
+    assert(m->out.ended && !m->out.active);
+    for (uint32_t t = 0; t < TABLES; t++) pool_unselect(&m->pools[t]);
+    m->stored = m->out.link;
+    m->stored.previous = m->out.header.head.applied;
+}

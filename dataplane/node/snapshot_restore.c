@@ -1,0 +1,63 @@
+// Rebuilds the state machine from a snapshot that was received. The node meanwhile answers its leader
+// and stores new entries, so each round does only a little.
+#include <string.h>
+
+#include "stage_consensus.h"
+
+void snapshot_restore_begin(struct stage_consensus *stage) {
+    stage->snapshots.job = JOB_RESTORE;
+    stage->snapshots.restorer = (struct snapshot_restorer){0};
+    machine_restore_begin(stage->machine);
+}
+
+static void refuse_snapshot(struct stage_consensus *stage) {
+    consensus_fail(stage, "cannot load the snapshot from the leader. It may need larger [limits]: "
+                          "set them at least as large as on the other nodes");
+}
+
+static void read_next_block(struct stage_consensus *stage) {
+    struct store_request *request = consensus_take_snapshot_request(stage);
+    request->type = STORE_SNAPSHOT_READ;
+    request->snapshot.offset = stage->snapshots.restorer.asked;
+    stage->snapshots.restorer.asked += STORE_SNAPSHOT_BYTES;
+    consensus_submit(stage, request);
+}
+
+void snapshot_restore_read(struct stage_consensus *stage, struct store_request *request) {
+    if (request->status != 0)
+        consensus_fail(stage,
+                       "cannot load the snapshot from the leader, because reading it from "
+                       "disk failed (%s). Check the disk, then start the node again",
+                       strerror(-request->status));
+    else if (!machine_restore_write(stage->machine, request->data, request->bytes))
+        refuse_snapshot(stage);
+    stage->snapshots.restorer.restored += request->bytes;
+    consensus_return_snapshot_request(stage, request);
+}
+
+static void finish_restore(struct stage_consensus *stage) {
+    struct consensus_snapshots *s = &stage->snapshots;
+    if (!machine_restore_end(stage->machine) ||
+        machine_applied(stage->machine) != s->newest.index) {
+        refuse_snapshot(stage);
+        return;
+    }
+    s->needs_whole = false;
+    s->job = JOB_NONE;
+}
+
+uint64_t snapshot_restore_wake_ns(const struct stage_consensus *stage) {
+    const struct consensus_snapshots *s = &stage->snapshots;
+    bool reads = s->restorer.asked < s->newest.bytes && consensus_has_snapshot_request(stage);
+    return reads || s->restorer.restored == s->newest.bytes ? 0 : UINT64_MAX;
+}
+
+uint32_t snapshot_restore_step(struct stage_consensus *stage) {
+    const struct consensus_snapshots *s = &stage->snapshots;
+    if (stage->failure != NULL || snapshot_restore_wake_ns(stage) != 0) return 0;
+    if (s->restorer.asked < s->newest.bytes)
+        read_next_block(stage);
+    else if (!machine_restore_step(stage->machine))
+        finish_restore(stage);
+    return 1;
+}

@@ -1,0 +1,108 @@
+// Writes the next part of this node's snapshot. Each round copies a few small slices, while the state
+// machine goes on applying entries.
+#include <errno.h>
+#include <string.h>
+
+#include "stage_consensus.h"
+
+// Try again this long after a snapshot has failed.
+#define RETRY_NS (1000ull * 1000 * 1000)
+// A round writes one slice, and another one for so many applied entries. Otherwise a busy node would
+// change its state faster than it writes it.
+#define ENTRIES_PER_SLICE 32u
+
+static enum store_part kind_of(struct machine_part part) {
+    if (part.begins_merge) return part.ends_merge ? STORE_PART_WHOLE : STORE_PART_MERGE_BEGIN;
+    return part.ends_merge ? STORE_PART_MERGE_END : STORE_PART_DELTA;
+}
+
+void snapshot_take_begin(struct stage_consensus *stage) {
+    struct consensus_snapshots *s = &stage->snapshots;
+    struct snapshot_taker *t = &s->taker;
+    uint64_t index = machine_applied(stage->machine);
+    // The end of a merge would end a transfer that is making progress.
+    struct machine_merging rules = {stage->options.merge_bytes, stage->options.merge_percent,
+                                    .postpone = s->sender.window.acked > 0};
+    bool whole = s->needs_whole || s->unreadable || stage->options.memory;
+    s->job = JOB_TAKE;
+    t->id =
+        (struct snapshot_id){index, raft_term_at(stage->raft, index), machine_time(stage->machine)};
+    t->part = kind_of(machine_snapshot_begin(stage->machine, whole ? NULL : &rules));
+    t->slice_bytes = 0;
+    t->failed = false;
+    consensus_pace_begin(stage);
+}
+
+static void submit_filled(struct stage_consensus *stage, bool final) {
+    struct snapshot_taker *t = &stage->snapshots.taker;
+    struct store_request *request = t->filling;
+    uint64_t offset = t->id.bytes;
+    t->filling = NULL;
+    t->id.bytes += request->bytes;
+    t->in_flight++;
+    request->snapshot.part = t->part;
+    snapshot_submit(stage, request, &t->id, offset, final);
+}
+
+// Copies a slice from the state machine, or what is left of the last slice, into a request. A full
+// request is submitted only when there is more data, because the last request must be marked as
+// final.
+static void write_slice(struct stage_consensus *stage) {
+    struct snapshot_taker *t = &stage->snapshots.taker;
+    if (t->filling == NULL) t->filling = consensus_take_snapshot_request(stage);
+    if (t->slice_bytes == 0) {
+        t->slice_from = 0;
+        t->slice_bytes = machine_snapshot_read(stage->machine, t->slice, sizeof t->slice);
+    }
+    if (t->slice_bytes == 0) {
+        machine_snapshot_end(stage->machine);
+        submit_filled(stage, true);
+        return;
+    }
+    uint32_t room = STORE_BATCH_BYTES - t->filling->bytes;
+    uint32_t take = t->slice_bytes < room ? t->slice_bytes : room;
+    memcpy(t->filling->data + t->filling->bytes, t->slice + t->slice_from, take);
+    t->filling->bytes += take;
+    t->slice_from += take;
+    t->slice_bytes -= take;
+    if (t->slice_bytes > 0) submit_filled(stage, false);
+}
+
+uint64_t snapshot_take_wake_ns(const struct stage_consensus *stage) {
+    bool room = stage->snapshots.taker.filling != NULL || consensus_has_snapshot_request(stage);
+    return room && machine_snapshot_active(stage->machine) ? 0 : UINT64_MAX;
+}
+
+uint32_t snapshot_take_step(struct stage_consensus *stage, uint32_t applied) {
+    uint32_t slices = 0;
+    for (; slices <= applied / ENTRIES_PER_SLICE && snapshot_take_wake_ns(stage) == 0; slices++)
+        write_slice(stage);
+    return slices;
+}
+
+static void give_up(struct stage_consensus *stage, int32_t status) {
+    struct snapshot_taker *t = &stage->snapshots.taker;
+    bool too_long = status == -EFBIG && t->part != STORE_PART_WHOLE;
+    machine_snapshot_end(stage->machine);
+    consensus_return_snapshot_request(stage, t->filling);
+    t->filling = NULL;
+    t->failed = true;
+    t->retry_ns = stage->now_ns + (too_long ? 0 : RETRY_NS);
+    stage->snapshots.needs_whole |= too_long;
+    consensus_count(stage, CONSENSUS_COUNT_SNAPSHOTS_FAILED, 1);
+}
+
+void snapshot_take_written(struct stage_consensus *stage, struct store_request *request) {
+    struct snapshot_taker *t = &stage->snapshots.taker;
+    if (request->status != 0 && !t->failed) give_up(stage, request->status);
+    if (request->status == 0 && request->snapshot.final) {
+        machine_snapshot_stored(stage->machine);
+        snapshot_set_newest(stage, request);
+        consensus_count(stage, CONSENSUS_COUNT_SNAPSHOTS, 1);
+        consensus_count(stage, CONSENSUS_COUNT_DELTAS, t->part != STORE_PART_WHOLE);
+        consensus_count(stage, CONSENSUS_COUNT_MERGES, t->part == STORE_PART_MERGE_END);
+    }
+    if (--t->in_flight == 0 && !machine_snapshot_active(stage->machine))
+        stage->snapshots.job = JOB_NONE;
+    consensus_return_snapshot_request(stage, request);
+}

@@ -1,0 +1,162 @@
+// Snapshots of several parts. test_random.c restores such snapshots after all kinds of commands.
+#include "harness.h"
+#include "machine/machine_internal.h"
+
+#define KEYS 3000u
+
+static const struct machine_limits limits = {
+    .sessions = 4, .leases = 4, .locks = 4, .claims = 4, .keys = 4096, .pieces = 8192};
+static const uint32_t portions[] = {4096};
+static struct machine_merging rules;
+static struct lab *lab, *other;
+static struct client client;
+static struct parts parts;
+
+static void write_keys(uint32_t count) {
+    static uint32_t next;
+    for (char name[16], value[16]; count > 0; count--, next++) {
+        sprintf(name, "k/%u", next * 1237 % KEYS);
+        sprintf(value, "%u", next);
+        assert_int_equal(put(lab, &client, name, value).status, WIRE_OK);
+    }
+}
+
+// Returns the length of the part.
+static uint32_t store_part(struct lab *from) {
+    parts_begin(&parts, from, &rules);
+    while (stream_pull(&parts.stream, from)) continue;
+    uint32_t length = parts.stream.length - parts.stored;
+    parts_end(&parts, from, true);
+    return length;
+}
+
+static void assert_restores(void) {
+    assert_true(lab_restore(other, &parts.stream, portions, 1));
+    assert_equal_machines(other, lab);
+}
+
+// The first part has the format of the first release.
+static int setup(void **state) {
+    rules = (struct machine_merging){.percent = 200};
+    parts = (struct parts){0};
+    lab = lab_open(&limits);
+    other = lab_bare(&limits);
+    machine_set_journal(lab->machine, NULL);
+    machine_set_journal(other->machine, NULL);
+    client = client_open(lab);
+    write_keys(KEYS);
+    store_part(lab);
+    return 0;
+}
+
+static int teardown(void **state) {
+    stream_free(&parts.stream);
+    lab_close(lab);
+    lab_close(other);
+    return 0;
+}
+
+static void older_nodes_get_what_they_can_read(void **state) {
+    uint32_t whole = parts.stored;
+    write_keys(1);
+    assert_int_equal(store_part(lab), whole + PARTS_PADDING);
+    lab_raise_to(lab, MACHINE_LEVEL_DELTAS - 1, 0);
+    assert_true(store_part(lab) > whole);
+}
+
+static void a_part_has_only_what_changed(void **state) {
+    lab_raise(lab, 0);
+    for (uint32_t i = 0; i < 5; i++) {
+        write_keys(10);
+        assert_true(store_part(lab) < 2000);
+        assert_restores();
+    }
+}
+
+// Another machine restores the snapshot after each part, and writes the next one.
+static void merges_keep_it_short_across_restarts(void **state) {
+    uint32_t merges = 0, longest = 0;
+    lab_raise(lab, 0);
+    for (uint32_t i = 0; i < 100; i++) {
+        assert_true(lab_restore(other, &parts.stream, portions, 1));
+        write_keys(KEYS / 10);
+        while (machine_applied(other->machine) < lab->record_count) lab_follow(other, lab);
+        assert_true(store_part(other) < 60 * KEYS / 2);
+        merges += parts.current.ends_merge;
+        if (merges > 0 && parts.stored > longest) longest = parts.stored;
+    }
+    assert_restores();
+    assert_in_range(merges, 3, 5);
+    assert_true(longest < 5 * 60 * KEYS);
+}
+
+static void a_merge_waits_for_a_reader_but_not_forever(void **state) {
+    uint32_t count = 0;
+    lab_raise(lab, 0);
+    rules.postpone = true;
+    do {
+        write_keys(KEYS / 4);
+        store_part(lab);
+        assert_true(++count < 40);
+    } while (!parts.current.ends_merge);
+    assert_true(count > 25);
+}
+
+// Only values change, so the numbers of objects do not show that the middle part is missing.
+static void a_missing_part_is_noticed(void **state) {
+    uint32_t first = parts.stored;
+    lab_raise(lab, 0);
+    write_keys(10);
+    uint32_t second = store_part(lab);
+    write_keys(10);
+    uint32_t third = store_part(lab);
+    struct stream without_first = {.bytes = parts.stream.bytes + first + PARTS_PADDING,
+                                   .length = second + third - PARTS_PADDING};
+    assert_false(lab_restore(other, &without_first, portions, 1));
+    memmove(parts.stream.bytes + first, parts.stream.bytes + first + second, third);
+    parts.stream.length -= second;
+    assert_false(lab_restore(other, &parts.stream, portions, 1));
+}
+
+static void every_flipped_byte_of_a_part_is_noticed(void **state) {
+    uint32_t first = parts.stored;
+    lab_raise(lab, 0);
+    write_keys(3);
+    store_part(lab);
+    for (uint32_t at = first; at < parts.stored; at++) {
+        parts.stream.bytes[at] ^= (uint8_t)(1u << at % 7);
+        assert_false(lab_restore(other, &parts.stream, portions, 1));
+        parts.stream.bytes[at] ^= (uint8_t)(1u << at % 7);
+    }
+    assert_restores();
+}
+
+// This is the format on disk, so the test spells it out.
+static void packing_keeps_the_bytes_that_differ(void **state) {
+    const uint8_t previous[8] = "previous";
+    for (uint32_t mask = 0; mask < 256; mask++) {
+        uint8_t object[8], back[8], packed[PACK_BYTES_MAX(8)], expected[9] = {(uint8_t)mask};
+        uint32_t length = 1;
+        for (uint8_t i = 0; i < 8; i++)
+            object[i] = previous[i] ^ (mask >> i & 1 ? expected[length++] = (uint8_t)(1u << i) : 0);
+        assert_int_equal(pack_object(packed, object, previous, 8), length);
+        assert_memory_equal(packed, expected, length);
+        assert_int_equal(unpack_object(packed, back, previous, 8), length);
+        assert_memory_equal(back, object, 8);
+    }
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        TEST(older_nodes_get_what_they_can_read),
+        TEST(a_part_has_only_what_changed),
+        TEST(merges_keep_it_short_across_restarts),
+        TEST(a_merge_waits_for_a_reader_but_not_forever),
+        TEST(a_missing_part_is_noticed),
+        TEST(every_flipped_byte_of_a_part_is_noticed),
+        cmocka_unit_test(packing_keeps_the_bytes_that_differ),
+    };
+    return cmocka_run_group_tests_name("machine_parts", tests, NULL, NULL);
+}
