@@ -11,6 +11,7 @@ watch_cpu_ns() { # PROCESS...
 watch_nodes() { # TITLE PROGRAM LEADER ENDPOINTS PROCESS...
     local title=$1 program=$2 leader=$3 endpoints=$4 endpoint node followers=0 idle_ns
     shift 4
+    sleep 1.1 # a node that was used within the last second sleeps only lightly
     idle_ns=$(watch_cpu_ns "$@")
     sleep 1
     idle_ns=$((($(watch_cpu_ns "$@") - idle_ns) / $#))

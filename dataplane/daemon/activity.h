@@ -6,9 +6,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-// A node polls for this long after it was used. So it never sleeps at 500 requests a second, and a
-// client that only renews a lease or a watch every second costs 0.2 % of a CPU.
+// A node polls for this long after it was used. So it never sleeps at 500 requests a second.
 #define ACTIVITY_LINGER_NS (2ull * 1000 * 1000)
+// Then it takes only short naps for a while. A CPU that rests longer enters a deeper idle state, or
+// its hypervisor gives it away, and waking it takes about three times as long.
+#define ACTIVITY_NAPPING_NS (1000ull * 1000 * 1000)
+#define ACTIVITY_NAP_NS     (100ull * 1000)
 
 struct activity { // set heartbeat_ns, and start with zeros in the rest
     uint64_t heartbeat_ns;
@@ -27,6 +30,13 @@ static inline void activity_note_work(struct activity *activity, uint64_t now_ns
         activity->until_ns = now_ns + ACTIVITY_LINGER_NS;
     activity->requests = requests;
     activity->worked_ns = now_ns;
+}
+
+// Until when the node may sleep if no packet arrives and no timer is due.
+static inline uint64_t activity_quiet_until_ns(const struct activity *activity, uint64_t now_ns) {
+    if (now_ns < activity->until_ns) return now_ns;
+    return now_ns - activity->until_ns < ACTIVITY_NAPPING_NS ? now_ns + ACTIVITY_NAP_NS
+                                                             : UINT64_MAX;
 }
 
 #endif

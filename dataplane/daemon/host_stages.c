@@ -38,7 +38,8 @@ static int disk_fd(void *context) {
 }
 static uint64_t port_quiet(void *context, uint64_t now_ns) {
     const struct host *host = context;
-    return now_ns < host->activity.until_ns ? 0 : node_wake_port(host->node);
+    return node_wake_port(host->node) <= now_ns ? now_ns
+                                                : activity_quiet_until_ns(&host->activity, now_ns);
 }
 static uint64_t consensus_quiet(void *context, uint64_t now_ns) {
     return node_wake_consensus(((struct host *)context)->node);

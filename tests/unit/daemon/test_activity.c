@@ -35,11 +35,19 @@ static void test_follower_notices_requests_to_the_leader(void **state) {
     assert_int_equal(follower.until_ns, HEARTBEAT_NS + 100 + ACTIVITY_LINGER_NS);
 }
 
+static void test_polls_then_naps_then_sleeps(void **state) {
+    const struct activity activity = {.until_ns = 100};
+    assert_int_equal(activity_quiet_until_ns(&activity, 99), 99);
+    assert_int_equal(activity_quiet_until_ns(&activity, 100), 100 + ACTIVITY_NAP_NS);
+    assert_int_equal(activity_quiet_until_ns(&activity, 100 + ACTIVITY_NAPPING_NS), UINT64_MAX);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_heartbeats_do_not_count),
         cmocka_unit_test(test_request_counts_once),
         cmocka_unit_test(test_follower_notices_requests_to_the_leader),
+        cmocka_unit_test(test_polls_then_naps_then_sleeps),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
