@@ -1,6 +1,7 @@
 # The node and its stages. The only part of DPDK that they use is rte_ring, which works without EAL.
 inc_node = include_directories('.')
 node_lib = static_library('conclave_node',
+  'watch_index.c',
   'node.c', 'node_memory.c', 'rings.c', 'stage_port.c', 'stage_wal.c',
   'stage_consensus.c', 'apply.c', 'audit.c', 'consensus_counters.c', 'mend.c', 'open.c', 'persist.c',
   'propose.c', 'reads.c', 'receive.c', 'roll_call.c', 'seek.c', 'send.c', 'status.c', 'pace.c',

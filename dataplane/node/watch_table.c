@@ -50,7 +50,8 @@ static uint32_t buckets_of(uint32_t capacity) {
 size_t watch_table_bytes(uint32_t capacity) {
     return carve_bytes(((size_t)capacity + 1) * sizeof(struct watch_question)) +
            carve_bytes(((size_t)buckets_of(capacity) + FREE) * sizeof(struct watch_list)) +
-           index_bytes(capacity) + 2 * wheel_bytes(capacity);
+           index_bytes(capacity) + 2 * wheel_bytes(capacity) +
+           watch_index_bytes(buckets_of(capacity));
 }
 
 void watch_table_create(struct watch_table *t, uint32_t capacity, struct journal *journal,
@@ -62,6 +63,7 @@ void watch_table_create(struct watch_table *t, uint32_t capacity, struct journal
     index_create(&t->askers, capacity, memory);
     wheel_create(&t->deadlines, capacity, memory);
     wheel_create(&t->revisions, capacity, memory);
+    watch_index_create(&t->events, buckets, memory);
     t->gap_bucket = buckets;
 }
 
@@ -123,6 +125,12 @@ static uint64_t hash_more(uint64_t hash, uint8_t byte) {
 static uint32_t bucket(const struct watch_table *t, uint64_t hash, bool prefix) {
     return (uint32_t)index_hash(hash + prefix) & t->mask;
 }
+static uint32_t bucket_of_name(const struct watch_table *t, uint8_t mode, const uint8_t *name,
+                               uint32_t length) {
+    uint64_t hash = hash_begin(mode & (uint8_t)~WIRE_WATCH_PREFIX);
+    for (uint32_t i = 0; i < length; i++) hash = hash_more(hash, name[i]);
+    return bucket(t, hash, (mode & WIRE_WATCH_PREFIX) != 0);
+}
 
 static bool event_matches(const struct watch_question *q, const struct wire_happened *event) {
     bool prefix = (q->mode & WIRE_WATCH_PREFIX) != 0;
@@ -134,8 +142,6 @@ static bool event_matches(const struct watch_question *q, const struct wire_happ
 // The question has looked at all events. Buckets are sorted: later questions have looked at more.
 static void begin_waiting(struct watch_table *t, uint32_t slot) {
     struct watch_question *q = question_at(t, slot);
-    uint64_t hash = hash_begin(q->mode & (uint8_t)~WIRE_WATCH_PREFIX);
-    for (uint32_t i = 0; i < q->name_length; i++) hash = hash_more(hash, q->name[i]);
     q->offset = t->journal->last;
     if (t->waiting++ == 0) { // no question was waiting, so older events concern none
         t->shown_offset = q->offset;
@@ -144,7 +150,7 @@ static void begin_waiting(struct watch_table *t, uint32_t slot) {
         t->gap_offset = 0;
     }
     ++*kind_count(t, q);
-    list_append(t, slot, bucket(t, hash, (q->mode & WIRE_WATCH_PREFIX) != 0));
+    list_append(t, slot, bucket_of_name(t, q->mode, q->name, q->name_length));
 }
 
 // From waiting to running. The question continues after the last event that was compared with it.
@@ -334,11 +340,40 @@ uint32_t watch_table_look(struct watch_table *t, uint64_t applied, uint64_t now_
 
 // ---------------------------------------------------------------- answering
 
+// Adds a slice of events to the index.
+static void extend_index(struct watch_table *t, uint32_t *budget) {
+    if (watch_index_end(&t->events) < t->journal->first)
+        watch_index_restart(&t->events, t->journal->first);
+    uint64_t end = watch_index_end(&t->events);
+    for (uint32_t i = 0; i<WATCH_SLICE && * budget> 0; i++) {
+        const struct wire_happened *event = journal_next(t->journal, &end);
+        if (event == NULL) return;
+        (void)spend(budget, 1u + event->name_length / 8u);
+        const uint8_t *name = (const uint8_t *)(event + 1);
+        watch_index_add(&t->events, bucket_of_name(t, event->space, name, event->name_length), end);
+    }
+}
+
+// Follows at most *steps links of the index. The event that is read next updates the place.
+static void skip_other_names(const struct watch_table *t, struct watch_question *q, uint32_t number,
+                             uint32_t *steps, uint32_t *budget) {
+    uint32_t before = *steps;
+    q->offset = watch_index_skip(&t->events, number, q->offset, steps);
+    (void)spend(budget, before - *steps);
+}
+
 // Looks at the next events, and adds the matching ones to the answer, until the slice or the answer
 // is full. True: the question has looked at all events.
-static bool read_events(const struct watch_table *t, struct watch_question *q, uint32_t *budget,
+static bool read_events(struct watch_table *t, struct watch_question *q, uint32_t *budget,
                         struct watch_answer *answer) {
+    uint32_t steps = 0, number = 0;
+    if (!(q->mode & WIRE_WATCH_PREFIX) && t->journal->last > q->offset + JOURNAL_BLOCK_BYTES) {
+        extend_index(t, budget);
+        steps = WATCH_SLICE;
+        number = bucket_of_name(t, q->mode, q->name, q->name_length);
+    }
     for (uint32_t i = 0; i < WATCH_SLICE; i++) {
+        if (steps > 0) skip_other_names(t, q, number, &steps, budget);
         uint64_t behind = q->offset;
         const struct wire_happened *event = journal_next(t->journal, &behind);
         if (event == NULL) return true;

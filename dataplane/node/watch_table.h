@@ -4,7 +4,7 @@
 // A question asks for the events of a name or a prefix, from a place in the history on. It is in
 // one of three states:
 //   running   There are events after its place that it has not looked at yet. It looks at a few of
-//             them per turn.
+//             them per turn. A question for a whole name skips other names (watch_index.h).
 //   waiting   It has looked at all events. The table finds it by the hash of its name or prefix. So
 //             a new event is compared only with the questions for this name, however many others
 //             there are.
@@ -27,6 +27,7 @@
 #include "containers/index.h"
 #include "containers/wheel.h"
 #include "machine/journal.h"
+#include "watch_index.h"
 
 // The work per round, in steps of about 10 ns. A round has this budget twice: to find the questions
 // that new events concern, and to answer questions. Together, this takes at most about 50 us.
@@ -49,12 +50,13 @@ struct watch_table {
     struct watch_list *lists;         // the buckets, then the running, the ahead, and the free ones
     uint32_t mask;                    // buckets - 1
     uint32_t capacity;
-    uint32_t used;          // slots that have ever held a question
-    uint32_t count;         // all questions
-    uint32_t waiting;       // the waiting ones
-    struct index askers;    // all questions, by client and sequence
-    struct wheel deadlines; // all questions
-    struct wheel revisions; // the questions that are ahead
+    uint32_t used;             // slots that have ever held a question
+    uint32_t count;            // all questions
+    uint32_t waiting;          // the waiting ones
+    struct index askers;       // all questions, by client and sequence
+    struct wheel deadlines;    // all questions
+    struct wheel revisions;    // the questions that are ahead
+    struct watch_index events; // filled only when a question is far behind
     // Number of waiting questions for whole names, and for prefixes of each length.
     uint32_t whole;
     uint32_t prefixes[WIRE_NAME_MAX + 1];

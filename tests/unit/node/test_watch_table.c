@@ -439,6 +439,39 @@ static void test_the_past_is_looked_through_to_its_end(void **state) {
     assert_int_equal(((const struct wire_happened *)answer.value)->revision, 600);
 }
 
+// Each of `count` watchers asks for the few events of its name among `total`. Returns the rounds
+// until all have them.
+static uint32_t rounds_to_catch_up(uint32_t count, uint32_t total) {
+    struct side *side = &sides[0];
+    uint64_t from = side->applied + 1;
+    for (uint32_t i = 0; i < total; i++) happen(from + i, 0, &(uint32_t){i % (total / 3)}, 4);
+    apply_to(side, from + total - 1);
+    uint32_t rounds = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        struct watcher w = {.length = 4, .place = {from, 0}, .heard = event_count - total};
+        memcpy(w.name, &(uint32_t){i * (total / 3) / count}, 4);
+        for (struct watch_answer answer; w.heard < event_count; hear(&w, &answer)) {
+            assert_true(ask(side, ENDPOINT, &w, 0));
+            for (rounds++; !answered(side, &answer);) rounds++;
+        }
+        assert_int_equal(w.told, 3);
+    }
+    return rounds;
+}
+
+// The first watcher reads all events, which takes 15 rounds or more. The others need one round.
+static void test_late_watchers_skip_other_names(void **state) {
+    assert_in_range(rounds_to_catch_up(200, 30000), 200, 250);
+}
+
+// The index has 512 links, and the history about 1,300 events.
+static void test_events_before_the_index_are_not_skipped(void **state) {
+    for (uint32_t total = 300; total <= 1200; total += 3 * 53) {
+        (void)rounds_to_catch_up(100, total);
+        if (total % 2) journal_clear(&sides[0].journal, sides[0].journal.next);
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_nothing_is_lost_and_nothing_told_twice, setup_large,
@@ -453,6 +486,9 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_all_hear_of_one_event_once, setup_many, teardown),
         cmocka_unit_test_setup_teardown(test_who_waits_is_told_of_a_loss, setup_many, teardown),
         cmocka_unit_test_setup_teardown(test_the_past_is_looked_through_to_its_end, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_late_watchers_skip_other_names, setup_large, teardown),
+        cmocka_unit_test_setup_teardown(test_events_before_the_index_are_not_skipped, setup,
                                         teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
