@@ -20,9 +20,11 @@
 
 #include "disk.h"
 #include "disk_identity.h"
+#include "read_ahead.h"
 
-#define FILL_BYTES  (1024u * 1024u) // per write when a file is created
-#define BUFFERS_MAX 32u
+#define FILL_BYTES       (1024u * 1024u) // per write when a file is created
+#define LARGE_READ_BYTES (128u * 1024u)  // after such a read, the next bytes are probably needed
+#define BUFFERS_MAX      32u
 static_assert(DISK_FILES_MAX <= 64, "sets of files are 64-bit masks");
 
 struct disk_uring {
@@ -35,6 +37,8 @@ struct disk_uring {
     uint64_t ours;    // bit i: a blocking call has created or written file i
     bool warned;      // about missing O_DIRECT
     bool ring_made;
+    struct read_ahead *ahead; // only until the buffers are registered or the ring is made
+    uint32_t ahead_file;
     bool files_registered;
     bool buffers_registered;
     struct io_uring ring;
@@ -119,9 +123,15 @@ static int open_scratch(struct disk_uring *d, uint32_t file) {
     return 0;
 }
 
+static void stop_reading_ahead(struct disk_uring *d) {
+    read_ahead_close(d->ahead);
+    d->ahead = NULL;
+}
+
 static int uring_open(struct disk *disk, uint32_t file, const char *name, uint64_t bytes,
                       bool *created) {
     struct disk_uring *d = (struct disk_uring *)disk;
+    stop_reading_ahead(d);
     if (name == NULL) {
         *created = true;
         return open_scratch(d, file);
@@ -158,7 +168,15 @@ static int64_t uring_size(struct disk *disk, uint32_t file) {
 
 static int32_t uring_read(struct disk *disk, uint32_t file, uint64_t offset, void *buffer,
                           uint32_t bytes) {
-    ssize_t got = pread(((struct disk_uring *)disk)->fds[file], buffer, bytes, (off_t)offset);
+    struct disk_uring *d = (struct disk_uring *)disk;
+    if (bytes >= LARGE_READ_BYTES && d->buffer_count == 0 && !d->ring_made) {
+        if (file != d->ahead_file) stop_reading_ahead(d);
+        if (d->ahead == NULL) d->ahead = read_ahead_open(d->fds[file]);
+        d->ahead_file = file;
+        if (d->ahead != NULL && read_ahead_get(d->ahead, offset, buffer, bytes))
+            return (int32_t)bytes;
+    }
+    ssize_t got = pread(d->fds[file], buffer, bytes, (off_t)offset);
     return got < 0 ? -errno : (int32_t)got;
 }
 
@@ -168,6 +186,7 @@ static int32_t uring_write(struct disk *disk, uint32_t file, uint64_t offset, co
     struct iovec part = {.iov_len = bytes};
     memcpy(&part.iov_base, &buffer, sizeof buffer);
     d->ours |= 1ull << file;
+    stop_reading_ahead(d);
     ssize_t put = pwritev2(d->fds[file], &part, 1, (off_t)offset, RWF_DSYNC);
     return put < 0 ? -errno : (int32_t)put;
 }
@@ -177,6 +196,7 @@ static int32_t uring_write(struct disk *disk, uint32_t file, uint64_t offset, co
 static int uring_register(struct disk *disk, void *const *buffers, const uint32_t *bytes,
                           uint32_t count) {
     struct disk_uring *d = (struct disk_uring *)disk;
+    stop_reading_ahead(d);
     if (count > BUFFERS_MAX) return -EINVAL;
     for (uint32_t i = 0; i < count; i++)
         d->buffers[i] = (struct iovec){.iov_base = buffers[i], .iov_len = bytes[i]};
@@ -294,6 +314,7 @@ static uint64_t uring_identity(struct disk *disk) {
 
 static void uring_close(struct disk *disk) {
     struct disk_uring *d = (struct disk_uring *)disk;
+    stop_reading_ahead(d);
     if (d->ring_made) io_uring_queue_exit(&d->ring);
     for (uint32_t i = 0; i < DISK_FILES_MAX; i++)
         if (d->fds[i] >= 0) close(d->fds[i]);

@@ -56,9 +56,12 @@ static void next_window(struct tree_range *range, tree_window_fn window, const v
 static uint32_t partition(struct tree_entry *entries, uint32_t count, uint64_t bit) {
     uint32_t front = 0;
     for (uint32_t i = 0; i < count; i++) {
-        struct tree_entry entry = entries[i];
-        entries[i] = entries[front];
-        entries[front] = entry;
+        struct tree_entry entry = {entries[i].window, entries[i].slot};
+        // Field by field: a wide load of what two narrow stores have just written takes long.
+        entries[i].window = entries[front].window;
+        entries[i].slot = entries[front].slot;
+        entries[front].window = entry.window;
+        entries[front].slot = entry.slot;
         front += (entry.window & bit) == 0;
     }
     return front;

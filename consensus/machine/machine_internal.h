@@ -250,8 +250,9 @@ struct snapshot_link {     // how a part continues the earlier ones, see snapsho
 };
 static_assert(sizeof(struct snapshot_link) == 40, "no padding");
 
-// A record is a slot of 4 bytes, and the object, packed against the block's previous one (pack.h).
-// A slot with SNAPSHOT_FREED has no object. Zeros pad the block to a multiple of 8 bytes.
+// After this struct come the objects, each packed against the previous one (pack.h), then up to 7
+// zeros, and then the slot of each record in 4 bytes. The length is a multiple of 8. A slot with
+// SNAPSHOT_FREED has no object.
 //
 // A block names its table and the size of its objects, and a value of any length is a list of
 // pieces. So new tables, new fields and larger values need no other format.

@@ -4,6 +4,8 @@
 #include "machine/hash.h"
 #include "machine/machine_internal.h"
 
+#define RECORDS_AHEAD 16u // the place of an object is prefetched this many records earlier
+
 void machine_restore_begin(struct machine *m) {
     machine_clear(m);
     machine_set_limits(m, &m->capacity);
@@ -52,15 +54,19 @@ static bool take_object(struct machine *m, const struct snapshot_mark *mark) {
 }
 
 static bool take_block(struct machine *m, const struct snapshot_block *block, uint32_t length) {
-    if (block->table >= TABLES) return false;
+    if (block->table >= TABLES || length % 8 != 0 || block->records > length / sizeof(uint32_t))
+        return false;
     struct pool *pool = &m->pools[block->table];
     const uint8_t *bytes = (const uint8_t *)block;
     const void *previous = &snapshot_zeros;
-    uint32_t at = sizeof *block, size = block->object_bytes, slot;
+    uint32_t at = sizeof *block, size = block->object_bytes;
+    uint32_t end = length - block->records * (uint32_t)sizeof(uint32_t);
+    const uint32_t *slots = (const void *)(bytes + end);
     if (size > pool->item_bytes || size % 8 != 0) return false;
-    for (uint32_t i = 0; i < block->records && at <= length; i++) {
-        memcpy(&slot, bytes + at, sizeof slot);
-        at += sizeof slot;
+    for (uint32_t i = 0; i < block->records && at <= end; i++) {
+        uint32_t slot = slots[i];
+        if (i + RECORDS_AHEAD < block->records && slots[i + RECORDS_AHEAD] <= pool->limit)
+            pool_prefetch(pool, slots[i + RECORDS_AHEAD]);
         if (!pool_put(pool, slot & ~SNAPSHOT_FREED, (slot & SNAPSHOT_FREED) == 0)) return false;
         if (slot & SNAPSHOT_FREED) continue;
         uint8_t *object = pool_at(pool, slot);
@@ -68,7 +74,7 @@ static bool take_block(struct machine *m, const struct snapshot_block *block, ui
         if (size < pool->item_bytes) memset(object + size, 0, pool->item_bytes - size);
         previous = object;
     }
-    return (at + 7) / 8 * 8 == length;
+    return at <= end && end - at < 8;
 }
 
 // A node without a journal ignores the events.

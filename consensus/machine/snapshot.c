@@ -79,20 +79,21 @@ static uint32_t write_block(struct machine *m, uint8_t *at, uint32_t room, uint3
     const void *previous = &snapshot_zeros;
     uint32_t end = sizeof(struct snapshot_mark) + sizeof block;
     room = room < SNAPSHOT_UNIT_MAX ? room & ~7u : SNAPSHOT_UNIT_MAX;
-    for (; end + SNAPSHOT_RECORD_MAX(block.object_bytes) <= room; block.records++) {
+    uint32_t slots[SNAPSHOT_UNIT_MAX / sizeof(uint32_t)];
+    while (end + block.records * sizeof *slots + SNAPSHOT_RECORD_MAX(block.object_bytes) <= room) {
         struct pool_object object = next_object(&m->out, pool, budget);
         if (object.slot == 0) break;
-        uint32_t slot = object.slot | (object.item == NULL ? SNAPSHOT_FREED : 0);
-        memcpy(at + end, &slot, sizeof slot);
-        end += sizeof slot;
+        slots[block.records++] = object.slot | (object.item == NULL ? SNAPSHOT_FREED : 0);
         if (object.item == NULL) continue;
         end += pack_object(at + end, object.item, previous, block.object_bytes);
         previous = object.item;
     }
     if (block.records == 0) return 0;
-    while (end % 8 != 0) at[end++] = 0;
+    uint32_t slots_bytes = block.records * (uint32_t)sizeof *slots;
+    while ((end + slots_bytes) % 8 != 0) at[end++] = 0;
+    memcpy(at + end, slots, slots_bytes);
     memcpy(at + sizeof(struct snapshot_mark), &block, sizeof block);
-    uint32_t length = end - (uint32_t)sizeof(struct snapshot_mark);
+    uint32_t length = end + slots_bytes - (uint32_t)sizeof(struct snapshot_mark);
     return finish_unit(&m->out, at, SNAPSHOT_BLOCK, length, length);
 }
 
