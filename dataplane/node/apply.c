@@ -3,7 +3,9 @@
 #include "stage_consensus.h"
 
 // Entries applied in a round, so that the next burst of packets does not wait long.
-#define APPLY_MAX 256u
+#define APPLY_MAX      256u
+#define POSTPONE_FROM  8u
+#define POSTPONE_UP_TO 512u
 
 void consensus_remember_waiter(struct stage_consensus *stage, const struct machine_reply *reply,
                                uint64_t endpoint) {
@@ -84,11 +86,19 @@ static void prefetch_entries(const struct stage_consensus *stage, uint64_t next,
     if (count > 1) machine_warm(stage->machine, requests, count);
 }
 
-uint32_t consensus_apply(struct stage_consensus *stage) {
+// On a thread with all three stages, a follower's write and acknowledgement leave only after this
+// round. Clients wait for them, but not for the follower's state. So many entries wait a round.
+static bool postpone(struct stage_consensus *stage, bool output_waits, uint64_t count) {
+    return stage->apply_postponed = count >= POSTPONE_FROM && count <= POSTPONE_UP_TO &&
+                                    output_waits && raft_role(stage->raft) != WIRE_ROLE_LEADER;
+}
+
+uint32_t consensus_apply(struct stage_consensus *stage, bool output_waits) {
     if (consensus_restoring(stage) || stage->failure != NULL) return 0;
     uint64_t next = machine_applied(stage->machine) + 1;
     uint64_t last = apply_limit(stage);
     uint32_t applied = 0;
+    if (next > last || postpone(stage, output_waits, last + 1 - next)) return 0;
     for (; next <= last && applied < APPLY_MAX; next++, applied++) {
         if (applied % MACHINE_WARM_MAX == 0) prefetch_entries(stage, next, last);
         struct raft_entry entry = raft_entry_at(stage->raft, next);

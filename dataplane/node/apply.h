@@ -11,7 +11,8 @@ struct consensus_waiter { // a client that gets events about its claim
 
 struct stage_consensus;
 
-uint32_t consensus_apply(struct stage_consensus *stage);
+// `output_waits`: this round has a disk write or messages for the other stages.
+uint32_t consensus_apply(struct stage_consensus *stage, bool output_waits);
 bool consensus_apply_due(const struct stage_consensus *stage);
 // Remembers where to send events about the claim in this reply, if it has one that can change.
 void consensus_remember_waiter(struct stage_consensus *stage, const struct machine_reply *reply,

@@ -15,7 +15,15 @@ void consensus_pace_begin(struct stage_consensus *stage) {
     struct consensus_pace *pace = &stage->pace;
     pace->top =
         raft_log_usable(stage->raft, SCALE) / 16 * 15; // the rest: the leader's own commands
-    pace->from = stage->options.memory ? SCALE : (log_used(stage) + pace->top) / 2;
+    pace->began = log_used(stage);
+    pace->from = stage->options.memory ? SCALE : (pace->began + pace->top) / 2;
+}
+
+bool consensus_snapshot_lags(const struct stage_consensus *stage) {
+    const struct consensus_pace *pace = &stage->pace;
+    return pace->from >= pace->top ||
+           log_used(stage) >
+               pace->began + machine_snapshot_progress(stage->machine, pace->from - pace->began);
 }
 
 static bool log_is_ahead(const struct stage_consensus *stage) {

@@ -12,6 +12,7 @@
 
 struct consensus_pace {
     bool holding;        // new commands must wait
+    uint32_t began;      // share of the log when the snapshot began
     uint32_t from, top;  // shares of the log between which commands are paced
     uint32_t first, end; // offsets in `queue`
     uint8_t *queue;      // for each command the client's endpoint, then the request
@@ -20,6 +21,8 @@ struct consensus_pace {
 struct stage_consensus;
 
 void consensus_pace_begin(struct stage_consensus *stage); // a snapshot begins
+// True: if snapshot and log go on at their rates, commands will have to wait.
+bool consensus_snapshot_lags(const struct stage_consensus *stage);
 // Before requests are received: proposes those whose turn has come, and sets `holding`.
 void consensus_pace_release(struct stage_consensus *stage);
 bool consensus_pace_due(const struct stage_consensus *stage); // one could be proposed now

@@ -159,14 +159,14 @@ void consensus_snapshot_stepped(struct stage_consensus *stage) {
     s->message_count = 0;
 }
 
-static uint32_t step_job(struct stage_consensus *stage, uint32_t applied) {
+static uint32_t step_job(struct stage_consensus *stage, bool busy) {
     switch (stage->snapshots.job) {
     case JOB_NONE:
         if (stage->now_ns < take_due_ns(stage)) return 0;
         snapshot_take_begin(stage);
         return 1;
     case JOB_TAKE:
-        return snapshot_take_step(stage, applied);
+        return snapshot_take_step(stage, busy);
     case JOB_RESTORE:
         return snapshot_restore_step(stage);
     default:
@@ -188,11 +188,11 @@ static uint64_t job_wake_ns(const struct stage_consensus *stage) {
     }
 }
 
-uint32_t consensus_snapshot_step(struct stage_consensus *stage, uint32_t applied) {
+uint32_t consensus_snapshot_step(struct stage_consensus *stage, bool busy) {
     // The sender comes first: it needs one request, and a job takes all that are free.
     bool sends = (stage->snapshots.sender.peer | stage->effects.snapshot_peers) != 0;
     uint32_t work = sends ? snapshot_send_step(stage) : 0;
-    work += step_job(stage, applied);
+    work += step_job(stage, busy);
     compact_log(stage);
     return work;
 }

@@ -36,6 +36,7 @@ struct snapshot_taker {
     struct store_request *filling;    // NULL: no request was free yet
     uint32_t in_flight;               // requests that the wal stage is writing
     uint32_t slice_from, slice_bytes; // the part of `slice` that is not in a request yet
+    uint32_t rounds;
     bool failed;
     uint64_t retry_ns; // after a failure, the next attempt begins at this time
     uint8_t slice[SNAPSHOT_SLICE_BYTES];
@@ -95,8 +96,8 @@ void consensus_snapshot_completed(struct stage_consensus *stage, struct store_re
 void consensus_keep_chunk(struct stage_consensus *stage, const struct wire_head *head,
                           uint16_t peer);
 void consensus_snapshot_stepped(struct stage_consensus *stage); // after raft_step()
-// `applied`: entries in this round. The more there were, the more of a snapshot is written.
-uint32_t consensus_snapshot_step(struct stage_consensus *stage, uint32_t applied);
+// `busy`: this round has had other work.
+uint32_t consensus_snapshot_step(struct stage_consensus *stage, bool busy);
 uint64_t consensus_snapshot_wake_ns(const struct stage_consensus *stage);
 // True: the log is so full, on disk or in memory, that it needs a snapshot.
 bool consensus_log_fills(const struct stage_consensus *stage);
@@ -113,7 +114,7 @@ void snapshot_submit(struct stage_consensus *stage, struct store_request *reques
 void snapshot_set_newest(struct stage_consensus *stage, const struct store_request *final);
 
 void snapshot_take_begin(struct stage_consensus *stage);
-uint32_t snapshot_take_step(struct stage_consensus *stage, uint32_t applied);
+uint32_t snapshot_take_step(struct stage_consensus *stage, bool busy);
 uint64_t snapshot_take_wake_ns(const struct stage_consensus *stage);
 void snapshot_take_written(struct stage_consensus *stage, struct store_request *request);
 

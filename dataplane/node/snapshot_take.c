@@ -6,10 +6,9 @@
 #include "stage_consensus.h"
 
 // Try again this long after a snapshot has failed.
-#define RETRY_NS (1000ull * 1000 * 1000)
-// A round writes one slice, and another one for so many applied entries. Otherwise a busy node would
-// change its state faster than it writes it.
-#define ENTRIES_PER_SLICE 32u
+#define RETRY_NS    (1000ull * 1000 * 1000)
+#define SLICES_MAX  8u // in one round
+#define BUSY_ROUNDS 8u // one of so many busy rounds writes a slice in any case
 
 static enum store_part kind_of(struct machine_part part) {
     if (part.begins_merge) return part.ends_merge ? STORE_PART_WHOLE : STORE_PART_MERGE_BEGIN;
@@ -73,11 +72,16 @@ uint64_t snapshot_take_wake_ns(const struct stage_consensus *stage) {
     return room && machine_snapshot_active(stage->machine) ? 0 : UINT64_MAX;
 }
 
-uint32_t snapshot_take_step(struct stage_consensus *stage, uint32_t applied) {
-    uint32_t slices = 0;
-    for (; slices <= applied / ENTRIES_PER_SLICE && snapshot_take_wake_ns(stage) == 0; slices++)
+// Requests come first, unless the snapshot lags behind the log. Only every other round counts as work,
+// so that the thread lets others use a shared CPU in between, but does not go to sleep.
+uint32_t snapshot_take_step(struct stage_consensus *stage, bool busy) {
+    if (snapshot_take_wake_ns(stage) != 0) return 0;
+    uint32_t round = ++stage->snapshots.taker.rounds;
+    if (!busy || round % BUSY_ROUNDS == 0) write_slice(stage);
+    for (uint32_t i = 1;
+         i < SLICES_MAX && snapshot_take_wake_ns(stage) == 0 && consensus_snapshot_lags(stage); i++)
         write_slice(stage);
-    return slices;
+    return round % 2;
 }
 
 static void give_up(struct stage_consensus *stage, int32_t status) {

@@ -78,17 +78,17 @@ uint32_t stage_consensus_poll(struct stage_consensus *stage, uint64_t now_ns) {
     consensus_settle_proposals(stage);
     consensus_send_raft_messages(stage); // before this node's own write begins (thesis 10.2.1)
     consensus_flush(stage);
-    work += consensus_persist(stage);
+    uint32_t writes = consensus_persist(stage);
     consensus_snapshot_stepped(stage);
 
-    uint32_t applied = consensus_apply(stage);
+    uint32_t applied = consensus_apply(stage, writes + stage->effects.message_count > 0);
     if (applied > 0) consensus_note_past(stage);
-    work += applied;
+    work += writes + applied;
     if (stage->birth == 0 || stage->founder) consensus_learn_birth(stage);
     consensus_release_reads(stage);
     work += consensus_answer_reads(stage);
     if (stage->watches.table.count > 0) work += consensus_answer_watches(stage);
-    work += consensus_snapshot_step(stage, applied);
+    work += consensus_snapshot_step(stage, work > 0);
     if (roll_call_is_due(&stage->roll_call, &stage->effects, stage->now_ns))
         work += consensus_roll_call(stage);
     if (stage->mend.next != NULL) work += consensus_mend(stage);
