@@ -10,16 +10,29 @@ void recorder_begin(struct recorder *recorder, uint8_t client) {
     memset(&recorder->clients[client], 0, sizeof recorder->clients[client]);
 }
 
-static uint32_t *place_of(struct recorder *recorder, uint8_t client, uint16_t op,
+// The table for the changes of this session. A new session replaces the oldest one.
+static uint32_t *changes_of(struct recorder *recorder, uint8_t client, uint64_t session) {
+    uint64_t *sessions = recorder->clients[client].sessions;
+    uint32_t oldest = 0;
+    for (uint32_t i = 0; i < RECORDER_SESSIONS; i++) {
+        if (sessions[i] == session) return recorder->clients[client].changes[i];
+        if (sessions[i] < sessions[oldest]) oldest = i;
+    }
+    sessions[oldest] = session;
+    return recorder->clients[client].changes[oldest];
+}
+
+static uint32_t *place_of(struct recorder *recorder, uint8_t client, uint16_t op, uint64_t session,
                           uint64_t sequence) {
     bool change = wire_op_is_logged(op) && op != WIRE_OP_SESSION_OPEN;
-    uint32_t at = sequence % RECORDER_OPEN;
-    return change ? &recorder->clients[client].changes[at] : &recorder->clients[client].reads[at];
+    uint32_t *table =
+        change ? changes_of(recorder, client, session) : recorder->clients[client].reads;
+    return &table[sequence % RECORDER_OPEN];
 }
 
 static struct history_operation *find_operation(struct recorder *recorder, uint8_t client,
                                                 uint16_t op, uint64_t session, uint64_t sequence) {
-    uint32_t at = *place_of(recorder, client, op, sequence);
+    uint32_t at = *place_of(recorder, client, op, session, sequence);
     if (at == 0) return NULL;
     struct history_operation *o = &recorder->history->operations[at - 1];
     bool same = o->asked.sequence == sequence && o->asked.op == op;
@@ -59,7 +72,8 @@ static void record_request(struct recorder *recorder, uint8_t client, uint64_t n
     o->invoked_ns = now_ns;
     o->client = client;
     history_take_request(history, &o->asked, request);
-    *place_of(recorder, client, request->op, request->sequence) = history->operation_count;
+    *place_of(recorder, client, request->op, request->session, request->sequence) =
+        history->operation_count;
 }
 
 void recorder_sent(struct recorder *recorder, uint8_t client, uint64_t now_ns, const void *frame) {

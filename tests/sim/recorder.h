@@ -5,9 +5,10 @@
 #include "conclave_ops.h"
 #include "history.h"
 
-#define RECORDER_CLIENTS 16u
-#define RECORDER_OPEN    256u // more than can be open
-#define RECORDER_NONE    UINT32_MAX
+#define RECORDER_CLIENTS  16u
+#define RECORDER_OPEN     256u // more than can be open
+#define RECORDER_SESSIONS 8u   // more than a client uses at once
+#define RECORDER_NONE     UINT32_MAX
 
 struct engine_watch_options; // client/engine/engine.h
 
@@ -16,7 +17,8 @@ struct recorder {
     struct {
         // By sequence: number of the operation + 1, or 0. Changes and reads have separate
         // sequences.
-        uint32_t changes[RECORDER_OPEN], reads[RECORDER_OPEN];
+        uint32_t changes[RECORDER_SESSIONS][RECORDER_OPEN], reads[RECORDER_OPEN];
+        uint64_t sessions[RECORDER_SESSIONS];
         struct {
             uint64_t claim;
             uint16_t name;

@@ -131,6 +131,10 @@ static void begin_life(struct client *client) {
         .taken = task_on_taken,
         .context = client,
     };
+    if (options.seed % 3 == 0) { // with so small a window, a few changes need several sessions
+        options.window = 1 + (uint32_t)(options.seed % 2);
+        options.more_sessions = 3;
+    }
     for (uint32_t i = 0; i < sim->node_count; i++) options.endpoints[i] = sim->machines[i].endpoint;
     size_t bytes = (engine_bytes(&options) + 63u) & ~(size_t)63u;
     void *memory = aligned_alloc(64, bytes);
