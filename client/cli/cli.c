@@ -154,7 +154,7 @@ enum exit_status cli_open_with(struct cli *cli, struct conclave_options options)
     options.timeout_ms = cli_timeout_ms(cli, 5000);
     cli->handle = find_kept(cli, &options);
     if (cli->handle) return EXIT_DONE;
-    if (!options.operations) options.operations = 8;
+    if (!options.operations) options.operations = 24; // lists read so many pages at once
     if (!options.leases) options.leases = 2;
     if (!options.locks) options.locks = 2;
     enum exit_status opened = network_open(&cli->network, &options, &cli->handle);

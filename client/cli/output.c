@@ -188,6 +188,16 @@ void cell_bytes(struct cell *cell, const void *bytes, size_t length) {
 
 // ---------------------------------------------------------------- cells
 
+// Long lists would spend most of their time in printf().
+static const char *decimal_text(uint64_t number, char buffer[CELL_BYTES]) {
+    char *digit = &buffer[CELL_BYTES - 1];
+    *digit = 0;
+    do {
+        *--digit = (char)('0' + number % 10);
+    } while ((number /= 10) > 0);
+    return digit;
+}
+
 // The text of a cell, in `buffer` unless it is stored as text.
 static const char *cell_shown(const struct column *column, const struct cell *cell,
                               char buffer[CELL_BYTES]) {
@@ -216,8 +226,7 @@ static const char *cell_shown(const struct column *column, const struct cell *ce
     case COLUMN_FLAG:
         return cell->number ? "yes" : "no";
     default:
-        (void)snprintf(buffer, CELL_BYTES, "%" PRIu64, cell->number);
-        return buffer;
+        return decimal_text(cell->number, buffer);
     }
 }
 _Static_assert(CELL_BYTES >= DURATION_BYTES, "a duration fits a cell");
@@ -236,11 +245,12 @@ void records_print_simple(const struct records *records) {
             size_t key = strlen(column->key);
             if ((column->kind == COLUMN_MS || column->kind == COLUMN_NS) && key > 3)
                 key -= 3; // "_ms": the unit is in the value
-            if (column->bare) {
-                (void)printf("%s%s", between, shown);
-            } else {
-                (void)printf("%s%.*s=%s", between, (int)key, column->key, shown);
+            (void)fputs_unlocked(between, stdout);
+            if (!column->bare) {
+                (void)fwrite_unlocked(column->key, 1, key, stdout);
+                (void)putchar_unlocked('=');
             }
+            (void)fputs_unlocked(shown, stdout);
             between = " ";
         }
         (void)putchar('\n');
