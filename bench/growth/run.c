@@ -3,6 +3,7 @@
 
 #include <err.h>
 #include <stdlib.h>
+#include <sys/mman.h>
 #include <time.h>
 
 #define OBJECTS_PER_LISTENER 1024u
@@ -50,6 +51,7 @@ static void start_next(struct run *run, struct slot *slot) {
     if (run->filled) {
         slot->next = choose_object(run, number);
         __builtin_prefetch(slot->next);
+        __builtin_prefetch((char *)(slot->next + 1) - 1);
         run->kind->write(object);
     } else {
         bool more = run_number(object) + RUN_SLOTS < run->count;
@@ -145,6 +147,9 @@ static void open_handles(struct run *run, const char *endpoints) {
 void run_open(struct run *run, const char *endpoints, const struct kind *kind, uint32_t count) {
     *run = (struct run){.kind = kind, .count = count > RUN_SLOTS ? count : RUN_SLOTS};
     run->objects = allocate(run->count, sizeof *run->objects);
+    // Huge pages make the client's own random reads cheaper. It shares the CPUs with the nodes.
+    madvise((char *)run->objects - (uintptr_t)run->objects % 4096,
+            run->count * sizeof *run->objects, MADV_HUGEPAGE);
     for (uint32_t i = 0; i < run->count; i++) run->objects[i].run = run;
     open_handles(run, endpoints);
     for (uint32_t i = 0; kind->needs_leases && i < RUN_LEASES; i++)

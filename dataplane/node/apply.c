@@ -87,10 +87,11 @@ static void prefetch_entries(const struct stage_consensus *stage, uint64_t next,
 }
 
 // On a thread with all three stages, a follower's write and acknowledgement leave only after this
-// round. Clients wait for them, but not for the follower's state. So many entries wait a round.
-static bool postpone(struct stage_consensus *stage, bool output_waits, uint64_t count) {
-    return stage->apply_postponed = count >= POSTPONE_FROM && count <= POSTPONE_UP_TO &&
-                                    output_waits && raft_role(stage->raft) != WIRE_ROLE_LEADER;
+// round. Clients wait for them, but not for the follower's state. So a batch of entries waits for
+// a round without such output.
+static bool postpone(const struct stage_consensus *stage, bool output_waits, uint64_t count) {
+    return count >= POSTPONE_FROM && count <= POSTPONE_UP_TO && output_waits &&
+           raft_role(stage->raft) != WIRE_ROLE_LEADER;
 }
 
 uint32_t consensus_apply(struct stage_consensus *stage, bool output_waits) {

@@ -68,7 +68,6 @@ struct stage_consensus {
     // Owned by one part each, the small ones first.
     struct consensus_reads reads;
     struct consensus_waiter *waiters; // apply.c, by the slots of claims
-    bool apply_postponed;             // apply.c: in the last round
     struct consensus_mend mend;
     struct consensus_writer writer;
     struct consensus_outbox outbox;
