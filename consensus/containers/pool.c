@@ -42,6 +42,12 @@ void pool_clear(struct pool *pool) {
     pool->used = pool->free = 0;
 }
 
+void pool_prefetch_free(const struct pool *pool) {
+    pool_prefetch(pool, pool->free);
+    prefetch(&pool->live[pool->free]);
+    prefetch(&pool->changed[pool->free / POOL_GROUP]);
+}
+
 static struct pool_copy *copy_at(const struct pool *pool, uint32_t number) {
     return (void *)(pool->copies + number * (sizeof(struct pool_copy) + pool->item_bytes));
 }

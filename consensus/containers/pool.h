@@ -20,7 +20,8 @@
 #include <stdint.h>
 #include <string.h>
 
-#define POOL_GROUP 64u // slots in one word of a bitmap
+#define POOL_FEW   8192u // fewer objects than this are in the cache anyway
+#define POOL_GROUP 64u   // slots in one word of a bitmap
 
 struct pool_copy { // the object follows
     uint32_t slot;
@@ -89,14 +90,18 @@ static inline void *pool_edit(struct pool *pool, uint32_t slot) {
     return pool_at(pool, slot);
 }
 
+void pool_prefetch_free(const struct pool *pool); // what the next pool_take() needs
+
 // Returns a new slot, with old content that the caller overwrites. 0: the limit is reached.
 static inline uint32_t pool_take(struct pool *pool) {
     if (pool->used >= pool->limit) return 0;
     uint32_t slot = pool->free;
-    if (slot != 0)
+    if (slot != 0) {
         pool->free = *(const uint32_t *)pool_at(pool, slot);
-    else
+        if (pool->used >= POOL_FEW) pool_prefetch_free(pool);
+    } else {
         pool_set_high(pool, slot = pool->high + 1);
+    }
     assert(slot <= pool->capacity && !pool->live[slot]);
     pool_note_change(pool, slot);
     pool->live[slot] = 1;

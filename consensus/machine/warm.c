@@ -9,8 +9,6 @@
 // the data in the cache.
 #include "machine/machine_internal.h"
 
-// Tables with fewer records than this are in the cache anyway.
-#define FEW 8192u
 // How many levels of the tree of names to follow. With a million names, the tree has about 20. It
 // is deeper only if many names are prefixes of each other.
 #define LEVELS 40u
@@ -38,14 +36,14 @@ static void fetch_buckets(const struct machine *m, struct ahead *one,
                           const struct wire_request *request) {
     uint8_t space = wire_request_space(request);
     *one = (struct ahead){.request = request};
-    if (request->lease != 0 && m->pools[TABLE_LEASE].used >= FEW) {
+    if (request->lease != 0 && m->pools[TABLE_LEASE].used >= POOL_FEW) {
         one->lease_hash = index_hash_id(&m->leases, request->lease);
         prefetch(index_home(&m->leases, one->lease_hash));
     }
     if (space == WIRE_SPACES) return;
     bool key = space == WIRE_SPACE_KEY || space == WIRE_SPACE_DECISION;
     one->pool = &m->pools[key ? TABLE_KEY : TABLE_LOCK];
-    if (one->pool->used < FEW) return;
+    if (one->pool->used < POOL_FEW) return;
     one->index = key ? &m->keys : &m->locks;
     one->hash = (uint32_t)label_hash(space, (const uint8_t *)request + sizeof *request,
                                      request->name_length);
@@ -125,7 +123,8 @@ void machine_warm(const struct machine *m, const struct wire_request *const *req
                   uint32_t count) {
     struct ahead ahead[MACHINE_WARM_MAX];
     assert(count <= MACHINE_WARM_MAX);
-    if (m->pools[TABLE_KEY].used + m->pools[TABLE_LOCK].used + m->pools[TABLE_LEASE].used < FEW)
+    if (m->pools[TABLE_KEY].used + m->pools[TABLE_LOCK].used + m->pools[TABLE_LEASE].used <
+        POOL_FEW)
         return;
     for (uint32_t i = 0; i < count; i++) fetch_buckets(m, &ahead[i], requests[i]);
     fetch_records(m, ahead, count);

@@ -124,3 +124,15 @@ uint32_t consensus_apply(struct stage_consensus *stage, bool output_waits) {
     consensus_count(stage, CONSENSUS_COUNT_APPLIED, applied);
     return applied;
 }
+
+void consensus_warm_ahead(struct stage_consensus *stage) {
+    uint64_t commit = raft_commit(stage->raft), last = raft_last(stage->raft);
+    if (stage->warmed < commit) stage->warmed = commit;
+    if (stage->warmed + 8 > last || raft_role(stage->raft) != WIRE_ROLE_LEADER ||
+        consensus_restoring(stage))
+        return;
+    for (uint32_t i = 0; i < 2 && stage->warmed < last; i++) {
+        prefetch_entries(stage, stage->warmed + 1, last);
+        stage->warmed = earlier(stage->warmed + MACHINE_WARM_MAX, last);
+    }
+}

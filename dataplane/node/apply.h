@@ -20,4 +20,7 @@ void consensus_remember_waiter(struct stage_consensus *stage, const struct machi
 // The state machine calls this when a claim changes that its client did not ask about.
 void consensus_on_notice(void *context, const struct machine_notice *notice);
 
+// For a round without work: prefetches for entries that wait for their commit.
+void consensus_warm_ahead(struct stage_consensus *stage);
+
 #endif

@@ -88,6 +88,7 @@ uint32_t stage_consensus_poll(struct stage_consensus *stage, uint64_t now_ns) {
     consensus_release_reads(stage);
     work += consensus_answer_reads(stage);
     if (stage->watches.table.count > 0) work += consensus_answer_watches(stage);
+    if (work == 0) consensus_warm_ahead(stage);
     work += consensus_snapshot_step(stage, work > 0);
     if (roll_call_is_due(&stage->roll_call, &stage->effects, stage->now_ns))
         work += consensus_roll_call(stage);

@@ -68,6 +68,7 @@ struct stage_consensus {
     // Owned by one part each, the small ones first.
     struct consensus_reads reads;
     struct consensus_waiter *waiters; // apply.c, by the slots of claims
+    uint64_t warmed; // apply.c: the last entry that was prefetched before its commit
     struct consensus_mend mend;
     struct consensus_writer writer;
     struct consensus_outbox outbox;
