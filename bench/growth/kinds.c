@@ -18,8 +18,11 @@ static struct name name_of(const struct object *object) {
 
 // ---------------------------------------------------------------- keys
 
+// The values are random, so that snapshots can't pack them.
 static void put(struct object *object, conclave_done_fn done) {
-    run_require(conclave_put_start(run_writer(object), name_of(object).text, "0123456789abcdef", 16,
+    static uint64_t value[2];
+    for (size_t i = 0; i < 2; i++) value[i] = value[!i] * 6364136223846793005u + 1;
+    run_require(conclave_put_start(run_writer(object), name_of(object).text, value, sizeof value,
                                    NULL, done, object),
                 "put");
 }

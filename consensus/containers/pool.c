@@ -11,23 +11,23 @@ static size_t groups_up_to(uint32_t slot) {
     return (size_t)slot / POOL_GROUP + 1;
 }
 
-static size_t bitmap_bytes(uint32_t slot) {
-    return groups_up_to(slot) * sizeof(uint64_t);
+static size_t marks_bytes(uint32_t slot) {
+    return groups_up_to(slot) * sizeof(struct pool_marks);
 }
 
 size_t pool_bytes(uint32_t capacity, uint32_t item_bytes) {
     size_t slots = (size_t)capacity + 1;
     return carve_bytes(slots * item_bytes) +
            carve_bytes(slots * (sizeof(struct pool_copy) + item_bytes)) + carve_bytes(slots) +
-           2 * carve_bytes(bitmap_bytes(capacity));
+           2 * carve_bytes(marks_bytes(capacity));
 }
 
 void pool_create(struct pool *pool, uint32_t capacity, uint32_t item_bytes, uint8_t **memory) {
     assert(item_bytes > 0 && item_bytes % sizeof(uint64_t) == 0);
     size_t slots = (size_t)capacity + 1;
     *pool = (struct pool){.item_bytes = item_bytes, .capacity = capacity, .limit = capacity};
-    pool->changed = carve(memory, bitmap_bytes(capacity));
-    pool->selected = carve(memory, bitmap_bytes(capacity));
+    pool->changed = carve(memory, marks_bytes(capacity));
+    pool->selected = carve(memory, marks_bytes(capacity));
     pool->live = carve(memory, slots);
     pool->items = carve(memory, slots * item_bytes);
     pool->copies = carve(memory, slots * (sizeof(struct pool_copy) + item_bytes));
@@ -35,7 +35,7 @@ void pool_create(struct pool *pool, uint32_t capacity, uint32_t item_bytes, uint
 
 void pool_clear(struct pool *pool) {
     memset(pool->live, 0, (size_t)pool->high + 1);
-    memset(pool->changed, 0, bitmap_bytes(pool->high));
+    memset(pool->changed, 0, marks_bytes(pool->high));
     pool_unselect(pool);
     pool_scan_end(pool);
     pool_set_high(pool, 0);
@@ -52,9 +52,14 @@ static struct pool_copy *copy_at(const struct pool *pool, uint32_t number) {
     return (void *)(pool->copies + number * (sizeof(struct pool_copy) + pool->item_bytes));
 }
 
-void pool_note_first_change(struct pool *pool, uint32_t slot) {
-    pool_set_bit(pool->changed, slot);
-    if (slot < pool->scan_next || slot >= pool->scan_end || !pool_bit(pool->selected, slot)) return;
+void pool_note_first_change(struct pool *pool, uint32_t slot, bool whole) {
+    struct pool_marks *changed = &pool->changed[slot / POOL_GROUP];
+    uint64_t bit = pool_bit(slot), fresh = bit & ~changed->any;
+    changed->any |= bit;
+    if (whole) changed->whole |= bit;
+    if (slot < pool->scan_next || slot >= pool->scan_end ||
+        !(pool->selected[slot / POOL_GROUP].any & fresh))
+        return;
     struct pool_copy *copy = copy_at(pool, pool->copy_count);
     *copy = (struct pool_copy){.slot = slot, .live = pool->live[slot]};
     memcpy(copy + 1, pool_at(pool, slot), pool->item_bytes);
@@ -67,9 +72,10 @@ void pool_note_first_change(struct pool *pool, uint32_t slot) {
 uint32_t pool_scan_begin(struct pool *pool) {
     uint32_t count = 0;
     for (size_t group = 0; group < groups_up_to(pool->high); group++) {
-        pool->selected[group] |= pool->changed[group];
-        pool->changed[group] = 0;
-        count += (uint32_t)__builtin_popcountll(pool->selected[group]);
+        pool->selected[group].any |= pool->changed[group].any;
+        pool->selected[group].whole |= pool->changed[group].whole;
+        pool->changed[group] = (struct pool_marks){0};
+        count += (uint32_t)__builtin_popcountll(pool->selected[group].whole);
     }
     pool->scan_next = 1;
     pool->scan_end = pool->high + 1;
@@ -88,36 +94,42 @@ static uint64_t live_bits(const struct pool *pool, size_t group) {
 
 bool pool_select_more(struct pool *pool, uint32_t *group, uint64_t *bytes, uint64_t enough) {
     for (; *group < groups_up_to(pool->high); ++*group) {
-        uint64_t more = live_bits(pool, *group) & ~pool->selected[*group];
+        uint64_t more = live_bits(pool, *group) & ~pool->selected[*group].whole;
         if (more != 0 && *bytes >= enough) return false;
-        pool->selected[*group] |= more;
+        pool->selected[*group].any |= more;
+        pool->selected[*group].whole |= more;
         *bytes += (uint64_t)__builtin_popcountll(more) * pool->item_bytes;
     }
     return true;
 }
 
 static void prefetch_group(const struct pool *pool, size_t group) {
-    if (group * POOL_GROUP >= pool->scan_end || pool->selected[group] == UINT64_MAX) return;
-    for (uint64_t bits = pool->selected[group]; bits != 0; bits &= bits - 1)
+    if (group * POOL_GROUP >= pool->scan_end || pool->selected[group].any == UINT64_MAX) return;
+    for (uint64_t bits = pool->selected[group].any; bits != 0; bits &= bits - 1)
         pool_prefetch(pool, group * POOL_GROUP + (size_t)__builtin_ctzll(bits));
+}
+
+static struct pool_object object_of(const struct pool *pool, uint32_t slot, const void *item) {
+    return (struct pool_object){
+        slot, (pool->selected[slot / POOL_GROUP].whole & pool_bit(slot)) != 0, item};
 }
 
 struct pool_object pool_scan(struct pool *pool, uint32_t *budget) {
     if (pool->copy_count > 0 && *budget > 0) {
         const struct pool_copy *copy = copy_at(pool, --pool->copy_count);
         --*budget;
-        return (struct pool_object){copy->slot, copy->live ? copy + 1 : NULL};
+        return object_of(pool, copy->slot, copy->live ? copy + 1 : NULL);
     }
     while (pool->scan_next < pool->scan_end && *budget != 0) {
         uint32_t group = pool->scan_next / POOL_GROUP, skip = pool->scan_next % POOL_GROUP;
         // A slot that has changed during this scan was returned as a copy.
-        uint64_t bits = (pool->selected[group] & ~pool->changed[group]) >> skip;
+        uint64_t bits = (pool->selected[group].any & ~pool->changed[group].any) >> skip;
         --*budget;
         if (skip == 0) prefetch_group(pool, group + PREFETCH_GROUPS);
         if (bits != 0) {
             uint32_t slot = pool->scan_next + (uint32_t)__builtin_ctzll(bits);
             pool->scan_next = slot + 1;
-            return (struct pool_object){slot, pool->live[slot] ? pool_at(pool, slot) : NULL};
+            return object_of(pool, slot, pool->live[slot] ? pool_at(pool, slot) : NULL);
         }
         pool->scan_next += POOL_GROUP - skip;
     }
@@ -129,7 +141,7 @@ void pool_scan_end(struct pool *pool) {
 }
 
 void pool_unselect(struct pool *pool) {
-    memset(pool->selected, 0, bitmap_bytes(pool->high));
+    memset(pool->selected, 0, marks_bytes(pool->high));
 }
 
 // ---------------------------------------------------------------- restoring

@@ -21,7 +21,12 @@
 #include <string.h>
 
 #define POOL_FEW   8192u // fewer objects than this are in the cache anyway
-#define POOL_GROUP 64u   // slots in one word of a bitmap
+#define POOL_GROUP 64u   // slots that share a struct pool_marks
+
+struct pool_marks { // a bit for each slot of a group
+    uint64_t any;
+    uint64_t whole; // not only the links, see pool_edit_links()
+};
 
 struct pool_copy { // the object follows
     uint32_t slot;
@@ -31,7 +36,7 @@ struct pool_copy { // the object follows
 struct pool {
     uint8_t *items; // (capacity + 1) * item_bytes
     uint8_t *live;
-    uint64_t *changed; // bitmap: since the last scan began
+    struct pool_marks *changed; // since the last scan began
     uint32_t item_bytes;
     uint32_t capacity;
     uint32_t limit; // the same on all nodes; at most capacity
@@ -41,7 +46,7 @@ struct pool {
     uint32_t copy_count;
     uint32_t copies_high;         // highest copy_count ever; any thread may read it
     uint32_t scan_next, scan_end; // slots that the snapshot has not read yet: [next, end)
-    uint64_t *selected;           // bitmap
+    struct pool_marks *selected;
     uint8_t *copies; // a stack, with room for all slots. Only its beginning is used in practice
 };
 
@@ -55,12 +60,8 @@ static inline void *pool_at(const struct pool *pool, uint32_t slot) {
     return pool->items + (size_t)slot * pool->item_bytes;
 }
 
-static inline bool pool_bit(const uint64_t *bitmap, uint32_t slot) {
-    return bitmap[slot / POOL_GROUP] >> slot % POOL_GROUP & 1;
-}
-
-static inline void pool_set_bit(uint64_t *bitmap, uint32_t slot) {
-    bitmap[slot / POOL_GROUP] |= 1ull << slot % POOL_GROUP;
+static inline uint64_t pool_bit(uint32_t slot) { // in the marks of its group
+    return 1ull << slot % POOL_GROUP;
 }
 
 // gcc removes calls of functions that only prefetch. The empty statement prevents that.
@@ -79,9 +80,18 @@ static inline void pool_set_high(struct pool *pool, uint32_t slot) {
     __atomic_store_n(&pool->high, slot, __ATOMIC_RELAXED);
 }
 
-void pool_note_first_change(struct pool *pool, uint32_t slot);
+void pool_note_first_change(struct pool *pool, uint32_t slot, bool whole);
 static inline void pool_note_change(struct pool *pool, uint32_t slot) {
-    if (__builtin_expect(!pool_bit(pool->changed, slot), 0)) pool_note_first_change(pool, slot);
+    if (__builtin_expect(!(pool->changed[slot / POOL_GROUP].whole >> slot % POOL_GROUP & 1), 0))
+        pool_note_first_change(pool, slot, true);
+}
+
+// Returns the object for a change of its links only. Removing an object from a list changes both its
+// neighbours, and a snapshot need not write all of them.
+static inline void *pool_edit_links(struct pool *pool, uint32_t slot) {
+    if (__builtin_expect(!(pool->changed[slot / POOL_GROUP].any >> slot % POOL_GROUP & 1), 0))
+        pool_note_first_change(pool, slot, false);
+    return pool_at(pool, slot);
 }
 
 // Returns the object for changes.
@@ -119,7 +129,7 @@ static inline void pool_free(struct pool *pool, uint32_t slot) {
 
 // ---------------------------------------------------------------- snapshots
 
-// Selects the slots that have changed, and returns the number of all selected ones.
+// Selects the slots that have changed, and returns how many are selected as a whole.
 uint32_t pool_scan_begin(struct pool *pool);
 // Directly after that: also selects the other objects, from this group of slots on, and adds their
 // size to *bytes. False: it has stopped at *group, because *bytes was `enough`.
@@ -127,6 +137,7 @@ bool pool_select_more(struct pool *pool, uint32_t *group, uint64_t *bytes, uint6
 
 struct pool_object {
     uint32_t slot;
+    bool whole;       // otherwise only its links have changed
     const void *item; // valid until the next change. NULL: the slot is free
 };
 // Returns each selected slot once, in any order. Each slot, and each group without one, costs 1 of

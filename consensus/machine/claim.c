@@ -77,7 +77,7 @@ uint32_t claim_create(struct machine *m, const struct claim_request *request, ui
         .place = request->place,
     };
     if (request->value_length > 0) claim_set_value(m, slot, request->value, request->value_length);
-    if (lease->claims != 0) claim_edit(m, lease->claims)->lease_prev = slot;
+    if (lease->claims != 0) claim_edit_links(m, lease->claims)->lease_prev = slot;
     lease->claims = slot;
     lease->claim_count++;
     return slot;
@@ -86,10 +86,11 @@ uint32_t claim_create(struct machine *m, const struct claim_request *request, ui
 static inline void unlink_from_lease(struct machine *m, const struct claim *claim) {
     struct lease *lease = lease_edit(m, claim->lease);
     if (claim->lease_prev != 0)
-        claim_edit(m, claim->lease_prev)->lease_next = claim->lease_next;
+        claim_edit_links(m, claim->lease_prev)->lease_next = claim->lease_next;
     else
         lease->claims = claim->lease_next;
-    if (claim->lease_next != 0) claim_edit(m, claim->lease_next)->lease_prev = claim->lease_prev;
+    if (claim->lease_next != 0)
+        claim_edit_links(m, claim->lease_next)->lease_prev = claim->lease_prev;
     lease->claim_count--;
 }
 

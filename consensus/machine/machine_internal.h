@@ -21,6 +21,7 @@
 //   journal.c     recent changes, for watches
 //   level.c       feature level, birth id and first number of the cluster
 //   snapshot.c    writes snapshots; snapshot_plan.c chooses their content
+//   block.c       the packed objects in a snapshot
 //   restore.c     reads them; restore_check.c and restore_key.c check and index the objects
 //   memory.c      where the tables are in memory
 //   digest.c      a hash of the whole state
@@ -223,7 +224,7 @@ enum machine_table { // snapshots contain the tables in this order
 #define SNAPSHOT_FORMAT_0 5u // at level 0
 #define SNAPSHOT_FORMAT_1 6u // from level 1 on
 #define SNAPSHOT_PACKED   7u // from MACHINE_LEVEL_DELTAS on
-#define SNAPSHOT_UNIT_MAX 4096u
+#define SNAPSHOT_UNIT_MAX 16384u
 
 struct snapshot_mark {
     uint32_t what; // enum machine_table, or one of the above
@@ -250,21 +251,29 @@ struct snapshot_link {     // how a part continues the earlier ones, see snapsho
 };
 static_assert(sizeof(struct snapshot_link) == 40, "no padding");
 
-// After this struct come the objects, each packed against the previous one (pack.h), then up to 7
-// zeros, and then the slot of each record in 4 bytes. The length is a multiple of 8. A slot with
-// SNAPSHOT_FREED has no object.
+// Two packed batches follow this struct (pack.h): for each record the distance of its slot from the
+// previous one, as a word; and the records. Zeros pad the block to a multiple of 8 bytes.
 //
-// A block names its table and the size of its objects, and a value of any length is a list of
+// A block names its table and the size of its records, and a value of any length is a list of
 // pieces. So new tables, new fields and larger values need no other format.
+enum block_kind {
+    BLOCK_OBJECTS, // if objects are larger than the records, the rest is zero
+    BLOCK_FIELDS,  // the records replace some bytes of objects
+    BLOCK_FREED,   // there are only slots
+    BLOCK_KINDS
+};
 struct snapshot_block {
     uint16_t table;
-    uint16_t object_bytes; // if objects have more today, the rest is zero
+    uint16_t kind;
+    uint16_t offset, bytes; // of a record in its object
     uint32_t records;
+    uint32_t slot; // the first distance counts from here
 };
-static_assert(sizeof(struct snapshot_block) == 8, "no padding");
-#define SNAPSHOT_FREED                    0x80000000u
-#define SNAPSHOT_RECORD_MAX(object_bytes) (sizeof(uint32_t) + PACK_BYTES_MAX(object_bytes))
-extern const struct session snapshot_zeros; // comes before the first object of each block
+static_assert(sizeof(struct snapshot_block) == 16, "no padding");
+#define BLOCK_RECORDS_MAX 128u
+#define BLOCK_UNIT_MAX(records, bytes)                                                             \
+    (sizeof(struct snapshot_mark) + sizeof(struct snapshot_block) +                                \
+     PACK_BYTES_MAX(records, (bytes) + 8) + 7)
 
 // One call looks at no more than this many entries of a timer wheel, even if thousands of leases
 // expire at the same time. Each entry can cause a cache miss, so this takes about 50 us. The next
@@ -308,8 +317,7 @@ struct snapshot_in { // the snapshot that is being restored
     uint32_t forgotten, names;
     struct tree_builder tree;
 
-    // The last record of a damaged block can reach beyond the unit. Sessions are the largest objects.
-    _Alignas(8) uint8_t buffer[SNAPSHOT_UNIT_MAX + SNAPSHOT_RECORD_MAX(sizeof(struct session))];
+    _Alignas(8) uint8_t buffer[SNAPSHOT_UNIT_MAX];
 };
 static_assert(sizeof(struct snapshot_mark) + JOURNAL_EVENT_MAX <= SNAPSHOT_UNIT_MAX,
               "an event fits the buffer");
@@ -374,6 +382,13 @@ static inline struct lock *lock_edit(struct machine *m, uint32_t slot) {
 }
 static inline struct claim *claim_edit(struct machine *m, uint32_t slot) {
     return pool_edit(&m->pools[TABLE_CLAIM], slot);
+}
+// For a change of nothing but lease_prev and lease_next.
+static inline struct claim *claim_edit_links(struct machine *m, uint32_t slot) {
+    return pool_edit_links(&m->pools[TABLE_CLAIM], slot);
+}
+static inline struct key *key_edit_links(struct machine *m, uint32_t slot) {
+    return pool_edit_links(&m->pools[TABLE_KEY], slot);
 }
 static inline struct key *key_edit(struct machine *m, uint32_t slot) {
     return pool_edit(&m->pools[TABLE_KEY], slot);
@@ -647,6 +662,12 @@ void journal_write(struct machine *m, enum wire_what what, const struct label *l
 // newer than the snapshot (`applied`).
 bool journal_restore(struct journal *journal, uint64_t applied, const struct wire_happened *event,
                      uint32_t bytes);
+
+// block.c
+// Writes the objects of this kind as a block, and returns its length. 0: there are none.
+uint32_t block_write(const struct machine *m, enum block_kind kind,
+                     const struct pool_object *objects, uint32_t count, uint8_t *to);
+bool block_read(struct machine *m, const struct snapshot_block *block, uint32_t length);
 
 // snapshot_plan.c
 // Selects the objects of the part that begins now, and sets its link.

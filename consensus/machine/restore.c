@@ -4,8 +4,6 @@
 #include "machine/hash.h"
 #include "machine/machine_internal.h"
 
-#define RECORDS_AHEAD 16u // the place of an object is prefetched this many records earlier
-
 void machine_restore_begin(struct machine *m) {
     machine_clear(m);
     machine_set_limits(m, &m->capacity);
@@ -51,30 +49,6 @@ static bool take_object(struct machine *m, const struct snapshot_mark *mark) {
         return false;
     memcpy(pool_at(pool, mark->slot), mark + 1, pool->item_bytes);
     return true;
-}
-
-static bool take_block(struct machine *m, const struct snapshot_block *block, uint32_t length) {
-    if (block->table >= TABLES || length % 8 != 0 || block->records > length / sizeof(uint32_t))
-        return false;
-    struct pool *pool = &m->pools[block->table];
-    const uint8_t *bytes = (const uint8_t *)block;
-    const void *previous = &snapshot_zeros;
-    uint32_t at = sizeof *block, size = block->object_bytes;
-    uint32_t end = length - block->records * (uint32_t)sizeof(uint32_t);
-    const uint32_t *slots = (const void *)(bytes + end);
-    if (size > pool->item_bytes || size % 8 != 0) return false;
-    for (uint32_t i = 0; i < block->records && at <= end; i++) {
-        uint32_t slot = slots[i];
-        if (i + RECORDS_AHEAD < block->records && slots[i + RECORDS_AHEAD] <= pool->limit)
-            pool_prefetch(pool, slots[i + RECORDS_AHEAD]);
-        if (!pool_put(pool, slot & ~SNAPSHOT_FREED, (slot & SNAPSHOT_FREED) == 0)) return false;
-        if (slot & SNAPSHOT_FREED) continue;
-        uint8_t *object = pool_at(pool, slot);
-        at += unpack_object(bytes + at, object, previous, size);
-        if (size < pool->item_bytes) memset(object + size, 0, pool->item_bytes - size);
-        previous = object;
-    }
-    return at <= end && end - at < 8;
 }
 
 // A node without a journal ignores the events.
@@ -139,7 +113,7 @@ static bool take_unit(struct machine *m, const struct snapshot_mark *mark, uint3
     case SNAPSHOT_LINK:
         return take_link(in, (const struct snapshot_link *)(mark + 1));
     case SNAPSHOT_BLOCK:
-        return take_block(m, (const struct snapshot_block *)(mark + 1), mark->slot);
+        return block_read(m, (const struct snapshot_block *)(mark + 1), mark->slot);
     case SNAPSHOT_PLACE:
         return take_place(m, (const struct journal_place *)(mark + 1));
     case SNAPSHOT_EVENT:

@@ -14,8 +14,10 @@ bool restore_check_text(struct machine *m, uint32_t first, uint32_t pieces) {
     const struct pool *pool = &m->pools[TABLE_PIECE];
     uint32_t count = 0;
     for (uint32_t at = first; at != 0; count++) {
-        if (!restore_is_live(m, TABLE_PIECE, at) || pool_bit(pool->selected, at)) return false;
-        pool_set_bit(pool->selected, at);
+        if (!restore_is_live(m, TABLE_PIECE, at) ||
+            pool->selected[at / POOL_GROUP].any & pool_bit(at))
+            return false;
+        pool->selected[at / POOL_GROUP].any |= pool_bit(at);
         at = ((const struct piece *)pool_at(pool, at))->next;
     }
     m->in.pieces_of_texts += count;
@@ -32,9 +34,10 @@ static const uint8_t *name_of(const struct machine *m, const struct label *label
 
 bool restore_check_label(struct machine *m, const struct label *label) {
     uint8_t buffer[WIRE_NAME_MAX];
+    static const uint8_t zeros[LABEL_INLINE];
     uint32_t here = label_here(label->length);
     // The journal copies the bytes after the name as padding.
-    if (memcmp(label->bytes + here, &snapshot_zeros, LABEL_INLINE - here) != 0) return false;
+    if (memcmp(label->bytes + here, zeros, LABEL_INLINE - here) != 0) return false;
     if (label->length == 0 || !restore_check_text(m, label->more, label_pieces(label->length)))
         return false;
     return label->hash ==

@@ -5,15 +5,13 @@
 #include "machine/machine_internal.h"
 
 // One read looks at one slot, or group of slots, for this many bytes of its capacity. So a read of
-// 16 KiB takes far less than 100 us, even if it finds nothing.
-#define BYTES_PER_SLOT 8u
+// 32 KiB takes far less than 100 us, even if it finds nothing.
+#define BYTES_PER_SLOT 64u
 
 // A snapshot contains this much of the journal's newest events, so that clients can continue their
 // watches after a node has restarted. It is not more, because each snapshot writes it to disk.
 // Clients that are further behind continue at a node that did not restart.
 #define JOURNAL_BYTES (256u << 10)
-
-const struct session snapshot_zeros;
 
 static uint32_t format_of(uint32_t level) {
     if (level >= MACHINE_LEVEL_DELTAS) return SNAPSHOT_PACKED;
@@ -57,13 +55,13 @@ static struct pool_object next_object(struct snapshot_out *out, struct pool *poo
                                       uint32_t *budget) {
     struct pool_object object;
     while ((object = pool_scan(pool, budget)).slot != 0) {
-        out->scanned_bytes += pool->item_bytes;
+        out->scanned_bytes += object.whole * pool->item_bytes;
         if (object.item != NULL || out->link.previous != 0) break;
     }
     return object;
 }
 
-// These two write a unit with objects of the current table, and return its length. 0: there is no
+// These two write objects of the current table, and return the length. 0: there is no
 // room, no budget or no object left.
 static uint32_t write_object(struct machine *m, uint8_t *at, uint32_t room, uint32_t *budget) {
     struct pool *pool = &m->pools[m->out.table];
@@ -73,28 +71,22 @@ static uint32_t write_object(struct machine *m, uint8_t *at, uint32_t room, uint
     return write_unit(&m->out, at, m->out.table, object.slot, object.item, pool->item_bytes);
 }
 
-static uint32_t write_block(struct machine *m, uint8_t *at, uint32_t room, uint32_t *budget) {
+static uint32_t write_blocks(struct machine *m, uint8_t *at, uint32_t room, uint32_t *budget) {
     struct pool *pool = &m->pools[m->out.table];
-    struct snapshot_block block = {(uint16_t)m->out.table, (uint16_t)pool->item_bytes};
-    const void *previous = &snapshot_zeros;
-    uint32_t end = sizeof(struct snapshot_mark) + sizeof block;
-    room = room < SNAPSHOT_UNIT_MAX ? room & ~7u : SNAPSHOT_UNIT_MAX;
-    uint32_t slots[SNAPSHOT_UNIT_MAX / sizeof(uint32_t)];
-    while (end + block.records * sizeof *slots + SNAPSHOT_RECORD_MAX(block.object_bytes) <= room) {
-        struct pool_object object = next_object(&m->out, pool, budget);
-        if (object.slot == 0) break;
-        slots[block.records++] = object.slot | (object.item == NULL ? SNAPSHOT_FREED : 0);
-        if (object.item == NULL) continue;
-        end += pack_object(at + end, object.item, previous, block.object_bytes);
-        previous = object.item;
+    struct pool_object objects[BLOCK_RECORDS_MAX];
+    uint32_t count = 0, written = 0;
+    size_t needed = BLOCK_KINDS * BLOCK_UNIT_MAX(0, pool->item_bytes);
+    if (room > SNAPSHOT_UNIT_MAX) room = SNAPSHOT_UNIT_MAX;
+    for (; count < BLOCK_RECORDS_MAX && (needed += pool->item_bytes + sizeof(uint64_t)) <= room;
+         count++)
+        if ((objects[count] = next_object(&m->out, pool, budget)).slot == 0) break;
+    for (uint32_t kind = 0; kind < BLOCK_KINDS && count > 0; kind++) {
+        uint32_t length =
+            block_write(m, kind, objects, count, at + written + sizeof(struct snapshot_mark));
+        if (length > 0)
+            written += finish_unit(&m->out, at + written, SNAPSHOT_BLOCK, length, length);
     }
-    if (block.records == 0) return 0;
-    uint32_t slots_bytes = block.records * (uint32_t)sizeof *slots;
-    while ((end + slots_bytes) % 8 != 0) at[end++] = 0;
-    memcpy(at + end, slots, slots_bytes);
-    memcpy(at + sizeof(struct snapshot_mark), &block, sizeof block);
-    uint32_t length = end + slots_bytes - (uint32_t)sizeof(struct snapshot_mark);
-    return finish_unit(&m->out, at, SNAPSHOT_BLOCK, length, length);
+    return written;
 }
 
 // Writes objects of the current table. False: the buffer is full or the budget is used up, and the
@@ -103,8 +95,8 @@ static bool write_table(struct machine *m, uint8_t *buffer, uint32_t capacity, u
                         uint32_t *budget) {
     bool packed = m->out.header.format == SNAPSHOT_PACKED;
     for (uint32_t bytes = 1; bytes > 0; *written += bytes)
-        bytes = (packed ? write_block : write_object)(m, buffer + *written, capacity - *written,
-                                                      budget);
+        bytes = (packed ? write_blocks : write_object)(m, buffer + *written, capacity - *written,
+                                                       budget);
     return pool_scanned(&m->pools[m->out.table]);
 }
 

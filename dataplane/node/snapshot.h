@@ -28,7 +28,7 @@ struct snapshot_id {
     uint64_t bytes;
 };
 
-#define SNAPSHOT_SLICE_BYTES (8u * 1024u) // taken from the state machine at once: about 10 us
+#define SNAPSHOT_SLICE_BYTES (32u * 1024u) // at most from the state machine at once: about 15 us
 
 struct snapshot_taker {
     struct snapshot_id id; // bytes: submitted so far

@@ -68,7 +68,7 @@ static void a_part_has_only_what_changed(void **state) {
     lab_raise(lab, 0);
     for (uint32_t i = 0; i < 5; i++) {
         write_keys(10);
-        assert_true(store_part(lab) < 2000);
+        assert_true(store_part(lab) < 4000);
         assert_restores();
     }
 }
@@ -133,16 +133,20 @@ static void every_flipped_byte_of_a_part_is_noticed(void **state) {
 
 // This is the format on disk, so the test spells it out.
 static void packing_keeps_the_bytes_that_differ(void **state) {
-    const uint8_t previous[8] = "previous";
+    const uint8_t first[8] = "a record";
     for (uint32_t mask = 0; mask < 256; mask++) {
-        uint8_t object[8], back[8], packed[PACK_BYTES_MAX(8)], expected[9] = {(uint8_t)mask};
-        uint32_t length = 1;
+        uint8_t second[8], back[2][8], packed[PACK_BYTES_MAX(2, 8)], expected[17] = "a record";
+        uint32_t length = 9;
+        expected[8] = (uint8_t)mask;
         for (uint8_t i = 0; i < 8; i++)
-            object[i] = previous[i] ^ (mask >> i & 1 ? expected[length++] = (uint8_t)(1u << i) : 0);
-        assert_int_equal(pack_object(packed, object, previous, 8), length);
+            second[i] = first[i] ^ (mask >> i & 1 ? expected[length++] = (uint8_t)(1u << i) : 0);
+        assert_int_equal(pack_objects(packed, (const void *[]){first, second}, 2, 8) - packed,
+                         length);
         assert_memory_equal(packed, expected, length);
-        assert_int_equal(unpack_object(packed, back, previous, 8), length);
-        assert_memory_equal(back, object, 8);
+        assert_int_equal(unpack_objects(packed, (void *[]){back[0], back[1]}, 2, 8) - packed,
+                         length);
+        assert_memory_equal(back[0], first, 8);
+        assert_memory_equal(back[1], second, 8);
     }
 }
 
