@@ -33,6 +33,12 @@ void pool_create(struct pool *pool, uint32_t capacity, uint32_t item_bytes, uint
     pool->copies = carve(memory, slots * (sizeof(struct pool_copy) + item_bytes));
 }
 
+void pool_set_fields(struct pool *pool, uint16_t from, uint16_t to) {
+    assert((to - from) % 8 == 0);
+    pool->fields_offset = from;
+    pool->fields_bytes = to - from;
+}
+
 void pool_clear(struct pool *pool) {
     memset(pool->live, 0, (size_t)pool->high + 1);
     memset(pool->changed, 0, marks_bytes(pool->high));
@@ -69,17 +75,23 @@ void pool_note_first_change(struct pool *pool, uint32_t slot, bool whole) {
 
 // ---------------------------------------------------------------- snapshots
 
-uint32_t pool_scan_begin(struct pool *pool) {
-    uint32_t count = 0;
+static uint64_t selected_bytes(const struct pool *pool, size_t group) {
+    struct pool_marks marks = pool->selected[group];
+    return (uint64_t)__builtin_popcountll(marks.whole) * pool->item_bytes +
+           (uint64_t)__builtin_popcountll(marks.any & ~marks.whole) * pool->fields_bytes;
+}
+
+uint64_t pool_scan_begin(struct pool *pool) {
+    uint64_t bytes = 0;
     for (size_t group = 0; group < groups_up_to(pool->high); group++) {
         pool->selected[group].any |= pool->changed[group].any;
         pool->selected[group].whole |= pool->changed[group].whole;
         pool->changed[group] = (struct pool_marks){0};
-        count += (uint32_t)__builtin_popcountll(pool->selected[group].whole);
+        bytes += selected_bytes(pool, group);
     }
     pool->scan_next = 1;
     pool->scan_end = pool->high + 1;
-    return count;
+    return bytes;
 }
 
 // Bit i: slot i of this group has an object.
@@ -96,9 +108,10 @@ bool pool_select_more(struct pool *pool, uint32_t *group, uint64_t *bytes, uint6
     for (; *group < groups_up_to(pool->high); ++*group) {
         uint64_t more = live_bits(pool, *group) & ~pool->selected[*group].whole;
         if (more != 0 && *bytes >= enough) return false;
+        *bytes -= selected_bytes(pool, *group);
         pool->selected[*group].any |= more;
         pool->selected[*group].whole |= more;
-        *bytes += (uint64_t)__builtin_popcountll(more) * pool->item_bytes;
+        *bytes += selected_bytes(pool, *group);
     }
     return true;
 }

@@ -25,7 +25,7 @@
 
 struct pool_marks { // a bit for each slot of a group
     uint64_t any;
-    uint64_t whole; // not only the links, see pool_edit_links()
+    uint64_t whole; // not only some fields, see pool_edit_fields()
 };
 
 struct pool_copy { // the object follows
@@ -43,6 +43,7 @@ struct pool {
     uint32_t used;
     uint32_t high; // highest slot ever used; any thread may read it
     uint32_t free; // list of freed slots. The first bytes of each contain the next one
+    uint16_t fields_offset, fields_bytes;
     uint32_t copy_count;
     uint32_t copies_high;         // highest copy_count ever; any thread may read it
     uint32_t scan_next, scan_end; // slots that the snapshot has not read yet: [next, end)
@@ -53,7 +54,8 @@ struct pool {
 size_t pool_bytes(uint32_t capacity, uint32_t item_bytes);
 // Takes pool_bytes() from *memory, which must be zeroed, and advances it.
 void pool_create(struct pool *pool, uint32_t capacity, uint32_t item_bytes, uint8_t **memory);
-void pool_clear(struct pool *pool); // the limit stays
+void pool_set_fields(struct pool *pool, uint16_t from, uint16_t to); // offsets in an object
+void pool_clear(struct pool *pool);                                  // the limit stays
 
 static inline void *pool_at(const struct pool *pool, uint32_t slot) {
     assert(slot > 0 && slot <= pool->capacity);
@@ -86,9 +88,9 @@ static inline void pool_note_change(struct pool *pool, uint32_t slot) {
         pool_note_first_change(pool, slot, true);
 }
 
-// Returns the object for a change of its links only. Removing an object from a list changes both its
-// neighbours, and a snapshot need not write all of them.
-static inline void *pool_edit_links(struct pool *pool, uint32_t slot) {
+// Returns the object for a change of only the fields that pool_set_fields() has named. A snapshot then
+// need not write the rest.
+static inline void *pool_edit_fields(struct pool *pool, uint32_t slot) {
     if (__builtin_expect(!(pool->changed[slot / POOL_GROUP].any >> slot % POOL_GROUP & 1), 0))
         pool_note_first_change(pool, slot, false);
     return pool_at(pool, slot);
@@ -129,15 +131,15 @@ static inline void pool_free(struct pool *pool, uint32_t slot) {
 
 // ---------------------------------------------------------------- snapshots
 
-// Selects the slots that have changed, and returns how many are selected as a whole.
-uint32_t pool_scan_begin(struct pool *pool);
+// Selects the slots that have changed, and returns the bytes of all that is selected.
+uint64_t pool_scan_begin(struct pool *pool);
 // Directly after that: also selects the other objects, from this group of slots on, and adds their
 // size to *bytes. False: it has stopped at *group, because *bytes was `enough`.
 bool pool_select_more(struct pool *pool, uint32_t *group, uint64_t *bytes, uint64_t enough);
 
 struct pool_object {
     uint32_t slot;
-    bool whole;       // otherwise only its links have changed
+    bool whole;       // otherwise only the fields have changed
     const void *item; // valid until the next change. NULL: the slot is free
 };
 // Returns each selected slot once, in any order. Each slot, and each group without one, costs 1 of

@@ -8,10 +8,9 @@ static enum block_kind kind_of(const struct pool_object *object) {
 static struct snapshot_block begin_block(const struct machine *m, enum block_kind kind) {
     struct snapshot_block block = {.table = (uint16_t)m->out.table, .kind = kind};
     if (kind == BLOCK_OBJECTS) block.bytes = (uint16_t)m->pools[block.table].item_bytes;
-    if (kind == BLOCK_FIELDS) { // lease_prev and lease_next
-        block.offset = block.table == TABLE_KEY ? offsetof(struct key, lease_prev)
-                                                : offsetof(struct claim, lease_prev);
-        block.bytes = 2 * sizeof(uint32_t);
+    if (kind == BLOCK_FIELDS) {
+        block.offset = m->pools[block.table].fields_offset;
+        block.bytes = m->pools[block.table].fields_bytes;
     }
     return block;
 }

@@ -49,10 +49,10 @@ static void key_unbind(struct machine *m, uint32_t slot) {
     if (key->lease == 0) return;
     struct lease *lease = lease_edit(m, key->lease);
     if (key->lease_prev != 0)
-        key_edit_links(m, key->lease_prev)->lease_next = key->lease_next;
+        key_edit(m, key->lease_prev)->lease_next = key->lease_next;
     else
         lease->keys = key->lease_next;
-    if (key->lease_next != 0) key_edit_links(m, key->lease_next)->lease_prev = key->lease_prev;
+    if (key->lease_next != 0) key_edit(m, key->lease_next)->lease_prev = key->lease_prev;
     lease->key_count--;
     key->lease = key->lease_prev = key->lease_next = 0;
 }
@@ -65,7 +65,7 @@ static void key_bind(struct machine *m, uint32_t slot, uint32_t lease_slot) {
     struct lease *lease = lease_edit(m, lease_slot);
     key->lease = lease_slot;
     key->lease_next = lease->keys;
-    if (lease->keys != 0) key_edit_links(m, lease->keys)->lease_prev = slot;
+    if (lease->keys != 0) key_edit(m, lease->keys)->lease_prev = slot;
     lease->keys = slot;
     lease->key_count++;
 }

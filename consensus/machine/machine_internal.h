@@ -385,13 +385,11 @@ static inline struct claim *claim_edit(struct machine *m, uint32_t slot) {
 }
 // For a change of nothing but lease_prev and lease_next.
 static inline struct claim *claim_edit_links(struct machine *m, uint32_t slot) {
-    return pool_edit_links(&m->pools[TABLE_CLAIM], slot);
+    return pool_edit_fields(&m->pools[TABLE_CLAIM], slot);
 }
-static inline struct key *key_edit_links(struct machine *m, uint32_t slot) {
-    return pool_edit_links(&m->pools[TABLE_KEY], slot);
-}
+// The label of a key and `created` never change.
 static inline struct key *key_edit(struct machine *m, uint32_t slot) {
-    return pool_edit(&m->pools[TABLE_KEY], slot);
+    return pool_edit_fields(&m->pools[TABLE_KEY], slot);
 }
 
 // Functions take slots of objects, and return 0 if there is no such object. *_index() adds a

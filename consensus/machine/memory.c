@@ -35,6 +35,10 @@ struct machine *machine_create(void *memory, const struct machine_limits *limits
     pool_create(&m->pools[TABLE_CLAIM], limits->claims, sizeof(struct claim), &at);
     pool_create(&m->pools[TABLE_KEY], all_keys(limits), sizeof(struct key), &at);
     pool_create(&m->pools[TABLE_PIECE], all_pieces(limits), sizeof(struct piece), &at);
+    pool_set_fields(&m->pools[TABLE_CLAIM], offsetof(struct claim, lease_prev),
+                    offsetof(struct claim, priority));
+    pool_set_fields(&m->pools[TABLE_KEY], offsetof(struct key, modified),
+                    offsetof(struct key, label));
     index_create(&m->sessions, limits->sessions, &at);
     index_create(&m->nonces, limits->sessions, &at);
     index_create(&m->leases, limits->leases, &at);

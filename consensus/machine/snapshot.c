@@ -55,7 +55,7 @@ static struct pool_object next_object(struct snapshot_out *out, struct pool *poo
                                       uint32_t *budget) {
     struct pool_object object;
     while ((object = pool_scan(pool, budget)).slot != 0) {
-        out->scanned_bytes += object.whole * pool->item_bytes;
+        out->scanned_bytes += object.whole ? pool->item_bytes : pool->fields_bytes;
         if (object.item != NULL || out->link.previous != 0) break;
     }
     return object;

@@ -46,8 +46,7 @@ struct machine_part snapshot_plan(struct machine *m, const struct machine_mergin
     struct snapshot_link *link = &out->link;
     struct machine_part part = {0};
     *link = m->stored;
-    for (uint32_t t = 0; t < TABLES; t++)
-        out->selected_bytes += (uint64_t)pool_scan_begin(&m->pools[t]) * m->pools[t].item_bytes;
+    for (uint32_t t = 0; t < TABLES; t++) out->selected_bytes += pool_scan_begin(&m->pools[t]);
     uint64_t state = machine_state_bytes(m), changed = out->selected_bytes;
     uint64_t events = out->events_end - out->events_first, whole_weight = state + events;
     uint64_t least = state / SMALLEST_SHARE + 1;
