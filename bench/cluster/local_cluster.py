@@ -101,9 +101,9 @@ class LocalCluster:
         raise Failure(f"the cluster was not ready within {PATIENCE_S} s")
 
     def settled_leader(self) -> dict[str, Any]:
-        """The leader's status, as soon as all nodes have applied its log."""
+        """The leader's status, as soon as all nodes have applied its log. A new leader may at first be behind."""
         return next(leader for nodes in self.answers("status") for leader in nodes
-                    if leader["role"] == "leader" and all(node["applied"] >= leader["commit"] for node in nodes))
+                    if leader["role"] == "leader" and all(node["applied"] == leader["commit"] for node in nodes))
 
     def counters(self) -> dict[int, dict[str, int]]:
         return {node: answer["counters"] for node, answer in zip(NODES, next(self.answers("counters", "--all-zero")))}
