@@ -12,6 +12,10 @@
 // and go only to the address that asked last. So the engine also polls: soon at first, then less
 // often, and at once when another node leads.
 //
+// Thousands of waiters would flood the leader with polls. So if there are many claims, they take
+// turns at a fixed rate. A poll does not wait for its turn if an event is likely to be missing:
+// after a change of leader, after a repeated request, and at the end of the wait.
+//
 // Only the cluster can end a claim. Until it has confirmed a cancellation, it may grant the claim,
 // and a grant that the caller does not know of would be held until its lease ends.
 #include "engine_internal.h"
@@ -36,6 +40,7 @@ static void claim_finish(struct engine *engine, struct engine_claim *claim,
     engine->owned--;
     engine->claimed -= claim->lock_count ? claim->lock_count : 1;
     timer_stop(&engine->claim_timers, &claim->timer);
+    list_remove(&claim->held_poll);
     list_remove(&claim->by_id);
     list_remove(&claim->by_lease);
     list_append(&engine->free_claims, &claim->by_name);
@@ -80,14 +85,25 @@ void claim_refused(struct engine *engine, struct engine_claim *claim,
 
 // ---------------------------------------------------------------- waiting in the queue
 
+// The engine polls once more just after the wait should have ended.
+static uint64_t last_poll_ns(const struct engine_claim *claim) {
+    return time_add(claim->wait_ends_ns, 10 * MS_NS);
+}
+
+static void poll_urgently_at(struct engine_claim *claim, uint64_t time_ns) {
+    claim->poll_is_urgent = true;
+    claim->poll_ns = time_ns;
+    claim_wake_at(claim, time_ns);
+}
+
 static void wait_for_event(struct engine *engine, struct engine_claim *claim) {
     claim->state = CLAIM_QUEUED;
+    claim->poll_is_urgent = false;
     claim->poll_ns = engine->now_ns + engine_jitter(engine, claim->poll_interval_ns);
     claim->poll_ns -= claim->poll_ns % POLL_NS_STEP;
     claim->poll_interval_ns *= 2;
     if (claim->poll_interval_ns > POLL_NS_MAX) claim->poll_interval_ns = POLL_NS_MAX;
-    // Poll once more just after the wait should have ended.
-    uint64_t after_ns = time_add(claim->wait_ends_ns, 10 * MS_NS);
+    uint64_t after_ns = last_poll_ns(claim);
     if (engine->now_ns < after_ns && claim->poll_ns > after_ns) claim->poll_ns = after_ns;
     claim_wake_at(claim, claim->poll_ns);
 }
@@ -103,6 +119,7 @@ static void send_about_claim(struct engine *engine, struct engine_claim *claim, 
         .lease = claim->lease,
         .claim = claim->id,
     };
+    list_remove(&claim->held_poll);
     if (claim->request) request_cancel(engine, claim->request);
     claim->request = request_create(engine, &call, false, done, claim);
 }
@@ -115,6 +132,8 @@ static void on_polled(void *context, const struct engine_result *result) {
         wait_for_event(engine, claim);
     } else if (result->status == WIRE_OK) {
         engine_count(engine, ENGINE_COUNT_GRANTS_BY_POLL);
+        engine->poll_round_ns = engine->now_ns; // events are often lost together
+        engine_wake_at(engine, engine->now_ns);
         claim_granted(engine, claim, result);
     } else {
         struct engine_result end = *result;
@@ -125,6 +144,31 @@ static void on_polled(void *context, const struct engine_result *result) {
             end.status = grant_taken_reason(&claim->name, claim->mode);
         claim_refused(engine, claim, &end);
     }
+}
+
+static void poll_claim(struct engine *engine, struct engine_claim *claim) {
+    send_about_claim(engine, claim, WIRE_OP_CLAIM, on_polled);
+    claim->state = CLAIM_POLLING;
+    engine_count(engine, ENGINE_COUNT_POLLS);
+}
+
+static void poll_or_hold(struct engine *engine, struct engine_claim *claim) {
+    bool few = engine->options.operations - engine->free_claims.count <= POLL_FEW;
+    if (few || claim->poll_is_urgent || engine->now_ns >= claim->wait_ends_ns) {
+        poll_claim(engine, claim);
+        return;
+    }
+    list_append(&engine->held_polls, &claim->held_poll);
+    engine_count(engine, ENGINE_COUNT_POLLS_HELD);
+    poll_urgently_at(claim, last_poll_ns(claim));
+}
+
+void claim_poll_held(struct engine *engine) {
+    if (!engine_is_due(engine, engine->poll_round_ns)) return;
+    for (uint32_t i = 0; i < POLL_ROUND && engine->held_polls.first; i++)
+        poll_claim(engine, OBJECT_OF(engine->held_polls.first, engine_claim, held_poll));
+    engine->poll_round_ns = engine->now_ns + POLL_ROUND_NS;
+    engine_wake_at(engine, engine->poll_round_ns);
 }
 
 static void on_cancelled(void *context, const struct engine_result *result) {
@@ -150,7 +194,7 @@ void claim_queued(struct engine *engine, struct engine_claim *claim,
     claim->poll_interval_ns = POLL_NS_FIRST;
     wait_for_event(engine, claim);
     // The first copy of a repeated request may have been queued, and even granted, some time ago.
-    if (answer->attempts > 1) claim->poll_ns = engine->now_ns;
+    if (answer->attempts > 1) poll_urgently_at(claim, engine->now_ns);
     claim_wake_at(claim, engine->now_ns); // it may have been cancelled meanwhile
 }
 
@@ -357,8 +401,7 @@ void claim_leader_changed(struct engine *engine) {
         struct engine_claim *claim = &engine->claims[i];
         if (claim->state != CLAIM_QUEUED) continue;
         claim->poll_interval_ns = POLL_NS_FIRST;
-        claim->poll_ns = engine->now_ns;
-        claim_wake_at(claim, claim->poll_ns);
+        poll_urgently_at(claim, engine->now_ns);
     }
 }
 
@@ -391,6 +434,7 @@ void claim_abandon_all(struct engine *engine) {
         if (claim->request) request_cancel(engine, claim->request);
         claim->request = NULL;
         claim->state = CLAIM_ABANDONED;
+        list_remove(&claim->held_poll);
         claim_wake_at(claim, engine->now_ns);
     }
 }
@@ -425,8 +469,6 @@ void claim_tick(struct engine *engine, struct timer *timer) {
     } else if (claim_is_queued(claim) && claim_is_due(claim, claim->deadline_ns)) {
         claim_fail(engine, claim, WIRE_UNKNOWN);
     } else if (claim->state == CLAIM_QUEUED && claim_is_due(claim, claim->poll_ns)) {
-        send_about_claim(engine, claim, WIRE_OP_CLAIM, on_polled);
-        claim->state = CLAIM_POLLING;
-        engine_count(engine, ENGINE_COUNT_POLLS);
+        poll_or_hold(engine, claim);
     }
 }

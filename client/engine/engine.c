@@ -164,6 +164,7 @@ void engine_tick(struct engine *engine, uint64_t now_ns) {
     fire_timers(engine, &engine->lease_timers, lease_tick); // first: see the top of this file
     if (engine->suspects.first) grant_tick(engine);
     fire_timers(engine, &engine->claim_timers, claim_tick);
+    if (engine->held_polls.first) claim_poll_held(engine);
     fire_timers(engine, &engine->watch_timers, watch_tick);
     seek_tick(engine);
     while (request_young_ns(engine) <= engine->now_ns) request_start_timer(engine);
@@ -283,7 +284,6 @@ const char *engine_counter_name(uint32_t counter) {
         [ENGINE_COUNT_SESSIONS_OPENED] = "sessions_opened",
         [ENGINE_COUNT_SESSIONS_LOST] = "sessions_lost",
         [ENGINE_COUNT_STALE_SEQUENCE] = "stale_sequence",
-        [ENGINE_COUNT_SESSIONS_SHARED] = "sessions_shared",
         [ENGINE_COUNT_EVENTS] = "events",
         [ENGINE_COUNT_EVENTS_STALE] = "events_stale",
         [ENGINE_COUNT_POLLS] = "polls",
@@ -297,9 +297,12 @@ const char *engine_counter_name(uint32_t counter) {
         [ENGINE_COUNT_KEEPALIVES] = "keepalives",
         [ENGINE_COUNT_KEEPALIVES_FAILED] = "keepalives_failed",
         [ENGINE_COUNT_LEASES_LOST] = "leases_lost",
+        [ENGINE_COUNT_SENDS_FAILED] = "sends_failed",
+        [ENGINE_COUNT_SESSIONS_SHARED] = "sessions_shared",
         [ENGINE_COUNT_SESSIONS_REFUSED] = "sessions_refused",
         [ENGINE_COUNT_RETRIES_HELD] = "retries_held",
         [ENGINE_COUNT_TRAINS_LOST] = "trains_lost",
+        [ENGINE_COUNT_POLLS_HELD] = "polls_held",
     };
     static_assert(sizeof names / sizeof *names == ENGINE_COUNTERS, "every counter has a name");
     return counter < ENGINE_COUNTERS ? names[counter] : NULL;

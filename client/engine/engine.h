@@ -274,6 +274,7 @@ uint64_t engine_leader(const struct engine *engine);  // the endpoint that gets 
 // there is no problem.
 const char *engine_problem(const struct engine *engine);
 
+// Programs know these numbers from conclave_client_counter(), so add new counters at the end.
 enum engine_counter {
     ENGINE_COUNT_DATAGRAMS_SENT,
     ENGINE_COUNT_DATAGRAMS_RECEIVED,
@@ -302,7 +303,6 @@ enum engine_counter {
     ENGINE_COUNT_SESSIONS_OPENED,
     ENGINE_COUNT_SESSIONS_LOST,
     ENGINE_COUNT_STALE_SEQUENCE,
-    ENGINE_COUNT_SESSIONS_SHARED, // abandoned because another process used them too
     ENGINE_COUNT_EVENTS,
     ENGINE_COUNT_EVENTS_STALE,
     ENGINE_COUNT_POLLS,
@@ -316,9 +316,12 @@ enum engine_counter {
     ENGINE_COUNT_KEEPALIVES,
     ENGINE_COUNT_KEEPALIVES_FAILED,
     ENGINE_COUNT_LEASES_LOST,
+    ENGINE_COUNT_SENDS_FAILED,     // always 0 here: the transport counts them
+    ENGINE_COUNT_SESSIONS_SHARED,  // abandoned because another process used them too
     ENGINE_COUNT_SESSIONS_REFUSED, // further sessions that could not be opened
     ENGINE_COUNT_RETRIES_HELD,     // held back, because enough other requests are being repeated
     ENGINE_COUNT_TRAINS_LOST,
+    ENGINE_COUNT_POLLS_HELD, // had to wait for their turn
     ENGINE_COUNTERS
 };
 uint64_t engine_counter(const struct engine *engine, enum engine_counter counter);

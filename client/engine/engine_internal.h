@@ -285,6 +285,7 @@ struct engine_claim *claim_for(const struct engine *engine, const struct engine_
                                uint64_t lease);
 void claim_tick(struct engine *engine, struct timer *timer);
 bool claim_event(struct engine *engine, const struct wire_event *event); // false: no such claim
+void claim_poll_held(struct engine *engine);
 void claim_leader_changed(struct engine *engine);
 void claim_fail_lease(struct engine *engine, uint64_t lease, uint16_t status);
 void claim_lease_closing(struct engine *engine, uint64_t lease);

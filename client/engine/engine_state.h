@@ -53,6 +53,10 @@ struct engine_train { // train.c: the datagrams that the next one may join
 #define POLL_NS_MAX   (1000ull * MS_NS)
 // Polls are due at multiples of this time, so that those of many claims share datagrams.
 #define POLL_NS_STEP (20ull * MS_NS)
+// With more claims than POLL_FEW, polls take turns: POLL_ROUND of them in each POLL_ROUND_NS.
+#define POLL_FEW      64u
+#define POLL_ROUND    32u
+#define POLL_ROUND_NS (250ull * MS_NS)
 // engine_postpone_send() gathers at most this many changes.
 #define GATHER_MAX 64u
 // The cluster keeps a session for at least a minute after its last request (machine.h). So a
@@ -167,6 +171,7 @@ struct engine_claim {
     uint8_t mode;          // enum wire_mode; in an election enum wire_policy
     bool lease_closing;    // its lease is being revoked, so a grant that still arrives is void
     bool cancelled;        // by the caller; the cluster has not confirmed it yet
+    bool poll_is_urgent;   // the next poll does not wait for its turn
     bool tries_once;       // several locks: the caller does not want to wait
     bool tries_repeatedly; // several locks: the cluster is too old to queue for them
     uint8_t lock_count;    // several locks: how many, in `wanted`. 0: one, in `name`
@@ -184,7 +189,8 @@ struct engine_claim {
     struct timer timer;
     struct link by_name; // or in engine.free_claims
     struct link by_lease;
-    struct link by_id; // once it is queued
+    struct link by_id;     // once it is queued
+    struct link held_poll; // in engine.held_polls
     engine_done_fn done;
     void *context;
     struct engine *engine;
@@ -343,7 +349,9 @@ struct engine {
     struct hash_table claims_by_lease;
     struct hash_table claims_by_id;
     struct timers claim_timers;
-    uint32_t claimed; // locks that all claims want
+    uint32_t claimed;       // locks that all claims want
+    struct list held_polls; // QUEUED claims that wait for their turn to poll
+    uint64_t poll_round_ns; // when the next ones get it
 
     struct engine_grant *grants;
     struct list free_grants;

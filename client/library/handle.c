@@ -222,11 +222,11 @@ const char *conclave_problem(const conclave_t *handle) {
 }
 
 const char *conclave_client_counter_name(uint32_t index) {
-    return index == ENGINE_COUNTERS ? "sends_failed" : engine_counter_name(index);
+    return engine_counter_name(index);
 }
 
 uint64_t conclave_client_counter(const conclave_t *handle, uint32_t index) {
-    if (index == ENGINE_COUNTERS) return handle->transport->sends_failed;
+    if (index == ENGINE_COUNT_SENDS_FAILED) return handle->transport->sends_failed;
     return index < ENGINE_COUNTERS ? engine_counter(handle->engine, (enum engine_counter)index) : 0;
 }
 

@@ -12,7 +12,7 @@
 
 #define FAKE_NODES    3u
 #define FAKE_LEASES   64u
-#define FAKE_CLAIMS   128u
+#define FAKE_CLAIMS   512u
 #define FAKE_WATCHERS 64u
 #define FAKE_NOBODY   99u
 #define FAKE_CLUSTER  0xc0c1a7eull

@@ -209,6 +209,13 @@ static void a_batch_of_many_changes_is_sent_together(void **state) {
     conclave_close(c);
 }
 
+static void released_counters_keep_their_indices(void **state) {
+    assert_string_equal(conclave_client_counter_name(26), "stale_sequence");
+    assert_string_equal(conclave_client_counter_name(27), "events");
+    assert_string_equal(conclave_client_counter_name(39), "leases_lost");
+    assert_string_equal(conclave_client_counter_name(40), "sends_failed");
+}
+
 int main(int argc, char **argv) {
     if (argc != 2) return 2;
     live_conclave = argv[1];
@@ -221,6 +228,7 @@ int main(int argc, char **argv) {
         cmocka_unit_test(waiting_recipes_renew_the_leases_of_all_groups),
         cmocka_unit_test(lost_leases_can_always_be_replaced),
         cmocka_unit_test(a_batch_of_many_changes_is_sent_together),
+        cmocka_unit_test(released_counters_keep_their_indices),
         cmocka_unit_test(recipes_work_with_braces),
         cmocka_unit_test(callbacks_may_not_block_on_any),
         cmocka_unit_test(calls_fail_when_no_node_answers),

@@ -300,6 +300,61 @@ static void the_polls_of_many_waiters_share_datagrams(void **state) {
     harness_close(h);
 }
 
+// ---------------------------------------------------------------- many waiters
+
+#define WAITERS 384u
+#define LOCKS   32u
+
+static uint32_t waits_ended[WIRE_STATUS_COUNT];
+static void count_end(void *context, const struct engine_result *result) {
+    if (result->status < WIRE_STATUS_COUNT) waits_ended[result->status]++;
+}
+
+// LOCKS locks from "A" on are held, and WAITERS claims have waited for them for two seconds.
+static struct harness *open_waiting(uint64_t wait_ms) {
+    struct engine_options options = harness_options();
+    options.operations = options.locks = WAITERS;
+    struct harness *h = harness_open_with(1, &options);
+    for (uint32_t i = 0; i <= WAITERS / LOCKS; i++) {
+        uint64_t lease = harness_must_grant(h);
+        for (char name = 'A'; name < (char)('A' + LOCKS); name++)
+            assert_int_equal(engine_lock_acquire(h->engine, h->now_ns, &name, 1, lease, wait_ms,
+                                                 count_end, NULL),
+                             WIRE_OK);
+    }
+    harness_run(h, 2 * SECOND);
+    memset(waits_ended, 0, sizeof waits_ended);
+    h->fake.mute_events = true;
+    return h;
+}
+
+static void many_waiters_take_turns_to_poll(void **state) {
+    struct harness *h = open_waiting(WIRE_WAIT_FOREVER);
+    uint64_t polls = counter(h, ENGINE_COUNT_POLLS);
+    harness_run(h, 10 * SECOND);
+    assert_int_equal(counter(h, ENGINE_COUNT_POLLS) - polls, 10 * 128);
+    for (char name[] = "A"; name[0] < (char)('A' + LOCKS); name[0]++) fake_force(&h->fake, name);
+    harness_run(h, WAITERS / 128 * SECOND);
+    assert_int_equal(waits_ended[WIRE_OK], LOCKS);
+    harness_close(h);
+}
+
+static void a_new_leader_hears_of_all_waiters_at_once(void **state) {
+    struct harness *h = open_waiting(WIRE_WAIT_FOREVER);
+    uint64_t polls = counter(h, ENGINE_COUNT_POLLS);
+    h->fake.leader = (h->fake.leader + 1) % FAKE_NODES;
+    harness_run(h, 300 * MS);
+    assert_in_range(counter(h, ENGINE_COUNT_POLLS) - polls, WAITERS, WAITERS + 64);
+    harness_close(h);
+}
+
+static void the_end_of_a_wait_needs_no_turn(void **state) {
+    struct harness *h = open_waiting(3000);
+    harness_run(h, 1100 * MS);
+    assert_int_equal(waits_ended[WIRE_WAIT_TIMEOUT], WAITERS);
+    harness_close(h);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_change_is_executed_once_in_any_session),
@@ -316,6 +371,9 @@ int main(void) {
         cmocka_unit_test(trains_pause_if_they_never_arrive),
         cmocka_unit_test(changes_are_gathered_only_while_many_are_in_flight),
         cmocka_unit_test(the_polls_of_many_waiters_share_datagrams),
+        cmocka_unit_test(many_waiters_take_turns_to_poll),
+        cmocka_unit_test(a_new_leader_hears_of_all_waiters_at_once),
+        cmocka_unit_test(the_end_of_a_wait_needs_no_turn),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
