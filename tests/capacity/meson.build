@@ -9,4 +9,8 @@ if get_option('b_sanitize') == 'none'
       include_directories: [inc_test_disk, include_directories('../unit/node')],
       dependencies: [node_dep, cmocka]),
     suite: 'capacity', timeout: 600)
+  test('growth_counts', files('growth.py'),
+    args: executable('growth', 'growth.c', '../../bench/burst.c',
+      include_directories: include_directories('../../bench'), dependencies: machine_dep),
+    suite: 'capacity', timeout: 600)
 endif

@@ -49,6 +49,14 @@ replace_node() { # NODE old|new: restarts it with the other release
 
 # The feature level that each node reports. Nodes of the released commit don't report it.
 levels() { conclave status -w json | jq -c '[.nodes[] | .level // 0]'; }
+# put_many COUNT KEYS: writes values of 400 bytes to so many keys in turn, with the released command line.
+put_many() {
+    local number
+    for number in $(seq "$1"); do printf 'put many/%d %d-%0400d\n' $((number % $2)) "$number" "$number"; done |
+        old_conclave shell > "$CLUSTER_DIR/puts"
+    [ "$(wc -l < "$CLUSTER_DIR/puts")" = "$1" ] || die "only $(wc -l < "$CLUSTER_DIR/puts") of $1 writes were acknowledged"
+}
+
 level_has_risen() { conclave status -w json | jq -e 'all(.nodes[]; (.level // 0) >= 1)' > /dev/null; }
 
 # Runs every kind of command that changes the state.

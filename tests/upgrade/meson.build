@@ -4,6 +4,7 @@ upgrade_tests = {
   'clients': ['clients.sh'],
   'back': ['back.sh'],
   'opens': ['opens.sh'],
+  'late': ['late.sh'],
   'followers_first': ['rolling.sh', 'followers'],
   'leader_first': ['rolling.sh', 'leader'],
 }

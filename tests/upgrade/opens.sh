@@ -17,9 +17,7 @@ print_state() {
 old_start 1 2 3
 cluster_wait_leader
 many_operations "$OLD" old
-for number in $(seq 1000); do echo "put many/$((number % 500)) $number-$(printf %0400d "$number")"; done |
-    old_conclave shell > "$CLUSTER_DIR/puts"
-[ "$(wc -l < "$CLUSTER_DIR/puts")" = 1000 ] || die "only $(wc -l < "$CLUSTER_DIR/puts") of 1000 writes were acknowledged"
+put_many 1000 500
 BIN=$OLD cluster_hold kept
 token=$(holder_token kept)
 print_state > "$CLUSTER_DIR/before"
@@ -37,5 +35,17 @@ wait_for 20 "the new feature level" level_has_risen
 next=$(conclave lock another -- printenv CONCLAVE_TOKEN)
 [ "$next" -gt "$token" ] || die "token $next follows token $token"
 many_operations "$NEW" new
+states_equal
+
+say "parts of format 2 continue the old snapshot"
+put_many 1500 10
+[ "$(counter 1 node.snapshot_deltas)" -gt 0 ] || die "node 1 has added no part to its snapshot"
+old_conclave get --prefix many/ > "$CLUSTER_DIR/before"
+cluster_kill 1
+cluster_stop 2 3
+conclave cluster inspect "$CLUSTER_DIR/data1" > /dev/null || die "'cluster inspect' cannot read the parts"
+cluster_start 1 2 3
+cluster_wait_leader
+old_conclave get --prefix many/ | cmp - "$CLUSTER_DIR/before" || die "the state has changed over a restart"
 states_equal
 cluster_test_end

@@ -1,0 +1,20 @@
+#!/usr/bin/env bash
+# A node of the released commit has missed so much that it needs a snapshot from a leader of this source tree.
+#
+#   tests/upgrade/late.sh BUILD
+. "$(dirname "$0")/lib.sh"
+upgrade_prepare "$@"
+
+old_start 1 2 3
+cluster_wait_leader
+replace_node 1 new
+replace_node 2 new
+cluster_stop 3
+cluster_wait_leader
+put_many 4000 300
+old_start 3
+has_snapshot() { [ "$(counter 3 node.snapshots_received)" -gt 0 ]; }
+wait_for 30 "a snapshot for the old node" has_snapshot
+many_operations "$NEW" after
+states_equal
+cluster_test_end
