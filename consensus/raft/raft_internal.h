@@ -62,7 +62,7 @@ struct raft_peer {
     // Contexts number heartbeats and reads; see struct raft.
     uint64_t context_sent;
     uint64_t context_acked;
-    uint64_t match_context; // of the newest reply that `match` comes from
+    uint64_t match_context; // the leader's own context when the peer last confirmed `match`
 
     uint64_t promise_until_ns; // the peer votes for no other node until then, by this node's clock
 

@@ -25,8 +25,8 @@ static void on_rejected(struct raft *raft, struct raft_peer *peer,
         hint = message->append_reply.prev == 0 ? 0 : message->append_reply.prev - 1;
     if (hint < peer->match) {
         // The reply is late, or the peer has lost entries that it had acknowledged. It is not late
-        // if it answers a newer message than every acknowledgement so far. A lower `match` never
-        // lowers the commit index.
+        // if it answers a message that was sent after the acknowledgement had arrived. A lower
+        // `match` never lowers the commit index.
         if (message->append_reply.context <= peer->match_context) {
             RAFT_COUNT(raft, STALE_MESSAGES);
             return;
@@ -68,14 +68,14 @@ void raft_recv_append_reply(struct raft *raft, const struct raft_message *messag
     }
     if (message->append_reply.match >= peer->match) {
         peer->match = message->append_reply.match;
-        if (message->append_reply.context > peer->match_context)
-            peer->match_context = message->append_reply.context;
+        peer->match_context = raft->context;
     }
     uint64_t received = message->append_reply.hint;
     if (received > raft->log.last) received = raft->log.last;
     if (received < peer->match) received = peer->match;
     switch (peer->state) {
     case RAFT_PEER_PROBE:
+        if (received + 1 < raft_oldest(raft)) break; // a late reply, from before its snapshot
         // The last common entry is known: from now on, send without waiting for replies.
         peer->state = RAFT_PEER_REPLICATE;
         peer->next = received + 1;

@@ -72,6 +72,8 @@ static void test_entries_after_the_offered_snapshot_stay(void **state) {
     keep.offered = 1100;
     advance_to(2000, 0);
     solo_event(&s, (struct raft_event){.type = RAFT_EVENT_SNAPSHOT_SENT, .snapshot = {LATE, 1100}});
+    solo_hear_ack(&s, LATE, 1); // a late reply changes nothing
+    assert_int_equal(s.effects.snapshot_peers, 0);
     assert_catches_up_from(1100);
 }
 

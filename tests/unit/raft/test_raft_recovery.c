@@ -313,6 +313,21 @@ static void test_readmitted_blank_nodes_elect_a_leader(void **state) {
     solo_close(&s);
 }
 
+// A heartbeat overtakes some entries and is rejected. Their acknowledgement overtakes the rejection.
+static void test_a_late_rejection_is_no_old_copy(void **state) {
+    open_with(options_of(1, 3));
+    solo_lead(&s);
+    solo_propose(&s, 3);
+    solo_step(&s);
+    uint64_t last = raft_last(s.raft), before = raft_context(s.raft), term = raft_term(s.raft);
+    solo_pass(&s, HEARTBEAT);
+    solo_hear_reply(&s, 3, term, 0, last, last, 0, before);
+    solo_hear_reply(&s, 3, term, WIRE_APPEND_REJECTED, 0, last - 3, last, before + 1);
+    assert_int_equal(s.effects.outdated_peers, 0);
+    assert_int_equal(raft_match(s.raft, 3), last);
+    solo_close(&s);
+}
+
 static void test_an_old_copy_is_found_out(void **state) {
     open_with(options_of(1, 3));
     solo_lead(&s);
@@ -427,6 +442,7 @@ int main(void) {
         cmocka_unit_test(test_what_a_leader_called_committed_is_asked_of_candidates),
         cmocka_unit_test(test_a_readmitted_node_votes_in_no_known_term),
         cmocka_unit_test(test_readmitted_blank_nodes_elect_a_leader),
+        cmocka_unit_test(test_a_late_rejection_is_no_old_copy),
         cmocka_unit_test(test_an_old_copy_is_found_out),
         cmocka_unit_test(test_an_old_copy_does_not_send_the_vote_it_owes),
         cmocka_unit_test(test_no_message_takes_all_terms_away),
