@@ -32,13 +32,16 @@ struct reading {
     uint64_t capacity;
     struct machine_limits room;
     bool gap;
+    bool stale; // these records are from a log that the snapshot has replaced
 };
 
 static bool count_record(void *context, uint64_t index, const struct raft_entry *entry) {
     struct reading *r = context;
     r->record++;
     machine_room_for_entry(entry->type, entry->data, entry->length, &r->room);
-    if (index <= r->base) {
+    if (index <= r->base + 1)
+        r->stale = index > r->base && entry->term < r->state->found.snapshot_term;
+    if (index <= r->base || r->stale) {
         r->last = r->base;
         return true;
     }

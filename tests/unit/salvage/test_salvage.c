@@ -4,6 +4,7 @@
 
 #include "one_fixture.h"
 #include "salvage.h"
+#include "salvage_state.h"
 
 #define BIRTH 0xb117u
 #define KEYS  20u
@@ -280,11 +281,35 @@ static void what_is_lost_is_told(void **state) {
     for (uint32_t i = 0; i < 2; i++) disk_memory_destroy(disks[i]);
 }
 
+// Power fails after a leader's snapshot is on disk, and before the log has started anew.
+static void a_replaced_log_does_not_count(void **state) {
+    struct disk *disk = make_disk(0);
+    struct salvage_state loaded;
+    struct salvage found;
+    char error[SALVAGE_ERROR] = "";
+    assert_int_equal(salvage_load(&loaded, disk, error), SALVAGE_DONE);
+    struct store_request request = {.type = STORE_APPEND, .data = loaded.buffer};
+    store_batch_reset(&request);
+    add_sessions(&request, 6, 9, 3);
+    finish(loaded.store, disk, &request);
+    request = (struct store_request){.type = STORE_SNAPSHOT_WRITE,
+                                     .data = loaded.buffer,
+                                     .snapshot = {.index = 5, .term = 4, .final = true}};
+    machine_snapshot_begin(loaded.machine, NULL);
+    request.bytes = machine_snapshot_read(loaded.machine, loaded.buffer, STORE_SNAPSHOT_BYTES);
+    finish(loaded.store, disk, &request);
+    salvage_unload(&loaded);
+    assert_int_equal(salvage_inspect_on(&disk, 1, &found, error), SALVAGE_DONE);
+    assert_int_equal(found.group[0].last_index, 5);
+    disk_memory_destroy(disk);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         THREE(all_is_there_and_numbers_go_on_higher),
         cmocka_unit_test(power_may_go_at_any_time),
         cmocka_unit_test(what_is_lost_is_told),
+        cmocka_unit_test(a_replaced_log_does_not_count),
     };
     return cmocka_run_group_tests_name("salvage", tests, NULL, NULL);
 }
