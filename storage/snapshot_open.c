@@ -117,9 +117,10 @@ static bool load_chain(struct store *store, struct found_files *found, struct fo
                        struct store_recovered *recovered) {
     const struct store_loader *loader = &store->options.loader;
     uint32_t count = last->header.earlier + 1, chunks = 0;
+    uint32_t other_file = !last->file;
     struct found_part *part = last;
     for (uint32_t i = count; i-- > 0; part = part->previous) {
-        if (part == NULL) return report_damage(store, !last->file, recovered);
+        if (part == NULL) return report_damage(store, other_file, recovered);
         chunks += part->header.head.chunks;
         if (part->damaged || chunks > STORE_CHUNKS_MAX)
             return report_damage(store, part->file, recovered);

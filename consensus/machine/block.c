@@ -50,7 +50,7 @@ static bool block_is_safe(const struct machine *m, const struct snapshot_block *
 }
 
 bool block_read(struct machine *m, const struct snapshot_block *block, uint32_t length) {
-    uint64_t distances[BLOCK_RECORDS_MAX];
+    uint64_t distances[BLOCK_RECORDS_MAX] = {0};
     void *records[BLOCK_RECORDS_MAX] = {0};
     if (!block_is_safe(m, block)) return false;
     struct pool *pool = &m->pools[block->table];

@@ -33,6 +33,7 @@ void machine_clear(struct machine *m) {
     m->hashes[0] = 0;
     m->hashes_from = 0;
     m->out = (struct snapshot_out){0};
+    m->unstored = false;
     m->stored = (struct snapshot_link){0};
     if (m->journal != NULL) journal_clear(m->journal, (struct journal_place){0});
 }

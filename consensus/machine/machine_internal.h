@@ -353,6 +353,7 @@ struct machine {
     uint64_t entry_hash;                        // of its bytes; 0 at level 0
     _Alignas(8) uint8_t answer[WIRE_VALUE_MAX]; // value of the reply
     struct snapshot_link stored; // of the last stored part, with its own index as `previous`
+    bool unstored;               // another part has begun since then
     struct snapshot_out out;
     struct snapshot_in in;
 };

@@ -41,6 +41,14 @@ static bool advance_merge(struct machine *m, uint64_t bytes) {
     return true;
 }
 
+// The selection of a part that was not stored is still there. Often the disk was full, so the next
+// attempt adds no more to it. It does begin a merge, because that reuses the space of old parts.
+static uint64_t merge_step(const struct machine *m, const struct machine_merging *rules,
+                           uint64_t least) {
+    if (m->unstored) return 0;
+    return greater(greater(rules->bytes, least), m->out.selected_bytes * rules->percent / 100);
+}
+
 struct machine_part snapshot_plan(struct machine *m, const struct machine_merging *rules) {
     struct snapshot_out *out = &m->out;
     struct snapshot_link *link = &out->link;
@@ -54,21 +62,24 @@ struct machine_part snapshot_plan(struct machine *m, const struct machine_mergin
     bool whole = rules == NULL || link->previous == 0 || m->cluster.level < MACHINE_LEVEL_DELTAS;
     if (whole || !rules->postpone || link->weight >= MERGE_AT_LATEST * whole_weight) {
         whole = whole || (rules->bytes > 0 && state <= changed + rules->bytes);
-        uint64_t step = whole ? state : greater(rules->bytes, changed * rules->percent / 100);
-        part.begins_merge = whole || (!link->merging && link->weight >= MERGE_AT * whole_weight);
+        uint64_t step = whole ? state : merge_step(m, rules, least);
+        bool due = m->unstored || link->weight >= MERGE_AT * whole_weight;
+        part.begins_merge = whole || (!link->merging && due);
         if (part.begins_merge) begin_merge(link);
-        if (link->merging) part.ends_merge = advance_merge(m, greater(step, least));
+        if (link->merging) part.ends_merge = advance_merge(m, step);
     }
     uint64_t weight = greater(out->selected_bytes, least) + events;
     link->merge_weight += weight;
     link->weight = part.ends_merge ? link->merge_weight : link->weight + weight;
     if (part.begins_merge && part.ends_merge) link->previous = 0;
+    m->unstored = true;
     return part;
 }
 
 void machine_snapshot_stored(struct machine *m) {
     assert(m->out.ended && !m->out.active);
     for (uint32_t t = 0; t < TABLES; t++) pool_unselect(&m->pools[t]);
+    m->unstored = false;
     m->stored = m->out.link;
     m->stored.previous = m->out.header.head.applied;
 }

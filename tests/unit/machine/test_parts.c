@@ -86,7 +86,7 @@ static void merges_keep_it_short_across_restarts(void **state) {
         if (merges > 0 && parts.stored > longest) longest = parts.stored;
     }
     assert_restores();
-    assert_in_range(merges, 3, 5);
+    assert_in_range(merges, 2, 3);
     assert_true(longest < 5 * 60 * KEYS);
 }
 
@@ -97,9 +97,21 @@ static void a_merge_waits_for_a_reader_but_not_forever(void **state) {
     do {
         write_keys(KEYS / 4);
         store_part(lab);
-        assert_true(++count < 40);
+        assert_true(++count < 60);
     } while (!parts.current.ends_merge);
-    assert_true(count > 25);
+    assert_true(count > 40);
+}
+
+static void attempts_on_a_full_disk_do_not_grow(void **state) {
+    lab_raise(lab, 0);
+    write_keys(10);
+    for (uint32_t i = 0; i < 10; i++) {
+        parts_begin(&parts, lab, &rules);
+        parts_end(&parts, lab, false);
+    }
+    assert_true(store_part(lab) < 4000);
+    assert_true(parts.current.begins_merge);
+    assert_restores();
 }
 
 // Only values change, so the numbers of objects do not show that the middle part is missing.
@@ -158,6 +170,7 @@ int main(void) {
         TEST(a_part_has_only_what_changed),
         TEST(merges_keep_it_short_across_restarts),
         TEST(a_merge_waits_for_a_reader_but_not_forever),
+        TEST(attempts_on_a_full_disk_do_not_grow),
         TEST(a_missing_part_is_noticed),
         TEST(every_flipped_byte_of_a_part_is_noticed),
         cmocka_unit_test(packing_keeps_the_bytes_that_differ),
