@@ -56,7 +56,7 @@ def files_of(kind, directory, rng):
     if kind == "newest snapshot":
         return [_newest(directory, snapshots)] if snapshots else []
     if kind == "older snapshot":
-        return [name for name in snapshots if name != _newest(directory, snapshots)]
+        return [name for name in names if name.startswith("snapshot-") and name != _newest(directory, snapshots)]
     return [kind.split(",")[0]]
 
 

@@ -123,7 +123,8 @@ class Trial:
         self._must_lead("at the first start")
         count = self.rng.choice((10, 60, 300) if "snapshot" not in self.kind else (150, 300))
         names = [f"t/{number}" for number in range(count)]
-        self.acknowledged.write(self.nodes, names, 400)
+        for _ in range(self.rng.randint(1, 4) if "snapshot" in self.kind else 1):  # before, in or after a merge
+            self.acknowledged.write(self.nodes, names, 400)
         target = self.away if self.mirrored else self.victim
         if self.how == "older":
             self.nodes.stop(target)
