@@ -58,7 +58,10 @@ static void admit_reads(struct engine *engine, const struct list *queue) {
                    !wire_op_is_local(request->wire.op)) {
             list_append(&engine->waiting.for_watch, &request->queue);
         } else {
-            request_open(engine, request, 0, engine->read_sequence++);
+            bool further =
+                request->wire.op == WIRE_OP_SESSION_OPEN && request != engine->sessions->opening;
+            request_open(engine, request, 0,
+                         engine->read_sequence++ | (further ? WIRE_SESSION_OPTIONAL : 0));
         }
     }
 }

@@ -174,6 +174,8 @@ struct machine_sizes {
     uint32_t pieces;
 };
 struct machine_sizes machine_sizes(const struct machine *machine);
+// Have about half of all possible sessions been used recently? Nodes may disagree about this.
+bool machine_sessions_are_scarce(const struct machine *machine);
 uint64_t machine_state_bytes(const struct machine *machine); // of all objects
 uint64_t machine_applied(const struct machine *machine);     // log index of the last applied entry
 // Its number: the log index plus the cluster's first number. Tokens, revisions and ids are such

@@ -69,6 +69,19 @@ static void evict_idle(struct machine *m) {
         session_destroy(m, idle);
 }
 
+// Idle sessions stay until their room is needed, so the number of all sessions does not tell.
+bool machine_sessions_are_scarce(const struct machine *m) {
+    enum { SAMPLES = 64 };
+    const struct pool *pool = &m->pools[TABLE_SESSION];
+    uint32_t recent = 0;
+    for (uint32_t i = 0; i < SAMPLES && pool->used >= pool->limit / 2; i++) {
+        uint32_t slot = 1 + (uint32_t)((uint64_t)i * pool->limit / SAMPLES);
+        recent += pool->live[slot] &&
+                  m->head.time_ns - session_at(m, slot)->last_ns < MACHINE_SESSION_IDLE_NS;
+    }
+    return recent >= SAMPLES / 2;
+}
+
 // Later commands of the session, including retries, get NO_SESSION and are not executed, because
 // ids are never used again.
 void session_close(struct machine *m, const struct wire_request *request) {

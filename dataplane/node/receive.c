@@ -144,6 +144,9 @@ static void handle_request(struct stage_consensus *stage, const struct wire_head
                                             : CONSENSUS_COUNT_BAD_REQUEST);
     } else if (wire_op_is_read(request->op)) {
         consensus_queue_read(stage, endpoint, request);
+    } else if (request->op == WIRE_OP_SESSION_OPEN && (request->sequence & WIRE_SESSION_OPTIONAL) &&
+               machine_sessions_are_scarce(stage->machine)) {
+        refuse_counted(stage, endpoint, request, WIRE_FULL, CONSENSUS_COUNT_SESSIONS_SAVED);
     } else {
         consensus_propose(stage, endpoint, request);
     }

@@ -22,6 +22,9 @@
 
 // A session can have this many open sequence numbers. The cluster stores as many answers.
 #define WIRE_SESSION_WINDOW 32u
+// In the sequence of a SESSION_OPEN: the client can do without this session. The leader answers
+// WIRE_FULL if half of the table is in use, so that other clients still get their first session.
+#define WIRE_SESSION_OPTIONAL (1ull << 63)
 
 // ---------------------------------------------------------------- operations
 

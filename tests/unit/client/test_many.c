@@ -147,7 +147,8 @@ static void all_sessions_are_closed_with_the_engine(void **state) {
 
 static bool refuse_sessions(struct fake_cluster *fake, uint32_t node,
                             const struct wire_request *request, struct wire_reply *reply) {
-    if (request->op != WIRE_OP_SESSION_OPEN) return false;
+    if (request->op != WIRE_OP_SESSION_OPEN || !(request->sequence & WIRE_SESSION_OPTIONAL))
+        return false;
     reply->status = WIRE_FULL;
     reply->detail = WIRE_TABLE_SESSION;
     return true;

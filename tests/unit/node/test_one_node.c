@@ -393,8 +393,23 @@ static void every_packet_comes_back(void **state) {
     }
 }
 
+static void further_sessions_leave_room_for_new_clients(void **state) {
+    one_lead(&term);
+    struct wire_request open = {.op = WIRE_OP_SESSION_OPEN, .sequence = WIRE_SESSION_OPTIONAL};
+    for (open.nonce = 1; open.nonce <= one_limits().sessions / 2; open.nonce++) {
+        do_request(&open, NULL);
+        assert_int_equal(answer()->status, WIRE_OK);
+    }
+    one_request(&open, NULL);
+    one_run(3);
+    assert_int_equal(answer()->status, WIRE_FULL);
+    open_session(1000);
+    assert_int_equal(answer()->status, WIRE_OK);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
+        THREE(further_sessions_leave_room_for_new_clients),
         THREE(an_answer_waits_for_commit),
         THREE(a_request_is_of_no_earlier_time_than_it_came),
         THREE(a_vote_waits_for_the_disk),
