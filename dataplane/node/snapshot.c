@@ -110,7 +110,9 @@ static void compact_log(struct stage_consensus *stage) {
     bool room = raft_has_room(raft, o->log_entries / 8, o->log_bytes / 8);
     if ((used <= o->keep_percent && room) || consensus_restoring(stage)) return;
     uint64_t first = raft_first(raft);
-    uint64_t covered = o->memory ? machine_applied(stage->machine) : stage->snapshots.newest.index;
+    // A received snapshot can be ahead of the state machine, if its entries have arrived meanwhile.
+    uint64_t covered = earlier(machine_applied(stage->machine),
+                               o->memory ? UINT64_MAX : stage->snapshots.newest.index);
     if (first > covered || (used - raft_log_used(raft, covered, 100) <= o->keep_percent && room))
         return;
     struct raft_event *event = consensus_add_event(stage, RAFT_EVENT_COMPACT);

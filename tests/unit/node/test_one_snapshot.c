@@ -216,6 +216,27 @@ static void an_overtaken_snapshot_voids_nothing(void **state) {
     assert_int_equal(raft_last(raft()), 4);
 }
 
+// The entries arrive while the snapshot is being installed. The node keeps its state, so it must keep
+// the entries until it has applied them.
+static void entries_beside_an_installed_snapshot_are_applied(void **state) {
+    make_snapshot(40);
+    for (uint64_t index = 1; index <= 30; index++) append_entry(index);
+    one_run(20);
+    one_hold_disk(true);
+    send_until(40, stream_bytes);
+    for (uint64_t index = 31; index <= 41; index++) append_entry(index);
+    one_run(4);
+    one_hold_disk(false);
+    for (uint32_t i = 0; i < 40; i++) { // each round has a reply, which comes before applying
+        one_append(2, 1, 41, 1, 0, NULL);
+        one_run(1);
+    }
+    one_run(5);
+    assert_int_equal(one_counter("node.snapshots_received"), 1);
+    assert_int_equal(machine_applied(node_machine(one_node())), 40);
+    assert_int_equal(one_counter("node.applied"), 40);
+}
+
 // ---------------------------------------------------------------- a snapshot sent
 
 // Opens sessions until the node has taken another snapshot. The voting nodes acknowledge
@@ -412,6 +433,7 @@ int main(void) {
         THREE(a_chunk_is_answered_with_its_context),
         THREE(a_receiver_that_lost_its_beginning_says_so),
         THREE(an_overtaken_snapshot_voids_nothing),
+        THREE(entries_beside_an_installed_snapshot_are_applied),
         THREE(failed_snapshots_cost_nothing),
         THREE(half_a_snapshot_holds_up_none),
         THREE(a_rotten_snapshot_is_replaced),
