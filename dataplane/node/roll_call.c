@@ -153,6 +153,9 @@ void consensus_on_hello(struct stage_consensus *stage, const struct wire_hello *
         return;
     }
     check_for_loss(stage, hello);
+    // The node has data now, so its earlier answer must not allow a first start.
+    if (own_disk(stage) != WIRE_DISK_WHOLE && hello->last_index > 0 && a->said.last_index == 0)
+        a->heard_ns = 0;
     if (!answer || hello->nonce != a->nonce) return;
     a->said = *hello;
     a->heard_ns = stage->now_ns;

@@ -45,6 +45,21 @@ static void the_first_start_needs_all_nodes(void **state) {
     one_close();
 }
 
+// Node 2 answers with a blank disk, and gets its own disk back before node 3 answers.
+static void an_outdated_answer_allows_no_first_start(void **state) {
+    one_open(3);
+    one_is_silent(3);
+    restart_blank(&blank);
+    struct wire_hello *question = one_say(2, WIRE_HELLO, 0, sizeof *question);
+    struct wire_head head = question->head;
+    *question = whole;
+    question->head = head;
+    one_is_silent(2);
+    one_wait(300);
+    assert_false(votes());
+    one_close();
+}
+
 static void an_empty_disk_is_no_first_start_where_anybody_has_data(void **state) {
     one_open(3);
     restart_blank(&whole);
@@ -175,6 +190,7 @@ static void separate_clusters_do_not_mix(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(an_outdated_answer_allows_no_first_start),
         cmocka_unit_test(the_first_start_needs_all_nodes),
         cmocka_unit_test(an_empty_disk_is_no_first_start_where_anybody_has_data),
         cmocka_unit_test(lost_disks_make_no_first_start_either),
