@@ -192,14 +192,15 @@ static void take_chain(struct store *store, const struct chain *chain,
     wal->replay_to = wal->durable;
 }
 
-// If the newest snapshot is lost, the log after the older one may not fit into memory.
+// If the newest snapshot is lost, the log after the older one may not fit into memory. It must
+// leave the room that Raft keeps for no-ops, or followers could not take all of it.
 static bool exceeds_memory(const struct store *store, const struct store_recovered *recovered) {
     const struct store_options *o = &store->options;
     bool lost =
         store->found.snapshot_lost || store->snapshot.header.sequence < store->end.mark.snapshots;
     return lost && o->log_entries > 0 &&
-           (recovered->entries > o->log_entries ||
-            store->wal.replay_bytes + 2 * RAFT_ENTRY_MAX > o->log_bytes);
+           (recovered->entries + RAFT_RESTORE_SPARE > o->log_entries ||
+            store->wal.replay_bytes + 3 * RAFT_ENTRY_MAX > o->log_bytes);
 }
 
 void wal_recover(struct store *store, struct store_recovered *recovered) {

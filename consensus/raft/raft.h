@@ -58,6 +58,8 @@
 #define RAFT_NODES_MAX 9u
 #define RAFT_ENTRY_MAX 1344u // bytes of an entry: WIRE_APPEND_ENTRY_BYTES without its header
 
+#define RAFT_RESTORE_SPARE 16u // entries that a restored log must leave free
+
 #define RAFT_EVENTS_MAX 256u // in one step
 #define RAFT_BURST      16u  // AppendEntries with entries for one peer in one step
 // Messages of one step: a reply to each event, and for each peer a burst and two more.

@@ -216,7 +216,7 @@ static void test_a_log_too_long_for_memory_is_dropped(void **state) {
             if (way == 1) rot(file, STORE_BLOCK + 50);
             if (way == 2) memset(disk_memory_file(f.disk, file, 0), 0, STORE_BLOCK);
         }
-        options.log_entries = 64;
+        options.log_entries = way == 0 ? 64 : 105; // too few, or nothing to spare
         options.log_bytes = 1u << 20;
         for (uint32_t again = 0; again < 2; again++) {
             boot();
