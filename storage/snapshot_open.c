@@ -117,10 +117,9 @@ static bool load_chain(struct store *store, struct found_files *found, struct fo
                        struct store_recovered *recovered) {
     const struct store_loader *loader = &store->options.loader;
     uint32_t count = last->header.earlier + 1, chunks = 0;
-    uint32_t other_file = !last->file;
-    struct found_part *part = last;
-    for (uint32_t i = count; i-- > 0; part = part->previous) {
-        if (part == NULL) return report_damage(store, other_file, recovered);
+    for (uint32_t i = count; i-- > 0;) {
+        struct found_part *part = i + 1 == count ? last : found->chain[i + 1]->previous;
+        if (part == NULL) return report_damage(store, !last->file, recovered);
         chunks += part->header.head.chunks;
         if (part->damaged || chunks > STORE_CHUNKS_MAX)
             return report_damage(store, part->file, recovered);
@@ -128,7 +127,7 @@ static bool load_chain(struct store *store, struct found_files *found, struct fo
     }
     if (loader->begin != NULL) loader->begin(loader->context);
     for (uint32_t i = 0; i < count; i++) {
-        part = found->chain[i];
+        struct found_part *part = found->chain[i];
         part->damaged = !read_table(store, part) || !load_content(store, part);
         if (part->damaged) return report_damage(store, part->file, recovered);
         snapshot_add_part(&store->snapshot, &part->header, part->file, part->offset, i);

@@ -1,7 +1,9 @@
 // Fills a state machine, and then writes to random objects while it takes snapshots like a node with
 // default settings. growth.py judges the result.
 //
-//   growth KIND SIZE INTERVALS INTERVAL_BYTES    prints operations, log bytes, snapshot bytes and merges
+//   growth KIND SIZE INTERVALS INTERVAL_BYTES
+//
+// It prints the number of operations, log bytes, snapshot bytes and merges.
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -369,7 +369,9 @@ bool sim_disk_recovering(const struct disk *disk) {
 bool sim_disk_has_entries(const struct disk *disk) {
     uint32_t segment;
     uint64_t offset;
-    return ledger_newest(&((const struct sim_disk *)disk)->on.ledger, false, &segment, &offset);
+    const struct sim_ledger *ledger = &((const struct sim_disk *)disk)->on.ledger;
+    // A batch behind a torn first one is no part of the log.
+    return ledger->owner[0][0].sequence != 0 && ledger_newest(ledger, false, &segment, &offset);
 }
 
 uint64_t sim_disk_term(const struct disk *disk) {
