@@ -114,6 +114,11 @@ bool store_mark_due(const struct store *store) {
     return news && !store->end.moving && store->state == STORE_RUNNING && !store->options.memory;
 }
 
+bool store_mark_urgent(const struct store *store) {
+    uint64_t first = store->wal.segments[store->wal.current].first_sequence;
+    return store->end.mark.sequence < first && first <= store->wal.durable;
+}
+
 bool store_mark(struct store *store) {
     struct log_end_block before = store->end.mark;
     fill_mark(store, store->end.block, 0);

@@ -201,6 +201,8 @@ bool store_busy(const struct store *store);
 // since the last mark. Nothing waits for this write. False: the queue is full.
 bool store_mark_due(const struct store *store);
 bool store_mark(struct store *store);
+// The log has begun another file. Until the next mark, nothing would show the loss of all its content.
+bool store_mark_urgent(const struct store *store);
 // The same when the node stops, but blocking. After that, the store accepts no requests.
 void store_rest(struct store *store);
 uint64_t store_landed(const struct store *store); // finished disk operations

@@ -119,12 +119,13 @@ static void publish_state(struct stage_wal *stage) {
 
 // The node marks the end of the log on disk, so that a restart notices if a log file was replaced
 // by an older one. It does so QUIET_NS after the last write, when no request waits for the disk. If
-// there is no such pause, it does so every MARK_NS.
+// there is no such pause, it does so every MARK_NS, and when the log has begun another file.
 #define QUIET_NS (5ull * 1000 * 1000)
 #define MARK_NS  (1000ull * 1000 * 1000)
 
 static uint64_t mark_due_ns(const struct stage_wal *stage) {
     if (!stage->marks || !store_mark_due(stage->store)) return UINT64_MAX;
+    if (store_mark_urgent(stage->store)) return 0;
     uint64_t quiet_ns = stage->written_ns + QUIET_NS, latest_ns = stage->marked_ns + MARK_NS;
     return quiet_ns < latest_ns ? quiet_ns : latest_ns;
 }

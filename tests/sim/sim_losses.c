@@ -93,6 +93,7 @@ static bool strike_file(struct sim *sim, struct sim_machine *machine, enum sim_f
     case SIM_FILE_CUT:
         return sim_disk_cut_file(disk, name, sim_draw(sim, sim_disk_file_size(disk, name)));
     case SIM_FILE_OTHERS:
+        machine->must_tell = false; // an unused file may take the place of the missing one
         return other != machine && sim_disk_take_others_file(disk, other->disk, name, in_place);
     case SIM_FILE_BACK:
         return sim_disk_set_back_file(disk, name, in_place);

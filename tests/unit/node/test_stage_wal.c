@@ -267,6 +267,8 @@ static void test_appends_come_back_in_order(void **state) {
 // The end of the log is marked after a pause, and from time to time if there is no pause.
 static void test_the_end_is_marked_when_it_is_quiet(void **state) {
     (void)state;
+    append(0, 1); // the first batch of a file is marked at once
+    run(6, true);
     f.now_ns = 3000000000;
     f.wal.marked_ns = f.now_ns;
     assert_true(stage_wal_wake_ns(&f.wal) == UINT64_MAX);
@@ -298,7 +300,7 @@ static void test_the_end_is_marked_under_load(void **state) {
         run(2, true);
         assert_true(came_back(&f.append[0]));
     }
-    assert_int_equal(marks, 2);
+    assert_int_equal(marks, 2 + 3); // seconds, and files that were begun
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)

@@ -195,8 +195,23 @@ static void test_appends_pass_the_mark(void **state) {
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
+// Power fails, and the newest file is replaced with an unused one.
+static void test_a_new_file_is_marked_at_once(void **state) {
+    hard_state(1, 0, false);
+    for (uint64_t last = 0; f.store->wal.current == 0 || f.store->wal.offset < 40000; last += 4) {
+        append(last + 1, 4, 1300, 1);
+        if (store_mark_urgent(f.store)) assert_true(store_mark(f.store));
+        settle();
+        assert_false(store_mark_urgent(f.store));
+    }
+    memset(disk_memory_file(f.disk, 1, 0), 0, SEGMENT);
+    boot();
+    assert_int_equal(f.found.condition, STORE_LOST);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_a_new_file_is_marked_at_once, setup, teardown),
         TEST(test_a_bit_of_the_newest_batch),
         TEST(test_zeros_for_the_newest_batch),
         TEST(test_an_unreadable_newest_batch),
