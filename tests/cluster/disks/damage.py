@@ -1,6 +1,7 @@
 """Damages a data directory."""
 import os
 import shutil
+import struct
 
 BLOCK = 4096
 
@@ -33,6 +34,18 @@ def _read(path):
 def _used_blocks(path):
     data = _read(path)
     return [at for at in range(0, len(data), BLOCK) if data[at:at + BLOCK].strip(b"\0")]
+
+
+def _current_bytes(path):
+    """The length of a file, without the parts of older snapshots at its end (storage/wal_format.h)."""
+    data, end, newest = _read(path), 0, 0
+    while data.startswith(b"CSNP", end):
+        sequence, content, chunks = struct.unpack_from("<24xQ24xQI", data, end)
+        if sequence <= newest:
+            break
+        newest = sequence
+        end += BLOCK + sum(-(-length // BLOCK) * BLOCK for length in (content, 4 * chunks))
+    return end or len(data)
 
 
 def _newest(directory, names):
@@ -114,7 +127,7 @@ def damage(directory, kind, how, sources, rng):
         if how in ("flip", "zero"):
             _change_blocks(path, how, "both copies" in kind, rng)
         elif how == "truncate":
-            os.truncate(path, rng.randrange(os.path.getsize(path)))
+            os.truncate(path, rng.randrange(_current_bytes(path)))
         elif how == "empty":
             os.truncate(path, 0)
         elif how == "delete":
