@@ -22,8 +22,8 @@ static struct name name_of(const struct object *object) {
 static void put(struct object *object, conclave_done_fn done) {
     static uint64_t value[2];
     for (size_t i = 0; i < 2; i++) value[i] = value[!i] * 6364136223846793005u + 1;
-    run_require(conclave_put_start(run_writer(object), name_of(object).text, value, sizeof value,
-                                   NULL, done, object),
+    run_require(conclave_put_start(run_writer(), name_of(object).text, value, sizeof value, NULL,
+                                   done, object),
                 "put");
 }
 
@@ -46,8 +46,7 @@ static void on_granted(void *context, const struct conclave_result *result) {
 }
 
 static void lease_create(struct object *object) {
-    run_require(conclave_lease_grant_start(run_writer(object), RUN_TTL_MS, on_granted, object),
-                "grant");
+    run_require(conclave_lease_grant_start(run_writer(), RUN_TTL_MS, on_granted, object), "grant");
 }
 
 static void on_revoked(void *object, const struct conclave_result *result) {
@@ -57,7 +56,7 @@ static void on_revoked(void *object, const struct conclave_result *result) {
 }
 
 static void lease_write(struct object *object) {
-    run_require(conclave_lease_revoke_start(run_writer(object), object->id, on_revoked, object),
+    run_require(conclave_lease_revoke_start(run_writer(), object->id, on_revoked, object),
                 "revoke");
 }
 
@@ -65,16 +64,16 @@ static void lease_write(struct object *object) {
 
 // Each grant of a lock is under another lease than the one before.
 static void acquire(conclave_t *handle, struct object *object, conclave_done_fn done) {
-    uint64_t lease = object->run->leases[(run_number(object) + object->acquires++) % RUN_LEASES];
+    uint64_t lease = run.leases[(run_number(object) + object->acquires++) % RUN_LEASES];
     run_require(conclave_lock_acquire_start(handle, name_of(object).text, lease,
                                             CONCLAVE_WAIT_FOREVER, done, object),
                 "acquire");
 }
 
 static void release(struct object *object, conclave_done_fn done) {
-    run_require(conclave_lock_release_start(run_writer(object), name_of(object).text, object->id,
-                                            done, object),
-                "release");
+    run_require(
+        conclave_lock_release_start(run_writer(), name_of(object).text, object->id, done, object),
+        "release");
 }
 
 static void keep_token(struct object *object, const struct conclave_result *result) {
@@ -88,7 +87,7 @@ static void on_acquired(void *object, const struct conclave_result *result) {
 }
 
 static void lock_create(struct object *object) {
-    acquire(run_writer(object), object, on_acquired);
+    acquire(run_writer(), object, on_acquired);
 }
 
 static void on_released(void *object, const struct conclave_result *result) {
@@ -106,7 +105,7 @@ static void lock_write(struct object *object) {
 static void on_reply(void *context, const struct conclave_result *result) {
     struct object *object = context;
     run_require(result->status, "write");
-    if (result->index > object->run->revision) object->run->revision = result->index;
+    if (result->index > run.revision) run.revision = result->index;
     object->awaits_reply = false;
     if (!object->awaits_listener) run_finish(object);
 }
@@ -129,8 +128,8 @@ static void on_watch_ended(void *context, enum conclave_status status, uint64_t 
     struct object *object = context;
     if (status == CONCLAVE_CLOSED) return;
     if (status != CONCLAVE_COMPACTED) run_require(status, "watch");
-    object->run->figures.lost_watches++;
-    open_watch(object, object->run->revision + 1);
+    run.figures.lost_watches++;
+    open_watch(object, run.revision + 1);
     note_heard(object);
 }
 
@@ -180,7 +179,7 @@ static void waiter_write(struct object *object) {
 
 const struct kind *kind_find(const char *name) {
     static const struct kind kinds[] = {
-        {.name = "keys", .create = key_write, .write = key_write},
+        {.name = "keys", .create = key_write, .write = key_write, .stateless = true},
         {.name = "locks", .create = lock_create, .write = lock_write, .needs_leases = true},
         {.name = "leases", .create = lease_create, .write = lease_write},
         {.name = "watchers", .create = watcher_create, .write = watcher_write, .listens = true},

@@ -20,8 +20,8 @@ static const char help[] =
     "Exit status: 0 done; 1 an operation failed; 2 usage.\n"
     "example: echo measure 2 | growth_client 127.0.0.1:7100 keys 10000\n";
 
-static void measure(struct run *run, double seconds) {
-    struct figures figures = run_measure(run, seconds);
+static void measure(double seconds) {
+    struct figures figures = run_measure(seconds);
     printf("{\"rate\": %.0f, \"longest_ms\": %.2f, \"operations\": %" PRIu64
            ", \"lost_watches\": %" PRIu64 "}\n",
            (double)figures.operations / seconds, figures.longest_s * 1e3, figures.all,
@@ -47,12 +47,12 @@ static void await_applied(const char *endpoint, uint64_t index) {
     printf("{\"applied\": %" PRIu64 "}\n", applied);
 }
 
-static void execute(struct run *run, const char *line) {
+static void execute(const char *line) {
     double seconds;
     char endpoint[64];
     uint64_t index;
     if (sscanf(line, "measure %lf", &seconds) == 1 && seconds > 0)
-        measure(run, seconds);
+        measure(seconds);
     else if (sscanf(line, "await %63s %" SCNu64, endpoint, &index) == 2)
         await_applied(endpoint, index);
     else
@@ -67,11 +67,10 @@ int main(int argc, char **argv) {
     unsigned long count = strtoul(argv[3], &end, 10);
     if (!kind || *end != '\0' || count > OBJECTS_MAX) return fputs(help, stderr), 2;
 
-    static struct run run;
     setlinebuf(stdout);
-    run_open(&run, argv[1], kind, (uint32_t)count);
+    run_open(argv[1], kind, (uint32_t)count);
     printf("{\"objects\": %u}\n", run.count);
-    for (char line[128]; fgets(line, sizeof line, stdin);) execute(&run, line);
-    run_close(&run);
+    for (char line[128]; fgets(line, sizeof line, stdin);) execute(line);
+    run_close();
     return 0;
 }

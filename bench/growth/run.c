@@ -10,6 +10,8 @@
 #define WARM_S               0.2
 #define PATIENCE_S           60u // for one operation
 
+struct run run;
+
 static double now_s(void) {
     struct timespec t;
     clock_gettime(CLOCK_MONOTONIC, &t);
@@ -21,100 +23,97 @@ void run_require(enum conclave_status status, const char *what) {
 }
 
 uint32_t run_number(const struct object *object) {
-    return (uint32_t)(object - object->run->objects);
+    return (uint32_t)(object - run.objects);
 }
 
-conclave_t *run_writer(const struct object *object) {
-    return object->run->handles[0];
+conclave_t *run_writer(void) {
+    return run.handles[0];
 }
 
 conclave_t *run_listener(const struct object *object) {
-    return object->run->handles[1 + run_number(object) / OBJECTS_PER_LISTENER];
+    return run.handles[1 + run_number(object) / OBJECTS_PER_LISTENER];
 }
 
 // ---------------------------------------------------------------- the loop
 
 static struct slot *slot_of(const struct object *object) {
-    return &object->run->slots[run_number(object) % RUN_SLOTS];
+    return &run.slots[run_number(object) % RUN_SLOTS];
 }
 
-static struct object *choose_object(struct run *run, uint32_t slot) {
-    uint32_t owned = (run->count - slot + RUN_SLOTS - 1) / RUN_SLOTS;
-    return &run->objects[slot + (uint32_t)lrand48() % owned * RUN_SLOTS];
+static struct object *choose_object(uint32_t slot) {
+    uint32_t owned = (run.count - slot + RUN_SLOTS - 1) / RUN_SLOTS;
+    return &run.objects[slot + (uint32_t)lrand48() % owned * RUN_SLOTS];
 }
 
 // The next object is chosen one write ahead, so that the client's own cache misses don't count.
-static void start_next(struct run *run, struct slot *slot) {
-    uint32_t number = (uint32_t)(slot - run->slots);
+static void start_next(struct slot *slot) {
+    uint32_t number = (uint32_t)(slot - run.slots);
     struct object *object = slot->next;
-    run->in_flight++;
-    if (run->filled) {
-        slot->next = choose_object(run, number);
-        __builtin_prefetch(slot->next);
-        __builtin_prefetch((char *)(slot->next + 1) - 1);
-        run->kind->write(object);
+    run.in_flight++;
+    if (run.filled) {
+        slot->next = choose_object(number);
+        if (!run.kind->stateless) __builtin_prefetch(slot->next);
+        run.kind->write(object);
     } else {
-        bool more = run_number(object) + RUN_SLOTS < run->count;
+        bool more = run_number(object) + RUN_SLOTS < run.count;
         slot->next = more ? object + RUN_SLOTS : NULL;
-        run->kind->create(object);
+        run.kind->create(object);
     }
 }
 
 void run_count(struct object *object) {
-    struct run *run = object->run;
     struct slot *slot = slot_of(object);
     double at_s = now_s(), waited_s = at_s - slot->sent_s;
     slot->sent_s = at_s;
-    run->figures.all++;
-    if (at_s < run->from_s) return;
-    if (at_s < run->until_s) run->figures.operations++;
-    if (waited_s > run->figures.longest_s) run->figures.longest_s = waited_s;
+    run.figures.all++;
+    if (at_s < run.from_s) return;
+    if (at_s < run.until_s) run.figures.operations++;
+    if (waited_s > run.figures.longest_s) run.figures.longest_s = waited_s;
 }
 
 void run_finish(struct object *object) {
-    struct run *run = object->run;
     struct slot *slot = slot_of(object);
     run_count(object);
-    run->in_flight--;
-    if (run->filled ? slot->sent_s < run->until_s : slot->next != NULL) start_next(run, slot);
+    run.in_flight--;
+    if (run.filled ? slot->sent_s < run.until_s : slot->next != NULL) start_next(slot);
 }
 
-static void process_handles(struct run *run) {
+static void process_handles(void) {
     int wait_ms = 100;
-    for (uint32_t i = 0; i < run->handle_count; i++) {
-        int timeout_ms = conclave_timeout_ms(run->handles[i]);
+    for (uint32_t i = 0; i < run.handle_count; i++) {
+        int timeout_ms = conclave_timeout_ms(run.handles[i]);
         if (timeout_ms >= 0 && timeout_ms < wait_ms) wait_ms = timeout_ms;
     }
-    (void)poll(run->polls, run->handle_count, wait_ms);
-    for (uint32_t i = 0; i < run->handle_count; i++) {
-        if (run->polls[i].revents != 0 || conclave_timeout_ms(run->handles[i]) == 0)
-            conclave_process(run->handles[i]);
+    (void)poll(run.polls, run.handle_count, wait_ms);
+    for (uint32_t i = 0; i < run.handle_count; i++) {
+        if (run.polls[i].revents != 0 || conclave_timeout_ms(run.handles[i]) == 0)
+            conclave_process(run.handles[i]);
     }
 }
 
 // Starts all slots, and returns when all have stopped.
-static void run_slots(struct run *run) {
+static void run_slots(void) {
     for (uint32_t i = 0; i < RUN_SLOTS; i++) {
-        run->slots[i].next = run->filled ? choose_object(run, i) : &run->objects[i];
-        run->slots[i].sent_s = now_s();
-        start_next(run, &run->slots[i]);
+        run.slots[i].next = run.filled ? choose_object(i) : &run.objects[i];
+        run.slots[i].sent_s = now_s();
+        start_next(&run.slots[i]);
     }
-    for (double progress_s = now_s(); run->in_flight > 0;) {
-        uint64_t before = run->figures.all;
-        process_handles(run);
-        if (run->figures.all != before) progress_s = now_s();
+    for (double progress_s = now_s(); run.in_flight > 0;) {
+        uint64_t before = run.figures.all;
+        process_handles();
+        if (run.figures.all != before) progress_s = now_s();
         if (now_s() > progress_s + PATIENCE_S)
-            errx(1, "%u writes did not finish within %u s", run->in_flight, PATIENCE_S);
+            errx(1, "%u writes did not finish within %u s", run.in_flight, PATIENCE_S);
     }
 }
 
-struct figures run_measure(struct run *run, double seconds) {
-    run_require(conclave_put(run->handles[0], "ready", "", 0, NULL, NULL, NULL), "put");
-    run->figures = (struct figures){0};
-    run->from_s = now_s() + WARM_S;
-    run->until_s = run->from_s + seconds;
-    run_slots(run);
-    return run->figures;
+struct figures run_measure(double seconds) {
+    run_require(conclave_put(run.handles[0], "ready", "", 0, NULL, NULL, NULL), "put");
+    run.figures = (struct figures){0};
+    run.from_s = now_s() + WARM_S;
+    run.until_s = run.from_s + seconds;
+    run_slots();
+    return run.figures;
 }
 
 // ---------------------------------------------------------------- opening and closing
@@ -125,12 +124,12 @@ static void *allocate(size_t count, size_t bytes) {
     return memory;
 }
 
-static void open_handles(struct run *run, const char *endpoints) {
-    uint32_t listeners = (run->count + OBJECTS_PER_LISTENER - 1) / OBJECTS_PER_LISTENER;
-    run->handle_count = 1 + (run->kind->listens ? listeners : 0);
-    run->handles = allocate(run->handle_count, sizeof *run->handles);
-    run->polls = allocate(run->handle_count, sizeof *run->polls);
-    for (uint32_t i = 0; i < run->handle_count; i++) {
+static void open_handles(const char *endpoints) {
+    uint32_t listeners = (run.count + OBJECTS_PER_LISTENER - 1) / OBJECTS_PER_LISTENER;
+    run.handle_count = 1 + (run.kind->listens ? listeners : 0);
+    run.handles = allocate(run.handle_count, sizeof *run.handles);
+    run.polls = allocate(run.handle_count, sizeof *run.polls);
+    for (uint32_t i = 0; i < run.handle_count; i++) {
         // A callback starts the next operation while its own one is still open.
         uint32_t room = (i == 0 ? RUN_SLOTS : OBJECTS_PER_LISTENER) + 1;
         struct conclave_options options = {.endpoints = endpoints,
@@ -139,28 +138,27 @@ static void open_handles(struct run *run, const char *endpoints) {
                                            .locks = room,
                                            .watches = room};
         char error[CONCLAVE_ERROR_BYTES];
-        if (conclave_open(&options, &run->handles[i], error) != CONCLAVE_OK) errx(1, "%s", error);
-        run->polls[i] = (struct pollfd){.fd = conclave_fd(run->handles[i]), .events = POLLIN};
+        if (conclave_open(&options, &run.handles[i], error) != CONCLAVE_OK) errx(1, "%s", error);
+        run.polls[i] = (struct pollfd){.fd = conclave_fd(run.handles[i]), .events = POLLIN};
     }
 }
 
-void run_open(struct run *run, const char *endpoints, const struct kind *kind, uint32_t count) {
-    *run = (struct run){.kind = kind, .count = count > RUN_SLOTS ? count : RUN_SLOTS};
-    run->objects = allocate(run->count, sizeof *run->objects);
+void run_open(const char *endpoints, const struct kind *kind, uint32_t count) {
+    run = (struct run){.kind = kind, .count = count > RUN_SLOTS ? count : RUN_SLOTS};
+    run.objects = allocate(run.count, sizeof *run.objects);
     // Huge pages make the client's own random reads cheaper. It shares the CPUs with the nodes.
-    madvise((char *)run->objects - (uintptr_t)run->objects % 4096,
-            run->count * sizeof *run->objects, MADV_HUGEPAGE);
-    for (uint32_t i = 0; i < run->count; i++) run->objects[i].run = run;
-    open_handles(run, endpoints);
+    madvise((char *)run.objects - (uintptr_t)run.objects % 4096, run.count * sizeof *run.objects,
+            MADV_HUGEPAGE);
+    open_handles(endpoints);
     for (uint32_t i = 0; kind->needs_leases && i < RUN_LEASES; i++)
-        run_require(conclave_lease_grant(run->handles[0], RUN_TTL_MS, &run->leases[i]), "grant");
-    run_slots(run);
-    run->filled = true;
+        run_require(conclave_lease_grant(run.handles[0], RUN_TTL_MS, &run.leases[i]), "grant");
+    run_slots();
+    run.filled = true;
 }
 
-void run_close(struct run *run) {
-    for (uint32_t i = 0; i < run->handle_count; i++) conclave_close(run->handles[i]);
-    free(run->handles);
-    free(run->polls);
-    free(run->objects);
+void run_close(void) {
+    for (uint32_t i = 0; i < run.handle_count; i++) conclave_close(run.handles[i]);
+    free(run.handles);
+    free(run.polls);
+    free(run.objects);
 }

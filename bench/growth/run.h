@@ -17,7 +17,6 @@
 #define RUN_TTL_MS CONCLAVE_TTL_MS_MAX
 
 struct object {
-    struct run *run;
     uint64_t id;                        // a lease, or the token of a lock
     uint32_t acquires;                  // of the lock, so far
     bool awaits_reply, awaits_listener; // of a write that a watcher or a waiter must hear of
@@ -28,6 +27,7 @@ struct kind {
     const char *name;
     void (*create)(struct object *object);
     void (*write)(struct object *object);
+    bool stateless; // it uses only the address of struct object
     bool needs_leases;
     bool listens; // each object has a watcher or a waiter
 };
@@ -60,16 +60,19 @@ struct run {
     struct figures figures;
 };
 
+// The only one. So a callback finds it without reading its object, which is in no cache.
+extern struct run run;
+
 // Creates `count` objects, at least RUN_SLOTS, in the cluster. run_close() leaves them there.
-void run_open(struct run *run, const char *endpoints, const struct kind *kind, uint32_t count);
-void run_close(struct run *run);
+void run_open(const char *endpoints, const struct kind *kind, uint32_t count);
+void run_close(void);
 // Waits for a leader, warms up, and then measures writes to random objects.
-struct figures run_measure(struct run *run, double seconds);
+struct figures run_measure(double seconds);
 
 // ---------------------------------------------------------------- for the kinds
 
 uint32_t run_number(const struct object *object);
-conclave_t *run_writer(const struct object *object);
+conclave_t *run_writer(void);
 conclave_t *run_listener(const struct object *object);
 // Counts an operation of a write that needs another one.
 void run_count(struct object *object);
