@@ -28,6 +28,8 @@ endif
 add_project_arguments('-D_GNU_SOURCE', language: 'c')
 add_project_link_arguments('-Wl,-z,relro,-z,now,-z,noexecstack', language: 'c')
 if host_machine.cpu_family() == 'x86_64'
+  # If gcc knows that a name or a value is short, it copies it with `rep movs`, which is slow to start.
+  add_project_arguments(cc.get_supported_arguments('-mstringop-strategy=libcall'), language: 'c')
   # Debian's DPDK requires SSE4.2 (corei7) as well.
   add_project_arguments('-march=corei7', language: 'c')
 endif
