@@ -3,13 +3,13 @@
 #ifndef CONCLAVE_READ_AHEAD_H
 #define CONCLAVE_READ_AHEAD_H
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "disk.h"
 
 struct read_ahead;
 
 // One for each open file. Nothing may write to the file until it is closed. NULL: not available.
-struct read_ahead *read_ahead_open(int fd);
+// The caller keeps `meanwhile`, and may change it between reads.
+struct read_ahead *read_ahead_open(int fd, struct disk_work *meanwhile);
 void read_ahead_close(struct read_ahead *ahead); // accepts NULL
 // False: not all bytes could be read this way. The caller reads them itself, and learns why.
 bool read_ahead_get(struct read_ahead *ahead, uint64_t offset, uint8_t *buffer, uint32_t bytes);

@@ -54,6 +54,14 @@ static int open_segments(struct store *store, char *error) {
     return 0;
 }
 
+static void recover_log(struct store *store, struct store_recovered *recovered) {
+    const struct store_loader *loader = &store->options.loader;
+    if (recovered->snapshot_index != 0)
+        store->disk->meanwhile = (struct disk_work){loader->step, loader->context};
+    wal_recover(store, recovered);
+    store->disk->meanwhile = (struct disk_work){0};
+}
+
 int store_open(void *memory, const struct store_options *options, struct store **opened,
                struct store_recovered *recovered, char error[STORE_ERROR_BYTES]) {
     struct store *store = memory;
@@ -83,7 +91,7 @@ int store_open(void *memory, const struct store_options *options, struct store *
     if (result == 0 && !options->memory) result = log_end_open(store, error);
     if (result == 0) snapshot_check_mark(store, recovered);
     if (result == 0) result = members_open(store, error);
-    if (result == 0 && !options->memory) wal_recover(store, recovered);
+    if (result == 0 && !options->memory) recover_log(store, recovered);
     if (result == 0) condition_judge(store, recovered);
     if (result == 0) result = hard_state_settle(store, recovered, error);
     if (result == 0 && !options->memory) result = log_end_settle(store, error);

@@ -50,7 +50,7 @@ enum consensus_counter {
     CONSENSUS_COUNT_DELTAS,            // snapshots that only added a part to the previous one
     CONSENSUS_COUNT_MERGES,            // of these, the ones that ended a merge
     CONSENSUS_COUNT_PACED,             // commands that waited for a snapshot to advance
-    CONSENSUS_COUNT_LOAD_US,           // time to read, check and index the snapshot at the start
+    CONSENSUS_COUNT_LOAD_US,           // how long the start waited for its snapshot
     CONSENSUS_COUNT_SESSIONS_SAVED,    // optional ones that were refused
     CONSENSUS_COUNTERS
 };

@@ -164,8 +164,12 @@ static void load_bytes(void *context, const void *bytes, uint32_t length) {
     stage->load_ns = read_clock(stage) - stage->load_began_ns;
 }
 
+static bool index_objects(void *context) {
+    return machine_restore_step(((struct stage_consensus *)context)->machine);
+}
+
 struct store_loader stage_consensus_loader(struct stage_consensus *stage) {
-    return (struct store_loader){begin_loading, load_bytes, stage};
+    return (struct store_loader){begin_loading, load_bytes, index_objects, stage};
 }
 
 static bool recover_snapshot(struct stage_consensus *stage, const struct store_recovered *found,
