@@ -47,6 +47,7 @@ void consensus_settle_proposals(struct stage_consensus *stage) {
     const struct raft_effects *effects = &stage->effects;
     struct consensus_proposals *proposals = &stage->proposals;
     if (proposals->count == 0) return;
+    if (effects->proposed > 0) proposals->pending_term = effects->proposed_term;
     for (uint32_t i = 0; i < proposals->count; i++) {
         uint64_t endpoint = proposals->made[i].endpoint;
         if (i < effects->proposed) {

@@ -24,6 +24,7 @@ struct consensus_proposals {
     // The clients that get a reply when their entry is applied: by index & pending_mask.
     struct consensus_pending *pending;
     uint64_t pending_mask;
+    uint64_t pending_term; // the newest term in the table. Followers seldom have to read it
     struct consensus_proposal made[RAFT_EVENTS_MAX]; // in the order of their events
     _Alignas(8) uint8_t own[OWN_COMMANDS_MAX][WIRE_COMMAND_MAX];
 };
@@ -45,6 +46,7 @@ void consensus_settle_proposals(struct stage_consensus *stage);
 // The client that proposed this entry to this leader. 0: none did.
 static inline uint64_t consensus_proposer(const struct consensus_proposals *proposals,
                                           uint64_t index, uint64_t term) {
+    if (term > proposals->pending_term) return 0;
     const struct consensus_pending *pending = &proposals->pending[index & proposals->pending_mask];
     return pending->index == index && pending->term == term ? pending->endpoint : 0;
 }
