@@ -15,22 +15,27 @@ static size_t marks_bytes(uint32_t slot) {
     return groups_up_to(slot) * sizeof(struct pool_marks);
 }
 
+static size_t groups_bytes(uint32_t slot) {
+    return groups_up_to(slot) * sizeof(struct pool_group);
+}
+
 size_t pool_bytes(uint32_t capacity, uint32_t item_bytes) {
     size_t slots = (size_t)capacity + 1;
     return carve_bytes(slots * item_bytes) +
-           carve_bytes(slots * (sizeof(struct pool_copy) + item_bytes)) + carve_bytes(slots) +
-           2 * carve_bytes(marks_bytes(capacity));
+           carve_bytes(slots * (sizeof(struct pool_copy) + item_bytes)) +
+           carve_bytes(slots * sizeof(uint32_t)) + carve_bytes(groups_bytes(capacity)) +
+           carve_bytes(marks_bytes(capacity));
 }
 
 void pool_create(struct pool *pool, uint32_t capacity, uint32_t item_bytes, uint8_t **memory) {
     assert(item_bytes > 0 && item_bytes % sizeof(uint64_t) == 0);
     size_t slots = (size_t)capacity + 1;
     *pool = (struct pool){.item_bytes = item_bytes, .capacity = capacity, .limit = capacity};
-    pool->changed = carve(memory, marks_bytes(capacity));
+    pool->groups = carve(memory, groups_bytes(capacity));
     pool->selected = carve(memory, marks_bytes(capacity));
-    pool->live = carve(memory, slots);
     pool->items = carve(memory, slots * item_bytes);
     pool->copies = carve(memory, slots * (sizeof(struct pool_copy) + item_bytes));
+    pool->freed = carve(memory, slots * sizeof(uint32_t));
 }
 
 void pool_set_fields(struct pool *pool, uint16_t from, uint16_t to) {
@@ -40,18 +45,11 @@ void pool_set_fields(struct pool *pool, uint16_t from, uint16_t to) {
 }
 
 void pool_clear(struct pool *pool) {
-    memset(pool->live, 0, (size_t)pool->high + 1);
-    memset(pool->changed, 0, marks_bytes(pool->high));
+    memset(pool->groups, 0, groups_bytes(pool->high));
     pool_unselect(pool);
     pool_scan_end(pool);
     pool_set_high(pool, 0);
-    pool->used = pool->free = 0;
-}
-
-void pool_prefetch_free(const struct pool *pool) {
-    pool_prefetch(pool, pool->free);
-    prefetch(&pool->live[pool->free]);
-    prefetch(&pool->changed[pool->free / POOL_GROUP]);
+    pool->used = 0;
 }
 
 static struct pool_copy *copy_at(const struct pool *pool, uint32_t number) {
@@ -59,7 +57,7 @@ static struct pool_copy *copy_at(const struct pool *pool, uint32_t number) {
 }
 
 void pool_note_first_change(struct pool *pool, uint32_t slot, bool whole) {
-    struct pool_marks *changed = &pool->changed[slot / POOL_GROUP];
+    struct pool_marks *changed = &pool->groups[slot / POOL_GROUP].changed;
     uint64_t bit = pool_bit(slot), fresh = bit & ~changed->any;
     changed->any |= bit;
     if (whole) changed->whole |= bit;
@@ -67,7 +65,7 @@ void pool_note_first_change(struct pool *pool, uint32_t slot, bool whole) {
         !(pool->selected[slot / POOL_GROUP].any & fresh))
         return;
     struct pool_copy *copy = copy_at(pool, pool->copy_count);
-    *copy = (struct pool_copy){.slot = slot, .live = pool->live[slot]};
+    *copy = (struct pool_copy){.slot = slot, .live = pool_is_live(pool, slot)};
     memcpy(copy + 1, pool_at(pool, slot), pool->item_bytes);
     if (++pool->copy_count > pool->copies_high)
         __atomic_store_n(&pool->copies_high, pool->copy_count, __ATOMIC_RELAXED);
@@ -84,9 +82,9 @@ static uint64_t selected_bytes(const struct pool *pool, size_t group) {
 uint64_t pool_scan_begin(struct pool *pool) {
     uint64_t bytes = 0;
     for (size_t group = 0; group < groups_up_to(pool->high); group++) {
-        pool->selected[group].any |= pool->changed[group].any;
-        pool->selected[group].whole |= pool->changed[group].whole;
-        pool->changed[group] = (struct pool_marks){0};
+        pool->selected[group].any |= pool->groups[group].changed.any;
+        pool->selected[group].whole |= pool->groups[group].changed.whole;
+        pool->groups[group].changed = (struct pool_marks){0};
         bytes += selected_bytes(pool, group);
     }
     pool->scan_next = 1;
@@ -94,19 +92,9 @@ uint64_t pool_scan_begin(struct pool *pool) {
     return bytes;
 }
 
-// Bit i: slot i of this group has an object.
-static uint64_t live_bits(const struct pool *pool, size_t group) {
-    uint64_t bits = 0, bytes;
-    for (uint32_t i = 0; i < POOL_GROUP; i += 8) {
-        memcpy(&bytes, pool->live + group * POOL_GROUP + i, sizeof bytes);
-        bits |= (bytes * 0x0102040810204080ull >> 56) << i; // collects the lowest bit of each byte
-    }
-    return bits;
-}
-
 bool pool_select_more(struct pool *pool, uint32_t *group, uint64_t *bytes, uint64_t enough) {
     for (; *group < groups_up_to(pool->high); ++*group) {
-        uint64_t more = live_bits(pool, *group) & ~pool->selected[*group].whole;
+        uint64_t more = pool->groups[*group].live & ~pool->selected[*group].whole;
         if (more != 0 && *bytes >= enough) return false;
         *bytes -= selected_bytes(pool, *group);
         pool->selected[*group].any |= more;
@@ -136,13 +124,13 @@ struct pool_object pool_scan(struct pool *pool, uint32_t *budget) {
     while (pool->scan_next < pool->scan_end && *budget != 0) {
         uint32_t group = pool->scan_next / POOL_GROUP, skip = pool->scan_next % POOL_GROUP;
         // A slot that has changed during this scan was returned as a copy.
-        uint64_t bits = (pool->selected[group].any & ~pool->changed[group].any) >> skip;
+        uint64_t bits = (pool->selected[group].any & ~pool->groups[group].changed.any) >> skip;
         --*budget;
         if (skip == 0) prefetch_group(pool, group + PREFETCH_GROUPS);
         if (bits != 0) {
             uint32_t slot = pool->scan_next + (uint32_t)__builtin_ctzll(bits);
             pool->scan_next = slot + 1;
-            return object_of(pool, slot, pool->live[slot] ? pool_at(pool, slot) : NULL);
+            return object_of(pool, slot, pool_is_live(pool, slot) ? pool_at(pool, slot) : NULL);
         }
         pool->scan_next += POOL_GROUP - skip;
     }
@@ -160,10 +148,7 @@ void pool_unselect(struct pool *pool) {
 // ---------------------------------------------------------------- restoring
 
 void pool_put_end(struct pool *pool) {
-    pool->free = 0;
-    for (uint32_t slot = pool->high; slot > 0; slot--) {
-        if (pool->live[slot]) continue;
-        memcpy(pool_at(pool, slot), &pool->free, sizeof pool->free);
-        pool->free = slot;
-    }
+    uint32_t *next = pool->freed;
+    for (uint32_t slot = pool->high; next < pool->freed + (pool->high - pool->used); slot--)
+        if (!pool_is_live(pool, slot)) *next++ = slot;
 }

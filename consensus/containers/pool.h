@@ -21,11 +21,17 @@
 #include <string.h>
 
 #define POOL_FEW   8192u // fewer objects than this are in the cache anyway
-#define POOL_GROUP 64u   // slots that share a struct pool_marks
+#define POOL_GROUP 64u   // slots that share a struct pool_group
 
 struct pool_marks { // a bit for each slot of a group
     uint64_t any;
     uint64_t whole; // not only some fields, see pool_edit_fields()
+};
+
+// Each change of an object reads both, so they share a cache line.
+struct pool_group {
+    struct pool_marks changed; // since the last scan began
+    uint64_t live;             // a bit for each slot that has an object
 };
 
 struct pool_copy { // the object follows
@@ -35,14 +41,14 @@ struct pool_copy { // the object follows
 
 struct pool {
     uint8_t *items; // (capacity + 1) * item_bytes
-    uint8_t *live;
-    struct pool_marks *changed; // since the last scan began
+    struct pool_group *groups;
+    // A stack of the `high - used` freed slots. Unlike a list, it can be prefetched all at once.
+    uint32_t *freed;
     uint32_t item_bytes;
     uint32_t capacity;
     uint32_t limit; // the same on all nodes; at most capacity
     uint32_t used;
     uint32_t high; // highest slot ever used; any thread may read it
-    uint32_t free; // list of freed slots. The first bytes of each contain the next one
     uint16_t fields_offset, fields_bytes;
     uint32_t copy_count;
     uint32_t copies_high;         // highest copy_count ever; any thread may read it
@@ -66,6 +72,10 @@ static inline uint64_t pool_bit(uint32_t slot) { // in the marks of its group
     return 1ull << slot % POOL_GROUP;
 }
 
+static inline bool pool_is_live(const struct pool *pool, uint32_t slot) {
+    return pool->groups[slot / POOL_GROUP].live >> slot % POOL_GROUP & 1;
+}
+
 // gcc removes calls of functions that only prefetch. The empty statement prevents that.
 static inline void prefetch(const void *memory) {
     __builtin_prefetch(memory);
@@ -78,20 +88,28 @@ static inline void pool_prefetch(const struct pool *pool, size_t slot) {
     prefetch(pool->items + (slot + 1) * pool->item_bytes - 1);
 }
 
+// The same, for an object that will be changed.
+static inline void pool_prefetch_edit(const struct pool *pool, size_t slot) {
+    pool_prefetch(pool, slot);
+    prefetch(&pool->groups[slot / POOL_GROUP]);
+}
+
 static inline void pool_set_high(struct pool *pool, uint32_t slot) {
     __atomic_store_n(&pool->high, slot, __ATOMIC_RELAXED);
 }
 
 void pool_note_first_change(struct pool *pool, uint32_t slot, bool whole);
 static inline void pool_note_change(struct pool *pool, uint32_t slot) {
-    if (__builtin_expect(!(pool->changed[slot / POOL_GROUP].whole >> slot % POOL_GROUP & 1), 0))
+    if (__builtin_expect(!(pool->groups[slot / POOL_GROUP].changed.whole >> slot % POOL_GROUP & 1),
+                         0))
         pool_note_first_change(pool, slot, true);
 }
 
 // Returns the object for a change of only the fields that pool_set_fields() has named. A snapshot then
 // need not write the rest.
 static inline void *pool_edit_fields(struct pool *pool, uint32_t slot) {
-    if (__builtin_expect(!(pool->changed[slot / POOL_GROUP].any >> slot % POOL_GROUP & 1), 0))
+    if (__builtin_expect(!(pool->groups[slot / POOL_GROUP].changed.any >> slot % POOL_GROUP & 1),
+                         0))
         pool_note_first_change(pool, slot, false);
     return pool_at(pool, slot);
 }
@@ -102,31 +120,29 @@ static inline void *pool_edit(struct pool *pool, uint32_t slot) {
     return pool_at(pool, slot);
 }
 
-void pool_prefetch_free(const struct pool *pool); // what the next pool_take() needs
+// The freed slot that pool_take() returns after `skip` others, if none is freed meanwhile. 0: none.
+static inline uint32_t pool_next_freed(const struct pool *pool, uint32_t skip) {
+    uint32_t count = pool->high - pool->used;
+    return skip < count ? pool->freed[count - 1 - skip] : 0;
+}
 
 // Returns a new slot, with old content that the caller overwrites. 0: the limit is reached.
 static inline uint32_t pool_take(struct pool *pool) {
     if (pool->used >= pool->limit) return 0;
-    uint32_t slot = pool->free;
-    if (slot != 0) {
-        pool->free = *(const uint32_t *)pool_at(pool, slot);
-        if (pool->used >= POOL_FEW) pool_prefetch_free(pool);
-    } else {
-        pool_set_high(pool, slot = pool->high + 1);
-    }
-    assert(slot <= pool->capacity && !pool->live[slot]);
+    uint32_t slot = pool_next_freed(pool, 0);
+    if (slot == 0) pool_set_high(pool, slot = pool->high + 1);
+    assert(slot <= pool->capacity && !pool_is_live(pool, slot));
     pool_note_change(pool, slot);
-    pool->live[slot] = 1;
+    pool->groups[slot / POOL_GROUP].live |= pool_bit(slot);
     pool->used++;
     return slot;
 }
 
 static inline void pool_free(struct pool *pool, uint32_t slot) {
-    assert(pool->live[slot]);
-    *(uint32_t *)pool_edit(pool, slot) = pool->free;
-    pool->free = slot;
-    pool->live[slot] = 0;
-    pool->used--;
+    assert(pool_is_live(pool, slot));
+    pool_note_change(pool, slot);
+    pool->groups[slot / POOL_GROUP].live &= ~pool_bit(slot);
+    pool->freed[pool->high - pool->used--] = slot;
 }
 
 // ---------------------------------------------------------------- snapshots
@@ -158,8 +174,9 @@ void pool_unselect(struct pool *pool);
 // slot is out of range.
 static inline bool pool_put(struct pool *pool, uint32_t slot, bool live) {
     if (slot == 0 || slot > pool->limit) return false;
-    pool->used += (uint32_t)live - pool->live[slot];
-    pool->live[slot] = live;
+    bool was_live = pool_is_live(pool, slot);
+    pool->used += (uint32_t)live - was_live;
+    if (live != was_live) pool->groups[slot / POOL_GROUP].live ^= pool_bit(slot);
     if (slot > pool->high) pool_set_high(pool, slot);
     return true;
 }

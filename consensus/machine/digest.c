@@ -66,7 +66,7 @@ uint64_t machine_digest(const struct machine *m) {
     for (uint32_t t = 0; t < TABLES; t++) {
         const struct pool *pool = &m->pools[t];
         for (uint32_t slot = 1; slot <= pool->high; slot++) {
-            if (!pool->live[slot]) continue;
+            if (!pool_is_live(pool, slot)) continue;
             if (t == TABLE_SESSION)
                 digest += session_digest(m, slot);
             else if (t == TABLE_LEASE)

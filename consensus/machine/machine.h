@@ -97,7 +97,7 @@ struct machine *machine_create(void *memory, const struct machine_limits *limits
 // before any table has grown by `ahead_bytes`, always in the same order. So the caller can reserve
 // addresses for all of it, and provide the pages later. Any thread may call this at any time.
 // Returns the number of claim slots in these regions.
-#define MACHINE_REGIONS 24u
+#define MACHINE_REGIONS 30u
 struct machine_region {
     void *start;
     size_t bytes;

@@ -74,10 +74,11 @@ uint32_t machine_regions(struct machine *m, size_t ahead_bytes,
                                                                    << indexes[i]->bits};
     for (uint32_t t = 0; t < TABLES; t++) {
         const struct pool *pool = &m->pools[t];
-        size_t maps = (size_t)(pool->items - (uint8_t *)pool->changed); // in front of the items
+        size_t maps = (size_t)(pool->items - (uint8_t *)pool->groups); // in front of the items
         size_t copies = slots_soon(pool, &pool->copies_high, ahead_bytes / 4);
         slots[t] = slots_soon(pool, &pool->high, ahead_bytes);
-        *next++ = (struct machine_region){pool->changed, maps + slots[t] * pool->item_bytes};
+        *next++ = (struct machine_region){pool->groups, maps + slots[t] * pool->item_bytes};
+        *next++ = (struct machine_region){pool->freed, slots[t] * sizeof *pool->freed};
         *next++ = (struct machine_region){pool->copies,
                                           copies * (sizeof(struct pool_copy) + pool->item_bytes)};
     }

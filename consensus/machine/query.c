@@ -49,7 +49,7 @@ static uint32_t query_leases(const struct machine *m, uint64_t time_ns,
             reply->next_page = m->term << 32 | slot;
             break;
         }
-        if (!pool->live[slot]) continue;
+        if (!pool_is_live(pool, slot)) continue;
         const struct lease *lease = lease_at(m, slot);
         uint64_t left_ns = lease_alive(lease, time_ns) ? lease->deadline_ns - time_ns : 0;
         out[listed++] = (struct wire_lease){.lease = lease->id,

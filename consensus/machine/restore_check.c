@@ -190,7 +190,7 @@ static uint32_t continue_pass(struct machine *m, uint32_t budget) {
             pool_prefetch(pool, slot + 2 * SLOTS_AHEAD);
             prefetch_related(m, pass->table, slot + SLOTS_AHEAD);
         }
-        in->bad = pool->live[slot] && !pass->check(m, slot);
+        in->bad = pool_is_live(pool, slot) && !pass->check(m, slot);
     }
     if (in->checked == pool->high) {
         in->pass++;
@@ -212,7 +212,7 @@ static void adopt_state(struct machine *m) {
     for (uint32_t t = 0; t < TABLES; t++) pool_put_end(&m->pools[t]);
     pool_unselect(&m->pools[TABLE_PIECE]); // see restore_check_text()
     for (uint32_t slot = 1; slot <= m->pools[TABLE_SESSION].high; slot++)
-        if (!m->pools[TABLE_SESSION].live[slot]) m->session_last[slot] = UINT64_MAX;
+        if (!pool_is_live(&m->pools[TABLE_SESSION], slot)) m->session_last[slot] = UINT64_MAX;
     m->head = in->header.head;
     m->hashes_from = m->head.applied;
     m->hashes[m->head.applied % MACHINE_HASHES] = m->head.hash;

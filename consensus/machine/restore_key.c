@@ -5,7 +5,7 @@
 
 bool restore_is_live(const struct machine *m, enum machine_table table, uint32_t slot) {
     const struct pool *pool = &m->pools[table];
-    return slot > 0 && slot <= pool->high && pool->live[slot];
+    return slot > 0 && slot <= pool->high && pool_is_live(pool, slot);
 }
 
 // No snapshot is written during a restore. So the pool's selection is free to mark the pieces that

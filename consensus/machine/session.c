@@ -76,7 +76,7 @@ bool machine_sessions_are_scarce(const struct machine *m) {
     uint32_t recent = 0;
     for (uint32_t i = 0; i < SAMPLES && pool->used >= pool->limit / 2; i++) {
         uint32_t slot = 1 + (uint32_t)((uint64_t)i * pool->limit / SAMPLES);
-        recent += pool->live[slot] &&
+        recent += pool_is_live(pool, slot) &&
                   m->head.time_ns - session_at(m, slot)->last_ns < MACHINE_SESSION_IDLE_NS;
     }
     return recent >= SAMPLES / 2;

@@ -24,11 +24,8 @@ struct ahead {
     uint32_t branch;           // of the tree of names; 0: the tree is not searched
 };
 
-// The object, and the bit that says whether it has changed.
 static inline void prefetch_item(const struct pool *pool, uint32_t slot) {
-    if (slot == 0) return;
-    pool_prefetch(pool, slot);
-    prefetch(&pool->changed[slot / POOL_GROUP]);
+    if (slot != 0) pool_prefetch_edit(pool, slot);
 }
 
 // Step 1: the buckets of the indexes.
@@ -59,9 +56,7 @@ static void fetch_records(const struct machine *m, struct ahead *ahead, uint32_t
         if (one->index != NULL) one->slot = index_first(one->index, one->hash).slot;
         prefetch_item(&m->pools[TABLE_LEASE], one->lease);
         prefetch_item(one->pool, one->slot);
-        if (one->request->op != WIRE_OP_LEASE_REVOKE) continue;
-        prefetch(&m->lease_wheel.links[one->lease]);
-        prefetch(&m->pools[TABLE_LEASE].live[one->lease]);
+        if (one->request->op == WIRE_OP_LEASE_REVOKE) prefetch(&m->lease_wheel.links[one->lease]);
     }
 }
 
@@ -87,8 +82,6 @@ static void fetch_linked(const struct machine *m, struct ahead *ahead, uint32_t 
         if (one->request->op != WIRE_OP_RELEASE || one->slot == 0) continue;
         uint32_t holder = lock_at(m, one->slot)->first_holder;
         if (holder == 0) continue;
-        prefetch(&m->pools[TABLE_LOCK].live[one->slot]);
-        prefetch(&m->pools[TABLE_CLAIM].live[holder]);
         const struct claim *claim = claim_at(m, holder);
         if (claim->lease != 0) prefetch(&lease_at(m, claim->lease)->claims);
         prefetch_item(&m->pools[TABLE_CLAIM], claim->lease_prev);
@@ -119,6 +112,32 @@ static void fetch_tree_path(const struct machine *m, struct ahead *ahead, uint32
     }
 }
 
+// The freed slots that so many new objects will get.
+static void fetch_freed(const struct machine *m, enum machine_table table, uint32_t count) {
+    const struct pool *pool = &m->pools[table];
+    if (count == 0 || pool->used < POOL_FEW) return;
+    for (uint32_t i = 0, slot; i < count && (slot = pool_next_freed(pool, i)) != 0; i++) {
+        pool_prefetch_edit(pool, slot);
+        if (table == TABLE_LEASE) prefetch(&m->lease_wheel.links[slot]);
+    }
+}
+
+// Step 5: the room for new objects.
+static void fetch_room(const struct machine *m, const struct ahead *ahead, uint32_t count) {
+    uint32_t leases = 0, locks = 0, keys = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        uint16_t op = ahead[i].request->op;
+        leases += op == WIRE_OP_LEASE_GRANT;
+        locks += op == WIRE_OP_LOCK_ACQUIRE;
+        keys += op == WIRE_OP_PUT && ahead[i].slot == 0;
+    }
+    fetch_freed(m, TABLE_LEASE, leases);
+    fetch_freed(m, TABLE_LOCK, locks);
+    fetch_freed(m, TABLE_CLAIM, locks);
+    fetch_freed(m, TABLE_KEY, keys);
+    fetch_freed(m, TABLE_PIECE, keys);
+}
+
 void machine_warm(const struct machine *m, const struct wire_request *const *requests,
                   uint32_t count) {
     struct ahead ahead[MACHINE_WARM_MAX];
@@ -130,4 +149,5 @@ void machine_warm(const struct machine *m, const struct wire_request *const *req
     fetch_records(m, ahead, count);
     fetch_linked(m, ahead, count);
     fetch_tree_path(m, ahead, count);
+    fetch_room(m, ahead, count);
 }

@@ -148,7 +148,7 @@ static void end_everything(struct machine *m) {
     uint64_t later = machine_time(m) + 25 * 3600 * SECOND;
     uint32_t count = 0;
     for (uint32_t slot = 1; slot <= m->pools[TABLE_LEASE].high; slot++)
-        if (m->pools[TABLE_LEASE].live[slot])
+        if (pool_is_live(&m->pools[TABLE_LEASE], slot))
             leases[count++] = (struct wire_expiry){
                 .lease = lease_at(m, slot)->id, .term = 9, .renewals = lease_at(m, slot)->renewals};
     if (count > 0)
@@ -161,7 +161,7 @@ static void end_everything(struct machine *m) {
 // Any number of holders is allowed.
 static void assert_compatible(const struct machine *m) {
     for (uint32_t slot = 1; slot <= m->pools[TABLE_LOCK].high; slot++) {
-        if (!m->pools[TABLE_LOCK].live[slot]) continue;
+        if (!pool_is_live(&m->pools[TABLE_LOCK], slot)) continue;
         uint32_t holders = 0, alone = 0;
         for (uint32_t at = lock_at(m, slot)->first_holder; at != 0; at = claim_at(m, at)->next) {
             holders++;
@@ -192,14 +192,14 @@ static bool all_accounted_for(const struct machine *m) {
     const struct pool *keys = &m->pools[TABLE_KEY], *sessions = &m->pools[TABLE_SESSION];
     uint32_t pieces = 0, sorted = 0;
     for (uint32_t slot = 1; slot <= keys->high; slot++) {
-        if (!keys->live[slot]) continue;
+        if (!pool_is_live(keys, slot)) continue;
         const struct key *key = key_at(m, slot);
         pieces += label_pieces(key->label.length) + text_pieces(key->value_length);
         sorted += key->label.space == WIRE_SPACE_KEY;
         if (key->lease != 0) return false;
     }
     for (uint32_t slot = 1; slot <= sessions->high; slot++)
-        for (uint32_t i = 0; i < WIRE_SESSION_WINDOW && sessions->live[slot]; i++)
+        for (uint32_t i = 0; i < WIRE_SESSION_WINDOW && pool_is_live(sessions, slot); i++)
             pieces += text_pieces(session_at(m, slot)->replies[i].value_length);
     struct wire_request range = {.op = WIRE_OP_RANGE};
     struct machine_reply reply;
