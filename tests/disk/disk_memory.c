@@ -8,7 +8,7 @@
 
 struct file {
     bool exists;
-    bool scratch;   // ends with the process; what is submitted for it happens at once
+    bool scratch;   // a temporary file; its operations finish at once
     uint8_t *bytes; // zero from size to capacity
     uint64_t size, capacity;
 };

@@ -20,7 +20,7 @@ static struct {
 static uint32_t durable_count;
 
 static void note(ino_t directory, const char *name) {
-    if (durable_count == NAMES_MAX) return; // then more is lost than would be: seen at once
+    if (durable_count == NAMES_MAX) return; // then too much is lost, and the test fails
     durable[durable_count].directory = directory;
     snprintf(durable[durable_count].name, sizeof durable[0].name, "%s", name);
     durable_count++;
@@ -48,7 +48,7 @@ int fsync(int fd) {
     return (int)syscall(SYS_fsync, fd);
 }
 
-// `all`: whatever is durable or not.
+// `all`: durable names too.
 static void clear(const char *directory, bool all) {
     char path[512];
     struct stat info;

@@ -67,7 +67,7 @@ struct snapshot_model {
     bool install;
 };
 
-// What the store has said so far, and what it was asked and may or may not have done.
+// What the store has acknowledged, and the requests whose outcome is unknown.
 struct expected {
     struct log_model log; // reported
     struct batch open[OPEN_MAX];
@@ -82,7 +82,7 @@ enum step_type { STEP_APPEND = 1, STEP_VOTE, STEP_SNAPSHOT, STEP_MARK };
 
 struct step {
     enum step_type type;
-    bool alone; // waits until all before it has been reported
+    bool alone; // waits until all earlier ones have finished
     struct batch batch;
     struct vote vote;
     struct snapshot_model snapshot; // the whole content
@@ -104,7 +104,7 @@ struct scope {
 };
 
 struct tally {
-    uint64_t points;     // of time, at which power went
+    uint64_t points;     // moments of a power failure
     uint64_t images;     // disks found after that
     uint64_t recoveries; // store_open() on them, and after later crashes
     uint64_t cut_recoveries;
@@ -125,7 +125,7 @@ struct crash {
 };
 extern struct crash crash;
 
-// Prints what the present case is and ends the program.
+// Prints the current case and ends the program.
 __attribute__((format(printf, 1, 2), noreturn)) void crash_broken(const char *format, ...);
 
 // crash_check.c
@@ -133,7 +133,7 @@ void fill_entry(uint8_t *data, const struct log_entry *entry);
 void fill_chunk(uint8_t *data, const struct snapshot_model *snapshot, uint32_t offset,
                 uint32_t bytes);
 void log_apply(struct log_model *log, const struct batch *batch);
-// Starts a store on the disk as it is. False: refused, with a sentence.
+// Opens a store on the disk as it is. False: the store refused, with a message.
 bool crash_open(struct machine *machine, struct store_recovered *found, char *error);
 // Runs all checks on the disk as a crash has left it.
 void crash_check(const struct expected *expect);

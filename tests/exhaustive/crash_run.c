@@ -170,8 +170,8 @@ static void edges_first(struct disk_memory_sector *sectors, uint32_t count, uint
     memcpy(sectors, sorted, count * sizeof *sectors);
 }
 
-// A sector that was being written when power went: its first bytes are new, the rest is old. A
-// device must not do that, some do.
+// A sector that was being written when the power failed: its first bytes are new, the rest is old.
+// Devices must not do that, but some do.
 static void put_torn(const struct disk_memory_sector *sector) {
     struct disk_memory_sector torn = *sector;
     const uint8_t *old = disk_memory_file(crash.disk, sector->file, 0);
@@ -179,7 +179,7 @@ static void put_torn(const struct disk_memory_sector *sector) {
     disk_memory_put_sector(crash.disk, &torn);
 }
 
-// Where only a few sectors are under way: each set again, and one of the lost ones torn.
+// If only a few sectors are in flight, tries each set again with one of the lost sectors torn.
 static void each_torn(const struct disk_memory_sector *sectors, uint32_t count,
                       void (*fn)(const void *), const void *argument) {
     size_t point = disk_memory_point(crash.disk);

@@ -39,7 +39,8 @@ static void plain(void) {
     do_append(1, 3, 1, 1, 100);
 }
 
-// Large batches, until `left` bytes of the segment are free; a full one is left for the next first.
+// Appends large batches until `left` bytes of a segment are free. It may first have to begin the
+// next segment.
 static void fill_segment(uint32_t left) {
     const struct store *store = crash.node.store;
     do_append(crash.expect.log.last + 1, 3, 1, 7, 1290); // no sector of its block is zero
@@ -58,7 +59,7 @@ static void end_of_segment(void) {
     fill_segment(STORE_BLOCK);
 }
 
-// The next segment holds what a snapshot has made superfluous.
+// The next segment contains only entries that a snapshot covers.
 static void end_of_ring(uint32_t left) {
     do_vote(1, 2);
     fill_segment(0);

@@ -71,7 +71,7 @@ struct budget { // how often each may happen
 
 struct node {
     struct drive drive;
-    bool voting, writing; // on their way to the drive
+    bool voting, writing; // writes in flight
     struct raft_hard_state vote;
     uint64_t first, last, term, epoch; // of the log write
     struct record records[INDEX_MAX + 1];
@@ -92,8 +92,8 @@ struct world {
     struct mail mail[MAIL_MAX];
 };
 
-// A core, as far as three nodes with few entries use its memory. It may be put back by copying,
-// since its pointers point into that memory or to constants, and it is put back to where it was.
+// The memory that a Raft core uses with three nodes and few entries. A copy can restore it: its
+// pointers point into this memory or to constants, and its address does not change.
 struct image {
     struct raft raft;
     struct raft_log_slot slots[16];
@@ -119,7 +119,7 @@ struct scope {
     const char *name;
     struct drive drives[NODES];
     uint8_t leads;  // this node is elected first, undisturbed; 0: nobody
-    uint8_t offers; // proposals it takes then, nothing of which is delivered
+    uint8_t offers; // proposals that it then takes; none of them is delivered
     uint8_t apart;  // this pair has no link: 1 is nodes 2 and 3, 2 is 1 and 3, 4 is 1 and 2
     uint8_t gets;   // this node gets the first of these proposals, and the pair is parted only then
     struct budget budget[NODES];
@@ -135,7 +135,7 @@ struct search {
     uint32_t depth;
     uint64_t states, steps, cut, lost_mail;
     uint64_t reached; // depth
-    bool whole;       // not stopped by the number of states
+    bool whole;       // the search ended below the limit of states
 };
 extern struct search search;
 

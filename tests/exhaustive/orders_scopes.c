@@ -25,7 +25,7 @@ static const struct scope elections[] = {
      .budget = {{2, 0, 0}, {0, 0, 0}, {1, 0, 0}},
      .depth = 18,
      .depth_long = 24},
-    // Node 2 learns of the term first, and votes in it while that is still on its way to the drive.
+    // Node 2 learns of the term first, and votes before the term is durable.
     {.name = "a vote behind a write of the term",
      .drives = {{4, 0, 0, {{0}}}, {0}, {4, 0, 0, {{0}}}},
      .apart = 2,

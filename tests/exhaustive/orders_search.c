@@ -12,16 +12,16 @@
 #include "orders.h"
 
 struct slot {
-    uint64_t key[2]; // 128 bits: a million million states would have to meet by chance
+    uint64_t key[2]; // 128 bits, so that collisions are improbable
     uint8_t depth;   // plus one; 0: free
 };
 
 #define TABLE_FIRST (1u << 20)
-// Twelve million states fill a table of 16 million places, 400 MiB: what a test may take of a small
-// machine. A scope that has more stops there, and says so.
+// Twelve million states fill a table with 16 million places. That takes 400 MiB, which a small
+// machine can spare. The search of a larger scope stops there and reports it.
 #define STATES_MAX (12u << 20)
 
-struct frame { // what an event is undone with
+struct frame { // the data to undo an event
     struct event events[EVENTS_MAX];
     struct image image;
     struct world world;

@@ -9,7 +9,7 @@
 #include "orders.h"
 
 static const uint64_t noop = 0x6e6f6f70;
-#define CHANCE 12345u // every draw begins here: an election time and a bit, always the same
+#define CHANCE 12345u // seed of all random numbers, so election timeouts are always equal
 
 static struct raft_options options_of(uint8_t node) {
     return (struct raft_options){.id = (uint16_t)(node + 1),

@@ -70,7 +70,7 @@ struct history_list {
     uint32_t first, count; // in the history's `parts`
 };
 
-struct history_request { // as a client asked, and as it lies in the log
+struct history_request { // as the client sent it, and as the log contains it
     uint64_t session, sequence;
     WIRE_REQUEST_NUMBERS;
     struct history_list list;  // TXN, ACQUIRE_ALL, KEEPALIVE_MANY, EXPIRE_*

@@ -268,7 +268,7 @@ static const struct grant *find_grant(const struct rules *r, const struct histor
     return key.lease == 0 || found->lease == key.lease ? found : NULL;
 }
 
-// ---------------------------------------------------------------- who may hold beside whom
+// ---------------------------------------------------------------- which holders are compatible
 
 static bool shares(const struct grant *g) {
     return g->way != NULL && !g->way->election && g->way->mode != WIRE_MODE_EXCLUSIVE;

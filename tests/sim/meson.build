@@ -1,5 +1,4 @@
-# Whole clusters of production code under a simulated network, disk and clock; the checkers of what
-# happened, with histories that they must refuse; and scenarios.
+# The simulator runs whole clusters of production code with a simulated network, disk and clock.
 checkers = static_library('sim_checkers', 'check_replay.c', 'check_rules.c', 'check_beliefs.c', 'check_keys.c',
   'check_watches.c', 'check_once.c', dependencies: model_dep)
 sim = executable('sim', 'main.c', 'sim_runs.c', 'sim_shrink.c', 'sim_world.c', 'sim_loop.c', 'sim_trace.c',
@@ -8,16 +7,16 @@ sim = executable('sim', 'main.c', 'sim_runs.c', 'sim_shrink.c', 'sim_world.c', '
   'scenario.c', 'scenario_world.c', 'scenario_caller.c', 'scenario_raft.c', 'scenario_links.c',
   'scenario_snapshot.c', 'scenario_wal.c', 'scenario_disks.c', 'scenario_lock.c', 'scenario_service.c', 'scenario_engine.c', 'scenario_handover.c', '../disk/durable_names.c',
   link_with: checkers, include_directories: [inc_test_disk], dependencies: [model_dep, node_dep, engine_dep])
-# As many as some 40 s of one core are enough for; a tenth of that where each takes five times as long.
+# About 40 s on one core. Sanitizers make each life five times slower.
 seeds = get_option('b_sanitize') == 'none' ? '900' : '100'
 test('sim', sim, args: ['--seeds', seeds], suite: 'sim', timeout: 480)
-# Published bugs, each played out as a story that must end well (scenario.h).
+# Each scenario reproduces the situation of a published bug (scenario.h).
 test('scenarios', sim, args: '--scenarios', suite: 'sim', timeout: 240)
 # Seeds that once broke a rule.
 test('sim_regressions', sim, args: ['--regressions', files('regressions.txt')], suite: 'sim', timeout: 120)
-# One seed, one life.
+# The same seed must give the same life.
 test('sim_twice', sim, args: ['--twice', '--seeds', '40', '--from', '5000'], suite: 'sim', timeout: 120)
-# Who is not due does nothing; and the same lives come out as without that question.
+# A stage that is polled before its wake-up time must do nothing, so the lives stay the same.
 test('sim_check_wake', sim, args: ['--check-wake', '--seeds', '40', '--from', '6000'], suite: 'sim', timeout: 120)
 test('checkers',
   executable('test_checkers', 'test_checkers.c', link_with: checkers, dependencies: [model_dep, cmocka]),

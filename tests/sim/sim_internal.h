@@ -61,7 +61,7 @@ static_assert(SIM_ACTORS <= SIM_LEAVES, "a leaf for each actor");
 #define SIM_FAULTS_NS (1 * SIM_MS)
 
 struct sim_loop {
-    uint64_t wake_ns[SIM_ACTORS];   // when there is something to do
+    uint64_t wake_ns[SIM_ACTORS];   // when an actor next has work
     uint64_t due_ns[SIM_LEAVES];    // when it is polled: a little later
     uint64_t poll_ns[SIM_ACTORS];   // usual delay
     uint32_t first[2 * SIM_LEAVES]; // a tree that finds the earliest actor; the winner is [1]

@@ -12,7 +12,7 @@ struct sim_plan {
     struct sim_options options; // of each life, except for its seed
     uint64_t from, count;       // seeds
     uint32_t jobs;
-    bool twice;  // each life is lived twice and must leave the same trace hash
+    bool twice;  // each life runs twice and must have the same trace hash
     bool hashes; // prints the trace hash of each life
 };
 

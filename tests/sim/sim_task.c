@@ -92,7 +92,7 @@ static void on_granted(struct task *task, uint64_t token) {
     sim_trace(sim, "client %u holds %s with token %lu", client->number, name, (unsigned long)token);
     uint64_t held = engine_held_token(client->engine, client_clock(client),
                                       targets[task->name].space, name, length);
-    if (held != 0 && held != token) // 0: granted too late to be believed
+    if (held != 0 && held != token) // 0: the grant came too late to be used
         sim_broken(sim, "client %u was told token %lu but holds %lu", client->number,
                    (unsigned long)token, (unsigned long)held);
 }

@@ -62,7 +62,7 @@ void cluster_boot_all(struct cluster *c) {
 }
 
 void cluster_crash(struct cluster *c, uint16_t id) {
-    c->nodes[id].up = false; // what was in flight to its disk is lost
+    c->nodes[id].up = false; // writes in flight are lost
 }
 
 void cluster_cut(struct cluster *c, uint16_t from, uint16_t to) {

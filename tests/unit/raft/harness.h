@@ -63,14 +63,14 @@ void solo_event(struct solo *s, struct raft_event event); // gathered, not yet s
 
 void solo_propose(struct solo *s, uint32_t count); // gathered: commands of 8 bytes
 void solo_read(struct solo *s, uint32_t count);    // gathered
-// Each of these is a step.
+// Each of these calls raft_step() once.
 void solo_hear(struct solo *s, struct raft_message message);
 void solo_hear_vote(struct solo *s, uint16_t peer, uint64_t term, uint32_t flags,
                     uint64_t last_index, uint64_t last_term);
 // Entries prev + 1 .. prev + count with these terms; bodies are the index. time_ns is the index.
 void solo_hear_append(struct solo *s, uint16_t peer, uint64_t term, uint64_t prev,
                       uint64_t prev_term, uint64_t commit, uint32_t count, const uint64_t *terms);
-// The peer accepts all this leader has, durably, and echoes the newest context.
+// The peer acknowledges this leader's whole log as durable, with the newest context.
 void solo_hear_ack(struct solo *s, uint16_t peer, uint64_t match);
 void solo_hear_reply(struct solo *s, uint16_t peer, uint64_t term, uint32_t flags, uint64_t match,
                      uint64_t hint, uint64_t prev, uint64_t context);
@@ -79,7 +79,7 @@ struct ticket solo_write_begin(struct solo *s); // all unpersisted; index 0: the
 void solo_write_end(struct solo *s, struct ticket ticket);
 void solo_write(struct solo *s);      // both
 void solo_hard_state(struct solo *s); // the newest term and vote become durable
-// By time-out, pre-vote and votes of all peers. Its no-op is appended, nothing is written.
+// Wins an election with the votes of all peers. Its no-op is appended, but not written.
 void solo_elect(struct solo *s);
 void solo_lead(struct solo *s); // and the no-op is durable everywhere and committed
 

@@ -93,7 +93,7 @@ static void test_match_never_goes_back(void **state) {
     solo_close(&s);
 }
 
-// A rejection that answers an append sent long ago must move nothing.
+// A rejection of an old append must change nothing.
 static void test_stale_rejection_moves_nothing(void **state) {
     open_three();
     solo_elect(&s);
@@ -138,7 +138,7 @@ static void test_reply_of_an_older_term_counts_nothing(void **state) {
     solo_close(&s);
 }
 
-// Not every sender is a member.
+// Messages from nodes outside the cluster are dropped.
 static void test_strangers_count_nothing(void **state) {
     open_three();
     solo_elect(&s);
@@ -294,7 +294,7 @@ static void test_completion_before_and_after_a_later_truncation(void **state) {
     assert_true(raft_durable(s.raft) <= 3);
     solo_hard_state(&s);
     solo_write(&s);
-    assert_int_equal(raft_durable(s.raft), 4); // nothing is left out for ever
+    assert_int_equal(raft_durable(s.raft), 4); // every entry is written in the end
     solo_close(&s);
 }
 

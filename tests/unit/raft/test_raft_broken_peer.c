@@ -20,12 +20,12 @@ static void test_entries_of_a_falling_term_are_not_stored(void **state) {
     assert_int_equal(raft_commit(s.raft), 3);
     solo_hear_append(&s, 2, 5, 3, 0, 3, 2, older);
     assert_int_equal(raft_last(s.raft), 3);
-    solo_hear_append(&s, 2, 5, 1, 0, 3, 2, older); // and what is committed stays what it is
+    solo_hear_append(&s, 2, 5, 1, 0, 3, 2, older); // committed entries do not change
     assert_int_equal(raft_term_at(s.raft, 2), 5);
     solo_close(&s);
 }
 
-// A term from which no election could follow would end the cluster for good.
+// After the highest possible term, no election could ever succeed.
 static void test_terms_at_the_end_of_the_numbers_are_refused(void **state) {
     open_three();
     for (uint16_t type = WIRE_VOTE; type <= WIRE_SNAPSHOT_REPLY; type++)
@@ -38,7 +38,7 @@ static void test_terms_at_the_end_of_the_numbers_are_refused(void **state) {
     solo_close(&s);
 }
 
-// Any bytes in any field: nothing is committed that was not, and nothing aborts.
+// Random bytes in any field must neither commit an entry nor abort the program.
 static void test_noise_from_a_peer_stops_nothing(void **state) {
     static const uint64_t numbers[] = {0,         1, 2, 3, 4, 5, 255, UINT32_MAX, UINT64_MAX - 1,
                                        UINT64_MAX};

@@ -45,7 +45,7 @@ static void test_followers_of_one_leader_start_elections_in_turn(void **state) {
             assert_in_range(waited[id], ELECTION + 1, 2 * ELECTION);
             solo_close(&s);
         }
-        uint16_t next = (uint16_t)(leader % 5 + 1); // by id behind the leader, and round
+        uint16_t next = (uint16_t)(leader % 5 + 1); // the next id after the leader's
         assert_true(waited[next] < ELECTION + ELECTION / 10);
         for (uint16_t i = 1; i < 4; i++, next = (uint16_t)(next % 5 + 1))
             assert_true(waited[next % 5 + 1] >= waited[next] + ELECTION / 5);
@@ -112,7 +112,7 @@ static void test_prevote_is_refused_while_a_leader_is_heard(void **state) {
     const struct raft_message *reply = solo_last_sent(&s, WIRE_VOTE_REPLY, 3);
     assert_true(reply == NULL || !(reply->flags & WIRE_VOTE_GRANTED));
     assert_int_equal(raft_term(s.raft), 1);
-    // Once the leader has been silent for an election time the same question is granted.
+    // After the leader has been silent for an election timeout, the same request is granted.
     s.now_ns += ELECTION / 2 + MS;
     solo_hear_vote(&s, 3, 2, WIRE_VOTE_PREVOTE, 9, 1);
     reply = solo_last_sent(&s, WIRE_VOTE_REPLY, 3);
@@ -330,7 +330,7 @@ static void test_leader_with_a_quorum_stays(void **state) {
     solo_close(&s);
 }
 
-// Old answers, arriving late, are no sign of life now.
+// Delayed replies do not show that a follower is still alive.
 static void test_check_quorum_is_not_fed_by_stale_contexts(void **state) {
     open_three();
     solo_lead(&s);
@@ -413,7 +413,7 @@ static void test_recovering_node_votes_after_its_leader_saw_it_catch_up(void **s
     m.append.commit = 2;
     m.append.incarnation = ack->append_reply.incarnation + 2;
     assert_true(ack->append_reply.incarnation != 0);
-    for (uint32_t i = 0; i < 20; i++) { // it is meant for a former life of this node, however late
+    for (uint32_t i = 0; i < 20; i++) { // it is for an earlier incarnation of this node
         solo_hear(&s, m);
         assert_true(raft_recovering(s.raft));
         s.now_ns += ELECTION / 4;
@@ -421,7 +421,7 @@ static void test_recovering_node_votes_after_its_leader_saw_it_catch_up(void **s
     m.append.incarnation -= 2;
     solo_hear(&s, m);
     assert_false(raft_recovering(s.raft));
-    // To be written: else a restart would bring back what is over, or forget what is not.
+    // The change must be written, or a restart would undo it.
     assert_true(s.effects.hard_state_changed);
     assert_false(raft_hard_state(s.raft).recovering);
     solo_hard_state(&s);

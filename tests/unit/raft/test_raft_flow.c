@@ -107,7 +107,7 @@ static void test_oversized_proposal_is_refused(void **state) {
     solo_close(&s);
 }
 
-// Sent before the local write: the disk is not in the way of replication, nor of heartbeats.
+// Appends and heartbeats do not wait for the leader's own write.
 static void test_heartbeats_while_the_disk_never_completes(void **state) {
     open_three();
     solo_lead(&s);
@@ -320,8 +320,8 @@ static void test_a_full_log_still_elects(void **state) {
     solo_close(&s);
 }
 
-// All nodes have stopped, and none knows any more what was committed. This one's log is as full as
-// a follower's ever gets, and without it there is no majority for a new leader's no-op.
+// All nodes have restarted and forgotten the commit index. This follower's log is as full as it can
+// be, and a new leader needs it for the majority of its no-op.
 static void test_a_full_follower_takes_a_new_leaders_entry(void **state) {
     static uint64_t terms[16];
     open_three();
@@ -378,7 +378,7 @@ static void test_log_wraps_around(void **state) {
                                            .propose = {body, length_of(index)}});
         solo_step(&s);
         if (s.effects.proposed == 0) {
-            assert_false(room); // what it says can be proposed can be
+            assert_false(room); // raft_can_propose() must not promise too much
             solo_event(&s, (struct raft_event){.type = RAFT_EVENT_COMPACT,
                                                .snapshot.index = raft_commit(s.raft) - 2});
             solo_step(&s);

@@ -103,7 +103,7 @@ static void test_a_promise_is_kept(void **state) {
     const struct raft_message *reply = solo_last_sent(&s, WIRE_APPEND_REPLY, 2);
     assert_non_null(reply);
     assert_int_equal(reply->append_reply.promise_us, ELECTION / 1000);
-    // An answer of long ago to somebody of a higher term: the leader is not known any more.
+    // A delayed reply with a higher term: the node no longer knows a leader.
     solo_hear(&s, (struct raft_message){.peer = 3, .type = WIRE_VOTE_REPLY, .term = 4});
     assert_int_equal(raft_leader(s.raft), 0);
     s.now_ns += ELECTION - 1;

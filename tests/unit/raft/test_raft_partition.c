@@ -69,7 +69,7 @@ static void test_heartbeats_of_a_leader_without_quorum_block_no_election(void **
     cluster_close(c);
 }
 
-// Its heartbeats reach all, no answer reaches it: it must give up.
+// The leader's heartbeats arrive, but the replies do not. It must step down.
 static void test_leader_that_hears_nobody_is_replaced(void **state) {
     struct cluster *c = cluster_open(3);
     cluster_make_leader(c, 1);
@@ -156,7 +156,7 @@ static void test_node_back_from_a_partition_does_not_disturb(void **state) {
 
 // ---------------------------------------------------------------- the disk
 
-// Heartbeats never wait for the disk; but a leader that cannot write must not stay for ever.
+// Heartbeats do not wait for the disk, but a leader that cannot write must step down.
 static void test_leader_with_a_stalled_disk_is_replaced(void **state) {
     struct cluster *c = cluster_open(3);
     cluster_make_leader(c, 1);
@@ -266,7 +266,7 @@ static void test_new_leader_continues_the_time_of_its_log(void **state) {
     uint64_t started_ns = s.now_ns;
     solo_elect(&s);
     uint64_t noop = raft_entry_at(s.raft, 2).time_ns;
-    // It has had that entry since its start at the latest: so much time has surely gone by.
+    // The node has had that entry at least since its start, so at least this much time has passed.
     assert_int_equal(noop, 99000 * MS + (s.now_ns - started_ns));
     s.now_ns += 40 * MS;
     assert_in_range(raft_time(s.raft, s.now_ns), noop + 40 * MS, noop + 41 * MS);

@@ -65,7 +65,7 @@ static void test_truncated_entries_behind_the_snapshot_stay_away(void **state) {
     assert_int_equal(raft_term_at(raft, 111), 4);
 }
 
-// The same, but the stale entries have the snapshot's own term's right to be replaced at once.
+// The same, but the stale entries have the term of the snapshot.
 static void test_entries_of_equal_term_are_dropped_when_replaced_before_the_snapshot(void **state) {
     (void)state;
     struct raft *raft = fresh(110, 4);

@@ -104,7 +104,7 @@ static void test_peer_behind_the_log_needs_a_snapshot(void **state) {
     solo_close(&s);
 }
 
-// Sending is given up: the peer is not forgotten.
+// After a transfer is given up, the peer still needs a snapshot.
 static void test_failed_snapshot_is_wanted_again(void **state) {
     open_compacted_leader();
     solo_hear_reply(&s, 3, raft_term(s.raft), WIRE_APPEND_REJECTED, 0, 0, 60, 0);
@@ -171,8 +171,8 @@ static void test_installed_snapshot_restarts_the_log(void **state) {
     solo_close(&s);
 }
 
-// hashicorp/raft 704: entries of another term lie where the snapshot ends, and beyond it. They must
-// go, or the log joins two histories.
+// hashicorp/raft 704: the log has entries of another term at the snapshot's index and after it.
+// They must be removed, or the log would join two histories.
 static void test_installed_snapshot_drops_a_conflicting_log(void **state) {
     static const uint64_t terms[] = {1, 1, 2, 2, 2, 2, 2, 2, 2, 2};
     open_follower(10, terms);

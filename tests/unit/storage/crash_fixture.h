@@ -84,7 +84,7 @@ static inline int teardown(void **state) {
     return 0;
 }
 
-// Runs the store until nothing is under way; all lands.
+// Runs the store until all writes have finished successfully.
 static inline void settle(void) {
     struct store_request *done[8];
     for (uint32_t quiet = 0; quiet < 3;) {

@@ -84,7 +84,7 @@ static void test_a_file_found_has_a_durable_name(void **state) {
     assert_true(is_there("wal-00.seg"));
 }
 
-// That the power cut of these tests takes something away at all.
+// Checks that the simulated power failure of these tests can lose a file.
 static void test_an_unsynced_name_is_lost(void **state) {
     (void)state;
     struct disk *disk = open_disk();

@@ -17,10 +17,10 @@
 #define ENTRIES_MAX 20000u
 #define APPENDS     2u
 
-// The simulator's chance and clock, as far as its disk needs them.
+// The parts of the simulator that its disk needs: random numbers and a clock.
 static struct sim sim;
 static struct sim_machine machine;
-// Of the disk's own faults, none strikes here: the tests choose theirs.
+// The disk has no random faults here. Each test causes its own.
 bool sim_strikes(struct sim *s, enum sim_fault fault) {
     return false;
 }
@@ -96,7 +96,7 @@ static void begin(uint64_t seed) {
     f.snapshot.type = STORE_SNAPSHOT_WRITE;
     f.snapshot.data = aligned_alloc(4096, STORE_SNAPSHOT_BYTES);
     boot();
-    // Term and vote come before any entry, as in a node's life.
+    // As in a real node, term and vote are written before any entry.
     f.hard.hard_state.term = 1;
     assert_true(store_submit(f.store, &f.hard));
     struct store_request *done;
@@ -158,8 +158,8 @@ static void settle(void) {
     }
 }
 
-// What must hold after any crash: everything acknowledged is there, in order and right; what is
-// there beyond was at least submitted.
+// After any crash, all acknowledged entries are there, unchanged and in order. Any further entries
+// were at least submitted.
 static void check_recovered(void) {
     assert_false(f.found.damaged);
     assert_true(f.found.term == f.term_acked || f.found.term == f.term_asked);
@@ -256,8 +256,8 @@ static void test_full_ring_says_so_and_recovers(void **state) {
     end();
 }
 
-// A snapshot was taken early and the log went on. What lies behind it is needed, in whichever
-// segment: the ring is full when it would be written over, and says so.
+// The entries after a snapshot are needed, in whichever segment they are. The store reports a full
+// ring instead of overwriting them.
 static void test_a_snapshot_frees_only_what_it_covers(void **state) {
     (void)state;
     begin(5);
@@ -299,8 +299,8 @@ static void test_a_full_ring_takes_what_is_urgent(void **state) {
     end();
 }
 
-// One byte anywhere in the log changes: what is believed afterwards is right, and if acknowledged
-// entries with later ones behind them are gone, that is said.
+// One byte of the log changes. All entries that a start finds are right. If acknowledged entries
+// before the last batch are missing, the store reports it.
 static void test_any_damaged_byte_is_seen(void **state) {
     (void)state;
     uint32_t damaged = 0, cut = 0;
@@ -377,7 +377,7 @@ static void test_another_clusters_directory_is_refused(void **state) {
     end();
 }
 
-// Names would be looked for in other groups than those that have them.
+// With another number of groups, clients would look for names in the wrong ones.
 static void test_the_number_of_groups_stays(void **state) {
     (void)state;
     begin(10);

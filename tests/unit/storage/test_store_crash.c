@@ -23,7 +23,7 @@ static void test_lost_batch_before_a_landed_one_is_a_torn_tail(void **state) {
     assert_int_equal(f.bodies[last + 1], 4);
 }
 
-// In one segment it is the same.
+// The same within one segment.
 static void test_lost_batch_before_a_landed_one_in_one_segment(void **state) {
     (void)state;
     hard_state(1, 0, false);
@@ -40,8 +40,8 @@ static void damage_batch(uint32_t segment, uint64_t offset) {
     disk_memory_file(f.disk, segment, 0)[offset + 200] ^= 0x10;
 }
 
-// Acknowledged entries are gone, and the log goes on after a leader brought it up to date. What lay
-// behind the hole is still on the disk, longer than the new log, and must stay dead.
+// Acknowledged entries are lost, and a leader repairs the log. The batches after the damage are
+// still on the disk and are longer than the new log. They must not return.
 static void test_entries_behind_a_hole_never_come_back(void **state) {
     (void)state;
     hard_state(1, 0, false);
@@ -65,7 +65,7 @@ static void test_entries_behind_a_hole_never_come_back(void **state) {
     for (uint64_t i = f.first; i <= f.last; i++) assert_int_equal(f.bodies[i], 9);
 }
 
-// The first batch of the log itself is damaged: nothing can be read, and the log begins anew.
+// The first batch is damaged. Nothing can be read, so the log starts again.
 static void test_a_log_begun_anew_is_found_again(void **state) {
     (void)state;
     hard_state(1, 0, false);
@@ -87,7 +87,7 @@ static void test_a_log_begun_anew_is_found_again(void **state) {
     assert_int_equal(f.bodies[f.last], 9);
 }
 
-// Damaged, partly repaired, and down again before the leader had said that all is there.
+// The node stops again when the leader has repaired only a part of the damage.
 static void test_damage_is_remembered_over_restarts(void **state) {
     (void)state;
     hard_state(1, 0, false);
@@ -190,8 +190,8 @@ static void test_unreadable_sector_is_damage(void **state) {
     assert_int_equal(f.last, 4);
 }
 
-// The newest batch: nothing behind it says that it had been durable, but that it cannot be read is
-// no sign of power that went while it was written.
+// The newest batch is unreadable. No later batch shows that it was durable, but a power failure
+// does not make sectors unreadable.
 static void test_unreadable_newest_batch_is_damage(void **state) {
     (void)state;
     for (uint32_t body = 0; body < 2; body++) {
@@ -216,7 +216,7 @@ static void damage_hard_state(uint32_t copy) {
     disk_memory_file(f.disk, STORE_FILE_HARD, 0)[copy * 4096 + 40] ^= 1;
 }
 
-// Either copy may rot at any time after the vote was acknowledged: it is in the other.
+// If one copy of an acknowledged vote is damaged, the other copy has it.
 static void test_acknowledged_vote_survives_the_loss_of_either_copy(void **state) {
     (void)state;
     for (uint32_t copy = 0; copy < 2; copy++) {
@@ -235,8 +235,8 @@ static void test_acknowledged_vote_survives_the_loss_of_either_copy(void **state
     }
 }
 
-// Power goes at any moment while a vote is written: the one before it, or this one; and never again
-// the one before it once this one was seen.
+// The power fails at any moment while a vote is written. A start finds this vote or the previous
+// one. Once it has found this one, it never finds the previous one again.
 static void test_torn_vote_is_the_old_or_the_new(void **state) {
     (void)state;
     for (uint32_t writes = 0; writes < 2; writes++) {
@@ -348,7 +348,7 @@ static void test_an_untouched_directory_is_not_a_used_one(void **state) {
     assert_true(f.found.existed);
 }
 
-// What was acknowledged in memory is not on the disk that is trusted from now on.
+// After a change from `memory` to `disk`, the disk lacks what the node has acknowledged.
 static void test_disk_after_memory_is_damage(void **state) {
     (void)state;
     char error[STORE_ERROR_BYTES] = "";
@@ -367,8 +367,8 @@ static void test_disk_after_memory_is_damage(void **state) {
     assert_false(f.found.damaged);
 }
 
-// With durability in memory a log that is full waits for its snapshot, not for the disk: here no
-// write to it ever ends. Nor does that snapshot pass for a durable one later.
+// With durability = memory, a snapshot does not wait for the disk, which finishes no write here. A
+// later start must not take this snapshot for a durable one.
 static void test_a_snapshot_of_memory_waits_for_no_disk(void **state) {
     (void)state;
     char error[STORE_ERROR_BYTES] = "";
@@ -408,8 +408,8 @@ static void test_failed_write_ends_the_store(void **state) {
     assert_int_equal(done[0]->status, -EIO);
 }
 
-// Of the writes of an installed snapshot (data, table, header, and the RESET behind it) this one
-// fails: who waits for it must hear of it.
+// One of the writes that install a snapshot fails: data, table, header or the RESET after them. The
+// request must report the failure.
 static void fail_install(uint32_t which, int32_t result) {
     hard_state(1, 0, false);
     append(1, 1, 100, 1);
@@ -462,7 +462,7 @@ static void test_a_snapshot_that_fails_before_ends_nothing(void **state) {
     }
 }
 
-// A snapshot that rots after it was written is not sent to anybody.
+// A snapshot that was damaged after it was written is not sent to other nodes.
 static void test_rotten_snapshot_is_not_read(void **state) {
     (void)state;
     struct store_request *done[4];

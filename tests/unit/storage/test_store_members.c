@@ -43,8 +43,8 @@ static void test_a_lost_vote_is_no_first_start(void **state) {
     }
 }
 
-// Power goes at any of the blocking writes of the first start, the write under way torn in any way:
-// it is a first start still, or one that is over.
+// The power fails during any blocking write of the first start, and tears it in any way. The next
+// start is a first start again, or finds a complete one.
 static void test_a_first_start_may_be_cut_short(void **state) {
     (void)state;
     char error[STORE_ERROR_BYTES] = "";
@@ -79,7 +79,7 @@ static void test_other_nodes_are_refused(void **state) {
     assert_int_equal(start(2, three, true, error), -EINVAL);
 }
 
-// It is known as long as one copy is there, and then both are again.
+// One intact copy is enough, and the start repairs the other.
 static void test_either_copy_tells(void **state) {
     (void)state;
     static const uint16_t three[] = {1, 2, 3};
@@ -93,7 +93,7 @@ static void test_either_copy_tells(void **state) {
     }
 }
 
-// A directory of the days before there was such a file, or that has lost it.
+// A directory from before this file existed, or one that has lost it.
 static void test_a_directory_without_members_gets_them(void **state) {
     (void)state;
     static const uint16_t three[] = {1, 2, 3};

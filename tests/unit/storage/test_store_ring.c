@@ -10,7 +10,8 @@ static uint64_t fill_segment(uint64_t last, uint64_t left) {
     return last;
 }
 
-// A new leader has other entries from 5 on. What the old one's filled the ring with is nobody's.
+// A new leader replaces the entries from 5 on. The old entries that fill the ring are no longer
+// needed.
 static void test_replaced_entries_hold_no_segment(void **state) {
     (void)state;
     hard_state(1, 0, false);
@@ -26,7 +27,7 @@ static void test_replaced_entries_hold_no_segment(void **state) {
     assert_false(f.found.damaged);
     assert_int_equal(f.last, 7);
     assert_true(wal_segment_free(f.store, 0));
-    // Round the ring once more, with what was replaced still in front of what is needed.
+    // Another round through the ring, with the replaced entries still in front of the needed ones.
     last = fill_segment(fill_segment(7, 0), 0);
     assert_int_equal(f.store->wal.current, 0);
     boot();
@@ -36,8 +37,8 @@ static void test_replaced_entries_hold_no_segment(void **state) {
     assert_int_equal(f.bodies[7], 2);
 }
 
-// What replaces them is on its way: until it is there, the segment stays. Else power that goes now
-// takes both, and what is left looks like a log with a hole.
+// The segment stays until the entries that replace its own are durable. Otherwise a power failure
+// could lose both, and the log would seem to have a hole.
 static void test_what_is_replaced_stays_till_the_other_is_there(void **state) {
     (void)state;
     hard_state(1, 0, false);
