@@ -50,6 +50,7 @@ const char *consensus_counter_name(uint32_t counter) {
         [CONSENSUS_COUNT_PACED] = "paced",
         [CONSENSUS_COUNT_LOAD_US] = "load_us",
         [CONSENSUS_COUNT_SESSIONS_SAVED] = "optional_sessions_refused",
+        [CONSENSUS_COUNT_BUSY_EXPIRING] = "busy_expiring",
     };
     return names[counter];
 }

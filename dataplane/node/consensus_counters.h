@@ -52,6 +52,7 @@ enum consensus_counter {
     CONSENSUS_COUNT_PACED,             // commands that waited for a snapshot to advance
     CONSENSUS_COUNT_LOAD_US,           // how long the start waited for its snapshot
     CONSENSUS_COUNT_SESSIONS_SAVED,    // optional ones that were refused
+    CONSENSUS_COUNT_BUSY_EXPIRING,     // reads of a lease whose expiry was not committed yet
     CONSENSUS_COUNTERS
 };
 

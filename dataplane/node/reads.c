@@ -70,6 +70,17 @@ static uint64_t claims_passed(const struct wire_request *request) {
     return request->op == WIRE_OP_HOLDERS || request->op == WIRE_OP_QUEUE ? request->skip : 0;
 }
 
+// True: the reply says that a lease has ended, but no committed entry has reached its deadline. The
+// next leader's time can be earlier than this one's, so it could still renew the lease.
+static bool expiry_is_uncommitted(const struct machine *machine, const struct wire_request *request,
+                                  const struct machine_reply *reply) {
+    if (reply->status == WIRE_OK || request->op == WIRE_OP_GET) return false;
+    _Alignas(8) uint8_t value[WIRE_ANSWER_MAX];
+    struct machine_reply committed;
+    (void)machine_query(machine, machine_time(machine), request, &committed, value);
+    return committed.status != reply->status;
+}
+
 static void answer_read(struct stage_consensus *stage, const struct consensus_read *read,
                         uint64_t time_ns) {
     const struct wire_request *request = &read->asked.request;
@@ -82,6 +93,11 @@ static void answer_read(struct stage_consensus *stage, const struct consensus_re
     _Alignas(8) uint8_t value[WIRE_ANSWER_MAX];
     struct machine_reply reply;
     uint32_t bytes = machine_query(stage->machine, time_ns, request, &reply, value);
+    if (expiry_is_uncommitted(stage->machine, request, &reply)) {
+        consensus_count(stage, CONSENSUS_COUNT_BUSY_EXPIRING, 1);
+        consensus_refuse(stage, read->endpoint, request, WIRE_BUSY);
+        return;
+    }
     consensus_remember_waiter(stage, &reply, read->endpoint);
     consensus_send_reply(stage, read->endpoint, &reply, machine_number(stage->machine), value,
                          bytes);

@@ -264,6 +264,42 @@ static void a_read_waits_for_a_majority(void **state) {
     assert_int_equal(answer()->sequence, 77);
 }
 
+static uint16_t read_without_commit(const struct wire_request *request, const char *name) {
+    one_forget();
+    one_request(request, name);
+    one_run(3);
+    one_ack(2, term, raft_commit(raft()));
+    one_run(3);
+    assert_non_null(answer());
+    return answer()->status;
+}
+
+// If this leader is replaced, its uncommitted entries and their times can be lost. The next leader
+// may then renew the lease.
+static void a_lease_is_not_read_as_expired_before_that_is_committed(void **state) {
+    (void)state;
+    one_lead(&term);
+    uint64_t session = open_session(5);
+    struct wire_request request = {
+        .op = WIRE_OP_LEASE_GRANT, .session = session, .sequence = 1, .ttl_ms = 20};
+    uint64_t lease = do_request(&request, NULL);
+    request = (struct wire_request){
+        .op = WIRE_OP_LOCK_ACQUIRE, .session = session, .sequence = 2, .lease = lease};
+    const struct wire_request check = {.op = WIRE_OP_CHECK, .token = do_request(&request, "a")};
+    const struct wire_request ttl = {.op = WIRE_OP_LEASE_TTL, .lease = lease};
+    assert_int_equal(read_without_commit(&ttl, NULL), WIRE_OK);
+    assert_int_equal(read_without_commit(&check, "a"), WIRE_OK);
+    one_wait(25);
+    assert_int_equal(read_without_commit(&ttl, NULL), WIRE_BUSY);
+    assert_int_equal(read_without_commit(&check, "a"), WIRE_BUSY);
+    assert_int_equal(read_without_commit(&check, "b"), WIRE_STALE_TOKEN);
+    assert_int_equal(one_counter("node.busy_expiring"), 2);
+    one_ack_all(term);
+    one_run(3);
+    assert_int_equal(read_without_commit(&ttl, NULL), WIRE_NO_LEASE);
+    assert_int_equal(read_without_commit(&check, "a"), WIRE_STALE_TOKEN);
+}
+
 // A read of a late page of a queue passes over all claims before it. A thousand such reads at the
 // same time must not delay the leader's heartbeats. So each round answers only some of them.
 static void reads_that_look_far_take_turns(void **state) {
@@ -418,6 +454,7 @@ int main(void) {
         THREE(a_forced_release_is_told),
         THREE(only_a_leader_tells_waiters),
         THREE(a_read_waits_for_a_majority),
+        THREE(a_lease_is_not_read_as_expired_before_that_is_committed),
         THREE(reads_that_look_far_take_turns),
         THREE(reads_of_a_deposed_leader_are_refused_in_order),
         THREE(a_read_waits_until_its_index_is_applied),
