@@ -108,7 +108,7 @@ static void expect_event(struct recorder *recorder, const struct history_operati
 static void record_reply(struct recorder *recorder, uint8_t client, uint64_t now_ns,
                          const struct wire_reply *reply) {
     struct history *history = recorder->history;
-    if (reply->status == WIRE_NOT_LEADER || reply->status == WIRE_BUSY) return; // not executed
+    if (reply_is_refusal(reply)) return;
     struct history_operation *o =
         find_operation(recorder, client, reply->op, reply->session, reply->sequence);
     if (o == NULL) return;

@@ -27,6 +27,13 @@ struct recorder {
     } clients[RECORDER_CLIENTS];
 };
 
+// True: the node has refused the request without a log entry, so a retry may still succeed.
+static inline bool reply_is_refusal(const struct wire_reply *reply) {
+    bool saves_sessions = reply->op == WIRE_OP_SESSION_OPEN && reply->status == WIRE_FULL &&
+                          (reply->sequence & WIRE_SESSION_OPTIONAL) && reply->index == 0;
+    return saves_sessions || reply->status == WIRE_NOT_LEADER || reply->status == WIRE_BUSY;
+}
+
 // A new program has this number now. It does not know the requests of the previous one.
 void recorder_begin(struct recorder *recorder, uint8_t client);
 void recorder_sent(struct recorder *recorder, uint8_t client, uint64_t now_ns, const void *frame);

@@ -58,9 +58,8 @@ void sim_check_terms(struct sim *sim, const struct sim_machine *machine) {
 }
 
 static bool executed(const struct wire_reply *reply) {
-    return wire_op_is_logged(reply->op) && reply->status != WIRE_NOT_LEADER &&
-           reply->status != WIRE_BUSY && reply->status != WIRE_BAD_REQUEST &&
-           reply->status != WIRE_TOO_LARGE;
+    return wire_op_is_logged(reply->op) && !reply_is_refusal(reply) &&
+           reply->status != WIRE_BAD_REQUEST && reply->status != WIRE_TOO_LARGE;
 }
 
 static void check_promise(struct sim *sim, struct sim_machine *machine,
