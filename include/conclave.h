@@ -216,9 +216,9 @@ void conclave_process(conclave_t *handle);
 void conclave_pump(conclave_t *handle, uint32_t wait_ms);
 
 // Operations that share packets cost much less. So those that you start between these two calls are
-// sent together at the end. conclave_process(), conclave_pump() and blocking calls also end a
-// batch. You don't need one in callbacks, or for changes while 32 or more are in flight: the handle
-// gathers those by itself, until conclave_process() at the latest.
+// sent together: at the end, or whenever 256 have gathered. conclave_process(), conclave_pump() and
+// blocking calls also end a batch. You don't need one in callbacks, or for changes while 32 or more
+// are in flight: the handle gathers those by itself, until conclave_process() at the latest.
 void conclave_batch_begin(conclave_t *handle);
 void conclave_batch_end(conclave_t *handle);
 

@@ -38,7 +38,8 @@ static uint8_t *place_tables(struct engine *engine, struct layout *layout) {
     (void)take_array(layout, 1, sizeof *engine);
     engine->sessions = take_array(layout, sessions, sizeof *engine->sessions);
     engine->requests = take_array(layout, engine->request_count, sizeof *engine->requests);
-    engine->open_requests = take_hash_table(layout, engine->request_count);
+    engine->open_requests = take_hash_table(layout, engine->request_count + WIRE_SESSION_WINDOW);
+    engine->open_requests.size -= WIRE_SESSION_WINDOW; // see request_bucket()
     engine->releases = take_hash_table(layout, options->operations);
     engine->request_timers = take_timers(layout, engine->request_count);
     engine->claims = take_array(layout, options->operations, sizeof *engine->claims);

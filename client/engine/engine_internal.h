@@ -161,9 +161,8 @@ static inline void request_enqueue(struct list *queue, struct engine_request *re
 // Requests that follow each other get neighbouring buckets, which avoids cache misses.
 static inline struct list *request_bucket(const struct engine *engine, uint64_t session,
                                           uint64_t sequence) {
-    uint64_t key =
-        session ? session * WIRE_SESSION_WINDOW + sequence % WIRE_SESSION_WINDOW : sequence;
-    return &engine->open_requests.buckets[(uint32_t)key % engine->open_requests.size];
+    uint64_t row = session ? session : sequence / WIRE_SESSION_WINDOW;
+    return hash_bucket(&engine->open_requests, row) + sequence % WIRE_SESSION_WINDOW;
 }
 // When the oldest of the young requests needs its timer. request_start_timer() then starts it.
 static inline uint64_t request_young_ns(const struct engine *engine) {

@@ -1,6 +1,8 @@
 // Replies to open requests.
 #include "engine_internal.h"
 
+#define PREFETCH_FROM 64u // open requests
+
 static struct engine_request *find_open(struct engine *engine, uint32_t from,
                                         const struct wire_reply *reply) {
     // The reply that opens a session may name the new session.
@@ -51,6 +53,19 @@ static void finish_with_reply(struct engine *engine, struct engine_request *requ
     request_finish(engine, request, &result);
 }
 
+// Replies usually come in the order of the requests. With thousands in flight, the next requests have
+// left the cache.
+static void prefetch_next(const struct engine *engine, const struct engine_request *request) {
+    if (engine->for_leader.count < PREFETCH_FROM) return;
+    struct engine_request *next = OBJECT_OF(request->for_leader.next, engine_request, for_leader);
+    if (!next || !next->for_leader.next) return;
+    const char *after = (char *)OBJECT_OF(next->for_leader.next, engine_request, for_leader);
+    __builtin_prefetch(next->context);
+    for (size_t at = 0; at < offsetof(struct engine_request, name) + 64; at += 64)
+        __builtin_prefetch(after + at);
+    __asm__ volatile(""); // or gcc removes the call
+}
+
 void request_reply(struct engine *engine, uint32_t from, const struct wire_reply *reply) {
     struct engine_request *request = find_open(engine, from, reply);
     if (!request) {
@@ -64,6 +79,7 @@ void request_reply(struct engine *engine, uint32_t from, const struct wire_reply
         return;
     }
     engine_count(engine, ENGINE_COUNT_REPLIES);
+    prefetch_next(engine, request);
     if (request->tests_train) train_test_answered(engine, request);
     if (reply->index > engine->newest) engine->newest = reply->index;
     if (reply->op == WIRE_OP_WATCH) { // shows neither who leads nor how long a packet takes

@@ -241,15 +241,20 @@ void handle_enter(conclave_t *handle) {
     handle->borrowed = !handle->transport->ops->unshare(handle->transport); // the next call retries
 }
 
-void handle_flush(conclave_t *handle) {
-    handle_enter(handle);
-    if (handle->calling_back || handle->batching || handle->borrowed) return;
+void handle_send(conclave_t *handle) {
+    if (handle->borrowed) return;
+    handle->gathered = 0;
     uint64_t now_ns = handle_now_ns();
     struct engine_datagram datagram;
     struct transport *transport = handle->transport;
     while (engine_send(handle->engine, now_ns, &datagram))
         transport->ops->send(transport, now_ns, &datagram);
     transport->ops->flush(transport, now_ns);
+}
+
+void handle_flush(conclave_t *handle) {
+    handle_enter(handle);
+    if (!handle->calling_back && !handle->batching) handle_send(handle);
 }
 
 static void receive_packets(conclave_t *handle, uint64_t now_ns) {
@@ -263,6 +268,7 @@ static void receive_packets(conclave_t *handle, uint64_t now_ns) {
             engine_receive(handle->engine, handle_now_ns(), burst[i].endpoint, burst[i].bytes,
                            burst[i].length);
         }
+        if (handle->gathered >= HANDLE_GATHERED_MAX) handle_send(handle);
     }
 }
 

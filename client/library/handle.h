@@ -7,6 +7,10 @@
 #include "owner.h"
 #include "transport.h"
 
+// A longer batch is sent in portions. The cluster then works while the program starts the rest, and
+// the requests are still in the cache when they are sent.
+#define HANDLE_GATHERED_MAX 256u
+
 struct handle_call { // an operation of the caller, until its callback
     conclave_t *handle;
     struct handle_call *next_free;
@@ -31,6 +35,7 @@ struct conclave {
     bool calling_back;  // inside conclave_process(), which sends at its end
     bool batching;      // after conclave_batch_begin()
     bool unread;        // the last round has left datagrams in the transport
+    uint32_t gathered;  // operations that were started since the last packet was sent
     struct handle_call *calls;
     struct handle_call *free_calls;
     uint32_t watch_count;
@@ -46,6 +51,7 @@ uint64_t handle_now_ns(void);
 // the first call makes the handle the child's own: see client/engine/session.c.
 void handle_enter(conclave_t *handle);
 void handle_flush(conclave_t *handle); // sends packets, unless in a callback or a batch
+void handle_send(conclave_t *handle);  // also in a batch, but never in a callback
 // From now on, drives this handle together with `other` and its ring.
 void handle_join(conclave_t *handle, conclave_t *other);
 // Is a callback of this handle running, or of another one in its ring?

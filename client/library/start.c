@@ -22,7 +22,10 @@ enum conclave_status handle_started(conclave_t *handle, const struct handle_targ
                                     uint16_t status) {
     if (status != WIRE_OK && target->call) handle_free_call(target->call);
     bool later = handle->calling_back || handle->batching || engine_postpone_send(handle->engine);
-    if (!later) handle_flush(handle);
+    if (!later)
+        handle_flush(handle);
+    else if (++handle->gathered >= HANDLE_GATHERED_MAX && !handle->calling_back)
+        handle_send(handle);
     return (enum conclave_status)status;
 }
 

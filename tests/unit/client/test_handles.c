@@ -186,7 +186,7 @@ static void count_success(void *context, const struct conclave_result *result) {
 }
 
 static void a_batch_of_many_changes_is_sent_together(void **state) {
-    enum { CHANGES = 2000, DATAGRAMS_SENT = 0 };
+    enum { CHANGES = 2000, PORTION = 256, DATAGRAMS_SENT = 0 };
     struct conclave_options options = {
         .endpoints = live_endpoints(), .name = "batch", .operations = CHANGES, .timeout_ms = 30000};
     conclave_t *c = NULL;
@@ -196,12 +196,19 @@ static void a_batch_of_many_changes_is_sent_together(void **state) {
     ok(conclave_add(c, "batch", 1, &sum));
     uint64_t sent = conclave_client_counter(c, DATAGRAMS_SENT);
     conclave_batch_begin(c);
-    for (uint32_t i = 0; i < CHANGES; i++)
+    for (uint32_t i = 0; i < PORTION - 1; i++)
         ok(conclave_add_start(c, "batch", 1, count_success, &done));
     assert_int_equal(conclave_client_counter(c, DATAGRAMS_SENT), sent);
     assert_int_equal(conclave_timeout_ms(c), 0);
     conclave_batch_end(c);
     assert_true(conclave_client_counter(c, DATAGRAMS_SENT) > sent);
+    while (done < PORTION - 1) conclave_pump(c, 1);
+    sent = conclave_client_counter(c, DATAGRAMS_SENT);
+    conclave_batch_begin(c); // a long one is sent in portions
+    for (uint32_t i = 0; i < CHANGES - (PORTION - 1); i++) {
+        assert_int_equal(conclave_client_counter(c, DATAGRAMS_SENT) > sent, i >= PORTION);
+        ok(conclave_add_start(c, "batch", 1, count_success, &done));
+    }
     while (done < CHANGES) conclave_pump(c, 1);
     conclave_batch_begin(c); // a blocking call ends it
     ok(conclave_add(c, "batch", 1, &sum));
