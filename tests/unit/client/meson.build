@@ -39,4 +39,4 @@ endforeach
 test('client_dpdk', executable('test_client_dpdk', 'test_dpdk.c', 'live.c', '../port/ring_devices.c',
     include_directories: include_directories('../port'),
     dependencies: [client_dpdk_dep, cmocka, threads, cc.find_library('rte_net_ring')]),
-  suite: 'unit', timeout: 60, args: conclave_cli.full_path(), depends: conclave_cli) # full, for scripts/mutants
+  suite: 'unit', timeout: 60, args: conclave_cli)
