@@ -436,9 +436,10 @@ uint64_t conclave_lease_remaining_ms(const conclave_t *handle, uint64_t lease);
 // Acquires a lock exclusively. wait_ms 0: don't wait; CONCLAVE_WAIT_FOREVER: wait while the lease
 // lives. CONCLAVE_OK, _WOULD_BLOCK (wait_ms is 0 and the lock is held), _WAIT_TIMEOUT, _MISMATCH,
 // _CANCELLED, _FORCED (an operator ended the wait), _NO_LEASE, _LEASE_EXPIRED, _FULL, _TIMEOUT,
-// _UNKNOWN: the lock may be granted now or later. Acquire again to find out, or close the lease to
-// give it up. The call itself returns CONCLAVE_BUSY while this handle is already acquiring the same
-// name under the same lease.
+// _UNKNOWN: the lock may be granted now or later. Acquire again until you hold it, or close the lease
+// to give it up. A refusal settles nothing, because the first request may still be on its way. The
+// call itself returns CONCLAVE_BUSY while this handle is already acquiring the same name under the
+// same lease.
 enum conclave_status conclave_lock_acquire_start(conclave_t *handle, const char *name,
                                                  uint64_t lease, uint64_t wait_ms,
                                                  conclave_done_fn done, void *context);
