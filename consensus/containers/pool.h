@@ -88,12 +88,6 @@ static inline void pool_prefetch(const struct pool *pool, size_t slot) {
     prefetch(pool->items + (slot + 1) * pool->item_bytes - 1);
 }
 
-// The same, for an object that will be changed.
-static inline void pool_prefetch_edit(const struct pool *pool, size_t slot) {
-    pool_prefetch(pool, slot);
-    prefetch(&pool->groups[slot / POOL_GROUP]);
-}
-
 static inline void pool_set_high(struct pool *pool, uint32_t slot) {
     __atomic_store_n(&pool->high, slot, __ATOMIC_RELAXED);
 }

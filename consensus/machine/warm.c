@@ -24,8 +24,11 @@ struct ahead {
     uint32_t branch;           // of the tree of names; 0: the tree is not searched
 };
 
+// The object, and the bits that say whether it is live and whether it has changed.
 static inline void prefetch_item(const struct pool *pool, uint32_t slot) {
-    if (slot != 0) pool_prefetch_edit(pool, slot);
+    if (slot == 0) return;
+    pool_prefetch(pool, slot);
+    prefetch(&pool->groups[slot / POOL_GROUP]);
 }
 
 // Step 1: the buckets of the indexes.
@@ -117,7 +120,7 @@ static void fetch_freed(const struct machine *m, enum machine_table table, uint3
     const struct pool *pool = &m->pools[table];
     if (count == 0 || pool->used < POOL_FEW) return;
     for (uint32_t i = 0, slot; i < count && (slot = pool_next_freed(pool, i)) != 0; i++) {
-        pool_prefetch_edit(pool, slot);
+        prefetch_item(pool, slot);
         if (table == TABLE_LEASE) prefetch(&m->lease_wheel.links[slot]);
     }
 }
