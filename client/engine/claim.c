@@ -39,7 +39,8 @@ static void claim_finish(struct engine *engine, struct engine_claim *claim,
     claim->wanted = NULL;
     engine->owned--;
     engine->claimed -= claim->lock_count ? claim->lock_count : 1;
-    timer_stop(&engine->claim_timers, &claim->timer);
+    engine->claims_of_several -= claim->lock_count != 0;
+    if (claim->timer.position) timer_stop(&engine->claim_timers, &claim->timer);
     list_remove(&claim->held_poll);
     list_remove(&claim->by_id);
     list_remove(&claim->by_lease);
@@ -240,7 +241,8 @@ static struct engine_claim *find_in(const struct list *bucket, const struct engi
 struct engine_claim *claim_for(const struct engine *engine, const struct engine_name *name,
                                uint64_t lease) {
     struct engine_claim *claim = find_in(name_bucket(engine, name, lease), name, lease);
-    return claim ? claim : find_in(name_bucket(engine, NULL, lease), name, lease);
+    if (claim || engine->claims_of_several == 0) return claim;
+    return find_in(name_bucket(engine, NULL, lease), name, lease);
 }
 
 struct engine_claim *claim_new(struct engine *engine, const struct engine_name *name,
@@ -263,6 +265,7 @@ struct engine_claim *claim_new(struct engine *engine, const struct engine_name *
     list_append(hash_bucket(&engine->claims_by_lease, lease), &claim->by_lease);
     engine->owned++;
     engine->claimed += locks;
+    engine->claims_of_several += name == NULL;
     return claim;
 }
 
@@ -329,9 +332,9 @@ uint16_t engine_acquire(struct engine *engine, uint64_t now_ns,
     }
     struct engine_name name;
     name_set(&name, options->space, options->name, options->name_length);
-    struct engine_grant *grant = grant_find(engine, &name, options->lease);
     bool kept = engine_lease_remaining_ns(engine, engine->now_ns, options->lease) > 0;
-    if (grant && kept) return acquire_again(engine, options, grant, done, context);
+    struct engine_grant *grant = kept ? grant_find(engine, &name, options->lease) : NULL;
+    if (grant) return acquire_again(engine, options, grant, done, context);
     if (claim_for(engine, &name, options->lease)) return WIRE_BUSY;
     struct engine_claim *claim = claim_new(engine, &name, 1, options->lease);
     if (!claim) return ENGINE_LIMIT;

@@ -59,10 +59,19 @@ static inline bool request_is_active(const struct engine_request *request) {
 static inline bool text_equal(const char *a, uint32_t a_length, const char *b, uint32_t b_length) {
     return a_length == b_length && memcmp(a, b, a_length) == 0;
 }
-static inline uint64_t text_hash(const char *text, uint32_t length) { // FNV-1a
-    uint64_t hash = 0xcbf29ce484222325ull;
-    for (uint32_t i = 0; i < length; i++) hash = (hash ^ (uint8_t)text[i]) * 0x100000001b3ull;
-    return hash;
+// Eight bytes at a time: each acquire and release hashes its name several times.
+static inline uint64_t text_hash(const char *text, uint32_t length) {
+    uint64_t hash = length, word = 0;
+    if (length < sizeof word) {
+        for (uint32_t i = 0; i < length; i++) word = word << 8 | (uint8_t)text[i];
+    } else {
+        for (uint32_t at = 0; at + sizeof word < length; at += sizeof word) {
+            memcpy(&word, text + at, sizeof word);
+            hash = hash_mix(hash ^ word);
+        }
+        memcpy(&word, text + length - sizeof word, sizeof word); // may overlap the one before
+    }
+    return hash_mix(hash ^ word);
 }
 static inline bool name_is(const struct engine_name *name, uint8_t space, const char *text,
                            uint32_t length) {

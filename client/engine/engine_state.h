@@ -349,7 +349,8 @@ struct engine {
     struct hash_table claims_by_lease;
     struct hash_table claims_by_id;
     struct timers claim_timers;
-    uint32_t claimed;       // locks that all claims want
+    uint32_t claimed; // locks that all claims want
+    uint32_t claims_of_several;
     struct list held_polls; // QUEUED claims that wait for their turn to poll
     uint64_t poll_round_ns; // when the next ones get it
 

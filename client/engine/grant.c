@@ -16,6 +16,10 @@ static struct list *lease_bucket(const struct engine *engine, uint64_t lease) {
     return hash_bucket(&engine->grants_by_lease, lease);
 }
 
+static bool holds_nothing(const struct engine *engine) {
+    return engine->free_grants.count == engine->options.locks;
+}
+
 struct engine_grant *grant_find(const struct engine *engine, const struct engine_name *name,
                                 uint64_t lease) {
     EACH(engine_grant, grant, name_bucket(engine, name->text, name->length), by_name) {
@@ -52,16 +56,14 @@ void grant_add(struct engine *engine, const struct engine_claim *claim, uint64_t
     slot = OBJECT_OF(list_pop(&engine->free_grants), engine_grant, by_name);
     assert(slot); // claim_new() has counted the slots
     struct list *bucket = name_bucket(engine, claim->name.text, claim->name.length);
-    *slot = (struct engine_grant){
-        .depth = 1,
-        .mode = claim->mode,
-        .one_of_several = claim->lock_count > 0,
-        .lease = claim->lease,
-        .claim = claim->id ? claim->id : token, // it was granted without waiting
-        .token = token,
-        .engine = engine,
-        .name = claim->name,
-    };
+    slot->depth = 1; // a free slot is in no list and has no check
+    slot->mode = claim->mode;
+    slot->one_of_several = claim->lock_count > 0;
+    slot->lease = claim->lease;
+    slot->claim = claim->id ? claim->id : token; // it was granted without waiting
+    slot->token = token;
+    slot->engine = engine;
+    name_set(&slot->name, claim->name.space, claim->name.text, claim->name.length);
     if (lease_grant_is_suspect(engine, claim->lease, token)) suspect_grant(engine, slot);
     EACH(engine_grant, grant, bucket, by_name) {
         if (grants_conflict(grant, slot))
@@ -165,6 +167,7 @@ void grant_drop_lease(struct engine *engine, uint64_t lease) {
 static struct engine_grant *find_released(const struct engine *engine,
                                           const struct engine_release_options *options) {
     struct engine_grant *found = NULL;
+    if (holds_nothing(engine)) return NULL;
     EACH(engine_grant, grant, name_bucket(engine, options->name, options->name_length), by_name) {
         if (grant->token != options->token) continue;
         if (!name_is(&grant->name, options->space, options->name, options->name_length)) continue;

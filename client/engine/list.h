@@ -67,6 +67,12 @@ struct hash_table {
     uint32_t size; // at least 1
 };
 
+// Lets every bit of the number affect the low and the high half of the result.
+static inline uint64_t hash_mix(uint64_t number) {
+    __uint128_t product = (__uint128_t)number * 0xd6e8feb86659fd93ull;
+    return (uint64_t)product ^ (uint64_t)(product >> 64);
+}
+
 // The list for objects with this key. It may also contain objects with other keys.
 static inline struct list *hash_bucket(const struct hash_table *table, uint64_t key) {
     uint64_t hash = key * 0x9e3779b97f4a7c15ull >> 32;

@@ -61,6 +61,11 @@ static void prefetch_next(const struct engine *engine, const struct engine_reque
     if (!next || !next->for_leader.next) return;
     const char *after = (char *)OBJECT_OF(next->for_leader.next, engine_request, for_leader);
     __builtin_prefetch(next->context);
+    __builtin_prefetch(next->by_name.list);
+    if (request_acquires(next)) { // its context is a claim
+        for (size_t at = 64; at <= offsetof(struct engine_claim, name); at += 64)
+            __builtin_prefetch((const char *)next->context + at);
+    }
     for (size_t at = 0; at < offsetof(struct engine_request, name) + 64; at += 64)
         __builtin_prefetch(after + at);
     __asm__ volatile(""); // or gcc removes the call
