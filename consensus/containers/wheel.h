@@ -46,6 +46,11 @@ void wheel_clear(struct wheel *wheel, uint64_t now_ns);
 
 // Adds an item, or changes its deadline, which may be in the past.
 void wheel_put(struct wheel *wheel, uint32_t item, uint64_t when_ns);
+// The same, but an earlier deadline stays. That touches no other item.
+static inline void wheel_put_by(struct wheel *wheel, uint32_t item, uint64_t when_ns) {
+    uint64_t earlier_ns = wheel->links[item].when_ns;
+    if (earlier_ns == 0 || earlier_ns > when_ns) wheel_put(wheel, item, when_ns);
+}
 void wheel_remove(struct wheel *wheel, uint32_t item); // if it is in the wheel
 // Removes and returns an item with when_ns <= now_ns. Each item that it checks or moves costs 1 of
 // *budget. 0: none is due, or the budget is used up.

@@ -2,7 +2,8 @@
 //
 // The deadline is in cluster time (raft.h), so it is the same on every replica. A renewal changes
 // only the deadline and not the timer wheel, so it touches one cache line. When the wheel reaches
-// the old deadline, the lease gets its new place there.
+// the old deadline, the lease gets its new place there. A lease that ends stays in the wheel, too,
+// and the next lease in its slot usually takes over that place.
 //
 // After its deadline, a lease is dead for every command. But other clients get its locks only when
 // EXPIRE_LEASES is applied. The leader proposes that entry with its term and the number of renewals
@@ -18,7 +19,7 @@ uint16_t lease_check(const struct machine *m, uint64_t id, uint64_t time_ns, uin
 void lease_index(struct machine *m, uint32_t slot) {
     const struct lease *lease = lease_at(m, slot);
     index_add(&m->leases, index_hash_id(&m->leases, lease->id), slot);
-    wheel_put(&m->lease_wheel, slot, lease->deadline_ns);
+    wheel_put_by(&m->lease_wheel, slot, lease->deadline_ns);
 }
 
 uint64_t lease_deadline(uint64_t time_ns, uint32_t ttl_ms) {
@@ -81,7 +82,6 @@ static void lease_end(struct machine *m, uint32_t slot, uint16_t status) {
     lock_end_all_of_lease(m, slot, status);
     key_delete_all_of_lease(m, slot);
     index_remove(&m->leases, index_hash_id(&m->leases, lease_at(m, slot)->id), slot);
-    wheel_remove(&m->lease_wheel, slot);
     pool_free(&m->pools[TABLE_LEASE], slot);
 }
 
@@ -108,6 +108,7 @@ uint32_t machine_due_leases(struct machine *m, uint64_t time_ns, struct wire_exp
                             uint32_t max) {
     uint32_t count = 0, slot, budget = MACHINE_WHEEL_BUDGET;
     while (count < max && (slot = wheel_pop(&m->lease_wheel, time_ns, &budget)) != 0) {
+        if (!pool_is_live(&m->pools[TABLE_LEASE], slot)) continue;
         const struct lease *lease = lease_at(m, slot);
         if (lease_alive(lease, time_ns)) { // it has been renewed
             wheel_put(&m->lease_wheel, slot, lease->deadline_ns);

@@ -286,6 +286,8 @@ struct machine_sizes machine_sizes(const struct machine *m) {
                                   .pieces = m->pools[TABLE_PIECE].used};
 }
 uint64_t machine_next_due(const struct machine *m) {
-    uint64_t leases = wheel_next(&m->lease_wheel), waits = wheel_next(&m->wait_wheel);
+    uint64_t waits = wheel_next(&m->wait_wheel);
+    if (m->pools[TABLE_LEASE].used == 0) return waits; // the wheel has only leases that have ended
+    uint64_t leases = wheel_next(&m->lease_wheel);
     return leases < waits ? leases : waits;
 }

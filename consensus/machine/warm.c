@@ -59,21 +59,15 @@ static void fetch_records(const struct machine *m, struct ahead *ahead, uint32_t
         if (one->index != NULL) one->slot = index_first(one->index, one->hash).slot;
         prefetch_item(&m->pools[TABLE_LEASE], one->lease);
         prefetch_item(one->pool, one->slot);
-        if (one->request->op == WIRE_OP_LEASE_REVOKE) prefetch(&m->lease_wheel.links[one->lease]);
     }
 }
 
 // Step 3: what the records refer to. That is the value of a key, or the first holder of a lock and,
-// for a release, the claims next to it. For a revoked lease, it is its neighbours in the wheel.
+// for a release, the claims next to it.
 static void fetch_linked(const struct machine *m, struct ahead *ahead, uint32_t count) {
     for (uint32_t i = 0; i < count; i++) {
         struct ahead *one = &ahead[i];
         if (one->lease != 0) prefetch_item(&m->pools[TABLE_CLAIM], lease_at(m, one->lease)->claims);
-        if (one->request->op == WIRE_OP_LEASE_REVOKE) {
-            const struct wheel_link *links = m->lease_wheel.links;
-            prefetch(&links[links[one->lease].prev]);
-            prefetch(&links[links[one->lease].next]);
-        }
         if (one->slot == 0) continue;
         if (one->index == &m->keys)
             prefetch_item(&m->pools[TABLE_PIECE], key_at(m, one->slot)->value);

@@ -34,6 +34,24 @@ static void nothing_is_due_of_nothing(void **state) {
     assert_int_equal(machine_next_due(lab->machine), UINT64_MAX);
 }
 
+// A revoked lease stays in the wheel, and the next lease gets its slot.
+static void a_lease_does_not_inherit_the_deadline_of_its_slot(void **state) {
+    struct lab *lab = *state;
+    struct wire_expiry due[8];
+    struct client client = client_open(lab);
+    static const uint64_t ttls_ms[][2] = {{60000, 100}, {100, 60000}};
+    for (size_t i = 0; i < 2; i++) {
+        assert_int_equal(revoke(lab, &client, grant(lab, &client, ttls_ms[i][0])).status, WIRE_OK);
+        uint64_t lease = grant(lab, &client, ttls_ms[i][1]);
+        uint64_t deadline_ns = lab->time_ns + TTL_NS(ttls_ms[i][1]);
+        assert_int_equal(machine_due_leases(lab->machine, deadline_ns - 1, due, 8), 0);
+        assert_int_equal(machine_due_leases(lab->machine, deadline_ns, due, 8), 1);
+        assert_int_equal(due[0].lease, lease);
+        lab_later(lab, TTL_NS(ttls_ms[i][1]));
+        expire_leases(lab, due, 1);
+    }
+}
+
 static void a_lease_is_due_at_its_deadline_and_not_before(void **state) {
     struct lab *lab = *state;
     struct client client = client_open(lab);
@@ -323,6 +341,7 @@ int main(void) {
 #define WITH(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
         WITH(nothing_is_due_of_nothing),
         WITH(a_lease_is_due_at_its_deadline_and_not_before),
+        WITH(a_lease_does_not_inherit_the_deadline_of_its_slot),
         WITH(asking_changes_no_replicated_state),
         WITH(what_was_given_is_given_again_only_later),
         WITH(many_leases_fall_due_in_bounded_bites),
