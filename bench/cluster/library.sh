@@ -32,10 +32,41 @@ library_rows() { # DURABILITY
     done
 }
 
+library_latency() { # PAIRS-ARGUMENT...: the median of one client's acquires, in microseconds
+    in_net "$BIN/bench/pairs" -e "$ENDPOINTS" -n 2000 -w json -l 10.77.0.100:7100 --eal "$(cluster_eal 0)" \
+        --device "$(cluster_devices 0)" "$@" | jq -e .acquire.p50_us || die "operations failed in: pairs $*"
+}
+
+# Only net_memif is fast enough to show what the library adds to a single request. Both clients use the
+# same cluster, because the latency of two clusters differs by more than that.
+library_over_memif() {
+    local round library bare
+    # shellcheck disable=SC2034 # for cluster_init
+    CLUSTER_LINKS=memif
+    release_cluster dpdk memory net_af_packet
+    cluster_start 1 2 3
+    cluster_wait_settled
+    bind_leader "$(cluster_leader_process)" "${CLUSTER_PID[@]}"
+    for round in $(seq "${OPTION[--rounds]:-30}"); do
+        if ((round % 2)); then bare=$(library_latency --bare); fi
+        library=$(library_latency)
+        if ! ((round % 2)); then bare=$(library_latency --bare); fi
+        echo "{\"library\": $library, \"bare\": $bare}"
+    done | jq -rs 'def at(share): sort | .[(length - 1) * share | round];
+        [length, (map(.library), map(.bare) | at(0.5)), (map(.library - .bare) | at(0.5), at(0.25), at(0.75))] | @tsv' |
+        awk '{printf "  net_memif, %d pairs: library %.1f us, bare %.1f us, difference %.1f us (quartiles %.1f and %.1f)\n",
+              $1, $2, $3, $4, $5, $6}'
+}
+
 library() {
-    take_options "--rounds= --seconds= --only= --in-flight= --mix=" "$@"
+    take_options "--rounds= --seconds= --only= --in-flight= --mix= --memif" "$@"
     local durability
     release_build
+    if [ -n "${OPTION[--memif]:-}" ]; then
+        [ "$(id -u)" = 0 ] || die "DPDK ports need root"
+        (library_over_memif)
+        return
+    fi
     say "medians of ${OPTION[--rounds]:-10} pairs of runs; the client and three nodes share $(nproc) cores"
     printf '  %-10s %9s %10s %10s %6s %7s %7s\n' durability 'in flight' library/s bare/s ratio lowest highest
     for durability in ${OPTION[--only]:-disk memory}; do
