@@ -52,22 +52,8 @@ struct disk_ops {
     void (*close)(struct disk *disk);
 };
 
-// Work that a blocking read may do while it waits for the device. Each step is short, and returns
-// false if it was the last one.
-struct disk_work {
-    bool (*step)(void *context); // NULL: there is no work
-    void *context;
-};
-
-// False: there is no more work.
-static inline bool disk_work_step(struct disk_work *work) {
-    if (work->step != NULL && !work->step(work->context)) work->step = NULL;
-    return work->step != NULL;
-}
-
 struct disk {
     const struct disk_ops *ops;
-    struct disk_work meanwhile;
 };
 
 // Opens `directory` with io_uring, and creates it if necessary. Locks it, so no other node can use

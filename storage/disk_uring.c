@@ -171,7 +171,7 @@ static int32_t uring_read(struct disk *disk, uint32_t file, uint64_t offset, voi
     struct disk_uring *d = (struct disk_uring *)disk;
     if (bytes >= LARGE_READ_BYTES && d->buffer_count == 0 && !d->ring_made) {
         if (file != d->ahead_file) stop_reading_ahead(d);
-        if (d->ahead == NULL) d->ahead = read_ahead_open(d->fds[file], &disk->meanwhile);
+        if (d->ahead == NULL) d->ahead = read_ahead_open(d->fds[file]);
         d->ahead_file = file;
         if (d->ahead != NULL && read_ahead_get(d->ahead, offset, buffer, bytes))
             return (int32_t)bytes;

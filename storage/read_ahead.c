@@ -17,12 +17,11 @@ struct read_ahead {
         bool pending;
     } windows[WINDOWS];
     int fd;
-    struct disk_work *meanwhile;
     bool failed;
     struct io_uring ring;
 };
 
-struct read_ahead *read_ahead_open(int fd, struct disk_work *meanwhile) {
+struct read_ahead *read_ahead_open(int fd) {
     struct read_ahead *ahead = aligned_alloc(_Alignof(struct read_ahead), sizeof *ahead);
     if (ahead == NULL || io_uring_queue_init(WINDOWS, &ahead->ring, 0) != 0) {
         free(ahead);
@@ -30,7 +29,6 @@ struct read_ahead *read_ahead_open(int fd, struct disk_work *meanwhile) {
     }
     memset(ahead->windows, 0, sizeof ahead->windows);
     ahead->fd = fd;
-    ahead->meanwhile = meanwhile;
     ahead->failed = false;
     return ahead;
 }
@@ -38,7 +36,6 @@ struct read_ahead *read_ahead_open(int fd, struct disk_work *meanwhile) {
 static void await_window(struct read_ahead *ahead, const struct window *window) {
     struct io_uring_cqe *cqe;
     while (window->pending) {
-        while (io_uring_cq_ready(&ahead->ring) == 0 && disk_work_step(ahead->meanwhile)) continue;
         if (io_uring_wait_cqe(&ahead->ring, &cqe) != 0) continue; // a signal
         ahead->windows[cqe->user_data].result = cqe->res;
         ahead->windows[cqe->user_data].pending = false;

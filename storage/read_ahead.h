@@ -8,8 +8,7 @@
 struct read_ahead;
 
 // One for each open file. Nothing may write to the file until it is closed. NULL: not available.
-// The caller keeps `meanwhile`, and may change it between reads.
-struct read_ahead *read_ahead_open(int fd, struct disk_work *meanwhile);
+struct read_ahead *read_ahead_open(int fd);
 void read_ahead_close(struct read_ahead *ahead); // accepts NULL
 // False: not all bytes could be read this way. The caller reads them itself, and learns why.
 bool read_ahead_get(struct read_ahead *ahead, uint64_t offset, uint8_t *buffer, uint32_t bytes);

@@ -56,10 +56,8 @@ static int open_segments(struct store *store, char *error) {
 
 static void recover_log(struct store *store, struct store_recovered *recovered) {
     const struct store_loader *loader = &store->options.loader;
-    if (recovered->snapshot_index != 0)
-        store->disk->meanwhile = (struct disk_work){loader->step, loader->context};
+    if (recovered->snapshot_index != 0 && loader->end != NULL) loader->end(loader->context);
     wal_recover(store, recovered);
-    store->disk->meanwhile = (struct disk_work){0};
 }
 
 int store_open(void *memory, const struct store_options *options, struct store **opened,

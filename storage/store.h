@@ -49,9 +49,7 @@ struct disk; // disk.h
 struct store_loader {
     void (*begin)(void *context);
     void (*take)(void *context, const void *bytes, uint32_t length);
-    // Optional. After the last byte of an intact snapshot, the store calls this while it waits for
-    // its reads of the log, until it returns false. That may be never, or not often enough.
-    bool (*step)(void *context);
+    void (*end)(void *context); // optional: it was intact. The store reads the log next
     void *context;
 };
 

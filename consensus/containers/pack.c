@@ -30,6 +30,19 @@ static void store(void *to, size_t offset, uint64_t word) {
     memcpy((uint8_t *)to + offset, &word, sizeof word);
 }
 
+// For so few bytes, a call of memcpy() takes longer than the copy.
+static void copy_words(void *to, const void *from, size_t bytes) {
+    size_t at = 0;
+    for (; at + 32 <= bytes; at += 32) {
+        memcpy((uint8_t *)to + at, (const uint8_t *)from + at, 32);
+        __asm__ volatile(""); // or gcc turns the loops into that call
+    }
+    for (; at < bytes; at += 8) {
+        store(to, at, load(from, at));
+        __asm__ volatile("");
+    }
+}
+
 // Byte i of the result is byte order[i] of the word, or 0 if order[i] is 0x80.
 static uint64_t shuffle(uint64_t word, uint64_t order) {
 #ifdef __SSSE3__
@@ -64,7 +77,7 @@ uint8_t *pack_objects(uint8_t *packed, const void *const *objects, uint32_t coun
 const uint8_t *unpack_objects(const uint8_t *packed, void *const *objects, uint32_t count,
                               uint32_t bytes) {
     const uint8_t *next = packed + bytes;
-    for (size_t i = 0; i < count; i++) memcpy(objects[i], packed, bytes);
+    for (size_t i = 0; i < count; i++) copy_words(objects[i], packed, bytes);
     for (size_t at = 0; at < bytes; at += 8) {
         uint64_t first = load(packed, at);
         struct column column = column_of(*next++);

@@ -48,7 +48,8 @@ struct pool {
     uint32_t capacity;
     uint32_t limit; // the same on all nodes; at most capacity
     uint32_t used;
-    uint32_t high; // highest slot ever used; any thread may read it
+    uint32_t high;     // highest slot ever used; any thread may read it
+    uint32_t expected; // objects that a restore is about to bring; any thread may read it
     uint16_t fields_offset, fields_bytes;
     uint32_t copy_count;
     uint32_t copies_high;         // highest copy_count ever; any thread may read it
@@ -163,6 +164,10 @@ void pool_scan_end(struct pool *pool);
 void pool_unselect(struct pool *pool);
 
 // ---------------------------------------------------------------- restoring
+
+static inline void pool_expect(struct pool *pool, uint32_t objects) {
+    __atomic_store_n(&pool->expected, objects, __ATOMIC_RELAXED);
+}
 
 // Makes a slot used or free, whatever it was before. The caller then writes the object. False: the
 // slot is out of range.

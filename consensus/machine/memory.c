@@ -57,8 +57,10 @@ struct machine *machine_create(void *memory, const struct machine_limits *limits
 
 // ---------------------------------------------------------------- what is in use
 
-static size_t slots_soon(const struct pool *pool, const uint32_t *high, size_t ahead_bytes) {
+static size_t slots_soon(const struct pool *pool, const uint32_t *high, size_t ahead_bytes,
+                         size_t at_least) {
     size_t slots = __atomic_load_n(high, __ATOMIC_RELAXED) + ahead_bytes / pool->item_bytes;
+    if (slots < at_least) slots = at_least;
     return (slots < pool->capacity ? slots : pool->capacity) + 1;
 }
 
@@ -75,12 +77,15 @@ uint32_t machine_regions(struct machine *m, size_t ahead_bytes,
     for (uint32_t t = 0; t < TABLES; t++) {
         const struct pool *pool = &m->pools[t];
         size_t maps = (size_t)(pool->items - (uint8_t *)pool->groups); // in front of the items
-        size_t copies = slots_soon(pool, &pool->copies_high, ahead_bytes / 4);
-        slots[t] = slots_soon(pool, &pool->high, ahead_bytes);
+        size_t copy_bytes = sizeof(struct pool_copy) + pool->item_bytes;
+        size_t expected = __atomic_load_n(&pool->expected, __ATOMIC_RELAXED);
+        // A restore sorts the keys in the room for their copies.
+        size_t sorting = t == TABLE_KEY ? expected * sizeof(struct tree_entry) / copy_bytes : 0;
+        size_t copies = slots_soon(pool, &pool->copies_high, ahead_bytes / 4, sorting);
+        slots[t] = slots_soon(pool, &pool->high, ahead_bytes, expected);
         *next++ = (struct machine_region){pool->groups, maps + slots[t] * pool->item_bytes};
         *next++ = (struct machine_region){pool->freed, slots[t] * sizeof *pool->freed};
-        *next++ = (struct machine_region){pool->copies,
-                                          copies * (sizeof(struct pool_copy) + pool->item_bytes)};
+        *next++ = (struct machine_region){pool->copies, copies * copy_bytes};
     }
     *next++ = (struct machine_region){m->names.nodes, slots[TABLE_KEY] * sizeof *m->names.nodes};
     *next++ = (struct machine_region){m->unsettled_next, slots[TABLE_LOCK] * sizeof(uint32_t)};

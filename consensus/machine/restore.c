@@ -24,6 +24,8 @@ static bool take_header(struct machine *m, const struct snapshot_stream_header *
         header->tables != TABLES || !machine_limits_fit(m, agreed))
         return false;
     if (agreed->sessions != 0) machine_set_limits(m, agreed);
+    for (uint32_t t = 0; t < TABLES; t++)
+        if (header->counts[t] <= m->pools[t].limit) pool_expect(&m->pools[t], header->counts[t]);
     return true;
 }
 
@@ -146,11 +148,26 @@ static bool is_padding(const struct snapshot_in *in, const struct snapshot_mark 
     return in->expected == SNAPSHOT_HEAD && in->previous != 0 && mark->what == 0 && mark->slot == 0;
 }
 
+// Takes the next unit where it is, if it needs no copy: unpacking a damaged block can read as far as
+// the longest unit goes.
+static bool take_in_place(struct machine *m, const uint8_t **bytes, uint32_t *length) {
+    const struct snapshot_mark *mark = (const void *)*bytes;
+    if (m->in.buffered != 0 || *length < SNAPSHOT_UNIT_MAX || (uintptr_t)*bytes % 8 != 0)
+        return false;
+    uint32_t unit = mark->what == SNAPSHOT_BLOCK ? unit_bytes(m, mark) : 0;
+    if (unit == 0) return false;
+    m->in.bad = !take_unit(m, mark, unit);
+    *bytes += unit;
+    *length -= unit;
+    return true;
+}
+
 bool machine_restore_write(struct machine *m, const void *bytes, uint32_t length) {
     struct snapshot_in *in = &m->in;
     const uint8_t *at = bytes;
     assert(in->active);
     while (length > 0 && !in->bad) {
+        if (take_in_place(m, &at, &length)) continue;
         const struct snapshot_mark *mark = (const struct snapshot_mark *)(const void *)in->buffer;
         if (in->buffered < sizeof *mark && !buffer_unit(in, &at, &length, sizeof *mark)) break;
         uint32_t wanted = unit_bytes(m, mark);

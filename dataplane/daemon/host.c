@@ -2,6 +2,8 @@
 #include "host.h"
 
 #include <errno.h>
+#include <pthread.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,6 +20,7 @@
 #define MERGE_PERCENT 200u
 // A state below a quarter of the log's size is small: it is always written and sent whole.
 #define SMALL_STATE_DIVISOR 4u
+#define LOADING_PAUSE_NS    500000
 
 uint64_t host_clock(void *context) {
     (void)context;
@@ -57,6 +60,32 @@ static bool open_dpdk(struct host *host, host_dpdk_fn dpdk, const struct host *f
     return host->port != NULL;
 }
 
+struct loading {
+    struct node *node;
+    atomic_bool done;
+};
+
+static void *help_loading(void *context) {
+    struct loading *loading = context;
+    const struct timespec pause = {.tv_nsec = LOADING_PAUSE_NS};
+    while (!atomic_load(&loading->done))
+        if (!node_help(loading->node)) nanosleep(&pause, NULL);
+    return NULL;
+}
+
+// If there is no second thread, loading just takes longer.
+static bool load_node(struct node *node, char error[256]) {
+    struct loading loading = {.node = node};
+    pthread_t thread;
+    bool helped = pthread_create(&thread, NULL, help_loading, &loading) == 0;
+    bool read = node_read_disk(node, error);
+    atomic_store(&loading.done, true);
+    if (helped) pthread_join(thread, NULL);
+    if (!read || !node_recover(node, host_clock(NULL), error)) return false;
+    node_provide_memory(node);
+    return true;
+}
+
 static bool open_node(struct host *host, char error[256]) {
     struct node_options *options = &host->config.node;
     options->port = host->port;
@@ -69,8 +98,11 @@ static bool open_node(struct host *host, char error[256]) {
         snprintf(error, 256, "the kernel returned no random numbers: %s", strerror(errno));
         return false;
     }
-    host->node = node_open(options, host_clock(NULL), error);
-    if (host->node != NULL) host_provide_memory(host);
+    host->node = node_create(options, error);
+    if (host->node != NULL && !load_node(host->node, error)) {
+        node_close(host->node);
+        host->node = NULL;
+    }
     return host->node != NULL;
 }
 

@@ -144,19 +144,40 @@ static bool open_consensus(struct node *node, char error[256]) {
     return stage_consensus_open(&node->consensus, &links, node->wal.store, &node->recovered, error);
 }
 
-struct node *node_open(const struct node_options *options, uint64_t now_ns, char error[256]) {
+struct node *node_create(const struct node_options *options, char error[256]) {
     struct node_memory memory = {.lender = options->lender};
     struct node *node = node_memory_take(&memory, sizeof *node, error);
     if (node == NULL) return NULL;
     node->memory = memory;
-    if (open_rings(node, error) && stage_consensus_create(&node->consensus, options, error) &&
-        open_store(node, options, error) && open_port(node, options, error) &&
-        open_consensus(node, error) &&
-        stage_consensus_recover(&node->consensus, node->wal.store, &node->recovered, now_ns,
-                                error)) {
-        list_counters(node, options->port);
+    if (open_rings(node, error) && stage_consensus_create(&node->consensus, options, error))
         return node;
-    }
+    node_close(node);
+    return NULL;
+}
+
+bool node_read_disk(struct node *node, char error[256]) {
+    const struct node_options *options = &node->consensus.options;
+    return open_store(node, options, error) && open_port(node, options, error) &&
+           open_consensus(node, error);
+}
+
+bool node_help(struct node *node) {
+    node_provide_memory(node);
+    return stage_consensus_index(&node->consensus);
+}
+
+bool node_recover(struct node *node, uint64_t now_ns, char error[256]) {
+    if (!stage_consensus_recover(&node->consensus, node->wal.store, &node->recovered, now_ns,
+                                 error))
+        return false;
+    list_counters(node, node->port.port);
+    return true;
+}
+
+struct node *node_open(const struct node_options *options, uint64_t now_ns, char error[256]) {
+    struct node *node = node_create(options, error);
+    if (node == NULL || (node_read_disk(node, error) && node_recover(node, now_ns, error)))
+        return node;
     node_close(node);
     return NULL;
 }

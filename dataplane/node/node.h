@@ -23,6 +23,15 @@ struct node; // opaque
 // Recovers the node's state from its disk. The node can then be polled. On failure, returns NULL
 // and writes a sentence for the operator to `error`.
 struct node *node_open(const struct node_options *options, uint64_t now_ns, char error[256]);
+// The three steps of node_open(), for a caller with a second thread. If the second or the third one
+// fails, the caller must close the node.
+struct node *node_create(const struct node_options *options, char error[256]);
+bool node_read_disk(struct node *node, char error[256]);
+bool node_recover(struct node *node, uint64_t now_ns, char error[256]);
+// The second thread calls this again and again, from node_create() until before node_recover(). It
+// provides the pages that the snapshot is about to fill, and indexes its objects while the log is
+// read. False: there is nothing more to do at the moment.
+bool node_help(struct node *node);
 // For an orderly stop, after the last poll: writes to disk that the log ends here. Blocks.
 void node_rest(struct node *node);
 // After the last poll. The caller still owns the port and the disk.

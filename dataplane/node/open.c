@@ -68,6 +68,9 @@ bool stage_consensus_create(struct stage_consensus *stage, const struct node_opt
     if (history == NULL) return false;
     uint8_t *table = node_memory_take(&stage->memory, watch_table_bytes(o->watches), error);
     if (table == NULL) return false;
+    size_t waiters_bytes = o->limits.claims * sizeof *stage->waiters;
+    stage->waiters = node_memory_reserve(&stage->memory, waiters_bytes, true, error);
+    if (stage->waiters == NULL) return false;
     stage->machine = machine_create(machine, &o->limits);
     stage->limits_mark = machine_limits_mark(&o->limits);
     machine_set_notice(stage->machine, consensus_on_notice, stage);
@@ -83,12 +86,9 @@ static bool open_clients(struct stage_consensus *stage, char error[256]) {
     struct consensus_proposals *proposals = &stage->proposals;
     struct consensus_reads *reads = &stage->reads;
     size_t pending_bytes = o->log_entries * sizeof *proposals->pending;
-    size_t waiters_bytes = o->limits.claims * sizeof *stage->waiters;
     size_t reads_bytes = READS_MAX * sizeof *reads->waiting;
     proposals->pending_mask = o->log_entries - 1;
     return (proposals->pending = node_memory_take(&stage->memory, pending_bytes, error)) != NULL &&
-           (stage->waiters = node_memory_reserve(&stage->memory, waiters_bytes, true, error)) !=
-               NULL &&
            (stage->pace.queue =
                 node_memory_take(&stage->memory, PACE_QUEUE_BYTES(o->log_bytes), error)) != NULL &&
            (reads->waiting = node_memory_take(&stage->memory, reads_bytes, error)) != NULL;
@@ -164,12 +164,18 @@ static void load_bytes(void *context, const void *bytes, uint32_t length) {
     stage->load_ns = read_clock(stage) - stage->load_began_ns;
 }
 
-static bool index_objects(void *context) {
-    return machine_restore_step(((struct stage_consensus *)context)->machine);
+static void end_loading(void *context) {
+    struct stage_consensus *stage = context;
+    __atomic_store_n(&stage->loaded, true, __ATOMIC_RELEASE);
+}
+
+bool stage_consensus_index(struct stage_consensus *stage) {
+    return __atomic_load_n(&stage->loaded, __ATOMIC_ACQUIRE) &&
+           machine_restore_step(stage->machine);
 }
 
 struct store_loader stage_consensus_loader(struct stage_consensus *stage) {
-    return (struct store_loader){begin_loading, load_bytes, index_objects, stage};
+    return (struct store_loader){begin_loading, load_bytes, end_loading, stage};
 }
 
 static bool recover_snapshot(struct stage_consensus *stage, const struct store_recovered *found,

@@ -89,6 +89,7 @@ struct stage_consensus {
     struct raft_effects effects; // of the last raft_step()
     uint64_t started_ns;
     uint64_t load_began_ns, load_ns; // open.c: how long the snapshot took at the start
+    bool loaded;                     // open.c: another thread may now index its objects
     struct node_memory memory;
     size_t provided[MACHINE_REGIONS + 1]; // open.c: bytes that have pages, the last for `waiters`
     char failure_text[256];
@@ -101,6 +102,7 @@ struct stage_consensus {
 bool stage_consensus_create(struct stage_consensus *stage, const struct node_options *options,
                             char error[256]);
 struct store_loader stage_consensus_loader(struct stage_consensus *stage); // for store_open()
+bool stage_consensus_index(struct stage_consensus *stage);                 // see node_help()
 // Takes all other memory that the stage will ever need.
 bool stage_consensus_open(struct stage_consensus *stage, const struct consensus_links *links,
                           struct store *store, const struct store_recovered *found,

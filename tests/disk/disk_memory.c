@@ -134,7 +134,6 @@ static int32_t memory_read(struct disk *disk, uint32_t file, uint64_t offset, vo
     struct disk_memory *m = memory_of(disk);
     const struct file *f = &m->files[file];
     assert(offset % 4096 == 0 && bytes % 4096 == 0 && (uintptr_t)buffer % 4096 == 0);
-    disk_work_step(&disk->meanwhile);
     if (file == m->bad_file && m->bad_offset + 4096 > offset && m->bad_offset < offset + bytes)
         return -EIO;
     if (offset >= f->size) return 0;

@@ -63,7 +63,6 @@ static int32_t disk_read(struct disk *disk, uint32_t file, uint64_t offset, void
                          uint32_t bytes) {
     struct sim_disk *d = (struct sim_disk *)disk;
     const struct sim_file *f = disk_file(d, file);
-    if (file == 0) disk_work_step(&disk->meanwhile);
     if (offset >= f->size) return 0;
     if (bytes > f->size - offset) bytes = (uint32_t)(f->size - offset);
     if (bytes > DISK_READ_WHOLE) bytes = DISK_READ_SHORT;

@@ -6,7 +6,7 @@
 #define PART_BLOCKS 4u
 
 static char loaded[64]; // the parts that the loader has got
-static uint32_t steps_taken;
+static uint32_t ends;
 
 static void begin_loading(void *context) {
     memset(loaded, 0, sizeof loaded);
@@ -14,12 +14,12 @@ static void begin_loading(void *context) {
 
 static void load_part(void *context, const void *bytes, uint32_t length) {
     assert_int_equal(length, PART_BYTES);
-    assert_int_equal(steps_taken, 0);
+    assert_int_equal(ends, 0);
     loaded[strlen(loaded)] = *(const char *)bytes;
 }
 
-static bool take_two_steps(void *context) {
-    return ++steps_taken < 2;
+static void end_loading(void *context) {
+    ends++;
 }
 
 // Lets at most `writes` disk writes finish. Returns the status, or 1 if the part is incomplete.
@@ -53,9 +53,9 @@ static void assert_stream(const char *parts) {
 }
 
 static void assert_start_finds(const char *parts) {
-    steps_taken = 0;
+    ends = 0;
     boot();
-    assert_int_equal(steps_taken, *parts != 0 ? 2 : 0);
+    assert_int_equal(ends, *parts != 0);
     assert_stream(parts);
     assert_int_equal(f.found.snapshot_index, *parts != 0 ? parts[strlen(parts) - 1] : 0);
     if (*parts != 0) assert_string_equal(loaded, parts);
@@ -142,6 +142,6 @@ int main(void) {
         TEST(damage_costs_the_part_and_all_later_ones), TEST(parts_behind_damage_never_return),
         TEST(a_delta_needs_a_snapshot_with_room),
     };
-    options.loader = (struct store_loader){begin_loading, load_part, take_two_steps, NULL};
+    options.loader = (struct store_loader){begin_loading, load_part, end_loading, NULL};
     return cmocka_run_group_tests_name("store_parts", tests, NULL, NULL);
 }
