@@ -44,10 +44,11 @@ static void a_lease_does_not_inherit_the_deadline_of_its_slot(void **state) {
         assert_int_equal(revoke(lab, &client, grant(lab, &client, ttls_ms[i][0])).status, WIRE_OK);
         uint64_t lease = grant(lab, &client, ttls_ms[i][1]);
         uint64_t deadline_ns = lab->time_ns + TTL_NS(ttls_ms[i][1]);
-        assert_int_equal(machine_due_leases(lab->machine, deadline_ns - 1, due, 8), 0);
-        assert_int_equal(machine_due_leases(lab->machine, deadline_ns, due, 8), 1);
+        lab->time_ns = deadline_ns - 1;
+        assert_int_equal(due_leases(lab, due, 8), 0);
+        lab->time_ns = deadline_ns;
+        assert_int_equal(due_leases(lab, due, 8), 1);
         assert_int_equal(due[0].lease, lease);
-        lab_later(lab, TTL_NS(ttls_ms[i][1]));
         expire_leases(lab, due, 1);
     }
 }
