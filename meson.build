@@ -45,6 +45,7 @@ inc_wire = include_directories('dataplane/wire') # shared by clients and nodes; 
 threads = dependency('threads')
 
 subdir('dataplane/wire')
+subdir('dataplane/names')
 subdir('consensus')
 subdir('storage')
 subdir('dataplane')

@@ -7,7 +7,7 @@ conclave_engine = static_library('conclave_engine',
   'engine/engine.c', 'engine/request.c', 'engine/send.c', 'engine/reply.c', 'engine/receive.c',
   'engine/session.c', 'engine/route.c', 'engine/seek.c', 'engine/round_trip.c', 'engine/lease.c',
   'engine/claim.c', 'engine/acquire_all.c', 'engine/grant.c', 'engine/watch.c', 'engine/call.c',
-  'engine/admit.c', 'engine/retry.c', 'engine/timers.c', 'engine/train.c',
+  'engine/admit.c', 'engine/retry.c', 'engine/timers.c', 'engine/train.c', 'engine/members.c', 'engine/paths.c',
   include_directories: inc_public, dependencies: wire_dep, c_args: client_args)
 # For the simulator and the tests: the engine without the library.
 engine_dep = declare_dependency(link_with: conclave_engine, dependencies: wire_dep,
@@ -18,10 +18,12 @@ conclave_whole = static_library('conclave_whole',
   'library/status.c', 'library/endpoints.c', 'library/owner.c', 'library/handle.c', 'library/groups.c',
   'library/results.c', 'library/start.c', 'library/leases.c', 'library/nodes.c', 'library/locks.c', 'library/keys.c', 'library/txn.c',
   'library/watch.c', 'library/blocking.c', 'library/blocking_keys.c', 'library/transport_socket.c',
+  'library/members.c', 'library/backup.c',
   'recipes/wait.c', 'recipes/guard.c', 'recipes/count.c', 'recipes/barrier.c', 'recipes/group.c',
   'recipes/rate.c', 'recipes/observer.c',
-  include_directories: [inc_public, inc_wire, inc_engine, include_directories('library', 'recipes')],
-  link_whole: [conclave_engine, conclave_wire, conclave_operations], dependencies: isal_dep, c_args: client_args)
+  include_directories: [inc_public, inc_wire, inc_engine, include_directories('library', 'recipes', '../dataplane/names')],
+  link_whole: [conclave_engine, conclave_names, conclave_wire, conclave_operations], dependencies: [isal_dep, threads],
+  c_args: client_args)
 libconclave_shared = shared_library('conclave', link_whole: conclave_whole,
   dependencies: isal_dep, version: meson.project_version(), soversion: '0',
   link_args: '-Wl,--version-script=' + meson.current_source_dir() / 'conclave.map',
@@ -35,7 +37,7 @@ client_dep = declare_dependency(link_with: libconclave_static, dependencies: isa
 install_headers('../include/conclave.h')
 install_headers('../include/conclave/election.h', '../include/conclave/groups.h', '../include/conclave/keys.h',
   '../include/conclave/watch.h', '../include/conclave/recipes.h',
-  '../include/conclave/trace.h', subdir: 'conclave')
+  '../include/conclave/trace.h', '../include/conclave/admin.h', subdir: 'conclave')
 install_data('../scripts/completion.bash', rename: 'conclave',
   install_dir: get_option('datadir') / 'bash-completion/completions')
 import('pkgconfig').generate(libconclave_shared, name: 'conclave', filebase: 'conclave',
@@ -44,7 +46,7 @@ import('pkgconfig').generate(libconclave_shared, name: 'conclave', filebase: 'co
 
 # libconclave-dpdk adds DPDK ports to libconclave. It is installed only as a shared library, like DPDK's drivers.
 conclave_dpdk = static_library('conclave_dpdk', 'dpdk/dpdk.c', 'dpdk/options.c', 'dpdk/channel.c',
-  include_directories: [inc_public, inc_port, inc_engine, include_directories('library')])
+  include_directories: [inc_public, inc_port, inc_engine, include_directories('library', '../dataplane/names')])
 client_dpdk_dep = declare_dependency(link_with: conclave_dpdk, dependencies: [client_dep, port_dpdk_dep])
 libconclave_dpdk = shared_library('conclave-dpdk', link_whole: conclave_dpdk, link_with: libconclave_shared,
   dependencies: port_dpdk_dep, version: meson.project_version(), soversion: '0',
@@ -61,7 +63,8 @@ cli_sources = cli_text_sources + files('cli/main.c', 'cli/cli.c', 'cli/exit_stat
   'cli/verbs.c', 'cli/help.c', 'cli/complete.c', 'cli/shell.c', 'cli/worker.c', 'cli/dev_verb.c',
   'cli/loop.c', 'cli/command.c', 'cli/hold.c', 'cli/fanout.c', 'cli/answer.c', 'cli/network.c',
   'cli/lock.c', 'cli/elect.c', 'cli/claims.c', 'cli/leader.c', 'cli/put.c', 'cli/get.c', 'cli/listing.c', 'cli/decide.c',
-  'cli/txn.c', 'cli/watch.c', 'cli/lease.c', 'cli/status.c', 'cli/counters.c', 'cli/trace.c', 'cli/cluster.c')
+  'cli/txn.c', 'cli/watch.c', 'cli/lease.c', 'cli/status.c', 'cli/counters.c', 'cli/trace.c', 'cli/cluster.c',
+  'cli/member.c', 'cli/snapshot.c', 'cli/doctor.c', 'cli/wal.c', 'cli/stored.c')
 conclave_cli = executable('conclave', cli_sources,
   c_args: '-DCONCLAVE_VERSION="' + meson.project_version() + '"',
   dependencies: [client_dpdk_dep, dev_dep, salvage_dep, dependency('jansson'), dependency('libedit')], install: true)

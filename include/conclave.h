@@ -6,6 +6,7 @@
 //     conclave/groups.h    clusters that divide their names among several Raft groups
 //     conclave/recipes.h   barriers, latches, membership, rate limits, guards for fenced resources
 //     conclave/trace.h     where a node spends the time of a request
+//     conclave/admin.h     members and backups
 //
 // A complete program that works while it holds the lock "backup":
 //
@@ -148,7 +149,7 @@ enum conclave_notice {
 // heavy load, buffers for packets take up to 300 KB more.
 struct conclave_options {
     // Required: "HOST:PORT,HOST:PORT,...", one to CONCLAVE_ENDPOINTS_MAX nodes of one cluster. A
-    // host is an IPv4 address or a name that resolves to one.
+    // host is an IPv4 address, an IPv6 address in brackets, or a name. At least one must resolve. The handle learns the other members from the nodes.
     const char *endpoints;
     uint64_t cluster; // cluster id; 0: the id of the first node that answers
     // Only for clusters with several groups, see conclave/groups.h. A handle works with one group:
@@ -275,11 +276,11 @@ struct conclave_health { // what a node reports about its disk and the other nod
     uint64_t disk;       // id of the node's data directory
     uint32_t level;      // feature level of the cluster: rises when all nodes support it
     // Why the node does not vote: "first_start", "copied_disk", "needs_leader", "most_disks_lost",
-    // "other_nodes" (the nodes are configured with different lists) or "other_cluster". NULL: it
-    // votes.
+    // "other_nodes" (the nodes are configured with different lists), "other_cluster", "not_added", "removed" or "other_address". NULL: none of these.
     const char *waits;
     uint16_t waits_for[CONCLAVE_NODES_MAX]; // nodes it waits for or disagrees with; 0: end
     uint16_t repairs[CONCLAVE_NODES_MAX];   // leader only: ids of nodes that it brings up to date
+    bool disk_full;                         // its disk has no room for a larger state
 };
 
 struct conclave_counter {

@@ -49,6 +49,9 @@ struct disk_ops {
     // them. Call it at start, when all files are open, and again after the last blocking write.
     // NULL or 0: not known.
     uint64_t (*identity)(struct disk *disk);
+    // Allocates space for the first `bytes` of two files with consecutive numbers, and keeps their
+    // sizes. Blocks, but any one thread may call it at any time. 0 or -errno. May be NULL.
+    int (*reserve)(struct disk *disk, uint32_t first_file, uint64_t bytes);
     void (*close)(struct disk *disk);
 };
 

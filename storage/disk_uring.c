@@ -13,6 +13,7 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -323,6 +324,26 @@ static void uring_close(struct disk *disk) {
     free(d);
 }
 
+// A failed fallocate() keeps what it has got, and would take the last free space. So ask first.
+static int uring_reserve(struct disk *disk, uint32_t first_file, uint64_t bytes) {
+    const int *fds = ((struct disk_uring *)disk)->fds + first_file;
+    struct statvfs system;
+    uint64_t missing = 0;
+    for (uint32_t i = 0; i < 2; i++) {
+        struct stat file;
+        if (fstat(fds[i], &file) != 0) return -errno;
+        if ((uint64_t)file.st_blocks * 512 < bytes)
+            missing += bytes - (uint64_t)file.st_blocks * 512;
+    }
+    if (missing == 0) return 0;
+    if (fstatvfs(fds[0], &system) != 0) return -errno;
+    if (system.f_blocks > 0 && (uint64_t)system.f_bavail * system.f_frsize < missing)
+        return -ENOSPC;
+    for (uint32_t i = 0; i < 2; i++)
+        if (fallocate(fds[i], FALLOC_FL_KEEP_SIZE, 0, (off_t)bytes) != 0) return -errno;
+    return 0;
+}
+
 static const struct disk_ops uring_ops = {
     .open = uring_open,
     .size = uring_size,
@@ -334,6 +355,7 @@ static const struct disk_ops uring_ops = {
     .poll = uring_poll,
     .wait_fd = uring_wait_fd,
     .identity = uring_identity,
+    .reserve = uring_reserve,
     .close = uring_close,
 };
 

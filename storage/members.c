@@ -1,5 +1,6 @@
-// The file `members`: the ids of this node, its cluster and all nodes of the cluster. It has two
-// copies in separate blocks. They are written once, at the end of the first start.
+// The file `members`: the ids of this node, its cluster and the nodes that it began with. It has two
+// copies in separate blocks. They are written once, at the end of the first start. Later members are
+// in the log.
 //
 // So a first start differs from two mistakes:
 //   - The hard state is missing, and there is no log (durability = memory, or only a vote so far).
@@ -69,7 +70,12 @@ static const char *list_nodes(const struct members_block *block, char text[MEMBE
     return text;
 }
 
-int members_open(struct store *store, char *error) {
+static void keep_recorded_nodes(struct store *store, const struct members_block *was) {
+    store->options.node_count = was->count;
+    memcpy(store->options.nodes, was->nodes, was->count * sizeof *was->nodes);
+}
+
+int members_open(struct store *store, struct store_recovered *recovered, char *error) {
     struct members_block found[2], wanted = block_from_options(&store->options);
     bool created, valid[2];
     int result = store->disk->ops->open(store->disk, STORE_FILE_MEMBERS, "members",
@@ -85,12 +91,22 @@ int members_open(struct store *store, char *error) {
     const struct members_block *was = &found[valid[0] ? 0 : 1];
     if (!valid[0] && !valid[1]) was = block_from_hard_state(store, &found[0]);
     if (was->count == 0 || memcmp(was, &wanted, sizeof wanted) == 0) return 0;
+    bool own =
+        was->node == wanted.node && was->cluster == wanted.cluster && was->group == wanted.group;
+    // A node that has never voted or acknowledged anything is not bound to its first list.
+    if (own && store->options.nodes_may_differ && store->found.more.magic != 0 &&
+        store->found.more.condition == STORE_BLANK) {
+        store->found.members_whole = false;
+        return 0;
+    }
     char now[MEMBERS_NODES * 6 + 1], before[MEMBERS_NODES * 6 + 1];
-    snprintf(error, STORE_ERROR_BYTES,
-             "[cluster] nodes has the ids %s, but this data directory belongs to a cluster with "
-             "the ids %s. They cannot be changed once a node has data. Set them back",
+    bool lenient = own && store->options.nodes_may_differ && was->count <= RAFT_NODES_MAX;
+    snprintf(lenient ? recovered->other_nodes : error, STORE_ERROR_BYTES,
+             "[cluster] nodes has the ids %s, but this data directory began in a cluster with "
+             "the ids %s. Editing the list does not change the cluster: use 'conclave member'",
              list_nodes(&wanted, now), list_nodes(was, before));
-    return -EINVAL;
+    if (lenient) keep_recorded_nodes(store, was);
+    return lenient ? 0 : -EINVAL;
 }
 
 int members_settle(struct store *store, char *error) {

@@ -17,9 +17,11 @@ int rebuild_check(const struct store *store, struct store_recovered *recovered, 
     recovered->founder = (flags & HARD_FOUNDER) != 0;
     recovered->unfinished = (flags & HARD_UNFINISHED) != 0;
     if (!recovered->unfinished || store->options.rebuild) return 0;
-    snprintf(error, STORE_ERROR_BYTES,
-             "'conclave cluster recover' was interrupted in this data directory: run it again. It "
-             "continues where it stopped, and nothing is lost");
+    snprintf(
+        error, STORE_ERROR_BYTES,
+        "'conclave cluster recover' was interrupted in this data directory: run it again. It "
+        "continues where it stopped, and nothing is lost. If it was 'conclave snapshot restore', "
+        "repeat that with an empty directory");
     return -EINVAL;
 }
 

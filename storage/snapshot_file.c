@@ -229,9 +229,7 @@ void snapshot_reset_landed(struct store *store, int32_t status) {
 
 // ---------------------------------------------------------------- reading
 
-// False: no chunk of the stream begins at this offset.
-static bool locate_chunk(const struct snapshot_file *s, uint64_t offset,
-                         struct snapshot_chunk *chunk) {
+bool snapshot_locate(const struct snapshot_file *s, uint64_t offset, struct snapshot_chunk *chunk) {
     uint64_t total = snapshot_stream_bytes(s), number = offset / STORE_SNAPSHOT_BYTES;
     if (offset % STORE_SNAPSHOT_BYTES != 0 || offset >= total) return false;
     const struct snapshot_part *part = newest_part(s);
@@ -258,7 +256,7 @@ bool snapshot_read(struct store *store, struct store_request *request) {
     struct snapshot_file *s = &store->snapshot;
     struct snapshot_chunk *chunk = &s->read_chunk;
     if (s->read != NULL) return false;
-    if (!locate_chunk(s, request->snapshot.offset, chunk)) {
+    if (!snapshot_locate(s, request->snapshot.offset, chunk)) {
         store_finish(store, request, -EINVAL);
         return true;
     }
@@ -281,10 +279,16 @@ void snapshot_read_landed(struct store *store, int32_t result) {
 int32_t store_snapshot_load(struct store *store, uint64_t offset, void *buffer, uint32_t capacity) {
     struct snapshot_chunk chunk;
     if (offset >= snapshot_stream_bytes(&store->snapshot)) return 0;
-    if (!locate_chunk(&store->snapshot, offset, &chunk) || capacity < STORE_SNAPSHOT_BYTES)
+    if (!snapshot_locate(&store->snapshot, offset, &chunk) || capacity < STORE_SNAPSHOT_BYTES)
         return -EINVAL;
     int32_t got = store->disk->ops->read(store->disk, chunk.file, chunk.offset, buffer,
                                          (uint32_t)store_padded(chunk.stored));
     int32_t status = finish_chunk(&chunk, buffer, got);
     return status != 0 ? status : (int32_t)chunk.bytes;
+}
+
+bool store_reserve(struct store *store, uint64_t bytes) {
+    const struct disk_ops *ops = store->disk->ops;
+    int result = ops->reserve != NULL ? ops->reserve(store->disk, STORE_FILE_SNAP, bytes) : 0;
+    return result != -ENOSPC && result != -EDQUOT;
 }

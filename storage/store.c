@@ -88,7 +88,9 @@ int store_open(void *memory, const struct store_options *options, struct store *
     if (result == 0 && !options->memory) result = open_segments(store, error);
     if (result == 0 && !options->memory) result = log_end_open(store, error);
     if (result == 0) snapshot_check_mark(store, recovered);
-    if (result == 0) result = members_open(store, error);
+    if (result == 0) result = members_open(store, recovered, error);
+    recovered->node_count = store->options.node_count;
+    memcpy(recovered->nodes, store->options.nodes, sizeof recovered->nodes);
     if (result == 0 && !options->memory) recover_log(store, recovered);
     if (result == 0) condition_judge(store, recovered);
     if (result == 0) result = hard_state_settle(store, recovered, error);
@@ -149,6 +151,8 @@ bool store_submit(struct store *store, struct store_request *request) {
         return snapshot_write(store, request);
     case STORE_SNAPSHOT_READ:
         return snapshot_read(store, request);
+    case STORE_SCRUB:
+        return scrub_read(store, request);
     }
     return false;
 }
@@ -167,6 +171,9 @@ static void on_disk_completion(struct store *store, const struct disk_completion
         return;
     case COOKIE_READ:
         snapshot_read_landed(store, completion->result);
+        return;
+    case COOKIE_SCRUB:
+        scrub_landed(store, completion->result);
         return;
     case COOKIE_LOG_END:
         log_end_landed(store, completion->result);

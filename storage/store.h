@@ -58,8 +58,11 @@ struct store_options {
     uint64_t cluster;
     uint32_t group; // wire_group_pack()
     uint16_t node;
-    uint16_t node_count; // all nodes of the cluster, including this one. They never change
+    // The nodes that a new directory records, including this one. A later start with other nodes
+    // fails, unless `nodes_may_differ`.
+    uint16_t node_count;
     uint16_t nodes[RAFT_NODES_MAX];
+    bool nodes_may_differ;
     bool memory;            // durability = memory: no log on disk, and no appends
     uint32_t segment_bytes; // multiple of STORE_BLOCK, at least 4 * STORE_BATCH_BYTES
     uint32_t segment_count; // at least 3
@@ -102,7 +105,10 @@ struct store_recovered {
     // For the operator: which file is missing or damaged, and what the node does about it. Empty:
     // all files are in order.
     char trouble[STORE_TROUBLE_BYTES];
-    uint64_t snapshot_index; // 0: none
+    uint16_t node_count; // the nodes that the directory has recorded
+    uint16_t nodes[RAFT_NODES_MAX];
+    char other_nodes[STORE_ERROR_BYTES]; // if they differ: the error that was not reported
+    uint64_t snapshot_index;             // 0: none
     uint64_t snapshot_term;
     uint64_t snapshot_time_ns;
     uint64_t snapshot_bytes;
@@ -121,6 +127,8 @@ enum store_request_type {
     // A chunk of the stream: all parts of the newest snapshot, each but the last filled up to whole
     // chunks with zeros. Only WHOLE and MERGE_END parts change what is already in the stream.
     STORE_SNAPSHOT_READ,
+    // Checks the next piece of the snapshot or of the log. -EBADMSG: a start could not read all of it.
+    STORE_SCRUB,
 };
 
 enum store_part {
@@ -146,6 +154,10 @@ struct store_request {
             // old entries are committed only with an entry of the new term. It may use the reserve.
             bool urgent;
         } append;
+        struct {         // results
+            bool in_log; // otherwise in the snapshot
+            bool done;   // the next request begins another pass
+        } scrub;
         struct raft_hard_state hard_state;
         struct {
             uint64_t index; // the last entry that the snapshot includes
@@ -212,6 +224,10 @@ bool store_wal_full(const struct store *store);
 // The part of the log's segments in use, 0 to 100. Snapshots free segments.
 uint32_t store_wal_used_percent(const struct store *store);
 
+// Allocates this much space for each of the two snapshot files. Blocks, but any one thread may call it
+// at any time. False: the disk is too full. If the file system can't do it, nothing happens.
+bool store_reserve(struct store *store, uint64_t bytes);
+
 // ---------------------------------------------------------------- conclave cluster recover
 
 // These functions turn the directory of one node into the start of a new cluster, when most of the
@@ -234,6 +250,21 @@ bool store_read_owner(struct disk *disk, struct store_owner *owner);
 int store_rebuild_begin(struct store *store, uint64_t birth, const uint16_t *nodes, uint16_t count,
                         char error[STORE_ERROR_BYTES]);
 int store_rebuild_end(struct store *store, uint64_t term, char error[STORE_ERROR_BYTES]);
+
+// ---------------------------------------------------------------- conclave wal inspect
+
+struct store_batch {
+    uint64_t offset, bytes; // in the file
+    bool intact;            // otherwise the fields below are 0
+    bool reset;             // a snapshot up to first_index has replaced the log
+    uint16_t node;
+    uint32_t entries;
+    uint64_t cluster, sequence, first_index;
+};
+// Finds the batch after *batch, which is zero at first, in the content of a segment. False: there is none.
+bool store_next_batch(const uint8_t *file, uint64_t bytes, struct store_batch *batch);
+void store_batch_entries(const uint8_t *file, const struct store_batch *batch, store_entry_fn fn,
+                         void *context);
 
 enum store_counter {
     STORE_COUNT_APPENDS,

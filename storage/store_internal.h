@@ -7,7 +7,8 @@
 //   members.c        the nodes of the cluster    tail.c           entries after the damage
 //   survey.c         which files there are       condition.c      what the node may rely on
 //   rebuild.c        conclave cluster recover    disk*.c          the device
-//   snapshot_open.c  finds the newest snapshot
+//   snapshot_open.c  finds the newest snapshot   scrub.c          looks for damage meanwhile
+//   wal_inspect.c    conclave wal inspect
 #ifndef CONCLAVE_STORE_INTERNAL_H
 #define CONCLAVE_STORE_INTERNAL_H
 
@@ -37,7 +38,7 @@ static_assert(STORE_FILE_MEMBERS < DISK_FILES_MAX, "file numbers");
 static_assert(STORE_SEGMENTS_MAX <= STORE_FILE_LOG_END, "file numbers");
 
 // A disk operation returns its cookie when it is finished: the kind in the high byte, and a number.
-enum { COOKIE_APPEND = 1, COOKIE_HARD, COOKIE_SNAPSHOT, COOKIE_READ, COOKIE_LOG_END };
+enum { COOKIE_APPEND = 1, COOKIE_HARD, COOKIE_SNAPSHOT, COOKIE_READ, COOKIE_LOG_END, COOKIE_SCRUB };
 #define COOKIE(kind, number) ((uint64_t)(kind) << 56 | (number))
 
 // ---------------------------------------------------------------- the log
@@ -144,6 +145,17 @@ struct snapshot_file {
     struct snapshot_part parts[STORE_PARTS_MAX]; // of the newest snapshot, oldest first
 };
 
+struct scrub {                     // see scrub.c
+    struct store_request *request; // NULL: no read is in flight
+    uint64_t snapshot;             // header_hash of the snapshot at the last step
+    uint64_t offset;               // in the stream
+    struct snapshot_chunk chunk;
+    bool in_log;
+    bool gap; // batches that a start needs are missing
+    struct wal_place place;
+    uint64_t sequence, until; // the last good batch, and the last one of this pass
+};
+
 // ---------------------------------------------------------------- the store
 
 struct store {
@@ -152,6 +164,7 @@ struct store {
     enum store_state state;
     struct wal wal;
     struct snapshot_file snapshot;
+    struct scrub scrub;
 
     // The hard state.
     uint64_t hard_sequence;           // of the newest
@@ -238,6 +251,10 @@ bool wal_segment_free(const struct store *store, uint32_t segment);
 // store->batch until the next call.
 bool wal_read_header(struct store *store, struct wal_place at, struct wal_batch_header *header);
 bool wal_read_batch(struct store *store, struct wal_place at, struct wal_batch_header *header);
+// The same checks for bytes in memory. The header must be valid before the body is checked.
+bool wal_header_is_intact(const struct wal_batch_header *header);
+bool wal_header_is_ours(const struct store *store, const struct wal_batch_header *header);
+bool wal_body_is_intact(const struct wal_batch_header *header, const uint8_t *body);
 uint32_t wal_padded_bytes(const struct wal_batch_header *header);
 uint64_t wal_batch_hash(const struct store *store, const struct wal_batch_header *header);
 // Term of an entry in the batch that was read last; 0: the entry is not in this batch.
@@ -295,7 +312,7 @@ int survey_judge(struct store *store, struct store_recovered *recovered, char *e
 int rebuild_check(const struct store *store, struct store_recovered *recovered, char *error);
 
 // members.c
-int members_open(struct store *store, char *error);
+int members_open(struct store *store, struct store_recovered *recovered, char *error);
 int members_settle(struct store *store, char *error); // blocks. At start, as the last write
 // Reads the file of any node. False: there is no valid copy.
 bool members_read(struct disk *disk, uint8_t *block, struct members_block *members);
@@ -346,5 +363,11 @@ void snapshot_landed(struct store *store, int32_t result, int32_t expected);
 void snapshot_reset_landed(struct store *store, int32_t status);
 void snapshot_read_landed(struct store *store, int32_t result);
 bool snapshot_move(struct store *store); // begins the next write. False: there is none, or no room
+// False: no chunk of the stream begins at this offset.
+bool snapshot_locate(const struct snapshot_file *s, uint64_t offset, struct snapshot_chunk *chunk);
+
+// ---- scrub.c
+bool scrub_read(struct store *store, struct store_request *request);
+void scrub_landed(struct store *store, int32_t result);
 
 #endif

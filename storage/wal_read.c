@@ -38,16 +38,25 @@ static bool read_bytes(struct store *store, struct wal_place at, uint32_t bytes)
     return true;
 }
 
+bool wal_header_is_intact(const struct wal_batch_header *header) {
+    if (header->magic != WAL_MAGIC) return false;
+    struct wal_batch_header plain = *header;
+    plain.header_crc = 0;
+    return header->version == WAL_VERSION &&
+           header->header_crc == store_crc(&plain, sizeof plain) &&
+           header->bytes <= STORE_BATCH_BYTES - sizeof *header;
+}
+
+bool wal_header_is_ours(const struct store *store, const struct wal_batch_header *header) {
+    return wal_header_is_intact(header) && header->cluster == store->options.cluster &&
+           header->node == store->options.node && header->group == store->options.group;
+}
+
 bool wal_read_header(struct store *store, struct wal_place at, struct wal_batch_header *header) {
     if (!read_bytes(store, at, STORE_BLOCK)) return false;
     if (((const struct wal_batch_header *)store->batch)->magic != WAL_MAGIC) return false;
     memcpy(header, store->batch, sizeof *header);
-    struct wal_batch_header plain = *header;
-    plain.header_crc = 0;
-    return header->version == WAL_VERSION && header->cluster == store->options.cluster &&
-           header->node == store->options.node && header->group == store->options.group &&
-           header->header_crc == store_crc(&plain, sizeof plain) &&
-           header->bytes <= STORE_BATCH_BYTES - sizeof *header;
+    return wal_header_is_ours(store, header);
 }
 
 uint32_t wal_padded_bytes(const struct wal_batch_header *header) {
@@ -68,12 +77,15 @@ static bool records_fit(const struct wal_batch_header *header, const uint8_t *bo
     return at == header->bytes;
 }
 
+bool wal_body_is_intact(const struct wal_batch_header *header, const uint8_t *body) {
+    return store_crc(body, header->bytes) == header->body_crc && records_fit(header, body);
+}
+
 bool wal_read_batch(struct store *store, struct wal_place at, struct wal_batch_header *header) {
     if (!wal_read_header(store, at, header)) return false;
     uint32_t padded = wal_padded_bytes(header);
     if (padded > STORE_BLOCK && !read_bytes(store, at, padded)) return false;
-    const uint8_t *body = store->batch + sizeof *header;
-    return store_crc(body, header->bytes) == header->body_crc && records_fit(header, body);
+    return wal_body_is_intact(header, store->batch + sizeof *header);
 }
 
 uint64_t wal_batch_hash(const struct store *store, const struct wal_batch_header *header) {

@@ -214,6 +214,17 @@ enum exit_status cli_failed(const struct cli *cli, const char *what, enum concla
     return exit_status_of(status);
 }
 
+enum exit_status cli_admin_failed(const struct cli *cli, const char *what,
+                                  enum conclave_status status) {
+    if (status != CONCLAVE_BAD_REQUEST) return cli_failed(cli, what, status);
+    output_error(
+        "unsupported",
+        "%s needs feature level 4. The cluster reaches it when all its nodes run this release "
+        "at the same time: see conclave status.",
+        what);
+    return EXIT_REFUSED;
+}
+
 static void print_json(const struct records *records, json_t *object, const char *key) {
     json_t *array = records_json(records);
     if (object) {

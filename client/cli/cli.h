@@ -72,6 +72,9 @@ bool cli_take_group(const struct cli *cli, uint32_t *group);
 uint32_t cli_timeout_ms(const struct cli *cli, uint32_t otherwise);
 // Prints that `what` ("Lock 'demo'") failed, why, and what to do. Returns the exit status.
 enum exit_status cli_failed(const struct cli *cli, const char *what, enum conclave_status status);
+// The same for the calls of conclave/admin.h, which older clusters do not know.
+enum exit_status cli_admin_failed(const struct cli *cli, const char *what,
+                                  enum conclave_status status);
 // Tells the user that the default endpoints were used, if so; "" otherwise.
 const char *cli_endpoints_hint(const struct cli *cli);
 // Prints the records in the requested format, and frees them. With JSON, they become the member

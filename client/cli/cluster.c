@@ -5,98 +5,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
-#include "cli.h"
-#include "salvage.h"
+#include "stored.h"
 
-static const struct column columns[] = {
-    {"directory", "DIRECTORY", COLUMN_TEXT, true},
-    {"node", "NODE", COLUMN_NUMBER, false},
-    {"term", "TERM", COLUMN_NUMBER, false},
-    {"index", "INDEX", COLUMN_NUMBER, false},
-    {"newest", "NEWEST", COLUMN_FLAG, false},
-    {"written", "WRITTEN", COLUMN_TEXT, false},
-    {"lost_term", NULL, COLUMN_NUMBER, false}, // newest entry that the disk has lost
-    {"lost_index", "LOST", COLUMN_NUMBER, false},
-    {"number", NULL, COLUMN_NUMBER, false},
-    {"keys", NULL, COLUMN_NUMBER, false},
-    {"locks", NULL, COLUMN_NUMBER, false},
-    {"leases", NULL, COLUMN_NUMBER, false},
-    {"cluster", NULL, COLUMN_HEX, false},
-    {"damage", "DAMAGE", COLUMN_TEXT, false},
-    {"group", "GROUP", COLUMN_NUMBER, false},
-    {NULL, NULL, COLUMN_TEXT, false},
-};
-enum {
-    DIRECTORY,
-    NODE,
-    TERM,
-    INDEX,
-    NEWEST,
-    WRITTEN,
-    LOST_TERM,
-    LOST_INDEX,
-    NUMBER,
-    KEYS,
-    LOCKS,
-    LEASES,
-    CLUSTER,
-    DAMAGE,
-    GROUP, // only if there are several
-};
-
-#define TIME_BYTES 32
-static const char *time_text(int64_t seconds, char text[TIME_BYTES]) {
-    time_t time = (time_t)seconds;
-    struct tm local;
-    (void)strftime(text, TIME_BYTES, "%Y-%m-%dT%H:%M:%S", localtime_r(&time, &local));
-    return text;
-}
-
-static const char *damage_text(const struct salvage_group *group) {
-    if (group->trouble[0]) return group->trouble;
-    return group->lost ? "the end of its log is not known" : "none";
-}
-
-static void add_directory(struct records *records, const char *directory,
-                          const struct salvage *found, uint32_t number) {
-    const struct salvage_group *group = &found->group[number];
-    struct cell *cells = records_add(records);
-    char time[TIME_BYTES];
-    cell_text(&cells[DIRECTORY], directory);
-    cell_number(&cells[NODE], found->node);
-    cell_number(&cells[TERM], group->last_term);
-    cell_number(&cells[INDEX], group->last_index);
-    cell_text(&cells[WRITTEN], time_text(found->written_s, time));
-    if (group->lost_index) {
-        cell_number(&cells[LOST_TERM], group->lost_term);
-        cell_number(&cells[LOST_INDEX], group->lost_index);
-    }
-    cell_number(&cells[NUMBER], group->number);
-    cell_number(&cells[KEYS], group->keys);
-    cell_number(&cells[LOCKS], group->locks);
-    cell_number(&cells[LEASES], group->leases);
-    cell_number(&cells[CLUSTER], found->cluster);
-    cell_text(&cells[DAMAGE], damage_text(group));
-    if (records->column_count > GROUP) cell_number(&cells[GROUP], number);
-}
-
-// Prints why the directory can't be used. Returns the exit status.
 static enum exit_status report_unusable(const char *directory, enum salvage_result result,
                                         const char *reason) {
-    static const struct {
-        const char *kind;
-        enum exit_status status;
-    } kinds[] = {
-        [SALVAGE_BUSY] = {"busy", EXIT_REFUSED},
-        [SALVAGE_ABSENT] = {"not_found", EXIT_ABSENT},
-        [SALVAGE_NOTHING] = {"not_found", EXIT_ABSENT},
-        [SALVAGE_FAILED] = {"system", EXIT_SYSTEM},
-    };
-    output_error(kinds[result].kind, "%s cannot be used: %s.", directory, reason);
-    return kinds[result].status;
+    return stored_failed(directory, "cannot be used: ", result, reason);
 }
 
 // ---------------------------------------------------------------- inspect
@@ -131,15 +46,11 @@ static int run_inspect(struct cli *cli, struct args *args) {
         all[i] = (struct salvage){0};
     }
     struct records records;
-    records_begin(&records, columns);
-    if (groups < 2) records.column_count = GROUP;
-    for (int i = 0; i < words.count; i++) {
-        for (uint32_t g = 0; g < all[i].groups; g++) {
-            add_directory(&records, words.word[i], &all[i], g);
-            cell_number(&records.cells[(records.count - 1) * records.column_count + NEWEST],
+    stored_begin_records(&records, groups);
+    for (int i = 0; i < words.count; i++)
+        for (uint32_t g = 0; g < all[i].groups; g++)
+            cell_number(stored_add_group(&records, words.word[i], &all[i], g),
                         is_newest(all, words.count, i, g));
-        }
-    }
     free(all);
     json_t *object = output_manner.format == OUTPUT_JSON ? json_object() : NULL;
     if (records.count || object)
@@ -226,28 +137,10 @@ static const char *nodes_text(const uint16_t *nodes, uint16_t count, uint16_t bu
     return text;
 }
 
-static void print_group(const struct recover *r, uint32_t number) {
-    const struct salvage_group *group = &r->found.group[number];
-    if (r->found.groups > 1) (void)printf("  group         %u\n", number);
-    (void)printf("  newest entry  term %" PRIu64 ", index %" PRIu64 "\n", group->last_term,
-                 group->last_index);
-    (void)printf("  state         keys %u, locks %u, leases %u, sessions %u\n", group->keys,
-                 group->locks, group->leases, group->sessions);
-    (void)printf("  damage        %s\n", damage_text(group));
-    if (group->lost_index)
-        (void)printf("  LOST          entries up to term %" PRIu64 ", index %" PRIu64
-                     " were once on this disk\n",
-                     group->lost_term, group->lost_index);
-}
-
 static void print_found(const struct recover *r) {
-    char nodes[LIST_BYTES], time[TIME_BYTES];
-    const struct salvage *found = &r->found;
-    (void)printf("%s: node %u of cluster 0x%" PRIx64 "\n", r->directory, found->node,
-                 found->cluster);
-    (void)printf("  last written  %s\n", time_text(found->written_s, time));
-    for (uint32_t i = 0; i < found->groups; i++) print_group(r, i);
-    if (found->unfinished)
+    char nodes[LIST_BYTES];
+    stored_print_directory(r->directory, &r->found);
+    if (r->found.unfinished)
         (void)puts("  An earlier recovery was interrupted. This one continues it.");
     (void)printf(
         "\nA new cluster of node%s %s will start with this data.\n"
@@ -289,10 +182,7 @@ static json_t *json_nodes(const struct recover *r) {
 static void print_json(const struct recover *r) {
     struct records records;
     json_t *object = json_object();
-    records_begin(&records, columns);
-    if (r->found.groups < 2) records.column_count = GROUP;
-    for (uint32_t i = 0; i < r->found.groups; i++)
-        add_directory(&records, r->directory, &r->found, i);
+    stored_records(&records, r->directory, &r->found);
     (void)json_object_set_new(object, "recovered", json_boolean(!r->dry_run));
     (void)json_object_set_new(object, "nodes", json_nodes(r));
     if (!r->dry_run)

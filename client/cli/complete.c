@@ -78,11 +78,11 @@ static void offer_keys(struct completion *completion) {
     conclave_close(cli.handle);
 }
 
-static void offer_directories(const struct completion *completion) {
+static void offer_paths(const struct completion *completion, bool files) {
     char pattern[512];
     glob_t found;
     (void)snprintf(pattern, sizeof pattern, "%s*", completion->typed);
-    if (glob(pattern, GLOB_MARK | GLOB_ONLYDIR, NULL, &found) == 0)
+    if (glob(pattern, GLOB_MARK | (files ? 0 : GLOB_ONLYDIR), NULL, &found) == 0)
         for (size_t i = 0; i < found.gl_pathc; i++) offer_candidate(completion, found.gl_pathv[i]);
     globfree(&found);
 }
@@ -172,8 +172,8 @@ void complete(struct cli *cli, char **words, int count, complete_fn found, void 
         offer_options(&completion);
     } else if (verb->names == NAMES_KEYS && completion.names == 0) {
         offer_keys(&completion);
-    } else if (verb->names == NAMES_DIRECTORIES) {
-        offer_directories(&completion);
+    } else if (verb->names == NAMES_DIRECTORIES || verb->names == NAMES_FILES) {
+        offer_paths(&completion, verb->names == NAMES_FILES);
     }
 }
 

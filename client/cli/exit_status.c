@@ -5,8 +5,7 @@
 #include <stddef.h>
 #include <stdio.h>
 
-static_assert(EXIT_BASE_MAX + EXIT_LEADERLESS < EXIT_NOT_RUN,
-              "moved statuses stay below a shell's");
+static_assert(EXIT_BASE_MAX + EXIT_DAMAGED < EXIT_NOT_RUN, "moved statuses stay below a shell's");
 
 enum exit_status exit_status_of(enum conclave_status status) {
     switch (status) {
@@ -51,7 +50,7 @@ static const char *const meanings[] = {
     [EXIT_SYSTEM] = "system error (memory, socket, output)",
     [EXIT_USAGE] = "the command line is invalid; nothing was changed",
     [EXIT_HELD] = "another client holds the lock or leads (--try)",
-    [EXIT_WAITED] = "the lock or leadership was not free in time (--wait)",
+    [EXIT_WAITED] = "the time of --wait is over",
     [EXIT_LOST] = "the lock, leadership or lease was lost, or the token is stale",
     [EXIT_UNSURE] = "no final answer: the change may or may not have happened",
     [EXIT_UNREACHABLE] = "the cluster did not answer in time; nothing was changed",
@@ -61,6 +60,7 @@ static const char *const meanings[] = {
     [EXIT_CONFLICT] = "a condition did not hold; nothing was written (txn: only the else part)",
     [EXIT_COMPACTED] = "this part of the history is no longer available (watch --from)",
     [EXIT_LEADERLESS] = "no leader (status --require-leader)",
+    [EXIT_DAMAGED] = "the data directory or file is damaged",
 };
 
 void exit_status_list(uint32_t which) {

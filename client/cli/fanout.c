@@ -17,7 +17,10 @@ static enum exit_status open_one(struct cli *cli, const char *endpoint, uint32_t
     };
     node->endpoint = strdup(endpoint);
     if (!node->endpoint) output_no_memory();
-    return network_open(&cli->network, &options, &node->handle);
+    // The whole list has been checked, so a bad endpoint is a name that does not resolve at the moment.
+    enum exit_status opened = network_open(&cli->network, &options, &node->handle);
+    node->status = CONCLAVE_TIMEOUT;
+    return opened == EXIT_USAGE ? EXIT_DONE : opened;
 }
 
 static enum exit_status open_all(struct cli *cli, struct fanout *fanout) {
@@ -54,7 +57,7 @@ static void wait_for_all(struct fanout *fanout) {
 static uint32_t most_groups(const struct fanout *fanout) { // that a node reported
     uint32_t most = 1;
     for (uint32_t i = 0; i < fanout->count; i++) {
-        uint32_t groups = conclave_groups(fanout->nodes[i].handle);
+        uint32_t groups = fanout->nodes[i].handle ? conclave_groups(fanout->nodes[i].handle) : 0;
         if (groups > most) most = groups;
     }
     return most;
@@ -71,7 +74,8 @@ enum exit_status fanout_ask(struct cli *cli, struct fanouts *fanouts,
         fanout->group = first + fanouts->count++;
         exit_status = open_all(cli, fanout);
         if (exit_status != EXIT_DONE) break;
-        for (uint32_t i = 0; i < fanout->count; i++) start(&fanout->nodes[i]);
+        for (uint32_t i = 0; i < fanout->count; i++)
+            if (fanout->nodes[i].handle) start(&fanout->nodes[i]);
         wait_for_all(fanout);
         if (!cli->group) groups = most_groups(&fanouts->list[0]);
     }

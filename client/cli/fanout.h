@@ -10,9 +10,9 @@
 #define FANOUT_TIMEOUT_MS 1000u // default; a running node answers much faster
 
 struct fanout_node {
-    char *endpoint; // as given
-    conclave_t *handle;
-    bool open; // still waiting for an answer; the caller clears it
+    char *endpoint;     // as given
+    conclave_t *handle; // NULL: its name does not resolve
+    bool open;          // still waiting for an answer; the caller clears it
     enum conclave_status status;
     struct conclave_node node;
     struct conclave_health health; // level 0 for nodes of the first release

@@ -33,6 +33,7 @@ static const struct column columns[] = {
     {"waits", NULL, COLUMN_TEXT, false},
     {"waiting_for", NULL, COLUMN_LIST, false},
     {"repairs", NULL, COLUMN_LIST, false},
+    {"disk_full", NULL, COLUMN_FLAG, false},
     {"group", "GROUP", COLUMN_NUMBER, false},
     {NULL, NULL, COLUMN_TEXT, false},
 };
@@ -65,6 +66,7 @@ enum {
     WAITS,
     WAITING_FOR,
     REPAIRS,
+    DISK_FULL,
     GROUP, // only if there are several
 };
 
@@ -175,6 +177,11 @@ static void tell_waiting(struct findings *findings, const struct fanout_node *no
                         "same list on all nodes."},
         {"other_cluster", "Its data belongs to another cluster than that of %s. Both have the same "
                           "id, but were started separately: check data_dir."},
+        {"not_added", "It is not a member of the cluster yet: see conclave member add --help."},
+        {"removed", "It has been removed from the cluster: stop it, and take it out of the list of "
+                    "endpoints."},
+        {"other_address",
+         "It is expected at another address by %s: see conclave member move --help."},
     };
     char ids[96], why[400], sentence[600];
     for (size_t i = 0; i < sizeof reasons / sizeof *reasons; i++) {
@@ -187,6 +194,15 @@ static void tell_waiting(struct findings *findings, const struct fanout_node *no
     }
 }
 
+static void tell_disk_full(struct findings *findings, const struct fanout_node *node) {
+    char sentence[200];
+    (void)snprintf(sentence, sizeof sentence,
+                   "The disk of node %u is full. If most disks are full, the cluster refuses to "
+                   "grow. Free some space; no restart is needed.",
+                   node->node.node);
+    add_finding(findings, false, "disk_full", sentence);
+}
+
 static void examine_group(struct findings *findings, const struct fanout *fanout) {
     findings->group = fanout;
     bool any = false, led = false; // led: a node knows a leader
@@ -194,6 +210,7 @@ static void examine_group(struct findings *findings, const struct fanout *fanout
         const struct fanout_node *node = &fanout->nodes[i];
         any |= node_answered(node);
         if (node_answered(node) && node->health.waits) tell_waiting(findings, node);
+        if (node_answered(node) && node->health.disk_full) tell_disk_full(findings, node);
         led |= node_answered(&fanout->nodes[i]) && fanout->nodes[i].node.leader != 0;
         for (uint32_t j = i + 1; j < fanout->count; j++) compare_states(findings, fanout, i, j);
     }
@@ -267,6 +284,7 @@ static void add_node(struct records *records, const struct fanout *fanout,
     if (from->health.waits) cell_text(&cells[WAITS], from->health.waits);
     cell_list(&cells[WAITING_FOR], from->health.waits_for);
     cell_list(&cells[REPAIRS], from->health.repairs);
+    cell_number(&cells[DISK_FULL], from->health.disk_full);
 }
 
 static int show_status(struct cli *cli, const struct fanouts *fanouts, bool require_leader) {
@@ -328,11 +346,11 @@ const struct verb verb_status = {
             "  waits, waiting_for  why it does not vote, and for which nodes it waits\n"
             "Only in JSON: sessions, leases, locks, claims, keys, watches, first and snapshot (log "
             "indices), cluster, level (feature level of the cluster), disk (id of the data "
-            "directory), repairs (nodes that a leader brings up to date).\n"
+            "directory), repairs (nodes that a leader brings up to date), disk_full.\n"
             "\n"
             "Problems are printed on standard error (JSON: in \"problems\"): different hashes at "
             "the same index, two leaders in one term, endpoints of different clusters, a node that "
-            "cannot vote or lead, and a cluster without a leader.",
+            "cannot vote or lead, a full disk, and a cluster without a leader.",
     .example = "  $ conclave status -w table\n"
                "  ENDPOINT       NODE  ROLE      TERM  COMMIT  APPLIED  ...\n"
                "  10.0.0.1:7100     1  leader       2    1207     1207  ...\n",

@@ -18,7 +18,8 @@ enum name_of {
     NAMES_NOTHING,
     NAMES_VERBS,
     NAMES_KEYS,
-    NAMES_DIRECTORIES
+    NAMES_DIRECTORIES,
+    NAMES_FILES
 }; // what its arguments are, for completion
 
 struct verb {
@@ -61,6 +62,8 @@ extern const struct verb verb_lock, verb_holders, verb_queue, verb_check_token, 
     verb_cas, verb_add, verb_raise, verb_txn, verb_decide, verb_decided, verb_forget, verb_watch,
     verb_lease_list, verb_lease_grant, verb_lease_keepalive, verb_lease_revoke, verb_lease_ttl,
     verb_status, verb_cluster_inspect, verb_cluster_recover, verb_counters, verb_trace, verb_dev,
-    verb_shell, verb_help, verb_complete;
+    verb_member_list, verb_member_add, verb_member_remove, verb_member_replace, verb_member_move,
+    verb_member_promote, verb_member_lead, verb_snapshot_save, verb_snapshot_inspect,
+    verb_snapshot_restore, verb_doctor, verb_wal_inspect, verb_shell, verb_help, verb_complete;
 
 #endif

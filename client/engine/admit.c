@@ -31,6 +31,7 @@ static void on_cluster_learned(void *context, const struct engine_result *result
     engine->learn_request = NULL;
     if (result->status != WIRE_OK || result->value_length < sizeof(struct wire_status)) return;
     const struct wire_status *status = result->value;
+    members_note_status(engine, status, result->value_length);
     if (wire_group_number(engine->group) != 0) return; // it named the leader of the first group
     if (engine->leader_confirmed == ROUTE_MAX)
         (void)route_follow(engine, ROUTE_MAX, status->leader_endpoint);

@@ -12,6 +12,7 @@ static bool is_single_request(uint16_t op) {
     case WIRE_OP_CANCEL:
     case WIRE_OP_CLAIM:
     case WIRE_OP_WATCH:
+    case WIRE_OP_MEMBERS:
         return false;
     default:
         return !wire_op_is_internal(op);

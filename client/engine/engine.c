@@ -31,10 +31,10 @@ static struct timers take_timers(struct layout *layout, uint32_t objects) {
 static uint8_t *place_tables(struct engine *engine, struct layout *layout) {
     const struct engine_options *options = &engine->options;
     uint32_t sessions = 1 + options->more_sessions;
-    // One for each operation of the caller, lease, watch, session and check of a grant. Two more
-    // ask for the leader and for the cluster's id.
+    // One for each operation of the caller, lease, watch, session and check of a grant. Three more
+    // ask for the leader, the members and the cluster's id.
     engine->request_count =
-        options->operations + options->leases + options->watches + sessions + GRANT_CHECKS_MAX + 2;
+        options->operations + options->leases + options->watches + sessions + GRANT_CHECKS_MAX + 3;
     (void)take_array(layout, 1, sizeof *engine);
     engine->sessions = take_array(layout, sessions, sizeof *engine->sessions);
     engine->requests = take_array(layout, engine->request_count, sizeof *engine->requests);
@@ -97,6 +97,7 @@ struct engine *engine_create(void *memory, const struct engine_options *options,
     list_free_slots(engine, place_tables(engine, &(struct layout){.memory = memory}));
 
     engine->now_ns = now_ns;
+    members_begin(engine);
     engine->random = options->seed;
     engine->sessions->nonce = options->nonce;
     // Replies to an earlier client with the same address must not match these requests.
@@ -110,6 +111,8 @@ struct engine *engine_create(void *memory, const struct engine_options *options,
     // Clients with the same list of endpoints should not all ask the same node first.
     engine->leader = (uint32_t)(engine_random(engine) % options->endpoint_count);
     engine->leader_confirmed = ROUTE_MAX;
+    if (!route_is_worth_trying(engine, engine->leader))
+        engine->leader = route_after(engine, engine->leader);
     return engine;
 }
 
@@ -231,6 +234,10 @@ static const char *full_table(uint16_t table) {
                "several leases.";
     case WIRE_TABLE_LEASE_KEYS:
         return "This lease has reached the limit of 65,536 keys: use several leases.";
+    case WIRE_TABLE_DISK:
+        return "The disks of the cluster are full, so it takes no new data: free space on the "
+               "nodes "
+               "that 'conclave status' names, or delete keys.";
     default:
         return NULL;
     }
@@ -304,6 +311,10 @@ const char *engine_counter_name(uint32_t counter) {
         [ENGINE_COUNT_RETRIES_HELD] = "retries_held",
         [ENGINE_COUNT_TRAINS_LOST] = "trains_lost",
         [ENGINE_COUNT_POLLS_HELD] = "polls_held",
+        [ENGINE_COUNT_MEMBERS_LEARNED] = "members_learned",
+        [ENGINE_COUNT_RELAYS] = "relays",
+        [ENGINE_COUNT_PROBES] = "probes",
+        [ENGINE_COUNT_PATHS_NARROW] = "paths_narrow",
     };
     static_assert(sizeof names / sizeof *names == ENGINE_COUNTERS, "every counter has a name");
     return counter < ENGINE_COUNTERS ? names[counter] : NULL;

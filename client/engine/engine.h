@@ -122,6 +122,11 @@ struct engine_datagram {
 size_t engine_bytes(const struct engine_options *options);
 // The memory must be aligned to 64 and zeroed. It still belongs to the caller.
 struct engine *engine_create(void *memory, const struct engine_options *options, uint64_t now_ns);
+// The name of one of the configured endpoints now has these addresses. An endpoint with the IP address 0
+// is one whose name does not resolve: the caller drops datagrams to it.
+void engine_set_addresses(struct engine *engine, uint32_t endpoint, const uint64_t *addresses,
+                          uint32_t count);
+bool engine_misses_nodes(const struct engine *engine); // no node answers, or none knows a leader
 // Ends everything that is open with ENGINE_CLOSED. Nothing can be started afterwards.
 void engine_close(struct engine *engine);
 // To be called before engine_close(), until it returns false: closes the sessions, so that the
@@ -321,7 +326,11 @@ enum engine_counter {
     ENGINE_COUNT_SESSIONS_REFUSED, // further sessions that could not be opened
     ENGINE_COUNT_RETRIES_HELD,     // held back, because enough other requests are being repeated
     ENGINE_COUNT_TRAINS_LOST,
-    ENGINE_COUNT_POLLS_HELD, // had to wait for their turn
+    ENGINE_COUNT_POLLS_HELD,      // had to wait for their turn
+    ENGINE_COUNT_MEMBERS_LEARNED, // tables of members
+    ENGINE_COUNT_RELAYS, // times that a follower was asked to pass requests on, for a second
+    ENGINE_COUNT_PROBES,
+    ENGINE_COUNT_PATHS_NARROW,
     ENGINE_COUNTERS
 };
 uint64_t engine_counter(const struct engine *engine, enum engine_counter counter);

@@ -14,6 +14,8 @@
 //   nodes      route.c        the node that gets the requests
 //              seek.c         what to do when it is silent
 //              round_trip.c   how long replies take
+//              members.c      nodes that join, leave and move
+//              paths.c        paths that lose long frames, and leaders that can't be reached
 //
 //   objects    lease.c        leases that the engine renews
 //              claim.c        locks and leaderships that the caller waits for
@@ -37,6 +39,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "address.h"
 #include "engine_state.h"
 #include "operations.h"
 
@@ -229,12 +232,45 @@ uint64_t round_trip_patience_ns(const struct engine *engine); // then a request 
 bool route_set_cluster(struct engine *engine, uint64_t cluster, uint32_t groups);
 uint32_t route_find(const struct engine *engine, uint64_t address); // ROUTE_MAX: unknown
 void route_heard(struct engine *engine, uint32_t endpoint);
+uint32_t route_find_or_add(struct engine *engine, uint64_t address);
+// False: it has no address, or it is silent and the cluster does not have it as a member.
+bool route_is_worth_trying(const struct engine *engine, uint32_t endpoint);
+uint32_t route_after(const struct engine *engine,
+                     uint32_t endpoint); // the next one that is worth it
 void route_silence(struct engine *engine, uint32_t endpoint, uint64_t since_ns);
 void route_not_leader(struct engine *engine, uint32_t endpoint, uint64_t hint);
 void route_leader_answered(struct engine *engine, uint32_t endpoint);
 // Sends requests to the node that a hint names, unless it is `from`, the node that gave the hint
 // (ROUTE_MAX: any node is accepted). False: the hint is of no use.
 bool route_follow(struct engine *engine, uint32_t from, uint64_t hint);
+
+// ---- members.c
+void members_begin(struct engine *engine);
+void members_note_status(struct engine *engine, const struct wire_status *status, uint32_t bytes);
+void members_suspect(struct engine *engine);                // they may have changed
+void members_ask(struct engine *engine, uint32_t endpoint); // when it is due
+
+// ---- paths.c
+void paths_suspect(struct engine *engine,
+                   uint32_t endpoint); // probes it, unless that was just done
+// Asks a follower to pass requests on, if the leader that it names has been silent for long.
+bool paths_relay(struct engine *engine, uint32_t follower, uint64_t hint);
+bool paths_send(struct engine *engine,
+                struct engine_datagram *datagram); // a probe or a second half
+static inline bool paths_have_work(const struct engine *engine) {
+    return (engine->paths.cut_for | engine->paths.probes) != 0;
+}
+static inline bool paths_relay_at(const struct engine *engine, uint32_t target) {
+    return engine->now_ns < engine->paths.relay_until_ns && target == engine->paths.relay;
+}
+static inline bool paths_are_narrow(const struct engine *engine, uint32_t target) {
+    return engine->endpoints[target].path.narrow ||
+           endpoint_is_narrow(engine->endpoints[target].address);
+}
+// Replaces a datagram for a narrow path by its first half, if it is too long.
+void paths_cut(struct engine *engine, struct engine_datagram *datagram, uint32_t target);
+// For a checked frame that begins with a half. Returns the whole frame, or NULL.
+const void *paths_join(struct engine *engine, uint64_t from, const void *bytes, uint32_t *length);
 
 // ---- session.c
 // While there is no first session: requests it for exactly as long as it is needed.

@@ -4,6 +4,7 @@
 
 #include "engine.h"
 #include "list.h"
+#include "path.h"
 #include "timers.h"
 #include "wire.h"
 
@@ -11,8 +12,8 @@
 
 // ---------------------------------------------------------------- nodes
 
-// Nodes that the engine knows only from hints of other nodes, beside the configured ones.
-#define ROUTE_HINTED_MAX 9u
+// Nodes beside the configured ones: members, hints of other nodes, and more addresses of names.
+#define ROUTE_HINTED_MAX (WIRE_MEMBERS_MAX + 9u)
 #define ROUTE_MAX        (ENGINE_ENDPOINTS_MAX + ROUTE_HINTED_MAX)
 // After this many unanswered datagrams to the known leader, the engine tries another node. One may
 // just be a lost packet. If no leader is known yet, one is enough.
@@ -25,6 +26,30 @@ struct engine_endpoint {
     uint32_t silent;     // unanswered datagrams in a row
     bool trains_work;
     uint64_t trains_from_ns; // it gets no trains before this time
+    bool member;             // in the newest table that the engine has seen
+    struct path path;
+    uint64_t probed_ns;
+};
+
+#define PATH_HALVES 4u
+
+struct engine_paths {        // paths.c
+    uint32_t endpoint;       // the one that is being probed
+    uint32_t probes;         // still to send
+    uint64_t due_ns;         // of the next one
+    uint32_t relay;          // the follower that passes requests on ...
+    uint64_t relay_until_ns; // ... until then
+    uint64_t cut_for;        // the second half of engine.frame has to go to this address. 0: no
+    struct path_half halves[PATH_HALVES];
+    _Alignas(8) uint8_t sent[WIRE_FRAME_MAX];   // a half
+    _Alignas(8) uint8_t joined[WIRE_FRAME_MAX]; // a frame that has arrived in halves
+};
+
+struct engine_members { // members.c
+    bool supported;     // the cluster has a table of members, and its nodes know probes and relays
+    uint64_t version;   // of the table that the endpoints are marked by. 0: none
+    uint64_t asked_ns, ask_ns;      // last and next
+    struct engine_request *request; // or NULL
 };
 
 struct engine_train { // train.c: the datagrams that the next one may join
@@ -318,6 +343,7 @@ struct engine {
     uint64_t seek_asked_ns;
     uint64_t leaderless_ns; // when a node first said that there is no leader; 0: there is one
     uint32_t foreign; // a bit for each configured endpoint that now belongs to another cluster
+    struct engine_members members;
 
     bool measured;
     uint64_t round_trip_ns; // smoothed, RFC 6298
@@ -375,6 +401,7 @@ struct engine {
 
     uint64_t counters[ENGINE_COUNTERS];
     _Alignas(8) uint8_t frame[WIRE_FRAME_MAX];
+    struct engine_paths paths;
 };
 
 #endif

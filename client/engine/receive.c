@@ -54,7 +54,8 @@ static bool frame_is_ours(struct engine *engine, uint32_t from, const void *byte
     return false;
 }
 
-static void take_message(struct engine *engine, uint32_t endpoint, const struct wire_head *head) {
+static void take_message(struct engine *engine, uint32_t endpoint, const struct wire_head *head,
+                         uint32_t length) {
     const void *message = head;
     if (head->type == WIRE_REPLY) {
         request_reply(engine, endpoint, message);
@@ -63,9 +64,17 @@ static void take_message(struct engine *engine, uint32_t endpoint, const struct 
         if (!claim_event(engine, message) && !grant_event(engine, message)) {
             engine_count(engine, ENGINE_COUNT_EVENTS_STALE);
         }
+    } else if (head->type == WIRE_PROBE) {
+        path_note_answer(&engine->endpoints[endpoint].path, length);
     } else {
         engine_count(engine, ENGINE_COUNT_DROP_TYPE);
     }
+}
+
+static bool frame_is_valid(struct engine *engine, const void *bytes, uint32_t length) {
+    if (wire_check(bytes, length) == WIRE_VALID) return true;
+    engine_count(engine, ENGINE_COUNT_DROP_FRAME);
+    return false;
 }
 
 void engine_receive(struct engine *engine, uint64_t now_ns, uint64_t from, const void *bytes,
@@ -77,15 +86,17 @@ void engine_receive(struct engine *engine, uint64_t now_ns, uint64_t from, const
         engine_count(engine, ENGINE_COUNT_DROP_SOURCE);
         return;
     }
-    if (wire_check(bytes, length) != WIRE_VALID) {
-        engine_count(engine, ENGINE_COUNT_DROP_FRAME);
-        return;
+    if (!frame_is_valid(engine, bytes, length)) return;
+    if (((const struct wire_head *)((const struct wire_frame *)bytes + 1))->type == WIRE_HALF) {
+        bytes = paths_join(engine, from, bytes, &length);
+        if (!bytes || !frame_is_valid(engine, bytes, length)) return;
     }
     engine_wake_at(engine, engine->now_ns); // the messages may set any timer
     if (!frame_is_ours(engine, endpoint, bytes)) return;
     route_heard(engine, endpoint);
     uint32_t offset = 0;
     for (const struct wire_head *head; (head = wire_next(bytes, &offset)) != NULL;) {
-        take_message(engine, endpoint, head);
+        take_message(engine, endpoint, head, length);
     }
+    if (engine->now_ns >= engine->members.ask_ns) members_ask(engine, endpoint);
 }

@@ -6,6 +6,8 @@
 // Without a useful hint it tries the next endpoint, so in the end it asks every node.
 #include "engine_internal.h"
 
+#define ELECTION_NS_USUAL (500ull * MS_NS)
+
 uint32_t route_find(const struct engine *engine, uint64_t address) {
     for (uint32_t i = 0; i < engine->endpoint_count; i++) {
         if (engine->endpoints[i].address == address) return i;
@@ -14,16 +16,18 @@ uint32_t route_find(const struct engine *engine, uint64_t address) {
 }
 
 // A hint may name a node that the caller did not configure. The engine adds a limited number of
-// such nodes, and then replaces the oldest of them.
-static uint32_t find_or_add(struct engine *engine, uint64_t address) {
+// such nodes, and then replaces the oldest of them that is not a member.
+uint32_t route_find_or_add(struct engine *engine, uint64_t address) {
     uint32_t found = route_find(engine, address);
     if (found != ROUTE_MAX) return found;
     uint32_t slot = engine->endpoint_count;
     if (slot < engine->options.endpoint_count + ROUTE_HINTED_MAX) {
         engine->endpoint_count++;
     } else {
-        slot = engine->options.endpoint_count + engine->hinted_next;
-        engine->hinted_next = (engine->hinted_next + 1) % ROUTE_HINTED_MAX;
+        do {
+            slot = engine->options.endpoint_count + engine->hinted_next;
+            engine->hinted_next = (engine->hinted_next + 1) % ROUTE_HINTED_MAX;
+        } while (engine->endpoints[slot].member);
         if (engine->leader_confirmed == slot) engine->leader_confirmed = ROUTE_MAX;
     }
     engine->endpoints[slot] = (struct engine_endpoint){.address = address};
@@ -42,14 +46,47 @@ bool route_set_cluster(struct engine *engine, uint64_t cluster, uint32_t groups)
     return true;
 }
 
+static bool any_node_answers(const struct engine *engine) {
+    for (uint32_t i = 0; i < engine->endpoint_count; i++) {
+        if (engine->endpoints[i].heard_ns > 0 && engine->endpoints[i].silent == 0) return true;
+    }
+    return false;
+}
+
+// The nodes that answer may no longer be members, and then never learn of a leader.
+static bool is_lost(const struct engine *engine) {
+    return !any_node_answers(engine) ||
+           (engine->leaderless_ns != 0 &&
+            engine->now_ns - engine->leaderless_ns > ELECTION_NS_USUAL);
+}
+
+bool engine_misses_nodes(const struct engine *engine) {
+    return engine->trouble != TROUBLE_NONE && is_lost(engine);
+}
+
+bool route_is_worth_trying(const struct engine *engine, uint32_t index) {
+    const struct engine_endpoint *endpoint = &engine->endpoints[index];
+    bool gone = engine->members.version != 0 && !endpoint->member && endpoint->silent > 0;
+    return endpoint->address >> 16 != 0 && (!gone || is_lost(engine));
+}
+
+uint32_t route_after(const struct engine *engine, uint32_t endpoint) {
+    uint32_t tries = engine->endpoint_count;
+    do endpoint = (endpoint + 1) % engine->endpoint_count;
+    while (!route_is_worth_trying(engine, endpoint) && tries-- > 0);
+    return endpoint;
+}
+
 static void try_next_node(struct engine *engine) {
-    engine->leader = (engine->leader + 1) % engine->endpoint_count;
+    engine->leader = route_after(engine, engine->leader);
     engine_count(engine, ENGINE_COUNT_ROTATIONS);
 }
 
 bool route_follow(struct engine *engine, uint32_t from, uint64_t hint) {
-    if (hint >> 16 == 0 || (hint & 0xffff) == 0 || hint >> 48 != 0) return false; // not an address
-    uint32_t endpoint = find_or_add(engine, hint);
+    // The engine can send to an IPv6 endpoint only if it has learned its address.
+    bool usable = hint & ENDPOINT_IPV6 ? route_find(engine, hint) != ROUTE_MAX : hint >> 48 == 0;
+    if (hint >> 16 == 0 || (hint & 0xffff) == 0 || !usable) return false;
+    uint32_t endpoint = route_find_or_add(engine, hint);
     if (endpoint == from || engine->endpoints[endpoint].silent >= ROUTE_SILENT) {
         engine_count(engine, ENGINE_COUNT_HINTS_IGNORED);
         return false;
@@ -64,15 +101,10 @@ void route_heard(struct engine *engine, uint32_t endpoint) {
     engine->endpoints[endpoint].silent = 0;
 }
 
-static bool any_node_answers(const struct engine *engine) {
-    for (uint32_t i = 0; i < engine->endpoint_count; i++) {
-        if (engine->endpoints[i].heard_ns > 0 && engine->endpoints[i].silent == 0) return true;
-    }
-    return false;
-}
-
 void route_silence(struct engine *engine, uint32_t index, uint64_t since_ns) {
     struct engine_endpoint *endpoint = &engine->endpoints[index];
+    paths_suspect(engine, index);
+    members_suspect(engine);
     // The node has sent something else, or another request has already counted this silence.
     if (endpoint->heard_ns >= since_ns || endpoint->silence_ns > since_ns) return;
     endpoint->silence_ns = engine->now_ns;
@@ -92,7 +124,8 @@ void route_not_leader(struct engine *engine, uint32_t endpoint, uint64_t hint) {
     if (hint == 0 && engine->leaderless_ns == 0) engine->leaderless_ns = engine->now_ns;
     if (hint != 0) engine->leaderless_ns = 0;
     if (engine->leader != endpoint) return; // the reply to another request has changed it already
-    if (!route_follow(engine, endpoint, hint)) try_next_node(engine);
+    if (!route_follow(engine, endpoint, hint) && !paths_relay(engine, endpoint, hint))
+        try_next_node(engine);
 }
 
 void route_leader_answered(struct engine *engine, uint32_t endpoint) {
@@ -100,6 +133,7 @@ void route_leader_answered(struct engine *engine, uint32_t endpoint) {
     engine->leaderless_ns = 0;
     engine->leader = endpoint;
     if (engine->leader_confirmed == endpoint) return;
+    if (engine->leader_confirmed != ROUTE_MAX) members_suspect(engine);
     engine->leader_confirmed = endpoint;
     engine_count(engine, ENGINE_COUNT_LEADER_CHANGES);
     if (engine->options.notice) {

@@ -71,9 +71,9 @@ void seek_tick(struct engine *engine) {
     if (engine->seek_request) request_cancel(engine, engine->seek_request); // silent, or obsolete
     engine->seek_request = NULL;
     if (due_ns == NEVER) return;
-    do {
-        engine->seek_endpoint = (engine->seek_endpoint + 1) % engine->endpoint_count;
-    } while (engine->seek_endpoint == engine->leader && engine->endpoint_count > 1);
+    engine->seek_endpoint = route_after(engine, engine->seek_endpoint);
+    if (engine->seek_endpoint == engine->leader)
+        engine->seek_endpoint = route_after(engine, engine->leader);
     engine->seek_asked_ns = engine->now_ns;
     engine_count(engine, ENGINE_COUNT_LEADER_QUESTIONS);
     struct engine_call call = {.op = WIRE_OP_STATUS,

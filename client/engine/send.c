@@ -88,9 +88,30 @@ static uint32_t next_target(const struct engine *engine) {
     return ROUTE_MAX;
 }
 
+static void send_requests(struct engine *engine, struct engine_datagram *datagram,
+                          uint32_t target) {
+    const struct list *to_leader = &engine->to_send[ROUTE_MAX], *to_node = &engine->to_send[target];
+    struct engine_request *first = request_in_queue(to_leader->first);
+    bool relayed = first && paths_relay_at(engine, target),
+         narrow = paths_are_narrow(engine, target);
+    struct wire_writer writer;
+    wire_begin(&writer, engine->frame, sizeof engine->frame, engine->cluster, engine->group, 0);
+    ((struct wire_frame *)engine->frame)->flags =
+        (relayed ? WIRE_FRAME_RELAY : 0) | (narrow ? WIRE_FRAME_NARROW : 0);
+    if (first) write_queue(engine, &writer, to_leader, target);
+    if (to_node->first && !to_leader->first && !relayed)
+        write_queue(engine, &writer, to_node, target);
+    send_finish_datagram(engine, datagram, &writer, target);
+    if (narrow)
+        paths_cut(engine, datagram, target);
+    else if (first)
+        datagram->joins = train_add(engine, first, datagram->length, to_leader->first != NULL);
+}
+
 bool engine_send(struct engine *engine, uint64_t now_ns, struct engine_datagram *datagram) {
     engine_advance(engine, now_ns);
     if (engine->closed) return false;
+    if (paths_have_work(engine) && paths_send(engine, datagram)) return true;
     retry_requests(engine);
     admit_requests(engine);
     const struct list *to_leader = &engine->to_send[ROUTE_MAX];
@@ -104,14 +125,6 @@ bool engine_send(struct engine *engine, uint64_t now_ns, struct engine_datagram 
         engine_wake_at(engine, seek_due_ns(engine)); // what was sent may have started this timer
         return false;
     }
-    struct wire_writer writer;
-    wire_begin(&writer, engine->frame, sizeof engine->frame, engine->cluster, engine->group, 0);
-    struct engine_request *first = request_in_queue(to_leader->first);
-    if (first) write_queue(engine, &writer, to_leader, target);
-    const struct list *to_node = &engine->to_send[target];
-    if (to_node->first && !to_leader->first) write_queue(engine, &writer, to_node, target);
-    send_finish_datagram(engine, datagram, &writer, target);
-    if (first)
-        datagram->joins = train_add(engine, first, datagram->length, to_leader->first != NULL);
+    send_requests(engine, datagram, target);
     return true;
 }

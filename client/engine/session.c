@@ -272,6 +272,8 @@ bool engine_close_session(struct engine *engine, struct engine_datagram *datagra
         abandon_session(engine, session);
         any = true;
     }
+    if (paths_relay_at(engine, engine->leader))
+        ((struct wire_frame *)engine->frame)->flags = WIRE_FRAME_RELAY;
     if (any) send_finish_datagram(engine, datagram, &writer, engine->leader);
     return any;
 }

@@ -68,7 +68,7 @@ static void ask_again(struct engine_watch *watch) {
 static void ask_next_node(struct engine *engine, struct engine_watch *watch) {
     uint32_t tries = engine->endpoint_count; // if all nodes are silent, each has its turn
     do {
-        watch->endpoint = (watch->endpoint + 1) % engine->endpoint_count;
+        watch->endpoint = route_after(engine, watch->endpoint);
     } while (engine->endpoints[watch->endpoint].silent >= ROUTE_SILENT && tries-- > 0);
 }
 

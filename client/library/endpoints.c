@@ -1,40 +1,58 @@
 // See endpoints.h.
 #include "endpoints.h"
 
-#include <netdb.h>
-#include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define EXAMPLE "write HOST:PORT, for example 10.0.0.1:7100"
+#define EXAMPLE         "write HOST:PORT, for example 10.0.0.1:7100"
+#define LOOKUP_AGAIN_NS (1000ull * 1000 * 1000)
+static_assert(ENGINE_ENDPOINTS_MAX <= NAMES_LOOKUP_MAX, "one lookup for all names");
 
 static bool set_error(char *error, const char *what, const char *name, const char *advice) {
     (void)snprintf(error, CONCLAVE_ERROR_BYTES, "Endpoint '%.120s' %s: %s.", name, what, advice);
     return false;
 }
 
-static bool parse_port(const char *text, uint16_t *port) {
-    uint32_t value = 0;
-    if (!*text || strlen(text) > 5) return false;
-    for (; *text; text++) {
-        if (*text < '0' || *text > '9') return false;
-        value = value * 10 + (uint32_t)(*text - '0');
+static bool check_form(const char *name, struct host_port *parsed, char *error) {
+    switch (host_port_parse(name, parsed)) {
+    case HOST_PORT_GOOD:
+        return true;
+    case HOST_PORT_NO_PORT:
+        return set_error(error, "has no port", name, EXAMPLE);
+    case HOST_PORT_BAD_PORT:
+        return set_error(error, "has no valid port", name, "a port is a number from 1 to 65535");
+    case HOST_PORT_NO_HOST:
+        return set_error(error, "has no host", name, EXAMPLE);
+    case HOST_PORT_SPACE:
+        return set_error(error, "contains a space", name, "separate nodes with commas");
+    default:
+        return set_error(error, "is not an address or host name", name,
+                         "write an IPv6 address in brackets, for example [fd00::1]:7100");
     }
-    *port = (uint16_t)value;
-    return value >= 1 && value <= 65535;
 }
 
-static bool resolve(const char *host, uint32_t *address, const char **why) {
-    struct addrinfo wanted = {.ai_family = AF_INET, .ai_socktype = SOCK_DGRAM};
-    struct addrinfo *found = NULL;
-    int code = getaddrinfo(host, NULL, &wanted, &found);
-    *why = code ? gai_strerror(code) : "no address";
-    if (code || !found) return false;
-    const struct sockaddr_in *in = (const struct sockaddr_in *)(const void *)found->ai_addr;
-    *address = ntohl(in->sin_addr.s_addr);
-    freeaddrinfo(found);
+// If the name does not resolve, `error` says so, and the endpoint is only the port.
+static bool resolve(const char *name, const struct host_port *parsed, uint64_t *endpoint,
+                    char *error) {
+    struct resolved found = names_resolve(parsed);
+    char advice[96];
+    *endpoint = found.count > 0 ? found.endpoints[0] : parsed->port;
+    if (found.count > 0)
+        return *endpoint >> 16 != 0 ||
+               set_error(error, "is the wildcard address", name, "use the address of a node");
+    (void)snprintf(advice, sizeof advice, "%s; check its spelling", found.why);
+    (void)set_error(error, "cannot be resolved", name, advice);
     return true;
+}
+
+bool endpoints_parse_one(const char *text, uint64_t *endpoint, char error[CONCLAVE_ERROR_BYTES]) {
+    struct host_port parsed;
+    if (!check_form(text, &parsed, error) || !resolve(text, &parsed, endpoint, error) ||
+        *endpoint >> 16 == 0)
+        return false;
+    return endpoint_is_unicast(*endpoint) ||
+           set_error(error, "is not the address of one machine", text, EXAMPLE);
 }
 
 static bool parse_one(struct endpoints *endpoints, const char *text, size_t length, char *error) {
@@ -51,32 +69,13 @@ static bool parse_one(struct endpoints *endpoints, const char *text, size_t leng
     memcpy(name, text, length);
     name[length] = 0;
 
-    char host[ENDPOINT_NAME_BYTES];
-    memcpy(host, name, length + 1);
-    char *colon = strrchr(host, ':');
-    if (!colon) return set_error(error, "has no port", name, EXAMPLE);
-    *colon = 0;
-    uint16_t port = 0;
-    if (!parse_port(colon + 1, &port)) {
-        return set_error(error, "has no valid port", name, "a port is a number from 1 to 65535");
-    }
-    if (!*host) return set_error(error, "has no host", name, EXAMPLE);
-    if (strchr(name, ' '))
-        return set_error(error, "contains a space", name, "separate nodes with commas");
-    if (strchr(host, ':'))
-        return set_error(error, "is not an IPv4 address or host name", name, EXAMPLE);
-    uint32_t address = 0;
-    const char *why = NULL;
-    if (!resolve(host, &address, &why)) {
-        char advice[96];
-        (void)snprintf(advice, sizeof advice, "%s; check its spelling", why);
-        return set_error(error, "cannot be resolved", name, advice);
-    }
-    if (address == 0)
-        return set_error(error, "is the wildcard address", name, "use the address of a node");
-    endpoints->address[index] = wire_endpoint_pack(address, port);
-    for (uint32_t i = 0; i < index; i++) {
-        if (endpoints->address[i] == endpoints->address[index]) {
+    struct host_port *parsed = &endpoints->parsed[index];
+    uint64_t *address = &endpoints->address[index];
+    if (!check_form(name, parsed, error) || !resolve(name, parsed, address, error)) return false;
+    endpoints->has_names |= host_port_literal(parsed) == 0;
+    endpoints->may_use_ipv6 |= endpoints->has_names || *address & ENDPOINT_IPV6;
+    for (uint32_t i = 0; i < index && *address >> 16 != 0; i++) {
+        if (endpoints->address[i] == *address) {
             return set_error(error, "is listed twice", name, "list each node once");
         }
     }
@@ -84,9 +83,15 @@ static bool parse_one(struct endpoints *endpoints, const char *text, size_t leng
     return true;
 }
 
+static bool any_resolves(const struct endpoints *endpoints) {
+    for (uint32_t i = 0; i < endpoints->count; i++)
+        if (endpoints->address[i] >> 16 != 0) return true;
+    return false;
+}
+
 bool endpoints_parse(struct endpoints *endpoints, const char *text,
                      char error[CONCLAVE_ERROR_BYTES]) {
-    endpoints->count = 0;
+    memset(endpoints, 0, sizeof *endpoints);
     if (!text || !*text) {
         (void)snprintf(error, CONCLAVE_ERROR_BYTES,
                        "The list of endpoints is empty: list the nodes as HOST:PORT,HOST:PORT,...");
@@ -105,7 +110,21 @@ bool endpoints_parse(struct endpoints *endpoints, const char *text,
             return false;
         }
         if (!parse_one(endpoints, at + skip, end - skip, error)) return false;
-        if (!at[length]) return true;
+        if (!at[length]) return any_resolves(endpoints);
         at += length + 1;
     }
+}
+
+void endpoints_refresh(struct endpoints *endpoints, struct engine *engine, uint64_t now_ns) {
+    const struct resolved *results = endpoints->lookup ? names_results(endpoints->lookup) : NULL;
+    if (results) {
+        for (uint32_t i = 0; i < endpoints->count; i++)
+            if (results[i].count > 0)
+                engine_set_addresses(engine, i, results[i].endpoints, results[i].count);
+        names_end(endpoints->lookup);
+        endpoints->lookup = NULL;
+    }
+    if (endpoints->lookup || now_ns < endpoints->lookup_ns || !engine_misses_nodes(engine)) return;
+    endpoints->lookup_ns = now_ns + LOOKUP_AGAIN_NS;
+    endpoints->lookup = names_begin(endpoints->parsed, endpoints->count);
 }

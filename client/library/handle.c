@@ -157,6 +157,8 @@ enum conclave_status conclave_private_open(const struct transport_source *source
     if (convert_options(handle, options, &engine_options, error)) {
         status = source->open(source->context, &handle->transport, error);
     }
+    if (status == CONCLAVE_OK && handle->endpoints.may_use_ipv6 && handle->transport->ops->use_ipv6)
+        handle->transport->ops->use_ipv6(handle->transport);
     if (status == CONCLAVE_OK) status = create_engine(handle, &engine_options, error);
     if (status != CONCLAVE_OK) {
         int saved = errno;
@@ -195,6 +197,7 @@ void conclave_close(conclave_t *handle) {
         engine_close(handle->engine);
     }
     if (handle->transport) handle->transport->ops->close(handle->transport);
+    names_end(handle->endpoints.lookup);
     owner_end(&handle->owner);
     free(handle->calls);
     free(handle->watches);
@@ -236,6 +239,8 @@ void handle_enter(conclave_t *handle) {
     if ((owner_is_here(&handle->owner) && !handle->borrowed) || handle->calling_back) return;
     if (!owner_is_here(&handle->owner)) {
         engine_forked(handle->engine, handle_now_ns(), draw_random(NULL));
+        names_end(handle->endpoints.lookup); // its thread is in the parent
+        handle->endpoints.lookup = NULL;
         owner_take(&handle->owner);
     }
     handle->borrowed = !handle->transport->ops->unshare(handle->transport); // the next call retries
@@ -248,7 +253,7 @@ void handle_send(conclave_t *handle) {
     struct engine_datagram datagram;
     struct transport *transport = handle->transport;
     while (engine_send(handle->engine, now_ns, &datagram))
-        transport->ops->send(transport, now_ns, &datagram);
+        if (datagram.endpoint >> 16 != 0) transport->ops->send(transport, now_ns, &datagram);
     transport->ops->flush(transport, now_ns);
 }
 
@@ -299,6 +304,7 @@ void conclave_process(conclave_t *handle) {
     handle_enter(handle);
     handle->calling_back = true;
     uint64_t now_ns = handle_now_ns();
+    if (handle->endpoints.has_names) endpoints_refresh(&handle->endpoints, handle->engine, now_ns);
     engine_tick(handle->engine, now_ns);
     receive_packets(handle, now_ns);
     engine_tick(handle->engine, handle_now_ns());

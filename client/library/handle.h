@@ -79,6 +79,9 @@ enum conclave_status handle_started(conclave_t *handle, const struct handle_targ
 // Does all of this for engine_start().
 enum conclave_status handle_start(conclave_t *handle, const struct engine_call *engine_call,
                                   conclave_done_fn done, void *context);
+// Runs one request, and waits for its result. Copies at most `room` bytes of its value.
+struct engine_result handle_await(conclave_t *handle, const struct engine_call *call, void *value,
+                                  size_t room);
 bool handle_take_name(const char *name, uint32_t *length); // false: its length is invalid
 
 // ---- results.c

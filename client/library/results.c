@@ -62,6 +62,8 @@ static const char *table_name(const struct engine_result *from) {
         return "decisions";
     case WIRE_TABLE_LEASE_KEYS:
         return "keys of this lease";
+    case WIRE_TABLE_DISK:
+        return "disk";
     default:
         return "unknown";
     }
@@ -122,6 +124,12 @@ static const char *wait_name(uint16_t wait) {
         return "other_nodes";
     case WIRE_WAIT_BIRTH:
         return "other_cluster";
+    case WIRE_WAIT_JOIN:
+        return "not_added";
+    case WIRE_WAIT_REMOVED:
+        return "removed";
+    case WIRE_WAIT_ADDRESS:
+        return "other_address";
     default:
         return "needs_leader";
     }
@@ -320,6 +328,8 @@ static void take_status(struct conclave_result *to, const struct engine_result *
     to->node = &room->node;
     if (from->value_length < sizeof(struct wire_status) + sizeof(struct wire_health)) return;
     take_health(&room->health, (const void *)(value + sizeof(struct wire_status)));
+    room->health.disk_full =
+        (((const struct wire_status *)from->value)->flags & WIRE_STATUS_DISK_FULL) != 0;
     to->health = &room->health;
 }
 

@@ -38,6 +38,33 @@ enum conclave_status handle_start(conclave_t *handle, const struct engine_call *
         engine_start(handle->engine, handle_now_ns(), engine_call, target.done, target.call));
 }
 
+struct awaited {
+    bool done;
+    struct engine_result result;
+    void *value;
+    size_t room;
+};
+
+static void on_awaited(void *context, const struct engine_result *result) {
+    struct awaited *awaited = context;
+    size_t bytes = result->value_length < awaited->room ? result->value_length : awaited->room;
+    if (bytes) memcpy(awaited->value, result->value, bytes);
+    awaited->result = *result;
+    awaited->done = true;
+}
+
+struct engine_result handle_await(conclave_t *handle, const struct engine_call *call, void *value,
+                                  size_t room) {
+    struct awaited awaited = {.value = value, .room = room};
+    if (handle_calls_back(handle)) return (struct engine_result){.status = WIRE_BAD_REQUEST};
+    handle_enter(handle);
+    uint16_t status = engine_start(handle->engine, handle_now_ns(), call, on_awaited, &awaited);
+    if (status != WIRE_OK) return (struct engine_result){.status = status};
+    handle_flush(handle);
+    while (!awaited.done) (void)handle_round(handle, UINT32_MAX);
+    return awaited.result;
+}
+
 void conclave_batch_begin(conclave_t *handle) {
     handle->batching = true;
 }

@@ -27,6 +27,8 @@ struct transport_ops {
     // `problem` says why that failed, and only unshare() and close() may be called.
     bool (*unshare)(struct transport *transport);
     void (*close)(struct transport *transport); // and frees it
+    // Directly after opening: reach IPv6 addresses too, if the machine has IPv6. NULL: not possible.
+    void (*use_ipv6)(struct transport *transport);
 };
 
 struct transport {

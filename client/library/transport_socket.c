@@ -14,6 +14,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "names.h"
 #include "transport.h"
 
 #define REFUSED                                                                                    \
@@ -37,6 +38,7 @@ struct control { // the length of a train's segments, for the kernel or from it
 
 struct transport_socket {
     struct transport transport; // first: ops get this
+    int family;
     bool sends_trains;
     struct train departure;
     struct train arrivals[ARRIVALS];
@@ -57,22 +59,19 @@ static struct engine_datagram take_datagram(struct train *train) {
 // ---------------------------------------------------------------- sending
 
 // Returns 0 or an errno.
-static int send_train(int fd, const struct train *train) {
-    struct sockaddr_in to = {
-        .sin_family = AF_INET,
-        .sin_port = htons((uint16_t)(train->endpoint & 0xffff)),
-        .sin_addr.s_addr = htonl((uint32_t)(train->endpoint >> 16)),
-    };
+static int send_train(const struct transport_socket *udp, const struct train *train) {
+    union socket_address to;
+    socklen_t to_length = endpoint_to_socket(train->endpoint, udp->family, &to);
+    int fd = udp->transport.fd;
+    if (to_length == 0) return EAFNOSUPPORT;
     if (train->length <= train->segment)
-        return sendto(fd, train->bytes, train->length, MSG_NOSIGNAL, (const struct sockaddr *)&to,
-                      sizeof to) < 0
-                   ? errno
-                   : 0;
+        return sendto(fd, train->bytes, train->length, MSG_NOSIGNAL, &to.any, to_length) < 0 ? errno
+                                                                                             : 0;
     uint16_t segment = (uint16_t)train->segment;
     struct control control = {0};
     struct iovec data = {train->bytes, train->length};
     struct msghdr message = {.msg_name = &to,
-                             .msg_namelen = sizeof to,
+                             .msg_namelen = to_length,
                              .msg_iov = &data,
                              .msg_iovlen = 1,
                              .msg_control = &control,
@@ -88,7 +87,7 @@ static void socket_flush(struct transport *transport, uint64_t now_ns) {
     while (udp->departure.length > 0) {
         struct train part = udp->departure;
         if (!udp->sends_trains && part.length > part.segment) part.length = part.segment;
-        int error = send_train(transport->fd, &part);
+        int error = send_train(udp, &part);
         if (part.length > part.segment && (error == EIO || error == EINVAL || error == EMSGSIZE)) {
             udp->sends_trains = false; // the device can't split them, or its MTU is too small
             continue;
@@ -130,7 +129,7 @@ static uint32_t segment_of(const struct mmsghdr *message) {
 
 static void receive_trains(struct transport_socket *udp) {
     struct mmsghdr messages[ARRIVALS];
-    struct sockaddr_in from[ARRIVALS] = {0};
+    union socket_address from[ARRIVALS];
     struct iovec data[ARRIVALS];
     struct control controls[ARRIVALS];
     for (uint32_t i = 0; i < ARRIVALS; i++) {
@@ -147,7 +146,7 @@ static void receive_trains(struct transport_socket *udp) {
     udp->taken = 0;
     for (uint32_t i = 0; i < udp->arrived; i++) {
         udp->arrivals[i] = (struct train){
-            .endpoint = wire_endpoint_pack(ntohl(from[i].sin_addr.s_addr), ntohs(from[i].sin_port)),
+            .endpoint = endpoint_from_socket(&from[i]),
             .bytes = udp->arrival_bytes[i],
             .length = messages[i].msg_len,
             .segment = segment_of(&messages[i]),
@@ -175,9 +174,10 @@ static uint32_t socket_receive(struct transport *transport, uint64_t now_ns,
 // The socket also works without its options. But a kernel that does not know UDP_SEGMENT would send
 // a train as one datagram.
 static int create_socket(struct transport_socket *udp) {
-    int fd = socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    int fd = socket(udp->family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0) return fd;
     const int off = 0, on = 1, bytes = QUEUE_BYTES;
+    if (udp->family == AF_INET6) (void)setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
     (void)setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &bytes, sizeof bytes);
     (void)setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &bytes, sizeof bytes);
     (void)setsockopt(fd, IPPROTO_UDP, UDP_GRO, &on, sizeof on);
@@ -196,6 +196,13 @@ static bool socket_unshare(struct transport *transport) {
     return replaced;
 }
 
+static void socket_use_ipv6(struct transport *transport) {
+    struct transport_socket *udp = (struct transport_socket *)transport;
+    udp->family = AF_INET6;
+    if (!socket_unshare(transport)) udp->family = AF_INET;
+    transport->problem = NULL;
+}
+
 static void socket_close(struct transport *transport) {
     (void)close(transport->fd);
     free(transport);
@@ -207,11 +214,13 @@ static const struct transport_ops socket_ops = {
     .receive = socket_receive,
     .unshare = socket_unshare,
     .close = socket_close,
+    .use_ipv6 = socket_use_ipv6,
 };
 
 static enum conclave_status socket_open(void *context, struct transport **transport,
                                         char error[CONCLAVE_ERROR_BYTES]) {
     struct transport_socket *udp = malloc(sizeof *udp);
+    if (udp) udp->family = AF_INET;
     int fd = udp ? create_socket(udp) : -1;
     if (fd < 0) {
         (void)snprintf(error, CONCLAVE_ERROR_BYTES,

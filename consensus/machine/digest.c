@@ -63,6 +63,7 @@ static uint64_t key_digest(const struct machine *m, uint32_t slot) {
 uint64_t machine_digest(const struct machine *m) {
     uint64_t digest = hash_bytes(TABLES, &m->head, sizeof m->head);
     if (m->cluster.level > 0) digest = hash_bytes(digest, &m->cluster, sizeof m->cluster);
+    if (m->members.version > 0) digest = hash_bytes(digest, &m->members, sizeof m->members);
     for (uint32_t t = 0; t < TABLES; t++) {
         const struct pool *pool = &m->pools[t];
         for (uint32_t slot = 1; slot <= pool->high; slot++) {

@@ -92,6 +92,12 @@ void lease_revoke(struct machine *m, const struct wire_request *request,
     if (reply->status == WIRE_OK) lease_end(m, slot, WIRE_NO_LEASE);
 }
 
+void machine_drop_leases(struct machine *m) {
+    const struct pool *pool = &m->pools[TABLE_LEASE];
+    for (uint32_t slot = 1; slot <= pool->high; slot++)
+        if (pool_is_live(pool, slot)) lease_end(m, slot, WIRE_NO_LEASE);
+}
+
 void lease_expire(struct machine *m, const struct wire_expiry *expiries, uint32_t count) {
     for (uint32_t i = 0; i < count; i++) {
         struct wire_expiry expiry;

@@ -4,12 +4,20 @@
 // the additions of a release take effect with a log entry, RAISE_LEVEL. The leader proposes it when
 // all nodes support the new level.
 #include "machine/machine_internal.h"
+#include "members.h"
+#include "raft/raft.h"
 
 uint32_t machine_level(const struct machine *m) {
     return m->cluster.level;
 }
 uint64_t machine_birth(const struct machine *m) {
     return m->cluster.birth;
+}
+const struct wire_members *machine_members(const struct machine *m) {
+    return m->members.version != 0 ? &m->members : NULL;
+}
+uint32_t machine_room_kib(const struct machine *m) {
+    return m->cluster.room_kib;
 }
 uint64_t machine_number(const struct machine *m) {
     return m->number;
@@ -30,6 +38,13 @@ uint32_t machine_level_of(const struct wire_request *request) {
 
 enum machine_fault level_check(const struct wire_request *request) {
     return request->level <= MACHINE_LEVEL_NEWEST ? MACHINE_FAULT_NONE : MACHINE_FAULT_LEVEL;
+}
+
+enum machine_fault level_check_members(const struct machine *m, uint8_t type, const void *data,
+                                       uint32_t length) {
+    bool valid = type == RAFT_ENTRY_MEMBERS && m->cluster.level >= MACHINE_LEVEL_MEMBERS &&
+                 members_are_sound(data, length);
+    return valid ? MACHINE_FAULT_NONE : MACHINE_FAULT_ENTRY;
 }
 
 // Numbers may jump only before the cluster has given any to a client. A client opens a session
@@ -66,7 +81,25 @@ void machine_rebuild_cluster(struct machine *m, uint64_t birth, uint64_t skip) {
     decision_set_limits(m);
     cluster->birth = birth;
     memset(cluster->seen, 0, sizeof cluster->seen);
+    m->members = (struct wire_members){0};
+    cluster->room_kib = 0;
     skip_numbers(m, skip, m->number + skip + 1);
+}
+
+bool level_refuses_growth(const struct machine *m, uint16_t op) {
+    switch (op) {
+    case WIRE_OP_LEASE_KEEPALIVE:
+    case WIRE_OP_KEEPALIVE_MANY:
+    case WIRE_OP_LEASE_REVOKE:
+    case WIRE_OP_RELEASE:
+    case WIRE_OP_FORCE_RELEASE:
+    case WIRE_OP_CANCEL:
+    case WIRE_OP_DELETE:
+    case WIRE_OP_FORGET:
+        return false;
+    default:
+        return machine_state_bytes(m) / 1024 >= m->cluster.room_kib;
+    }
 }
 
 // ---------------------------------------------------------------- newest acknowledged entries
@@ -108,6 +141,7 @@ bool machine_acknowledged(const struct machine *m, uint16_t node, uint64_t *term
 }
 
 bool level_is_valid(const struct machine_cluster *cluster) {
-    return cluster->level > 0 && cluster->level <= MACHINE_LEVEL_NEWEST && cluster->reserved == 0 &&
+    return cluster->level > 0 && cluster->level <= MACHINE_LEVEL_NEWEST &&
+           (cluster->room_kib == 0 || cluster->level >= MACHINE_LEVEL_MEMBERS) &&
            cluster->birth != 0;
 }

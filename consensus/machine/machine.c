@@ -28,6 +28,7 @@ void machine_clear(struct machine *m) {
     wheel_clear(&m->wait_wheel, 0);
     m->head = (struct machine_head){0};
     m->cluster = (struct machine_cluster){0};
+    m->members = (struct wire_members){0};
     m->number = 0;
     m->fault = MACHINE_FAULT_NONE;
     m->hashes[0] = 0;
@@ -105,8 +106,8 @@ static enum machine_fault check_entry(const struct machine *m, uint64_t index, u
                                       uint8_t type, const void *data, uint32_t length) {
     if (index != m->head.applied + 1 || time_ns < m->head.time_ns) return MACHINE_FAULT_ENTRY;
     if (type == RAFT_ENTRY_NOOP) return check_noop(m, data, length);
-    if (type != RAFT_ENTRY_COMMAND || !limits_known(m) || !command_valid(data, length))
-        return MACHINE_FAULT_ENTRY;
+    if (type != RAFT_ENTRY_COMMAND) return level_check_members(m, type, data, length);
+    if (!limits_known(m) || !command_valid(data, length)) return MACHINE_FAULT_ENTRY;
     const struct wire_request *request = data;
     // The cluster's feature level is too low for this request: older nodes could not apply it.
     if (m->cluster.level < MACHINE_LEVEL_NEWEST && machine_level_of(request) > m->cluster.level)
@@ -185,6 +186,16 @@ static void execute_client_command(struct machine *m, const struct wire_request 
     }
 }
 
+static void execute_if_room(struct machine *m, const struct wire_request *request,
+                            struct machine_reply *reply) {
+    if (level_refuses_growth(m, request->op)) {
+        reply->status = WIRE_FULL;
+        reply->detail = WIRE_TABLE_DISK;
+    } else {
+        execute_client_command(m, request, reply);
+    }
+}
+
 static void execute_command(struct machine *m, const struct wire_request *request,
                             struct machine_reply *reply) {
     const void *value = request + 1; // internal commands have no name in front of the value
@@ -214,8 +225,12 @@ static void execute_command(struct machine *m, const struct wire_request *reques
     case WIRE_OP_RAISE_LEVEL:
         level_raise(m, request);
         return;
+    case WIRE_OP_LIMIT_STATE:
+        m->cluster.room_kib = (uint32_t)request->room_kib;
+        return;
     default:
-        session_run(m, request, reply, execute_client_command);
+        session_run(m, request, reply,
+                    m->cluster.room_kib == 0 ? execute_client_command : execute_if_room);
     }
 }
 
@@ -255,6 +270,8 @@ void machine_apply(struct machine *m, uint64_t index, uint64_t term, uint64_t ti
     m->entry_hash = m->cluster.level > 0 ? hash_bytes(0, data, length) : 0;
     if (type == RAFT_ENTRY_COMMAND) {
         execute_command(m, data, reply);
+    } else if (type == RAFT_ENTRY_MEMBERS) {
+        memcpy(&m->members, data, sizeof m->members);
     } else if (!limits_known(m)) {
         struct machine_limits limits;
         memcpy(&limits, data, sizeof limits);

@@ -49,8 +49,9 @@ struct machine; // opaque
 // The feature level is the version of the replicated state. At level 0 the state machine behaves
 // exactly like the first release. RAISE_LEVEL raises the level when all nodes support the new one.
 // Until then, each node behaves exactly like an older one.
-#define MACHINE_LEVEL_NEWEST 3u
-#define MACHINE_LEVEL_DELTAS 3u // from here on, snapshots are packed and can have several parts
+#define MACHINE_LEVEL_NEWEST  4u
+#define MACHINE_LEVEL_DELTAS  3u // from here on, snapshots are packed and can have several parts
+#define MACHINE_LEVEL_MEMBERS 4u // from here on, the log has tables of members
 
 enum machine_fault {
     MACHINE_FAULT_NONE = 0,
@@ -150,8 +151,10 @@ void machine_warm(const struct machine *machine, const struct wire_request *cons
 
 // For a cluster whose disks are mostly lost, and which an operator rebuilds from one node's state.
 // The cluster gets a new birth id. Its numbers continue `skip` higher, so that they are above all
-// numbers that the lost entries may have given to clients.
+// numbers that the lost entries may have given to clients. It has no table of members.
 void machine_rebuild_cluster(struct machine *machine, uint64_t birth, uint64_t skip);
+// For the same purpose: ends all leases, with their locks and keys.
+void machine_drop_leases(struct machine *machine);
 
 // For the leader: the leases and waits that have expired at cluster time time_ns. The leader
 // proposes them as EXPIRE_LEASES and EXPIRE_WAITS, and sets `term`. If the proposal gets lost, the
@@ -182,8 +185,10 @@ uint64_t machine_applied(const struct machine *machine);     // log index of the
 // numbers. If a cluster is set up again, it gets a first number above all tokens that it has used
 // before.
 uint64_t machine_number(const struct machine *machine);
-uint32_t machine_level(const struct machine *machine); // the cluster's feature level
-uint64_t machine_birth(const struct machine *machine); // the cluster's birth id; 0: none yet
+uint32_t machine_level(const struct machine *machine);    // the cluster's feature level
+uint64_t machine_birth(const struct machine *machine);    // the cluster's birth id; 0: none yet
+uint32_t machine_room_kib(const struct machine *machine); // see WIRE_OP_LIMIT_STATE
+const struct wire_members *machine_members(const struct machine *machine); // NULL: none yet
 // The newest entry that this voter has acknowledged, according to the newest TICK that names it.
 // False: not known.
 bool machine_acknowledged(const struct machine *machine, uint16_t node, uint64_t *term,

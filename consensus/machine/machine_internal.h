@@ -181,8 +181,8 @@ static_assert(sizeof(struct machine_head) == 48, "no padding: it is written to s
 // What the cluster stores about itself, also replicated. All 0 at level 0; snapshots of that level
 // do not contain it.
 struct machine_cluster {
-    uint32_t level; // feature level
-    uint32_t reserved;
+    uint32_t level;                       // feature level
+    uint32_t room_kib;                    // see WIRE_OP_LIMIT_STATE
     uint64_t birth;                       // birth id
     uint64_t first_number;                // added to log indices to get numbers
     struct wire_seen seen[WIRE_SEEN_MAX]; // newest acknowledged entry of each voter; node 0: unused
@@ -207,6 +207,7 @@ enum machine_table { // snapshots contain the tables in this order
 //   head      SNAPSHOT_HEAD, then struct snapshot_stream_header
 //   cluster   SNAPSHOT_CLUSTER, then struct machine_cluster; always from level 1 on, else never
 //   link      SNAPSHOT_LINK, then struct snapshot_link; always in the packed format, else never
+//   members   SNAPSHOT_MEMBERS, then struct wire_members; if the cluster has them
 //   block     packed format: SNAPSHOT_BLOCK and its length, then struct snapshot_block and records
 //   object    older formats: table and slot, then the object
 //   place     SNAPSHOT_PLACE, then a journal_place: from here on, no event is missing
@@ -221,6 +222,7 @@ enum machine_table { // snapshots contain the tables in this order
 #define SNAPSHOT_CLUSTER  0x54534c43u
 #define SNAPSHOT_LINK     0x4b4e494cu
 #define SNAPSHOT_BLOCK    0x4b434c42u
+#define SNAPSHOT_MEMBERS  0x424d454du
 #define SNAPSHOT_FORMAT_0 5u // at level 0
 #define SNAPSHOT_FORMAT_1 6u // from level 1 on
 #define SNAPSHOT_PACKED   7u // from MACHINE_LEVEL_DELTAS on
@@ -296,6 +298,7 @@ struct snapshot_out { // the snapshot that is being written
     struct snapshot_link link;
     struct snapshot_stream_header header;
     struct machine_cluster cluster;
+    struct wire_members members;
 };
 
 struct snapshot_in { // the snapshot that is being restored
@@ -354,6 +357,7 @@ struct machine {
     _Alignas(8) uint8_t answer[WIRE_VALUE_MAX]; // value of the reply
     struct snapshot_link stored; // of the last stored part, with its own index as `previous`
     bool unstored;               // another part has begun since then
+    struct wire_members members; // version 0: there are none
     struct snapshot_out out;
     struct snapshot_in in;
 };
@@ -687,6 +691,9 @@ bool restore_sort_names(struct machine *m);
 
 // level.c
 enum machine_fault level_check(const struct wire_request *request); // checks a RAISE_LEVEL
+bool level_refuses_growth(const struct machine *m, uint16_t op);    // only if there is a room_kib
+enum machine_fault level_check_members(const struct machine *m, uint8_t type, const void *data,
+                                       uint32_t length);
 void level_raise(struct machine *m, const struct wire_request *request);
 void level_store_acknowledged(struct machine *m, const struct wire_request *request);
 bool level_is_valid(const struct machine_cluster *cluster); // checks a restored struct

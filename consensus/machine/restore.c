@@ -3,6 +3,7 @@
 // form and the hash of the stream, and restore_check.c checks the objects when all are there.
 #include "machine/hash.h"
 #include "machine/machine_internal.h"
+#include "members.h"
 
 void machine_restore_begin(struct machine *m) {
     machine_clear(m);
@@ -45,6 +46,11 @@ static bool take_link(struct snapshot_in *in, const struct snapshot_link *link) 
     return link->reserved == 0 && (in->previous == 0 || link->previous == in->previous);
 }
 
+static bool take_members(struct machine *m, const struct wire_members *members) {
+    m->members = *members;
+    return m->cluster.level >= MACHINE_LEVEL_MEMBERS && members_are_sound(members, sizeof *members);
+}
+
 static bool take_object(struct machine *m, const struct snapshot_mark *mark) {
     struct pool *pool = &m->pools[mark->what];
     if (restore_is_live(m, mark->what, mark->slot) || !pool_put(pool, mark->slot, true))
@@ -85,6 +91,8 @@ static uint32_t unit_bytes(const struct machine *m, const struct snapshot_mark *
         return bytes + (uint32_t)sizeof(struct machine_cluster);
     case SNAPSHOT_LINK:
         return bytes + (uint32_t)sizeof(struct snapshot_link);
+    case SNAPSHOT_MEMBERS:
+        return bytes + (uint32_t)sizeof(struct wire_members);
     case SNAPSHOT_BLOCK:
         return packed && mark->slot <= SNAPSHOT_UNIT_MAX - bytes ? bytes + mark->slot : 0;
     case SNAPSHOT_FILLER:
@@ -114,6 +122,8 @@ static bool take_unit(struct machine *m, const struct snapshot_mark *mark, uint3
         return take_cluster(m, (const struct machine_cluster *)(mark + 1));
     case SNAPSHOT_LINK:
         return take_link(in, (const struct snapshot_link *)(mark + 1));
+    case SNAPSHOT_MEMBERS:
+        return take_members(m, (const struct wire_members *)(mark + 1));
     case SNAPSHOT_BLOCK:
         return block_read(m, (const struct snapshot_block *)(mark + 1), mark->slot);
     case SNAPSHOT_PLACE:

@@ -24,6 +24,7 @@ struct machine_part machine_snapshot_begin(struct machine *m, const struct machi
     *out = (struct snapshot_out){.active = true};
     out->header.format = format_of(m->cluster.level);
     out->cluster = m->cluster;
+    out->members = m->members;
     out->header.tables = TABLES;
     out->header.head = m->head;
     for (uint32_t t = 0; t < TABLES; t++) out->header.counts[t] = m->pools[t].used;
@@ -140,6 +141,9 @@ uint32_t machine_snapshot_read(struct machine *m, void *buffer, uint32_t capacit
         if (out->header.format == SNAPSHOT_PACKED)
             written +=
                 write_unit(out, at + written, SNAPSHOT_LINK, 0, &out->link, sizeof out->link);
+        if (out->members.version > 0)
+            written += write_unit(out, at + written, SNAPSHOT_MEMBERS, 0, &out->members,
+                                  sizeof out->members);
         out->begun = true;
     }
     while (out->table < TABLES && write_table(m, at, capacity, &written, &budget)) out->table++;

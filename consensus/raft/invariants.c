@@ -7,6 +7,7 @@ static void check_leader(const struct raft *raft) {
     assert(raft->leader == raft->options.id);
     assert(raft->vote == raft->options.id);
     assert(raft_hard_ready(raft) && "a leader's own vote is on disk");
+    assert(raft->votes && "a leader is a voter");
     assert(raft->noop_index <= raft->log.last);
     for (uint32_t i = 0; i < raft->peer_count; i++) {
         const struct raft_peer *peer = &raft->peers[i];

@@ -8,7 +8,7 @@
 #include "raft_internal.h"
 
 static bool may_be_transferee(const struct raft *raft, const struct raft_peer *peer) {
-    return !peer->recovering && peer->state != RAFT_PEER_SNAPSHOT &&
+    return peer->quorum_mask != 0 && peer->state != RAFT_PEER_SNAPSHOT &&
            raft->now_ns - peer->heard_ns <= raft->options.election_ns;
 }
 
@@ -37,16 +37,38 @@ void raft_fail_transfer(struct raft *raft) {
     raft_stop_transfer(raft);
 }
 
-static void send_timeout_now(struct raft *raft) {
-    struct raft_message *message = raft_send(raft, raft->transferee, WIRE_APPEND);
-    if (message == NULL) return;
+// `last`: the end of the log that the peer must have.
+static bool write_timeout_now(struct raft *raft, uint16_t peer, uint64_t last) {
+    struct raft_message *message = raft_send(raft, peer, WIRE_APPEND);
+    if (message == NULL) return false;
     message->flags = WIRE_APPEND_TIMEOUT_NOW;
-    message->append.prev_index = raft->log.last;
-    message->append.prev_term = raft_log_last_term(&raft->log);
+    message->append.prev_index = last;
+    message->append.prev_term = raft_log_term(&raft->log, last);
     message->append.commit = raft->commit;
     message->append.context = raft->context;
-    raft->timeout_now_due_ns = raft->now_ns + raft->options.heartbeat_ns;
     raft->lease_disabled = true; // for the whole term: the message may arrive late
+    return true;
+}
+
+static void send_timeout_now(struct raft *raft) {
+    if (write_timeout_now(raft, raft->transferee, raft->log.last))
+        raft->timeout_now_due_ns = raft->now_ns + raft->options.heartbeat_ns;
+}
+
+// A leader that hears no majority may still be able to send. Its followers then have no reason to
+// start an election, and would wait for another timeout after it has stepped down.
+void raft_name_successor(struct raft *raft) {
+    const struct raft_peer *best = NULL;
+    for (const struct raft_peer *peer = raft->peers; peer < raft->peers + raft->peer_count;
+         peer++) {
+        bool silent = raft->now_ns - peer->heard_ns > raft->options.election_ns;
+        if (!silent || peer->quorum_mask == 0 || peer->state != RAFT_PEER_REPLICATE) continue;
+        if (best == NULL || peer->next > best->next ||
+            (peer->next == best->next && peer->heard_ns > best->heard_ns))
+            best = peer;
+    }
+    if (best != NULL && best->next >= raft->log.first)
+        (void)write_timeout_now(raft, best->id, best->next - 1);
 }
 
 void raft_advance_transfer(struct raft *raft) {
@@ -60,7 +82,8 @@ void raft_advance_transfer(struct raft *raft) {
 
 void raft_on_timeout_now(struct raft *raft, uint64_t last) {
     bool has_whole_log = raft->log.last == last && raft->durable == last;
-    if (raft->recovering || !raft_hard_ready(raft) || !has_whole_log) return;
+    if (raft->recovering || !raft_may_lead(raft) || !raft_hard_ready(raft) || !has_whole_log)
+        return;
     raft_start_election(raft);
     raft->timeout_now_received = true;
 }

@@ -46,18 +46,40 @@ uint64_t raft_acknowledged(const struct raft *raft) {
         if (raft->peers[i].match > highest) highest = raft->peers[i].match;
     return highest;
 }
-uint64_t raft_match(const struct raft *raft, uint16_t node) {
+static const struct raft_peer *find_peer(const struct raft *raft, uint16_t node) {
     for (uint32_t i = 0; i < raft->peer_count; i++)
-        if (raft->peers[i].id == node && raft->role == WIRE_ROLE_LEADER &&
-            !raft->peers[i].recovering)
-            return raft->peers[i].match;
-    return 0;
+        if (raft->peers[i].id == node) return &raft->peers[i];
+    return NULL;
+}
+static const struct raft_peer *find_follower(const struct raft *raft, uint16_t node) {
+    return raft->role == WIRE_ROLE_LEADER ? find_peer(raft, node) : NULL;
+}
+uint64_t raft_match(const struct raft *raft, uint16_t node) {
+    const struct raft_peer *peer = find_follower(raft, node);
+    return peer != NULL && !peer->recovering ? peer->match : 0;
+}
+uint64_t raft_received(const struct raft *raft, uint16_t node) {
+    const struct raft_peer *peer = find_follower(raft, node);
+    return peer != NULL ? peer->match : 0;
 }
 bool raft_peer_recovering(const struct raft *raft, uint16_t node) {
-    for (uint32_t i = 0; i < raft->peer_count; i++)
-        if (raft->peers[i].id == node)
-            return raft->role == WIRE_ROLE_LEADER && raft->peers[i].recovering;
-    return false;
+    const struct raft_peer *peer = find_follower(raft, node);
+    return peer != NULL && peer->recovering;
+}
+bool raft_peer_answers(const struct raft *raft, uint16_t node) {
+    const struct raft_peer *peer = find_follower(raft, node);
+    return peer != NULL && peer->context_acked != 0 &&
+           raft->now_ns - peer->heard_ns <= raft->options.election_ns;
+}
+bool raft_peer_works(const struct raft *raft, uint16_t node) {
+    return raft_peer_answers(raft, node) && !raft_peer_recovering(raft, node);
+}
+uint32_t raft_peer_bit(const struct raft *raft, uint16_t node) {
+    const struct raft_peer *peer = find_peer(raft, node);
+    return peer != NULL ? 1u << peer->number : 0;
+}
+const struct wire_members *raft_members(const struct raft *raft) {
+    return &raft->members;
 }
 void raft_newest(const struct raft *raft, uint64_t *term, uint64_t *index) {
     struct raft_log_end newest = {raft_log_last_term(&raft->log), raft->log.last};
@@ -147,6 +169,8 @@ const char *raft_counter_name(enum raft_counter counter) {
         [RAFT_COUNT_COMMIT_NOTICES] = "commit_notices",
         [RAFT_COUNT_BACKLOG_ENTRIES] = "backlog_entries",
         [RAFT_COUNT_BACKLOG_DROPPED] = "backlog_dropped",
+        [RAFT_COUNT_MEMBER_CHANGES] = "member_changes",
+        [RAFT_COUNT_TRANSFERS_DISK] = "hand_overs_disk",
     };
     return names[counter];
 }

@@ -46,6 +46,7 @@ void raft_on_compact(struct raft *raft, uint64_t index, const struct raft_keep *
     if (index > limit) index = limit;
     if (index < raft->log.first) return;
     raft_keep_backlog(raft, index, keep);
+    raft_members_compact(raft, index);
     raft_log_compact(&raft->log, index);
 }
 
@@ -61,8 +62,8 @@ void raft_on_snapshot_sent(struct raft *raft, uint16_t id, uint64_t index) {
     peer->probe_sent = false;
 }
 
-void raft_on_snapshot_installed(struct raft *raft, uint64_t index, uint64_t term,
-                                uint64_t time_ns) {
+void raft_on_snapshot_installed(struct raft *raft, const struct raft_event *event) {
+    uint64_t index = event->snapshot.index, term = event->snapshot.term;
     if (index <= raft->commit) {
         RAFT_COUNT(raft, STALE_DURABLE); // an old snapshot must not replace a newer log
         return;
@@ -71,7 +72,8 @@ void raft_on_snapshot_installed(struct raft *raft, uint64_t index, uint64_t term
     if (raft_meet_snapshot(raft, index, term)) return;
     assert(raft->role != WIRE_ROLE_LEADER && "a leader's log holds all that is committed");
     if (raft->role != WIRE_ROLE_FOLLOWER) raft_become_follower(raft, raft->term, 0);
-    raft_log_reset(&raft->log, index, term, time_ns);
+    raft_log_reset(&raft->log, index, term, event->snapshot.time_ns);
+    raft_members_reset(raft, event->snapshot.members_follow);
     raft->commit = index;
     raft->durable = index;
     raft->disk_progress_ns = raft->last_entry_ns = raft->now_ns;

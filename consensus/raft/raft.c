@@ -47,13 +47,7 @@ struct raft *raft_create(void *memory, const struct raft_options *options) {
     raft_stop_transfer(raft);
     raft_log_init(&raft->log, (uint8_t *)memory + raft_struct_bytes(), options->log_entries,
                   options->log_bytes);
-    for (uint32_t i = 0; i < options->node_count; i++) {
-        if (options->nodes[i] == options->id) continue;
-        struct raft_peer *peer = &raft->peers[raft->peer_count++];
-        peer->id = options->nodes[i];
-        peer->number = (uint8_t)i;
-        peer->next = 1;
-    }
+    raft_members_begin(raft);
     return raft;
 }
 
@@ -77,6 +71,7 @@ bool raft_restore_entry(struct raft *raft, uint64_t index, const struct raft_ent
     struct raft_log *log = &raft->log;
     if (index < log->first) {
         if (log->last >= log->first) raft_log_truncate(log, log->first);
+        raft_members_truncated(raft);
         raft->restore_stale = false;
         raft->durable = log->last;
         raft->persist_next = log->last + 1;
@@ -86,8 +81,11 @@ bool raft_restore_entry(struct raft *raft, uint64_t index, const struct raft_ent
     if (raft->restore_stale) return true;
     if (index > log->last + 1) return false;
     if (index <= log->last) raft_log_truncate(log, index);
+    raft_members_truncated(raft);
     if (entry->term < raft_log_last_term(log)) return false;
-    if (!raft_log_append(log, entry)) return false;
+    if (entry->type == RAFT_ENTRY_MEMBERS && !members_are_sound(entry->data, entry->length))
+        return false;
+    if (!raft_append(raft, entry)) return false;
     raft->durable = log->last;
     raft->persist_next = log->last + 1;
     return true;
@@ -115,7 +113,7 @@ void raft_start(struct raft *raft, uint64_t now_ns) {
     raft->leader_match = raft->commit;
     raft_reset_election_deadline(raft);
     // A cluster of one node has no other leader to wait for.
-    if (raft->options.node_count == 1) raft->election_deadline_ns = now_ns;
+    if (raft_is_alone(raft)) raft->election_deadline_ns = now_ns;
 }
 
 struct raft_peer *raft_peer_by_id(struct raft *raft, uint16_t id) {
@@ -141,7 +139,7 @@ struct raft_message *raft_send(struct raft *raft, uint16_t peer, uint16_t type) 
 static void receive_message(struct raft *raft, const struct raft_message *message) {
     bool believable =
         message->term <= RAFT_TERM_MAX && message->term <= raft->term + RAFT_TERM_JUMP;
-    if (raft_peer_by_id(raft, message->peer) == NULL || !believable) {
+    if (message->peer == 0 || message->peer == raft->options.id || !believable) {
         RAFT_COUNT(raft, STALE_MESSAGES);
         return;
     }
@@ -211,8 +209,7 @@ static void handle_event(struct raft *raft, const struct raft_event *event, bool
     case RAFT_EVENT_SNAPSHOT_FAILED:
         break; // effects->snapshot_peers asks for it again in each step
     case RAFT_EVENT_SNAPSHOT_INSTALLED:
-        raft_on_snapshot_installed(raft, event->snapshot.index, event->snapshot.term,
-                                   event->snapshot.time_ns);
+        raft_on_snapshot_installed(raft, event);
         break;
     case RAFT_EVENT_TRANSFER_LEADERSHIP:
         raft_start_transfer(raft, event->transfer.peer);
@@ -227,6 +224,16 @@ static void handle_event(struct raft *raft, const struct raft_event *event, bool
         break;
     case RAFT_EVENT_REPAIR_LOG:
         raft_repair_log(raft, event->repair.index, event->repair.prev_term, &event->repair.entry);
+        break;
+    case RAFT_EVENT_CHANGE_MEMBERS: // after the proposals, whose indices must be consecutive
+        raft->members_proposed = event->members;
+        break;
+    case RAFT_EVENT_MEMBERS_RESTORED:
+        raft_restore_members(raft, event->members);
+        break;
+    case RAFT_EVENT_REMOVED:
+        raft->removed = true;
+        raft_become_follower(raft, raft->term, 0);
         break;
     }
 }
@@ -251,12 +258,16 @@ void raft_step(struct raft *raft, uint64_t now_ns, const struct raft_event *even
     effects->outdated_peers = 0;
     effects->hard_state_changed = false;
     effects->role_changed = false;
+    effects->leader_lost = false;
+    effects->heartbeat = false;
+    effects->members_changed = false;
     raft->effects = effects;
     raft->now_ns = now_ns;
     raft->work_left = false;
 
     bool refused = false;
     for (uint32_t i = 0; i < count; i++) handle_event(raft, &events[i], &refused);
+    if (raft->members_proposed != NULL) raft_append_members(raft);
     raft_tick(raft);
     if (raft->helps_recovery) raft_help_recovery(raft);
     if (raft->options.memory) settle_in_memory(raft);

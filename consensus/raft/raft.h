@@ -1,8 +1,8 @@
 // The Raft core: a pure step function. Events go in, effects come out.
 //
 // It implements Raft as described in Diego Ongaro's thesis "Consensus: Bridging Theory and
-// Practice" (2014), with PreVote, CheckQuorum, pipelined AppendEntries, ReadIndex, leader leases
-// and leadership transfer. Numbers in comments, such as (3.4), are sections of the thesis.
+// Practice" (2014), with PreVote, CheckQuorum, pipelined AppendEntries, ReadIndex, leader leases,
+// leadership transfer and changes of members. Numbers in comments, such as (3.4), are sections of the thesis.
 //
 // The core makes no system calls, reads no clock, starts no threads, allocates no memory and has no
 // source of randomness. The caller passes in the time, a seed and memory. So the same code runs in
@@ -53,9 +53,8 @@
 
 #include "conclave_wire.h"
 
-// Voters in a cluster. Nine tolerate four failures. More would cost the leader more messages than
-// the additional safety is worth.
-#define RAFT_NODES_MAX 9u
+#define RAFT_NODES_MAX WIRE_VOTERS_MAX
+#define RAFT_PEERS_MAX WIRE_MEMBERS_MAX // a node that is not a member has all members as peers
 #define RAFT_ENTRY_MAX 1344u // bytes of an entry: WIRE_APPEND_ENTRY_BYTES without its header
 
 #define RAFT_RESTORE_SPARE 16u // entries that a restored log must leave free
@@ -63,7 +62,7 @@
 #define RAFT_EVENTS_MAX 256u // in one step
 #define RAFT_BURST      16u  // AppendEntries with entries for one peer in one step
 // Messages of one step: a reply to each event, and for each peer a burst and two more.
-#define RAFT_MESSAGES_MAX (RAFT_EVENTS_MAX + (RAFT_NODES_MAX - 1) * (RAFT_BURST + 2))
+#define RAFT_MESSAGES_MAX (RAFT_EVENTS_MAX + RAFT_PEERS_MAX * (RAFT_BURST + 2))
 #define RAFT_READ_BATCHES 64u // that wait for their confirmation at the same time
 
 // ---------------------------------------------------------------- log entries
@@ -71,6 +70,7 @@
 enum raft_entry_type {
     RAFT_ENTRY_NOOP = 1,    // the first entry of each leader
     RAFT_ENTRY_COMMAND = 2, // from RAFT_EVENT_PROPOSE
+    RAFT_ENTRY_MEMBERS = 3, // struct wire_members
 };
 
 struct raft_entry {
@@ -154,6 +154,11 @@ enum raft_event_type {
                            // have
     RAFT_EVENT_OUTDATED,   // another node has proof that this one has acknowledged more than it has
     RAFT_EVENT_REPAIR_LOG, // another node's log has the entry that follows this node's damaged log
+
+    // Members: see members.c.
+    RAFT_EVENT_CHANGE_MEMBERS, // a new table for the log. Ignored unless raft_may_change_members()
+    RAFT_EVENT_MEMBERS_RESTORED, // the table of an installed snapshot. NULL: it has none
+    RAFT_EVENT_REMOVED, // another node has a committed table from which this node was removed
 };
 
 struct raft_keep {    // for followers that still need compacted entries, see backlog.c
@@ -183,7 +188,9 @@ struct raft_event {
             uint64_t term;
             uint64_t time_ns;      // only INSTALLED
             struct raft_keep keep; // only COMPACT
+            bool members_follow;   // only INSTALLED: no election until MEMBERS_RESTORED
         } snapshot;
+        const struct wire_members *members;
         struct {
             uint16_t peer;
         } transfer;
@@ -228,10 +235,13 @@ struct raft_effects {
     uint64_t proposed_term;  // ... in this term. A later leader may replace them
     uint32_t read_count;     // of `reads`
     uint32_t reads_aborted;
-    uint32_t snapshot_peers; // bit i: nodes[i] needs a snapshot. Repeated in each step
-    uint32_t outdated_peers; // bit i: nodes[i] no longer has entries that it had acknowledged
+    uint32_t snapshot_peers; // raft_peer_bit(): it needs a snapshot. Repeated in each step
+    uint32_t outdated_peers; // the same: it no longer has entries that it had acknowledged
     bool hard_state_changed;
     bool role_changed;
+    bool leader_lost;     // by a follower that starts no election
+    bool heartbeat;       // the leader has sent one
+    bool members_changed; // raft_members()
     struct raft_read_release reads[RAFT_READ_BATCHES];
     struct raft_message messages[RAFT_MESSAGES_MAX];
 };
@@ -244,7 +254,8 @@ struct raft_effects {
 
 struct raft_options {
     uint16_t id;
-    uint16_t node_count; // voters, including this node: 1 to RAFT_NODES_MAX
+    // The voters until the log has a table of members, including this node: 1 to RAFT_NODES_MAX.
+    uint16_t node_count;
     uint16_t nodes[RAFT_NODES_MAX];
     uint64_t election_ns;    // election timeout (3.4): followers wait one to two times this
     uint64_t heartbeat_ns;   // at most a third of election_ns
@@ -280,6 +291,7 @@ struct raft *raft_create(void *memory, const struct raft_options *options);
 // Restore what is on disk, in this order: hard state, snapshot, then entries as they were written.
 void raft_restore_hard_state(struct raft *raft, uint64_t term, uint16_t vote);
 void raft_restore_snapshot(struct raft *raft, uint64_t index, uint64_t term, uint64_t time_ns);
+void raft_restore_members(struct raft *raft, const struct wire_members *members); // the snapshot's
 // Replaces the entry with the same index and all later ones. False: there is a gap, or no room.
 bool raft_restore_entry(struct raft *raft, uint64_t index, const struct raft_entry *entry);
 void raft_start(struct raft *raft, uint64_t now_ns);
@@ -334,6 +346,7 @@ bool raft_leader_ready(const struct raft *raft);
 uint16_t raft_transferee(const struct raft *raft);
 // Leader: the highest entry that `node` has on disk; 0: not known, or the node is recovering.
 uint64_t raft_match(const struct raft *raft, uint16_t node);
+uint64_t raft_received(const struct raft *raft, uint16_t node); // the same, also while it recovers
 // Leader: the highest entry that any other node has on disk. Only for measurements.
 uint64_t raft_acknowledged(const struct raft *raft);
 bool raft_peer_recovering(const struct raft *raft, uint16_t node); // only the leader knows
@@ -348,6 +361,18 @@ bool raft_snapshot_awaited(const struct raft *raft);
 // Should this node accept a chunk of this snapshot from `peer`?
 bool raft_wants_snapshot(const struct raft *raft, uint16_t peer, uint64_t term,
                          uint64_t last_index);
+
+// The newest table in the log, even if it is not committed (4.1).
+const struct wire_members *raft_members(const struct raft *raft);
+bool raft_members_committed(const struct raft *raft);
+// Leader: would it append a table now? The table must keep the leader as a voter, and may add or
+// remove one other voter.
+bool raft_may_change_members(const struct raft *raft);
+// The bit of another member in raft_effects. It stays the same while it is a member. 0: it is none.
+uint32_t raft_peer_bit(const struct raft *raft, uint16_t node);
+// Leader: has this member answered within an election timeout? It works if it has also lost no data.
+bool raft_peer_answers(const struct raft *raft, uint16_t node);
+bool raft_peer_works(const struct raft *raft, uint16_t node);
 
 bool raft_recovering(const struct raft *raft);
 // Was the log cut because of damage, and does it not reach the floor again yet?
@@ -379,6 +404,8 @@ enum raft_counter {
     RAFT_COUNT_COMMIT_NOTICES,  // messages that were sent only to tell a follower of a commit
     RAFT_COUNT_BACKLOG_ENTRIES, // kept for a follower after they had left the log
     RAFT_COUNT_BACKLOG_DROPPED, // of these, because the backlog was full
+    RAFT_COUNT_MEMBER_CHANGES,  // tables that this leader has appended
+    RAFT_COUNT_TRANSFERS_DISK,  // transfers because this node's disk was stalled
     RAFT_COUNTERS
 };
 uint64_t raft_counter(const struct raft *raft, enum raft_counter counter);

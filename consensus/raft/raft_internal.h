@@ -6,12 +6,14 @@
 //   read.c                  linearizable reads           persist.c      what the disk reports
 //   leadership_transfer.c   TimeoutNow                   recovery.c     nodes that have lost data
 //   invariants.c            checks after every step      observe.c      what callers can query
+//   members.c               changes of members
 #ifndef CONCLAVE_RAFT_INTERNAL_H
 #define CONCLAVE_RAFT_INTERNAL_H
 
 #include <assert.h>
 
 #include "log.h"
+#include "members.h"
 #include "raft.h"
 
 // Entries that only the no-op of a new leader may use. So a full log can still get a leader, and
@@ -26,7 +28,7 @@
 #define RAFT_TERM_JUMP (1ull << 32)
 
 // The disk is stalled if a write makes no progress for this many election timeouts. A leader then
-// steps down. This is longer than a short delay of the disk, and short enough for clients.
+// steps down. If its followers commit without it, it hands over after one timeout already.
 #define RAFT_DISK_STALL_TIMEOUTS 10u
 // A node with a stalled disk starts no election for this many election timeouts. After that it may
 // be the only node that can win. And if its log is full, only as leader can it make room.
@@ -50,7 +52,8 @@ enum raft_peer_state {
 // What a leader knows of another node.
 struct raft_peer {
     uint16_t id;
-    uint8_t number; // position in options.nodes
+    uint8_t number; // of its bit in raft_effects
+    bool votes;     // otherwise it is a learner
     enum raft_peer_state state;
     bool probe_sent;    // PROBE: waits for the reply
     uint64_t next;      // nextIndex: first entry to send
@@ -68,7 +71,7 @@ struct raft_peer {
 
     // See recovery.c.
     bool recovering;         // the peer may have lost data
-    uint64_t quorum_mask;    // 0 if recovering, otherwise all ones: masks its part in majorities
+    uint64_t quorum_mask;    // 0 if it is recovering or a learner, otherwise all ones
     uint32_t incarnation;    // from its replies while it recovers
     uint64_t recover_target; // it has recovered when it has this entry, and the entry is committed
     uint64_t lost_context;   // older replies come from the time before it lost data
@@ -155,13 +158,22 @@ struct raft {
     uint16_t transferee;           // leader: the next one; 0: no transfer
     uint64_t transfer_deadline_ns; // the leader gives up then
     uint64_t timeout_now_due_ns;   // TimeoutNow is sent again then; UINT64_MAX: not sent yet
+    uint64_t transferred_ns;       // when a stalled disk last caused a transfer
 
+    // Members: see members.c.
     uint32_t peer_count;
-    struct raft_peer peers[RAFT_NODES_MAX - 1];
+    uint32_t majority;    // of the voters
+    bool votes;           // this node is a voter
+    bool members_unknown; // until RAFT_EVENT_MEMBERS_RESTORED
+    bool removed;
+    uint64_t members_index; // of the entry with the newest table. 0: it is not in the log
+    const struct wire_members *members_proposed; // only during a step
+    struct raft_peer peers[RAFT_PEERS_MAX];
 
     struct raft_effects *effects; // only during a step
     uint64_t commit_checked;      // invariants.c: the commit index after the last step
     uint64_t counters[RAFT_COUNTERS];
+    struct wire_members members, base_members; // the newest table, and the one before the log
 };
 
 // Other threads may read the counters while this one writes them.
@@ -170,23 +182,20 @@ struct raft {
                      (raft)->counters[RAFT_COUNT_##name] + (n), __ATOMIC_RELAXED)
 #define RAFT_COUNT(raft, name) RAFT_COUNT_N(raft, name, 1)
 
-static inline uint32_t raft_majority(const struct raft *raft) {
-    return raft->options.node_count / 2u + 1u;
-}
-
 // The highest value that a majority has reached: this node has `own`, and each peer has value_of().
-// Peers that are recovering count as 0.
+// Learners and peers that are recovering count as 0.
 static inline __attribute__((always_inline)) uint64_t
 raft_majority_value(const struct raft *raft, uint64_t own,
                     uint64_t (*value_of)(const struct raft_peer *)) {
-    uint64_t values[RAFT_NODES_MAX] = {own}; // highest first
+    uint64_t values[RAFT_PEERS_MAX + 1]; // highest first
+    values[0] = own;
     for (uint32_t i = 0; i < raft->peer_count; i++) {
         uint64_t value = value_of(&raft->peers[i]) & raft->peers[i].quorum_mask;
         uint32_t at = i + 1;
         for (; at > 0 && values[at - 1] < value; at--) values[at] = values[at - 1];
         values[at] = value;
     }
-    return values[raft_majority(raft) - 1];
+    return values[raft->majority - 1];
 }
 
 // Is the newest term, vote and so on in the hard state on disk?
@@ -197,6 +206,13 @@ static inline uint32_t raft_noop_bytes(const struct raft *raft) { // that RAFT_N
     return RAFT_NOOP_RESERVE * (raft->options.noop_length + 8u);
 }
 struct raft_peer *raft_peer_by_id(struct raft *raft, uint16_t id);
+// Replies count only if they come from a member. NULL: this one is counted as stale.
+static inline struct raft_peer *raft_peer_of_reply(struct raft *raft,
+                                                   const struct raft_message *reply) {
+    struct raft_peer *peer = raft_peer_by_id(raft, reply->peer);
+    if (peer == NULL) RAFT_COUNT(raft, STALE_MESSAGES);
+    return peer;
+}
 // A new outgoing message, with peer, type and term set and the rest 0. NULL if the step has no room
 // for more: the caller may leave it at that, because there will be another step at once.
 struct raft_message *raft_send(struct raft *raft, uint16_t peer, uint16_t type);
@@ -208,6 +224,26 @@ static inline const struct raft_log *raft_log_with(const struct raft *raft, uint
     return index >= raft->log.first ? &raft->log : &raft->backlog;
 }
 
+// members.c
+void raft_members_begin(struct raft *raft);    // from the options
+void raft_members_appended(struct raft *raft); // the last entry of the log is a table
+void raft_members_truncated(struct raft *raft);
+void raft_members_compact(struct raft *raft, uint64_t upto); // before these entries leave the log
+void raft_members_reset(struct raft *raft, bool unknown);    // the log has started anew
+void raft_append_members(struct raft *raft);                 // members_proposed
+static inline bool raft_may_lead(const struct raft *raft) {
+    return raft->votes && !raft->members_unknown && !raft->removed;
+}
+static inline bool raft_is_alone(const struct raft *raft) { // the only voter
+    return raft->votes && raft->majority == 1;
+}
+// Appends an entry to the log. False: no room.
+static inline bool raft_append(struct raft *raft, const struct raft_entry *entry) {
+    if (!raft_log_append(&raft->log, entry)) return false;
+    if (__builtin_expect(entry->type == RAFT_ENTRY_MEMBERS, 0)) raft_members_appended(raft);
+    return true;
+}
+
 // role.c
 void raft_become_follower(struct raft *raft, uint64_t term, uint16_t leader);
 void raft_become_leader(struct raft *raft);
@@ -217,6 +253,7 @@ void raft_start_election(struct raft *raft);
 void raft_postpone_election(struct raft *raft);
 void raft_ask_for_votes(struct raft *raft);
 void raft_count_votes(struct raft *raft);
+void raft_begin_progress(struct raft *raft, struct raft_peer *peer); // the leader knows nothing yet
 
 // timers.c
 void raft_tick(struct raft *raft);
@@ -261,13 +298,14 @@ void raft_on_durable(struct raft *raft, uint64_t index, uint64_t term, uint64_t 
 void raft_on_hard_state_durable(struct raft *raft, uint64_t sequence);
 void raft_on_compact(struct raft *raft, uint64_t index, const struct raft_keep *keep);
 void raft_on_snapshot_sent(struct raft *raft, uint16_t peer, uint64_t index);
-void raft_on_snapshot_installed(struct raft *raft, uint64_t index, uint64_t term, uint64_t time_ns);
+void raft_on_snapshot_installed(struct raft *raft, const struct raft_event *event);
 
 // leadership_transfer.c
 void raft_start_transfer(struct raft *raft, uint16_t peer);
 void raft_stop_transfer(struct raft *raft); // if there is one
 void raft_fail_transfer(struct raft *raft); // the same, and counts it as failed
 void raft_advance_transfer(struct raft *raft);
+void raft_name_successor(struct raft *raft);                // a leader that is about to step down
 void raft_on_timeout_now(struct raft *raft, uint64_t last); // last: end of the leader's log
 
 // recovery.c: the node that has lost data
@@ -283,7 +321,7 @@ uint32_t raft_longest_promise_us(const struct raft *raft);
 // recovery.c: its leader
 static inline void raft_set_recovering(struct raft_peer *peer, bool recovering) {
     peer->recovering = recovering;
-    peer->quorum_mask = recovering ? 0 : UINT64_MAX;
+    peer->quorum_mask = recovering || !peer->votes ? 0 : UINT64_MAX;
 }
 // Notes from a reply whether the peer is recovering. False: ignore the reply, because the peer sent
 // it before it lost data.

@@ -50,8 +50,8 @@ static bool has_lease(const struct raft *raft) {
     if (!raft->options.lease_reads || raft->lease_disabled) return false;
     uint32_t bound = 1; // a leader does not vote for others
     for (uint32_t i = 0; i < raft->peer_count; i++)
-        bound += raft->now_ns < raft->peers[i].promise_until_ns && !raft->peers[i].recovering;
-    return bound >= raft_majority(raft);
+        bound += raft->now_ns < raft->peers[i].promise_until_ns && raft->peers[i].quorum_mask != 0;
+    return bound >= raft->majority;
 }
 
 // ---------------------------------------------------------------- batches

@@ -84,7 +84,7 @@ void raft_on_readmitted(struct raft *raft, uint64_t term, struct raft_log_end ne
     raft->floor_term = newest.term;
     raft->floor_index = newest.index;
     raft_reset_election_deadline(raft);
-    if (raft->options.node_count == 1) raft->election_deadline_ns = raft->now_ns;
+    if (raft_is_alone(raft)) raft->election_deadline_ns = raft->now_ns;
 }
 
 void raft_on_outdated(struct raft *raft) {

@@ -37,7 +37,7 @@ static bool append_entry(struct raft *raft, const struct raft_entry *entry, uint
     uint32_t part = entry->term < leader_term ? 8 : 1;
     return (noop || raft_log_leaves(&raft->log, entry->length, RAFT_NOOP_RESERVE / part,
                                     raft_noop_bytes(raft) / part)) &&
-           raft_log_append(&raft->log, entry);
+           raft_append(raft, entry);
 }
 
 bool raft_take_entry(struct raft *raft, const struct raft_entry *entry, uint64_t leader_term) {

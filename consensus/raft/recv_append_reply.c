@@ -44,6 +44,8 @@ static void on_rejected(struct raft *raft, struct raft_peer *peer,
 }
 
 void raft_recv_append_reply(struct raft *raft, const struct raft_message *message) {
+    struct raft_peer *peer = raft_peer_of_reply(raft, message);
+    if (peer == NULL) return;
     if (message->term > raft->term) {
         raft_become_follower(raft, message->term, 0);
         return;
@@ -54,7 +56,6 @@ void raft_recv_append_reply(struct raft *raft, const struct raft_message *messag
         RAFT_COUNT(raft, STALE_MESSAGES);
         return;
     }
-    struct raft_peer *peer = raft_peer_by_id(raft, message->peer);
     bool lost = peer->recovering || (message->flags & WIRE_APPEND_RECOVERING) != 0;
     if (lost && !raft_note_recovering(raft, peer, message)) {
         RAFT_COUNT(raft, STALE_MESSAGES);

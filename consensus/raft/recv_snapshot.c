@@ -33,6 +33,8 @@ bool raft_wants_snapshot(const struct raft *raft, uint16_t peer, uint64_t term,
 }
 
 void raft_recv_snapshot_reply(struct raft *raft, const struct raft_message *message) {
+    struct raft_peer *peer = raft_peer_of_reply(raft, message);
+    if (peer == NULL) return;
     if (message->term > raft->term) {
         raft_become_follower(raft, message->term, 0);
         return;
@@ -41,5 +43,5 @@ void raft_recv_snapshot_reply(struct raft *raft, const struct raft_message *mess
         RAFT_COUNT(raft, STALE_MESSAGES);
         return;
     }
-    raft_peer_heard(raft, raft_peer_by_id(raft, message->peer), message->snapshot.context);
+    raft_peer_heard(raft, peer, message->snapshot.context);
 }

@@ -2,6 +2,8 @@
 #include "raft_internal.h"
 
 void raft_recv_vote_reply(struct raft *raft, const struct raft_message *message) {
+    struct raft_peer *peer = raft_peer_of_reply(raft, message);
+    if (peer == NULL) return;
     bool prevote = (message->flags & WIRE_VOTE_PREVOTE) != 0;
     bool granted = (message->flags & WIRE_VOTE_GRANTED) != 0;
     if (!granted && message->term > raft->term) {
@@ -15,7 +17,6 @@ void raft_recv_vote_reply(struct raft *raft, const struct raft_message *message)
         RAFT_COUNT(raft, STALE_MESSAGES);
         return;
     }
-    struct raft_peer *peer = raft_peer_by_id(raft, message->peer);
     peer->vote_answered = granted; // ask again after a refusal: the voter may lose its leader
     peer->vote_granted = granted;
     raft_count_votes(raft);

@@ -16,6 +16,7 @@ void raft_truncate(struct raft *raft, uint64_t from) {
     assert(from > raft->commit && "committed entries are never truncated");
     RAFT_COUNT_N(raft, ENTRIES_TRUNCATED, raft->log.last + 1 - from);
     raft_log_truncate(&raft->log, from);
+    raft_members_truncated(raft);
     if (raft->durable >= from) raft->durable = from - 1;
     // Writes in flight do not count any more, so the entries that stay are written again.
     raft->epoch++;
@@ -35,7 +36,7 @@ bool raft_append_own(struct raft *raft, uint8_t type, const void *data, uint16_t
     };
     if (raft->durable == raft->log.last) raft->disk_progress_ns = raft->now_ns;
     raft->last_entry_ns = raft->now_ns;
-    return raft_log_append(&raft->log, &entry);
+    return raft_append(raft, &entry);
 }
 
 // Sends AppendEntries from peer->next on, with as many entries as fit into a frame, at most
@@ -131,6 +132,7 @@ void raft_replicate(struct raft *raft) {
         raft->heartbeat_due_ns = raft->now_ns + raft->options.heartbeat_ns;
         raft->context++;
         raft_note_heartbeat(raft);
+        raft->effects->heartbeat = true;
     }
     if (raft->now_ns >= raft->notice_due_ns) send_commit_notice(raft);
     for (uint32_t i = 0; i < raft->peer_count; i++) replicate_to(raft, &raft->peers[i]);

@@ -66,6 +66,7 @@ void raft_start_election(struct raft *raft) {
 }
 
 void raft_postpone_election(struct raft *raft) {
+    raft->effects->leader_lost = raft->leader != 0;
     raft->leader = 0;
     if (raft->role == WIRE_ROLE_PRECANDIDATE) set_role(raft, WIRE_ROLE_FOLLOWER);
     raft_reset_election_deadline(raft);
@@ -76,7 +77,7 @@ void raft_ask_for_votes(struct raft *raft) {
     raft->vote_resend_ns = UINT64_MAX;
     if (!prevote && !raft_hard_ready(raft)) return;
     for (uint32_t i = 0; i < raft->peer_count; i++) {
-        if (raft->peers[i].vote_answered) continue;
+        if (raft->peers[i].vote_answered || !raft->peers[i].votes) continue;
         struct raft_message *message = raft_send(raft, raft->peers[i].id, WIRE_VOTE);
         if (message == NULL) break;
         message->flags = prevote                      ? WIRE_VOTE_PREVOTE
@@ -92,12 +93,24 @@ void raft_ask_for_votes(struct raft *raft) {
 void raft_count_votes(struct raft *raft) {
     uint32_t granted = 1; // this node's own
     if (raft->role == WIRE_ROLE_CANDIDATE && !raft_hard_ready(raft)) return;
-    for (uint32_t i = 0; i < raft->peer_count; i++) granted += raft->peers[i].vote_granted;
-    if (granted < raft_majority(raft)) return;
+    for (uint32_t i = 0; i < raft->peer_count; i++)
+        granted += raft->peers[i].vote_granted && raft->peers[i].votes;
+    if (granted < raft->majority) return;
     if (raft->role == WIRE_ROLE_PRECANDIDATE)
         raft_start_election(raft);
     else if (raft->role == WIRE_ROLE_CANDIDATE)
         raft_become_leader(raft);
+}
+
+void raft_begin_progress(struct raft *raft, struct raft_peer *peer) {
+    peer->state = RAFT_PEER_PROBE;
+    peer->next = raft->log.last + 1;
+    peer->match = peer->match_context = 0;
+    peer->context_sent = peer->context_acked = 0;
+    peer->heard_ns = raft->now_ns;
+    peer->promise_until_ns = 0;
+    peer->probe_sent = false;
+    raft_set_recovering(peer, false);
 }
 
 void raft_become_leader(struct raft *raft) {
@@ -115,17 +128,7 @@ void raft_become_leader(struct raft *raft) {
     raft->read_first = raft->read_last = 0;
     raft->disk_progress_ns = raft->now_ns; // a disk that was stalled gets another chance
     raft->elections_deferred_ns = 0;
-    for (uint32_t i = 0; i < raft->peer_count; i++) {
-        struct raft_peer *peer = &raft->peers[i];
-        peer->state = RAFT_PEER_PROBE;
-        peer->next = raft->log.last + 1;
-        peer->match = peer->match_context = 0;
-        peer->context_sent = peer->context_acked = 0;
-        peer->heard_ns = raft->now_ns;
-        peer->promise_until_ns = 0;
-        peer->probe_sent = false;
-        raft_set_recovering(peer, false);
-    }
+    for (uint32_t i = 0; i < raft->peer_count; i++) raft_begin_progress(raft, &raft->peers[i]);
     // An entry of its own term lets the leader commit earlier entries, and answer reads (3.6.2,
     // 6.4).
     if (raft_append_own(raft, RAFT_ENTRY_NOOP, raft->options.noop, raft->options.noop_length)) {

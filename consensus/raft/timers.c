@@ -30,12 +30,14 @@ void raft_reset_election_deadline(struct raft *raft) {
 // last heartbeat slightly later, are free to vote.
 static uint64_t follower_timeout_ns(const struct raft *raft, uint16_t leader) {
     uint64_t election_ns = raft->options.election_ns;
-    uint32_t before = 0;
+    uint32_t before = 0, followers = 1;
     for (uint32_t i = 0; i < raft->peer_count; i++) {
         uint16_t id = raft->peers[i].id;
-        before += id != leader && (uint16_t)(id - leader) < (uint16_t)(raft->options.id - leader);
+        if (id == leader || !raft->peers[i].votes) continue;
+        followers++;
+        before += (uint16_t)(id - leader) < (uint16_t)(raft->options.id - leader);
     }
-    return election_ns + election_ns / 16 + before * election_ns / raft->peer_count;
+    return election_ns + election_ns / 16 + before * election_ns / followers;
 }
 
 void raft_hear_leader(struct raft *raft, uint16_t leader) {
@@ -52,12 +54,22 @@ void raft_hear_leader(struct raft *raft, uint16_t leader) {
 
 static uint64_t stall_deadline_ns(const struct raft *raft) {
     bool idle = raft->durable == raft->log.last;
-    if (idle || raft->peer_count == 0) return UINT64_MAX; // without peers, no other node could lead
+    if (idle || raft_is_alone(raft)) return UINT64_MAX; // no other node could lead
     return raft->disk_progress_ns + raft->options.election_ns * RAFT_DISK_STALL_TIMEOUTS + 1;
 }
 
 bool raft_disk_stalled(const struct raft *raft) {
     return raft->now_ns >= stall_deadline_ns(raft);
+}
+
+// If the followers commit without the leader's disk, they can also do without the leader. A transfer
+// stops proposals, so after one that has failed, the next one waits.
+static uint64_t stall_transfer_ns(const struct raft *raft) {
+    if (raft->commit <= raft->durable) return UINT64_MAX;
+    uint64_t again_ns = raft->transferred_ns + 2 * raft->options.election_ns;
+    uint64_t since_ns =
+        raft->transferred_ns > raft->disk_progress_ns ? again_ns : raft->disk_progress_ns;
+    return since_ns + raft->options.election_ns;
 }
 
 static bool stall_defers_election(struct raft *raft) {
@@ -81,12 +93,17 @@ static uint64_t quorum_deadline_ns(const struct raft *raft) {
 static void tick_leader(struct raft *raft) {
     if (raft->now_ns >= quorum_deadline_ns(raft)) {
         RAFT_COUNT(raft, STEPPED_DOWN_QUORUM);
+        raft_name_successor(raft);
         raft_become_follower(raft, raft->term, 0);
     } else if (raft_disk_stalled(raft)) {
         RAFT_COUNT(raft, STEPPED_DOWN_DISK);
         raft_become_follower(raft, raft->term, 0);
     } else if (raft->now_ns >= raft->transfer_deadline_ns) {
         raft_fail_transfer(raft);
+    } else if (raft->now_ns >= stall_transfer_ns(raft)) {
+        RAFT_COUNT(raft, TRANSFERS_DISK);
+        raft->transferred_ns = raft->now_ns;
+        raft_start_transfer(raft, 0);
     }
 }
 
@@ -94,8 +111,8 @@ void raft_tick(struct raft *raft) {
     if (raft->role == WIRE_ROLE_LEADER) {
         tick_leader(raft);
     } else if (raft->now_ns >= raft->election_deadline_ns) {
-        bool able = !raft->recovering && raft_hard_ready(raft) && raft_log_reaches_floor(raft) &&
-                    !stall_defers_election(raft);
+        bool able = !raft->recovering && raft_may_lead(raft) && raft_hard_ready(raft) &&
+                    raft_log_reaches_floor(raft) && !stall_defers_election(raft);
         if (able)
             raft_start_prevote(raft);
         else
@@ -111,5 +128,6 @@ uint64_t raft_wake_ns(const struct raft *raft) {
         return earlier(raft->election_deadline_ns, raft->vote_resend_ns);
     uint64_t wake_ns = earlier(raft->heartbeat_due_ns, quorum_deadline_ns(raft));
     wake_ns = earlier(wake_ns, earlier(raft->notice_due_ns, stall_deadline_ns(raft)));
+    wake_ns = earlier(wake_ns, stall_transfer_ns(raft));
     return earlier(wake_ns, earlier(raft->transfer_deadline_ns, raft->timeout_now_due_ns));
 }

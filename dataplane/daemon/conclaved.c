@@ -9,7 +9,7 @@
 
 #include <systemd/sd-daemon.h>
 
-#include "groups.h"
+#include "addresses.h"
 #include "host_report.h"
 #include "port/dpdk_eal.h"
 
@@ -18,7 +18,8 @@ enum { EXIT_OK = 0, EXIT_START = 1, EXIT_USAGE = 2, EXIT_FAILED = 3 };
 
 // How often the main thread checks the node for failures and news, and provides memory for its
 // tables. 50 wake-ups a second take almost no CPU time.
-#define WATCH_NS (20l * 1000 * 1000)
+#define WATCH_NS         (20l * 1000 * 1000)
+#define ADDRESS_RETRY_NS (250l * 1000 * 1000)
 
 static const char help[] =
     "conclaved: runs one node of a Conclave cluster (locks and leases, replicated by Raft)\n"
@@ -108,6 +109,9 @@ static void log_news(struct host *host) {
     while (host_report_repair(host, text)) log_line(text);
     if (host_report_limits(host, text)) log_line(text);
     if (host_report_stranger(host, text)) log_line(text);
+    if (host_report_members(host, text)) log_line(text);
+    if (host_report_other_nodes(host, text)) log_line(text);
+    while (host_report_disk(host, text)) log_line(text);
 }
 
 static bool log_failure(const struct host *host) {
@@ -121,7 +125,8 @@ static bool log_failure(const struct host *host) {
 }
 
 // Returns the exit status when a signal ends the node, or when the node fails.
-static int watch_groups(struct groups *groups, struct topology *topology, const sigset_t *signals) {
+static int watch_groups(struct groups *groups, struct topology *topology,
+                        struct addresses *addresses, const sigset_t *signals) {
     const struct timespec interval = {.tv_nsec = WATCH_NS};
     for (;;) {
         int number = sigtimedwait(signals, NULL, &interval);
@@ -130,8 +135,9 @@ static int watch_groups(struct groups *groups, struct topology *topology, const 
             log_line(number == SIGTERM ? "stopping (SIGTERM)" : "stopping (SIGINT)");
             return EXIT_OK;
         }
+        addresses_refresh(addresses, groups);
         for (uint32_t i = 0; i < groups->count; i++) {
-            host_provide_memory(groups->hosts[i]);
+            host_tend(groups->hosts[i], groups->hosts[0]);
             log_news(groups->hosts[i]);
             if (log_failure(groups->hosts[i])) return EXIT_FAILED;
         }
@@ -157,7 +163,9 @@ static int run_topology(struct groups *groups, struct topology *topology, const 
         return EXIT_START;
     }
     sd_notify(0, "READY=1");
-    int code = watch_groups(groups, topology, signals);
+    struct addresses addresses = {0};
+    int code = watch_groups(groups, topology, &addresses, signals);
+    addresses_end(&addresses);
     sd_notify(0, "STOPPING=1");
     if (code == EXIT_OK) groups_transfer_leadership(groups);
     topology_stop(topology);
@@ -167,7 +175,28 @@ static int run_topology(struct groups *groups, struct topology *topology, const 
     return code;
 }
 
-static int run_node(const struct config *config) {
+// Returns -1 when the node can use its address, otherwise the exit status.
+static int await_address(struct config *config, const sigset_t *signals) {
+    const struct timespec interval = {.tv_nsec = ADDRESS_RETRY_NS};
+    char why[256], text[340];
+    for (uint64_t waited_ns = 0; !addresses_resolve(config, why); waited_ns += ADDRESS_RETRY_NS) {
+        if (waited_ns >= config->address_wait_ns) {
+            fprintf(stderr, "conclaved: %s\n", why);
+            return EXIT_START;
+        }
+        if (waited_ns == 0) {
+            snprintf(text, sizeof text, "waiting up to %" PRIu64 " s for the network: %s",
+                     config->address_wait_ns / 1000000000, why);
+            log_line(text);
+            sd_notifyf(0, "STATUS=%s", text);
+        }
+        int number = sigtimedwait(signals, NULL, &interval);
+        if (number == SIGTERM || number == SIGINT) return EXIT_OK;
+    }
+    return -1;
+}
+
+static int run_node(struct config *config) {
     // Block the signals before any thread is created (EAL creates some), so that only
     // watch_groups() gets them.
     sigset_t signals;
@@ -182,13 +211,15 @@ static int run_node(const struct config *config) {
 
     char error[256];
     fprintf(stderr, "conclaved %s\n", CONCLAVE_VERSION_TEXT);
+    int code = await_address(config, &signals);
+    if (code >= 0) return code;
     struct groups groups;
     if (!groups_open(&groups, config, port_dpdk_open, error)) {
         fprintf(stderr, "conclaved: %s\n", error);
         return EXIT_START;
     }
     struct topology *topology = topology_create();
-    int code = EXIT_START;
+    code = EXIT_START;
     if (topology == NULL)
         fprintf(stderr, "conclaved: not enough memory to create its threads\n");
     else

@@ -264,8 +264,10 @@ void config_of_group(const struct config *whole, uint32_t group, struct config *
     select_cpu(&part->topology.consensus, group);
     select_cpu(&part->topology.wal, group);
     if (group == 0) return;
-    for (uint32_t i = 0; i < part->node.node_count; i++) part->node.nodes[i].endpoint += group;
+    for (uint32_t i = 0; i < part->node.node_count; i++)
+        if (part->node.nodes[i].endpoint != 0) part->node.nodes[i].endpoint += group;
     part->endpoint += group;
+    if (part->listen != 0) part->listen += group;
     size_t used = strlen(part->data_dir);
     snprintf(part->data_dir + used, sizeof part->data_dir - used, CONFIG_GROUP_DIR, group);
 }

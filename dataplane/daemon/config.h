@@ -15,6 +15,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
+#include "names.h"
 #include "node.h"
 
 // The limit of disk_uring_open() and its error messages.
@@ -27,7 +28,7 @@
 #define CONFIG_FILE_BYTES (64u * 1024u)
 // Further errors are only counted.
 #define CONFIG_ERRORS_MAX 20u
-#define CONFIG_KEYS_MAX   40u
+#define CONFIG_KEYS_MAX   48u
 // The highest CPU number in a cpu_set_t.
 #define CONFIG_CPU_MAX 1023u
 
@@ -45,7 +46,11 @@ enum config_idle { CONFIG_IDLE_AUTO, CONFIG_IDLE_SPIN, CONFIG_IDLE_YIELD, CONFIG
 struct config {
     struct node_options node; // seed, port and disk are filled in by host_open()
     uint32_t groups;
+    // The addresses of node.nodes as written. The endpoint of a name is 0 until addresses_resolve().
+    struct host_port hosts[RAFT_NODES_MAX];
     uint64_t endpoint; // of this node, from node.nodes
+    uint64_t listen;   // to bind instead of `endpoint`. 0: not set
+    uint64_t address_wait_ns;
     char data_dir[CONFIG_DATA_DIR_BYTES];
     enum config_durability durability;
     enum config_profile profile; // sets the [raft] times that the file does not set
@@ -92,6 +97,9 @@ void config_derive(struct config *config);
 // The configuration of one group of the node, with its own ports, directory and CPUs. If there is
 // only one group, it equals the whole configuration.
 void config_of_group(const struct config *whole, uint32_t group, struct config *part);
+static inline uint64_t config_bound_endpoint(const struct config *config) {
+    return config->listen != 0 ? config->listen : config->endpoint;
+}
 
 enum config_kind {
     CONFIG_KIND_NUMBER,
@@ -103,6 +111,7 @@ enum config_kind {
     CONFIG_KIND_TEXT,
     CONFIG_KIND_NODES,
     CONFIG_KIND_ADDRESS,
+    CONFIG_KIND_ENDPOINT,
     CONFIG_KIND_CPUS,
 };
 

@@ -105,12 +105,31 @@ static void check_gateway(struct config_reader *reader) {
     }
     for (uint32_t i = 0; i < c->node.node_count; i++)
         if (c->node.nodes[i].id == c->node.id) own = (uint32_t)(c->node.nodes[i].endpoint >> 16);
+    if (c->listen != 0) own = (uint32_t)(c->listen >> 16);
     uint32_t mask = UINT32_MAX << (32 - c->port.prefix_length);
     if (own == 0 || ((own ^ c->port.gateway) & mask) == 0) return;
     config_error(reader, line, "port", "gateway",
                  "is outside this node's subnet (prefix_length %u), so the node cannot reach it; "
                  "allowed: an address in that subnet",
                  c->port.prefix_length);
+}
+
+static void check_addresses(struct config_reader *reader) {
+    const struct config *c = reader->config;
+    uint32_t line = config_key_line(c, "node", "listen");
+    if ((uint16_t)c->listen + c->groups - 1 > UINT16_MAX)
+        config_error(reader, line, "node", "listen",
+                     "%u groups would need ports above 65535; use a lower port", c->groups);
+    if (c->port.type != CONFIG_DPDK) return;
+    if (c->listen != 0 && (c->listen & ENDPOINT_IPV6 || !endpoint_is_unicast(c->listen)))
+        config_error(reader, line, "node", "listen",
+                     "a DPDK port has exactly one IPv4 address; allowed: that address");
+    for (uint32_t i = 0; i < c->node.node_count; i++)
+        if (c->node.nodes[i].endpoint & ENDPOINT_IPV6)
+            config_error(reader, config_key_line(c, "cluster", "nodes"), "cluster", "nodes",
+                         "node %u has an IPv6 address, and a DPDK port uses only IPv4; use IPv4, "
+                         "or set type = udp",
+                         c->node.nodes[i].id);
 }
 
 static void check_cpus(struct config_reader *reader) {
@@ -142,17 +161,17 @@ static void check_group_ports(struct config_reader *reader) {
     uint32_t line = config_key_line(c, "cluster", "groups");
     if (c->groups == 1 || !was_accepted(reader, "cluster", "nodes")) return;
     for (uint32_t i = 0; i < o->node_count; i++) {
-        uint64_t at = o->nodes[i].endpoint;
-        if ((at & 0xffff) + c->groups - 1 > UINT16_MAX) {
+        uint32_t at = c->hosts[i].port;
+        if (at + c->groups - 1 > UINT16_MAX) {
             config_error(reader, line, "cluster", "groups",
                          "node %u would need ports up to %u, and the highest port is 65535; use "
                          "fewer groups or a lower port",
-                         o->nodes[i].id, (unsigned)(at & 0xffff) + c->groups - 1);
+                         o->nodes[i].id, at + c->groups - 1);
             return;
         }
         for (uint32_t k = 0; k < o->node_count; k++) {
-            uint64_t other = o->nodes[k].endpoint;
-            if (other <= at || other - at >= c->groups) continue;
+            uint32_t other = c->hosts[k].port;
+            if (!config_same_host(c, i, k) || other <= at || other - at >= c->groups) continue;
             config_error(reader, line, "cluster", "groups",
                          "each group needs its own port, and the ports of nodes %u and %u are too "
                          "close together; allowed: ports at least %u apart on the same address",
@@ -200,6 +219,7 @@ void config_check(struct config_reader *reader) {
     check_window(reader);
     check_log_sizes(reader);
     check_gateway(reader);
+    check_addresses(reader);
     check_cpus(reader);
     check_groups(reader);
     check_group_cpus(reader);

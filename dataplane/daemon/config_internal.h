@@ -33,6 +33,7 @@ bool config_set(struct config *config, const struct config_key *key, const char 
 void config_get(const struct config *config, const struct config_key *key, char *text,
                 size_t bytes);
 uint64_t config_number(const struct config *config, const struct config_key *key);
+bool config_same_host(const struct config *config, uint32_t a, uint32_t b); // places in node.nodes
 bool config_key_applies(const struct config *config, const struct config_key *key);
 const struct config_key *config_find(const char *section, const char *name);
 uint32_t config_key_line(const struct config *config, const char *section, const char *name);

@@ -34,6 +34,9 @@
 // The current segment, the previous one, and one to reuse; at most STORE_SEGMENTS_MAX.
 #define SEGMENTS_MIN 3u
 #define SEGMENTS_MAX 32u
+#define SCRUB_MAX    (30 * 86400 * S)
+// The unit of systemd allows ten minutes for a start.
+#define ADDRESS_WAIT_MAX (600 * S)
 // The log must have room for entries that arrive while the snapshot is written.
 #define SNAPSHOT_MAX 90u
 // Tables take memory as they fill. Full ones of these sizes take 4.5 GiB together, which a snapshot
@@ -67,6 +70,16 @@
 #define TIME(name, member, least, most)                                                            \
     { "raft", name, CONFIG_KIND_DURATION, false, FIELD(node.member), .min = (least), .max = (most) }
 
+#define DESCRIPTORS(name, member)                                                                  \
+    {                                                                                              \
+        "port", name, CONFIG_KIND_NUMBER, false, FIELD(port.member),                               \
+            .fallback = "512", .min = DESCRIPTORS_MIN, .max = DESCRIPTORS_MAX,                     \
+            .power_of_two = true, .port = CONFIG_DPDK_ONLY                                         \
+    }
+
+#define CPUS(name, member)                                                                         \
+    { "topology", name, CONFIG_KIND_CPUS, false, FIELD(topology.member), .max = CONFIG_CPU_MAX }
+
 static const struct config_key keys[] = {
     {"cluster", "id", CONFIG_KIND_CLUSTER, true, FIELD(node.cluster), .min = 1, .max = UINT64_MAX},
     {"cluster", "nodes", CONFIG_KIND_NODES, true, FIELD(node.nodes), .min = 1,
@@ -79,6 +92,9 @@ static const struct config_key keys[] = {
      .max = CONFIG_DATA_DIR_BYTES - 1},
     {"node", "durability", CONFIG_KIND_CHOICE, false, FIELD(durability), .fallback = "disk",
      .choices = {"disk", "memory"}},
+    {"node", "listen", CONFIG_KIND_ENDPOINT, false, FIELD(listen)},
+    {"node", "wait_for_address", CONFIG_KIND_DURATION, false, FIELD(address_wait_ns),
+     .fallback = "60s", .min = 0, .max = ADDRESS_WAIT_MAX},
 
     {"port", "type", CONFIG_KIND_CHOICE, false, FIELD(port.type), .fallback = "udp",
      .choices = {"udp", "dpdk"}},
@@ -86,12 +102,8 @@ static const struct config_key keys[] = {
      .max = CONFIG_EAL_BYTES - 1, .port = CONFIG_DPDK_ONLY},
     {"port", "device", CONFIG_KIND_TEXT, false, FIELD(port.device), .fallback = "", .min = 0,
      .max = CONFIG_DEVICE_BYTES - 1, .port = CONFIG_DPDK_ONLY},
-    {"port", "rx_descriptors", CONFIG_KIND_NUMBER, false, FIELD(port.rx_descriptors),
-     .fallback = "512", .min = DESCRIPTORS_MIN, .max = DESCRIPTORS_MAX, .power_of_two = true,
-     .port = CONFIG_DPDK_ONLY},
-    {"port", "tx_descriptors", CONFIG_KIND_NUMBER, false, FIELD(port.tx_descriptors),
-     .fallback = "512", .min = DESCRIPTORS_MIN, .max = DESCRIPTORS_MAX, .power_of_two = true,
-     .port = CONFIG_DPDK_ONLY},
+    DESCRIPTORS("rx_descriptors", rx_descriptors),
+    DESCRIPTORS("tx_descriptors", tx_descriptors),
     {"port", "gateway", CONFIG_KIND_ADDRESS, false, FIELD(port.gateway), .port = CONFIG_DPDK_ONLY},
     {"port", "prefix_length", CONFIG_KIND_NUMBER, false, FIELD(port.prefix_length), .fallback = "0",
      .min = 0, .max = 32, .port = CONFIG_DPDK_ONLY},
@@ -115,6 +127,8 @@ static const struct config_key keys[] = {
      .min = SEGMENT_MIN, .max = SEGMENT_MAX, .multiple = 4096},
     {"wal", "segments", CONFIG_KIND_NUMBER, false, FIELD(node.segment_count), .fallback = "4",
      .min = SEGMENTS_MIN, .max = SEGMENTS_MAX},
+    {"wal", "scrub", CONFIG_KIND_DURATION, false, FIELD(node.scrub_ns), .fallback = "3600s",
+     .min = 0, .max = SCRUB_MAX},
 
     {"snapshot", "at", CONFIG_KIND_PERCENT, false, FIELD(node.snapshot_percent), .fallback = "50",
      .min = 1, .max = SNAPSHOT_MAX},
@@ -130,10 +144,9 @@ static const struct config_key keys[] = {
     {"limits", "watches", CONFIG_KIND_NUMBER, false, FIELD(node.watches), .fallback = "16384",
      .min = 1, .max = WATCHES_MAX},
 
-    {"topology", "port", CONFIG_KIND_CPUS, false, FIELD(topology.port), .max = CONFIG_CPU_MAX},
-    {"topology", "consensus", CONFIG_KIND_CPUS, false, FIELD(topology.consensus),
-     .max = CONFIG_CPU_MAX},
-    {"topology", "wal", CONFIG_KIND_CPUS, false, FIELD(topology.wal), .max = CONFIG_CPU_MAX},
+    CPUS("port", port),
+    CPUS("consensus", consensus),
+    CPUS("wal", wal),
     {"topology", "idle", CONFIG_KIND_CHOICE, false, FIELD(topology.idle), .fallback = "auto",
      .choices = {"auto", "spin", "yield", "sleep"}},
 };

@@ -1,6 +1,7 @@
 // Converts values from text and to text. The parser is strict: it refuses "64MB" or "1e6" instead
 // of reading a part of them. Durations and sizes need a unit.
 #include <arpa/inet.h>
+#include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -43,7 +44,7 @@ static bool is_number(enum config_kind kind) {
 static void print_number(uint64_t number, const struct unit *units, char *text, size_t bytes) {
     const struct unit *best = &units[0];
     for (const struct unit *u = units; u->name != NULL; u++)
-        if (number != 0 && number % u->worth == 0) best = u;
+        if (number % u->worth == 0 && (number != 0 || units == durations)) best = u;
     snprintf(text, bytes, "%" PRIu64 "%s", number / best->worth, best->name);
 }
 
@@ -66,7 +67,10 @@ void config_describe_range(const struct config_key *key, char *text, size_t byte
         print_choices(key, text, bytes);
         return;
     case CONFIG_KIND_NODES:
-        snprintf(text, bytes, "%s to %s nodes as ID@IPV4:PORT, separated by commas", low, high);
+        snprintf(text, bytes, "%s to %s nodes as ID@HOST:PORT, separated by commas", low, high);
+        return;
+    case CONFIG_KIND_ENDPOINT:
+        snprintf(text, bytes, "IPV4:PORT or [IPV6]:PORT");
         return;
     case CONFIG_KIND_ADDRESS:
         snprintf(text, bytes, "an IPv4 address");
@@ -190,26 +194,40 @@ static bool parse_address(const char *text, uint32_t *address) {
     return *address >> 24 != 0 && *address >> 28 < 0xe;
 }
 
-static bool parse_node(char *item, struct node_peer *node) {
-    char *at = strchr(item, '@'), *colon = strrchr(item, ':');
-    uint64_t id, port;
-    uint32_t address;
-    if (at == NULL || colon == NULL || colon < at) return false;
-    *at = *colon = 0;
-    bool good = parse_number(CONFIG_KIND_NUMBER, item, &id) == PARSED && id >= 1 &&
-                id <= UINT16_MAX && parse_address(at + 1, &address) &&
-                parse_number(CONFIG_KIND_NUMBER, colon + 1, &port) == PARSED && port >= 1 &&
-                port <= UINT16_MAX;
-    if (good)
-        *node = (struct node_peer){.id = (uint16_t)id,
-                                   .endpoint = wire_endpoint_pack(address, (uint16_t)port)};
-    return good;
+// A mistyped address, such as 10.0.0.256 or 10.1, must not pass for a name.
+static bool is_host_name(const char *host) {
+    const char *last = strrchr(host, '.');
+    last = last != NULL && last[1] != 0 ? last + 1 : host;
+    for (const char *at = host; *at != 0; at++)
+        if (!isalnum((unsigned char)*at) && strchr("-._", *at) == NULL) return false;
+    return last[strspn(last, "0123456789.")] != 0 && strncmp(last, "0x", 2) != 0;
 }
 
-static const char *node_conflict(const struct node_options *o, const struct node_peer *node) {
-    for (uint32_t i = 0; i < o->node_count; i++) {
-        if (o->nodes[i].id == node->id) return "has the same id as another node";
-        if (o->nodes[i].endpoint == node->endpoint)
+static bool parse_node(char *item, struct node_peer *node, struct host_port *host) {
+    char *at = strchr(item, '@');
+    uint64_t id;
+    if (at == NULL) return false;
+    *at = 0;
+    if (parse_number(CONFIG_KIND_NUMBER, item, &id) != PARSED || id < 1 || id > UINT16_MAX ||
+        host_port_parse(at + 1, host) != HOST_PORT_GOOD)
+        return false;
+    *node = (struct node_peer){.id = (uint16_t)id, .endpoint = host_port_literal(host)};
+    return node->endpoint != 0 ? endpoint_is_unicast(node->endpoint) : is_host_name(host->host);
+}
+
+bool config_same_host(const struct config *config, uint32_t a, uint32_t b) {
+    const struct node_peer *nodes = config->node.nodes;
+    if (nodes[a].endpoint != 0) return nodes[a].endpoint >> 16 == nodes[b].endpoint >> 16;
+    return strcasecmp(config->hosts[a].host, config->hosts[b].host) == 0;
+}
+
+// Compares the node that is being added with those before it.
+static const char *node_conflict(const struct config *config) {
+    uint32_t last = config->node.node_count;
+    for (uint32_t i = 0; i < last; i++) {
+        if (config->node.nodes[i].id == config->node.nodes[last].id)
+            return "has the same id as another node";
+        if (config_same_host(config, i, last) && config->hosts[i].port == config->hosts[last].port)
             return "has the same address and port as another node";
     }
     return NULL;
@@ -225,7 +243,7 @@ static char *trim(char *text) {
 static bool set_nodes(struct config *config, const struct config_key *key, const char *value,
                       char *why, size_t bytes) {
     struct node_options *o = &config->node;
-    char list[1024], *next = list;
+    char list[CONFIG_EAL_BYTES - 2 * RAFT_NODES_MAX], *next = list; // config_print() adds blanks
     o->node_count = 0;
     if (strlen(value) >= sizeof list) {
         explain_error(key, value, "is too long", why, bytes);
@@ -236,32 +254,40 @@ static bool set_nodes(struct config *config, const struct config_key *key, const
         char shown[64];
         item = trim(item);
         snprintf(shown, sizeof shown, "%s", item);
-        struct node_peer node;
         const char *problem = NULL;
         if (o->node_count == RAFT_NODES_MAX)
             problem = "is one node too many";
-        else if (!parse_node(item, &node))
+        else if (!parse_node(item, &o->nodes[o->node_count], &config->hosts[o->node_count]))
             problem = "is not a node";
         else
-            problem = node_conflict(o, &node);
+            problem = node_conflict(config);
         if (problem != NULL) {
             explain_error(key, shown, problem, why, bytes);
             return false;
         }
-        o->nodes[o->node_count++] = node;
+        o->node_count++;
     }
     return true;
 }
 
-static void print_nodes(const struct node_options *o, char *text, size_t bytes) {
+static void print_nodes(const struct config *config, char *text, size_t bytes) {
     size_t used = 0;
-    text[0] = 0;
-    for (uint32_t i = 0; i < o->node_count && used < bytes; i++) {
-        uint32_t a = (uint32_t)(o->nodes[i].endpoint >> 16);
-        used += (size_t)snprintf(text + used, bytes - used, "%s%u@%u.%u.%u.%u:%u", i ? ", " : "",
-                                 o->nodes[i].id, a >> 24, a >> 16 & 255, a >> 8 & 255, a & 255,
-                                 (unsigned)(o->nodes[i].endpoint & 0xffff));
+    for (uint32_t i = 0; i < config->node.node_count && used < bytes; i++) {
+        const struct host_port *host = &config->hosts[i];
+        used += (size_t)snprintf(text + used, bytes - used,
+                                 strchr(host->host, ':') ? "%s%u@[%s]:%u" : "%s%u@%s:%u",
+                                 i ? ", " : "", config->node.nodes[i].id, host->host, host->port);
     }
+}
+
+static bool set_endpoint(struct config *config, const struct config_key *key, const char *value,
+                         char *why, size_t bytes) {
+    struct host_port host;
+    uint64_t endpoint =
+        host_port_parse(value, &host) == HOST_PORT_GOOD ? host_port_literal(&host) : 0;
+    store_number(config, key, endpoint);
+    if (endpoint == 0) explain_error(key, value, "is not an address with a port", why, bytes);
+    return endpoint != 0;
 }
 
 // ---------------------------------------------------------------- CPUs
@@ -356,6 +382,7 @@ bool config_set(struct config *config, const struct config_key *key, const char 
     if (key->kind == CONFIG_KIND_CHOICE) return set_choice(config, key, value, why, bytes);
     if (key->kind == CONFIG_KIND_NODES) return set_nodes(config, key, value, why, bytes);
     if (key->kind == CONFIG_KIND_ADDRESS) return set_address(config, key, value, why, bytes);
+    if (key->kind == CONFIG_KIND_ENDPOINT) return set_endpoint(config, key, value, why, bytes);
     if (key->kind == CONFIG_KIND_CPUS) return set_cpus(config, key, value, why, bytes);
     return set_text(config, key, value, why, bytes);
 }
@@ -372,7 +399,11 @@ void config_get(const struct config *config, const struct config_key *key, char 
         snprintf(text, bytes, "%s", key->choices[number]);
         return;
     case CONFIG_KIND_NODES:
-        print_nodes(&config->node, text, bytes);
+        print_nodes(config, text, bytes);
+        return;
+    case CONFIG_KIND_ENDPOINT:
+        if (number != 0)
+            snprintf(text, bytes, "%s", endpoint_text(number, (char[ENDPOINT_TEXT_BYTES]){0}));
         return;
     case CONFIG_KIND_CLUSTER:
         snprintf(text, bytes, "0x%" PRIx64, number);

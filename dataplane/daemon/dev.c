@@ -192,12 +192,14 @@ static bool report_host(struct host *host, bool ready, bool *reported) {
     return false;
 }
 
-// Prints changes of all nodes. False: all nodes have failed.
+// Tends all nodes, and prints their changes. False: all nodes have failed.
 static bool report_nodes(struct dev *dev, bool ready) {
     uint32_t alive = 0;
     for (uint32_t i = 0; i < dev->nodes; i++)
-        for (uint32_t g = 0; g < dev->groups; g++)
+        for (uint32_t g = 0; g < dev->groups; g++) {
+            host_tend(dev->parts[i].hosts[g], dev->parts[i].hosts[0]);
             alive += report_host(dev->parts[i].hosts[g], ready, &dev->reported[i]);
+        }
     fflush(stdout);
     return alive > 0;
 }

@@ -5,26 +5,24 @@
 #include <stdio.h>
 #include <string.h>
 
-static uint64_t endpoint_of(const struct node_options *options, uint16_t id) {
-    for (uint32_t i = 0; i < options->node_count; i++)
-        if (options->nodes[i].id == id) return options->nodes[i].endpoint;
-    return 0;
-}
+#include "names.h"
+
+#define LIST_BYTES (WIRE_HEALTH_NODES * (ENDPOINT_TEXT_BYTES + 20))
 
 // "node 2 (10.0.0.2:7100) and node 3 (10.0.0.3:7100)"
 static const char *list(const struct node_options *options, const uint16_t on[WIRE_HEALTH_NODES],
-                        char text[WIRE_HEALTH_NODES * 44]) {
-    size_t length = 0;
-    text[0] = 0;
+                        char text[LIST_BYTES]) {
+    int length = 0;
     for (uint32_t i = 0; i < WIRE_HEALTH_NODES && on[i] != 0; i++) {
-        uint64_t e = endpoint_of(options, on[i]);
+        char address[ENDPOINT_TEXT_BYTES];
         const char *between = i == 0                                         ? ""
                               : i + 1 == WIRE_HEALTH_NODES || on[i + 1] == 0 ? " and "
                                                                              : ", ";
-        length += (size_t)sprintf(text + length, "%snode %u (%u.%u.%u.%u:%u)", between, on[i],
-                                  (unsigned)(e >> 40 & 255), (unsigned)(e >> 32 & 255),
-                                  (unsigned)(e >> 24 & 255), (unsigned)(e >> 16 & 255),
-                                  (unsigned)(e & 0xffff));
+        length += sprintf(text + length, "%snode %u", between, on[i]);
+        for (const struct node_peer *node = options->nodes;
+             node < options->nodes + options->node_count; node++)
+            if (node->id == on[i] && node->endpoint != 0)
+                length += sprintf(text + length, " (%s)", endpoint_text(node->endpoint, address));
     }
     return length > 0 ? text : "the other nodes";
 }
@@ -44,9 +42,27 @@ static void most_are_lost(bool memory, const char *why, char text[HEALTH_TEXT_BY
                  why);
 }
 
+static void explain_membership(uint16_t id, uint16_t wait, const char *on,
+                               char text[HEALTH_TEXT_BYTES]) {
+    if (wait == WIRE_WAIT_JOIN)
+        snprintf(text, HEALTH_TEXT_BYTES,
+                 "the cluster exists, and this node is not one of its members. To add it, run "
+                 "'conclave member add %u@HOST:PORT'",
+                 id);
+    if (wait == WIRE_WAIT_REMOVED)
+        snprintf(text, HEALTH_TEXT_BYTES,
+                 "it has been removed from the cluster, and you can stop it. To join again, it "
+                 "needs a new id and a new data directory");
+    if (wait == WIRE_WAIT_ADDRESS)
+        snprintf(text, HEALTH_TEXT_BYTES,
+                 "%s expects it at another address. If it has moved, stop the process at the old "
+                 "address, and run 'conclave member move %u HOST:PORT'",
+                 on, id);
+}
+
 void health_text_wait(const struct node_options *options, const struct wire_health *health,
                       const char *trouble, char text[HEALTH_TEXT_BYTES]) {
-    char nodes[WIRE_HEALTH_NODES * 44], why[STORE_TROUBLE_BYTES + 8] = "";
+    char nodes[LIST_BYTES], why[STORE_TROUBLE_BYTES + 8] = "";
     const char *on = list(options, health->on, nodes);
     if (trouble[0] != 0) snprintf(why, sizeof why, " (%s)", trouble);
     text[0] = 0;
@@ -91,6 +107,6 @@ void health_text_wait(const struct node_options *options, const struct wire_heal
                  on);
         break;
     default:
-        break;
+        explain_membership(options->id, health->wait, on, text);
     }
 }

@@ -6,7 +6,7 @@
 
 #include "node.h"
 
-#define HEALTH_TEXT_BYTES 700u
+#define HEALTH_TEXT_BYTES 1100u
 
 // Writes one or more sentences without the node's name; "" if the node votes. trouble: what the
 // store found at start (struct store_recovered), or "".

@@ -21,6 +21,8 @@
 // A state below a quarter of the log's size is small: it is always written and sent whole.
 #define SMALL_STATE_DIVISOR 4u
 #define LOADING_PAUSE_NS    500000
+// The scrub reads 2.5 MiB of the log per second at most, which no write notices.
+#define SCRUB_STEP_NS (100ull * 1000 * 1000)
 
 uint64_t host_clock(void *context) {
     (void)context;
@@ -31,7 +33,7 @@ uint64_t host_clock(void *context) {
 
 static bool open_udp(struct host *host, char error[256]) {
     const struct config *config = &host->config;
-    const struct port_udp_options options = {.endpoint = config->endpoint,
+    const struct port_udp_options options = {.endpoint = config_bound_endpoint(config),
                                              .buffer_bytes = config->port.buffer_bytes};
     host->port = port_udp_open(&options, error);
     return host->port != NULL;
@@ -41,7 +43,7 @@ static bool open_dpdk(struct host *host, host_dpdk_fn dpdk, const struct host *f
                       char error[256]) {
     const struct config *config = &host->config;
     const struct port_dpdk_options options = {
-        .endpoint = config->endpoint,
+        .endpoint = config_bound_endpoint(config),
         .eal = config->port.eal,
         .device = config->port.device[0] != 0 ? config->port.device : NULL,
         .rx_queue_descriptors = config->port.rx_descriptors,
@@ -83,6 +85,7 @@ static bool load_node(struct node *node, char error[256]) {
     if (helped) pthread_join(thread, NULL);
     if (!read || !node_recover(node, host_clock(NULL), error)) return false;
     node_provide_memory(node);
+    node_reserve_space(node, node_state_bytes(node));
     return true;
 }
 
@@ -93,6 +96,8 @@ static bool open_node(struct host *host, char error[256]) {
     options->keep_percent = KEEP_PERCENT;
     options->merge_percent = MERGE_PERCENT;
     options->merge_bytes = options->large_state_bytes = options->log_bytes / SMALL_STATE_DIVISOR;
+    options->scrub_step_ns =
+        options->scrub_ns / 1000 < SCRUB_STEP_NS ? options->scrub_ns / 1000 : SCRUB_STEP_NS;
     options->clock = host_clock;
     if (getrandom(&options->seed, sizeof options->seed, 0) != sizeof options->seed) {
         snprintf(error, 256, "the kernel returned no random numbers: %s", strerror(errno));
@@ -156,8 +161,12 @@ void host_close(struct host *host) {
     free(host);
 }
 
-void host_provide_memory(struct host *host) {
+void host_tend(struct host *host, const struct host *first) {
+    struct host_snapshot own = host_snapshot(host), leading = host_snapshot(first);
     node_provide_memory(host->node);
+    node_reserve_space(host->node, own.state_bytes);
+    if (leading.members.version > own.members.version)
+        node_follow_members(host->node, &leading.members);
 }
 
 const struct config *host_config(const struct host *host) {

@@ -38,8 +38,9 @@ bool host_register(struct host *host, struct topology *topology, char error[256]
 // Puts all three stages on one lcore of the topology.
 bool host_register_on(struct host *host, struct topology *topology, int lcore, char error[256]);
 
-// Call this regularly on the thread that opened the host, see node_provide_memory().
-void host_provide_memory(struct host *host);
+// Call this regularly on the thread that opened the host. It provides memory and disk space ahead of
+// need, and passes on the members of the node's first group.
+void host_tend(struct host *host, const struct host *first);
 
 const struct config *host_config(const struct host *host);
 const char *host_name(const struct host *host);    // "node 1", or "node 1, group 2"

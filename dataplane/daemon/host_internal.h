@@ -13,6 +13,9 @@ enum { STAGE_PORT, STAGE_CONSENSUS, STAGE_WAL, STAGES };
 struct host_snapshot { // of the consensus thread, for other threads
     struct wire_status status;
     struct wire_health health;
+    struct wire_members members; // version 0: none yet
+    uint64_t state_bytes;
+    uint64_t damages; // that the scrub has found
 };
 #define HOST_SNAPSHOT_WORDS (sizeof(struct host_snapshot) / sizeof(uint64_t))
 static_assert(sizeof(struct host_snapshot) % sizeof(uint64_t) == 0, "it is copied by words");
@@ -33,8 +36,11 @@ struct host_reported_wait {
 struct host_reported {
     bool any; // whether status is valid
     struct wire_status status;
-    bool spare;
-    uint64_t stranger_ns;             // time of the last line; 0: none yet
+    bool spare, disk_full;
+    uint64_t damages;
+    struct wire_members members;
+    uint64_t compared;    // version of the members that the configuration was last compared with
+    uint64_t stranger_ns; // time of the last line; 0: none yet
     uint16_t lost[WIRE_HEALTH_NODES]; // nodes without all of their data
     struct host_reported_wait wait;
 };

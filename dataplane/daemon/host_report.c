@@ -6,14 +6,7 @@
 
 #include "health_text.h"
 #include "host_internal.h"
-
-#define ENDPOINT_BYTES 24u
-static const char *endpoint_text(uint64_t endpoint, char text[ENDPOINT_BYTES]) {
-    snprintf(text, ENDPOINT_BYTES, "%u.%u.%u.%u:%u", (unsigned)(endpoint >> 40 & 255),
-             (unsigned)(endpoint >> 32 & 255), (unsigned)(endpoint >> 24 & 255),
-             (unsigned)(endpoint >> 16 & 255), (unsigned)(endpoint & 0xffff));
-    return text;
-}
+#include "members.h"
 
 // ---------------------------------------------------------------- at start
 
@@ -56,20 +49,27 @@ static void print_recovered(const struct store_recovered *found, FILE *out) {
 
 void host_print_start(const struct host *host, FILE *out) {
     const struct config *c = &host->config;
-    uint32_t failures = (uint32_t)(c->node.node_count - 1) / 2;
+    struct wire_status status;
+    node_status(host->node, &status);
+    uint32_t failures = status.nodes > 0 ? (status.nodes - 1u) / 2 : 0;
     uint32_t group = wire_group_number(c->node.group);
-    char endpoint[ENDPOINT_BYTES];
+    char endpoint[ENDPOINT_TEXT_BYTES];
     if (group == 0) {
         fprintf(out, "  node        %u, in a cluster of %u that tolerates %u failure%s\n",
-                c->node.id, c->node.node_count, failures, failures == 1 ? "" : "s");
+                c->node.id, status.nodes, failures, failures == 1 ? "" : "s");
         fprintf(out, "  cluster     0x%" PRIx64 "\n", c->node.cluster);
     }
     if (host_has_other_groups(host))
         fprintf(out, "  group       %u of groups 0 to %u\n", group, c->groups - 1);
     fprintf(out, "  port        %s %s\n", c->port.type == CONFIG_UDP ? "udp" : "dpdk",
             endpoint_text(host->port->endpoint, endpoint));
+    if (c->listen != 0) fprintf(out, "  published   %s\n", endpoint_text(c->endpoint, endpoint));
     print_durability(host, out);
     print_recovered(node_recovered(host->node), out);
+    // Later, host_report_other_nodes() compares with the table of members.
+    if (node_recovered(host->node)->other_nodes[0] != 0 &&
+        raft_members(node_raft(host->node))->version == 0)
+        fprintf(out, "  WARNING     %s\n", node_recovered(host->node)->other_nodes);
 }
 
 void host_print_counters(const struct host *host, FILE *out) {
@@ -140,15 +140,14 @@ bool host_report_wait(struct host *host, char text[HOST_REPORT_BYTES]) {
         memcpy(before->on, now.on, sizeof now.on);
         before->since_ns = now_ns;
         before->logged = false;
-        if (over)
-            snprintf(text, HOST_REPORT_BYTES, "%s: no longer waits; it votes now", host->name);
+        if (over) snprintf(text, HOST_REPORT_BYTES, "%s: no longer waits", host->name);
         return over;
     }
     if (now.wait == WIRE_WAIT_NOTHING || before->logged || now_ns - before->since_ns < WAIT_NS)
         return false;
     char why[HEALTH_TEXT_BYTES];
     health_text_wait(&host->config.node, &now, node_recovered(host->node)->trouble, why);
-    bool votes = now.state == WIRE_DISK_WHOLE;
+    bool votes = now.state == WIRE_DISK_WHOLE && now.wait != WIRE_WAIT_REMOVED;
     snprintf(text, HOST_REPORT_BYTES, "%s: %s: %s", host->name,
              votes ? "cannot lead" : "does not vote", why);
     return before->logged = true;
@@ -187,7 +186,71 @@ bool host_report_repair(struct host *host, char text[HOST_REPORT_BYTES]) {
     return false;
 }
 
+// ---------------------------------------------------------------- members and the disk
+
+bool host_report_members(struct host *host, char text[HOST_REPORT_BYTES]) {
+    struct wire_members now = host_snapshot(host).members;
+    if (memcmp(&now, &host->reported.members, sizeof now) == 0 || now.version == 0) return false;
+    host->reported.members = now;
+    static_assert(HOST_REPORT_BYTES > 64 + WIRE_MEMBERS_MAX * (ENDPOINT_TEXT_BYTES + 20),
+                  "all members fit");
+    int used = sprintf(text, "%s: the members are", host->name);
+    for (const struct wire_member *m = now.list; m < now.list + now.count; m++) {
+        char address[ENDPOINT_TEXT_BYTES] = "?";
+        if (m->port != 0) endpoint_text(endpoint_of_node(m->ip, m->port), address);
+        used += sprintf(text + used, "%s %u@%s%s", m == now.list ? "" : ",", m->id, address,
+                        m->goal == WIRE_GOAL_GONE ? " (leaving)"
+                        : member_votes(m)         ? ""
+                                                  : " (learner)");
+    }
+    return true;
+}
+
+bool host_report_disk(struct host *host, char text[HOST_REPORT_BYTES]) {
+    struct host_snapshot now = host_snapshot(host);
+    bool full = (now.status.flags & WIRE_STATUS_DISK_FULL) != 0;
+    if (now.damages != host->reported.damages) {
+        host->reported.damages = now.damages;
+        snprintf(text, HOST_REPORT_BYTES,
+                 "%s: found damaged data in %s, and writes a new snapshot that replaces it. "
+                 "Nothing is lost, but check the disk",
+                 host->name, host->config.data_dir);
+        return true;
+    }
+    if (full == host->reported.disk_full) return false;
+    host->reported.disk_full = full;
+    snprintf(text, HOST_REPORT_BYTES,
+             full ? "%s: the disk of %s is full. If most nodes are in this state, the cluster soon "
+                    "refuses new keys and locks. "
+                    "Free some space; no restart is needed"
+                  : "%s: the disk of %s has enough space again",
+             host->name, host->config.data_dir);
+    return true;
+}
+
 // ---------------------------------------------------------------- configurations that differ
+
+bool host_report_other_nodes(struct host *host, char text[HOST_REPORT_BYTES]) {
+    const struct node_options *o = &host->config.node;
+    struct host_snapshot now = host_snapshot(host);
+    bool settled = now.status.leader != 0 && now.status.applied == now.status.commit,
+         same = o->node_count == now.members.count;
+    for (const struct wire_member *m = now.members.list; m < now.members.list + now.members.count;
+         m++)
+        settled &= m->goal != WIRE_GOAL_GONE;
+    if (!settled || now.members.version == host->reported.compared ||
+        wire_group_number(o->group) != 0)
+        return false;
+    host->reported.compared = now.members.version;
+    for (uint32_t i = 0; i < o->node_count; i++)
+        same &= members_find(&now.members, o->nodes[i].id) != NULL;
+    snprintf(text, HOST_REPORT_BYTES,
+             "%s: [cluster] nodes differs from the cluster's members, which count. Update the "
+             "file, because a node with an "
+             "empty disk depends on it. To change the members, use 'conclave member'",
+             host->name);
+    return !same;
+}
 
 bool host_report_limits(struct host *host, char text[HOST_REPORT_BYTES]) {
     struct wire_status now;
@@ -209,7 +272,7 @@ bool host_report_stranger(struct host *host, char text[HOST_REPORT_BYTES]) {
     uint64_t endpoint, cluster, now_ns = host_clock(NULL), *last_ns = &host->reported.stranger_ns;
     bool lately = *last_ns != 0 && now_ns - *last_ns < STRANGER_NS;
     if (lately || !node_take_stranger(host->node, &endpoint, &cluster)) return false;
-    char from[ENDPOINT_BYTES];
+    char from[ENDPOINT_TEXT_BYTES];
     uint64_t own = host->config.node.cluster;
     *last_ns = now_ns;
     endpoint_text(endpoint, from);

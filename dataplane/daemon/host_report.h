@@ -26,6 +26,12 @@ bool host_report_wait(struct host *host, char text[HOST_REPORT_BYTES]);
 // This node leads, and another node has lost data; later, that it has recovered. Repeat until
 // false.
 bool host_report_repair(struct host *host, char text[HOST_REPORT_BYTES]);
+// The members, their addresses or their votes have changed.
+bool host_report_members(struct host *host, char text[HOST_REPORT_BYTES]);
+// The disk is full, has space again, or is damaged. Repeat until false.
+bool host_report_disk(struct host *host, char text[HOST_REPORT_BYTES]);
+// [cluster] nodes does not name the cluster's members.
+bool host_report_other_nodes(struct host *host, char text[HOST_REPORT_BYTES]);
 // This node's [limits] are larger than the cluster's; later, that the cluster's have grown.
 bool host_report_limits(struct host *host, char text[HOST_REPORT_BYTES]);
 // A node with another cluster id, or with other groups, sends packets to this one. At most one line

@@ -17,6 +17,10 @@ void host_publish(struct host *host, uint64_t now_ns) {
     union copy copy;
     node_status(host->node, &copy.snapshot.status);
     node_health(host->node, &copy.snapshot.health);
+    const struct wire_members *members = node_members(host->node);
+    copy.snapshot.members = members != NULL ? *members : (struct wire_members){0};
+    copy.snapshot.state_bytes = node_state_bytes(host->node);
+    copy.snapshot.damages = node_damages(host->node);
     uint32_t sequence = atomic_load_explicit(&to->sequence, memory_order_relaxed);
     atomic_store_explicit(&to->sequence, sequence + 1, memory_order_relaxed);
     for (uint32_t i = 0; i < HOST_SNAPSHOT_WORDS; i++)

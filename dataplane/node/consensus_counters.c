@@ -51,6 +51,15 @@ const char *consensus_counter_name(uint32_t counter) {
         [CONSENSUS_COUNT_LOAD_US] = "load_us",
         [CONSENSUS_COUNT_SESSIONS_SAVED] = "optional_sessions_refused",
         [CONSENSUS_COUNT_BUSY_EXPIRING] = "busy_expiring",
+        [CONSENSUS_COUNT_ADDRESSES_LEARNED] = "addresses_learned",
+        [CONSENSUS_COUNT_CHANGES_REFUSED] = "member_changes_refused",
+        [CONSENSUS_COUNT_RELAYED] = "relayed",
+        [CONSENSUS_COUNT_PROBES] = "probes",
+        [CONSENSUS_COUNT_PATHS_NARROW] = "paths_narrow",
+        [CONSENSUS_COUNT_BACKUP_BYTES] = "backup_bytes",
+        [CONSENSUS_COUNT_BACKUP_REFUSED] = "backup_refused",
+        [CONSENSUS_COUNT_SCRUB_PASSES] = "scrub_passes",
+        [CONSENSUS_COUNT_SCRUB_DAMAGE] = "scrub_damage",
     };
     return names[counter];
 }

@@ -53,6 +53,15 @@ enum consensus_counter {
     CONSENSUS_COUNT_LOAD_US,           // how long the start waited for its snapshot
     CONSENSUS_COUNT_SESSIONS_SAVED,    // optional ones that were refused
     CONSENSUS_COUNT_BUSY_EXPIRING,     // reads of a lease whose expiry was not committed yet
+    CONSENSUS_COUNT_ADDRESSES_LEARNED, // another node was heard at a new address
+    CONSENSUS_COUNT_CHANGES_REFUSED,
+    CONSENSUS_COUNT_RELAYED, // frames passed between a client and the leader
+    CONSENSUS_COUNT_PROBES,
+    CONSENSUS_COUNT_PATHS_NARROW, // paths to other nodes that turned out to lose long frames
+    CONSENSUS_COUNT_BACKUP_BYTES,
+    CONSENSUS_COUNT_BACKUP_REFUSED,
+    CONSENSUS_COUNT_SCRUB_PASSES,
+    CONSENSUS_COUNT_SCRUB_DAMAGE,
     CONSENSUS_COUNTERS
 };
 

@@ -48,7 +48,7 @@ static bool read_tail_entry(void *context, uint64_t index, const struct raft_ent
 
 size_t consensus_mend_bytes(const struct stage_consensus *stage) {
     const struct node_options *o = &stage->options;
-    if (o->memory || o->node_count == 1 || raft_recovering(stage->raft) ||
+    if (o->memory || raft_members(stage->raft)->count == 1 || raft_recovering(stage->raft) ||
         !raft_below_floor(stage->raft))
         return 0;
     return o->log_bytes + (size_t)o->log_entries * sizeof(struct wire_entry);
@@ -59,7 +59,8 @@ bool consensus_mend_begin(struct stage_consensus *stage, struct store *store, vo
     struct tail_reader reader = {mend, memory, (uint8_t *)memory + consensus_mend_bytes(stage),
                                  stage->options.log_entries};
     uint32_t place = 0;
-    while (stage->options.nodes[place].id != stage->options.id) place++;
+    const struct wire_members *table = raft_members(stage->raft);
+    while (place < table->count && table->list[place].id != stage->options.id) place++;
     *mend = (struct consensus_mend){.next = memory, .turn = place, .end = raft_last(stage->raft)};
     if (!store_tail(store, read_tail_entry, &reader)) mend->next = NULL;
     mend->stop = reader.at;
@@ -121,15 +122,15 @@ static void append_tail(struct stage_consensus *stage, uint64_t prev_term) {
 // Asks a node for the entries after `last`. `progress`: its last answer had some, so ask the same
 // node again.
 static void ask_for_entries(struct stage_consensus *stage, uint64_t last, bool progress) {
-    const struct node_options *o = &stage->options;
+    const struct wire_members *table = raft_members(stage->raft);
     struct consensus_mend *mend = &stage->mend;
-    while (!progress || o->nodes[mend->turn].id == o->id) {
-        mend->turn = (mend->turn + 1) % o->node_count;
-        progress = true;
-    }
+    mend->turn = (mend->turn + !progress) % table->count;
+    if (table->list[mend->turn].id == stage->options.id)
+        mend->turn = (mend->turn + 1) % table->count;
+    uint64_t endpoint = consensus_route_to(stage, table->list[mend->turn].id);
+    if (endpoint == 0) return;
     consensus_flush(stage); // the message gets its own frame
-    struct wire_mend *out =
-        consensus_new_message(stage, o->nodes[mend->turn].endpoint, WIRE_MEND, 0, sizeof *out);
+    struct wire_mend *out = consensus_new_message(stage, endpoint, WIRE_MEND, 0, sizeof *out);
     if (out == NULL) return; // the next step asks again
     out->first = last + 1;
     out->prev_term = raft_term_at(stage->raft, last);
@@ -180,7 +181,9 @@ static void answer_with_entries(struct stage_consensus *stage, const struct wire
         if (bytes + more > WIRE_APPEND_ENTRY_BYTES) break;
         bytes += more;
     }
-    consensus_flush(stage); // the message gets its own frame
+    if (stage->peers.have_table)
+        endpoint |= ENDPOINT_NARROW; // without a leader, nobody probes the path
+    consensus_flush(stage);          // the message gets its own frame
     struct wire_mend *out = consensus_new_message(stage, endpoint, WIRE_MEND, WIRE_MEND_ANSWER,
                                                   (uint32_t)sizeof *out + bytes);
     if (out == NULL) return; // the other node asks again

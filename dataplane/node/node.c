@@ -88,6 +88,7 @@ static bool open_store(struct node *node, const struct node_options *o, char err
         .group = o->group,
         .node = o->id,
         .node_count = o->node_count,
+        .nodes_may_differ = true,
         .random = o->seed,
         .memory = o->memory,
         .segment_bytes = o->segment_bytes,
@@ -122,6 +123,8 @@ static bool open_port(struct node *node, const struct node_options *o, char erro
     port->to_consensus_empty = node->rings[PORT_TO_CONSENSUS_EMPTY];
     port->busy = node_memory_take(&node->memory, sizeof *port->busy, error);
     if (port->busy == NULL) return false;
+    port->narrow = node_memory_take(&node->memory, sizeof *port->narrow, error);
+    if (port->narrow == NULL) return false;
     if (packet_pool_create(&port->pool, STAGE_RX_PACKETS)) return true;
     snprintf(error, 256, "not enough memory for the packets that this node receives");
     return false;
@@ -186,6 +189,19 @@ void node_provide_memory(struct node *node) {
     stage_consensus_provide_memory(&node->consensus);
 }
 
+void node_reserve_space(struct node *node, uint64_t state_bytes) {
+    if (!node->consensus.options.memory)
+        stage_consensus_reserve_space(&node->consensus, node->wal.store, state_bytes);
+}
+
+void node_set_addresses(struct node *node, uint16_t id, const uint64_t *endpoints, uint32_t count) {
+    stage_consensus_set_addresses(&node->consensus, id, endpoints, count);
+}
+
+void node_follow_members(struct node *node, const struct wire_members *first) {
+    stage_consensus_follow_members(&node->consensus, first);
+}
+
 void node_rest(struct node *node) {
     store_rest(node->wal.store);
 }
@@ -245,6 +261,15 @@ void node_status(const struct node *node, struct wire_status *status) {
 }
 void node_health(const struct node *node, struct wire_health *health) {
     stage_consensus_health(&node->consensus, health);
+}
+const struct wire_members *node_members(const struct node *node) {
+    return stage_consensus_members(&node->consensus);
+}
+uint64_t node_damages(const struct node *node) {
+    return node->consensus.counters[CONSENSUS_COUNT_SCRUB_DAMAGE];
+}
+uint64_t node_state_bytes(const struct node *node) {
+    return machine_state_bytes(node->consensus.machine);
 }
 bool node_next_forced(struct node *node, struct node_forced *forced) {
     return stage_consensus_next_forced(&node->consensus, forced);

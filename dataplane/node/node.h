@@ -60,11 +60,14 @@ uint64_t node_wake_wal(const struct node *node);
 // a state that differs from the other nodes', and [limits] that are too small. A failed node does
 // nothing any more, and the caller must close it.
 const char *node_failure(const struct node *node);
-// Call these four on the thread that polls consensus.
+// Call these on the thread that polls consensus.
 bool node_leads(const struct node *node);
 uint64_t node_requests(const struct node *node); // of clients, since the start
 void node_status(const struct node *node, struct wire_status *status);
 void node_health(const struct node *node, struct wire_health *health);
+const struct wire_members *node_members(const struct node *node); // committed. NULL: none yet
+uint64_t node_state_bytes(const struct node *node);
+uint64_t node_damages(const struct node *node); // that the scrub has found
 
 // Takes the next forced release, for the node's log. Each is returned once. False: there is none.
 // Any thread may call this, but only one.
@@ -81,11 +84,17 @@ void node_transfer_leadership(struct node *node, uint16_t to);
 // Large tables get their pages as they fill. Call this every few milliseconds on one thread that does
 // not poll. It provides the pages ahead of their use, so that no stage waits for a page fault.
 void node_provide_memory(struct node *node);
+// The same thread also calls these three. The first one reserves disk space for snapshots, and blocks.
+void node_reserve_space(struct node *node, uint64_t state_bytes);
+// The name of one of options.nodes now resolves to these endpoints: at most NODE_ADDRESSES_MAX.
+void node_set_addresses(struct node *node, uint16_t id, const uint64_t *endpoints, uint32_t count);
+// Operators change the members of the first group. Pass its node_members() to the others, again and again.
+void node_follow_members(struct node *node, const struct wire_members *first);
 
 const struct counters *node_counters(const struct node *node);
 // What node_open() found on the disk.
 const struct store_recovered *node_recovered(const struct node *node);
-const struct raft *node_raft(const struct node *node);       // for tests
+const struct raft *node_raft(const struct node *node);       // for tests, and before the first poll
 const struct machine *node_machine(const struct node *node); // for tests
 
 #endif

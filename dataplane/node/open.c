@@ -25,7 +25,7 @@ static bool open_raft(struct stage_consensus *stage, const struct store_recovere
     const struct node_options *o = &stage->options;
     struct raft_options options = {
         .id = o->id,
-        .node_count = o->node_count,
+        .node_count = found->node_count,
         .election_ns = o->election_ns,
         .heartbeat_ns = o->heartbeat_ns,
         .log_entries = o->log_entries,
@@ -42,7 +42,7 @@ static bool open_raft(struct stage_consensus *stage, const struct store_recovere
         .floor_index = found->floor_index,
         .promise_ns = found->promise_us * 1000ull,
     };
-    for (uint32_t i = 0; i < o->node_count; i++) options.nodes[i] = o->nodes[i].id;
+    memcpy(options.nodes, found->nodes, sizeof options.nodes);
     void *memory = node_memory_take(&stage->memory, raft_bytes(&options), error);
     if (memory == NULL) return false;
     options.backlog = node_memory_reserve(&stage->memory,
@@ -193,6 +193,7 @@ static bool recover_snapshot(struct stage_consensus *stage, const struct store_r
     }
     raft_restore_snapshot(stage->raft, found->snapshot_index, found->snapshot_term,
                           found->snapshot_time_ns);
+    raft_restore_members(stage->raft, machine_members(stage->machine));
     stage->snapshots.newest = (struct snapshot_id){found->snapshot_index, found->snapshot_term,
                                                    found->snapshot_time_ns, found->snapshot_bytes};
     consensus_count(stage, CONSENSUS_COUNT_LOAD_US,
@@ -246,6 +247,9 @@ bool stage_consensus_recover(struct stage_consensus *stage, struct store *store,
     if (on_disk && !recover_snapshot(stage, found, error)) return false;
     if (on_disk && !recover_log(stage, store, error)) return false;
     raft_start(stage->raft, now_ns);
+    consensus_peers_begin(stage);
+    consensus_members_stepped(stage);
+    consensus_scrub_begin(stage);
     consensus_roll_call_begin(stage, found);
     recover_tail(stage, store);
     return true;

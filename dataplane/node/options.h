@@ -19,8 +19,9 @@ struct disk;
 
 struct node_peer {
     uint16_t id;
-    uint64_t endpoint; // wire_endpoint_pack()
+    uint64_t endpoint; // address.h. 0: its name does not resolve
 };
+#define NODE_ADDRESSES_MAX 4u // of one name
 
 // Lends memory to a node, for callers that run many nodes one after the other. The memory must be
 // zeroed and aligned to 4096. A node borrows only during node_open(), and returns everything in
@@ -34,7 +35,8 @@ struct node_options {
     uint64_t cluster;
     uint32_t group; // wire_group_pack(); each node belongs to one group. 0: there is only one group
     uint16_t id;
-    uint16_t node_count; // including this node
+    // The nodes of a new cluster, or where to look for an existing one. Includes this node.
+    uint16_t node_count;
     struct node_peer nodes[RAFT_NODES_MAX];
     uint64_t election_ns;
     uint64_t heartbeat_ns;
@@ -58,6 +60,8 @@ struct node_options {
     // behind. A smaller state is sent sooner than their entries. 0: every state counts as small.
     uint32_t large_state_bytes;
     uint32_t merge_bytes, merge_percent; // see struct machine_merging
+    uint64_t scrub_ns;      // pause between two passes over snapshot and log. 0: no scrub
+    uint64_t scrub_step_ns; // pause between two reads of a pass
     uint64_t seed;
     // For a cluster that begins with this node: tokens and revisions start here. So they can be
     // higher than those of an earlier cluster whose data is lost. 0: they start at 1.

@@ -152,6 +152,9 @@ static void complete_request(struct stage_consensus *stage, struct store_request
     case STORE_SNAPSHOT_READ:
         consensus_snapshot_completed(stage, request);
         return;
+    case STORE_SCRUB:
+        consensus_scrubbed(stage, request);
+        return;
     }
 }
 

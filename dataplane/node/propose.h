@@ -5,7 +5,7 @@
 #include "conclave_ops.h"
 #include "raft/raft.h"
 
-#define OWN_COMMANDS_MAX 4u // commands of the leader itself in a round
+#define OWN_COMMANDS_MAX 5u // commands of the leader itself in a round
 
 struct consensus_proposal {
     uint64_t endpoint; // of the client. 0: the leader's own command

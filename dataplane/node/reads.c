@@ -90,6 +90,10 @@ static void answer_read(struct stage_consensus *stage, const struct consensus_re
         consensus_refuse(stage, read->endpoint, request, WIRE_NOT_LEADER);
         return;
     }
+    if (request->op == WIRE_OP_MEMBER_CHANGE) {
+        consensus_answer_member_list(stage, read->endpoint, request);
+        return;
+    }
     _Alignas(8) uint8_t value[WIRE_ANSWER_MAX];
     struct machine_reply reply;
     uint32_t bytes = machine_query(stage->machine, time_ns, request, &reply, value);

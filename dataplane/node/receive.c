@@ -1,5 +1,6 @@
 // Receiving. Messages of nodes become Raft events. Requests of clients become proposals, reads or
 // watches, or are refused.
+#include "members.h"
 #include "operations.h"
 #include "stage_consensus.h"
 
@@ -27,9 +28,17 @@ static void decode_append(struct stage_consensus *stage, const struct wire_appen
     }
 }
 
+static void note_reported(struct stage_consensus *stage, struct consensus_peer *peer,
+                          const struct wire_append_reply *in) {
+    if (in->room_kib != peer->reported.room_kib) consensus_members_look_again(stage);
+    peer->reported.limits = in->limits;
+    peer->reported.room_kib = in->room_kib;
+    peer->reported.heard_ns = stage->now_ns;
+}
+
 // Fills in the body of the Raft message. False: this message is not for Raft.
-static bool decode_message(struct stage_consensus *stage, const struct wire_head *head,
-                           struct raft_message *m) {
+static bool decode_message(struct stage_consensus *stage, struct consensus_peer *peer,
+                           const struct wire_head *head, struct raft_message *m) {
     switch (head->type) {
     case WIRE_VOTE: {
         const struct wire_vote *in = (const struct wire_vote *)head;
@@ -56,7 +65,7 @@ static bool decode_message(struct stage_consensus *stage, const struct wire_head
         m->append_reply.context = in->context;
         m->append_reply.incarnation = in->incarnation;
         m->append_reply.promise_us = in->promise_us;
-        consensus_note_limits(stage, m->peer, in->limits);
+        note_reported(stage, peer, in);
         return true;
     }
     case WIRE_SNAPSHOT: {
@@ -81,20 +90,34 @@ static bool decode_message(struct stage_consensus *stage, const struct wire_head
     }
 }
 
-static void handle_node_message(struct stage_consensus *stage, const struct wire_head *head,
-                                uint64_t endpoint, uint16_t source) {
-    if (head->type == WIRE_VOTE &&
-        !consensus_admit_vote(stage, (const struct wire_vote *)head, source))
-        return;
-    if (head->type == WIRE_MEND) {
-        consensus_on_mend(stage, (const struct wire_mend *)head, endpoint);
-        return;
+// False: the message is not for Raft, or not yet.
+static bool is_for_raft(struct stage_consensus *stage, struct consensus_peer *peer,
+                        const struct wire_head *head) {
+    switch (head->type) {
+    case WIRE_VOTE:
+        return consensus_admit_vote(stage, (const struct wire_vote *)head, peer);
+    case WIRE_MEND:
+        consensus_on_mend(stage, (const struct wire_mend *)head, peer->endpoint);
+        return false;
+    case WIRE_MEMBERS:
+        consensus_on_members(stage, (const struct wire_members_message *)head);
+        return false;
+    case WIRE_PROBE:
+        path_note_answer(&peer->path, consensus_current_packet(stage)->length);
+        return false;
+    default:
+        return true;
     }
+}
+
+static void handle_node_message(struct stage_consensus *stage, struct consensus_peer *peer,
+                                const struct wire_head *head) {
+    if (!is_for_raft(stage, peer, head)) return;
     struct raft_event *event = consensus_add_event(stage, RAFT_EVENT_MESSAGE);
-    event->message.peer = source;
+    event->message.peer = peer->id;
     event->message.type = head->type;
     event->message.flags = head->flags;
-    if (decode_message(stage, head, &event->message)) return;
+    if (decode_message(stage, peer, head, &event->message)) return;
     stage->event_count--;
     consensus_count(stage, CONSENSUS_COUNT_DROP_TYPE, 1);
 }
@@ -118,6 +141,16 @@ static void refuse_counted(struct stage_consensus *stage, uint64_t endpoint,
     consensus_refuse(stage, endpoint, request, status);
 }
 
+static void handle_read(struct stage_consensus *stage, uint64_t endpoint,
+                        const struct wire_request *request) {
+    if (request->op == WIRE_OP_MEMBER_CHANGE)
+        consensus_change_members(stage, endpoint, request);
+    else if (request->op == WIRE_OP_BACKUP)
+        consensus_backup(stage, endpoint, request);
+    else
+        consensus_queue_read(stage, endpoint, request);
+}
+
 static void handle_request(struct stage_consensus *stage, const struct wire_head *head,
                            uint64_t endpoint) {
     const struct wire_request *request = (const struct wire_request *)head;
@@ -134,7 +167,7 @@ static void handle_request(struct stage_consensus *stage, const struct wire_head
     } else if (wire_op_is_local(request->op)) {
         if (!consensus_keep_seeker(stage, endpoint, request))
             consensus_answer_locally(stage, endpoint, request);
-    } else if (request->op == WIRE_OP_WATCH) {
+    } else if (request->op == WIRE_OP_WATCH && !stage->members.removed) {
         consensus_watch(stage, endpoint, request);
     } else if (raft_role(stage->raft) != WIRE_ROLE_LEADER) {
         refuse_counted(stage, endpoint, request, WIRE_NOT_LEADER, CONSENSUS_COUNT_NOT_LEADER);
@@ -143,7 +176,7 @@ static void handle_request(struct stage_consensus *stage, const struct wire_head
                        verdict == WIRE_BUSY ? CONSENSUS_COUNT_BUSY_LOG
                                             : CONSENSUS_COUNT_BAD_REQUEST);
     } else if (wire_op_is_read(request->op)) {
-        consensus_queue_read(stage, endpoint, request);
+        handle_read(stage, endpoint, request);
     } else if (request->op == WIRE_OP_SESSION_OPEN && (request->sequence & WIRE_SESSION_OPTIONAL) &&
                machine_sessions_are_scarce(stage->machine)) {
         refuse_counted(stage, endpoint, request, WIRE_FULL, CONSENSUS_COUNT_SESSIONS_SAVED);
@@ -154,37 +187,73 @@ static void handle_request(struct stage_consensus *stage, const struct wire_head
 
 // ---------------------------------------------------------------- frames
 
-// False: Raft must not see the messages of this frame. HELLO is handled here for every sender, even
-// for one with a wrong address or birth id, because it shows what is wrong with other nodes.
-static bool admit_node_frame(struct stage_consensus *stage, const struct packet *packet,
-                             const struct wire_head *first) {
+// Only a node with all its data leads, campaigns, or calls its disk whole.
+static bool vouches_for_sender(const struct stage_consensus *stage, const struct wire_frame *frame,
+                               const struct wire_head *first) {
+    if (frame->counter == 0 || frame->flags != 0) return false;
+    if (first->type == WIRE_HELLO)
+        return stage->birth != 0 && ((const struct wire_hello *)first)->state == WIRE_DISK_WHOLE;
+    return first->type == WIRE_APPEND || first->type == WIRE_SNAPSHOT || first->type == WIRE_VOTE;
+}
+
+// NULL: the frame must be dropped.
+static struct consensus_peer *admit_sender(struct stage_consensus *stage,
+                                           const struct packet *packet,
+                                           const struct wire_head *first) {
     const struct wire_frame *frame = (const struct wire_frame *)packet->data;
-    if (first->type == WIRE_HELLO) {
-        consensus_on_hello(stage, (const struct wire_hello *)first, frame->source,
-                           packet->endpoint);
-        return false;
+    const struct wire_members *applied = machine_members(stage->machine);
+    struct consensus_peer *peer = peers_find(&stage->peers, frame->source);
+    bool foreign = frame->counter != stage->birth && frame->counter != 0 && stage->birth != 0 &&
+                   !(frame->flags & WIRE_FRAME_RELAY);
+    if (foreign || (applied != NULL && members_have_retired(applied, frame->source)))
+        peer = NULL;
+    else if (peer != NULL && peer->endpoint == packet->endpoint)
+        peer->heard_ns = stage->now_ns;
+    else
+        peer = consensus_admit_stranger(stage, frame->source, packet->endpoint,
+                                        vouches_for_sender(stage, frame, first));
+    if (peer == NULL && first->type != WIRE_HELLO)
+        consensus_count(stage, foreign ? CONSENSUS_COUNT_DROP_BIRTH : CONSENSUS_COUNT_DROP_SOURCE,
+                        1);
+    return peer;
+}
+
+static void handle_requests(struct stage_consensus *stage, const struct packet *packet,
+                            uint64_t endpoint) {
+    uint32_t offset = 0;
+    for (const struct wire_head *head; (head = wire_next(packet->data, &offset)) != NULL;)
+        handle_request(stage, head, endpoint);
+}
+
+// HELLO is handled for every sender, even for one with a wrong address or birth id, because it shows
+// what is wrong with other nodes.
+static void handle_node_frame(struct stage_consensus *stage, const struct packet *packet) {
+    const struct wire_frame *frame = (const struct wire_frame *)packet->data;
+    uint32_t offset = 0;
+    const struct wire_head *head = wire_next(packet->data, &offset);
+    if (head == NULL) return;
+    struct consensus_peer *peer = admit_sender(stage, packet, head);
+    if (head->type == WIRE_HELLO) {
+        consensus_on_hello(stage, (const struct wire_hello *)head, frame->source, packet->endpoint,
+                           peer);
+    } else if (peer == NULL) {
+        return;
+    } else if (!(frame->flags & WIRE_FRAME_RELAY)) {
+        do handle_node_message(stage, peer, head);
+        while ((head = wire_next(packet->data, &offset)) != NULL);
+    } else if (head->type == WIRE_REQUEST) {
+        handle_requests(stage, packet, consensus_relayed_client(stage, peer, packet));
+    } else {
+        consensus_relay_to_client(stage, packet);
     }
-    if (consensus_endpoint_of(stage, frame->source) != packet->endpoint ||
-        frame->source == stage->options.id) {
-        consensus_count(stage, CONSENSUS_COUNT_DROP_SOURCE, 1);
-        return false;
-    }
-    if (frame->counter == 0 || stage->birth == 0 || frame->counter == stage->birth) return true;
-    consensus_count(stage, CONSENSUS_COUNT_DROP_BIRTH, 1);
-    return false;
 }
 
 static void handle_frame(struct stage_consensus *stage, const struct packet *packet) {
     const struct wire_frame *frame = (const struct wire_frame *)packet->data;
-    uint32_t offset = 0;
-    const struct wire_head *head = wire_next(packet->data, &offset);
-    if (head == NULL || (frame->source != 0 && !admit_node_frame(stage, packet, head))) return;
-    do {
-        if (frame->source != 0)
-            handle_node_message(stage, head, packet->endpoint, frame->source);
-        else
-            handle_request(stage, head, packet->endpoint);
-    } while ((head = wire_next(packet->data, &offset)) != NULL);
+    if (frame->source != 0)
+        handle_node_frame(stage, packet);
+    else if (!(frame->flags & WIRE_FRAME_RELAY) || !consensus_relay_to_leader(stage, packet))
+        handle_requests(stage, packet, packet->endpoint);
 }
 
 uint32_t consensus_receive(struct stage_consensus *stage) {

@@ -8,6 +8,7 @@
 
 static void close_frame(struct stage_consensus *stage, struct consensus_frame *frame) {
     if (frame->packet == NULL) return;
+    if (frame->packet->endpoint & ENDPOINT_RELAY) consensus_relay_reply(stage, frame->packet);
     frame->packet->length = (uint16_t)wire_finish(&frame->writer);
     void *out = frame->packet;
     frame->packet = NULL;
@@ -15,8 +16,8 @@ static void close_frame(struct stage_consensus *stage, struct consensus_frame *f
     ring_put(stage->links.to_port, &out, 1);
 }
 
-static struct consensus_frame *open_frame(struct stage_consensus *stage, uint64_t endpoint,
-                                          uint16_t type) {
+__attribute__((always_inline)) static inline struct consensus_frame *
+open_frame(struct stage_consensus *stage, uint64_t endpoint, uint16_t type) {
     struct consensus_outbox *outbox = &stage->outbox;
     struct packet *packet = packet_take(&outbox->packets);
     if (packet == NULL) return NULL;
@@ -57,6 +58,18 @@ void *consensus_new_message(struct stage_consensus *stage, uint64_t endpoint, ui
 
 void consensus_flush(struct stage_consensus *stage) {
     for (uint32_t i = 0; stage->outbox.open > 0; i++) close_frame(stage, &stage->outbox.frames[i]);
+}
+
+struct wire_writer *consensus_own_frame(struct stage_consensus *stage, uint64_t endpoint) {
+    consensus_flush(stage);
+    struct consensus_frame *frame = open_frame(stage, endpoint, WIRE_PROBE);
+    consensus_count(stage, CONSENSUS_COUNT_DROP_TX_FULL, frame == NULL);
+    return frame != NULL ? &frame->writer : NULL;
+}
+
+uint64_t consensus_route_to(const struct stage_consensus *stage, uint16_t node) {
+    const struct consensus_peer *peer = peers_find(&stage->peers, node);
+    return peer != NULL && peer->endpoint != 0 ? peer_route(peer) : 0;
 }
 
 struct packet *consensus_packet_for(struct stage_consensus *stage, uint64_t endpoint) {
@@ -144,7 +157,8 @@ static void send_append(struct stage_consensus *stage, uint64_t endpoint,
 }
 
 static void send_raft_message(struct stage_consensus *stage, const struct raft_message *m) {
-    uint64_t endpoint = consensus_endpoint_of(stage, m->peer);
+    uint64_t endpoint = consensus_route_to(stage, m->peer);
+    if (endpoint == 0) return; // its name does not resolve
     switch (m->type) {
     case WIRE_VOTE: {
         struct wire_vote *out =
@@ -176,6 +190,8 @@ static void send_raft_message(struct stage_consensus *stage, const struct raft_m
         out->incarnation = m->append_reply.incarnation;
         out->promise_us = m->append_reply.promise_us;
         out->limits = stage->limits_mark;
+        if (stage->peers.have_table)
+            out->room_kib = space_room_kib(&stage->space); // from level 4 on
         return;
     }
     default:

@@ -39,6 +39,9 @@ void consensus_refuse(struct stage_consensus *stage, uint64_t endpoint,
 void consensus_send_raft_messages(struct stage_consensus *stage);
 // Closes all frames and hands them to the port stage.
 void consensus_flush(struct stage_consensus *stage);
+// Sends all frames, and begins an empty one for another node. NULL: there is no packet left.
+struct wire_writer *consensus_own_frame(struct stage_consensus *stage, uint64_t endpoint);
+uint64_t consensus_route_to(const struct stage_consensus *stage, uint16_t node); // 0: no address
 // The packet of the frame that is being filled for this endpoint. NULL: there is none.
 struct packet *consensus_packet_for(struct stage_consensus *stage, uint64_t endpoint);
 

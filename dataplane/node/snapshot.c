@@ -16,8 +16,15 @@ static uint32_t log_used_percent(const struct stage_consensus *stage) {
     return wal > log ? wal : log;
 }
 
-bool consensus_log_fills(const struct stage_consensus *stage) {
-    return !stage->options.memory && log_used_percent(stage) >= stage->options.snapshot_percent;
+static bool is_asked_for(const struct stage_consensus *stage) {
+    uint64_t newest = stage->snapshots.newest.index, applied = machine_applied(stage->machine);
+    return (newest < stage->backup.wanted && stage->backup.wanted <= applied) ||
+           (newest < stage->scrub.wanted && stage->scrub.wanted <= applied);
+}
+
+bool consensus_needs_snapshot(const struct stage_consensus *stage) {
+    return !stage->options.memory &&
+           (log_used_percent(stage) >= stage->options.snapshot_percent || is_asked_for(stage));
 }
 
 bool consensus_waits_for_commit(const struct stage_consensus *stage) {
@@ -35,7 +42,7 @@ static bool take_wanted(const struct stage_consensus *stage) {
     const struct consensus_snapshots *s = &stage->snapshots;
     // If the newest snapshot can't be read, a node that needs it waits for another one. So take
     // one, even if almost nothing has changed since.
-    if (s->unreadable) return true;
+    if (s->unreadable || is_asked_for(stage)) return true;
     // Without a log on disk, only followers need snapshots.
     if (stage->options.memory)
         return stage->effects.snapshot_peers != 0 && raft_snapshot_awaited(stage->raft) &&
@@ -55,6 +62,12 @@ static uint64_t take_due_ns(const struct stage_consensus *stage) {
 
 static bool replaces_stream(enum store_part part) {
     return part == STORE_PART_WHOLE || part == STORE_PART_MERGE_END;
+}
+
+bool snapshot_stream_stays(const struct stage_consensus *stage) {
+    const struct consensus_snapshots *s = &stage->snapshots;
+    return !s->unreadable &&
+           (s->job == JOB_NONE || (s->job == JOB_TAKE && !replaces_stream(s->taker.part)));
 }
 
 bool snapshot_may_send(const struct stage_consensus *stage) {
@@ -82,7 +95,9 @@ void snapshot_set_newest(struct stage_consensus *stage, const struct store_reque
     // The leader's objects have other slots than this node's, until it restores them.
     s->needs_whole = final->snapshot.install;
     if (final->snapshot.part == STORE_PART_WHOLE) s->unreadable = false;
-    if (replaces_stream(final->snapshot.part)) snapshot_send_end(stage);
+    if (!replaces_stream(final->snapshot.part)) return;
+    snapshot_send_end(stage);
+    stage->backup.stream = 0;
 }
 
 // ---------------------------------------------------------------- the log
@@ -123,7 +138,9 @@ static void compact_log(struct stage_consensus *stage) {
 // ---------------------------------------------------------------- the round
 
 void consensus_snapshot_completed(struct stage_consensus *stage, struct store_request *request) {
-    if (request->snapshot.peer != 0)
+    if (request->snapshot.peer == stage->options.id)
+        consensus_backup_read(stage, request);
+    else if (request->snapshot.peer != 0)
         snapshot_send_read(stage, request);
     else if (stage->snapshots.job == JOB_TAKE)
         snapshot_take_written(stage, request);

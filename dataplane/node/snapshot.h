@@ -44,7 +44,7 @@ struct snapshot_taker {
 
 struct snapshot_sender { // to one node at a time
     uint16_t peer;       // 0: idle
-    uint32_t number;     // its position in options.nodes. It stays when the transfer ends
+    uint32_t bit;        // raft_peer_bit(). It stays when the transfer ends
     struct snapshot_id id;
     struct chunk_window window;
     struct store_request *block; // the stream at block->snapshot.offset
@@ -99,14 +99,15 @@ void consensus_snapshot_stepped(struct stage_consensus *stage); // after raft_st
 // `busy`: this round has had other work.
 uint32_t consensus_snapshot_step(struct stage_consensus *stage, bool busy);
 uint64_t consensus_snapshot_wake_ns(const struct stage_consensus *stage);
-// True: the log is so full, on disk or in memory, that it needs a snapshot.
-bool consensus_log_fills(const struct stage_consensus *stage);
+// True: the log is so full, on disk or in memory, that it needs a snapshot. Or a backup or the scrub does.
+bool consensus_needs_snapshot(const struct stage_consensus *stage);
 // True: all applied entries are in the newest snapshot. Another one would free no room until more
 // entries are committed.
 bool consensus_waits_for_commit(const struct stage_consensus *stage);
 
 // ---- for the files above. *_wake_ns() is when *_step() next has something to do
 
+bool snapshot_stream_stays(const struct stage_consensus *stage); // readable, and not being replaced
 bool snapshot_may_send(const struct stage_consensus *stage);
 // Submits a request with request->bytes of this snapshot.
 void snapshot_submit(struct stage_consensus *stage, struct store_request *request,

@@ -161,6 +161,7 @@ void snapshot_receive_written(struct stage_consensus *stage, struct store_reques
         event->snapshot.index = r->id.index;
         event->snapshot.term = r->id.term;
         event->snapshot.time_ns = r->id.time_ns;
+        event->snapshot.members_follow = true;
         consensus_count(stage, CONSENSUS_COUNT_SNAPSHOTS_RECEIVED, 1);
         report_received(stage, r->peer, r->id.index, r->context, r->id.bytes);
     }

@@ -44,6 +44,8 @@ static void finish_restore(struct stage_consensus *stage) {
     }
     s->needs_whole = false;
     s->job = JOB_NONE;
+    consensus_add_event(stage, RAFT_EVENT_MEMBERS_RESTORED)->members =
+        machine_members(stage->machine);
 }
 
 uint64_t snapshot_restore_wake_ns(const struct stage_consensus *stage) {

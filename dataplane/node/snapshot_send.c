@@ -10,9 +10,11 @@
 // The nodes take turns. So a node that never gets a whole snapshot does not block the others.
 static void begin_sending(struct stage_consensus *stage) {
     struct snapshot_sender *s = &stage->snapshots.sender;
-    do s->number = (s->number + 1) % stage->options.node_count;
-    while (!(stage->effects.snapshot_peers >> s->number & 1));
-    s->peer = stage->options.nodes[s->number].id;
+    uint32_t in_need = stage->effects.snapshot_peers, later = in_need & -(2 * s->bit);
+    s->bit = 1u << __builtin_ctz(later != 0 ? later : in_need);
+    EACH_MEMBER(stage, raft_members(stage->raft), member, peer) {
+        if (raft_peer_bit(stage->raft, peer->id) == s->bit) s->peer = peer->id;
+    }
     s->id = stage->snapshots.newest;
     window_begin(&s->window, stage->now_ns);
 }
@@ -22,14 +24,14 @@ void snapshot_send_end(struct stage_consensus *stage) {
     s->stale = true;
     if (s->reading) return; // wait until the wal stage returns the block
     consensus_return_snapshot_request(stage, s->block);
-    *s = (struct snapshot_sender){.number = s->number};
+    *s = (struct snapshot_sender){.bit = s->bit};
 }
 
 // When the sender stops waiting for progress. The receiver may be dead, have no room, or lose what
 // it has received again and again.
 static uint64_t give_up_ns(const struct stage_consensus *stage) {
     const struct snapshot_sender *s = &stage->snapshots.sender;
-    uint32_t in_need = stage->effects.snapshot_peers, own = 1u << s->number;
+    uint32_t in_need = stage->effects.snapshot_peers, own = raft_peer_bit(stage->raft, s->peer);
     if (!(in_need & own) || s->id.index + 1 < raft_oldest(stage->raft)) return 0; // it is useless
     return s->window.best_ns + (in_need != own ? TURN_NS : SNAPSHOT_GIVE_UP_NS);
 }
@@ -78,9 +80,8 @@ static uint32_t send_chunk(struct stage_consensus *stage, uint64_t offset) {
     const struct snapshot_sender *s = &stage->snapshots.sender;
     uint64_t in_block = offset - s->block->snapshot.offset;
     uint32_t bytes = (uint32_t)earlier(s->block->bytes - in_block, CHUNK_BYTES);
-    struct wire_snapshot *out =
-        consensus_new_message(stage, stage->options.nodes[s->number].endpoint, WIRE_SNAPSHOT, 0,
-                              (uint32_t)sizeof *out + bytes);
+    struct wire_snapshot *out = consensus_new_message(
+        stage, consensus_route_to(stage, s->peer), WIRE_SNAPSHOT, 0, (uint32_t)sizeof *out + bytes);
     if (out == NULL) return 0;
     out->term = raft_term(stage->raft);
     out->last_index = s->id.index;
@@ -117,7 +118,7 @@ void snapshot_send_report(struct stage_consensus *stage, const struct wire_snaps
     struct raft_event *event = consensus_add_event(stage, RAFT_EVENT_SNAPSHOT_SENT);
     event->snapshot.peer = peer;
     event->snapshot.index = s->id.index;
-    stage->effects.snapshot_peers &= ~(1u << s->number); // Raft learns that in its next step
+    stage->effects.snapshot_peers &= ~s->bit; // Raft learns that in its next step
     consensus_count(stage, CONSENSUS_COUNT_SNAPSHOTS_SENT, 1);
     snapshot_send_end(stage);
 }

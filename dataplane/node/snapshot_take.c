@@ -19,9 +19,10 @@ void snapshot_take_begin(struct stage_consensus *stage) {
     struct consensus_snapshots *s = &stage->snapshots;
     struct snapshot_taker *t = &s->taker;
     uint64_t index = machine_applied(stage->machine);
-    // The end of a merge would end a transfer that is making progress.
+    // The end of a merge would end a transfer or a backup that is making progress.
+    bool is_read = s->sender.window.acked > 0 || consensus_backup_runs(stage);
     struct machine_merging rules = {stage->options.merge_bytes, stage->options.merge_percent,
-                                    .postpone = s->sender.window.acked > 0};
+                                    .postpone = is_read && !stage->space.snapshot_failed};
     bool whole = s->needs_whole || s->unreadable || stage->options.memory;
     s->job = JOB_TAKE;
     t->id =
@@ -91,7 +92,11 @@ static void give_up(struct stage_consensus *stage, int32_t status) {
     consensus_return_snapshot_request(stage, t->filling);
     t->filling = NULL;
     t->failed = true;
-    t->retry_ns = stage->now_ns + (too_long ? 0 : RETRY_NS);
+    // If one file has used up its space, the next attempt begins a merge in the other one.
+    bool at_once = too_long || (status == -ENOSPC && t->part == STORE_PART_DELTA &&
+                                !stage->space.snapshot_failed);
+    stage->space.snapshot_failed = status == -ENOSPC;
+    t->retry_ns = stage->now_ns + (at_once ? 0 : RETRY_NS);
     stage->snapshots.needs_whole |= too_long;
     consensus_count(stage, CONSENSUS_COUNT_SNAPSHOTS_FAILED, 1);
 }
@@ -101,6 +106,7 @@ void snapshot_take_written(struct stage_consensus *stage, struct store_request *
     if (request->status != 0 && !t->failed) give_up(stage, request->status);
     if (request->status == 0 && request->snapshot.final) {
         machine_snapshot_stored(stage->machine);
+        stage->space.snapshot_failed = false;
         snapshot_set_newest(stage, request);
         consensus_count(stage, CONSENSUS_COUNT_SNAPSHOTS, 1);
         consensus_count(stage, CONSENSUS_COUNT_DELTAS, t->part != STORE_PART_WHOLE);

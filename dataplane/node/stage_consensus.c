@@ -24,9 +24,9 @@ struct raft_event *consensus_add_event(struct stage_consensus *stage, enum raft_
 }
 
 uint64_t consensus_endpoint_of(const struct stage_consensus *stage, uint16_t node) {
-    for (uint32_t i = 0; i < stage->options.node_count; i++)
-        if (stage->options.nodes[i].id == node) return stage->options.nodes[i].endpoint;
-    return 0;
+    if (node == stage->options.id) return stage->peers.own;
+    const struct consensus_peer *peer = peers_find(&stage->peers, node);
+    return peer != NULL ? peer->endpoint : 0;
 }
 
 // ---------------------------------------------------------------- leadership transfer
@@ -55,6 +55,7 @@ static uint32_t step_raft(struct stage_consensus *stage) {
     raft_step(stage->raft, stage->now_ns, stage->events, stage->event_count, &stage->effects);
     uint32_t work = stage->event_count + stage->effects.message_count;
     stage->event_count = 0; // events that are added from here on are for the next round
+    if (stage->effects.members_changed | stage->members.proposed) consensus_members_stepped(stage);
     return work;
 }
 
@@ -93,6 +94,11 @@ uint32_t stage_consensus_poll(struct stage_consensus *stage, uint64_t now_ns) {
     if (roll_call_is_due(&stage->roll_call, &stage->effects, stage->now_ns))
         work += consensus_roll_call(stage);
     if (stage->mend.next != NULL) work += consensus_mend(stage);
+    if (stage->effects.heartbeat) {
+        consensus_probe_paths(stage);
+        stage->roll_call.due_ns = 0; // a member may have fallen silent
+    }
+    if (stage->now_ns >= stage->scrub.due_ns) work += consensus_scrub(stage);
     consensus_flush(stage);
     consensus_return_packets(stage);
     return work;

@@ -11,6 +11,10 @@
 //   seek.c       clients that miss their leader            audit.c     forced releases
 //   trace.c      where requests spend their time           status.c    answers about this node
 //   open.c       memory, and recovery at the start         wake.c      when to poll again
+//   peers.c      addresses of the other nodes              probes.c    paths that lose long frames
+//   relay.c      clients that can't reach the leader       space.c     full disks
+//   backup.c     snapshots for clients                     scrub.c     damage on the disk
+//   member_changes.c  members that come and go              readmission.c  may this node vote again?
 //
 // Each part has a header and a struct of its own. The rest of the stage uses it through functions.
 // After stage_consensus_open(), no part allocates memory, waits, or makes a system call.
@@ -24,19 +28,26 @@
 
 #include "apply.h"
 #include "audit.h"
+#include "backup.h"
 #include "consensus_counters.h"
 #include "counters.h"
+#include "member_changes.h"
 #include "mend.h"
 #include "node_memory.h"
 #include "pace.h"
+#include "peers.h"
 #include "persist.h"
+#include "probes.h"
 #include "propose.h"
 #include "reads.h"
 #include "receive.h"
+#include "relay.h"
 #include "roll_call.h"
+#include "scrub.h"
 #include "seek.h"
 #include "send.h"
 #include "snapshot.h"
+#include "space.h"
 #include "trace.h"
 #include "upkeep.h"
 #include "watch.h"
@@ -73,6 +84,10 @@ struct stage_consensus {
     struct consensus_writer writer;
     struct consensus_outbox outbox;
     struct consensus_upkeep upkeep;
+    struct consensus_space space;
+    struct consensus_scrub scrub;
+    struct consensus_members members;
+    struct consensus_peers peers;
     struct consensus_roll_call roll_call;
     struct consensus_pace pace;
     struct consensus_inbox inbox;
@@ -82,6 +97,7 @@ struct stage_consensus {
     struct consensus_seekers seekers;
     struct consensus_audit audit;
     struct consensus_trace trace;
+    struct consensus_backup backup;
 
     // For all parts, but large.
     _Atomic uint64_t counters[CONSENSUS_COUNTERS];
@@ -119,7 +135,15 @@ uint64_t stage_consensus_wake_ns(const struct stage_consensus *stage);
 
 void stage_consensus_status(const struct stage_consensus *stage, struct wire_status *status);
 void stage_consensus_health(const struct stage_consensus *stage, struct wire_health *health);
-// These three are for other threads.
+// The table that the operator's goals come from. NULL: there is none yet.
+const struct wire_members *stage_consensus_members(const struct stage_consensus *stage);
+// These are for other threads.
+void stage_consensus_set_addresses(struct stage_consensus *stage, uint16_t id,
+                                   const uint64_t *endpoints, uint32_t count);
+void stage_consensus_follow_members(struct stage_consensus *stage,
+                                    const struct wire_members *first);
+void stage_consensus_reserve_space(struct stage_consensus *stage, struct store *store,
+                                   uint64_t state_bytes);
 void stage_consensus_provide_memory(struct stage_consensus *stage);
 bool stage_consensus_next_forced(struct stage_consensus *stage, struct node_forced *forced);
 void stage_consensus_transfer_leadership(struct stage_consensus *stage, uint16_t to);
@@ -138,7 +162,13 @@ struct raft_event *consensus_add_event(struct stage_consensus *stage, enum raft_
 // 0: there is no such node.
 uint64_t consensus_endpoint_of(const struct stage_consensus *stage, uint16_t node);
 void consensus_answer_locally(struct stage_consensus *stage, uint64_t endpoint,
-                              const struct wire_request *request); // STATUS, COUNTERS, TRACES
+                              const struct wire_request *request); // wire_op_is_local()
+
+// Something has happened that may need a change of the table, or of the limit of the state. Any thread
+// may call this.
+static inline void consensus_members_look_again(struct stage_consensus *stage) {
+    atomic_store_explicit(&stage->members.pending, true, memory_order_relaxed);
+}
 
 // True: the cluster has just begun. Its first command must set the birth id and the first number,
 // so requests of clients have to wait for it.

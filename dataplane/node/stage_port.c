@@ -4,6 +4,7 @@
 #include <stdatomic.h>
 #include <string.h>
 
+#include "address.h"
 #include "counters.h"
 #include "trace.h"
 
@@ -20,12 +21,43 @@ static void note_time(struct stage_port *stage, void *const *packets, uint32_t c
         atomic_store_explicit(&((struct packet *)packets[i])->ticks, ticks, memory_order_relaxed);
 }
 
+static void send_narrow(struct stage_port *stage, uint64_t now_ns, struct packet *const *packets,
+                        uint32_t count) {
+    struct packet *out[PACKET_BURST];
+    uint32_t filled = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        struct packet *packet = packets[i];
+        bool cuts = endpoint_is_narrow(packet->endpoint) && packet->length > PATH_NARROW_MAX;
+        packet->endpoint &= ~ENDPOINT_NARROW;
+        if (!cuts) out[filled++] = packet;
+        for (uint32_t half = 0; cuts && half < 2; half++, filled++) {
+            out[filled] = &stage->narrow->sending[filled];
+            out[filled]->endpoint = packet->endpoint;
+            out[filled]->length = (uint16_t)path_cut(packet->data, half, out[filled]->data);
+        }
+        count_frames(stage, STAGE_PORT_COUNT_CUT, cuts);
+        if (filled + 2 <= PACKET_BURST && i + 1 < count) continue;
+        stage->port->ops->tx_burst(stage->port, now_ns, out, filled);
+        filled = 0;
+    }
+}
+
+static void send_packets(struct stage_port *stage, uint64_t now_ns, struct packet *const *packets,
+                         uint32_t count) {
+    uint64_t endpoints = 0;
+    for (uint32_t i = 0; i < count; i++) endpoints |= packets[i]->endpoint;
+    if (endpoint_is_narrow(endpoints))
+        send_narrow(stage, now_ns, packets, count);
+    else
+        stage->port->ops->tx_burst(stage->port, now_ns, packets, count);
+}
+
 uint32_t stage_port_send(struct stage_port *stage, uint64_t now_ns) {
     void *packets[PACKET_BURST];
     uint32_t sent = 0;
     for (uint32_t n; (n = ring_take(stage->from_consensus, packets, PACKET_BURST)) > 0; sent += n) {
         note_time(stage, packets, n);
-        stage->port->ops->tx_burst(stage->port, now_ns, (struct packet *const *)packets, n);
+        send_packets(stage, now_ns, (struct packet *const *)packets, n);
         ring_put(stage->to_consensus_empty, packets, n);
     }
     return sent;
@@ -56,7 +88,7 @@ static uint32_t refuse_requests(struct stage_port *stage, uint64_t now_ns,
     }
     stage->busy->length = (uint16_t)wire_finish(&writer);
     stage->busy->endpoint = packet->endpoint;
-    if (stage->busy->length > 0) stage->port->ops->tx_burst(stage->port, now_ns, &stage->busy, 1);
+    if (stage->busy->length > 0) send_packets(stage, now_ns, &stage->busy, 1);
     return requests;
 }
 
@@ -68,18 +100,48 @@ static void note_stranger(struct stage_port *stage, const struct packet *packet)
     atomic_store_explicit(&stage->stranger, packet->endpoint, memory_order_release);
 }
 
-// True: the packet goes to consensus. False: it stays in this stage.
-static bool admit_frame(struct stage_port *stage, uint64_t now_ns, const struct packet *packet) {
+static bool check_frame(struct stage_port *stage, uint64_t now_ns, const struct packet *packet) {
     enum wire_verdict verdict =
         wire_check_for(packet->data, packet->length, stage->cluster, stage->group);
-    const struct wire_frame *frame = (const struct wire_frame *)packet->data;
-    if (verdict != WIRE_VALID) {
-        count_frames(stage, STAGE_PORT_COUNT_VERDICTS + verdict - 1, 1);
-        if (verdict == WIRE_BAD_CLUSTER || verdict == WIRE_BAD_GROUP) note_stranger(stage, packet);
-        if (verdict == WIRE_BAD_GROUP && frame->source == 0)
-            refuse_requests(stage, now_ns, packet, WIRE_OTHER_GROUP);
+    if (verdict == WIRE_VALID) return true;
+    count_frames(stage, STAGE_PORT_COUNT_VERDICTS + verdict - 1, 1);
+    if (verdict == WIRE_BAD_CLUSTER || verdict == WIRE_BAD_GROUP) note_stranger(stage, packet);
+    if (verdict == WIRE_BAD_GROUP && ((const struct wire_frame *)packet->data)->source == 0)
+        refuse_requests(stage, now_ns, packet, WIRE_OTHER_GROUP);
+    return false;
+}
+
+static void answer_probe(struct stage_port *stage, uint64_t now_ns, struct packet *packet) {
+    struct wire_frame *frame = (struct wire_frame *)packet->data;
+    frame->source = stage->node;
+    ((struct wire_head *)(frame + 1))->flags = WIRE_PROBE_ANSWER;
+    wire_finish(&(struct wire_writer){packet->data, WIRE_FRAME_MAX, packet->length});
+    stage->port->ops->tx_burst(stage->port, now_ns, &packet, 1);
+}
+
+// For a frame that begins with a probe or a half. True: there is a whole frame for consensus.
+static bool handle_path_frame(struct stage_port *stage, uint64_t now_ns, struct packet *packet,
+                              const struct wire_head *first) {
+    if (first->type == WIRE_PROBE) {
+        if (first->flags == WIRE_PROBE_ANSWER) return true;
+        answer_probe(stage, now_ns, packet);
         return false;
     }
+    packet->length =
+        (uint16_t)path_join(stage->narrow->waiting, STAGE_HALVES, packet->endpoint, packet->data);
+    count_frames(stage, STAGE_PORT_COUNT_JOINED, packet->length != 0);
+    return packet->length != 0 && check_frame(stage, now_ns, packet);
+}
+
+// True: the packet goes to consensus. False: it stays in this stage.
+static bool admit_frame(struct stage_port *stage, uint64_t now_ns, struct packet *packet) {
+    const struct wire_frame *frame = (const struct wire_frame *)packet->data;
+    const struct wire_head *first = (const struct wire_head *)(frame + 1);
+    if (!check_frame(stage, now_ns, packet)) return false;
+    if ((first->type == WIRE_PROBE || first->type == WIRE_HALF) &&
+        !handle_path_frame(stage, now_ns, packet, first))
+        return false;
+    if (frame->flags & WIRE_FRAME_NARROW && frame->source == 0) packet->endpoint |= ENDPOINT_NARROW;
     count_frames(stage, STAGE_PORT_COUNT_FRAMES, 1);
     if (stage->pool.free_count >= STAGE_RX_RESERVE) return true;
     if (frame->source == 0) {
@@ -126,6 +188,10 @@ const char *stage_port_counter_name(uint32_t counter) {
         return "rx_shed_client";
     case STAGE_PORT_COUNT_RX_SHED_PEER:
         return "rx_shed_peer";
+    case STAGE_PORT_COUNT_CUT:
+        return "cut";
+    case STAGE_PORT_COUNT_JOINED:
+        return "joined";
     default:
         return wire_verdict_name((enum wire_verdict)(counter - STAGE_PORT_COUNT_VERDICTS + 1));
     }

@@ -1,11 +1,13 @@
 // The port stage. It takes frames from the port, checks them completely, and passes them to
-// consensus. In the other direction, it sends the frames of consensus.
+// consensus. In the other direction, it sends the frames of consensus. It also answers probes,
+// and cuts and joins the frames of narrow paths (path.h).
 //
 // Load is shed only here. When consensus falls behind, frames of other nodes take precedence, and
 // requests of clients get the reply BUSY.
 #ifndef CONCLAVE_STAGE_PORT_H
 #define CONCLAVE_STAGE_PORT_H
 
+#include "path.h"
 #include "port/port.h"
 #include "rings.h"
 #include "wire.h"
@@ -20,8 +22,17 @@ enum stage_port_counter {
     STAGE_PORT_COUNT_FRAMES,
     STAGE_PORT_COUNT_RX_SHED_CLIENT, // requests that got the reply BUSY
     STAGE_PORT_COUNT_RX_SHED_PEER,   // frames of nodes that were dropped: no packet was left
+    STAGE_PORT_COUNT_CUT,            // frames that were sent in two halves
+    STAGE_PORT_COUNT_JOINED,         // frames that arrived in two halves
     STAGE_PORT_COUNT_VERDICTS,       // from here on, one per enum wire_verdict except WIRE_VALID
     STAGE_PORT_COUNTERS = STAGE_PORT_COUNT_VERDICTS + WIRE_VERDICTS - 1
+};
+
+#define STAGE_HALVES 64u // that can wait for their other halves
+
+struct stage_narrow { // for narrow paths
+    struct packet sending[PACKET_BURST];
+    struct path_half waiting[STAGE_HALVES];
 };
 
 struct stage_port {
@@ -31,6 +42,7 @@ struct stage_port {
     uint16_t node;
     struct packet_pool pool; // for receiving
     struct packet *busy;     // for the replies of this stage
+    struct stage_narrow *narrow;
     struct rte_ring *to_consensus;
     struct rte_ring *from_consensus_empty;
     struct rte_ring *from_consensus;

@@ -1,6 +1,7 @@
 // What a node answers about itself: its status, counters and traces.
 #include <string.h>
 
+#include "members.h"
 #include "stage_consensus.h"
 
 void stage_consensus_status(const struct stage_consensus *stage, struct wire_status *status) {
@@ -11,7 +12,7 @@ void stage_consensus_status(const struct stage_consensus *stage, struct wire_sta
         .node = stage->options.id,
         .leader = raft_leader(raft),
         .role = (uint8_t)raft_role(raft),
-        .nodes = stage->options.node_count,
+        .nodes = (uint16_t)members_voters(raft_members(raft)),
         .leader_endpoint = consensus_endpoint_of(stage, raft_leader(raft)),
         .term = raft_term(raft),
         .commit = raft_commit(raft),
@@ -31,6 +32,8 @@ void stage_consensus_status(const struct stage_consensus *stage, struct wire_sta
     if (stage->options.memory) status->flags |= WIRE_STATUS_MEMORY;
     if (raft_recovering(raft)) status->flags |= WIRE_STATUS_RECOVERING;
     if (machine_has_spare(stage->machine)) status->flags |= WIRE_STATUS_SPARE;
+    if (space_room_kib(&stage->space) != 0 || stage->space.snapshot_failed)
+        status->flags |= WIRE_STATUS_DISK_FULL;
 }
 
 static uint32_t write_status(const struct stage_consensus *stage, void *value) {
@@ -39,6 +42,21 @@ static uint32_t write_status(const struct stage_consensus *stage, void *value) {
     stage_consensus_status(stage, status);
     stage_consensus_health(stage, health);
     return sizeof *status + sizeof *health;
+}
+
+// A removed node passes on the table that told it so.
+const struct wire_members *stage_consensus_members(const struct stage_consensus *stage) {
+    return stage->members.removed ? &stage->roll_call.other.members
+                                  : machine_members(stage->machine);
+}
+
+static uint32_t write_members(const struct stage_consensus *stage, struct machine_reply *reply,
+                              void *value) {
+    const struct wire_members *table =
+        stage->members.removed ? stage_consensus_members(stage) : raft_members(stage->raft);
+    if (table->version == 0) reply->status = WIRE_NOT_FOUND;
+    memcpy(value, table, sizeof *table);
+    return table->version != 0 ? sizeof *table : 0;
 }
 
 static uint32_t write_traces(struct stage_consensus *stage, uint64_t *from, void *value) {
@@ -61,6 +79,8 @@ void consensus_answer_locally(struct stage_consensus *stage, uint64_t endpoint,
     uint32_t bytes;
     if (request->op == WIRE_OP_STATUS) {
         bytes = write_status(stage, value);
+    } else if (request->op == WIRE_OP_MEMBERS) {
+        bytes = write_members(stage, &reply, value);
     } else if (request->op == WIRE_OP_TRACES) {
         reply.next_trace = request->first_trace;
         bytes = write_traces(stage, &reply.next_trace, value);

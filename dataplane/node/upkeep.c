@@ -5,6 +5,7 @@
 //   - larger limits and higher feature levels, when all nodes support them
 #include <string.h>
 
+#include "members.h"
 #include "stage_consensus.h"
 
 // ---------------------------------------------------------------- leases and waits
@@ -36,20 +37,10 @@ static void expire_waits(struct stage_consensus *stage, uint64_t time_ns) {
 
 // ---------------------------------------------------------------- limits
 
-void consensus_note_limits(struct stage_consensus *stage, uint16_t node, uint32_t mark) {
-    struct consensus_upkeep *upkeep = &stage->upkeep;
-    for (uint32_t i = 0; i < stage->options.node_count; i++)
-        if (stage->options.nodes[i].id == node) {
-            upkeep->limits[i].mark = mark;
-            upkeep->limits[i].heard_ns = stage->now_ns;
-        }
-}
-
 // A node that has been silent for an election timeout may have restarted with smaller limits.
-static bool has_our_limits(const struct stage_consensus *stage, uint32_t i) {
-    const struct consensus_upkeep *upkeep = &stage->upkeep;
-    return upkeep->limits[i].mark == stage->limits_mark &&
-           stage->now_ns - upkeep->limits[i].heard_ns <= stage->options.election_ns;
+static bool has_our_limits(const struct stage_consensus *stage, const struct consensus_peer *peer) {
+    return peer->reported.limits == stage->limits_mark &&
+           stage->now_ns - peer->reported.heard_ns <= stage->options.election_ns;
 }
 
 // Larger tables take effect when all nodes have them. A node with smaller ones would have to stop.
@@ -58,8 +49,9 @@ static bool has_our_limits(const struct stage_consensus *stage, uint32_t i) {
 static void raise_limits(struct stage_consensus *stage) {
     const struct node_options *o = &stage->options;
     if (!machine_has_spare(stage->machine)) return;
-    for (uint32_t i = 0; i < o->node_count; i++)
-        if (o->nodes[i].id != o->id && !has_our_limits(stage, i)) return;
+    EACH_MEMBER(stage, raft_members(stage->raft), member, peer) {
+        if (!has_our_limits(stage, peer)) return;
+    }
     struct wire_request *request =
         consensus_propose_own(stage, WIRE_OP_RAISE_LIMITS, sizeof o->limits);
     if (request == NULL) return; // the next tick tries again
@@ -89,6 +81,7 @@ static void raise_level(struct stage_consensus *stage) {
     struct consensus_upkeep *upkeep = &stage->upkeep;
     upkeep->level_is_newest = machine_level(stage->machine) >= MACHINE_LEVEL_NEWEST;
     if (machine_level(stage->machine) > 0) consensus_end_first_start(stage);
+    if (upkeep->level_is_newest) consensus_members_look_again(stage);
     if (stage->now_ns < level_due_ns(stage)) return;
     struct wire_level level = {consensus_random(stage), stage->options.first_number};
     struct wire_request *request = consensus_propose_own(stage, WIRE_OP_RAISE_LEVEL, sizeof level);
@@ -129,15 +122,13 @@ static uint64_t tick_due(const struct stage_consensus *stage) {
 // that its disk is an old copy (roll_call.c).
 static uint32_t list_acknowledged(const struct stage_consensus *stage,
                                   struct wire_seen seen[RAFT_NODES_MAX]) {
-    const struct node_options *o = &stage->options;
     uint32_t count = 0;
     if (machine_level(stage->machine) == 0) return 0;
-    for (uint32_t i = 0; i < o->node_count; i++) {
-        uint64_t index = raft_match(stage->raft, o->nodes[i].id);
+    EACH_MEMBER(stage, raft_members(stage->raft), member, peer) {
+        uint64_t index = raft_match(stage->raft, peer->id);
         uint64_t term = index != 0 ? raft_term_at(stage->raft, index) : 0;
-        if (term != 0)
-            seen[count++] =
-                (struct wire_seen){.node = o->nodes[i].id, .term = term, .index = index};
+        if (term != 0 && member_votes(member))
+            seen[count++] = (struct wire_seen){.node = peer->id, .term = term, .index = index};
     }
     return count;
 }
@@ -167,12 +158,14 @@ void consensus_upkeep(struct stage_consensus *stage) {
         expire_waits(stage, time_ns);
     }
     if (tick_due(stage) <= time_ns) propose_tick(stage, time_ns);
+    if (stage->now_ns >= members_due_ns(&stage->members)) consensus_members_step(stage);
 }
 
 uint64_t consensus_upkeep_wake_ns(const struct stage_consensus *stage) {
     const struct raft *raft = stage->raft;
     if (!raft_leader_ready(raft) || consensus_restoring(stage)) return UINT64_MAX;
     uint64_t wake_ns = raft_local_time(raft, machine_next_due(stage->machine));
+    wake_ns = earlier(wake_ns, members_due_ns(&stage->members));
     // A full log takes neither a tick nor a level. An event wakes the stage when there is room
     // again.
     if (!raft_can_propose(raft, 1, sizeof(struct wire_request))) return wake_ns;

@@ -12,18 +12,12 @@ struct consensus_upkeep {
     uint64_t ticked_index; // the last entry applied at that time
     uint64_t raised_ns;    // when this leader last proposed a higher feature level. 0: never
     bool level_is_newest;  // the cluster's feature level is the highest that this release knows
-    struct {
-        uint32_t mark;     // of the other node's [limits], see machine_limits_mark()
-        uint64_t heard_ns; // when it last reported them
-    } limits[RAFT_NODES_MAX];
 };
 
 struct stage_consensus;
 
 void consensus_upkeep(struct stage_consensus *stage);
 uint64_t consensus_upkeep_wake_ns(const struct stage_consensus *stage);
-// A node reports the mark of its [limits] with each reply to an AppendEntries.
-void consensus_note_limits(struct stage_consensus *stage, uint16_t node, uint32_t mark);
 // True: the cluster has just begun, and its first command must be the one that sets the birth id
 // and the first number. See consensus_awaits_birth().
 bool consensus_may_set_birth(const struct stage_consensus *stage);

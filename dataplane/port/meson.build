@@ -3,8 +3,8 @@
 inc_port = [inc_wire, inc_dataplane, include_directories('.')]
 
 conclave_port = static_library('conclave_port', 'port.c', 'port_udp.c', 'counters.c',
-  include_directories: inc_port)
-port_udp_dep = declare_dependency(link_with: conclave_port, include_directories: inc_port)
+  include_directories: inc_port, dependencies: names_dep)
+port_udp_dep = declare_dependency(link_with: conclave_port, dependencies: names_dep, include_directories: inc_port)
 
 conclave_net = static_library('conclave_net', 'net_frame.c', 'net_neighbours.c',
   include_directories: inc_port)
@@ -18,4 +18,4 @@ dpdk_dep = declare_dependency(dependencies: dependency('libdpdk', include_type: 
 conclave_port_dpdk = static_library('conclave_port_dpdk', 'port_dpdk.c', 'dpdk_device.c', 'dpdk_share.c', 'dpdk_eal.c',
   include_directories: inc_port, dependencies: dpdk_dep)
 port_dpdk_dep = declare_dependency(link_with: [conclave_port_dpdk, conclave_net, conclave_port],
-  dependencies: dpdk_dep, include_directories: inc_port)
+  dependencies: [dpdk_dep, names_dep], include_directories: inc_port)

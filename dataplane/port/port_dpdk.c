@@ -46,6 +46,7 @@
 #include <rte_ethdev.h>
 #include <rte_mbuf.h>
 
+#include "address.h"
 #include "dpdk_device.h"
 #include "dpdk_eal.h"
 #include "dpdk_share.h"
@@ -283,7 +284,7 @@ static uint32_t dpdk_rx_burst(struct port *port, uint64_t now_ns, struct packet 
 static void stage_packet(struct port_dpdk *dpdk, uint64_t now_ns, const struct packet *packet) {
     assert(packet->length <= WIRE_FRAME_MAX);
     uint32_t hop = net_next_hop(&dpdk->devices[0].host, (uint32_t)(packet->endpoint >> 16));
-    if (hop == 0 || (uint16_t)packet->endpoint == 0) {
+    if (hop == 0 || (uint16_t)packet->endpoint == 0 || packet->endpoint & ENDPOINT_IPV6) {
         port_count(&dpdk->port, PORT_COUNT_TX_ERRORS, 1);
         return;
     }
@@ -447,7 +448,7 @@ bool port_dpdk_wait_for_links(struct port *port, uint32_t wait_ms) {
 bool port_dpdk_resolving(struct port *port, uint64_t now_ns, uint64_t endpoint) {
     struct port_dpdk *dpdk = (struct port_dpdk *)port;
     uint32_t hop = net_next_hop(&dpdk->devices[0].host, (uint32_t)(endpoint >> 16));
-    if (hop == 0) return false;
+    if (hop == 0 || endpoint & ENDPOINT_IPV6) return false;
     struct net_route route = net_neighbours_find(&dpdk->neighbours, now_ns, hop);
     if (route.ask) {
         send_arp_requests(dpdk, hop);

@@ -26,6 +26,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "names.h"
 #include "port/port.h"
 
 // Control messages: SO_RXQ_OVFL and UDP_GRO come with received datagrams, UDP_SEGMENT goes with a
@@ -52,6 +53,7 @@ struct train { // datagrams that are sent together. They are neighbours in tx_da
 struct port_udp {
     struct port port; // first: ops get this
     int fd;
+    int family;        // AF_INET6 with address :: also serves IPv4
     bool takes_trains; // the kernel can send trains
     uint32_t overruns; // the last total that SO_RXQ_OVFL has reported
     struct arrival arrivals[PACKET_BURST];
@@ -63,8 +65,8 @@ struct port_udp {
     struct mmsghdr tx[PACKET_BURST];
     struct iovec rx_data[PACKET_BURST];
     struct iovec tx_data[PACKET_BURST];
-    struct sockaddr_in rx_from[PACKET_BURST];
-    struct sockaddr_in tx_to[PACKET_BURST];
+    union socket_address rx_from[PACKET_BURST];
+    union socket_address tx_to[PACKET_BURST];
     _Alignas(struct cmsghdr) uint8_t rx_control[PACKET_BURST][RX_CONTROL_BYTES];
     _Alignas(struct cmsghdr) uint8_t tx_control[PACKET_BURST][TX_CONTROL_BYTES];
     uint8_t rx_buffers[PACKET_BURST][RX_BUFFER_BYTES];
@@ -98,13 +100,11 @@ static void receive_trains(struct port_udp *udp, uint32_t room) {
     if (received < 0 && errno != EAGAIN && errno != EINTR)
         port_count(&udp->port, PORT_COUNT_RX_ERRORS, 1);
     for (uint32_t i = 0; i < udp->arrived; i++) {
-        const struct sockaddr_in *from = &udp->rx_from[i];
         uint32_t bytes = udp->rx[i].msg_len;
-        udp->arrivals[i] = (struct arrival){
-            .endpoint = wire_endpoint_pack(ntohl(from->sin_addr.s_addr), ntohs(from->sin_port)),
-            .at = udp->rx_buffers[i],
-            .left = bytes,
-            .segment = bytes};
+        udp->arrivals[i] = (struct arrival){.endpoint = endpoint_from_socket(&udp->rx_from[i]),
+                                            .at = udp->rx_buffers[i],
+                                            .left = bytes,
+                                            .segment = bytes};
         if (udp->rx[i].msg_hdr.msg_controllen != 0)
             read_control(udp, &udp->rx[i].msg_hdr, &udp->arrivals[i]);
     }
@@ -167,8 +167,8 @@ static struct train *train_for(struct port_udp *udp, const struct packet *packet
 static void prepare_train(struct port_udp *udp, uint32_t number) {
     const struct train *train = &udp->trains[number];
     struct msghdr *message = &udp->tx[number].msg_hdr;
-    udp->tx_to[number].sin_addr.s_addr = htonl((uint32_t)(train->endpoint >> 16));
-    udp->tx_to[number].sin_port = htons((uint16_t)train->endpoint);
+    // Without an address, the kernel refuses the train, and it is counted as an error.
+    message->msg_namelen = endpoint_to_socket(train->endpoint, udp->family, &udp->tx_to[number]);
     message->msg_iov = &udp->tx_data[train->first];
     message->msg_iovlen = train->count;
     message->msg_control = train->count > 1 ? udp->tx_control[number] : NULL;
@@ -240,7 +240,8 @@ static uint32_t send_trains(struct port_udp *udp, uint32_t total, uint32_t *sent
         } else if (is_full(errno)) {
             port_count(&udp->port, PORT_COUNT_TX_DROP_FULL, total - train->first);
             return total;
-        } else if (train->count > 1 && refuses_trains(errno)) {
+        } else if (train->count > 1 && udp->tx[next].msg_hdr.msg_namelen != 0 &&
+                   refuses_trains(errno)) {
             udp->takes_trains = false;
             return train->first;
         } else {
@@ -296,7 +297,6 @@ static void prepare_messages(struct port_udp *udp) {
                                              .msg_iov = &udp->rx_data[i],
                                              .msg_iovlen = 1,
                                              .msg_control = udp->rx_control[i]};
-        udp->tx_to[i].sin_family = AF_INET;
         udp->tx[i].msg_hdr =
             (struct msghdr){.msg_name = &udp->tx_to[i], .msg_namelen = sizeof udp->tx_to[i]};
         struct cmsghdr *control = (struct cmsghdr *)udp->tx_control[i];
@@ -322,7 +322,8 @@ static const char *bind_advice(int error) {
     case EADDRINUSE:
         return "another process uses this port: stop it or choose another port";
     case EADDRNOTAVAIL:
-        return "no interface of this machine has this address: see `ip address`";
+        return "no interface of this machine has this address: see `ip address`, or set [node] "
+               "listen";
     case EACCES:
         return "ports below 1024 need root or CAP_NET_BIND_SERVICE: choose a higher port";
     default:
@@ -330,25 +331,20 @@ static const char *bind_advice(int error) {
     }
 }
 
-static void describe_bind_failure(uint64_t endpoint, int error, char text[256]) {
-    struct in_addr address = {.s_addr = htonl((uint32_t)(endpoint >> 16))};
-    char dotted[INET_ADDRSTRLEN] = "?";
-    inet_ntop(AF_INET, &address, dotted, sizeof dotted);
-    snprintf(text, 256, "cannot bind UDP %s:%u: %s; %s", dotted, (unsigned)(endpoint & 0xffff),
-             strerror(error), bind_advice(error));
-}
-
-static bool bind_socket(int fd, uint64_t requested, uint64_t *endpoint, char error[256]) {
-    struct sockaddr_in address = {.sin_family = AF_INET,
-                                  .sin_addr.s_addr = htonl((uint32_t)(requested >> 16)),
-                                  .sin_port = htons((uint16_t)requested)};
-    socklen_t length = sizeof address;
-    if (bind(fd, (const struct sockaddr *)&address, sizeof address) != 0 ||
-        getsockname(fd, (struct sockaddr *)&address, &length) != 0) {
-        describe_bind_failure(requested, errno, error);
+static bool bind_socket(struct port_udp *udp, uint64_t requested, char error[256]) {
+    union socket_address address;
+    char text[ENDPOINT_TEXT_BYTES];
+    socklen_t length = endpoint_to_socket(requested, udp->family, &address);
+    int off = 0;
+    if (udp->family == AF_INET6) setsockopt(udp->fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
+    if (bind(udp->fd, &address.any, length) != 0 ||
+        getsockname(udp->fd, &address.any, &length) != 0) {
+        int reason = errno;
+        snprintf(error, 256, "cannot bind UDP %s: %s; %s", endpoint_text(requested, text),
+                 strerror(reason), bind_advice(reason));
         return false;
     }
-    *endpoint = wire_endpoint_pack(ntohl(address.sin_addr.s_addr), ntohs(address.sin_port));
+    udp->port.endpoint = endpoint_from_socket(&address);
     return true;
 }
 
@@ -360,7 +356,8 @@ struct port *port_udp_open(const struct port_udp_options *options, char error[25
     }
     memset(udp, 0, sizeof *udp);
     udp->port.ops = &udp_ops;
-    udp->fd = socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    udp->family = options->endpoint & ENDPOINT_IPV6 ? AF_INET6 : AF_INET;
+    udp->fd = socket(udp->family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (udp->fd < 0) {
         snprintf(error, 256, "cannot open a UDP socket: %s; check `ulimit -n` and permissions",
                  strerror(errno));
@@ -376,7 +373,7 @@ struct port *port_udp_open(const struct port_udp_options *options, char error[25
     setsockopt(udp->fd, IPPROTO_UDP, UDP_GRO, &on, sizeof on);
     udp->takes_trains =
         setsockopt(udp->fd, IPPROTO_UDP, UDP_SEGMENT, &no_segment, sizeof no_segment) == 0;
-    if (!bind_socket(udp->fd, options->endpoint, &udp->port.endpoint, error)) {
+    if (!bind_socket(udp, options->endpoint, error)) {
         close(udp->fd);
         free(udp);
         return NULL;

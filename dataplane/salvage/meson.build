@@ -1,5 +1,5 @@
-# `conclave cluster recover`: a new cluster from the data directory of one node.
-salvage_lib = static_library('conclave_salvage', 'salvage.c', 'salvage_state.c',
+# Tools for data at rest: `conclave cluster recover`, and backup files.
+salvage_lib = static_library('conclave_salvage', 'salvage.c', 'salvage_state.c', 'backup_file.c', 'backup_restore.c',
   dependencies: [machine_dep, storage_dep])
 salvage_dep = declare_dependency(link_with: salvage_lib, include_directories: include_directories('.'),
   dependencies: [machine_dep, storage_dep])

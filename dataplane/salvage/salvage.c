@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 
 #include "disk.h"
+#include "members.h"
 #include "salvage_state.h"
 
 static_assert(SALVAGE_NODES_MAX == RAFT_NODES_MAX, "the limits are the same");
@@ -29,18 +30,12 @@ static void prefix_group(uint32_t group, uint32_t groups, char error[SALVAGE_ERR
 
 static void describe_group(const struct salvage_state *state, struct salvage_group *group) {
     const struct store_recovered *found = &state->found;
-    struct machine_sizes sizes = machine_sizes(state->machine);
-    *group = (struct salvage_group){
-        .last_term = state->last_term,
-        .last_index = state->last_index,
-        .number = machine_number(state->machine),
-        .birth = machine_birth(state->machine),
-        .keys = sizes.keys,
-        .locks = sizes.locks,
-        .leases = sizes.leases,
-        .sessions = sizes.sessions,
-        .lost = found->condition == STORE_LOST,
-    };
+    salvage_describe(state, group);
+    group->snapshot_index = found->snapshot_index;
+    group->snapshot_bytes = found->snapshot_bytes;
+    group->torn_bytes = found->torn_bytes;
+    group->lost = found->condition == STORE_LOST;
+    group->copied = found->condition == STORE_MOVED;
     snprintf(group->trouble, sizeof group->trouble, "%.*s", (int)strcspn(found->trouble, ":;"),
              found->trouble);
     if (found->floor_term < state->last_term ||
@@ -48,6 +43,15 @@ static void describe_group(const struct salvage_state *state, struct salvage_gro
         return;
     group->lost_term = found->floor_term;
     group->lost_index = found->floor_index;
+}
+
+// An interrupted recovery has recorded its own nodes.
+static void take_voters(const struct salvage_state *state, struct salvage *found) {
+    const struct wire_members *members = machine_members(state->machine);
+    if (members == NULL || found->unfinished) return;
+    found->node_count = 0;
+    for (const struct wire_member *m = members->list; m < members->list + members->count; m++)
+        if (member_votes(m)) found->nodes[found->node_count++] = m->id;
 }
 
 enum salvage_result salvage_inspect_on(struct disk *const *disks, uint32_t groups,
@@ -63,6 +67,7 @@ enum salvage_result salvage_inspect_on(struct disk *const *disks, uint32_t group
             found->node_count = state.owner.node_count;
             memcpy(found->nodes, state.owner.nodes, sizeof found->nodes);
             found->unfinished = state.found.unfinished;
+            if (result == SALVAGE_DONE) take_voters(&state, found);
         }
         salvage_unload(&state);
         if (result == SALVAGE_DONE) continue;
@@ -105,7 +110,6 @@ enum salvage_result salvage_recover_on(struct disk *const *disks, uint32_t group
 
 // ---------------------------------------------------------------- directories
 
-#define PATH_BYTES 512u
 typedef struct disk *(*open_fn)(const char *directory, char error[256]);
 
 static void close_groups(struct disk **disks, uint32_t groups) {
@@ -115,9 +119,11 @@ static void close_groups(struct disk **disks, uint32_t groups) {
     }
 }
 
-static const char *group_directory(const char *directory, uint32_t group, char path[PATH_BYTES]) {
+const char *salvage_group_directory(const char *directory, uint32_t group,
+                                    char path[SALVAGE_PATH_BYTES]) {
     if (group == 0) return directory;
-    snprintf(path, PATH_BYTES, "%.490s/group-%u", directory, group); // as in config_of_group()
+    snprintf(path, SALVAGE_PATH_BYTES, "%.490s/group-%u", directory,
+             group); // as in config_of_group()
     return path;
 }
 
@@ -126,13 +132,13 @@ static const char *group_directory(const char *directory, uint32_t group, char p
 static uint32_t open_groups(const char *directory, open_fn open, struct disk *disks[],
                             char error[SALVAGE_ERROR]) {
     struct store_owner owner;
-    char path[PATH_BYTES];
+    char path[SALVAGE_PATH_BYTES];
     disks[0] = open(directory, error);
     if (disks[0] == NULL) return 0;
     uint32_t groups = 1;
     if (store_read_owner(disks[0], &owner)) groups = wire_group_count(owner.group);
     for (uint32_t i = 1; i < groups; i++) {
-        disks[i] = open(group_directory(directory, i, path), error);
+        disks[i] = open(salvage_group_directory(directory, i, path), error);
         if (disks[i] != NULL) continue;
         int reason = errno;
         close_groups(disks, i);
@@ -169,22 +175,26 @@ enum salvage_result salvage_inspect(const char *directory, struct salvage *found
     if (groups == 0) return result_for(errno);
     enum salvage_result result = salvage_inspect_on(disks, groups, found, error);
     for (uint32_t i = 0; i < groups; i++) {
-        char path[PATH_BYTES];
-        int64_t written_s = newest_write_s(group_directory(directory, i, path));
+        char path[SALVAGE_PATH_BYTES];
+        int64_t written_s = newest_write_s(salvage_group_directory(directory, i, path));
         if (written_s > found->written_s) found->written_s = written_s;
     }
     close_groups(disks, groups);
     return result;
 }
 
+uint64_t salvage_new_birth(char error[SALVAGE_ERROR]) {
+    uint64_t birth = 0;
+    if (getrandom(&birth, sizeof birth, 0) == sizeof birth && birth != 0) return birth;
+    snprintf(error, SALVAGE_ERROR, "the kernel returned no random numbers");
+    return 0;
+}
+
 enum salvage_result salvage_recover(const char *directory, const uint16_t *nodes, uint16_t count,
                                     char error[SALVAGE_ERROR]) {
     struct disk *disks[SALVAGE_GROUPS_MAX];
-    uint64_t birth = 0;
-    if (getrandom(&birth, sizeof birth, 0) != sizeof birth || birth == 0) {
-        snprintf(error, SALVAGE_ERROR, "the kernel returned no random numbers");
-        return SALVAGE_FAILED;
-    }
+    uint64_t birth = salvage_new_birth(error);
+    if (birth == 0) return SALVAGE_FAILED;
     uint32_t groups = open_groups(directory, disk_uring_open, disks, error);
     if (groups == 0) return SALVAGE_FAILED;
     enum salvage_result result = salvage_recover_on(disks, groups, birth, nodes, count, error);

@@ -28,6 +28,7 @@ enum salvage_result {
     SALVAGE_ABSENT,  // it is not a data directory
     SALVAGE_NOTHING, // the directory has no state that could be recovered
     SALVAGE_FAILED,  // reading, writing or loading the state failed
+    SALVAGE_DAMAGED, // only for backups
 };
 
 struct salvage_group {
@@ -36,7 +37,11 @@ struct salvage_group {
     // The newest entry that this disk has lost; 0: none.
     uint64_t lost_term, lost_index;
     uint64_t birth; // birth id of the cluster; 0: unknown
+    uint64_t snapshot_index, snapshot_bytes;
+    uint64_t torn_bytes; // of a write that was interrupted, and so never acknowledged
     uint32_t keys, locks, leases, sessions;
+    uint32_t level;    // feature level
+    bool copied;       // the files were copied or restored
     bool lost;         // the end of the log, or the vote, is lost
     char trouble[200]; // what is missing or damaged; "": nothing
 };
@@ -44,10 +49,10 @@ struct salvage_group {
 struct salvage {
     uint64_t cluster;
     uint16_t node;
-    uint16_t node_count; // 0: unknown
-    uint16_t nodes[SALVAGE_NODES_MAX];
-    bool unfinished;   // salvage_recover() was interrupted in this directory
-    int64_t written_s; // time of the last write, in seconds since 1970; 0: unknown
+    uint16_t node_count;               // 0: unknown
+    uint16_t nodes[SALVAGE_NODES_MAX]; // the voters
+    bool unfinished;                   // salvage_recover() was interrupted in this directory
+    int64_t written_s;                 // time of the last write, in seconds since 1970; 0: unknown
     uint32_t groups;
     struct salvage_group group[SALVAGE_GROUPS_MAX];
 };

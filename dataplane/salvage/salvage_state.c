@@ -74,7 +74,7 @@ static bool apply_record(void *context, uint64_t index, const struct raft_entry 
 
 // ---------------------------------------------------------------- loading
 
-static bool open_store(struct salvage_state *state, struct disk *disk, char *error) {
+bool salvage_open_store(struct salvage_state *state, struct disk *disk, char error[SALVAGE_ERROR]) {
     const struct store_owner *owner = &state->owner;
     struct store_options options = {.disk = disk,
                                     .cluster = owner->cluster,
@@ -83,14 +83,12 @@ static bool open_store(struct salvage_state *state, struct disk *disk, char *err
                                     .node_count = owner->node_count,
                                     .segment_bytes = owner->segment_bytes,
                                     .segment_count = owner->segment_count,
-                                    .random = (uint64_t)time(NULL),
+                                    .random = salvage_new_birth(error),
                                     .rebuild = true};
     memcpy(options.nodes, owner->nodes, sizeof options.nodes);
     state->store_memory = allocate_zeroed(store_bytes(&options));
     state->buffer = allocate_zeroed(2 * (size_t)STORE_SNAPSHOT_BYTES);
-    state->journal_memory = allocate_zeroed(JOURNAL_BYTES_MIN);
-    if (state->store_memory == NULL || state->journal_memory == NULL || state->buffer == NULL)
-        return no_memory(error);
+    if (state->store_memory == NULL || state->buffer == NULL) return no_memory(error);
     return store_open(state->store_memory, &options, &state->store, &state->found, error) == 0;
 }
 
@@ -103,6 +101,8 @@ static void free_machine(struct salvage_state *state) {
 static bool make_machine(struct salvage_state *state, const struct machine_limits *room,
                          char *error) {
     free_machine(state);
+    if (state->journal_memory == NULL) state->journal_memory = allocate_zeroed(JOURNAL_BYTES_MIN);
+    if (state->journal_memory == NULL) return no_memory(error);
     state->machine_memory = mmap(NULL, machine_bytes(room), PROT_READ | PROT_WRITE,
                                  MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
     if (state->machine_memory == MAP_FAILED) return no_memory(error);
@@ -114,14 +114,19 @@ static bool make_machine(struct salvage_state *state, const struct machine_limit
 }
 
 static bool restore_snapshot(struct salvage_state *state, char *error) {
-    uint64_t offset = 0, total = state->found.snapshot_bytes;
+    uint64_t offset = 0,
+             total = state->stream != NULL ? state->stream_bytes : state->found.snapshot_bytes;
     int32_t bytes = 1;
     bool good = true;
     if (total == 0) return true;
     machine_restore_begin(state->machine);
     while (good && offset < total) {
-        bytes = store_snapshot_load(state->store, offset, state->buffer, STORE_SNAPSHOT_BYTES);
-        good = bytes > 0 && machine_restore_write(state->machine, state->buffer, (uint32_t)bytes);
+        const uint8_t *chunk = state->stream != NULL ? state->stream + offset : state->buffer;
+        bytes = (int32_t)(total - offset < STORE_SNAPSHOT_BYTES ? total - offset
+                                                                : STORE_SNAPSHOT_BYTES);
+        if (state->stream == NULL)
+            bytes = store_snapshot_load(state->store, offset, state->buffer, STORE_SNAPSHOT_BYTES);
+        good = bytes > 0 && machine_restore_write(state->machine, chunk, (uint32_t)bytes);
         offset += bytes > 0 ? (uint64_t)bytes : 0;
     }
     if (good && machine_restore_end(state->machine)) return true;
@@ -176,12 +181,37 @@ enum salvage_result salvage_load(struct salvage_state *state, struct disk *disk,
                                      : "it contains no log files");
         return SALVAGE_NOTHING;
     }
-    bool loaded = open_store(state, disk, error) && load_state(state, &reading, error);
+    bool loaded = salvage_open_store(state, disk, error) && load_state(state, &reading, error);
     free(reading.valid);
     if (!loaded) return SALVAGE_FAILED;
     if (state->last_index > 0) return SALVAGE_DONE;
     snprintf(error, SALVAGE_ERROR, "its log is empty: there is nothing to recover");
     return SALVAGE_NOTHING;
+}
+
+bool salvage_load_stream(struct salvage_state *state, const uint8_t *stream, uint64_t bytes,
+                         char error[SALVAGE_ERROR]) {
+    struct machine_limits room = {0};
+    state->stream = stream;
+    state->stream_bytes = bytes;
+    if (!load_snapshot(state, &room, error)) return false;
+    state->last_index = machine_applied(state->machine);
+    return true;
+}
+
+void salvage_describe(const struct salvage_state *state, struct salvage_group *group) {
+    struct machine_sizes sizes = machine_sizes(state->machine);
+    *group = (struct salvage_group){
+        .last_term = state->last_term,
+        .last_index = state->last_index,
+        .number = machine_number(state->machine),
+        .birth = machine_birth(state->machine),
+        .level = machine_level(state->machine),
+        .keys = sizes.keys,
+        .locks = sizes.locks,
+        .leases = sizes.leases,
+        .sessions = sizes.sessions,
+    };
 }
 
 void salvage_unload(struct salvage_state *state) {

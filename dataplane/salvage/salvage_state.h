@@ -17,6 +17,8 @@ struct salvage_state {
     struct journal journal;
     void *store_memory, *machine_memory, *journal_memory;
     uint8_t *buffer;
+    const uint8_t *stream; // the snapshot, if it does not come from the store
+    uint64_t stream_bytes;
     size_t machine_bytes; // 0: there is no machine_memory
 };
 
@@ -24,10 +26,23 @@ struct salvage_state {
 // salvage_unload() afterwards, also if this fails.
 enum salvage_result salvage_load(struct salvage_state *state, struct disk *disk,
                                  char error[SALVAGE_ERROR]);
+// Instead, loads a snapshot from memory, into a state that is zero. It has no store.
+bool salvage_load_stream(struct salvage_state *state, const uint8_t *stream, uint64_t bytes,
+                         char error[SALVAGE_ERROR]);
+// Opens or creates the store of state->owner.
+bool salvage_open_store(struct salvage_state *state, struct disk *disk, char error[SALVAGE_ERROR]);
 void salvage_unload(struct salvage_state *state);
+void salvage_describe(const struct salvage_state *state,
+                      struct salvage_group *group); // its machine
 // Call both, in this order. See store_rebuild_begin().
 bool salvage_begin(struct salvage_state *state, uint64_t birth, const uint16_t *nodes,
                    uint16_t count, char error[SALVAGE_ERROR]);
 bool salvage_finish(struct salvage_state *state, uint64_t birth, char error[SALVAGE_ERROR]);
+
+// salvage.c
+#define SALVAGE_PATH_BYTES 512u
+const char *salvage_group_directory(const char *directory, uint32_t group,
+                                    char path[SALVAGE_PATH_BYTES]);
+uint64_t salvage_new_birth(char error[SALVAGE_ERROR]); // 0: failed
 
 #endif

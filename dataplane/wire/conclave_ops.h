@@ -90,6 +90,7 @@ enum wire_put {
     union {                                                                                        \
         uint64_t lease;                                                                            \
         uint64_t first_event; /* WATCH */                                                          \
+        uint64_t stream;      /* BACKUP */                                                         \
         uint64_t ago_ns;      /* WATCH with revision 0 */                                          \
     };                                                                                             \
     union {                                                                                        \
@@ -98,8 +99,8 @@ enum wire_put {
         uint64_t delay_ms;    /* LEASE_GRANT: lock-delay */                                        \
         uint64_t claim;       /* CANCEL, CLAIM */                                                  \
         uint64_t priority;    /* CAMPAIGN */                                                       \
-        uint64_t version;     /* PUT, DELETE */                                                    \
-        uint64_t revision;    /* FORGET, WATCH */                                                  \
+        uint64_t version;     /* PUT, DELETE, MEMBER_CHANGE */                                     \
+        uint64_t revision;    /* FORGET, WATCH, BACKUP */                                          \
         uint64_t page;        /* LEASE_LIST */                                                     \
         uint64_t lost_leader; /* STATUS */                                                         \
         uint64_t state_hash;  /* TICK */                                                           \
@@ -111,6 +112,8 @@ enum wire_put {
         uint64_t addend;      /* ADD */                                                            \
         uint64_t least;       /* RAISE */                                                          \
         uint64_t skip;        /* HOLDERS, QUEUE, COUNTERS: records to leave out */                 \
+        uint64_t offset;      /* BACKUP */                                                         \
+        uint64_t room_kib;    /* LIMIT_STATE */                                                    \
         uint64_t first_trace; /* TRACES */                                                         \
         uint64_t applied;     /* TICK */                                                           \
         uint64_t level;       /* RAISE_LEVEL */                                                    \
@@ -183,6 +186,7 @@ enum wire_status_code {
         uint64_t taken;        /* LEASE_KEEPALIVE */                                               \
         uint64_t queued_claim; /* with WIRE_QUEUED */                                              \
         uint64_t revision;     /* keys, decisions, WATCH */                                        \
+        uint64_t stream;       /* BACKUP */                                                        \
         uint64_t next_page;    /* LEASE_LIST */                                                    \
         uint64_t renewed;      /* KEEPALIVE_MANY: one bit for each of the first 64 leases */       \
         uint64_t leader;       /* with WIRE_NOT_LEADER: its node id */                             \
@@ -196,7 +200,7 @@ enum wire_status_code {
         uint64_t succeeded;       /* TXN: 1 if the `then` branch was executed, else 0 */           \
         uint64_t ours;            /* DECIDE: 1 if this request made the decision, else 0 */        \
         uint64_t blocking;        /* TXN, ACQUIRE_ALL refused: index of the action or name */      \
-        uint64_t total;           /* lists: records that exist; FORCE_RELEASE: holders */          \
+        uint64_t total;           /* lists: records; FORCE_RELEASE: holders; BACKUP: bytes */      \
         uint64_t next_event;      /* WATCH */                                                      \
         uint64_t next_trace;      /* TRACES */                                                     \
         uint64_t leader_lease;    /* LEADER */                                                     \
@@ -211,7 +215,7 @@ struct wire_reply { // followed by `value_length` bytes, then zero padding to 8
     uint16_t op;
     uint16_t status; // enum wire_status_code
     uint16_t value_length;
-    uint16_t detail; // WIRE_FULL: enum wire_table; else 0
+    uint16_t detail; // WIRE_FULL: enum wire_table; MEMBER_CHANGE: enum wire_refusal; else 0
     WIRE_REPLY_NUMBERS;
     uint64_t index; // number of the last log entry that was applied
 };
@@ -232,6 +236,7 @@ enum wire_table {
     WIRE_TABLE_LEASE_CLAIMS, // not a table: one lease is at WIRE_LEASE_CLAIMS_MAX
     WIRE_TABLE_LEASE_KEYS,   // one lease is at WIRE_LEASE_KEYS_MAX
     WIRE_TABLE_DECISION,     // from level 1 on decisions have their own space
+    WIRE_TABLE_DISK,         // not a table: the disks have no room for a larger snapshot
     WIRE_TABLES
 };
 
@@ -446,11 +451,69 @@ struct wire_seen {
 static_assert(sizeof(struct wire_seen) == 24, "seen is 24 bytes");
 #define WIRE_SEEN_MAX 9u // voters
 
+// ---------------------------------------------------------------- members
+
+enum wire_change { // the `mode` of MEMBER_CHANGE
+    WIRE_CHANGE_NOTHING = 0,
+    WIRE_CHANGE_ADD,
+    WIRE_CHANGE_REMOVE,
+    WIRE_CHANGE_REPLACE,
+    WIRE_CHANGE_MOVE,
+    WIRE_CHANGE_PROMOTE,
+    WIRE_CHANGE_LEAD,
+    WIRE_CHANGES
+};
+#define WIRE_CHANGE_LEARNER 1u // flags, ADD: it stays a learner
+#define WIRE_CHANGE_FORCE   2u // flags, REMOVE: even if no working majority remains
+
+struct wire_member_change {
+    uint8_t ip[16]; // ADD, REPLACE, MOVE: as in wire_member
+    uint16_t port;
+    uint16_t id;  // REPLACE: of the new member
+    uint16_t old; // REPLACE: the member that leaves
+    uint16_t flags;
+};
+static_assert(sizeof(struct wire_member_change) == 24, "change is 24 bytes");
+
+enum wire_refusal { // the `detail` of WIRE_MISMATCH
+    WIRE_REFUSAL_NO_MEMBER = 1,
+    WIRE_REFUSAL_ID_IN_USE,
+    WIRE_REFUSAL_ID_RETIRED,
+    WIRE_REFUSAL_ADDRESS, // another member has it, or the ports of its groups don't fit
+    WIRE_REFUSAL_MEMBERS, // too many
+    WIRE_REFUSAL_VOTERS,  // too many
+    WIRE_REFUSAL_LAST_VOTER,
+    WIRE_REFUSAL_LEAVING,
+    WIRE_REFUSAL_MAJORITY, // no working majority would remain
+    WIRE_REFUSAL_CANNOT_LEAD,
+};
+
+enum wire_progress_state { // of a member, as its leader sees it
+    WIRE_PROGRESS_WORKS = 0,
+    WIRE_PROGRESS_LEADS,
+    WIRE_PROGRESS_SILENT,
+    WIRE_PROGRESS_CATCHES_UP,
+};
+struct wire_progress {
+    uint32_t behind; // entries
+    uint32_t state;  // enum wire_progress_state
+};
+struct wire_member_list { // the answer to MEMBER_CHANGE
+    struct wire_members members;
+    struct wire_progress progress[WIRE_MEMBERS_MAX];
+};
+static_assert(sizeof(struct wire_member_list) == 496, "no padding");
+
+// An answer to BACKUP has at most this much of the stream, and does not cross a multiple of a block.
+#define WIRE_BACKUP_BYTES 1368u
+#define WIRE_BACKUP_BLOCK 65536u
+
 // ---------------------------------------------------------------- what a node reports of itself
 
 #define WIRE_STATUS_MEMORY     1u // flags: durability = memory
 #define WIRE_STATUS_RECOVERING 2u // flags: does not vote yet
 #define WIRE_STATUS_SPARE      4u // flags: its [limits] are higher than the cluster's
+#define WIRE_STATUS_DISK_FULL  8u // flags: its disk has no room for a larger snapshot
 
 struct wire_status {
     uint64_t cluster;
@@ -486,6 +549,9 @@ enum wire_wait {
     WIRE_WAIT_OPERATOR = 4,    // an operator: most disks have lost their data, but not all
     WIRE_WAIT_MEMBERS = 5,     // other nodes have a different list of nodes
     WIRE_WAIT_BIRTH = 6,       // other nodes have the data of another cluster
+    WIRE_WAIT_JOIN = 7,        // an operator: the cluster does not have this node as a member yet
+    WIRE_WAIT_REMOVED = 8,     // nothing: the cluster has removed this node
+    WIRE_WAIT_ADDRESS = 9,     // an operator: other nodes expect this node at another address
 };
 
 #define WIRE_HEALTH_NODES 9u

@@ -34,17 +34,23 @@
 #define WIRE_NAME_MAX  255u
 #define WIRE_VALUE_MAX 1024u
 
+// Flags of frames. Older releases drop frames with flags, so they are used from feature level 4 on.
+//
+// RELAY: the client can't reach the leader. A follower passes the frame on to the leader, and the
+// leader's replies back to the client. The flag stays set all the way.
+#define WIRE_FRAME_RELAY  1u
+#define WIRE_FRAME_NARROW 2u // from a client: its path loses long frames (path.h)
+
 struct wire_frame {
     uint32_t magic;
     uint8_t version;
-    uint8_t flags;    // none defined; must be 0
+    uint8_t flags;    // WIRE_FRAME_*
     uint16_t length;  // bytes of the whole frame, including this header
     uint64_t cluster; // 0 only in a client's WIRE_OP_STATUS, which asks for the cluster's id
     uint32_t group;   // wire_group_pack(): number of the Raft group, and number of groups
     uint16_t source;  // node id of the sender, 0 for a client
     uint16_t key_epoch;
-    // Without a key: the birth id of the sender's cluster in frames between nodes, 0 if it has none
-    // yet and in all other frames. With a key: the number of packets this sender sent in the epoch.
+    // Without a key, between nodes: the birth id of the sender's cluster, 0 if it has none yet. In relayed frames between nodes: the client's endpoint. From and to clients: 0. With a key: the number of packets this sender sent in the epoch.
     uint64_t counter;
     uint8_t tag[16];
 };
@@ -62,6 +68,9 @@ enum wire_type {
     WIRE_SNAPSHOT_REPLY = 6,
     WIRE_HELLO = 7, // asks for or reports the state of a node's disk; the first release ignores it
     WIRE_MEND = 8,  // asks for or brings entries that damage cut from a log; ignored likewise
+    WIRE_MEMBERS = 9, // the sender's table of members, for a node that has another one
+    WIRE_PROBE = 10,  // finds out whether a path carries long frames (path.h)
+    WIRE_HALF = 11,   // half of a frame that is too long for its path
     // A head followed by zeros, to be ignored. It makes all full frames equally long, so that
     // UDP_SEGMENT can send many of them with one call.
     WIRE_PADDING = 31,
@@ -138,7 +147,7 @@ struct wire_append_reply {
     uint32_t incarnation; // with WIRE_APPEND_RECOVERING: random number of this start, not 0; else 0
     uint32_t promise_us;  // time after the request in which it votes for nobody else (6.4.1)
     uint32_t limits;      // machine_limits_mark(), which the leader compares between nodes
-    uint32_t reserved;    // 0
+    uint32_t room_kib;    // from level 4 on: the largest state that its disk can take. 0: no limit
 };
 static_assert(sizeof(struct wire_append_reply) == 64, "append reply is 64 bytes");
 
@@ -220,6 +229,68 @@ struct wire_mend {
 };
 static_assert(sizeof(struct wire_mend) == 56, "mend is as long as append, so the same entries fit");
 
+// ---------------------------------------------------------------- members
+
+// Voters and learners. Nine voters tolerate four failures. More would cost the leader more messages
+// than the additional safety is worth.
+#define WIRE_MEMBERS_MAX 15u
+#define WIRE_VOTERS_MAX  9u
+
+enum wire_goal { // what the operator wants a member to be
+    WIRE_GOAL_VOTER = 1,
+    WIRE_GOAL_LEARNER = 2,
+    WIRE_GOAL_GONE = 3,
+};
+#define WIRE_MEMBER_VOTES  1u // flags: it is a voter now
+#define WIRE_MEMBER_FORCED 2u // flags: it leaves even if no working majority remains
+
+struct wire_member {
+    uint8_t ip[16]; // IPv6, or IPv4 as ::ffff:a.b.c.d
+    uint16_t port;  // of the first group. 0: the address is not known
+    uint16_t id;
+    uint16_t successor; // with WIRE_GOAL_GONE: it stays until this member votes. 0: none
+    uint8_t goal;       // enum wire_goal
+    uint8_t flags;
+};
+static_assert(sizeof(struct wire_member) == 24, "member is 24 bytes");
+
+// The table of members: the content of a log entry (thesis chapter 4), and a part of each snapshot.
+struct wire_members {
+    uint64_t version; // rises when goals or addresses change. 0: from a configuration file
+    uint16_t count;
+    uint16_t retired; // the highest id that was removed. New members need a higher one
+    uint32_t reserved;
+    struct wire_member list[WIRE_MEMBERS_MAX]; // the rest is zero
+};
+static_assert(sizeof(struct wire_members) == 376, "members are 376 bytes");
+
+#define WIRE_MEMBERS_COMMITTED 1u // flags of WIRE_MEMBERS
+
+// Follows the answer to a WIRE_HELLO, in a frame of its own.
+struct wire_members_message {
+    struct wire_head head;
+    uint64_t last_term; // as in wire_hello
+    uint64_t last_index;
+    struct wire_members members;
+};
+static_assert(sizeof(struct wire_members_message) == 400, "no padding");
+
+// ---------------------------------------------------------------- paths
+
+// WIRE_PROBE is only a head. Padding makes its frame long. The answer is equally long.
+#define WIRE_PROBE_ANSWER 1u // flags of WIRE_PROBE
+
+#define WIRE_HALF_SECOND 1u // flags of WIRE_HALF
+#define WIRE_HALF_MAX    (WIRE_FRAME_MAX / 2)
+struct wire_half { // followed by the bytes. It is always the only message of its frame
+    struct wire_head head;
+    uint32_t checksum; // of the whole frame: it tells which halves belong together
+    uint32_t reserved;
+};
+static_assert(sizeof(struct wire_half) == 16, "half is 16 bytes");
+
+// ---------------------------------------------------------------- groups and endpoints
+
 // A cluster has one or more Raft groups, each with its own log, leader and names. Group g of a node
 // uses the UDP port (port of the node) + g, so a network card can separate the groups. Frames and
 // disks contain the group's number and the number of groups in one field, so that clients and nodes
@@ -237,6 +308,7 @@ static inline uint32_t wire_group_count(uint32_t group) {
 }
 
 // An IPv4 address and a UDP port, both in host byte order, as one number: (address << 16) | port.
+// address.h explains the other kinds of endpoints.
 static inline uint64_t wire_endpoint_pack(uint32_t address, uint16_t port) {
     return ((uint64_t)address << 16) | port;
 }

@@ -2,6 +2,8 @@
 // that a later version can give it a meaning.
 #include "operations.h"
 
+#include "members.h"
+
 // Short names for operations.def.
 enum {
     SESSION = WIRE_FIELD_SESSION,
@@ -10,6 +12,7 @@ enum {
     COUNT = WIRE_FIELD_COUNT,
     LEASE = WIRE_FIELD_LEASE,
     FIRST_EVENT = WIRE_FIELD_LEASE,
+    STREAM = WIRE_FIELD_LEASE,
     TOKEN = WIRE_FIELD_TOKEN,
     NONCE = WIRE_FIELD_TOKEN,
     DELAY = WIRE_FIELD_TOKEN,
@@ -25,6 +28,8 @@ enum {
     ADDEND = WIRE_FIELD_AMOUNT,
     LEAST = WIRE_FIELD_AMOUNT,
     SKIP = WIRE_FIELD_AMOUNT,
+    OFFSET = WIRE_FIELD_AMOUNT,
+    ROOM = WIRE_FIELD_AMOUNT,
     FIRST_TRACE = WIRE_FIELD_AMOUNT,
     APPLIED = WIRE_FIELD_AMOUNT,
     LEVEL = WIRE_FIELD_AMOUNT,

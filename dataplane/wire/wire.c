@@ -17,6 +17,8 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "members.h"
+
 static_assert(WIRE_FRAME_MAX % 8 == 0, "a full frame ends on a message boundary");
 static_assert(sizeof(struct wire_frame) % 8 == 0, "the first message is 8-aligned");
 static_assert(WIRE_APPEND_ENTRY_BYTES - sizeof(struct wire_entry) == 1344,
@@ -24,9 +26,9 @@ static_assert(WIRE_APPEND_ENTRY_BYTES - sizeof(struct wire_entry) == 1344,
 
 // The shortest valid frame.
 #define FRAME_MIN ((uint32_t)(sizeof(struct wire_frame) + sizeof(struct wire_head)))
-// Entry types of the log: 1 no-op, 2 command (enum raft_entry_type).
-#define ENTRY_TYPE_MIN 1u
-#define ENTRY_TYPE_MAX 2u
+// Entry types of the log: 1 no-op, 2 command, 3 members (enum raft_entry_type).
+#define ENTRY_TYPE_MIN     1u
+#define ENTRY_TYPE_MEMBERS 3u
 
 const char *wire_verdict_name(enum wire_verdict verdict) {
     static const char *const names[WIRE_VERDICTS] = {
@@ -131,7 +133,7 @@ static bool wrong_incarnation(const struct wire_head *head, uint32_t incarnation
 }
 
 static bool append_reply_is_sound(const struct wire_append_reply *reply) {
-    return reply->head.length == sizeof *reply && reply->reserved == 0 &&
+    return reply->head.length == sizeof *reply &&
            !wrong_incarnation(&reply->head, reply->incarnation, WIRE_APPEND_RECOVERING);
 }
 
@@ -143,10 +145,12 @@ static bool entries_are_sound(const struct wire_head *head, uint32_t offset, uin
         if (end - offset < sizeof(struct wire_entry)) return false;
         const struct wire_entry *entry = (const struct wire_entry *)(const void *)(bytes + offset);
         offset += (uint32_t)sizeof *entry;
-        if (entry->type < ENTRY_TYPE_MIN || entry->type > ENTRY_TYPE_MAX) return false;
+        if (entry->type < ENTRY_TYPE_MIN || entry->type > ENTRY_TYPE_MEMBERS) return false;
         if (entry->reserved8 != 0 || entry->reserved != 0) return false;
         // An entry that fits into a frame has at most 1,344 bytes (RAFT_ENTRY_MAX).
         if (wire_pad(entry->length) > end - offset) return false;
+        if (entry->type == ENTRY_TYPE_MEMBERS && !members_are_sound(entry + 1, entry->length))
+            return false;
         for (uint32_t k = entry->length; k < wire_pad(entry->length); k++) {
             if (bytes[offset + k] != 0) return false;
         }
@@ -182,6 +186,16 @@ static bool hello_is_sound(const struct wire_hello *hello) {
            hello->state <= WIRE_DISK_LOST;
 }
 
+static bool members_message_is_sound(const struct wire_members_message *message) {
+    return message->head.length == sizeof *message &&
+           members_are_sound(&message->members, sizeof message->members);
+}
+
+static bool half_is_sound(const struct wire_half *half) {
+    return half->head.length > sizeof *half && half->head.length <= sizeof *half + WIRE_HALF_MAX &&
+           half->reserved == 0;
+}
+
 static bool padding_is_sound(const struct wire_head *head) {
     const uint64_t *words = (const uint64_t *)(const void *)head;
     uint64_t any = 0;
@@ -205,64 +219,58 @@ static bool event_is_sound(const struct wire_event *event) {
     return event->head.length == sizeof *event && event->reserved16 == 0 && event->reserved == 0;
 }
 
-// Checks one message. Its head->length bytes are inside the frame.
+static enum wire_verdict verdict_of(const struct wire_head *head, bool sound, uint32_t flags) {
+    return sound && (head->flags & ~flags) == 0 ? WIRE_VALID : WIRE_BAD_MESSAGE;
+}
+
+// Checks one message, and that it has only the flags of its type. Its head->length bytes are inside
+// the frame.
 static enum wire_verdict check_message(const struct wire_head *head) {
     const void *message = head;
-    uint32_t flags = 0; // flags that this type of message can have
-    bool sound = false;
     switch (head->type) {
     case WIRE_VOTE:
-        flags = WIRE_VOTE_PREVOTE | WIRE_VOTE_TRANSFER;
-        sound = head->length == sizeof(struct wire_vote);
-        break;
+        return verdict_of(head, head->length == sizeof(struct wire_vote),
+                          WIRE_VOTE_PREVOTE | WIRE_VOTE_TRANSFER);
     case WIRE_VOTE_REPLY:
-        flags = WIRE_VOTE_PREVOTE | WIRE_VOTE_GRANTED;
-        sound = head->length == sizeof(struct wire_vote_reply);
-        break;
+        return verdict_of(head, head->length == sizeof(struct wire_vote_reply),
+                          WIRE_VOTE_PREVOTE | WIRE_VOTE_GRANTED);
     case WIRE_APPEND:
-        flags = WIRE_APPEND_RECOVERED | WIRE_APPEND_TIMEOUT_NOW;
-        sound = append_is_sound(message);
-        break;
+        return verdict_of(head, append_is_sound(message),
+                          WIRE_APPEND_RECOVERED | WIRE_APPEND_TIMEOUT_NOW);
     case WIRE_APPEND_REPLY:
-        flags = WIRE_APPEND_REJECTED | WIRE_APPEND_RECOVERING;
-        sound = append_reply_is_sound(message);
-        break;
+        return verdict_of(head, append_reply_is_sound(message),
+                          WIRE_APPEND_REJECTED | WIRE_APPEND_RECOVERING);
     case WIRE_SNAPSHOT:
-        sound = snapshot_is_sound(message);
-        break;
+        return verdict_of(head, snapshot_is_sound(message), 0);
     case WIRE_SNAPSHOT_REPLY:
-        sound = head->length == sizeof(struct wire_snapshot_reply);
-        break;
+        return verdict_of(head, head->length == sizeof(struct wire_snapshot_reply), 0);
     case WIRE_HELLO:
-        flags = WIRE_HELLO_ANSWER | WIRE_HELLO_FOUNDER;
-        sound = hello_is_sound(message);
-        break;
+        return verdict_of(head, hello_is_sound(message), WIRE_HELLO_ANSWER | WIRE_HELLO_FOUNDER);
     case WIRE_MEND:
-        flags = WIRE_MEND_ANSWER;
-        sound = mend_is_sound(message);
-        break;
+        return verdict_of(head, mend_is_sound(message), WIRE_MEND_ANSWER);
+    case WIRE_MEMBERS:
+        return verdict_of(head, members_message_is_sound(message), WIRE_MEMBERS_COMMITTED);
+    case WIRE_PROBE:
+        return verdict_of(head, head->length == sizeof *head, WIRE_PROBE_ANSWER);
+    case WIRE_HALF:
+        return verdict_of(head, half_is_sound(message), WIRE_HALF_SECOND);
     case WIRE_PADDING:
-        sound = padding_is_sound(head);
-        break;
+        return verdict_of(head, padding_is_sound(head), 0);
     case WIRE_REQUEST:
-        sound = request_is_sound(message);
-        break;
+        return verdict_of(head, request_is_sound(message), 0);
     case WIRE_REPLY:
-        sound = reply_is_sound(message);
-        break;
+        return verdict_of(head, reply_is_sound(message), 0);
     case WIRE_EVENT:
-        sound = event_is_sound(message);
-        break;
+        return verdict_of(head, event_is_sound(message), 0);
     default:
         return WIRE_BAD_TYPE;
     }
-    return sound && (head->flags & ~flags) == 0 ? WIRE_VALID : WIRE_BAD_MESSAGE;
 }
 
 static enum wire_verdict check_header(const struct wire_frame *frame, uint32_t length) {
     if (frame->magic != WIRE_MAGIC) return WIRE_BAD_MAGIC;
     if (frame->version != WIRE_VERSION) return WIRE_BAD_VERSION;
-    if (frame->flags != 0) return WIRE_BAD_FLAGS;
+    if (frame->flags > (WIRE_FRAME_RELAY | WIRE_FRAME_NARROW)) return WIRE_BAD_FLAGS;
     if (frame->length != length || length > WIRE_FRAME_MAX) return WIRE_BAD_LENGTH;
     // This version does not support keys. Without a key, clients don't use the counter.
     if (frame->key_epoch != 0 || (frame->counter != 0 && frame->source == 0)) return WIRE_BAD_KEY;

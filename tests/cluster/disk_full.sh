@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Full disks. If the disk is too small for the log, the first start fails with a clear message and exit status 1. If it
-# fills up later, only snapshots fail, because the log is already allocated. The node counts the failures, continues to
+# fills up later on one node, only snapshots fail, because the log is already allocated. The node counts the failures, continues to
 # work, and takes snapshots again when there is space.
 #
 #   tests/cluster/disk_full.sh BUILD udp|dpdk [DRIVER]
@@ -9,15 +9,6 @@ CLUSTER_SEGMENT=1MiB CLUSTER_LOG=1MiB
 . "$(dirname "$0")/lib.sh"
 [ "$(id -u)" = 0 ] || skip "needs root to mount a small file system"
 cluster_test_prepare "$@"
-
-small_disk() { # NODE SIZE-IN-MIB
-    local image=$CLUSTER_DIR/disk$1.img directory=$CLUSTER_DIR/data$1
-    dd if=/dev/zero of="$image" bs=1M count="$2" status=none
-    mkfs.ext4 -q -m 0 -O ^has_journal "$image"
-    mkdir -p "$directory"
-    mount -o loop "$image" "$directory" || skip "cannot mount a loop device here"
-    MOUNTS="$MOUNTS $directory"
-}
 
 say "node 1: a disk of 3 MiB for a log of 4 MiB"
 small_disk 1 3
@@ -30,14 +21,13 @@ grep -qiE 'no space|full|free' "$CLUSTER_DIR/too-small.log" || die "the message 
 umount "$CLUSTER_DIR/data1"
 rm -rf "$CLUSTER_DIR/data1"
 
-small_disk 3 16
+small_disk 3 128
 cluster_start 1 2 3
 cluster_wait_leader
 say "node 3's disk fills up"
-dd if=/dev/zero of="$CLUSTER_DIR/data3/filler" bs=64k status=none 2> /dev/null || true
-# Small snapshots fit into the existing files, so the state must grow.
-for _ in $(seq 400); do conclave lease grant 10m > "$CLUSTER_DIR/lease.out"; done
-say "with 400 leases, snapshots need more space than the disk has"
+fill_disk 3
+put_values 8000 > /dev/null
+say "with 8,000 values, snapshots need more space than node 3 could reserve"
 ledger_start 90
 failed_snapshots() { [ "$(counter 3 node.snapshots_failed)" -gt 0 ]; }
 wait_for 60 "a failed snapshot on node 3" failed_snapshots

@@ -68,6 +68,26 @@ ledger_stop() {
     [ $status = 0 ] || die "the cluster has forgotten or repeated something: see ledger.log below"
 }
 
+expect() { # STATUS COMMAND...
+    local want=$1 status=0
+    shift
+    "$@" > "$CLUSTER_DIR/said" 2>&1 < /dev/null || status=$?
+    [ $status = "$want" ] || die "exit status $status, not $want, of: $*: $(cat "$CLUSTER_DIR/said")"
+}
+bytes_of() { (cd "$1" && find . -type f -exec sha256sum {} + | sort); }
+small_disk() { # NODE SIZE-IN-MIB
+    local image=$CLUSTER_DIR/disk$1.img directory=$CLUSTER_DIR/data$1
+    dd if=/dev/zero of="$image" bs=1M count="$2" status=none
+    mkfs.ext4 -q -m 0 -O ^has_journal "$image"
+    mkdir -p "$directory"
+    mount -o loop "$image" "$directory" || skip "cannot mount a loop device here"
+    MOUNTS="$MOUNTS $directory"
+}
+fill_disk() { dd if=/dev/zero of="$CLUSTER_DIR/data$1/filler" bs=64k status=none 2> /dev/null || true; } # NODE
+put_values() { # COUNT: different keys, with 1,000 bytes that cannot be packed
+    head -c $(($1 * 750)) /dev/urandom | base64 -w 1000 | awk '{ print "put value/" NR, $0 }' | conclave shell
+}
+
 counter() { # NODE NAME, as 'conclave counters' shows it
     conclave counters -e "$(cut -d, -f"$1" <<< "$ENDPOINTS")" -w json | jq -r --arg name "$2" \
         '.nodes[0].counters[$name] // 0'

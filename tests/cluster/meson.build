@@ -5,6 +5,7 @@ ledger = executable('ledger', 'ledger.c', '../../bench/wire_client.c',
 # exclusion.c replaces sendto(), so that it can lose and delay the datagrams of the library.
 exclusion = executable('exclusion', 'exclusion.c', dependencies: client_dep,
   link_args: '-Wl,--wrap=sendto')
+witness = executable('witness', 'witness.c', dependencies: client_dep)
 # Each test starts a cluster of real processes and removes it: once over kernel UDP, once over DPDK on veth.
 cluster_tests = {
   'kills': 120,
@@ -23,10 +24,15 @@ foreach name, seconds : cluster_tests
       suite: 'cluster', timeout: seconds, is_parallel: false)
   endforeach
 endforeach
-# Lost disks and new clusters. These do not depend on the port.
-foreach name, seconds : {'lost_disk': 120, 'first_start': 120, 'grown': 60}
+# Disks, networks and new clusters. These do not depend on the port.
+foreach name, seconds : {'lost_disk': 120, 'first_start': 120, 'grown': 60, 'disks_full': 180, 'scrub': 120,
+    'networks': 180}
   test(name, find_program(name + '.sh'), args: [meson.project_build_root(), 'udp'],
     depends: [conclaved, conclave_cli], suite: 'cluster', timeout: seconds, is_parallel: false)
+endforeach
+foreach page : ['addresses', 'backup', 'disks', 'members', 'recovering', 'upgrading']
+  test('operating_' + page, find_program('operating.sh'), args: [meson.project_build_root(), page],
+    depends: [conclaved, conclave_cli], suite: 'cluster', timeout: 120, is_parallel: false)
 endforeach
 test('damaged_disk', find_program('damaged_disk.py'), args: [meson.project_build_root(), '--trials', '12'],
   depends: [conclaved, conclave_cli], suite: 'cluster', timeout: 300, is_parallel: false)

@@ -6,13 +6,6 @@
 . "$(dirname "$0")/lib.sh"
 cluster_test_begin "$@"
 
-expect() { # STATUS COMMAND...
-    local want=$1 status=0
-    shift
-    "$@" > "$CLUSTER_DIR/said" 2>&1 < /dev/null || status=$?
-    [ $status = "$want" ] || die "exit status $status, not $want, of: $*: $(cat "$CLUSTER_DIR/said")"
-}
-bytes_of() { (cd "$1" && find . -type f -exec sha256sum {} + | sort); }
 keys_there() { [ "$(conclave get key --prefix --keys-only | wc -l)" = 50 ]; }
 
 say "writing keys and a decision; a client holds a lock until the end of the test"

@@ -279,6 +279,10 @@ void history_commit(struct history *history, uint64_t index, uint64_t term, uint
         take_limits(&e->asked, data);
         return;
     }
+    if (type == RAFT_ENTRY_MEMBERS) { // changes nothing that clients can see
+        e->asked.op = WIRE_OP_TICK;
+        return;
+    }
     if (request->op == WIRE_OP_RAISE_LIMITS) {
         e->asked.op = request->op;
         take_limits(&e->asked, request + 1);

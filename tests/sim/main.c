@@ -80,8 +80,9 @@ static void print_summary(const struct sim_stats *s, uint64_t lives, double simu
     printf("atlas      %" PRIu64 " lives beyond budget, %" PRIu64
            " of them halted; slowest client %" PRIu64 " ms after healing\n",
            s->beyond, s->halted, s->slowest_ms);
-    printf("cluster    %" PRIu64 " elections, %" PRIu64 " entries applied\n", s->elections,
-           s->applied);
+    printf("cluster    %" PRIu64 " elections, %" PRIu64 " entries applied, %" PRIu64
+           " voters changed, %" PRIu64 " backups checked\n",
+           s->elections, s->applied, s->voters_changed, s->backups);
     printf("clients    %" PRIu64 " acquires: %" PRIu64 " granted, %" PRIu64 " refused, %" PRIu64
            " unknown; %" PRIu64 " releases, %" PRIu64 " leases lost; %" PRIu64 " reads\n",
            s->requests, s->grants, s->refused, s->unknown, s->releases, s->lost_leases, s->reads);

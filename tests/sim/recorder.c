@@ -76,8 +76,22 @@ static void record_request(struct recorder *recorder, uint8_t client, uint64_t n
         history->operation_count;
 }
 
-void recorder_sent(struct recorder *recorder, uint8_t client, uint64_t now_ns, const void *frame) {
+// Returns the frame, or the whole one if this is its last half. NULL: the other half is missing.
+static const void *whole_frame(struct path_half halves[RECORDER_HALVES], const void *frame,
+                               void *room) {
     uint32_t offset = 0;
+    const struct wire_head *head = wire_next(frame, &offset);
+    if (head == NULL || head->type != WIRE_HALF) return frame;
+    memcpy(room, frame, ((const struct wire_frame *)frame)->length);
+    uint32_t length = path_join(halves, RECORDER_HALVES, 1, room);
+    return length != 0 && wire_check(room, length) == WIRE_VALID ? room : NULL;
+}
+
+void recorder_sent(struct recorder *recorder, uint8_t client, uint64_t now_ns, const void *frame) {
+    _Alignas(8) uint8_t room[WIRE_FRAME_MAX];
+    uint32_t offset = 0;
+    frame = whole_frame(recorder->clients[client].halves_sent, frame, room);
+    if (frame == NULL) return;
     for (const struct wire_head *head; (head = wire_next(frame, &offset)) != NULL;)
         if (head->type == WIRE_REQUEST)
             record_request(recorder, client, now_ns, (const struct wire_request *)head);
@@ -153,7 +167,10 @@ static void record_notice(struct recorder *recorder, uint8_t client, uint64_t no
 
 void recorder_received(struct recorder *recorder, uint8_t client, uint64_t now_ns,
                        const void *bytes, uint32_t length) {
+    _Alignas(8) uint8_t room[WIRE_FRAME_MAX];
     if (wire_check(bytes, length) != WIRE_VALID) return;
+    bytes = whole_frame(recorder->clients[client].halves_received, bytes, room);
+    if (bytes == NULL) return;
     uint32_t offset = 0;
     for (const struct wire_head *head; (head = wire_next(bytes, &offset)) != NULL;) {
         const void *message = head;

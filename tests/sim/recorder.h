@@ -4,8 +4,10 @@
 
 #include "conclave_ops.h"
 #include "history.h"
+#include "wire/path.h"
 
 #define RECORDER_CLIENTS  16u
+#define RECORDER_HALVES   16u  // more than a client keeps
 #define RECORDER_OPEN     256u // more than can be open
 #define RECORDER_SESSIONS 8u   // more than a client uses at once
 #define RECORDER_NONE     UINT32_MAX
@@ -15,6 +17,7 @@ struct engine_watch_options; // client/engine/engine.h
 struct recorder {
     struct history *history;
     struct {
+        struct path_half halves_sent[RECORDER_HALVES], halves_received[RECORDER_HALVES];
         // By sequence: number of the operation + 1, or 0. Changes and reads have separate
         // sequences.
         uint32_t changes[RECORDER_SESSIONS][RECORDER_OPEN], reads[RECORDER_OPEN];

@@ -9,22 +9,9 @@
 
 #include "scenarios.h"
 
-#define MEMBERSHIP "membership change, a later issue"
-
 static const struct scenario_entry entries[] = {
-    SCENARIOS_RAFT,
-    SCENARIOS_READ,
-    SCENARIOS_SNAPSHOT,
-    SCENARIOS_WAL,
-    SCENARIOS_DISKS,
-    SCENARIOS_LOCK,
-    SCENARIOS_SERVICE,
-    SCENARIOS_ENGINE,
-    SCENARIOS_HANDOVER,
-    {"two-membership-changes", MEMBERSHIP, NULL},
-    {"membership-before-own-commit", MEMBERSHIP, NULL},
-    {"removed-leader-counts-itself", MEMBERSHIP, NULL},
-    {"config-kept-at-truncation", MEMBERSHIP, NULL},
+    SCENARIOS_RAFT, SCENARIOS_READ,    SCENARIOS_SNAPSHOT, SCENARIOS_WAL,      SCENARIOS_DISKS,
+    SCENARIOS_LOCK, SCENARIOS_SERVICE, SCENARIOS_ENGINE,   SCENARIOS_HANDOVER, SCENARIOS_MEMBERS,
 };
 #define ENTRIES (sizeof entries / sizeof entries[0])
 
@@ -74,10 +61,6 @@ static bool play_apart(const struct scenario_entry *entry, bool verbose) {
 static int run_one(const char *name, bool verbose) {
     for (size_t i = 0; i < ENTRIES; i++) {
         if (strcmp(entries[i].name, name) != 0) continue;
-        if (entries[i].play == NULL) {
-            printf("%s waits for: %s\n", name, entries[i].rule);
-            return 0;
-        }
         bool well = play_apart(&entries[i], verbose);
         if (well) printf("%s holds: %s\n", name, entries[i].rule);
         return !well;
@@ -87,14 +70,9 @@ static int run_one(const char *name, bool verbose) {
 }
 
 static int run_all(bool verbose) {
-    uint32_t passed = 0, failed = 0, waiting = 0;
+    uint32_t passed = 0, failed = 0;
     for (size_t i = 0; i < ENTRIES; i++) {
         const struct scenario_entry *entry = &entries[i];
-        if (entry->play == NULL) {
-            waiting++;
-            printf("waiting          %-30s for: %s\n", entry->name, entry->rule);
-            continue;
-        }
         double began = seconds_now();
         bool well = play_apart(entry, verbose);
         passed += well;
@@ -102,7 +80,7 @@ static int run_all(bool verbose) {
         printf("%s %5.0f ms  %-30s %s\n", well ? "passed" : "FAILED",
                (seconds_now() - began) * 1000, entry->name, entry->rule);
     }
-    printf("%u passed, %u failed, %u waiting\n", passed, failed, waiting);
+    printf("%u passed, %u failed\n", passed, failed);
     return failed != 0;
 }
 

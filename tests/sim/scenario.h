@@ -83,7 +83,6 @@ struct scenario {
 struct scenario_entry {
     const char *name;
     const char *rule; // the rule that must hold
-    // NULL: waits for a missing feature, which `rule` names.
     void (*play)(struct scenario *s);
 };
 
@@ -94,6 +93,9 @@ int scenario_arguments(int argc, char **argv);
 // ---------------------------------------------------------------- scenario_world.c
 enum scenario_logs { LARGE_LOGS, SMALL_LOGS };
 void scenario_begin(struct scenario *s, uint32_t nodes, enum scenario_logs logs);
+// The machines after the founders are absent.
+void scenario_begin_with_spares(struct scenario *s, uint32_t founders, uint32_t nodes,
+                                enum scenario_logs logs);
 void scenario_end(struct scenario *s);
 // Three nodes, of which node 1 leads.
 void scenario_three(struct scenario *s);

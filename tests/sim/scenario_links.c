@@ -1,7 +1,7 @@
 // Scenarios of links that are partly cut, and of reads.
 #include "scenarios.h"
 
-// Node 3 has asked for votes twice without being heard, and then missed entries. Its term is higher
+// Node 3 has asked for votes several times without being heard, and then missed entries. Its term is higher
 // than the leader's, but nobody will elect it.
 void play_prevote_checkquorum_deadlock(struct scenario *s) {
     struct caller *c = scenario_cluster(s, 3, LARGE_LOGS, 1);
@@ -9,7 +9,7 @@ void play_prevote_checkquorum_deadlock(struct scenario *s) {
     s->only_candidate = 3;
     scenario_rule(
         s, (struct scenario_rule){.from = 3, .type = WIRE_VOTE, .what = REAL_VOTE, .action = DROP});
-    AWAIT(s, 2000, raft_term(scenario_raft(s, 3)) >= 3);
+    AWAIT(s, 2000, raft_term(scenario_raft(s, 3)) >= 5);
     scenario_isolate(s, 3);
     scenario_no_rules(s);
     s->paused[1] = false;

@@ -171,7 +171,8 @@ void scenario_heal(struct scenario *s) {
 
 // ---------------------------------------------------------------- begin and end
 
-void scenario_begin(struct scenario *s, uint32_t nodes, enum scenario_logs logs) {
+void scenario_begin_with_spares(struct scenario *s, uint32_t founders, uint32_t nodes,
+                                enum scenario_logs logs) {
     struct sim *sim = s->sim;
     sim->random = 1;
     sim->now_ns = SIM_MS;
@@ -190,7 +191,12 @@ void scenario_begin(struct scenario *s, uint32_t nodes, enum scenario_logs logs)
         machine->disk = sim_disk_create(sim, machine);
         machine->port = sim_net_port(sim->net, machine->endpoint, SIM_ACTORS);
     }
-    for (uint32_t i = 0; i < nodes; i++) sim_boot(sim, &sim->machines[i]);
+    sim_members_begin(sim, founders);
+    for (uint32_t i = 0; i < founders; i++) sim_boot(sim, &sim->machines[i]);
+}
+
+void scenario_begin(struct scenario *s, uint32_t nodes, enum scenario_logs logs) {
+    scenario_begin_with_spares(s, nodes, nodes, logs);
 }
 
 void scenario_end(struct scenario *s) {
@@ -223,7 +229,8 @@ void scenario_settle(struct scenario *s) {
     for (uint16_t id = 1; id <= s->sim->node_count; id++) {
         s->paused[id] = false;
         sim_disk_hold(scenario_machine(s, id)->disk, NULL);
-        if (scenario_machine(s, id)->node == NULL) scenario_restart(s, id);
+        if (scenario_machine(s, id)->node == NULL && !scenario_machine(s, id)->absent)
+            scenario_restart(s, id);
     }
     scenario_run(s, 500);
     AWAIT(s, 2000, scenario_leader(s) != 0);

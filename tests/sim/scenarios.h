@@ -151,6 +151,24 @@ void play_lease_survives_handover(struct scenario *s);
     {"transfer-to-learner", "leadership is not transferred to a node that may not vote", play_transfer_to_learner}, \
     {"transfer-never-times-out", "a leader goes on if the transferee does not take over", play_transfer_never_times_out}, \
     {"lease-survives-handover", "a leader that transfers leadership no longer answers reads by its lease", play_lease_survives_handover}
+// scenario_members.c
+void play_config_kept_at_truncation(struct scenario *s);
+void play_removed_node_disrupts(struct scenario *s);
+void play_removal_stops_cluster(struct scenario *s);
+void play_copies_with_old_table(struct scenario *s);
+void play_copy_takes_address(struct scenario *s);
+void play_deaf_leader_stays(struct scenario *s);
+void play_stalled_leader_stays(struct scenario *s);
+void play_narrow_path_after_restart(struct scenario *s);
+#define SCENARIOS_MEMBERS \
+    {"config-kept-at-truncation", "a table that is truncated no longer counts", play_config_kept_at_truncation}, \
+    {"removed-node-disrupts", "a removed node learns it, and stops campaigning", play_removed_node_disrupts}, \
+    {"removal-stops-cluster", "no change leaves the cluster without a working majority", play_removal_stops_cluster}, \
+    {"copies-with-old-table", "copied disks wait for the voters of the newest table", play_copies_with_old_table}, \
+    {"copy-takes-address", "a copied disk gets a new address only from an operator", play_copy_takes_address}, \
+    {"deaf-leader-stays", "a leader that hears nobody is replaced within two timeouts", play_deaf_leader_stays}, \
+    {"stalled-leader-stays", "a leader whose disk stalls is replaced within two timeouts", play_stalled_leader_stays}, \
+    {"narrow-path-after-restart", "a narrow path is found before anything is committed", play_narrow_path_after_restart}
 // clang-format on
 
 #endif

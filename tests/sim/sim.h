@@ -43,6 +43,8 @@ void sim_net_forget(struct sim_net *net, uint64_t endpoint); // its machine cras
 void sim_net_cut(struct sim_net *net, uint64_t a, uint64_t b, bool cut); // a to b, one way
 bool sim_net_is_cut(const struct sim_net *net, uint64_t a, uint64_t b);
 void sim_net_heal(struct sim_net *net);
+void sim_net_move(struct sim_net *net, uint64_t from, uint64_t to); // the port gets another address
+void sim_net_narrow(struct sim_net *net, uint64_t endpoint);        // its link drops long datagrams
 void sim_net_send(struct sim_net *net, uint64_t from, uint64_t to, const void *bytes,
                   uint32_t length);
 // Called for each datagram that is sent. False: the net does not deliver it. The filter may keep
@@ -132,9 +134,10 @@ struct sim_stats {
     uint64_t counted[SIM_COUNTED]; // sums of the nodes' counters in sim_counted
     uint64_t datagrams, cut_off, writes, no_space, sectors_torn;
     uint64_t restarts, stops, refused_starts, recoveries, spared, plots, replaced;
-    uint64_t beyond, halted; // lives with damage anywhere, and how many of them halted
-    uint64_t busy;           // answers
-    uint64_t slowest_ms;     // until the slowest client made progress after healing: the maximum
+    uint64_t voters_changed, backups; // committed; checked
+    uint64_t beyond, halted;          // lives with damage anywhere, and how many of them halted
+    uint64_t busy;                    // answers
+    uint64_t slowest_ms; // until the slowest client made progress after healing: the maximum
     uint64_t requests, grants, reads, releases, refused, unknown, lost_leases, expired;
     uint64_t elections, applied;
     uint64_t checked, unchecked; // operations that the replay judged, and could not judge

@@ -39,7 +39,7 @@ void sim_check_hash(struct sim *sim, struct sim_machine *m) {
 // An empty node can only learn from all other nodes whether its cluster has already begun.
 static void check_first_start(struct sim *sim, const struct sim_machine *leader) {
     for (uint32_t i = 0; i < sim->node_count; i++)
-        if (!sim->machines[i].been)
+        if (!sim->machines[i].been && (sim->members.founders >> i & 1))
             sim_broken(sim, "node %u leads a new cluster, and node %u has never been there",
                        leader->id, sim->machines[i].id);
 }
@@ -95,7 +95,14 @@ static void check_promise(struct sim *sim, struct sim_machine *machine,
     }
 }
 
-void sim_check_sent(struct sim *sim, uint64_t from, const void *bytes, uint32_t length) {
+static bool to_node(const struct sim *sim, uint64_t to) {
+    for (uint32_t i = 0; i < sim->node_count; i++)
+        if (sim->machines[i].endpoint == to) return true;
+    return false;
+}
+
+void sim_check_sent(struct sim *sim, uint64_t from, uint64_t to, const void *bytes,
+                    uint32_t length) {
     const struct wire_head *head;
     uint32_t offset = 0;
     for (uint32_t i = 0; i < sim->node_count; i++) {
@@ -103,6 +110,9 @@ void sim_check_sent(struct sim *sim, uint64_t from, const void *bytes, uint32_t 
         if (machine->endpoint != from || machine->node == NULL) continue;
         if (wire_check(bytes, length) != WIRE_VALID)
             sim_broken(sim, "node %u sends a malformed frame", machine->id);
+        // A follower passes on the leader's replies, and may not know of their entries yet.
+        const struct wire_frame *frame = bytes;
+        if (frame->flags & WIRE_FRAME_RELAY && !to_node(sim, to)) return;
         while ((head = wire_next(bytes, &offset)) != NULL) check_promise(sim, machine, head);
     }
 }
@@ -114,7 +124,7 @@ void sim_check_final(struct sim *sim) {
     uint32_t level = 0;
     for (uint32_t i = 0; i < sim->node_count; i++) {
         const struct sim_machine *m = &sim->machines[i];
-        if (m->retired) continue;
+        if (m->retired || !sim_is_member(sim, m)) continue;
         if (!sim_machine_whole(m))
             sim_broken(sim, "node %u is %s after healing", m->id,
                        m->node == NULL ? "down" : "not whole");

@@ -118,6 +118,7 @@ static void begin_life(struct client *client) {
         wire_endpoint_pack(0x0a000100u + client->number, (uint16_t)(1000 + client->number));
     client->port = sim_net_port(sim->net, client->endpoint, SIM_ACTOR_CLIENTS + client->number - 1);
     sim_net_forget(sim->net, client->endpoint);
+    if (sim_strikes(sim, SIM_NARROW)) sim_net_narrow(sim->net, client->endpoint);
     recorder_begin(&sim->recorder, (uint8_t)client->number);
     struct engine_options options = {
         .endpoint_count = sim->node_count,
@@ -135,7 +136,8 @@ static void begin_life(struct client *client) {
         options.window = 1 + (uint32_t)(options.seed % 2);
         options.more_sessions = 3;
     }
-    for (uint32_t i = 0; i < sim->node_count; i++) options.endpoints[i] = sim->machines[i].endpoint;
+    for (uint32_t i = 0; i < sim->node_count; i++)
+        options.endpoints[i] = sim->machines[i].resolves_to;
     size_t bytes = (engine_bytes(&options) + 63u) & ~(size_t)63u;
     void *memory = aligned_alloc(64, bytes);
     memset(memory, 0, bytes);
@@ -293,6 +295,15 @@ bool sim_workload_suspend(struct sim_workload *workload, uint64_t until_ns, bool
     client->machine.clock_base_ns -= until_ns - now_ns; // it continues from where it stopped
     client->doubt_ns = until_ns + 2 * CLIENT_TTL_MAX_MS * SIM_MS;
     return true;
+}
+
+void sim_workload_resolve(struct sim_workload *workload, uint32_t machine) {
+    for (uint32_t i = 0; i < workload->client_count; i++) {
+        if (workload->clients[i].engine == NULL) continue;
+        engine_set_addresses(workload->clients[i].engine, machine,
+                             &workload->sim->machines[machine].resolves_to, 1);
+        sim_client_changed(workload->sim, i);
+    }
 }
 
 void sim_workload_wake(struct sim_workload *workload) {

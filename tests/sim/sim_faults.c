@@ -31,6 +31,8 @@
 //   - If all disks are damaged or short, entries that one of them has only in a snapshot are not
 //     damaged on another: a snapshot does not bring back single entries (sim_damage_all()).
 //   - With durability in memory, a majority keeps running with its log (docs/semantics.md).
+//   - The operator asks only for changes of members that keep the life within its budget. "Majority"
+//     then means a majority of every set of voters that may be in force (sim_members.c).
 //   - A cluster of one node has no other copy, so recoverable lives do not damage it.
 #include <stdio.h>
 #include <string.h>
@@ -99,6 +101,10 @@ const struct sim_fault_kind sim_fault_kinds[SIM_FAULTS] = {
     [SIM_CUT_START] = {"cut-start", "first starts with cut links", SIM_PER_MACHINE, 30, 900000},
     [SIM_DAMAGE_ALL] = {"all-damaged", "the same, and that one's log is short", SIM_PER_TIME, 40,
                         10000},
+    [SIM_MEMBERS] = {"members", "changes of members asked for", SIM_PER_TIME, 75, 20000},
+    [SIM_READDRESS] = {"readdress", "nodes with a new address", SIM_PER_TIME, 40, 2000},
+    [SIM_BACKUP] = {"backup", "backups begun", SIM_PER_TIME, 50, 3000},
+    [SIM_NARROW] = {"narrow", "paths with a small MTU", SIM_PER_MACHINE, 30, 500000},
 };
 
 uint64_t sim_fault_bit(const char *name) {
@@ -119,7 +125,7 @@ void sim_damage_done(struct sim *sim, struct sim_machine *machine) {
 }
 
 static bool is_unlucky(const struct sim *sim, const struct sim_machine *machine) {
-    return (sim->faults.unlucky >> (machine->id - 1)) & 1u;
+    return (sim->faults.unlucky & sim_bit(sim, machine)) != 0;
 }
 
 // With durability in memory, damage may cost a node its log, since it stops if it cannot read back
@@ -161,7 +167,8 @@ void sim_faults_draw(struct sim *sim) {
     // Drawn separately, so that lives without these faults stay the same.
     uint64_t random = sim->random;
     sim->random ^= 0x6c6f73736573ull;
-    if (sim_draw(sim, 5) < 2) draw_rates(sim, SIM_EMPTY, SIM_FAULTS);
+    if (sim_draw(sim, 5) < 2) draw_rates(sim, SIM_EMPTY, SIM_MEMBERS);
+    if (sim_draw(sim, 5) < 2) draw_rates(sim, SIM_MEMBERS, SIM_FAULTS);
     sim->random = random;
     // Lives with locks only: this is what most clients do.
     if (sim_draw(sim, 3) == 0)
@@ -190,10 +197,11 @@ bool sim_can_be_lost(const struct sim *sim, const struct sim_machine *machine) {
     if (!sim->memory) return true;
     for (uint32_t i = 0; i < sim->node_count; i++) {
         const struct sim_machine *other = &sim->machines[i];
-        if (other != machine && other->node != NULL && !sim_disk_faulty(other->disk))
-            whole += !raft_recovering(node_raft(other->node));
+        if (other != machine && other->node != NULL && !sim_disk_faulty(other->disk) &&
+            !raft_recovering(node_raft(other->node)))
+            whole |= 1u << i;
     }
-    return whole > sim->node_count / 2;
+    return sim_is_majority(sim, whole);
 }
 
 const char *const sim_counted[SIM_COUNTED] = {"node.snapshots",       "node.snapshot_deltas",
@@ -298,7 +306,7 @@ void sim_first_start(struct sim *sim) {
     }
     if (sim_strikes(sim, SIM_CUT_START)) cut_something(sim, cuts[sim_draw(sim, 3)]);
     for (uint32_t i = 0; i < sim->node_count; i++)
-        if (&sim->machines[i] != late) sim_boot(sim, &sim->machines[i]);
+        if (&sim->machines[i] != late && !sim->machines[i].absent) sim_boot(sim, &sim->machines[i]);
 }
 
 // ---------------------------------------------------------------- what strikes by time
@@ -458,6 +466,8 @@ static bool strike_disks(struct sim *sim, enum sim_fault fault) {
 }
 
 static bool strike(struct sim *sim, enum sim_fault fault) {
+    if (fault == SIM_READDRESS) return sim_readdress(sim);
+    if (fault >= SIM_MEMBERS) return sim_operator_begin(sim->admin, fault);
     if (fault >= SIM_EMPTY) return strike_disks(sim, fault);
     switch (fault) {
     case SIM_TRANSFER_LEADERSHIP:
@@ -499,6 +509,8 @@ void sim_faults_step(struct sim *sim) {
     strike_by_time(sim);
     end_plot(sim);
     sim_losses_step(sim);
+    sim_members_step(sim);
+    sim_operator_step(sim->admin);
     for (uint32_t i = 0; i < sim->node_count; i++) {
         struct sim_machine *machine = &sim->machines[i];
         if (machine->crash_ns != 0 && sim->now_ns >= machine->crash_ns &&

@@ -68,6 +68,11 @@ enum sim_fault {
     SIM_LATE_START,
     SIM_CUT_START,
     SIM_DAMAGE_ALL, // all nodes but one that lacks the newest entries, in different places
+    // Of operators and networks: sim_members.c and sim_operator.c.
+    SIM_MEMBERS,
+    SIM_READDRESS,
+    SIM_BACKUP,
+    SIM_NARROW, // for the whole life
     SIM_FAULTS
 };
 static_assert(SIM_FAULTS <= 64, "sim_options.without has a bit for each");
@@ -135,6 +140,9 @@ bool sim_can_be_lost(const struct sim *sim, const struct sim_machine *machine);
 // sim_losses.c. May whole disks and files of this machine be lost now? Can the cluster replace a
 // node that has lost everything? See there, and the fault budget.
 bool sim_can_lack(const struct sim *sim, const struct sim_machine *machine);
+// Would the life stay within its budget if the operator's request (sim_members.asked) took effect?
+// `joining` is the set of new machines: they vote only when they are complete.
+bool sim_can_change(const struct sim *sim, uint32_t joining);
 // Strikes its disk, or a file on it, and stops the node for that. False: not possible now.
 bool sim_lose(struct sim *sim, struct sim_machine *machine, enum sim_fault fault);
 bool sim_move_all(struct sim *sim);

@@ -24,6 +24,7 @@ struct sim_machine { // a host with its node
     struct port *port;
     struct node *node;  // NULL while down
     bool retired;       // stays down until its disk is replaced: sim_losses.c
+    bool absent;        // not installed, or switched off for good: sim_members.c
     bool been;          // has started before
     bool lacks;         // its node has been incomplete since its disk was struck, or first used
     bool set_back;      // in time, and incomplete since then
@@ -43,9 +44,13 @@ struct sim_machine { // a host with its node
     int64_t drift_ppm;  // of its clock
     uint64_t clock_base_ns;
     uint64_t clock_last_ns;
-    uint64_t looked_ns; // time that its consensus stage read before it was paused; 0: none
-    uint64_t checked;   // index at which its state was last compared
-    uint32_t larger;    // how much larger its lease limit is from the next start on
+    uint64_t looked_ns;    // time that its consensus stage read before it was paused; 0: none
+    uint64_t checked;      // index at which its state was last compared
+    uint32_t larger;       // how much larger its lease limit is from the next start on
+    uint16_t listed_count; // its [cluster] nodes; 0: it has never started
+    uint16_t listed[SIM_NODES_MAX];
+    uint64_t resolves_to; // what its name resolves to
+    uint64_t resolves_ns; // until then; 0: it is up to date
 };
 
 // Actors: everything that can be polled, by number. See sim_loop.c.
@@ -102,6 +107,14 @@ struct sim_liveness {
     uint64_t progressed_ns; // every client had made progress since then
 };
 
+struct sim_members {           // sim_members.c
+    struct wire_members table; // the newest committed one; version 0: none yet
+    struct wire_members asked; // what the operator's open request would make of it; version 0: none
+    uint32_t founders;         // set of machines
+    uint16_t highest_id;
+};
+
+struct sim_operator; // sim_operator.c
 struct sim_workload; // sim_client.c
 struct sim_reader;   // sim_reader.c
 struct sim_logs;     // sim_logs.c
@@ -126,6 +139,8 @@ struct sim {
     struct sim_workload *workload;
     struct sim_reader *reader;
     struct sim_logs *logs;
+    struct sim_operator *admin;
+    struct sim_members members;
     struct recorder recorder;
     uint64_t sampled; // index of the newest sample of the state
     struct sim_faults faults;
@@ -144,6 +159,11 @@ struct sim {
     } hashes[SIM_HASHES];
 };
 
+// Sets of machines are bit masks.
+static inline uint32_t sim_bit(const struct sim *sim, const struct sim_machine *machine) {
+    return 1u << (machine - sim->machines);
+}
+
 // The clock of a machine: monotonic, with its own start and rate.
 uint64_t sim_clock(struct sim *sim, struct sim_machine *machine);
 uint64_t sim_clock_at(const struct sim_machine *machine, uint64_t at_ns);
@@ -160,6 +180,8 @@ uint32_t sim_workload_idle(struct sim_workload *workload, uint32_t client);
 // False: there is no such client.
 bool sim_workload_kill(struct sim_workload *workload);
 bool sim_workload_suspend(struct sim_workload *workload, uint64_t until_ns, bool clock_too);
+void sim_workload_resolve(struct sim_workload *workload,
+                          uint32_t machine); // its name has a new address
 void sim_workload_wake(struct sim_workload *workload);
 // 0: no such client.
 uint64_t sim_workload_endpoint(const struct sim_workload *workload, uint32_t client);
@@ -180,6 +202,30 @@ uint64_t sim_reader_step(struct sim_reader *reader); // returns when it is due n
 // Sends more at once than a node has packets.
 void sim_reader_flood(struct sim_reader *reader, const struct sim_machine *machine);
 void sim_reader_destroy(struct sim_reader *reader);
+
+// sim_members.c
+struct sim_voters {
+    uint32_t sure,
+        possible; // machines that vote in all, or in any, of the tables that may be in force
+};
+struct sim_voters sim_voters(const struct sim *sim);
+bool sim_is_majority(const struct sim *sim, uint32_t set); // in all of these tables
+uint32_t sim_machines_voting(const struct sim *sim, const struct wire_members *table);
+bool sim_is_member(const struct sim *sim, const struct sim_machine *machine); // and not absent
+void sim_members_begin(struct sim *sim, uint32_t founders);
+void sim_members_committed(struct sim *sim, uint64_t index, const void *table);
+bool sim_members_settled(const struct sim *sim); // all have reached their goals
+void sim_members_step(struct sim *sim);
+void sim_configure(struct sim *sim, struct sim_machine *machine, struct node_options *options);
+void sim_install(struct sim *sim,
+                 struct sim_machine *machine); // a new node, with a new id and disk
+bool sim_readdress(struct sim *sim);
+
+// sim_operator.c
+struct sim_operator *sim_operator_create(struct sim *sim);
+bool sim_operator_begin(struct sim_operator *op, enum sim_fault task); // false: not now
+void sim_operator_step(struct sim_operator *op);
+void sim_operator_destroy(struct sim_operator *op);
 
 // sim_trace.c
 void sim_print_events(const struct sim *sim);
@@ -226,13 +272,15 @@ bool sim_machine_whole(const struct sim_machine *machine);
 void sim_check_hash(struct sim *sim, struct sim_machine *machine);
 void sim_check_terms(struct sim *sim, const struct sim_machine *machine);
 // For each datagram that leaves a node: its promises must be true. Some machines crash right after.
-void sim_check_sent(struct sim *sim, uint64_t from, const void *bytes, uint32_t length);
+void sim_check_sent(struct sim *sim, uint64_t from, uint64_t to, const void *bytes,
+                    uint32_t length);
 void sim_check_final(struct sim *sim);
 void sim_check_history(struct sim *sim); // all checkers, over the whole life
 
 // sim_logs.c: log matching and leader completeness. Also records the committed log.
 struct sim_logs *sim_logs_create(void);
 void sim_logs_destroy(struct sim_logs *logs);
+void sim_logs_forget(struct sim *sim, const struct sim_machine *machine); // it is a new node
 void sim_logs_check(struct sim *sim, const struct sim_machine *machine);
 
 #endif

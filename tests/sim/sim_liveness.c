@@ -76,7 +76,7 @@ void sim_liveness_step(struct sim *sim) {
     uint64_t bound_ns = LIVE_ELECTIONS * SIM_ELECTION_NS;
     if (sim->now_ns < liveness->worked_ns + bound_ns) return;
     for (uint32_t set = 1; set < 1u << sim->node_count; set++) {
-        if ((uint32_t)__builtin_popcount(set) != sim->node_count / 2 + 1) continue;
+        if (!sim_is_majority(sim, set)) continue;
         if (sim->now_ns < well_since(sim, set, false) + bound_ns) continue;
         sim_broken(sim,
                    "nothing is committed for %u election time-outs, though a majority (%#x) "
@@ -85,7 +85,7 @@ void sim_liveness_step(struct sim *sim) {
     }
     bound_ns = ALL_ELECTIONS * SIM_ELECTION_NS;
     if (!sim->faults.beyond && sim->now_ns > liveness->worked_ns + bound_ns &&
-        sim->now_ns > well_since(sim, (1u << sim->node_count) - 1, true) + bound_ns)
+        sim->now_ns > well_since(sim, sim_voters(sim).possible, true) + bound_ns)
         sim_broken(sim, "nothing is committed for %u election time-outs, though all are up",
                    ALL_ELECTIONS);
 }
@@ -93,11 +93,12 @@ void sim_liveness_step(struct sim *sim) {
 void sim_liveness_final(struct sim *sim) {
     struct sim_liveness *liveness = &sim->liveness;
     uint32_t whole = 0;
-    for (uint32_t i = 0; i < sim->node_count; i++) whole += sim_machine_whole(&sim->machines[i]);
-    bool halted = sim_leader(sim) == NULL && whole <= sim->node_count / 2;
+    for (uint32_t i = 0; i < sim->node_count; i++)
+        whole |= (uint32_t)sim_machine_whole(&sim->machines[i]) << i;
+    bool halted = sim_leader(sim) == NULL && !sim_is_majority(sim, whole);
     if (halted && sim->faults.beyond) {
         sim->stats.halted++;
-        sim_trace(sim, "halted: %u of %u nodes are whole", whole, sim->node_count);
+        sim_trace(sim, "halted: only the machines %#x are whole", whole);
         return;
     }
     if (liveness->progressed_ns == 0 ||
@@ -108,4 +109,6 @@ void sim_liveness_final(struct sim *sim) {
     if (took_ms > sim->stats.slowest_ms) sim->stats.slowest_ms = took_ms;
     sim_workload_final_check(sim->workload);
     sim_check_final(sim);
+    if (!sim_members_settled(sim))
+        sim_broken(sim, "a change of members is not complete after healing");
 }

@@ -11,6 +11,7 @@
 #include <xxhash.h>
 
 #include "sim_internal.h"
+#include "wire/members.h"
 
 #define INDICES HISTORY_ENTRIES
 
@@ -23,6 +24,7 @@ struct sim_logs {
     struct print commits[INDICES];
     uint64_t commit_terms[INDICES]; // the term in which it was seen committed, or an earlier one
     struct print newest[INDICES];   // of the highest term seen at that index
+    uint8_t holders[INDICES];       // the machines that have ever had that entry
     struct seen {
         uint64_t commit, last, last_term, led_term;
     } seen[SIM_NODES_MAX];
@@ -60,10 +62,29 @@ static void check_matching(struct sim *sim, const struct sim_machine *machine,
         if (known->term == now.term && known->hash != now.hash)
             sim_broken(sim, "node %u has another entry at index %lu, term %lu than a node before",
                        machine->id, (unsigned long)i, (unsigned long)now.term);
-        if (now.term >= known->term) *known = now;
+        if (now.term > known->term) logs->holders[i] = 0;
+        if (now.term < known->term) continue;
+        *known = now;
+        logs->holders[i] |= sim_bit(sim, machine);
     }
     seen->last = last;
     seen->last_term = raft_term_at(raft, last);
+}
+
+// A leader commits with a majority of the newest table in its log. That is its present one, or one that
+// it has committed in the same poll.
+static void check_majority(struct sim *sim, const struct sim_machine *machine, uint64_t index) {
+    const struct wire_members *tables[] = {raft_members(node_raft(machine->node)),
+                                           &sim->members.table};
+    if (index >= INDICES ||
+        sim->logs->newest[index].term != raft_term_at(node_raft(machine->node), index))
+        return;
+    for (uint32_t i = 0; i < 2; i++) {
+        uint32_t having = sim->logs->holders[index] & sim_machines_voting(sim, tables[i]);
+        if (2 * (uint32_t)__builtin_popcount(having) > members_voters(tables[i])) return;
+    }
+    sim_broken(sim, "node %u commits index %lu, which only the machines %#x have had", machine->id,
+               (unsigned long)index, sim->logs->holders[index]);
 }
 
 static void check_commits(struct sim *sim, const struct sim_machine *machine,
@@ -81,6 +102,7 @@ static void check_commits(struct sim *sim, const struct sim_machine *machine,
             logs->commit_terms[i] = raft_term(raft);
             history_commit(sim->recorder.history, i, entry.term, entry.time_ns, entry.type,
                            entry.data);
+            if (entry.type == RAFT_ENTRY_MEMBERS) sim_members_committed(sim, i, entry.data);
         } else if (known->term != now.term || known->hash != now.hash) {
             sim_broken(sim,
                        "node %u commits another entry at index %lu (term %lu) than was "
@@ -89,6 +111,7 @@ static void check_commits(struct sim *sim, const struct sim_machine *machine,
                        (unsigned long)known->term);
         }
     }
+    if (commit > logs->committed) check_majority(sim, machine, commit);
     if (commit > logs->committed) logs->committed = commit;
     seen->commit = commit;
 }
@@ -112,9 +135,13 @@ static void check_complete(struct sim *sim, const struct sim_machine *machine,
     }
 }
 
+void sim_logs_forget(struct sim *sim, const struct sim_machine *machine) {
+    sim->logs->seen[machine - sim->machines] = (struct seen){0};
+}
+
 void sim_logs_check(struct sim *sim, const struct sim_machine *machine) {
     const struct raft *raft = node_raft(machine->node);
-    struct seen *seen = &sim->logs->seen[machine->id - 1];
+    struct seen *seen = &sim->logs->seen[machine - sim->machines];
     check_complete(sim, machine, raft, seen);
     check_matching(sim, machine, raft, seen);
     check_commits(sim, machine, raft, seen);

@@ -89,7 +89,8 @@ static void arm_stage(struct sim *sim, const struct sim_machine *machine, enum s
     uint32_t actor = sim_machine_actor(sim, machine) + stage;
     uint64_t wake_ns = UINT64_MAX;
     if (machine->node == NULL) {
-        if (stage == STAGE_PORT && !machine->retired) wake_ns = machine->back_ns;
+        if (stage == STAGE_PORT && !machine->retired && !machine->absent)
+            wake_ns = machine->back_ns;
     } else if (sim->loop.wake_ns[actor] <= sim->now_ns &&
                sim->now_ns >= paused_until(machine, stage)) {
         return; // it is about to be polled anyway
@@ -125,7 +126,8 @@ static uint32_t poll_stage(struct sim *sim, struct sim_machine *machine, enum st
 }
 
 static void poll_machine(struct sim *sim, struct sim_machine *machine, enum stage stage) {
-    if (machine->node == NULL && !machine->retired && sim->now_ns >= machine->back_ns) {
+    if (machine->node == NULL && !machine->retired && !machine->absent &&
+        sim->now_ns >= machine->back_ns) {
         sim->stats.restarts++;
         // Once all nodes have restarted, all have the higher limit. The cluster takes over the
         // first leader's limits at once, and a node with lower ones would have to stop.

@@ -14,12 +14,9 @@
 #include "sim_internal.h"
 #include "wal_format.h"
 
-static uint32_t majority(const struct sim *sim) {
-    return sim->node_count / 2 + 1;
-}
-
 static bool is_sound(const struct sim_machine *machine) {
-    return !machine->lacks && !machine->swapped && !sim_disk_damaged(machine->disk);
+    return !machine->absent && !machine->lacks && !machine->swapped &&
+           !sim_disk_damaged(machine->disk);
 }
 
 // In a life beyond budget, at least one disk keeps entries. Without any, nobody could distinguish
@@ -27,6 +24,7 @@ static bool is_sound(const struct sim_machine *machine) {
 static bool another_knows(const struct sim *sim, const struct sim_machine *machine) {
     for (uint32_t i = 0; i < sim->node_count; i++)
         if (&sim->machines[i] != machine && !sim->machines[i].swapped &&
+            (sim_voters(sim).sure >> i & 1) &&
             (sim->memory
                  ? sim->machines[i].node != NULL && raft_last(node_raft(sim->machines[i].node)) > 0
                  : sim_disk_has_entries(sim->machines[i].disk)))
@@ -34,21 +32,39 @@ static bool another_knows(const struct sim *sim, const struct sim_machine *machi
     return false;
 }
 
-bool sim_can_lack(const struct sim *sim, const struct sim_machine *machine) {
-    uint32_t sound = 0;
-    if (machine->swapped) return false;
-    if (sim->faults.beyond) return another_knows(sim, machine);
+static uint32_t sound_machines(const struct sim *sim) {
+    uint32_t set = 0;
     for (uint32_t i = 0; i < sim->node_count; i++)
-        sound += &sim->machines[i] != machine && is_sound(&sim->machines[i]);
-    return sound >= majority(sim);
+        set |= (uint32_t)is_sound(&sim->machines[i]) << i;
+    return set;
+}
+
+bool sim_can_lack(const struct sim *sim, const struct sim_machine *machine) {
+    if (machine->swapped || machine->absent) return false;
+    if (sim->faults.beyond) return another_knows(sim, machine);
+    return sim_is_majority(sim, sound_machines(sim) & ~sim_bit(sim, machine));
+}
+
+static uint32_t never_set_back(const struct sim *sim) {
+    uint32_t set = 0;
+    for (uint32_t i = 0; i < sim->node_count; i++) set |= (uint32_t)!sim->machines[i].set_back << i;
+    return set;
 }
 
 // Nor could anybody notice that a majority has gone back in time together.
 static bool can_go_back(const struct sim *sim, const struct sim_machine *machine) {
-    uint32_t back = 1;
-    for (uint32_t i = 0; i < sim->node_count; i++)
-        back += &sim->machines[i] != machine && sim->machines[i].set_back;
-    return back < majority(sim) && sim_can_lack(sim, machine);
+    return sim_is_majority(sim, never_set_back(sim) & ~sim_bit(sim, machine)) &&
+           sim_can_lack(sim, machine);
+}
+
+bool sim_can_change(const struct sim *sim, uint32_t joining) {
+    uint32_t sound = sound_machines(sim);
+    for (uint32_t i = 0; i < sim->node_count && sim->memory; i++)
+        if (!sim_machine_whole(&sim->machines[i]) || sim_disk_faulty(sim->machines[i].disk))
+            sound &= ~(1u << i);
+    if (sim->faults.beyond && !sim->memory)
+        return sim_is_majority(sim, never_set_back(sim)) && another_knows(sim, NULL);
+    return sim_is_majority(sim, sound | joining);
 }
 
 // A majority of the other disks has every entry in this node's log. They also have its term, in
@@ -65,12 +81,13 @@ static bool others_have_all(struct sim *sim, const struct sim_machine *machine) 
         const struct sim_machine *other = &sim->machines[i];
         if (other == machine || other->node == NULL || !is_sound(other)) continue;
         const struct raft *theirs = node_raft(other->node);
-        having +=
+        bool has =
             raft_term(theirs) == term && sim_disk_term(other->disk) == term &&
             raft_role(theirs) != WIRE_ROLE_CANDIDATE && raft_durable(theirs) >= last &&
             (last < raft_first(theirs) || raft_term_at(theirs, last) == raft_term_at(raft, last));
+        having |= (uint32_t)has << i;
     }
-    return having >= majority(sim);
+    return sim_is_majority(sim, having);
 }
 
 // ---------------------------------------------------------------- single files
@@ -122,7 +139,7 @@ static bool goes_back(enum sim_fault fault) {
 bool sim_lose(struct sim *sim, struct sim_machine *machine, enum sim_fault fault) {
     bool in_place = fault == SIM_BACK_IN_PLACE ||
                     (fault >= SIM_FILE_LOST && fault <= SIM_FILE_BACK && sim_draw(sim, 2) == 0);
-    if (machine->swapped) return false;
+    if (machine->swapped || machine->absent) return false;
     if (goes_back(fault) && (!sim_disk_remembers(machine->disk) || sim_draw(sim, 4) == 0)) {
         sim_disk_remember(machine->disk);
         return false;
@@ -152,9 +169,13 @@ static void stop_all(struct sim *sim) {
     for (uint32_t i = 0; i < sim->node_count; i++) (void)sim_crash(sim, &sim->machines[i]);
 }
 
+// All voters, while they do not change.
 static bool all_sound(const struct sim *sim, bool down) {
+    struct sim_voters voters = sim_voters(sim);
+    if (voters.sure != voters.possible) return false;
     for (uint32_t i = 0; i < sim->node_count; i++) {
         const struct sim_machine *machine = &sim->machines[i];
+        if (!(voters.sure >> i & 1)) continue;
         if (!is_sound(machine) || (down && machine->node != NULL)) return false;
     }
     return true;
@@ -165,6 +186,7 @@ bool sim_move_all(struct sim *sim) {
     stop_all(sim);
     if (!all_sound(sim, true)) return false;
     for (uint32_t i = 0; i < sim->node_count; i++) {
+        if (sim->machines[i].absent || sim->machines[i].node != NULL) continue;
         strike_whole_disk(sim, &sim->machines[i], SIM_MOVE);
         sim->machines[i].lacks = true;
     }
@@ -190,7 +212,7 @@ static bool damage_others(struct sim *sim, const struct sim_machine *keeper, boo
                           struct sim_disk_range *ranges, uint32_t count) {
     uint32_t first = count;
     for (uint32_t i = 0; i < sim->node_count; i++)
-        if (&sim->machines[i] != keeper &&
+        if (&sim->machines[i] != keeper && sim->machines[i].node == NULL &&
             sim_disk_damage_apart(sim->machines[i].disk, rot, ranges, count))
             count++;
     return count > first;
@@ -221,7 +243,8 @@ bool sim_damage_all(struct sim *sim, bool rot) {
     const struct sim_machine *leader = who_has_all(sim);
     const struct sim_machine *keeper = &sim->machines[sim_draw(sim, sim->node_count)];
     struct sim_disk_range ranges[SIM_NODES_MAX + 2];
-    if (leader == NULL || keeper == leader) return false;
+    if (leader == NULL || keeper == leader || !(sim_voters(sim).sure & sim_bit(sim, keeper)))
+        return false;
     uint64_t end = raft_match(node_raft(leader->node), keeper->id);
     if (end == 0 || end == raft_last(node_raft(leader->node))) return false;
     stop_all(sim);
@@ -236,7 +259,8 @@ bool sim_damage_all(struct sim *sim, bool rot) {
 bool sim_swap_disks(struct sim *sim) {
     struct sim_machine *a = &sim->machines[sim_draw(sim, sim->node_count)];
     struct sim_machine *b = &sim->machines[sim_draw(sim, sim->node_count)];
-    if (a == b || sim->memory || sim->faults.swapped_ns != 0 || !all_sound(sim, false))
+    if (a == b || a->absent || b->absent || a->lacks || b->lacks || sim->memory ||
+        sim->faults.swapped_ns != 0 || !all_sound(sim, false))
         return false;
     if ((a->node != NULL && !sim_crash(sim, a)) || (b->node != NULL && !sim_crash(sim, b)))
         return false;

@@ -6,9 +6,10 @@
 
 #include "sim_internal.h"
 
-#define NET_PLACES_MAX 32u
-#define NET_QUEUE_MAX  8192u
-#define NET_OLD        256u // datagrams that are kept to be delivered again
+#define NET_PLACES_MAX   32u
+#define NET_NARROW_BYTES 1100u
+#define NET_QUEUE_MAX    8192u
+#define NET_OLD          256u // datagrams that are kept to be delivered again
 
 struct datagram {
     uint64_t due_ns;
@@ -46,6 +47,7 @@ struct place {
     uint32_t actor; // is told about datagrams on their way
     uint32_t count, room;
     struct datagram **heap;
+    bool narrow;
     bool cut_to[NET_PLACES_MAX]; // by place number
 };
 
@@ -139,7 +141,7 @@ static void bring_old(struct sim_net *net, uint64_t from, uint64_t to, const voi
     }
     if (!sim_strikes(sim, SIM_REPLAY)) return;
     const struct old *again = &net->old[sim_draw(sim, NET_OLD)];
-    if (again->length > 0)
+    if (again->length > 0 && place_of(net, again->to) != NULL)
         deliver(net, place_of(net, again->to), again->from, again->bytes, again->length);
 }
 
@@ -149,14 +151,15 @@ void sim_net_send(struct sim_net *net, uint64_t from, uint64_t to, const void *b
     const struct place *source = place_of(net, from);
     struct place *target = place_of(net, to);
     sim->stats.datagrams++;
-    sim_check_sent(sim, from, bytes, length);
+    sim_check_sent(sim, from, to, bytes, length);
     uint64_t sum; // a part of the frame's checksum represents its content
     memcpy(&sum, (const uint8_t *)bytes + offsetof(struct wire_frame, tag), sizeof sum);
     sim_fold(sim, sum ^ from, sim->now_ns ^ to);
     if (target == NULL || source == NULL) return;
     if (net->filter != NULL && !net->filter(net->filter_context, from, to, bytes, length)) return;
     bring_old(net, from, to, bytes, length);
-    if (source->cut_to[number_of(net, target)]) {
+    if (source->cut_to[number_of(net, target)] ||
+        ((source->narrow || target->narrow) && length > NET_NARROW_BYTES)) {
         sim->stats.cut_off++;
         return;
     }
@@ -266,6 +269,15 @@ bool sim_net_is_cut(const struct sim_net *net, uint64_t a, uint64_t b) {
     while (net->places[i]->endpoint != a) i++;
     while (net->places[j]->endpoint != b) j++;
     return net->places[i]->cut_to[j];
+}
+
+void sim_net_move(struct sim_net *net, uint64_t from, uint64_t to) {
+    struct place *place = place_of(net, from);
+    place->endpoint = place->port.endpoint = to;
+}
+
+void sim_net_narrow(struct sim_net *net, uint64_t endpoint) {
+    place_of(net, endpoint)->narrow = true;
 }
 
 void sim_net_heal(struct sim_net *net) {

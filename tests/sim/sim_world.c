@@ -48,7 +48,6 @@ void sim_boot(struct sim *sim, struct sim_machine *machine) {
     struct node_options options = {
         .cluster = SIM_CLUSTER,
         .id = machine->id,
-        .node_count = (uint16_t)sim->node_count,
         .election_ns = SIM_ELECTION_NS,
         .heartbeat_ns = 20 * SIM_MS,
         // Busy lives fill the WAL first, other lives the log in memory.
@@ -77,6 +76,8 @@ void sim_boot(struct sim *sim, struct sim_machine *machine) {
         .merge_bytes = sim->options.seed % 5 == 0 ? 4096 : 0,
         .merge_percent = sim->options.seed % 5 == 1 ? 10 : 0,
         .large_state_bytes = sim->options.seed % 3 == 2,
+        .scrub_ns = sim->options.seed % 4 == 1 ? 300 * SIM_MS : 0,
+        .scrub_step_ns = 5 * SIM_MS,
         .seed = sim_draw(sim, UINT32_MAX) + 1,
         .first_number = sim->options.seed % 4 == 0 ? 0 : SIM_FIRST_NUMBER,
         .port = machine->port,
@@ -85,8 +86,7 @@ void sim_boot(struct sim *sim, struct sim_machine *machine) {
         .clock = look_again,
         .clock_context = machine,
     };
-    for (uint32_t i = 0; i < sim->node_count; i++)
-        options.nodes[i] = (struct node_peer){sim->machines[i].id, sim->machines[i].endpoint};
+    sim_configure(sim, machine, &options);
     char error[256] = "";
     machine->node = node_open(&options, sim_clock(sim, machine), error);
     if (machine->node == NULL) {
@@ -154,6 +154,8 @@ static void create(struct sim *sim) {
     sim_faults_draw(sim);
     if (sim->options.nodes != 0) sim->node_count = sim->options.nodes;
     if (sim->node_count == 1) sim->memory = false;
+    uint32_t founders = sim->node_count;
+    if (sim->faults.rate[SIM_MEMBERS] != 0) sim->node_count = SIM_NODES_MAX;
     sim_faults_draw_atlas(sim);
     sim->recorder.history = history_create();
     sim->logs = sim_logs_create();
@@ -168,14 +170,21 @@ static void create(struct sim *sim) {
         machine->disk = sim_disk_create(sim, machine);
         machine->port = sim_net_port(sim->net, machine->endpoint, sim_machine_actor(sim, machine));
         if (sim_strikes(sim, SIM_SLOW)) sim_disk_set_slow(machine->disk, SIM_MS, 30 * SIM_MS);
+        if (sim_strikes(sim, SIM_NARROW)) sim_net_narrow(sim->net, machine->endpoint);
     }
+    sim_members_begin(sim, founders);
     sim_first_start(sim);
+    sim->admin = sim_operator_create(sim);
     sim->workload = sim_workload_create(sim);
     sim->reader = sim_reader_create(sim);
 }
 
 void sim_describe(const struct sim *sim) {
+    const struct wire_members *table = &sim->members.table;
     if (sim->workload != NULL) sim_workload_describe(sim->workload);
+    for (const struct wire_member *m = table->list; m < table->list + table->count; m++)
+        printf("member %u: goal %u, flags %u, successor %u\n", m->id, m->goal, m->flags,
+               m->successor);
     for (uint32_t i = 0; i < sim->node_count; i++) {
         const struct sim_machine *m = &sim->machines[i];
         if (m->node == NULL) {
@@ -202,6 +211,7 @@ void sim_describe(const struct sim *sim) {
 void sim_destroy(struct sim *sim) {
     if (sim->workload != NULL) sim_workload_destroy(sim->workload);
     if (sim->reader != NULL) sim_reader_destroy(sim->reader);
+    if (sim->admin != NULL) sim_operator_destroy(sim->admin);
     for (uint32_t i = 0; i < sim->node_count; i++) {
         if (sim->machines[i].node != NULL) node_close(sim->machines[i].node);
         if (sim->machines[i].disk != NULL) sim_disk_destroy(sim->machines[i].disk);
@@ -226,7 +236,7 @@ static bool rebuilding(struct sim *sim) {
     const struct sim_machine *leader = sim_leader(sim);
     for (uint32_t i = 0; i < sim->node_count && leader != NULL; i++) {
         const struct node *node = sim->machines[i].node;
-        if (node != NULL &&
+        if (node != NULL && sim_is_member(sim, &sim->machines[i]) &&
             machine_applied(node_machine(node)) + 200 < raft_commit(node_raft(leader->node)))
             return true;
     }
@@ -235,10 +245,11 @@ static bool rebuilding(struct sim *sim) {
 
 static bool settled(struct sim *sim) {
     const struct sim_machine *leader = sim_leader(sim);
-    if (leader == NULL || sim->liveness.progressed_ns == 0) return false;
+    if (leader == NULL || sim->liveness.progressed_ns == 0 || !sim_members_settled(sim))
+        return false;
     for (uint32_t i = 0; i < sim->node_count; i++) {
         const struct node *node = sim->machines[i].node;
-        if (sim->machines[i].retired) continue;
+        if (sim->machines[i].retired || !sim_is_member(sim, &sim->machines[i])) continue;
         if (!sim_machine_whole(&sim->machines[i]) ||
             machine_applied(node_machine(node)) + 200 < raft_commit(node_raft(leader->node)))
             return false;

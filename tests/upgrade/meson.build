@@ -4,6 +4,7 @@ upgrade_tests = {
   'clients': ['clients.sh'],
   'back': ['back.sh'],
   'opens': ['opens.sh'],
+  'life': ['life.sh'],
   'late': ['late.sh'],
   'followers_first': ['rolling.sh', 'followers'],
   'leader_first': ['rolling.sh', 'leader'],
@@ -11,6 +12,6 @@ upgrade_tests = {
 foreach name, command : upgrade_tests
   test('upgrade_' + name, find_program(command[0]),
     args: [meson.project_build_root()] + (command.length() > 1 ? [command[1]] : []),
-    depends: [conclaved, conclave_cli, ledger, exclusion, libconclave_shared],
+    depends: [conclaved, conclave_cli, ledger, exclusion, witness, libconclave_shared],
     suite: 'upgrade', timeout: 300, is_parallel: false)
 endforeach

@@ -10,7 +10,7 @@ same() { # WHAT EXPECTED FOUND: nothing more and nothing less
     failed=1
 }
 
-declared=$(cc -E -P "$include/conclave.h" | grep -oE '\bconclave_[a-z_]+\(' | tr -d '(' | sort -u)
+declared=$(cc -E -P -I "$include" "$include/conclave/admin.h" | grep -oE '\bconclave_[a-z_]+\(' | tr -d '(' | sort -u)
 [ "$(printf '%s\n' "$declared" | wc -l)" -gt 50 ] || { echo "the headers declare hardly anything"; failed=1; }
 # These two are only for libconclave-dpdk.
 declared=$(printf '%s\n' "$declared" conclave_private_{open,handles_open} | sort)
@@ -21,7 +21,7 @@ same "declared (<) and seen in the static library (>)" "$declared" \
 
 # Each header compiles alone, as C11 and C++11.
 for header in conclave.h conclave/election.h conclave/groups.h conclave/keys.h conclave/watch.h \
-    conclave/recipes.h conclave/dpdk.h; do
+    conclave/recipes.h conclave/dpdk.h conclave/admin.h; do
     for language in "c -std=c11" "c++ -std=c++11"; do
         [ "$language" = "c -std=c11" ] || command -v c++ > /dev/null || continue
         # shellcheck disable=SC2086

@@ -25,7 +25,7 @@ static bool parse(const char *text) {
     return config_parse(&config, "f", text, strlen(text), &errors);
 }
 
-static void accept(const char *text) {
+static void accept_text(const char *text) {
     bool good = parse(text);
     if (!good) config_print_errors(&errors, stderr);
     assert_true(good);
@@ -49,12 +49,12 @@ static void refuse_key(const char *section, const char *line, const char *senten
 static void accept_key(const char *section, const char *line) {
     char text[4096];
     snprintf(text, sizeof text, MINIMUM "[%s]\n%s\n", section, line);
-    accept(text);
+    accept_text(text);
 }
 
 static void defaults_are_those_documented(void **state) {
     (void)state;
-    accept(MINIMUM);
+    accept_text(MINIMUM);
     const struct node_options *o = &config.node;
     assert_true(o->cluster == 0xc0c1 && o->id == 1 && o->node_count == 3 && !o->memory);
     assert_true(o->nodes[2].id == 3 &&
@@ -101,17 +101,17 @@ static void a_profile_gives_what_is_not_given(void **state) {
 
 static void every_key_is_read(void **state) {
     (void)state;
-    accept("; a comment\n# another\n\n"
-           "[cluster]\nid=18446744073709551615\nnodes =7@192.168.1.7:1\n"
-           "[node]\n  id = 7\n\tdata_dir = a dir\ndurability = memory ; loud\n"
-           "[port]\r\ntype = dpdk\r\neal = --in-memory -a 0000:01:00.0,x=y:z\r\n"
-           "device = 0000:01:00.0\nrx_descriptors = 64\ntx_descriptors = 32768\n"
-           "gateway = 192.168.1.1\nprefix_length = 24\n"
-           "[raft]\nelection = 2 s\nheartbeat = 1500us\nlog_entries = 1024\nlog_size = 64KiB\n"
-           "window = 1024\n[wal]\nsegment_size = 1GiB\nsegments = 32\n[snapshot]\nat = 90%\n"
-           "[limits]\nsessions = 1\nleases = 2\nlocks = 3\nclaims = 4\n"
-           "history = 64KiB\nwatches = 5\n"
-           "[topology]\nport = 0\nconsensus = 1023\nwal = 0\nidle = spin");
+    accept_text("; a comment\n# another\n\n"
+                "[cluster]\nid=18446744073709551615\nnodes =7@192.168.1.7:1\n"
+                "[node]\n  id = 7\n\tdata_dir = a dir\ndurability = memory ; loud\n"
+                "[port]\r\ntype = dpdk\r\neal = --in-memory -a 0000:01:00.0,x=y:z\r\n"
+                "device = 0000:01:00.0\nrx_descriptors = 64\ntx_descriptors = 32768\n"
+                "gateway = 192.168.1.1\nprefix_length = 24\n"
+                "[raft]\nelection = 2 s\nheartbeat = 1500us\nlog_entries = 1024\nlog_size = 64KiB\n"
+                "window = 1024\n[wal]\nsegment_size = 1GiB\nsegments = 32\n[snapshot]\nat = 90%\n"
+                "[limits]\nsessions = 1\nleases = 2\nlocks = 3\nclaims = 4\n"
+                "history = 64KiB\nwatches = 5\n"
+                "[topology]\nport = 0\nconsensus = 1023\nwal = 0\nidle = spin");
     const struct node_options *o = &config.node;
     assert_true(o->cluster == UINT64_MAX && o->id == 7 && o->node_count == 1 && o->memory);
     assert_string_equal(config.data_dir, "a dir");
@@ -147,7 +147,7 @@ static void lines_that_are_none(void **state) {
     must_refuse(MINIMUM "[raft] window = 3\n",
                 "f:7: \"[raft] window = 3\" is not a section; expected "
                 "[section] and nothing else on this line");
-    accept(MINIMUM "[raft] ; times\nwindow = 3\n");
+    accept_text(MINIMUM "[raft] ; times\nwindow = 3\n");
 }
 
 static void names_that_are_none(void **state) {
@@ -204,7 +204,7 @@ static void lines_too_long(void **state) {
     memset(value, 'v', sizeof value);
     value[CONFIG_EAL_BYTES - 1] = 0;
     snprintf(text, sizeof text, MINIMUM "[port]\ntype = dpdk\neal = %s\n", value);
-    accept(text);
+    accept_text(text);
     assert_string_equal(config.port.eal, value);
     value[CONFIG_EAL_BYTES - 1] = 'v';
     value[CONFIG_EAL_BYTES] = 0;
@@ -223,7 +223,7 @@ static void required_keys(void **state) {
         "hexadecimal");
     must_refuse("[cluster]\nid = 1\n" NODE,
                 "f: [cluster] nodes: missing, and there is no default; allowed: 1 to 9 nodes as "
-                "ID@IPV4:PORT, separated by commas");
+                "ID@HOST:PORT, separated by commas");
     must_refuse(CLUSTER "[node]\ndata_dir = x\n",
                 "f: [node] id: missing, and there is no default; allowed: 1 to 65535");
     must_refuse(CLUSTER "[node]\nid = 1\n",
@@ -337,18 +337,41 @@ static void refuse_nodes(const char *nodes, const char *what) {
     char text[1024], expected[512];
     snprintf(text, sizeof text, "[cluster]\nid = 1\nnodes = %s\n" NODE, nodes);
     snprintf(expected, sizeof expected,
-             "f:3: [cluster] nodes: %s; allowed: 1 to 9 nodes as ID@IPV4:PORT, separated by commas",
+             "f:3: [cluster] nodes: %s; allowed: 1 to 9 nodes as ID@HOST:PORT, separated by commas",
              what);
     must_refuse(text, expected);
+}
+
+static void names_and_ipv6(void **state) {
+    char printed[4096];
+    accept_text(
+        "[cluster]\nid = 1\nnodes = 1@db-1.example.:7100, 2@[fd00::2]:7100,3@10.0.0.3:1\n" NODE
+        "listen = [::]:7200\n");
+    assert_int_equal(config.node.nodes[0].endpoint, 0);
+    assert_true(config.node.nodes[1].endpoint & ENDPOINT_IPV6);
+    FILE *out = fmemopen(printed, sizeof printed, "w");
+    config_print(&config, out);
+    fclose(out);
+    assert_non_null(
+        strstr(printed, "nodes = 1@db-1.example.:7100, 2@[fd00::2]:7100, 3@10.0.0.3:1\n"));
+    assert_non_null(strstr(printed, "listen = [::]:7200\n"));
+    refuse_nodes("1@db:1, 2@DB:1", "\"2@DB:1\" has the same address and port as another node");
+    refuse_key(
+        "node", "listen = db:1",
+        "[node] listen: \"db:1\" is not an address with a port; allowed: IPV4:PORT or [IPV6]:PORT");
+    assert_false(
+        parse("[cluster]\nid = 1\nnodes = 1@[fd00::1]:7100\n" NODE "[port]\ntype = dpdk\n"));
+    assert_non_null(strstr(errors.list[0].text, "a DPDK port uses only IPv4"));
 }
 
 static void nodes(void **state) {
     (void)state;
     static const char *const bad[] = {
-        "10.0.0.1:7100",       "1@10.0.0.1",       "1@host:7100",      "0@10.0.0.1:7100",
+        "10.0.0.1:7100",       "1@10.0.0.1",       "1@ho/st:7100",     "0@10.0.0.1:7100",
         "65536@10.0.0.1:7100", "1@10.0.0.1:0",     "1@10.0.0.1:65536", "1@10.0.0:7100",
         "1@010.0.0.256:7100",  "1@0.0.0.0:7100",   "1@224.0.0.1:7100", "1@255.255.255.255:7",
-        "1@[::1]:7100",        "1@10.0.0.1 :7100", "x1@10.0.0.1:7100", "1:10.0.0.1@7100"};
+        "1@[::]:7100",         "1@::1:7100",       "1@[fe80::1]:7100", "1@0x7f000001:7100",
+        "1@10.0.0.1 :7100",    "x1@10.0.0.1:7100", "1:10.0.0.1@7100"};
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
         char what[128];
         snprintf(what, sizeof what, "\"%s\" is not a node", bad[i]);
@@ -414,14 +437,14 @@ static void keys_against_each_other(void **state) {
 
 static void groups_need_room(void **state) {
     (void)state;
-    accept(GROUPS("16", "1@10.0.0.1:65520, 2@10.0.0.2:65520"));
+    accept_text(GROUPS("16", "1@10.0.0.1:65520, 2@10.0.0.2:65520"));
     must_refuse(GROUPS("17", "1@10.0.0.1:7100"),
                 "f:3: [cluster] groups: \"17\" is out of range; allowed: 1 to 16");
     must_refuse(
         GROUPS("3", "1@10.0.0.1:65533, 2@10.0.0.2:65534"),
         "f:3: [cluster] groups: node 2 would need ports up to 65536, and the highest port is "
         "65535; use fewer groups or a lower port");
-    accept(GROUPS("3", "1@10.0.0.1:7103, 2@10.0.0.1:7100"));
+    accept_text(GROUPS("3", "1@10.0.0.1:7103, 2@10.0.0.1:7100"));
     must_refuse(
         GROUPS("4", "1@10.0.0.1:7103, 2@10.0.0.1:7100"),
         "f:3: [cluster] groups: each group needs its own port, and the ports of nodes 2 and 1 "
@@ -439,7 +462,7 @@ static void groups_need_room(void **state) {
 static void groups_have_cpus(void **state) {
     (void)state;
 #define THREE GROUPS("3", "1@10.0.0.1:7100")
-    accept(THREE "[topology]\nport = 1\nconsensus = 2, 3,4\nwal = 5\n");
+    accept_text(THREE "[topology]\nport = 1\nconsensus = 2, 3,4\nwal = 5\n");
     assert_int_equal(config.topology.consensus.count, 3);
     must_refuse(
         THREE "[topology]\nport = 1\nconsensus = 2, 3\nwal = 5\n",
@@ -456,7 +479,7 @@ static void groups_have_cpus(void **state) {
 static void each_group_has_its_own(void **state) {
     (void)state;
     static struct config part;
-    accept(THREE "[topology]\nport = 1\nconsensus = 2, 3, 4\nwal = 5\n");
+    accept_text(THREE "[topology]\nport = 1\nconsensus = 2, 3, 4\nwal = 5\n");
     config_of_group(&config, 2, &part);
     assert_int_equal(part.node.group, wire_group_pack(2, 3));
     assert_true(part.endpoint == wire_endpoint_pack(0x0a000001, 7102));
@@ -467,7 +490,7 @@ static void each_group_has_its_own(void **state) {
     config_of_group(&config, 0, &part);
     assert_true(part.endpoint == config.endpoint);
     assert_string_equal(part.data_dir, config.data_dir);
-    accept(MINIMUM);
+    accept_text(MINIMUM);
     config_of_group(&config, 0, &part);
     assert_memory_equal(&part, &config, sizeof part);
 }
@@ -484,7 +507,7 @@ static void a_mistake_is_told_once(void **state) {
     refuse_key("port", "type = DPDK\neal = --no-huge",
                "[port] type: \"DPDK\" is not a valid value; allowed: udp or dpdk");
     must_refuse("[cluster]\nid = 1\nnodes = 2@10.0.0.1:7100, x\n" NODE,
-                "f:3: [cluster] nodes: \"x\" is not a node; allowed: 1 to 9 nodes as ID@IPV4:PORT, "
+                "f:3: [cluster] nodes: \"x\" is not a node; allowed: 1 to 9 nodes as ID@HOST:PORT, "
                 "separated by commas");
 }
 
@@ -533,10 +556,10 @@ static void what_is_printed_reads_back(void **state) {
         MINIMUM "[port]\ntype = dpdk\neal = --vdev net_ring0,x=y -l 1\ndevice = net_ring0\n"
                 "gateway = 10.0.0.254\nprefix_length = 24\n"};
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
-        accept(texts[i]);
+        accept_text(texts[i]);
         struct config before = config;
         char *first = print_config();
-        accept(first);
+        accept_text(first);
         memset(before.line, 0, sizeof before.line);
         memset(config.line, 0, sizeof config.line);
         assert_memory_equal(&before, &config, sizeof config);
@@ -589,6 +612,7 @@ int main(void) {
         cmocka_unit_test(units),
         cmocka_unit_test(words),
         cmocka_unit_test(nodes),
+        cmocka_unit_test(names_and_ipv6),
         cmocka_unit_test(keys_against_each_other),
         cmocka_unit_test(groups_need_room),
         cmocka_unit_test(groups_have_cpus),

@@ -46,6 +46,10 @@ static const struct ask good[] = {
     {.op = WIRE_OP_WATCH, .sequence = 12, .name = "name", .token = 7, .lease = 1, .amount = 25},
     {.op = WIRE_OP_STATUS, .sequence = 12},
     {.op = WIRE_OP_COUNTERS, .sequence = 12, .amount = 20},
+    {.op = WIRE_OP_MEMBERS, .sequence = 12},
+    {.op = WIRE_OP_MEMBER_CHANGE, .sequence = 12},
+    {.op = WIRE_OP_BACKUP, .sequence = 12},
+    {.op = WIRE_OP_LIMIT_STATE, .amount = 7},
     {.op = WIRE_OP_EXPIRE_LEASES, .value = due, .value_length = 48},
     {.op = WIRE_OP_EXPIRE_WAITS, .value = due, .value_length = 24},
     {.op = WIRE_OP_TICK, .amount = 7, .token = 0x1234},
@@ -88,7 +92,10 @@ static uint32_t may_use(uint16_t op) {
     case WIRE_OP_DELETE:
     case WIRE_OP_FORGET:
     case WIRE_OP_STATUS:
+    case WIRE_OP_MEMBER_CHANGE:
         return TOKEN;
+    case WIRE_OP_BACKUP:
+        return LEASE | TOKEN | AMOUNT;
     case WIRE_OP_GET:
         return MODE;
     case WIRE_OP_RANGE:

@@ -162,9 +162,9 @@ static void test_leader_with_a_stalled_disk_is_replaced(void **state) {
     cluster_make_leader(c, 1);
     c->nodes[1].disk_stalled = true;
     assert_true(cluster_commits(c, 1, 50)); // two followers are a majority without it
-    cluster_run(c, 3000);
-    assert_true(raft_counter(c->nodes[1].raft, RAFT_COUNT_STEPPED_DOWN_DISK) >= 1);
-    uint16_t leader = cluster_await_leader(c, 1000);
+    cluster_run(c, 2 * (uint32_t)(options_of(1, 3).election_ns / 1000000));
+    assert_int_equal(raft_counter(c->nodes[1].raft, RAFT_COUNT_TRANSFERS_DISK), 1);
+    uint16_t leader = cluster_leader(c);
     assert_in_range(leader, 2, 3);
     assert_true(cluster_commits(c, leader, 100));
     cluster_close(c);

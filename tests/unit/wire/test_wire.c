@@ -379,9 +379,6 @@ static void a_node_without_its_log_tells_its_life(void **state) {
     assert_int_equal(sealed_verdict(&buffer, length), WIRE_BAD_MESSAGE);
     reply->head.flags = WIRE_APPEND_RECOVERING;
     assert_int_equal(sealed_verdict(&buffer, length), WIRE_VALID);
-    reply->reserved = 1;
-    assert_int_equal(sealed_verdict(&buffer, length), WIRE_BAD_MESSAGE);
-    reply->reserved = 0;
     reply->incarnation = 0;
     assert_int_equal(sealed_verdict(&buffer, length), WIRE_BAD_MESSAGE);
 }
@@ -479,7 +476,7 @@ static void fixed_sizes_and_flags(void **state) {
                  {WIRE_REPLY, 56, 0},
                  {WIRE_EVENT, 56, 0},
                  {0, 8, 0},
-                 {9, 8, 0},
+                 {12, 8, 0},
                  {35, 56, 0},
                  {65535, 56, 0}};
     for (uint32_t i = 0; i < sizeof rules / sizeof *rules; i++) {

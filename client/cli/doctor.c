@@ -1,0 +1,79 @@
+// conclave doctor: explains the data directory of a stopped node, and what to do about it.
+#include <stdio.h>
+
+#include "stored.h"
+
+enum verdict { HEALTHY, COPIED, REPAIRABLE, ONLY_COPY, UNFINISHED };
+static const struct {
+    const char *name, *advice;
+} verdicts[] = {
+    [HEALTHY] = {"healthy", "The directory is in order. Start the node."},
+    [COPIED] =
+        {"copied",
+         "The directory is a copy, so it may lack newer entries. Start the node. It votes again\n"
+         "when a leader has brought it up to date, or when all nodes run."},
+    [REPAIRABLE] =
+        {"repairable",
+         "The directory is damaged, and the other nodes can repair it. Check the disk, then start\n"
+         "the node while most of the others run. If most disks are damaged or lost, see\n"
+         "conclave cluster recover --help."},
+    [ONLY_COPY] =
+        {"damaged",
+         "The directory is damaged, and this cluster has no other node that could repair it.\n"
+         "If the node does not lead after a start, restore a backup, or keep what is left with\n"
+         "conclave cluster recover DIR."},
+    [UNFINISHED] =
+        {"unfinished",
+         "A recovery or a restore was interrupted here. Run conclave cluster recover DIR again,\n"
+         "or repeat conclave snapshot restore with an empty directory."},
+};
+
+static enum verdict judge(const struct salvage *found) {
+    enum verdict verdict = HEALTHY;
+    for (const struct salvage_group *group = found->group; group < found->group + found->groups;
+         group++) {
+        if (group->copied && verdict == HEALTHY) verdict = COPIED;
+        if (group->lost || group->lost_index || (group->trouble[0] && !group->copied))
+            verdict = found->node_count == 1 ? ONLY_COPY : REPAIRABLE;
+    }
+    return found->unfinished ? UNFINISHED : verdict;
+}
+
+static int run_doctor(struct cli *cli, struct args *args) {
+    struct salvage found;
+    struct words words;
+    char error[SALVAGE_ERROR];
+    int ends = cli_read(cli, args, NULL, &words);
+    if (ends >= 0) return ends;
+    const char *directory = words.word[0];
+    enum salvage_result result = salvage_inspect(directory, &found, error);
+    if (result != SALVAGE_DONE)
+        return (int)stored_failed(directory, "cannot be examined: ", result, error);
+    enum verdict verdict = judge(&found);
+    if (output_manner.format == OUTPUT_JSON) {
+        struct records records;
+        stored_records(&records, directory, &found);
+        cli_print(&records,
+                  json_pack("{s:s, s:s}", "verdict", verdicts[verdict].name, "advice",
+                            verdicts[verdict].advice),
+                  "groups");
+    } else {
+        stored_print_directory(directory, &found);
+        (void)printf("\n%s\n", verdicts[verdict].advice);
+    }
+    return verdict <= COPIED ? EXIT_DONE : EXIT_DAMAGED;
+}
+
+const struct verb verb_doctor = {
+    .name = "doctor",
+    .words = "DIR",
+    .summary = "check the data directory of a stopped node, and say what to do",
+    .help = "Reads the snapshot and the log as a start would, and changes nothing. In JSON, "
+            "\"verdict\" is healthy, copied, "
+            "repairable (by the other nodes), damaged or unfinished. A running node checks its own "
+            "files: see [wal] scrub.",
+    .example = "  $ conclave doctor /var/lib/conclave\n",
+    .exits = 1u << EXIT_REFUSED | 1u << EXIT_ABSENT | 1u << EXIT_DAMAGED,
+    .run = run_doctor,
+    .names = NAMES_DIRECTORIES,
+};

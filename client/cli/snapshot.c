@@ -1,0 +1,251 @@
+// conclave snapshot: saves a backup of a running cluster, describes it, and starts a new cluster with it.
+#include <inttypes.h>
+#include <signal.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "backup_file.h"
+#include "conclave/admin.h"
+#include "config.h"
+#include "loop.h"
+#include "stored.h"
+
+static const struct column columns[] = {
+    {"file", "FILE", COLUMN_TEXT, true},
+    {"taken", "TAKEN", COLUMN_TEXT, false},
+    {"revision", "REVISION", COLUMN_NUMBER, false},
+    {"keys", "KEYS", COLUMN_NUMBER, false},
+    {"locks", "LOCKS", COLUMN_NUMBER, false},
+    {"leases", "LEASES", COLUMN_NUMBER, false},
+    {"bytes", "BYTES", COLUMN_NUMBER, false},
+    {"cluster", NULL, COLUMN_HEX, false},
+    {"level", NULL, COLUMN_NUMBER, false},
+    {"group", "GROUP", COLUMN_NUMBER, false},
+    {NULL, NULL, COLUMN_TEXT, false},
+};
+enum { FILE_NAME, TAKEN, REVISION, KEYS, LOCKS, LEASES, BYTES, CLUSTER, LEVEL, GROUP };
+
+static void print_summary(const char *path, const struct backup_summary *summary) {
+    struct records records;
+    char time[STORED_TIME_BYTES];
+    records_begin(&records, columns);
+    if (summary->groups == 1) records.column_count = GROUP;
+    for (uint32_t i = 0; i < summary->groups; i++) {
+        const struct salvage_group *group = &summary->group[i];
+        struct cell *cells = records_add(&records);
+        cell_text(&cells[FILE_NAME], path);
+        cell_text(&cells[TAKEN], stored_time_text(summary->taken_s, time));
+        cell_number(&cells[REVISION], group->number);
+        cell_number(&cells[KEYS], group->keys);
+        cell_number(&cells[LOCKS], group->locks);
+        cell_number(&cells[LEASES], group->leases);
+        cell_number(&cells[BYTES], summary->bytes);
+        cell_number(&cells[CLUSTER], summary->cluster);
+        cell_number(&cells[LEVEL], group->level);
+        if (summary->groups > 1) cell_number(&cells[GROUP], i);
+    }
+    cli_print(&records, output_manner.format == OUTPUT_JSON ? json_object() : NULL, "groups");
+}
+
+// ---------------------------------------------------------------- save
+
+#define PROGRESS_MS 1000
+
+struct saving {
+    struct backup_writer *writer;
+    struct conclave_backup_sink backup;
+    uint32_t group;
+    uint64_t shown_ms;
+    sigset_t ending; // blocked, so that the unfinished file is removed first
+    char error[SALVAGE_ERROR];
+};
+
+static bool write_piece(void *context, uint64_t offset, const void *bytes, size_t length) {
+    struct saving *saving = context;
+    sigset_t pending;
+    (void)sigpending(&pending);
+    (void)sigandset(&pending, &pending, &saving->ending);
+    if (isatty(STDERR_FILENO) && loop_now_ms() - saving->shown_ms >= PROGRESS_MS) {
+        saving->shown_ms = loop_now_ms();
+        (void)fprintf(stderr, "group %u: %" PRIu64 " of %" PRIu64 " MiB\n", saving->group,
+                      offset >> 20, saving->backup.bytes >> 20);
+    }
+    (void)snprintf(saving->error, sizeof saving->error,
+                   "was not written, because a signal arrived");
+    return sigisemptyset(&pending) &&
+           backup_write(saving->writer, saving->group, offset, bytes, length, saving->error);
+}
+
+static enum exit_status save_groups(struct cli *cli, const char *path, struct saving *saving) {
+    struct backup_summary summary;
+    enum conclave_status status;
+    do {
+        saving->backup = (struct conclave_backup_sink){.write = write_piece, .context = saving};
+        status = conclave_backup(cli->handle, &saving->backup);
+        saving->group++;
+    } while (status == CONCLAVE_OK && cli_next_group(cli));
+    if (status == CONCLAVE_COMPACTED) {
+        output_error("busy",
+                     "The leader or its snapshot changed too often during the backup: try again.");
+        return EXIT_REFUSED;
+    }
+    if (status != CONCLAVE_OK && status != CONCLAVE_CANCELLED)
+        return cli_admin_failed(cli, "The backup", status);
+    if (status != CONCLAVE_OK ||
+        !backup_finish(saving->writer, conclave_cluster(cli->handle), &summary, saving->error))
+        return stored_failed(path, "", SALVAGE_FAILED, saving->error);
+    print_summary(path, &summary);
+    return EXIT_DONE;
+}
+
+static int run_save(struct cli *cli, struct args *args) {
+    struct saving saving = {.shown_ms = loop_now_ms()};
+    struct words words;
+    sigset_t before;
+    int ends = cli_read(cli, args, NULL, &words);
+    if (ends >= 0) return ends;
+    cli->group = NULL; // a backup always has all groups
+    enum exit_status status = cli_open(cli);
+    if (status != EXIT_DONE) return (int)status;
+    (void)sigemptyset(&saving.ending);
+    (void)sigaddset(&saving.ending, SIGINT);
+    (void)sigaddset(&saving.ending, SIGTERM);
+    (void)sigprocmask(SIG_BLOCK, &saving.ending, &before);
+    saving.writer = backup_create(words.word[0], saving.error);
+    status = saving.writer ? save_groups(cli, words.word[0], &saving)
+                           : stored_failed(words.word[0], "", SALVAGE_FAILED, saving.error);
+    if (saving.writer) backup_close(saving.writer);
+    (void)sigprocmask(SIG_SETMASK, &before, NULL);
+    return (int)status;
+}
+
+const struct verb verb_snapshot_save = {
+    .name = "snapshot save",
+    .words = "FILE",
+    .summary = "save a backup of the running cluster",
+    .help = "The backup has everything that was confirmed before the command began. Each group is "
+            "copied as it was at one "
+            "moment. The cluster serves its clients meanwhile. FILE is replaced only when the new "
+            "backup is complete and "
+            "has been checked. Only its owner can read it.",
+    .example = "  $ conclave snapshot save monday.backup\n",
+    .exits = 1u << EXIT_UNREACHABLE | 1u << EXIT_REFUSED,
+    .run = run_save,
+    .names = NAMES_FILES,
+};
+
+// ---------------------------------------------------------------- inspect
+
+static int run_inspect(struct cli *cli, struct args *args) {
+    struct backup_summary summary;
+    struct words words;
+    char error[SALVAGE_ERROR];
+    int ends = cli_read(cli, args, NULL, &words);
+    if (ends >= 0) return ends;
+    enum salvage_result result = backup_inspect(words.word[0], &summary, error);
+    if (result != SALVAGE_DONE) return (int)stored_failed(words.word[0], "", result, error);
+    print_summary(words.word[0], &summary);
+    return EXIT_DONE;
+}
+
+const struct verb verb_snapshot_inspect = {
+    .name = "snapshot inspect",
+    .words = "FILE",
+    .summary = "check a backup, and show what it contains",
+    .help =
+        "Checks all checksums and loads the whole state, as a restore would. No cluster is needed.",
+    .example = "  $ conclave snapshot inspect monday.backup -w table\n",
+    .exits = 1u << EXIT_ABSENT | 1u << EXIT_DAMAGED,
+    .run = run_inspect,
+    .names = NAMES_FILES,
+};
+
+// ---------------------------------------------------------------- restore
+
+struct restore {
+    const char *config;
+    bool drop_leases;
+};
+
+// False: an error was printed.
+static bool read_config(const char *path, struct config *config) {
+    static struct config_errors errors;
+    if (!path) {
+        output_error("usage",
+                     "--config FILE is missing: the configuration of the node that gets the data.");
+        return false;
+    }
+    if (!config_read(config, path, &errors)) {
+        for (uint32_t i = 0; i < errors.count && i < CONFIG_ERRORS_MAX; i++)
+            output_error("usage", "%s", errors.list[i].text);
+        return false;
+    }
+    if (config->node.memory)
+        output_error(
+            "usage",
+            "A backup cannot be restored with durability = memory: set durability = disk.");
+    return !config->node.memory;
+}
+
+static void print_next(const struct config *config) {
+    (void)printf(
+        "\nRestored into %s. New tokens and revisions are above the revision shown.\n\nNext\n",
+        config->data_dir);
+    if (config->node.node_count > 1)
+        (void)puts(
+            "  Start all nodes. The others need empty data directories, and copy the data of this\n"
+            "  one. Do not restore the backup on them.");
+    else
+        (void)puts("  Start the node.");
+}
+
+static int run_restore(struct cli *cli, struct args *args) {
+    static struct config config;
+    struct restore restore = {0};
+    struct backup_summary restored;
+    struct words words;
+    char error[SALVAGE_ERROR];
+    int ends = cli_read(cli, args, &restore, &words);
+    if (ends >= 0) return ends;
+    if (!read_config(restore.config, &config)) return EXIT_USAGE;
+    const struct node_options *node = &config.node;
+    struct backup_target target = {.directory = config.data_dir,
+                                   .cluster = node->cluster,
+                                   .node = node->id,
+                                   .node_count = node->node_count,
+                                   .groups = config.groups,
+                                   .segment_bytes = node->segment_bytes,
+                                   .segment_count = node->segment_count,
+                                   .drop_leases = restore.drop_leases};
+    for (uint32_t i = 0; i < node->node_count; i++) target.nodes[i] = node->nodes[i].id;
+    enum salvage_result result = backup_restore(words.word[0], &target, &restored, error);
+    if (result != SALVAGE_DONE) return (int)stored_failed(words.word[0], "", result, error);
+    print_summary(words.word[0], &restored);
+    if (output_manner.format != OUTPUT_JSON) print_next(&config);
+    return EXIT_DONE;
+}
+
+static const struct option_spec restore_options[] = {
+    {0, "config", "FILE", OPTION_TEXT, offsetof(struct restore, config), 0, 0,
+     "the configuration of the node on this machine"},
+    {0, "drop-leases", NULL, OPTION_FLAG, offsetof(struct restore, drop_leases), 0, 0,
+     "leave out all leases, with their locks, leaderships and keys"},
+    {0},
+};
+
+const struct verb verb_snapshot_restore = {
+    .name = "snapshot restore",
+    .words = "FILE",
+    .summary = "start a new cluster with a backup",
+    .options = restore_options,
+    .help = "Run this on one node only. It writes the data directory that the configuration names, "
+            "which must be empty. The "
+            "other nodes start with empty directories. Nodes, addresses and the cluster id may "
+            "differ from the old ones, but "
+            "the number of groups may not. New tokens and revisions are far above the old ones, so "
+            "fencing still works.",
+    .example = "  $ conclave snapshot restore monday.backup --config /etc/conclave/node.ini\n",
+    .exits = 1u << EXIT_REFUSED | 1u << EXIT_ABSENT | 1u << EXIT_DAMAGED,
+    .run = run_restore,
+    .names = NAMES_FILES,
+};

@@ -1,0 +1,21 @@
+// What the verbs for data at rest share: cluster, snapshot, doctor and wal.
+#ifndef CONCLAVE_CLI_STORED_H
+#define CONCLAVE_CLI_STORED_H
+
+#include "cli.h"
+#include "salvage.h"
+
+#define STORED_TIME_BYTES 32
+const char *stored_time_text(int64_t seconds, char text[STORED_TIME_BYTES]); // local time
+// Prints "PATH BETWEEN REASON." as an error, and returns the exit status.
+enum exit_status stored_failed(const char *path, const char *between, enum salvage_result result,
+                               const char *reason);
+
+void stored_print_directory(const char *directory, const struct salvage *found); // for people
+// The same as records, one for each group: all at once, or one by one. stored_add_group() returns the cell "newest".
+void stored_records(struct records *records, const char *directory, const struct salvage *found);
+void stored_begin_records(struct records *records, uint32_t groups);
+struct cell *stored_add_group(struct records *records, const char *directory,
+                              const struct salvage *found, uint32_t number);
+
+#endif

@@ -1,0 +1,81 @@
+// The cluster's members change, so the endpoints that a program was given go out of date. While nodes send
+// anything, the engine asks one of them for the table now and then, and sooner after trouble. (Nodes can't
+// announce changes: released clients drop frames with new fields.) The engine never forgets a configured
+// endpoint: the nodes may know each other by addresses that this client can't reach.
+#include "members.h"
+
+#include "engine_internal.h"
+
+#define ASK_NS           (2000ull * MS_NS)
+#define ASK_SOON_NS      (200ull * MS_NS)
+#define ASK_OLDER_NS     (10000ull * MS_NS) // a cluster without a table may have been upgraded
+#define LEVEL_WITH_TABLE 4u
+
+static void on_members(void *context, const struct engine_result *result) {
+    struct engine *engine = context;
+    engine->members.request = NULL;
+    if (result->status != WIRE_OK || !members_are_sound(result->value, result->value_length))
+        return;
+    const struct wire_members *table = result->value;
+    engine->members.supported = true;
+    engine->members.ask_ns = engine->members.asked_ns +
+                             (table->version != engine->members.version ? ASK_SOON_NS : ASK_NS);
+    engine->members.version = table->version;
+    for (uint32_t i = 0; i < engine->endpoint_count; i++) engine->endpoints[i].member = false;
+    for (const struct wire_member *member = table->list; member < table->list + table->count;
+         member++) {
+        if (member->port == 0) continue;
+        uint64_t address =
+            endpoint_of_node(member->ip, member->port) + wire_group_number(engine->group);
+        engine->endpoints[route_find_or_add(engine, address)].member = true;
+    }
+    engine_count(engine, ENGINE_COUNT_MEMBERS_LEARNED);
+}
+
+// Programs that end at once need no table, unless they lack some nodes.
+void members_begin(struct engine *engine) {
+    engine->members.ask_ns = engine->now_ns + ASK_NS;
+}
+
+void members_note_status(struct engine *engine, const struct wire_status *status, uint32_t bytes) {
+    const struct wire_health *health = (const void *)(status + 1);
+    engine->members.supported =
+        bytes >= sizeof *status + sizeof *health && health->level >= LEVEL_WITH_TABLE;
+    if (status->nodes > engine->options.endpoint_count) members_suspect(engine);
+}
+
+void members_suspect(struct engine *engine) {
+    struct engine_members *members = &engine->members;
+    uint64_t soon_ns = members->asked_ns != 0 ? members->asked_ns + ASK_SOON_NS : 0;
+    if (members->supported && soon_ns < members->ask_ns) members->ask_ns = soon_ns;
+}
+
+void members_ask(struct engine *engine, uint32_t endpoint) {
+    struct engine_members *members = &engine->members;
+    if (engine->closed) return;
+    if (members->request) request_cancel(engine, members->request);
+    members->asked_ns = engine->now_ns;
+    members->ask_ns = engine->now_ns + (members->supported ? ASK_NS : ASK_OLDER_NS);
+    struct engine_call call = {
+        .op = WIRE_OP_MEMBERS, .endpoint = endpoint, .timeout_ns = RETRY_NS_MAX};
+    members->request = request_create(engine, &call, false, on_members, engine);
+}
+
+// ---------------------------------------------------------------- names
+
+void engine_set_addresses(struct engine *engine, uint32_t endpoint, const uint64_t *addresses,
+                          uint32_t count) {
+    uint32_t group = wire_group_number(engine->group), own = 0;
+    assert(endpoint < engine->options.endpoint_count && count > 0);
+    for (uint32_t i = 0; i < count; i++)
+        if (addresses[i] + group == engine->endpoints[endpoint].address) own = i;
+    uint64_t address = addresses[own] + group;
+    uint32_t there = route_find(engine, address);
+    // Replies are matched by their address, so it must have only one place.
+    if (there >= engine->options.endpoint_count) {
+        struct engine_endpoint fresh = {.address = address};
+        engine->endpoints[endpoint] = there != ROUTE_MAX ? engine->endpoints[there] : fresh;
+        if (there != ROUTE_MAX) engine->endpoints[there] = (struct engine_endpoint){0};
+    }
+    for (uint32_t i = 0; i < count; i++) (void)route_find_or_add(engine, addresses[i] + group);
+}

@@ -1,0 +1,88 @@
+// Copies the leader's snapshot, one block at a time. See conclave/admin.h.
+#include <conclave/admin.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "handle.h"
+
+#define BLOCK_PIECES ((WIRE_BACKUP_BLOCK + WIRE_BACKUP_BYTES - 1) / WIRE_BACKUP_BYTES)
+// A copy begins again after a change of leader, and when the parts of a snapshot had to be merged.
+#define ATTEMPTS_MAX 8u
+#define ROUND_NS     (1000ull * 1000 * 1000)
+
+struct copy {
+    uint64_t stream;
+    uint32_t open;   // requests
+    uint16_t status; // of the first one that failed
+    struct piece {
+        struct copy *copy;
+        uint32_t at, bytes; // in the block
+    } pieces[BLOCK_PIECES];
+    uint8_t block[WIRE_BACKUP_BLOCK];
+};
+
+// An answer is longer than the piece if the stream has grown since the copy began.
+static void on_piece(void *context, const struct engine_result *result) {
+    struct piece *piece = context;
+    struct copy *copy = piece->copy;
+    uint16_t status = result->status == WIRE_OK && result->value_length < piece->bytes
+                          ? WIRE_COMPACTED
+                          : result->status;
+    if (status == WIRE_OK) memcpy(copy->block + piece->at, result->value, piece->bytes);
+    if (copy->status == WIRE_OK) copy->status = status;
+    copy->open--;
+}
+
+static uint16_t read_block(conclave_t *handle, struct copy *copy, uint64_t offset, uint32_t bytes) {
+    copy->status = WIRE_OK;
+    for (uint32_t at = 0; copy->open > 0 || (at < bytes && copy->status == WIRE_OK);) {
+        for (; at < bytes && copy->status == WIRE_OK; at += WIRE_BACKUP_BYTES, copy->open++) {
+            struct piece *piece = &copy->pieces[at / WIRE_BACKUP_BYTES];
+            *piece = (struct piece){
+                copy, at, bytes - at < WIRE_BACKUP_BYTES ? bytes - at : WIRE_BACKUP_BYTES};
+            struct engine_call call = {
+                .op = WIRE_OP_BACKUP, .stream = copy->stream, .offset = offset + at};
+            uint16_t status = engine_start(handle->engine, handle_now_ns(), &call, on_piece, piece);
+            if (status == WIRE_OK) continue;
+            if (status != ENGINE_LIMIT || copy->open == 0) copy->status = status;
+            break;
+        }
+        handle_flush(handle);
+        if (copy->open > 0) (void)handle_round(handle, ROUND_NS);
+    }
+    return copy->status;
+}
+
+static uint16_t copy_stream(conclave_t *handle, struct conclave_backup_sink *backup,
+                            struct copy *copy) {
+    // Any read tells a revision that contains all that was acknowledged before this call.
+    struct engine_result result = handle_await(
+        handle, &(struct engine_call){.op = WIRE_OP_LEASE_TTL, .lease = UINT64_MAX}, NULL, 0);
+    if (result.index == 0) return result.status;
+    result = handle_await(
+        handle, &(struct engine_call){.op = WIRE_OP_BACKUP, .revision = result.index}, NULL, 0);
+    copy->stream = result.stream;
+    backup->bytes = result.total;
+    backup->revision = result.index;
+    uint16_t status = result.status;
+    for (uint64_t offset = 0; status == WIRE_OK && offset < result.total;
+         offset += WIRE_BACKUP_BLOCK) {
+        uint32_t bytes = result.total - offset < WIRE_BACKUP_BLOCK
+                             ? (uint32_t)(result.total - offset)
+                             : WIRE_BACKUP_BLOCK;
+        status = read_block(handle, copy, offset, bytes);
+        if (status == WIRE_OK && !backup->write(backup->context, offset, copy->block, bytes))
+            status = WIRE_CANCELLED;
+    }
+    return status;
+}
+
+enum conclave_status conclave_backup(conclave_t *handle, struct conclave_backup_sink *backup) {
+    struct copy *copy = calloc(1, sizeof *copy);
+    if (!copy) return CONCLAVE_SYSTEM;
+    uint16_t status = WIRE_COMPACTED;
+    for (uint32_t i = 0; i < ATTEMPTS_MAX && status == WIRE_COMPACTED; i++)
+        status = copy_stream(handle, backup, copy);
+    free(copy);
+    return (enum conclave_status)status;
+}

@@ -1,0 +1,94 @@
+// Lists and changes the members of a cluster. See conclave/admin.h.
+#include "members.h"
+
+#include <conclave/admin.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "handle.h"
+
+static_assert(CONCLAVE_MEMBERS_MAX == WIRE_MEMBERS_MAX && CONCLAVE_VOTERS_MAX == WIRE_VOTERS_MAX &&
+                  (int)CONCLAVE_GOAL_GONE == (int)WIRE_GOAL_GONE &&
+                  (int)CONCLAVE_MEMBER_LEAD == (int)WIRE_CHANGE_LEAD &&
+                  (int)CONCLAVE_MEMBER_CATCHES_UP == (int)WIRE_PROGRESS_CATCHES_UP,
+              "the same numbers");
+
+enum conclave_status conclave_member_list(conclave_t *handle, struct conclave_members *members) {
+    struct wire_member_list list;
+    struct engine_result result = handle_await(
+        handle, &(struct engine_call){.op = WIRE_OP_MEMBER_CHANGE}, &list, sizeof list);
+    if (result.status != WIRE_OK) return (enum conclave_status)result.status;
+    if (result.value_length < sizeof list || !members_are_sound(&list.members, sizeof list.members))
+        return CONCLAVE_BAD_REQUEST;
+    *members = (struct conclave_members){.version = list.members.version,
+                                         .retired = list.members.retired,
+                                         .count = list.members.count};
+    for (uint32_t i = 0; i < members->count; i++) {
+        const struct wire_member *from = &list.members.list[i];
+        members->list[i] = (struct conclave_member){.id = from->id,
+                                                    .successor = from->successor,
+                                                    .votes = member_votes(from),
+                                                    .goal = from->goal,
+                                                    .state = list.progress[i].state,
+                                                    .behind = list.progress[i].behind};
+        if (from->port != 0)
+            endpoint_text(endpoint_of_node(from->ip, from->port), members->list[i].address);
+    }
+    return CONCLAVE_OK;
+}
+
+static void explain_refusal(const struct conclave_member_request *change, uint16_t refusal,
+                            char *error) {
+    static const char *const texts[] = {
+        [WIRE_REFUSAL_NO_MEMBER] = "is not a member: see 'conclave member list'",
+        [WIRE_REFUSAL_ID_IN_USE] =
+            "is a member already, with another address or role: choose another id",
+        [WIRE_REFUSAL_ID_RETIRED] = "cannot be added, because a new id must be higher than all ids "
+                                    "that were ever removed: choose a higher one",
+        [WIRE_REFUSAL_ADDRESS] = "cannot have this address, because another member has it, or the "
+                                 "ports of its groups do not fit: choose another port",
+        [WIRE_REFUSAL_MEMBERS] =
+            "cannot be added, because a cluster has at most 15 members: remove one first",
+        [WIRE_REFUSAL_VOTERS] = "cannot vote, because a cluster has at most 9 voters: remove one "
+                                "first, or keep the node as a learner",
+        [WIRE_REFUSAL_LAST_VOTER] =
+            "is the last voter, and cannot be removed: add another one first",
+        [WIRE_REFUSAL_LEAVING] = "is already leaving the cluster: see 'conclave member list'",
+        [WIRE_REFUSAL_MAJORITY] = "cannot be removed, because too few of the other voters work, "
+                                  "and the cluster would stop: start them or remove them first",
+        [WIRE_REFUSAL_CANNOT_LEAD] =
+            "cannot lead, because it is not a voter that works: see 'conclave member list'",
+    };
+    bool known = refusal < sizeof texts / sizeof *texts && texts[refusal];
+    bool about_old =
+        change->old != 0 && (refusal == WIRE_REFUSAL_NO_MEMBER || refusal == WIRE_REFUSAL_LEAVING);
+    (void)snprintf(error, CONCLAVE_ERROR_BYTES, "Node %u %s.",
+                   (unsigned)(about_old ? change->old : change->id),
+                   known ? texts[refusal] : "cannot be changed in this way");
+}
+
+enum conclave_status conclave_member_change(conclave_t *handle,
+                                            const struct conclave_member_request *change,
+                                            char error[CONCLAVE_ERROR_BYTES]) {
+    struct wire_member_change value = {.id = change->id,
+                                       .old = change->old,
+                                       .flags = (change->learner ? WIRE_CHANGE_LEARNER : 0) |
+                                                (change->force ? WIRE_CHANGE_FORCE : 0)};
+    uint64_t endpoint;
+    error[0] = 0;
+    if (change->action < CONCLAVE_MEMBER_ADD || change->action > CONCLAVE_MEMBER_LEAD)
+        return CONCLAVE_BAD_REQUEST;
+    if (change->address) {
+        if (!endpoints_parse_one(change->address, &endpoint, error)) return CONCLAVE_BAD_REQUEST;
+        (void)endpoint_ip(endpoint, value.ip);
+        value.port = (uint16_t)endpoint;
+    }
+    struct engine_call call = {.op = WIRE_OP_MEMBER_CHANGE,
+                               .mode = (uint8_t)change->action,
+                               .value = &value,
+                               .value_length = sizeof value,
+                               .version = change->version};
+    struct engine_result result = handle_await(handle, &call, NULL, 0);
+    if (result.status == WIRE_MISMATCH) explain_refusal(change, result.detail, error);
+    return (enum conclave_status)result.status;
+}

@@ -1,0 +1,123 @@
+// See addresses.h.
+#include "addresses.h"
+
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "host_internal.h"
+
+#define LEADERLESS_NS (1000ull * 1000 * 1000)
+#define USUAL_NS      (5 * LEADERLESS_NS)
+static_assert(RAFT_NODES_MAX <= NAMES_LOOKUP_MAX && NAMES_ADDRESSES_MAX <= NODE_ADDRESSES_MAX,
+              "all results fit");
+
+// Other errors do not go away with time. The port reports them.
+static bool is_missing_here(uint64_t endpoint) {
+    union socket_address address;
+    int family = endpoint & ENDPOINT_IPV6 ? AF_INET6 : AF_INET;
+    socklen_t length = endpoint_to_socket(endpoint & ~0xffffull, family, &address);
+    int fd = socket(family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    bool missing = fd >= 0 && bind(fd, &address.any, length) != 0 && errno == EADDRNOTAVAIL;
+    if (fd >= 0) close(fd);
+    return missing;
+}
+
+static bool is_loopback(uint64_t endpoint) {
+    struct in6_addr ip;
+    if (!(endpoint & ENDPOINT_IPV6)) return endpoint >> 40 == 127;
+    return endpoint_ip(endpoint, ip.s6_addr) && IN6_IS_ADDR_LOOPBACK(&ip);
+}
+
+// Many systems resolve their own name to a loopback address, which other machines can't reach.
+static uint64_t choose_own(const struct config *config, const struct resolved *own,
+                           bool others_are_remote) {
+    bool dpdk = config->port.type == CONFIG_DPDK;
+    uint64_t chosen = 0;
+    for (uint32_t i = own->count; i-- > 0;) {
+        uint64_t endpoint = own->endpoints[i];
+        if ((others_are_remote && is_loopback(endpoint)) || (dpdk && endpoint & ENDPOINT_IPV6))
+            continue;
+        if (chosen == 0 || dpdk || config->listen != 0 || !is_missing_here(endpoint))
+            chosen = endpoint;
+    }
+    return chosen;
+}
+
+static uint64_t choose_other(const struct resolved *other, uint64_t own) {
+    for (uint32_t i = 0; i < other->count; i++)
+        if (((other->endpoints[i] ^ own) & ENDPOINT_IPV6) == 0) return other->endpoints[i];
+    return other->endpoints[0];
+}
+
+bool addresses_resolve(struct config *config, char why[256]) {
+    struct node_options *o = &config->node;
+    struct resolved all[RAFT_NODES_MAX] = {0};
+    char text[ENDPOINT_TEXT_BYTES];
+    uint32_t own = 0;
+    bool remote = false;
+    for (uint32_t i = 0; i < o->node_count; i++) {
+        all[i] = names_resolve(&config->hosts[i]);
+        if (o->nodes[i].id == o->id) own = i;
+        remote |= o->nodes[i].id != o->id && all[i].count > 0 && !is_loopback(all[i].endpoints[0]);
+    }
+    config->endpoint =
+        choose_own(config, &all[own], remote && host_port_literal(&config->hosts[own]) == 0);
+    for (uint32_t i = 0; i < o->node_count; i++)
+        o->nodes[i].endpoint =
+            i == own ? config->endpoint : choose_other(&all[i], config->endpoint);
+    if (all[own].count == 0)
+        snprintf(why, 256, "this node's name %.100s does not resolve: %s; check [cluster] nodes",
+                 config->hosts[own].host, all[own].why);
+    else if (config->endpoint == 0)
+        snprintf(why, 256,
+                 "this node's name %.80s resolves to %s, where the other nodes cannot reach it; "
+                 "correct /etc/hosts, or use an address",
+                 config->hosts[own].host, endpoint_text(all[own].endpoints[0], text));
+    else if (config->port.type == CONFIG_UDP && is_missing_here(config_bound_endpoint(config)))
+        snprintf(why, 256,
+                 "cannot bind UDP %s: no interface of this machine has this address; see `ip "
+                 "address`, or set [node] listen",
+                 endpoint_text(config_bound_endpoint(config), text));
+    else
+        return true;
+    return false;
+}
+
+// ---------------------------------------------------------------- while the node runs
+
+// A name that does not resolve keeps its addresses: the name server may be down.
+static void tell_groups(struct groups *groups, uint16_t id, const struct resolved *result) {
+    for (uint32_t group = 0; group < groups->count && result->count > 0; group++) {
+        uint64_t endpoints[NAMES_ADDRESSES_MAX];
+        for (uint32_t i = 0; i < result->count; i++) endpoints[i] = result->endpoints[i] + group;
+        node_set_addresses(groups->hosts[group]->node, id, endpoints, result->count);
+    }
+}
+
+static bool has_names(const struct config *config) {
+    for (uint32_t i = 0; i < config->node.node_count; i++)
+        if (host_port_literal(&config->hosts[i]) == 0) return true;
+    return false;
+}
+
+void addresses_refresh(struct addresses *addresses, struct groups *groups) {
+    const struct config *config = host_config(groups->hosts[0]);
+    uint64_t now_ns = host_clock(NULL);
+    if (addresses->lookup == NULL && now_ns >= addresses->due_ns) {
+        bool named = has_names(config), led = host_snapshot(groups->hosts[0]).status.leader != 0;
+        addresses->due_ns = !named ? UINT64_MAX : now_ns + (led ? USUAL_NS : LEADERLESS_NS);
+        if (named) addresses->lookup = names_begin(config->hosts, config->node.node_count);
+    }
+    const struct resolved *results =
+        addresses->lookup != NULL ? names_results(addresses->lookup) : NULL;
+    if (results == NULL) return;
+    for (uint32_t i = 0; i < config->node.node_count; i++)
+        tell_groups(groups, config->node.nodes[i].id, &results[i]);
+    addresses_end(addresses);
+}
+
+void addresses_end(struct addresses *addresses) {
+    names_end(addresses->lookup);
+    addresses->lookup = NULL;
+}

@@ -1,0 +1,4 @@
+# Host names and socket addresses, for nodes and clients.
+conclave_names = static_library('conclave_names', 'names.c', 'lookup.c', dependencies: [wire_dep, threads])
+names_dep = declare_dependency(link_with: conclave_names, dependencies: [wire_dep, threads],
+  include_directories: include_directories('.'))

@@ -1,0 +1,277 @@
+// See member_changes.h. consensus/raft/members.c has the rules that make each step safe. This file
+// chooses steps that keep the cluster available.
+#include <string.h>
+
+#include "members.h"
+#include "stage_consensus.h"
+
+// A transfer that fails stops proposals for an election timeout. So the next one waits for a few.
+#define TRANSFER_PAUSE_ELECTIONS 3u
+
+static bool works(const struct stage_consensus *stage, uint16_t id) {
+    return id == stage->options.id || raft_peer_works(stage->raft, id);
+}
+
+// Would a majority work if this member began or ceased to vote? `staying`: ignore voters that leave.
+static bool majority_works_after(const struct stage_consensus *stage,
+                                 const struct wire_members *table, uint16_t changing,
+                                 bool staying) {
+    uint32_t voters = 0, working = 0;
+    for (const struct wire_member *m = table->list; m < table->list + table->count; m++) {
+        if (member_votes(m) == (m->id == changing)) continue;
+        if (staying && m->goal == WIRE_GOAL_GONE && m->successor == 0) continue;
+        voters++;
+        working += works(stage, m->id);
+    }
+    return working > voters / 2;
+}
+
+static void propose_table(struct stage_consensus *stage, const struct wire_members *table) {
+    struct consensus_members *members = &stage->members;
+    members->next = *table;
+    members->proposed = true;
+    consensus_add_event(stage, RAFT_EVENT_CHANGE_MEMBERS)->members = &members->next;
+}
+
+void consensus_members_stepped(struct stage_consensus *stage) {
+    struct consensus_members *members = &stage->members;
+    members->proposed = false;
+    consensus_peers_follow_table(stage);
+    const struct wire_member *own = members_find(raft_members(stage->raft), stage->options.id);
+    members->own_is_recorded |=
+        own != NULL && consensus_member_endpoint(stage, own) == stage->peers.own;
+    consensus_members_look_again(stage);
+    stage->roll_call.due_ns = 0;
+}
+
+void consensus_hand_over(struct stage_consensus *stage, uint16_t to) {
+    struct consensus_members *members = &stage->members;
+    uint64_t pause_ns = TRANSFER_PAUSE_ELECTIONS * stage->options.election_ns;
+    if (members->transferred_ns != 0 && stage->now_ns - members->transferred_ns < pause_ns) return;
+    members->transferred_ns = stage->now_ns;
+    consensus_add_event(stage, RAFT_EVENT_TRANSFER_LEADERSHIP)->transfer.peer = to;
+}
+
+// ---------------------------------------------------------------- addresses
+
+static void record_address(const struct stage_consensus *stage, struct wire_member *member,
+                           uint64_t endpoint) {
+    if (endpoint != 0 && endpoint_ip(endpoint, member->ip))
+        member->port = (uint16_t)(endpoint - wire_group_number(stage->options.group));
+}
+
+// The first table gets the addresses in use. Later ones get those of nodes that have moved.
+static void record_addresses(const struct stage_consensus *stage, struct wire_members *table) {
+    bool first = table->version == 0;
+    for (struct wire_member *member = table->list; member < table->list + table->count; member++) {
+        const struct consensus_peer *peer = peers_find(&stage->peers, member->id);
+        if (peer == NULL && (first || !stage->members.own_is_recorded))
+            record_address(stage, member, stage->peers.own);
+        if (peer != NULL && (first || (peer->moved && raft_peer_answers(stage->raft, peer->id))))
+            record_address(stage, member, peer->endpoint);
+    }
+    table->version += first || memcmp(table, raft_members(stage->raft), sizeof *table) != 0;
+}
+
+// ---------------------------------------------------------------- voters
+
+// Thesis 4.2.1: each round ends when the learner has what the leader had at its beginning.
+static void time_round(struct stage_consensus *stage, struct consensus_peer *peer) {
+    uint64_t match = raft_match(stage->raft, peer->id), last = raft_last(stage->raft);
+    bool in_time = stage->now_ns - peer->round.began_ns <= stage->options.election_ns;
+    bool ended = match != 0 && match >= earlier(peer->round.index, last);
+    if (ended || !in_time) peer->round.short_enough = ended && in_time && peer->round.index != 0;
+    if (!ended) return;
+    peer->round.index = last;
+    peer->round.began_ns = stage->now_ns;
+}
+
+static bool has_caught_up(const struct stage_consensus *stage, uint16_t id) {
+    const struct consensus_peer *peer = peers_find(&stage->peers, id);
+    return peer != NULL && peer->round.short_enough && works(stage, id);
+}
+
+static bool promote_one(const struct stage_consensus *stage, struct wire_members *table) {
+    for (struct wire_member *m = table->list; m < table->list + table->count; m++) {
+        if (m->goal != WIRE_GOAL_VOTER || member_votes(m) || !has_caught_up(stage, m->id) ||
+            members_voters(table) == WIRE_VOTERS_MAX ||
+            !majority_works_after(stage, table, m->id, false))
+            continue;
+        m->flags |= WIRE_MEMBER_VOTES;
+        return true;
+    }
+    return false;
+}
+
+// If there is no room for another voter, the successor only has to be ready.
+static bool may_leave(const struct stage_consensus *stage, const struct wire_members *table,
+                      const struct wire_member *member) {
+    if (member->goal != WIRE_GOAL_GONE) return false;
+    if (!member_votes(member)) return true;
+    const struct wire_member *successor = members_find(table, member->successor);
+    bool awaited =
+        successor != NULL && successor->goal == WIRE_GOAL_VOTER && !member_votes(successor) &&
+        !(members_voters(table) == WIRE_VOTERS_MAX && has_caught_up(stage, successor->id));
+    return !awaited && members_voters(table) > 1 &&
+           (member->flags & WIRE_MEMBER_FORCED ||
+            majority_works_after(stage, table, member->id, false));
+}
+
+static void hand_over_to_staying(struct stage_consensus *stage, const struct wire_members *table) {
+    uint16_t best = 0;
+    for (const struct wire_member *m = table->list; m < table->list + table->count; m++)
+        if (member_votes(m) && m->goal == WIRE_GOAL_VOTER && works(stage, m->id) &&
+            (best == 0 || raft_match(stage->raft, m->id) > raft_match(stage->raft, best)))
+            best = m->id;
+    if (best != 0) consensus_hand_over(stage, best);
+}
+
+static void remove_one(struct stage_consensus *stage, struct wire_members *table) {
+    for (const struct wire_member *m = table->list; m < table->list + table->count; m++) {
+        if (m->id == stage->options.id || !may_leave(stage, table, m)) continue;
+        members_drop(table, m->id);
+        return;
+    }
+    if (may_leave(stage, table, members_find(table, stage->options.id)))
+        hand_over_to_staying(stage, table);
+}
+
+// ---------------------------------------------------------------- the leader's steps
+
+void stage_consensus_follow_members(struct stage_consensus *stage,
+                                    const struct wire_members *first) {
+    struct consensus_members *members = &stage->members;
+    if (atomic_load(&members->offered_is_full)) return;
+    members->offered = *first;
+    atomic_store(&members->offered_is_full, true);
+    consensus_members_look_again(stage);
+}
+
+static bool has_work(const struct stage_consensus *stage, const struct wire_members *table) {
+    bool work =
+        !raft_members_committed(stage->raft) || stage->members.first.version > table->version;
+    for (const struct wire_member *m = table->list; m < table->list + table->count; m++) {
+        const struct consensus_peer *peer = peers_find(&stage->peers, m->id);
+        work |= m->goal == WIRE_GOAL_GONE || (m->goal == WIRE_GOAL_VOTER && !member_votes(m));
+        work |= peer != NULL && peer->moved && wire_group_number(stage->options.group) == 0;
+    }
+    return work;
+}
+
+static void plan_table(struct stage_consensus *stage, struct wire_members *next) {
+    struct consensus_members *members = &stage->members;
+    if (atomic_load(&members->offered_is_full)) {
+        members->first = members->offered;
+        atomic_store(&members->offered_is_full, false);
+    }
+    if (next->version == 0 || wire_group_number(stage->options.group) == 0)
+        record_addresses(stage, next);
+    else
+        members_follow(next, &members->first);
+    if (memcmp(next, raft_members(stage->raft), sizeof *next) == 0 && !promote_one(stage, next))
+        remove_one(stage, next);
+}
+
+void consensus_members_step(struct stage_consensus *stage) {
+    const struct wire_members *table = raft_members(stage->raft);
+    stage->members.due_ns = stage->now_ns + stage->options.heartbeat_ns;
+    atomic_store(&stage->members.pending, false);
+    if (machine_level(stage->machine) < MACHINE_LEVEL_MEMBERS) return;
+    EACH_MEMBER(stage, table, member, peer) {
+        if (!member_votes(member)) time_round(stage, peer);
+    }
+    bool may_change = raft_may_change_members(stage->raft);
+    struct wire_members next = *table;
+    if (may_change) plan_table(stage, &next);
+    if (memcmp(&next, table, sizeof next) != 0) propose_table(stage, &next);
+    bool short_of_space = consensus_limit_state(stage);
+    if (!may_change || short_of_space || has_work(stage, table))
+        consensus_members_look_again(stage);
+}
+
+// ---------------------------------------------------------------- requests of operators
+
+static struct wire_progress progress_of(const struct stage_consensus *stage,
+                                        const struct wire_member *member) {
+    const struct raft *raft = stage->raft;
+    if (member->id == stage->options.id)
+        return (struct wire_progress){.state = WIRE_PROGRESS_LEADS};
+    bool lags = !raft_peer_works(raft, member->id) ||
+                (!member_votes(member) && member->goal == WIRE_GOAL_VOTER &&
+                 !has_caught_up(stage, member->id));
+    uint64_t received = earlier(raft_received(raft, member->id), raft_commit(raft));
+    return (struct wire_progress){
+        .behind = (uint32_t)earlier(raft_commit(raft) - received, UINT32_MAX),
+        .state = !raft_peer_answers(raft, member->id) ? WIRE_PROGRESS_SILENT
+                 : lags                               ? WIRE_PROGRESS_CATCHES_UP
+                                                      : WIRE_PROGRESS_WORKS};
+}
+
+void consensus_answer_member_list(struct stage_consensus *stage, uint64_t endpoint,
+                                  const struct wire_request *request) {
+    const struct wire_members *table = machine_members(stage->machine);
+    if (table == NULL || raft_role(stage->raft) != WIRE_ROLE_LEADER) {
+        consensus_refuse(stage, endpoint, request, table == NULL ? WIRE_BUSY : WIRE_NOT_LEADER);
+        return;
+    }
+    struct wire_member_list list = {.members = *table};
+    for (uint32_t i = 0; i < table->count; i++)
+        list.progress[i] = progress_of(stage, &table->list[i]);
+    const struct machine_reply reply = {.sequence = request->sequence, .op = request->op};
+    consensus_send_reply(stage, endpoint, &reply, machine_number(stage->machine), &list,
+                         sizeof list);
+}
+
+// What the table alone does not show. 0, or enum wire_refusal.
+static uint16_t check_situation(const struct stage_consensus *stage, uint8_t mode,
+                                const struct wire_member_change *change) {
+    const struct wire_members *table = raft_members(stage->raft);
+    const struct wire_member *member = members_find(table, change->id);
+    if (mode == WIRE_CHANGE_LEAD && !(member_votes(member) && works(stage, change->id)))
+        return WIRE_REFUSAL_CANNOT_LEAD;
+    bool begins_to_leave = mode == WIRE_CHANGE_REMOVE && member_votes(member) &&
+                           (member->goal != WIRE_GOAL_GONE || member->successor != 0);
+    if (begins_to_leave && !(change->flags & WIRE_CHANGE_FORCE) &&
+        !majority_works_after(stage, table, change->id, true))
+        return WIRE_REFUSAL_MAJORITY;
+    return 0;
+}
+
+// WIRE_OK: the table is as requested, and committed.
+static uint16_t try_change(struct stage_consensus *stage, const struct wire_request *request,
+                           uint16_t *refusal) {
+    const struct wire_members *table = raft_members(stage->raft);
+    struct wire_members next = *table;
+    struct wire_member_change change;
+    memcpy(&change, wire_request_value(request), sizeof change);
+    if (request->mode != WIRE_CHANGE_LEAD && wire_group_number(stage->options.group) != 0)
+        return WIRE_OTHER_GROUP;
+    if (table->version == 0 || stage->members.proposed || !raft_may_change_members(stage->raft))
+        return WIRE_BUSY;
+    *refusal = members_apply_request(&next, request, wire_group_count(stage->options.group));
+    if (*refusal == 0) *refusal = check_situation(stage, request->mode, &change);
+    bool changes = next.version != table->version;
+    if (*refusal != 0) return WIRE_MISMATCH;
+    if (changes && request->version != 0 && request->version != table->version)
+        return WIRE_CONFLICT;
+    if (changes)
+        propose_table(stage, &next);
+    else if (request->mode == WIRE_CHANGE_LEAD && change.id != stage->options.id)
+        consensus_hand_over(stage, change.id);
+    else
+        return WIRE_OK;
+    return WIRE_BUSY;
+}
+
+void consensus_change_members(struct stage_consensus *stage, uint64_t endpoint,
+                              const struct wire_request *request) {
+    struct machine_reply reply = {.sequence = request->sequence, .op = request->op};
+    if (request->mode != WIRE_CHANGE_NOTHING)
+        reply.status = try_change(stage, request, &reply.detail);
+    consensus_count(stage, CONSENSUS_COUNT_CHANGES_REFUSED,
+                    reply.status != WIRE_OK && reply.status != WIRE_BUSY);
+    if (reply.status == WIRE_OK)
+        consensus_queue_read(stage, endpoint, request);
+    else
+        consensus_send_reply(stage, endpoint, &reply, 0, NULL, 0);
+}

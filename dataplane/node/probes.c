@@ -1,0 +1,35 @@
+// See probes.h.
+#include "stage_consensus.h"
+
+#define AGAIN_NS (1000ull * 1000 * 1000) // a narrow path may become wide again
+
+static void send_probe(struct stage_consensus *stage, uint64_t endpoint, bool is_long) {
+    struct wire_writer *writer = consensus_own_frame(stage, endpoint);
+    if (writer != NULL) path_write_probe(writer, is_long);
+    consensus_flush(stage);
+    consensus_count(stage, CONSENSUS_COUNT_PROBES, 1);
+}
+
+void consensus_probe_paths(struct stage_consensus *stage) {
+    EACH_MEMBER(stage, raft_members(stage->raft), member, peer) {
+        // Older nodes know neither probes nor halves. The cluster's level can't tell: after a start, it
+        // is only known when entries have got through.
+        if (!stage->peers.have_table && peer->roll.said.level < MACHINE_LEVEL_MEMBERS) {
+            peer->path = (struct path){0};
+            continue;
+        }
+        uint64_t received = raft_received(stage->raft, peer->id);
+        bool stuck = received == peer->seen.received && received < peer->seen.last;
+        bool due =
+            peer->path.narrow || consensus_peer_is_silent(stage, peer)
+                ? stage->now_ns - peer->seen.probed_ns >= AGAIN_NS && (stuck || peer->path.narrow)
+                : stuck;
+        peer->seen.received = received;
+        peer->seen.last = raft_last(stage->raft);
+        if (!due || peer->endpoint == 0 || endpoint_is_narrow(peer->endpoint)) continue;
+        peer->seen.probed_ns = stage->now_ns;
+        consensus_count(stage, CONSENSUS_COUNT_PATHS_NARROW, path_begin_round(&peer->path));
+        send_probe(stage, peer->endpoint, true);
+        send_probe(stage, peer->endpoint, false);
+    }
+}

@@ -1,0 +1,138 @@
+// What a node concludes from its roll call: whether it may vote again without a leader, and what it
+// waits for. roll_call.c lists the cases.
+//
+// "All nodes" are the voters of this node's table. A copy of a directory may have an old table, and then
+// entries may have been committed by nodes that it does not know. But each change was committed by a
+// majority, so some voter of the old table has a newer one. Its voters have to answer as well.
+#include "members.h"
+#include "stage_consensus.h"
+
+struct tally { // of the other voters
+    uint32_t all, silent, whole, lost, blank, with_data, founders;
+    uint64_t term;              // the highest
+    struct raft_log_end newest; // including this node's
+    uint16_t odd;               // id of a node that disagrees with this one. 0: none
+    uint16_t disagreement;      // enum wire_wait
+};
+
+static bool must_answer(const struct stage_consensus *stage, const struct consensus_peer *peer) {
+    const struct wire_members *newer = roll_call_newer_table(stage);
+    return member_votes(members_find(raft_members(stage->raft), peer->id)) ||
+           (newer != NULL && member_votes(members_find(newer, peer->id)));
+}
+
+// Another table is no reason to wait if it belongs to an older log, or if this node knows it.
+static uint16_t find_disagreement(const struct stage_consensus *stage,
+                                  const struct wire_hello *said) {
+    const struct wire_members *own = raft_members(stage->raft),
+                              *newer = roll_call_newer_table(stage);
+    const struct wire_members_message *other = &stage->roll_call.other;
+    uint32_t hash = roll_call_hash(own), newer_hash = newer != NULL ? roll_call_hash(newer) : hash;
+    if (said->birth != 0 && stage->birth != 0 && said->birth != stage->birth)
+        return WIRE_WAIT_BIRTH;
+    if (said->members == 0 || said->members == hash || said->members == newer_hash)
+        return WIRE_WAIT_NOTHING;
+    if ((said->members ^ 1) == hash || (said->members ^ 1) == newer_hash) return WIRE_WAIT_ADDRESS;
+    struct raft_log_end known = newer != NULL
+                                    ? (struct raft_log_end){other->last_term, other->last_index}
+                                    : roll_call_own_newest(stage);
+    bool lags =
+        raft_log_end_before((struct raft_log_end){said->last_term, said->last_index}, known);
+    return lags && (own->version != 0 || newer != NULL) ? WIRE_WAIT_NOTHING : WIRE_WAIT_MEMBERS;
+}
+
+static void count_answer(struct tally *tally, const struct wire_hello *said) {
+    struct raft_log_end end = {said->last_term, said->last_index};
+    tally->whole += said->state == WIRE_DISK_WHOLE;
+    tally->lost += said->state == WIRE_DISK_LOST;
+    tally->blank += said->state == WIRE_DISK_BLANK;
+    tally->with_data += end.index > 0;
+    tally->founders += (said->head.flags & WIRE_HELLO_FOUNDER) != 0;
+    if (raft_log_end_before(tally->newest, end)) tally->newest = end;
+    if (said->term > tally->term) tally->term = said->term;
+}
+
+// `recent`: ignore disagreements of nodes that have been silent since.
+static struct tally count_others(const struct stage_consensus *stage, bool recent) {
+    struct tally tally = {.term = raft_term(stage->raft), .newest = roll_call_own_newest(stage)};
+    for (uint32_t i = 0; i < stage->peers.count; i++) {
+        const struct consensus_peer *peer = &stage->peers.list[i];
+        if (!must_answer(stage, peer)) continue;
+        bool fresh = roll_call_is_fresh(stage, peer);
+        uint16_t disagreement = find_disagreement(stage, &peer->roll.said);
+        tally.all++;
+        tally.silent += !fresh;
+        if (fresh) count_answer(&tally, &peer->roll.said);
+        if (disagreement == WIRE_WAIT_NOTHING || (recent && !fresh)) continue;
+        tally.odd = peer->id;
+        tally.disagreement = disagreement;
+    }
+    return tally;
+}
+
+bool readmission_is_due(struct stage_consensus *stage, struct raft_event *readmitted) {
+    uint16_t disk = roll_call_own_disk(stage);
+    if ((disk != WIRE_DISK_BLANK && disk != WIRE_DISK_MOVED) || stage->members.removed ||
+        consensus_restoring(stage))
+        return false;
+    struct tally tally = count_others(stage, true);
+    bool has_data = roll_call_own_newest(stage).index > 0,
+         table_known = roll_call_newer_table(stage) != NULL;
+    bool all_new =
+        !has_data && tally.with_data == 0 && !table_known; // no node has ever had an entry
+    bool founded = tally.founders == 1 && has_data + tally.with_data == 1 && !table_known;
+    bool none_blank =
+        tally.silent == 0 && tally.blank == 0; // a whole disk without entries may vote
+    if (tally.lost > 0 || tally.odd != 0) return false;
+    if (tally.silent > 0 && !(stage->options.all_new && disk == WIRE_DISK_BLANK)) return false;
+    if (!(disk == WIRE_DISK_BLANK ? all_new || founded : none_blank || all_new)) return false;
+    stage->roll_call.first_start = all_new;
+    readmitted->readmitted.term = tally.term;
+    readmitted->readmitted.last_term = tally.newest.term;
+    readmitted->readmitted.last_index = tally.newest.index;
+    return true;
+}
+
+// ---------------------------------------------------------------- for operators
+
+// What this node waits for: enum wire_wait.
+static uint16_t find_wait(const struct stage_consensus *stage, const struct tally *tally) {
+    const struct wire_members *newer = roll_call_newer_table(stage);
+    uint16_t disk = roll_call_own_disk(stage);
+    uint32_t half = members_voters(newer != NULL ? newer : raft_members(stage->raft)) / 2;
+    bool leaderless = raft_leader(stage->raft) == 0;
+    if (stage->members.removed) return WIRE_WAIT_REMOVED;
+    if (leaderless && newer != NULL && members_find(newer, stage->options.id) == NULL)
+        return WIRE_WAIT_JOIN;
+    if (tally->odd != 0 && leaderless) return tally->disagreement;
+    if (!raft_recovering(stage->raft))
+        return leaderless && tally->silent == 0 && tally->whole < half ? WIRE_WAIT_OPERATOR
+                                                                       : WIRE_WAIT_NOTHING;
+    if (!leaderless || tally->whole > half) return WIRE_WAIT_LEADER;
+    if (tally->silent == 0 && (tally->with_data > 0 || tally->lost > 0 || tally->all == 0))
+        return WIRE_WAIT_OPERATOR;
+    if (disk == WIRE_DISK_MOVED) return WIRE_WAIT_COPY;
+    return disk == WIRE_DISK_BLANK && tally->with_data == 0 ? WIRE_WAIT_FIRST_START
+                                                            : WIRE_WAIT_LEADER;
+}
+
+void stage_consensus_health(const struct stage_consensus *stage, struct wire_health *health) {
+    struct tally tally = count_others(stage, false);
+    uint32_t on = 0, lost = 0;
+    *health = (struct wire_health){.birth = stage->birth,
+                                   .disk = stage->roll_call.disk_id,
+                                   .level = machine_level(stage->machine),
+                                   .state = roll_call_own_disk(stage),
+                                   .wait = find_wait(stage, &tally)};
+    bool odd = tally.odd != 0 && health->wait == tally.disagreement;
+    bool for_silent = !odd && health->wait != WIRE_WAIT_NOTHING && health->wait < WIRE_WAIT_JOIN;
+    if (odd) health->on[on++] = tally.odd;
+    for (uint32_t i = 0; i < stage->peers.count; i++) {
+        const struct consensus_peer *peer = &stage->peers.list[i];
+        if (!must_answer(stage, peer)) continue;
+        if (raft_peer_recovering(stage->raft, peer->id) && lost < WIRE_HEALTH_NODES)
+            health->lost[lost++] = peer->id;
+        if (for_silent && !roll_call_is_fresh(stage, peer) && on < WIRE_HEALTH_NODES)
+            health->on[on++] = peer->id;
+    }
+}

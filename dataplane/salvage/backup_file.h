@@ -1,0 +1,49 @@
+// Backup files: a header, then the snapshot of each group. docs/storage-format.md has the layout.
+//
+// These functions block and allocate memory. If one fails, `error` has the end of a sentence that begins
+// with the name of the file.
+#ifndef CONCLAVE_BACKUP_FILE_H
+#define CONCLAVE_BACKUP_FILE_H
+
+#include <stddef.h>
+
+#include "salvage.h"
+
+struct backup_summary {
+    uint64_t cluster;
+    int64_t taken_s; // seconds since 1970
+    uint64_t bytes;
+    uint32_t groups;
+    struct salvage_group group[SALVAGE_GROUPS_MAX];
+};
+
+// The file gets its name only when it is complete, durable and checked. An older one stays until then.
+struct backup_writer;
+struct backup_writer *backup_create(const char *path, char error[SALVAGE_ERROR]);
+// Writes the groups in order, each from offset 0. A group may begin again.
+bool backup_write(struct backup_writer *writer, uint32_t group, uint64_t offset, const void *bytes,
+                  size_t length, char error[SALVAGE_ERROR]);
+bool backup_finish(struct backup_writer *writer, uint64_t cluster, struct backup_summary *summary,
+                   char error[SALVAGE_ERROR]);
+void backup_close(struct backup_writer *writer); // always. Removes an unfinished file
+
+// Checks the whole file, and loads each group.
+enum salvage_result backup_inspect(const char *path, struct backup_summary *summary,
+                                   char error[SALVAGE_ERROR]);
+
+struct backup_target { // the first node of the new cluster
+    const char *directory;
+    uint64_t cluster;
+    uint16_t node, node_count;
+    uint16_t nodes[SALVAGE_NODES_MAX];
+    uint32_t groups, segment_bytes, segment_count;
+    bool drop_leases;
+};
+// Makes a data directory like that of salvage_recover(), and describes its state. SALVAGE_BUSY: the directory
+// is in use or has data, or the groups differ.
+enum salvage_result backup_restore(const char *path, const struct backup_target *target,
+                                   struct backup_summary *restored, char error[SALVAGE_ERROR]);
+// Tokens and revisions of a restored cluster continue above the result.
+uint64_t backup_first_number(uint64_t number, int64_t taken_s, int64_t now_s);
+
+#endif

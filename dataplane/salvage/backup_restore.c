@@ -1,0 +1,133 @@
+// Turns a backup into the data directory of a new cluster's first node. As in salvage.c, the first group is
+// begun first and finished last, so no node starts from half a restore.
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#include "backup_format.h"
+#include "disk.h"
+
+// A new cluster counts from the time (conclaved.c), and each restore adds SALVAGE_SKIP. With the time in
+// the result, a second restore also continues above all that the first one has issued.
+uint64_t backup_first_number(uint64_t number, int64_t taken_s, int64_t now_s) {
+    uint64_t then = (uint64_t)taken_s << 20, now = (uint64_t)(now_s > taken_s ? now_s : taken_s)
+                                                   << 20;
+    uint64_t skips = number > then ? (number - then + SALVAGE_SKIP - 1) / SALVAGE_SKIP : 0;
+    return now + (skips + 1) * SALVAGE_SKIP;
+}
+
+// The directory of a node that has only waited for its cluster may be used.
+static enum salvage_result check_unused(const struct backup_target *target, uint32_t group,
+                                        char *error) {
+    char buffer[SALVAGE_PATH_BYTES], why[SALVAGE_ERROR];
+    const char *directory = salvage_group_directory(target->directory, group, buffer);
+    struct disk *disk = disk_view_open(directory, why);
+    if (disk == NULL && errno == ENOENT) return SALVAGE_DONE;
+    if (disk == NULL) {
+        bool busy = errno == EBUSY;
+        snprintf(error, SALVAGE_ERROR, "cannot be restored into %.150s: %.200s", directory, why);
+        return busy ? SALVAGE_BUSY : SALVAGE_FAILED;
+    }
+    struct salvage_state state;
+    enum salvage_result found = salvage_load(&state, disk, why);
+    bool unused = found == SALVAGE_ABSENT ||
+                  (found == SALVAGE_NOTHING && state.store != NULL && !state.found.damaged);
+    salvage_unload(&state);
+    disk->ops->close(disk);
+    if (unused) return SALVAGE_DONE;
+    snprintf(error, SALVAGE_ERROR,
+             "cannot be restored into %.200s, because it has the data of a node: move that "
+             "directory aside first",
+             directory);
+    return SALVAGE_BUSY;
+}
+
+struct restoring {
+    const struct backup_reader *reader;
+    const struct backup_target *target;
+    uint64_t birth;
+    struct backup_summary *restored;
+    char *error;
+};
+
+struct part {
+    struct salvage_state state;
+    struct disk *disk;
+};
+
+static bool cannot_restore(const struct restoring *r, const char *why) {
+    snprintf(r->error, SALVAGE_ERROR, "cannot be restored into %.120s: %.240s",
+             r->target->directory, why);
+    return false;
+}
+
+static bool begin_part(const struct restoring *r, uint32_t group, struct part *part) {
+    const struct backup_target *target = r->target;
+    struct store_owner *owner = &part->state.owner;
+    char path[SALVAGE_PATH_BYTES], why[SALVAGE_ERROR];
+    part->disk = NULL;
+    if (!backup_load(r->reader, group, &part->state, r->error)) return false;
+    *owner = (struct store_owner){.cluster = target->cluster,
+                                  .group = wire_group_pack(group, target->groups),
+                                  .node = target->node,
+                                  .node_count = target->node_count,
+                                  .segment_bytes = target->segment_bytes,
+                                  .segment_count = target->segment_count};
+    memcpy(owner->nodes, target->nodes, sizeof owner->nodes);
+    part->disk = disk_uring_open(salvage_group_directory(target->directory, group, path), why);
+    return (part->disk != NULL && salvage_open_store(&part->state, part->disk, why) &&
+            salvage_begin(&part->state, r->birth, target->nodes, target->node_count, why)) ||
+           cannot_restore(r, why);
+}
+
+static bool finish_part(const struct restoring *r, uint32_t group, struct part *part) {
+    struct machine *machine = part->state.machine;
+    uint64_t number = machine_number(machine);
+    char why[SALVAGE_ERROR];
+    if (r->target->drop_leases) machine_drop_leases(machine);
+    machine_rebuild_cluster(machine, r->birth,
+                            backup_first_number(number, r->reader->header->taken_s, time(NULL)) -
+                                number);
+    salvage_describe(&part->state, &r->restored->group[group]);
+    return salvage_finish(&part->state, r->birth, why) || cannot_restore(r, why);
+}
+
+static void end_part(struct part *part) {
+    salvage_unload(&part->state);
+    if (part->disk != NULL) part->disk->ops->close(part->disk);
+}
+
+static bool restore_groups(const struct restoring *r) {
+    struct part first, other;
+    bool good = begin_part(r, 0, &first);
+    for (uint32_t group = 1; good && group < r->target->groups; group++) {
+        good = begin_part(r, group, &other) && finish_part(r, group, &other);
+        end_part(&other);
+    }
+    good = good && finish_part(r, 0, &first);
+    end_part(&first);
+    return good;
+}
+
+enum salvage_result backup_restore(const char *path, const struct backup_target *target,
+                                   struct backup_summary *restored, char error[SALVAGE_ERROR]) {
+    struct backup_reader reader;
+    enum salvage_result result = backup_map(&reader, path, error);
+    if (result != SALVAGE_DONE) return result;
+    *restored = (struct backup_summary){target->cluster, reader.header->taken_s, reader.bytes,
+                                        reader.header->groups};
+    if (restored->groups != target->groups) {
+        snprintf(error, SALVAGE_ERROR, "needs [cluster] groups = %u, and the configuration has %u",
+                 restored->groups, target->groups);
+        result = SALVAGE_BUSY;
+    }
+    for (uint32_t i = 0; i < target->groups && result == SALVAGE_DONE; i++)
+        result = check_unused(target, i, error);
+    if (result == SALVAGE_DONE) {
+        const struct restoring r = {&reader, target, salvage_new_birth(error), restored, error};
+        if (r.birth == 0 || !restore_groups(&r)) result = SALVAGE_FAILED;
+    }
+    backup_unmap(&reader);
+    return result;
+}

@@ -1,0 +1,37 @@
+// Endpoints: an IP address and a UDP port as one number of 64 bits, so that tables and comparisons on
+// the packet path stay small.
+//
+//   bits 0 to 15    the port. Adding n gives the endpoint of group n
+//   bits 16 to 56   an IPv4 address, or a hash of an IPv6 address
+//   bits 57 to 61   in the leader: the follower that relays for this client (node/relay.c)
+//   bit 62          the path to it loses long frames (path.h)
+//   bit 63          IPv6
+//
+// The hash is the same in all processes, so endpoints can travel in messages. To send to one, a
+// process needs the address itself. It finds it in its address book: a table of fixed size that any
+// thread may use without a lock.
+#ifndef CONCLAVE_ADDRESS_H
+#define CONCLAVE_ADDRESS_H
+
+#include <stdbool.h>
+
+#include "conclave_wire.h"
+
+#define ENDPOINT_RELAY_SHIFT 57u
+#define ENDPOINT_RELAY       (31ull << ENDPOINT_RELAY_SHIFT)
+#define ENDPOINT_NARROW      (1ull << 62)
+#define ENDPOINT_IPV6        (1ull << 63)
+
+// IPv6 has a longer header, so Ethernet does not carry a whole frame with it.
+static inline bool endpoint_is_narrow(uint64_t endpoint) {
+    return endpoint >= ENDPOINT_NARROW;
+}
+
+// `ip` is an IPv6 address, or an IPv4 address as ::ffff:a.b.c.d. The book keeps the addresses of
+// nodes. It forgets those of other senders when it needs their room.
+uint64_t endpoint_of_node(const uint8_t ip[16], uint16_t port);
+uint64_t endpoint_of_sender(const uint8_t ip[16], uint16_t port);
+// False: the book does not have this address.
+bool endpoint_ip(uint64_t endpoint, uint8_t ip[16]);
+
+#endif

@@ -1,0 +1,220 @@
+// See members.h.
+#include "members.h"
+
+#include <string.h>
+
+static const struct wire_member nobody;
+
+const struct wire_member *members_find(const struct wire_members *members, uint16_t id) {
+    for (uint32_t i = 0; i < members->count; i++)
+        if (members->list[i].id == id) return &members->list[i];
+    return NULL;
+}
+
+struct wire_member *members_edit(struct wire_members *members, uint16_t id) {
+    const struct wire_member *member = members_find(members, id);
+    return member != NULL ? &members->list[member - members->list] : NULL;
+}
+
+uint32_t members_voters(const struct wire_members *members) {
+    uint32_t voters = 0;
+    for (uint32_t i = 0; i < members->count; i++) voters += member_votes(&members->list[i]);
+    return voters;
+}
+
+static uint32_t voters_only_in(const struct wire_members *a, const struct wire_members *b) {
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < a->count; i++)
+        count += member_votes(&a->list[i]) && !member_votes(members_find(b, a->list[i].id));
+    return count;
+}
+
+uint32_t members_voters_changed(const struct wire_members *a, const struct wire_members *b) {
+    return voters_only_in(a, b) + voters_only_in(b, a);
+}
+
+bool members_have_retired(const struct wire_members *members, uint16_t id) {
+    return id <= members->retired && members_find(members, id) == NULL;
+}
+
+void members_drop(struct wire_members *members, uint16_t id) {
+    struct wire_member *member = members_edit(members, id),
+                       *last = &members->list[--members->count];
+    memmove(member, member + 1, (size_t)(last - member) * sizeof *member);
+    *last = nobody;
+    if (id > members->retired) members->retired = id;
+}
+
+// ---------------------------------------------------------------- checking
+
+static bool member_is_sound(const struct wire_members *members, const struct wire_member *member) {
+    return member->id != 0 && members_find(members, member->id) == member &&
+           member->goal >= WIRE_GOAL_VOTER && member->goal <= WIRE_GOAL_GONE &&
+           member->flags <= (WIRE_MEMBER_VOTES | WIRE_MEMBER_FORCED);
+}
+
+bool members_are_sound(const void *bytes, uint32_t length) {
+    struct wire_members members;
+    if (length != sizeof members) return false;
+    memcpy(&members, bytes, sizeof members);
+    if (members.version == 0 || members.count > WIRE_MEMBERS_MAX || members.reserved != 0)
+        return false;
+    for (uint32_t i = 0; i < WIRE_MEMBERS_MAX; i++)
+        if (i < members.count ? !member_is_sound(&members, &members.list[i])
+                              : memcmp(&members.list[i], &nobody, sizeof nobody) != 0)
+            return false;
+    uint32_t voters = members_voters(&members);
+    return voters >= 1 && voters <= WIRE_VOTERS_MAX;
+}
+
+bool member_change_is_sound(const struct wire_request *request, const uint8_t *value) {
+    struct wire_member_change change;
+    if (request->mode == WIRE_CHANGE_NOTHING) return request->value_length == 0;
+    if (request->value_length != sizeof change) return false;
+    memcpy(&change, value, sizeof change);
+    bool replaces = request->mode == WIRE_CHANGE_REPLACE;
+    bool has_address =
+        request->mode == WIRE_CHANGE_ADD || request->mode == WIRE_CHANGE_MOVE || replaces;
+    return change.id != 0 && (change.port != 0) == has_address && (change.old != 0) == replaces &&
+           change.old != change.id && change.flags <= (WIRE_CHANGE_LEARNER | WIRE_CHANGE_FORCE);
+}
+
+// ---------------------------------------------------------------- what operators ask for
+
+static uint32_t count_goal(const struct wire_members *members, enum wire_goal goal) {
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < members->count; i++) count += members->list[i].goal == goal;
+    return count;
+}
+
+// Each group has a port of its own.
+static uint16_t set_address(struct wire_members *members, struct wire_member *member,
+                            const struct wire_member_change *change, uint32_t groups) {
+    if (change->port + groups - 1 > UINT16_MAX) return WIRE_REFUSAL_ADDRESS;
+    for (const struct wire_member *other = members->list; other < members->list + members->count;
+         other++) {
+        bool overlap = other->port < change->port + groups && change->port < other->port + groups;
+        // A new node may take the address of the node that it replaces.
+        if (other != member && other->id != change->old && other->successor != change->id &&
+            overlap && memcmp(other->ip, change->ip, sizeof other->ip) == 0)
+            return WIRE_REFUSAL_ADDRESS;
+    }
+    memcpy(member->ip, change->ip, sizeof member->ip);
+    member->port = change->port;
+    return 0;
+}
+
+static uint16_t add_member(struct wire_members *members, const struct wire_member_change *change,
+                           uint8_t goal, uint32_t groups) {
+    const struct wire_member *there = members_find(members, change->id);
+    if (there != NULL) {
+        bool same = there->port == change->port && there->goal == goal &&
+                    memcmp(there->ip, change->ip, sizeof there->ip) == 0;
+        return same ? 0 : WIRE_REFUSAL_ID_IN_USE;
+    }
+    if (change->id <= members->retired) return WIRE_REFUSAL_ID_RETIRED;
+    if (members->count == WIRE_MEMBERS_MAX) return WIRE_REFUSAL_MEMBERS;
+    struct wire_member *member = &members->list[members->count++];
+    *member = (struct wire_member){.id = change->id, .goal = goal};
+    return set_address(members, member, change, groups);
+}
+
+static uint16_t replace_member(struct wire_members *members,
+                               const struct wire_member_change *change, uint32_t groups) {
+    struct wire_member *old = members_edit(members, change->old);
+    const struct wire_member *successor = members_find(members, change->id);
+    bool begun = successor != NULL && successor->goal != WIRE_GOAL_GONE &&
+                 (old != NULL ? old->successor == change->id : change->old <= members->retired);
+    if (begun) return add_member(members, change, successor->goal, groups);
+    if (old == NULL) return WIRE_REFUSAL_NO_MEMBER;
+    if (old->goal == WIRE_GOAL_GONE) return WIRE_REFUSAL_LEAVING;
+    if (successor != NULL) return WIRE_REFUSAL_ID_IN_USE;
+    uint8_t goal = old->goal;
+    old->goal = WIRE_GOAL_GONE;
+    old->successor = change->id;
+    return add_member(members, change, goal, groups);
+}
+
+// Removing a successor that does not vote yet cancels the replacement.
+static void remove_member(struct wire_members *members, struct wire_member *member, bool forced) {
+    for (struct wire_member *old = members->list; old < members->list + members->count; old++) {
+        if (old->successor != member->id) continue;
+        if (!member_votes(member) && member->goal != WIRE_GOAL_GONE) old->goal = member->goal;
+        old->successor = 0;
+    }
+    member->goal = WIRE_GOAL_GONE;
+    member->successor = 0;
+    if (forced) member->flags |= WIRE_MEMBER_FORCED;
+}
+
+static uint16_t change_member(struct wire_members *members, uint8_t mode,
+                              const struct wire_member_change *change, uint32_t groups) {
+    struct wire_member *member = members_edit(members, change->id);
+    if (mode == WIRE_CHANGE_REPLACE) return replace_member(members, change, groups);
+    if (mode == WIRE_CHANGE_ADD)
+        return add_member(members, change,
+                          change->flags & WIRE_CHANGE_LEARNER ? WIRE_GOAL_LEARNER : WIRE_GOAL_VOTER,
+                          groups);
+    if (member == NULL)
+        return mode == WIRE_CHANGE_REMOVE && change->id <= members->retired
+                   ? 0
+                   : WIRE_REFUSAL_NO_MEMBER;
+    if (mode == WIRE_CHANGE_MOVE) return set_address(members, member, change, groups);
+    if (mode == WIRE_CHANGE_REMOVE) {
+        remove_member(members, member, (change->flags & WIRE_CHANGE_FORCE) != 0);
+        return 0;
+    }
+    if (member->goal == WIRE_GOAL_GONE) return WIRE_REFUSAL_LEAVING;
+    if (mode == WIRE_CHANGE_PROMOTE) member->goal = WIRE_GOAL_VOTER;
+    return 0;
+}
+
+uint16_t members_apply_request(struct wire_members *members, const struct wire_request *request,
+                               uint32_t groups) {
+    struct wire_member_change change;
+    struct wire_members next = *members;
+    memcpy(&change, wire_request_value(request), sizeof change);
+    uint16_t refusal = change_member(&next, request->mode, &change, groups);
+    if (refusal != 0) return refusal;
+    if (count_goal(&next, WIRE_GOAL_VOTER) == 0) return WIRE_REFUSAL_LAST_VOTER;
+    if (count_goal(&next, WIRE_GOAL_VOTER) > WIRE_VOTERS_MAX) return WIRE_REFUSAL_VOTERS;
+    next.version += memcmp(&next, members, sizeof next) != 0;
+    *members = next;
+    return 0;
+}
+
+// ---------------------------------------------------------------- several groups
+
+// A new voter of the first group that does not vote here yet. 0: there is none.
+static uint16_t voter_to_come(const struct wire_members *members,
+                              const struct wire_members *first) {
+    for (const struct wire_member *m = first->list; m < first->list + first->count; m++)
+        if (member_votes(m) && m->goal == WIRE_GOAL_VOTER &&
+            !member_votes(members_find(members, m->id)))
+            return m->id;
+    return 0;
+}
+
+// A member leaves the other groups only after it has left the first one. Until then, the operator
+// can still cancel its replacement.
+void members_follow(struct wire_members *members, const struct wire_members *first) {
+    bool complete = true;
+    if (first->version < members->version) return;
+    for (const struct wire_member *m = first->list; m < first->list + first->count; m++) {
+        struct wire_member *own = members_edit(members, m->id);
+        if (own == NULL && m->goal != WIRE_GOAL_GONE && members->count < WIRE_MEMBERS_MAX)
+            (own = &members->list[members->count++])->id = m->id;
+        complete = complete && (own != NULL || m->goal == WIRE_GOAL_GONE);
+        if (own == NULL) continue;
+        memcpy(own->ip, m->ip, sizeof own->ip);
+        own->port = m->port;
+        if (m->goal != WIRE_GOAL_GONE && own->goal != WIRE_GOAL_GONE && !member_votes(own))
+            own->goal = m->goal;
+    }
+    for (struct wire_member *own = members->list; own < members->list + members->count; own++) {
+        if (!members_have_retired(first, own->id)) continue;
+        own->goal = WIRE_GOAL_GONE;
+        own->successor = voter_to_come(members, first);
+    }
+    if (complete) members->version = first->version;
+}

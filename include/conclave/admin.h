@@ -1,0 +1,92 @@
+// For operators: the members of a cluster, and backups. docs/operating/ explains the tasks.
+//
+// These calls block. They need a cluster whose nodes all run this release or a later one. Otherwise
+// they return CONCLAVE_BAD_REQUEST.
+#ifndef CONCLAVE_ADMIN_H
+#define CONCLAVE_ADMIN_H
+
+#include <conclave.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+// ---------------------------------------------------------------- members
+
+#define CONCLAVE_MEMBERS_MAX 15 // voters and learners
+#define CONCLAVE_VOTERS_MAX  9
+
+enum conclave_member_goal { CONCLAVE_GOAL_VOTER = 1, CONCLAVE_GOAL_LEARNER, CONCLAVE_GOAL_GONE };
+enum conclave_member_state { // as the leader sees it
+    CONCLAVE_MEMBER_WORKS,
+    CONCLAVE_MEMBER_LEADS,
+    CONCLAVE_MEMBER_SILENT,
+    CONCLAVE_MEMBER_CATCHES_UP,
+};
+
+struct conclave_member {
+    uint16_t id;
+    uint16_t successor; // it leaves when this member votes. 0: none
+    bool votes;         // otherwise it is a learner
+    enum conclave_member_goal goal;
+    enum conclave_member_state state;
+    uint32_t behind;  // committed entries that it lacks
+    char address[56]; // HOST:PORT of its first group. "": not known
+};
+
+struct conclave_members {
+    uint64_t version; // rises when a goal or an address changes
+    uint16_t retired; // a new member needs a higher id
+    uint32_t count;
+    struct conclave_member list[CONCLAVE_MEMBERS_MAX];
+};
+
+// The members of the handle's group. All groups follow the first one, a little later.
+enum conclave_status conclave_member_list(conclave_t *handle, struct conclave_members *members);
+
+enum conclave_member_action {
+    CONCLAVE_MEMBER_ADD = 1, // as a learner, which votes when it has caught up
+    CONCLAVE_MEMBER_REMOVE,
+    CONCLAVE_MEMBER_REPLACE, // adds `id`, and removes `old` when `id` votes
+    CONCLAVE_MEMBER_MOVE,
+    CONCLAVE_MEMBER_PROMOTE, // a learner that was added to stay one
+    CONCLAVE_MEMBER_LEAD,    // of the handle's group
+};
+
+struct conclave_member_request {
+    enum conclave_member_action action;
+    uint16_t id, old;
+    const char *address; // ADD, REPLACE and MOVE: HOST:PORT. A name is resolved by this call
+    bool learner;        // ADD: it stays a learner
+    bool force;          // REMOVE: even if the voters that remain have no working majority
+    uint64_t version;    // CONCLAVE_CONFLICT if the members have another one. 0: any
+};
+
+// Sets a goal, and returns when the cluster has stored it. The cluster then reaches it by itself, which
+// conclave_member_list() shows. Use a handle of the first group. A repetition changes nothing, so call
+// it again after CONCLAVE_TIMEOUT. CONCLAVE_MISMATCH: the change is refused. With that status, and for a
+// bad address, `error` gets a sentence. Otherwise it is empty.
+enum conclave_status conclave_member_change(conclave_t *handle,
+                                            const struct conclave_member_request *change,
+                                            char error[CONCLAVE_ERROR_BYTES]);
+
+// ---------------------------------------------------------------- backups
+
+struct conclave_backup_sink {
+    // Called for the bytes in order. If the cluster replaces its snapshot meanwhile, the copy begins again
+    // at offset 0. Returning false ends the call with CONCLAVE_CANCELLED.
+    bool (*write)(void *context, uint64_t offset, const void *bytes, size_t length);
+    void *context;
+    // Set before the first write.
+    uint64_t bytes;
+    uint64_t revision; // the copy has the state after this one
+};
+
+// Copies the state of the handle's group, as it was at one moment during this call.
+enum conclave_status conclave_backup(conclave_t *handle, struct conclave_backup_sink *backup);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif

@@ -1,0 +1,92 @@
+#!/usr/bin/env bash
+# Names, addresses and bad paths, in network and mount namespaces of its own. One client holds a lock, one waits for it,
+# and one watches a key. All three must survive everything.
+#
+#   tests/cluster/networks.sh BUILD
+# shellcheck disable=SC2034 # read by cluster_config
+CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB CLUSTER_IDLE=sleep
+. "$(dirname "$0")/lib.sh"
+[ "$(id -u)" = 0 ] || skip "needs root for its namespaces"
+[ -n "${INSIDE:-}" ] || INSIDE=1 exec unshare --net --mount tests/cluster/networks.sh "$@"
+cluster_test_prepare "$1" udp
+
+names() { # PREFIX: node-N resolves to PREFIX and N
+    printf '%s\n' "${1}1 node-1" "${1}2 node-2" "${1}3 node-3" > "$CLUSTER_DIR/hosts"
+}
+ip link set lo gso_max_segs 1 up
+for i in 1 2 3; do
+    [ $i = 3 ] || ip addr add "10.9.0.$i/32" dev lo
+    ip addr add "10.9.1.$i/32" dev lo
+    ip addr add "fd00::$i/128" dev lo nodad || skip "this kernel has no IPv6"
+    cluster_config $i "1@node-1:7100, 2@node-2:7100, 3@node-3:7100" > "$CLUSTER_DIR/node$i.ini"
+done
+names 10.9.0.
+echo 'hosts: files' > "$CLUSTER_DIR/nsswitch.conf"
+mount --bind "$CLUSTER_DIR/hosts" /etc/hosts
+mount --bind "$CLUSTER_DIR/nsswitch.conf" /etc/nsswitch.conf
+CONCLAVE_ENDPOINTS=node-1:7100,node-2:7100,node-3:7100,unknown:7100
+
+say "node 3 gets its address late"
+cluster_start 1 2 3
+wait_for 10 "node 3 to say that it waits" grep -q 'waiting up to 60 s.*10.9.0.3' "$CLUSTER_DIR/node3.log"
+ip addr add 10.9.0.3/32 dev lo
+cluster_wait_leader
+conclave status 2>&1 | grep -c 'reachable=yes' | grep -qx 3 || die "status fails if one name does not resolve"
+
+start_in_net "$BIN/client/conclave" lock job --ttl 10s > "$CLUSTER_DIR/holder.log" 2>&1
+holder=$!
+wait_for 10 "the lock" grep -q '^[0-9]' "$CLUSTER_DIR/holder.log"
+start_in_net "$BIN/client/conclave" lock job --ttl 10s -- touch "$CLUSTER_DIR/ran" > "$CLUSTER_DIR/waiter.log" 2>&1
+start_in_net "$BIN/client/conclave" watch k --from "$(conclave put k first -w json | jq .revision)" > "$CLUSTER_DIR/watch.out" 2>&1
+long=$(printf '%01000d' 0)
+works() { # WORD
+    conclave put k "$1$long" --timeout 10s > /dev/null
+    wait_for 15 "the watch to report '$1'" grep -q "=$1" "$CLUSTER_DIR/watch.out"
+    kill -0 $holder || die "the lock is lost: $(cat "$CLUSTER_DIR/holder.log")"
+}
+works start
+
+for prefix in 10.9.1. fd00:: 10.9.0.; do
+    say "all nodes move to ${prefix}N at once"
+    cluster_stop 1 2 3
+    names $prefix
+    cluster_start 1 2 3
+    works "at$prefix"
+    wait_for 10 "the table to have the addresses" eval "conclave member list | grep -F ${prefix}3 > /dev/null"
+done
+
+say "clients cannot reach the leader"
+leader=$(cluster_leader)
+nft add table ip path
+nft add chain ip path in '{ type filter hook input priority 0; }'
+nft add rule ip path in ip daddr "10.9.0.$leader" udp sport != 7100 drop
+works relayed
+sleep 11 # longer than the leases
+works still_relayed
+nft flush chain ip path in
+
+say "packets of more than 1,072 bytes are lost"
+nft add rule ip path in meta length '>' 1072 drop
+cluster_kill 3
+works narrow
+for i in $(seq 200); do echo "put many/$i $long"; done | conclave shell > /dev/null
+cluster_start 3
+states_equal
+[ "$(conclave get many/200)" = "$long" ] || die "a long value cannot be read"
+nft flush chain ip path in
+
+say "node 1 is reached at an address that it does not bind"
+cluster_stop 1
+sed -i '/^data_dir/a listen = 10.9.1.1:7200' "$CLUSTER_DIR/node1.ini"
+nft add chain ip path out '{ type nat hook output priority -100; }'
+nft add chain ip path back '{ type nat hook postrouting priority 100; }'
+nft add rule ip path out ip daddr 10.9.0.1 udp dport 7100 dnat to 10.9.1.1:7200
+nft add rule ip path back ip saddr 10.9.1.1 udp sport 7200 snat to 10.9.0.1:7100
+cluster_start 1
+wait_for 20 "node 1 to lead" eval 'conclave member lead 1 > /dev/null 2>&1'
+works published
+
+[ ! -e "$CLUSTER_DIR/ran" ] || die "the waiter got the lock too early"
+kill $holder
+wait_for 15 "the waiter to get the lock" test -e "$CLUSTER_DIR/ran"
+cluster_test_end

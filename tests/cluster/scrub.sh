@@ -1,0 +1,93 @@
+#!/usr/bin/env bash
+# A sector of a snapshot, then one of a log, is damaged under a running node. The scrub must find and repair both.
+# `doctor`, `wal inspect` and `snapshot` must explain damaged files, and change nothing.
+#
+#   tests/cluster/scrub.sh BUILD udp
+# shellcheck disable=SC2034 # read by cluster_config
+CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB CLUSTER_IDLE=sleep
+. "$(dirname "$0")/lib.sh"
+cluster_test_prepare "$@"
+data=$CLUSTER_DIR/data3
+sed -i '/^segments/a scrub = 200ms' "$CLUSTER_DIR/node3.ini"
+cluster_start 1 2 3
+cluster_wait_leader
+
+damage() { head -c 4096 /dev/urandom | dd of="$1" bs=4096 seek="$2" conv=notrunc,fsync status=none; }
+says() { grep -q "$1" "$CLUSTER_DIR/said" || die "'$1' is missing in: $(cat "$CLUSTER_DIR/said")"; }
+repaired() { [ "$(counter 3 node.snapshots)" -gt "$snapshots" ] && [ "$(counter 3 node.scrub_damage)" -gt "$found" ]; }
+must_repair() { # COMMAND that damages
+    snapshots=$(counter 3 node.snapshots) found=$(counter 3 node.scrub_damage)
+    "$@"
+    wait_for 20 "the repair" repaired
+    cluster_stop 3
+    expect 0 conclave doctor "$data"
+    cluster_start 3
+    wait_for 20 "node 3 to catch up" caught_up 3
+}
+# The block of a batch in the middle of node 3's newest entries.
+damage_log() {
+    local file end
+    for i in $(seq 20); do conclave put late "$i" > /dev/null; done
+    file=$(find "$data" -name 'wal-*' -printf '%T@ %p\n' | sort -n | tail -n 1 | cut -d' ' -f2)
+    end=$({ conclave wal inspect "$file" -w json 2> /dev/null || true; } |
+        jq '[.runs[] | select(.state == "intact")][-1] | (.offset + .bytes) / 4096')
+    damage "$file" $((end > 5 ? end - 5 : 0))
+    damaged=$file
+}
+damage_snapshots() { for file in "$data"/snapshot-?; do [ ! -s "$file" ] || damage "$file" 2; done; }
+
+put_values 600 > /dev/null
+[ "$(counter 3 node.scrub_passes)" -gt 0 ] && [ "$(counter 3 node.scrub_damage)" = 0 ] || die "the scrub does not run, or reports intact files"
+say "damage in the snapshot"
+must_repair damage_snapshots
+say "damage in the log"
+must_repair damage_log
+grep -q 'found damaged data' "$CLUSTER_DIR/node3.log" || die "the node's log does not name the damage"
+
+say "the directory of a stopped node"
+expect 8 conclave doctor "$data"
+sed -i 's/^scrub = .*/scrub = 0s/' "$CLUSTER_DIR/node3.ini"
+cluster_stop 3
+cluster_start 3
+wait_for 20 "node 3 to catch up" caught_up 3
+damage_log
+cluster_stop 3
+before=$(bytes_of "$data")
+expect 14 conclave doctor "$data"
+says 'the other nodes can repair it'
+expect 14 conclave wal inspect "$damaged"
+says '^damaged'
+expect 14 conclave wal inspect "$damaged" --entries
+says 'operation=put name=late'
+expect 10 conclave wal inspect "$data/members"
+expect 10 conclave doctor "$CLUSTER_DIR"
+[ "$(bytes_of "$data")" = "$before" ] || die "the directory has changed"
+cluster_start 3
+
+say "backups that cannot be used"
+backup=$CLUSTER_DIR/backup
+cluster_hold door
+start_in_net "$BIN/client/conclave" watch late > "$CLUSTER_DIR/watch.out" 2>&1
+watcher=$!
+expect 0 conclave snapshot save "$backup"
+expect 1 conclave snapshot save "$CLUSTER_DIR"
+expect 1 conclave snapshot save "$CLUSTER_DIR/absent/backup"
+head -c 5000 "$backup" > "$backup.short"
+cp "$backup" "$backup.damaged"
+damage "$backup.damaged" 1
+for file in "$backup.short" "$backup.damaged" "$data/members" /dev/null; do expect 14 conclave snapshot inspect "$file"; done
+expect 8 conclave snapshot restore "$backup" --config "$CLUSTER_DIR/node1.ini" # its node runs
+cluster_stop 1 2 3
+expect 8 conclave snapshot restore "$backup" --config "$CLUSTER_DIR/node1.ini"
+says 'has the data of a node'
+
+say "a restore without leases ends a running watch"
+rm -r "$CLUSTER_DIR"/data?
+expect 14 conclave snapshot restore "$backup.damaged" --config "$CLUSTER_DIR/node1.ini"
+expect 0 conclave snapshot restore "$backup" --config "$CLUSTER_DIR/node1.ini" --drop-leases
+cluster_start 1 2 3
+[ "$(conclave get late --timeout 20s)" = 20 ] && [ "$(holder_token door)" = 0 ] || die "the key is missing, or the lock is there"
+wait_for 20 "the watch to end" eval "! kill -0 $watcher 2> /dev/null"
+expect 12 wait $watcher
+states_equal
+cluster_test_end

@@ -1,0 +1,157 @@
+// Scenarios of members that change or move, and of leaders that fail only in part.
+#include "scenarios.h"
+#include "wire/address.h"
+#include "wire/members.h"
+
+// Three nodes led by node 1, and two spare machines.
+static struct caller *three_of_five(struct scenario *s) {
+    scenario_begin_with_spares(s, 3, 5, LARGE_LOGS);
+    scenario_elect(s, 1);
+    struct caller *c = caller_join(s, 60000);
+    AWAIT(s, 1000, s->sim->members.table.version != 0);
+    scenario_run(s, 50);
+    return c;
+}
+
+static const struct wire_members *table_at(struct scenario *s, uint16_t id) {
+    return raft_members(scenario_raft(s, id));
+}
+
+// Only sends the request if `node` is not 0. Otherwise returns the leader's answer.
+static uint16_t ask_change(struct caller *c, uint16_t node, uint8_t mode, uint16_t id) {
+    struct wire_member_change change = {.id = id};
+    const struct ask ask = {
+        .op = WIRE_OP_MEMBER_CHANGE, .mode = mode, .value = &change, .value_length = sizeof change};
+    uint64_t endpoint = scenario_machine(c->scenario, id)->endpoint;
+    if (mode == WIRE_CHANGE_ADD && endpoint_ip(endpoint, change.ip))
+        change.port = (uint16_t)endpoint;
+    if (node == 0) return caller_call(c, &ask)->status;
+    (void)caller_send(c, node, &ask);
+    return WIRE_OK;
+}
+
+static void add_voter(struct caller *c, uint16_t id) {
+    struct scenario *s = c->scenario;
+    scenario_machine(s, id)->absent = false;
+    scenario_restart(s, id);
+    GIVEN(s, ask_change(c, 0, WIRE_CHANGE_ADD, id) == WIRE_OK);
+    AWAIT(s, 2000, member_votes(members_find(&s->sim->members.table, id)));
+}
+
+void play_config_kept_at_truncation(struct scenario *s) {
+    struct caller *c = three_of_five(s);
+    scenario_isolate(s, 1);
+    (void)ask_change(c, 1, WIRE_CHANGE_ADD, 4);
+    AWAIT(s, 20, table_at(s, 1)->count == 4);
+    scenario_elect(s, 2);
+    scenario_settle(s);
+    MUST(s, table_at(s, 1)->count == 3, "node 1 still uses a table that was truncated");
+}
+
+void play_removed_node_disrupts(struct scenario *s) {
+    struct caller *c = three_of_five(s);
+    scenario_isolate(s, 3);
+    GIVEN(s, ask_change(c, 0, WIRE_CHANGE_REMOVE, 3) == WIRE_OK);
+    AWAIT(s, 1000, s->sim->members.table.count == 2);
+    uint64_t term = raft_term(scenario_raft(s, 1));
+    scenario_run(s, 500);
+    scenario_heal(s);
+    scenario_run(s, 1000);
+    uint64_t tries = scenario_counter(s, 3, "prevotes_started");
+    scenario_run(s, 1000);
+    struct wire_health health;
+    node_health(scenario_machine(s, 3)->node, &health);
+    MUST(s, scenario_leads(s, 1) && raft_term(scenario_raft(s, 1)) == term,
+         "a removed node has deposed the leader");
+    MUST(s, scenario_counter(s, 3, "prevotes_started") == tries && health.wait == WIRE_WAIT_REMOVED,
+         "a removed node still campaigns, or does not say why not");
+    scenario_settle(s);
+}
+
+void play_removal_stops_cluster(struct scenario *s) {
+    struct caller *c = three_of_five(s);
+    scenario_crash(s, 3, ALL_LANDS);
+    scenario_run(s, 200);
+    MUST(s, ask_change(c, 0, WIRE_CHANGE_REMOVE, 2) == WIRE_MISMATCH,
+         "the only follower that works may be removed");
+    GIVEN(s, ask_change(c, 0, WIRE_CHANGE_ADD, 4) == WIRE_OK); // which never starts
+    scenario_run(s, 500);
+    MUST(s, members_voters(table_at(s, 1)) == 3, "a node that does not run has become a voter");
+    caller_acquire(c, "a");
+}
+
+// Nodes 1 and 2 are restored from copies that know only three voters. The lock was granted by 3, 4 and 5.
+void play_copies_with_old_table(struct scenario *s) {
+    struct caller *c = three_of_five(s);
+    for (uint16_t id = 1; id <= 2; id++) sim_disk_remember(scenario_machine(s, id)->disk);
+    add_voter(c, 4);
+    add_voter(c, 5);
+    scenario_run(s, 50);
+    for (uint16_t id = 1; id <= 3; id++) scenario_crash(s, id, ALL_LANDS);
+    sim_disk_remember(scenario_machine(s, 3)->disk);
+    scenario_restart(s, 3);
+    scenario_elect(s, 4);
+    uint64_t token = caller_acquire(c, "a");
+    for (uint16_t id = 3; id <= 5; id++) scenario_crash(s, id, ALL_LANDS);
+    for (uint16_t id = 1; id <= 3; id++) {
+        sim_disk_set_back(scenario_machine(s, id)->disk, false);
+        scenario_restart(s, id);
+    }
+    scenario_run(s, 2000);
+    MUST(s, scenario_leader(s) == 0, "old copies have elected a leader without the newer voters");
+    scenario_settle(s);
+    MUST(s, caller_holder(c, "a") == token, "the lock is lost");
+}
+
+// A copy of node 3's machine is started at another address, while the original only can't be reached.
+void play_copy_takes_address(struct scenario *s) {
+    (void)three_of_five(s);
+    struct sim_machine *machine = scenario_machine(s, 3);
+    uint64_t version = s->sim->members.table.version;
+    scenario_crash(s, 3, ALL_LANDS);
+    sim_disk_move(machine->disk);
+    sim_net_move(s->sim->net, machine->endpoint, machine->endpoint + 1);
+    machine->endpoint++;
+    scenario_restart(s, 3);
+    scenario_run(s, 1500);
+    MUST(s, s->sim->members.table.version == version && raft_recovering(scenario_raft(s, 3)),
+         "a copy at an address that nobody has named takes part");
+}
+
+// ---------------------------------------------------------------- leaders that fail in part
+
+static void must_hand_over(struct scenario *s) {
+    scenario_run(s, 2 * SIM_ELECTION_NS / SIM_MS);
+    MUST(s, scenario_leader(s) > 1, "node 1 has not been replaced within two election timeouts");
+}
+
+void play_deaf_leader_stays(struct scenario *s) {
+    (void)three_of_five(s);
+    scenario_cut(s, 2, 1);
+    scenario_cut(s, 3, 1);
+    must_hand_over(s);
+    scenario_settle(s);
+}
+
+void play_stalled_leader_stays(struct scenario *s) {
+    struct caller *c = three_of_five(s);
+    sim_disk_hold(scenario_machine(s, 1)->disk, "");
+    caller_fill(c, 1, 1);
+    must_hand_over(s);
+    scenario_settle(s);
+}
+
+// After a restart, no node knows the cluster's level before the long entries have got through.
+void play_narrow_path_after_restart(struct scenario *s) {
+    struct caller *c = three_of_five(s);
+    scenario_crash(s, 2, ALL_LANDS);
+    caller_fill(c, 1, 20);
+    scenario_run(s, 50);
+    scenario_crash(s, 1, ALL_LANDS);
+    scenario_crash(s, 3, ALL_LANDS);
+    sim_net_narrow(s->sim->net, scenario_machine(s, 2)->endpoint);
+    scenario_restart(s, 1);
+    scenario_restart(s, 2);
+    AWAIT(s, 1500, scenario_leader(s) == 1);
+    scenario_settle(s);
+}

@@ -1,0 +1,174 @@
+// Members and addresses. A life has a few machines, and the operator (sim_operator.c) installs nodes on
+// them. A removed node runs on for a while, and may disturb. Later its machine gets a new node.
+//
+// The simulator knows the newest committed table. All later ones follow from its goals and from the
+// operator's open request. So it knows which machines may vote, and the fault budget uses that.
+//
+// Rules: two committed tables in a row differ by at most one voter, and no id is used twice. sim_logs.c
+// checks that a majority has had each committed entry.
+#include <string.h>
+
+#include "sim_internal.h"
+#include "wire/members.h"
+
+#define OTHER_NETWORK (0x300ull << 16) // each machine has two addresses, and uses one at a time
+
+uint32_t sim_machines_voting(const struct sim *sim, const struct wire_members *table) {
+    uint32_t set = 0;
+    for (uint32_t i = 0; i < sim->node_count; i++)
+        set |= (uint32_t)member_votes(members_find(table, sim->machines[i].id)) << i;
+    return set;
+}
+
+static void widen(const struct sim *sim, const struct wire_members *table,
+                  struct sim_voters *voters) {
+    for (uint32_t i = 0; i < sim->node_count && table->version != 0; i++) {
+        const struct wire_member *member = members_find(table, sim->machines[i].id);
+        bool wanted = member != NULL && member->goal == WIRE_GOAL_VOTER;
+        if (!wanted || !member_votes(member)) voters->sure &= ~(1u << i);
+        if (wanted || member_votes(member)) voters->possible |= 1u << i;
+    }
+}
+
+struct sim_voters sim_voters(const struct sim *sim) {
+    const struct sim_members *members = &sim->members;
+    struct sim_voters voters = {.sure = UINT32_MAX >> (32 - sim->node_count)};
+    if (members->table.version == 0)
+        return (struct sim_voters){members->founders, members->founders};
+    widen(sim, &members->table, &voters);
+    widen(sim, &members->asked, &voters);
+    return voters;
+}
+
+// In the worst table, all possible voters outside the set vote, and only the sure ones in it.
+bool sim_is_majority(const struct sim *sim, uint32_t set) {
+    struct sim_voters voters = sim_voters(sim);
+    return __builtin_popcount(voters.sure & set) > __builtin_popcount(voters.possible & ~set) ||
+           (voters.possible & ~set) == 0;
+}
+
+bool sim_is_member(const struct sim *sim, const struct sim_machine *machine) {
+    const struct wire_members *table = &sim->members.table;
+    return !machine->absent && (table->version == 0 || members_find(table, machine->id) != NULL);
+}
+
+void sim_members_committed(struct sim *sim, uint64_t index, const void *bytes) {
+    struct sim_members *members = &sim->members;
+    struct wire_members table;
+    memcpy(&table, bytes, sizeof table);
+    uint32_t changed =
+        members->table.version != 0 ? members_voters_changed(&table, &members->table) : 0;
+    if (changed > 1)
+        sim_broken(sim, "the table at index %lu changes %u voters", (unsigned long)index, changed);
+    for (uint32_t i = 0; i < table.count && members->table.version != 0; i++)
+        if (members_have_retired(&members->table, table.list[i].id))
+            sim_broken(sim, "the table at index %lu uses id %u again", (unsigned long)index,
+                       table.list[i].id);
+    if (table.version != members->table.version) members->asked.version = 0;
+    members->table = table;
+    sim->stats.voters_changed += changed;
+    sim_trace(sim, "index %lu: %u members, and the machines %#x vote", (unsigned long)index,
+              table.count, sim_machines_voting(sim, &table));
+}
+
+// A node that does not start can't be promoted, and keeps others from leaving.
+bool sim_members_settled(const struct sim *sim) {
+    const struct wire_members *table = &sim->members.table;
+    bool settled = true;
+    for (uint32_t i = 0; i < sim->node_count; i++) {
+        const struct sim_machine *machine = &sim->machines[i];
+        const struct wire_member *member = members_find(table, machine->id);
+        if (member == NULL) continue;
+        if (machine->retired) return true;
+        settled &= member->goal == (member_votes(member) ? WIRE_GOAL_VOTER : WIRE_GOAL_LEARNER);
+    }
+    return settled;
+}
+
+// ---------------------------------------------------------------- machines
+
+void sim_members_begin(struct sim *sim, uint32_t founders) {
+    sim->members.founders = (1u << founders) - 1;
+    sim->members.highest_id = (uint16_t)sim->node_count;
+    for (uint32_t i = 0; i < sim->node_count; i++) {
+        sim->machines[i].absent = i >= founders;
+        sim->machines[i].resolves_to = sim->machines[i].endpoint;
+    }
+}
+
+// A lazy operator updates the list of nodes only when something has happened to the disk.
+void sim_configure(struct sim *sim, struct sim_machine *machine, struct node_options *options) {
+    if (machine->listed_count == 0 || machine->lacks) {
+        machine->listed_count = 0;
+        for (uint32_t i = 0; i < sim->node_count; i++)
+            if (&sim->machines[i] == machine || sim_voters(sim).possible >> i & 1)
+                machine->listed[machine->listed_count++] = sim->machines[i].id;
+    }
+    options->node_count = machine->listed_count;
+    for (uint32_t n = 0; n < machine->listed_count; n++) {
+        options->nodes[n] = (struct node_peer){.id = machine->listed[n]};
+        for (const struct sim_machine *m = sim->machines; m < sim->machines + sim->node_count; m++)
+            if (m->id == machine->listed[n])
+                options->nodes[n].endpoint = m == machine ? m->endpoint : m->resolves_to;
+    }
+}
+
+void sim_install(struct sim *sim, struct sim_machine *machine) {
+    machine->id = ++sim->members.highest_id;
+    machine->absent = machine->retired = machine->set_back = machine->must_tell = false;
+    machine->lacks = true;
+    machine->lacks_to = machine->checked = machine->listed_count = 0;
+    machine->back_ns = sim->now_ns + sim_draw(sim, 2) * sim_draw(sim, 500 * SIM_MS);
+    sim_disk_empty(machine->disk);
+    sim_disk_forget(machine->disk);
+    sim_logs_forget(sim, machine);
+    sim_machine_changed(sim, machine);
+    sim_trace(sim, "node %u is installed on machine %u", machine->id,
+              (unsigned)(machine - sim->machines));
+}
+
+// Its name follows later.
+bool sim_readdress(struct sim *sim) {
+    struct sim_machine *machine = &sim->machines[sim_draw(sim, sim->node_count)];
+    if (machine->absent || (machine->node != NULL && !sim_crash(sim, machine))) return false;
+    sim_net_move(sim->net, machine->endpoint, machine->endpoint ^ OTHER_NETWORK);
+    machine->endpoint ^= OTHER_NETWORK;
+    machine->resolves_ns = sim->now_ns + 1 + sim_draw(sim, 1000 * SIM_MS);
+    sim_trace(sim, "node %u has a new address", machine->id);
+    return true;
+}
+
+static void update_name(struct sim *sim, struct sim_machine *machine) {
+    machine->resolves_to = machine->endpoint;
+    machine->resolves_ns = 0;
+    sim_workload_resolve(sim->workload, (uint32_t)(machine - sim->machines));
+    for (uint32_t i = 0; i < sim->node_count; i++)
+        if (sim->machines[i].node != NULL)
+            node_set_addresses(sim->machines[i].node, machine->id, &machine->endpoint, 1);
+}
+
+// A node that has left is switched off. So is, now and then, one that is only about to leave.
+static void switch_off(struct sim *sim, struct sim_machine *machine) {
+    const struct wire_member *member = members_find(&sim->members.table, machine->id);
+    bool left = members_have_retired(&sim->members.table, machine->id);
+    bool leaves = member != NULL && member->goal == WIRE_GOAL_GONE && member->successor == 0 &&
+                  !sim->faults.beyond;
+    if (!(left || leaves) || machine->swapped || sim_draw(sim, left ? 200 : 50) != 0) return;
+    if ((leaves && !sim_can_lack(sim, machine)) ||
+        (machine->node != NULL && !sim_crash(sim, machine)))
+        return;
+    machine->absent = true;
+    machine->retired = false;
+    sim_machine_changed(sim, machine);
+    sim_trace(sim, "node %u is switched off for good", machine->id);
+}
+
+void sim_members_step(struct sim *sim) {
+    for (struct sim_machine *machine = sim->machines; machine < sim->machines + sim->node_count;
+         machine++) {
+        if (machine->resolves_ns != 0) machine->unwell_ns = machine->away_ns = sim->now_ns;
+        if (machine->resolves_ns != 0 && sim->now_ns >= machine->resolves_ns)
+            update_name(sim, machine);
+        if (!machine->absent) switch_off(sim, machine);
+    }
+}

@@ -1,0 +1,116 @@
+// What operators may ask of a table of members, how other groups follow, and frames in halves.
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "members.h"
+#include "path.h"
+
+static struct wire_members table;
+
+// Node N has the port 10 * N, unless another one is given. The cluster has two groups.
+static uint16_t ask(uint8_t mode, struct wire_member_change change) {
+    bool with_address = mode == WIRE_CHANGE_ADD || mode == WIRE_CHANGE_REPLACE;
+    if (with_address && change.port == 0) change.port = 10 * change.id;
+    struct {
+        struct wire_request request;
+        struct wire_member_change change;
+    } message = {{.mode = mode}, change};
+    struct wire_members before = table;
+    uint16_t refusal = members_apply_request(&table, &message.request, 2);
+    if (refusal != 0) assert_memory_equal(&before, &table, sizeof table);
+    // A repetition changes nothing.
+    before = table;
+    assert_int_equal(members_apply_request(&table, &message.request, 2), refusal);
+    assert_memory_equal(&before, &table, sizeof table);
+    return refusal;
+}
+#define ASK(mode, ...) ask(WIRE_CHANGE_##mode, (struct wire_member_change){__VA_ARGS__})
+
+static void begin_with_voters(uint16_t count) {
+    table = (struct wire_members){.version = 1};
+    for (uint16_t id = 1; id <= count; id++) {
+        assert_int_equal(ASK(ADD, .id = id), 0);
+        members_edit(&table, id)->flags = WIRE_MEMBER_VOTES;
+    }
+}
+
+static void refusals(void **state) {
+    begin_with_voters(9);
+    assert_int_equal(ASK(ADD, .id = 10), WIRE_REFUSAL_VOTERS);
+    assert_int_equal(ASK(ADD, .id = 9, .port = 7), WIRE_REFUSAL_ID_IN_USE);
+    assert_int_equal(ASK(MOVE, .id = 9, .port = 11), WIRE_REFUSAL_ADDRESS); // node 1's second group
+    assert_int_equal(ASK(MOVE, .id = 9, .port = 65535), WIRE_REFUSAL_ADDRESS);
+    assert_int_equal(ASK(REMOVE, .id = 10), WIRE_REFUSAL_NO_MEMBER);
+    assert_int_equal(ASK(REPLACE, .id = 10, .old = 9, .port = 90), 0);
+    assert_int_equal(ASK(PROMOTE, .id = 9), WIRE_REFUSAL_LEAVING);
+    for (uint16_t id = 11; id <= 15; id++)
+        assert_int_equal(ASK(ADD, .id = id, .flags = WIRE_CHANGE_LEARNER), 0);
+    assert_int_equal(ASK(ADD, .id = 16, .flags = WIRE_CHANGE_LEARNER), WIRE_REFUSAL_MEMBERS);
+    assert_int_equal(ASK(PROMOTE, .id = 11), WIRE_REFUSAL_VOTERS);
+    members_drop(&table, 9);
+    assert_int_equal(ASK(ADD, .id = 9), WIRE_REFUSAL_ID_RETIRED);
+    assert_true(members_are_sound(&table, sizeof table));
+    begin_with_voters(1);
+    assert_int_equal(ASK(REMOVE, .id = 1, .flags = WIRE_CHANGE_FORCE), WIRE_REFUSAL_LAST_VOTER);
+}
+
+static void removing_the_successor_cancels_a_replacement(void **state) {
+    begin_with_voters(3);
+    assert_int_equal(ASK(REPLACE, .id = 4, .old = 2), 0);
+    assert_int_equal(members_find(&table, 2)->goal, WIRE_GOAL_GONE);
+    assert_int_equal(ASK(REMOVE, .id = 4), 0);
+    assert_int_equal(members_find(&table, 2)->goal, WIRE_GOAL_VOTER);
+}
+
+// The second group may miss any number of tables. It must not remove a voter before it has the new one.
+static void a_group_that_is_late_adds_before_it_removes(void **state) {
+    begin_with_voters(3);
+    struct wire_members second = table;
+    assert_int_equal(ASK(REPLACE, .id = 4, .old = 2), 0);
+    members_edit(&table, 4)->flags = WIRE_MEMBER_VOTES;
+    members_drop(&table, 2);
+    members_follow(&second, &table);
+    assert_int_equal(members_voters(&second), 3);
+    assert_int_equal(members_find(&second, 4)->goal, WIRE_GOAL_VOTER);
+    assert_int_equal(members_find(&second, 2)->goal, WIRE_GOAL_GONE);
+    assert_int_equal(members_find(&second, 2)->successor, 4);
+    assert_int_equal(second.version, table.version);
+}
+
+static void halves_join_in_either_order_and_only_from_one_sender(void **state) {
+    _Alignas(8) uint8_t whole[WIRE_FRAME_MAX], half[WIRE_FRAME_MAX];
+    struct wire_writer writer;
+    wire_begin(&writer, whole, sizeof whole, 7, 0, 1);
+    path_write_probe(&writer, true);
+    uint32_t length = wire_finish(&writer);
+    for (int first = 0; first < 2; first++) {
+        struct path_half slots[4] = {0};
+        uint32_t bytes = path_cut(whole, first, half);
+        assert_in_range(bytes, 1, PATH_NARROW_MAX);
+        assert_int_equal(wire_check(half, bytes), WIRE_VALID);
+        assert_int_equal(path_join(slots, 4, 100, half), 0);
+        assert_int_equal(path_join(slots, 4, 100, half), 0); // a duplicate
+        (void)path_cut(whole, !first, half);
+        assert_int_equal(path_join(slots, 4, 100, half), length);
+        assert_memory_equal(half, whole, length);
+        (void)path_cut(whole, first, half);
+        assert_int_equal(path_join(slots, 4, 100, half), 0);
+        (void)path_cut(whole, !first, half);
+        assert_int_equal(path_join(slots, 4, 200, half), 0);
+    }
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(refusals),
+        cmocka_unit_test(removing_the_successor_cancels_a_replacement),
+        cmocka_unit_test(a_group_that_is_late_adds_before_it_removes),
+        cmocka_unit_test(halves_join_in_either_order_and_only_from_one_sender),
+    };
+    return cmocka_run_group_tests_name("wire_members", tests, NULL, NULL);
+}
