@@ -189,9 +189,14 @@ bool host_report_repair(struct host *host, char text[HOST_REPORT_BYTES]) {
 // ---------------------------------------------------------------- members and the disk
 
 bool host_report_members(struct host *host, char text[HOST_REPORT_BYTES]) {
-    struct wire_members now = host_snapshot(host).members;
+    struct host_snapshot snapshot = host_snapshot(host);
+    struct wire_members now = snapshot.members;
+    // The members that a node finds at its start are no news.
+    bool first = host->reported.members.version == 0;
+    if (first && snapshot.status.applied < snapshot.status.commit) return false;
     if (memcmp(&now, &host->reported.members, sizeof now) == 0 || now.version == 0) return false;
     host->reported.members = now;
+    if (first) return false;
     static_assert(HOST_REPORT_BYTES > 64 + WIRE_MEMBERS_MAX * (ENDPOINT_TEXT_BYTES + 20),
                   "all members fit");
     int used = sprintf(text, "%s: the members are", host->name);
