@@ -25,7 +25,10 @@ static void check_accepted(struct config *config) {
     static struct config again;
     static struct config_errors errors;
     const struct node_options *o = &config->node;
-    require(o->cluster != 0 && o->id != 0 && o->node_count >= 1 && config->endpoint != 0);
+    require(o->cluster != 0 && o->id != 0 && o->node_count >= 1);
+    for (uint32_t i = 0; i < o->node_count; i++) // the endpoint of a name is not known yet
+        require(config->hosts[i].port != 0 &&
+                o->nodes[i].endpoint == host_port_literal(&config->hosts[i]));
     require(o->heartbeat_ns > 0 && o->heartbeat_ns <= o->election_ns / 3);
     require((o->log_bytes & (o->log_bytes - 1)) == 0 && o->window_entries <= o->log_entries);
     size_t bytes;
