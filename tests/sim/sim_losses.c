@@ -47,7 +47,8 @@ bool sim_can_lack(const struct sim *sim, const struct sim_machine *machine) {
 
 static uint32_t never_set_back(const struct sim *sim) {
     uint32_t set = 0;
-    for (uint32_t i = 0; i < sim->node_count; i++) set |= (uint32_t)!sim->machines[i].set_back << i;
+    for (uint32_t i = 0; i < SIM_NODES_MAX; i++)
+        if (i < sim->node_count && !sim->machines[i].set_back) set |= 1u << i;
     return set;
 }
 
