@@ -82,7 +82,7 @@ static uint64_t work(conclave_t *handle) {
 int main(int argc, char **argv) {
     char error[CONCLAVE_ERROR_BYTES];
     conclave_t *handle;
-    uint64_t lease, token, held = 0, watch;
+    uint64_t lease = 0, token = 0, held = 0, watch = 0;
     if (argc != 3) return fprintf(stderr, "usage: witness ENDPOINTS {PREFIX}\n"), 2;
     const struct conclave_options options = {
         .endpoints = argv[1], .name = argv[2], .timeout_ms = 30000};
