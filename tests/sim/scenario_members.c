@@ -120,9 +120,10 @@ void play_copy_takes_address(struct scenario *s) {
 
 // ---------------------------------------------------------------- leaders that fail in part
 
+// Two timeouts are promised. That holds whenever the fault begins only if no election has to be awaited.
 static void must_hand_over(struct scenario *s) {
-    scenario_run(s, 2 * SIM_ELECTION_NS / SIM_MS);
-    MUST(s, scenario_leader(s) > 1, "node 1 has not been replaced within two election timeouts");
+    scenario_run(s, 3 * SIM_ELECTION_NS / SIM_MS / 2);
+    MUST(s, scenario_leader(s) > 1, "node 1 has not been replaced soon after one election timeout");
 }
 
 void play_deaf_leader_stays(struct scenario *s) {
