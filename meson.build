@@ -34,6 +34,11 @@ if host_machine.cpu_family() == 'x86_64'
   add_project_arguments('-march=corei7', language: 'c')
 endif
 
+if meson.is_subproject()
+  # The other project's choices must not break this code, and neither must the warnings of its compiler.
+  add_project_arguments('-std=gnu17', '-fno-lto', '-Wno-error', language: 'c')
+endif
+
 if get_option('fuzz')
   # Every library needs coverage for libFuzzer. The programs in tests/fuzz contain its main().
   add_project_arguments('-fsanitize=fuzzer-no-link', language: 'c')
@@ -44,19 +49,51 @@ inc_public = include_directories('include') # the public API
 inc_wire = include_directories('dataplane/wire') # shared by clients and nodes; the lowest layer
 threads = dependency('threads')
 
+# libconclave needs only libc. Tests, examples and benchmarks need the server.
+wanted = get_option('server').disable_auto_if(meson.is_subproject())
+server = wanted.allowed()
+foreach name : ['libdpdk', 'liburing', 'libisal', 'libxxhash', 'inih', 'jemalloc', 'libsystemd', 'jansson', 'libedit']
+  if server and not dependency(name, required: wanted).found()
+    server = false
+    warning(name + ' is missing, so only the client is built. For the server, run ./scripts/setup first.')
+  endif
+endforeach
+
 subdir('dataplane/wire')
 subdir('dataplane/names')
-subdir('consensus')
-subdir('storage')
-subdir('dataplane')
+if server
+  subdir('consensus')
+  subdir('storage')
+  subdir('dataplane')
+endif
 subdir('client')
-install_data('docs/configuration.md', 'docs/cli.md', 'docs/recipes.md', 'docs/recipes-data.md',
-  'docs/semantics.md', 'docs/dpdk-client.md',
-  install_dir: get_option('datadir') / 'doc' / 'conclave')
-if get_option('tests')
+subdir('python')
+if server and get_option('tests')
   subdir('tests')
   subdir('examples')
 endif
-if get_option('bench')
+if server and get_option('bench')
   subdir('bench')
+endif
+
+if not meson.is_subproject()
+  # With the same layout as here, so that the links between them work.
+  doc_dir = get_option('datadir') / 'doc' / 'conclave'
+  install_data('README.md', install_dir: doc_dir)
+  foreach folder : ['docs', 'examples', 'include']
+    install_subdir(folder, install_dir: doc_dir, exclude_files: ['meson.build', 'lost.txt'])
+  endforeach
+  foreach folder, names : {'scripts': ['conclave.service'], 'tests/mutants': ['README.md'],
+      'dataplane/wire': ['conclave_ops.h', 'operations.def']}
+    foreach name : names
+      install_data(folder / name, install_dir: doc_dir / folder)
+    endforeach
+  endforeach
+  # Where the first release had them.
+  foreach page : ['configuration', 'cli', 'recipes', 'recipes-data', 'semantics', 'dpdk-client']
+    install_symlink(page + '.md', pointing_to: 'docs' / page + '.md', install_dir: doc_dir)
+  endforeach
+endif
+if server
+  install_data('scripts/conclave.service', install_dir: 'lib/systemd/system')
 endif

@@ -8,7 +8,7 @@ conclave_engine = static_library('conclave_engine',
   'engine/session.c', 'engine/route.c', 'engine/seek.c', 'engine/round_trip.c', 'engine/lease.c',
   'engine/claim.c', 'engine/acquire_all.c', 'engine/grant.c', 'engine/watch.c', 'engine/call.c',
   'engine/admit.c', 'engine/retry.c', 'engine/timers.c', 'engine/train.c', 'engine/members.c', 'engine/paths.c',
-  include_directories: inc_public, dependencies: wire_dep, c_args: client_args)
+  include_directories: [inc_public, inc_wire], c_args: client_args)
 # For the simulator and the tests: the engine without the library.
 engine_dep = declare_dependency(link_with: conclave_engine, dependencies: wire_dep,
   include_directories: [inc_public, inc_engine])
@@ -18,53 +18,68 @@ conclave_whole = static_library('conclave_whole',
   'library/status.c', 'library/endpoints.c', 'library/owner.c', 'library/handle.c', 'library/groups.c',
   'library/results.c', 'library/start.c', 'library/leases.c', 'library/nodes.c', 'library/locks.c', 'library/keys.c', 'library/txn.c',
   'library/watch.c', 'library/blocking.c', 'library/blocking_keys.c', 'library/transport_socket.c',
-  'library/members.c', 'library/backup.c',
+  'library/members.c', 'library/backup.c', 'library/drive.c', 'library/background.c', 'library/holders.c',
+  'library/unsized.c', crc_plain_source,
   'recipes/wait.c', 'recipes/guard.c', 'recipes/count.c', 'recipes/barrier.c', 'recipes/group.c',
   'recipes/rate.c', 'recipes/observer.c',
   include_directories: [inc_public, inc_wire, inc_engine, include_directories('library', 'recipes', '../dataplane/names')],
-  link_whole: [conclave_engine, conclave_names, conclave_wire, conclave_operations], dependencies: [isal_dep, threads],
+  link_whole: [conclave_engine, conclave_names, conclave_wire, conclave_operations], dependencies: threads,
   c_args: client_args)
 libconclave_shared = shared_library('conclave', link_whole: conclave_whole,
-  dependencies: isal_dep, version: meson.project_version(), soversion: '0',
+  dependencies: threads, version: meson.project_version(), soversion: '0',
   link_args: '-Wl,--version-script=' + meson.current_source_dir() / 'conclave.map',
   link_depends: files('conclave.map'), install: true)
 libconclave_static = custom_target('libconclave.a', input: conclave_whole,
   output: 'libconclave.a', command: [files('combine.sh'), '@INPUT@', '@OUTPUT@'],
   install: true, install_dir: get_option('libdir'))
-client_dep = declare_dependency(link_with: libconclave_static, dependencies: isal_dep,
+client_dep = declare_dependency(link_with: libconclave_static, dependencies: threads,
   include_directories: inc_public)
+conclave_dep = client_dep # for projects that have this one as a subproject
+meson.override_dependency('conclave', conclave_dep)
 
 install_headers('../include/conclave.h')
 install_headers('../include/conclave/election.h', '../include/conclave/groups.h', '../include/conclave/keys.h',
   '../include/conclave/watch.h', '../include/conclave/recipes.h',
-  '../include/conclave/trace.h', '../include/conclave/admin.h', subdir: 'conclave')
-install_data('../scripts/completion.bash', rename: 'conclave',
-  install_dir: get_option('datadir') / 'bash-completion/completions')
+  '../include/conclave/trace.h', '../include/conclave/admin.h', '../include/conclave/holders.h', subdir: 'conclave')
 import('pkgconfig').generate(libconclave_shared, name: 'conclave', filebase: 'conclave',
-  requires_private: 'libisal',
   description: 'Locks, elections, agreed values and watches of a Conclave cluster')
 
-# libconclave-dpdk adds DPDK ports to libconclave. It is installed only as a shared library, like DPDK's drivers.
-conclave_dpdk = static_library('conclave_dpdk', 'dpdk/dpdk.c', 'dpdk/options.c', 'dpdk/channel.c',
-  include_directories: [inc_public, inc_port, inc_engine, include_directories('library', '../dataplane/names')])
-client_dpdk_dep = declare_dependency(link_with: conclave_dpdk, dependencies: [client_dep, port_dpdk_dep])
-libconclave_dpdk = shared_library('conclave-dpdk', link_whole: conclave_dpdk, link_with: libconclave_shared,
-  dependencies: port_dpdk_dep, version: meson.project_version(), soversion: '0',
-  link_args: '-Wl,--version-script=' + meson.current_source_dir() / 'conclave.map',
-  link_depends: files('conclave.map'), install: true)
-install_headers('../include/conclave/dpdk.h', subdir: 'conclave')
-import('pkgconfig').generate(name: 'conclave-dpdk', libraries: ['-L${libdir}', '-lconclave-dpdk'],
-  requires: 'conclave = ' + meson.project_version(), description: 'libconclave over a DPDK port')
+if server
+  # libconclave-dpdk adds DPDK ports to libconclave. It is installed only as a shared library, like DPDK's drivers.
+  conclave_dpdk = static_library('conclave_dpdk', 'dpdk/dpdk.c', 'dpdk/options.c', 'dpdk/channel.c',
+    'dpdk/unsized.c',
+    include_directories: [inc_public, inc_port, inc_engine, include_directories('library', '../dataplane/names')])
+  client_dpdk_dep = declare_dependency(link_with: conclave_dpdk, dependencies: [client_dep, port_dpdk_dep])
+  libconclave_dpdk = shared_library('conclave-dpdk', link_whole: conclave_dpdk, link_with: libconclave_shared,
+    dependencies: port_dpdk_dep, version: meson.project_version(), soversion: '0',
+    link_args: '-Wl,--version-script=' + meson.current_source_dir() / 'conclave.map',
+    link_depends: files('conclave.map'), install: true)
+  install_headers('../include/conclave/dpdk.h', subdir: 'conclave')
+  import('pkgconfig').generate(name: 'conclave-dpdk', libraries: ['-L${libdir}', '-lconclave-dpdk'],
+    requires: 'conclave = ' + meson.project_version(), description: 'libconclave over a DPDK port')
+endif
 
-# The command line. `dev`, a whole cluster in one process, needs the nodes' libraries.
+# The command line. `dev`, a whole cluster in one process, and the verbs for disks need the nodes' libraries.
 cli_text_sources = files('cli/values.c', 'cli/suggest.c', 'cli/lexer.c', 'cli/txn_text.c',
   'cli/args.c', 'cli/output.c') # what people write, and how it is answered: unit tests take them too
-cli_sources = cli_text_sources + files('cli/main.c', 'cli/cli.c', 'cli/exit_status.c',
-  'cli/verbs.c', 'cli/help.c', 'cli/complete.c', 'cli/shell.c', 'cli/worker.c', 'cli/dev_verb.c',
-  'cli/loop.c', 'cli/command.c', 'cli/hold.c', 'cli/fanout.c', 'cli/answer.c', 'cli/network.c',
-  'cli/lock.c', 'cli/elect.c', 'cli/claims.c', 'cli/leader.c', 'cli/put.c', 'cli/get.c', 'cli/listing.c', 'cli/decide.c',
-  'cli/txn.c', 'cli/watch.c', 'cli/lease.c', 'cli/status.c', 'cli/counters.c', 'cli/trace.c', 'cli/cluster.c',
-  'cli/member.c', 'cli/snapshot.c', 'cli/doctor.c', 'cli/wal.c', 'cli/stored.c')
-conclave_cli = executable('conclave', cli_sources,
-  c_args: '-DCONCLAVE_VERSION="' + meson.project_version() + '"',
-  dependencies: [client_dpdk_dep, dev_dep, salvage_dep, dependency('jansson'), dependency('libedit')], install: true)
+cli_sources = cli_text_sources + files('cli/main.c', 'cli/cli.c', 'cli/exit_status.c', 'cli/verbs.c', 'cli/help.c',
+  'cli/complete.c', 'cli/shell.c', 'cli/worker.c', 'cli/input.c', 'cli/change.c', 'cli/loop.c', 'cli/command.c',
+  'cli/descendants.c', 'cli/guard.c', 'cli/hold.c', 'cli/hold_acquire.c', 'cli/hold_command.c', 'cli/fanout.c',
+  'cli/answer.c', 'cli/network.c', 'cli/lock.c', 'cli/elect.c', 'cli/claims.c', 'cli/holder.c', 'cli/places.c',
+  'cli/leader.c', 'cli/put.c', 'cli/get.c', 'cli/listing.c', 'cli/decide.c', 'cli/txn.c', 'cli/watch.c', 'cli/lease.c',
+  'cli/status.c', 'cli/findings.c', 'cli/health.c', 'cli/counters.c', 'cli/trace.c', 'cli/member.c')
+cli_deps = [dependency('jansson', required: server), dependency('libedit', required: server)]
+if server
+  cli_sources += files('cli/network_dpdk.c', 'cli/dev_verb.c', 'cli/cluster.c', 'cli/snapshot.c', 'cli/doctor.c',
+    'cli/wal.c', 'cli/stored.c')
+  cli_deps += [client_dpdk_dep, dev_dep, salvage_dep]
+else
+  cli_sources += files('cli/without_server.c')
+  cli_deps += client_dep
+endif
+if server or (not meson.is_subproject() and cli_deps[0].found() and cli_deps[1].found())
+  conclave_cli = executable('conclave', cli_sources,
+    c_args: '-DCONCLAVE_VERSION="' + meson.project_version() + '"', dependencies: cli_deps, install: true)
+  install_data('../scripts/completion.bash', rename: 'conclave',
+    install_dir: get_option('datadir') / 'bash-completion/completions')
+endif

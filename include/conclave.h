@@ -6,6 +6,7 @@
 //     conclave/groups.h    clusters that divide their names among several Raft groups
 //     conclave/recipes.h   barriers, latches, membership, rate limits, guards for fenced resources
 //     conclave/trace.h     where a node spends the time of a request
+//     conclave/holders.h   who holds what: host, process, user and a note
 //     conclave/admin.h     members and backups
 //
 // A complete program that works while it holds the lock "backup":
@@ -20,46 +21,60 @@
 //     }
 //
 //     static void on_lost(void *context, uint64_t lease, enum conclave_status reason) {
+//         (void)context;
 //         fprintf(stderr, "lease %llu: ", (unsigned long long)lease);
 //         fprintf(stderr, "%s\n", conclave_status_sentence(reason));
-//         *(bool *)context = true;
 //     }
 //
 //     int main(void) {
 //         char error[CONCLAVE_ERROR_BYTES];
-//         struct conclave_options options = {.endpoints = "10.0.0.1:7100,10.0.0.2:7100"};
+//         struct conclave_options options = {.endpoints = "127.0.0.1:7100", .background = true};
 //         conclave_t *c = NULL;
 //         if (conclave_open(&options, &c, error) != CONCLAVE_OK) return puts(error), 1;
 //
-//         bool lost = false;
 //         uint64_t lease = 0, token = 0;
-//         struct conclave_lease_options keep = {
-//             .ttl_ms = 5000, .on_lost = on_lost, .context = &lost};
+//         struct conclave_lease_options keep = {.ttl_ms = 5000, .on_lost = on_lost};
 //         enum conclave_status s = conclave_lease_open(c, &keep, &lease);
 //         if (s == CONCLAVE_OK) s = conclave_lock_acquire(c, "backup", lease, 10000, &token);
 //         if (s == CONCLAVE_OK) {
-//             while (!lost && work(token)) conclave_pump(c, 0); // renews the lease
-//             conclave_lock_release(c, "backup", token);
-//         } else {
-//             fprintf(stderr, "%s\n", conclave_status_sentence(s));
+//             while (conclave_lock_held(c, "backup", NULL) && work(token)) continue;
+//             s = conclave_lock_release(c, "backup", token);
 //         }
+//         if (s != CONCLAVE_OK) fprintf(stderr, "%s\n", conclave_status_sentence(s));
 //         conclave_lease_close(c, lease);
 //         conclave_close(c);
-//         return s != CONCLAVE_OK || lost;
+//         return s != CONCLAVE_OK;
 //     }
 //
-// Threads. Only one thread at a time may use a handle; different handles are independent. The
-// library starts no thread and installs no signal handler. It renews leases, retries requests and
-// calls callbacks only inside conclave_process(), conclave_pump() and the blocking calls. A thread
-// that calls none of these for two thirds of a TTL loses its leases. The result of
-// conclave_lease_remaining_ms() is always correct, even if on_lost could not run yet.
+// Threads. There are two kinds of handles. The library installs no signal handler for either.
+//
+// With conclave_options.background, a thread of the library renews leases, retries requests and
+// calls all callbacks. Any number of your threads may use the handle at the same time, except for
+// conclave_close(). While a callback runs, the handle does nothing else, so keep callbacks short. A
+// callback can run before the call that started the operation has returned.
+//
+// Without it, the library starts no such thread, and calls are faster. The handle works only inside
+// conclave_process(), conclave_pump() and the blocking calls. A program that calls none of these
+// for two thirds of a TTL loses its leases. Only one thread at a time may use the handle. A call of
+// a second thread does nothing and returns CONCLAVE_OTHER_THREAD. If it returns no status,
+// conclave_problem() reports the mistake. Functions that take a const handle do not check this.
+//
+// The result of conclave_lease_remaining_ms() is always correct, even if on_lost could not run yet.
 //
 // Processes. After fork() the child can use the handles that it inherited. With its first call a
-// handle gets a session and a socket of its own; the descriptor keeps its number. The parent keeps
-// all leases and locks. In the child they are lost from the start: on_lost runs there with
-// CONCLAVE_UNKNOWN. Open operations also end there with CONCLAVE_UNKNOWN, because the parent
-// completes them. Watches continue in both processes. If another thread was using a handle during
-// fork(), the child cannot use that handle.
+// handle gets a session and a socket of its own, and a new background thread if it had one. The
+// descriptor keeps its number. The parent keeps all leases and locks. In the child they are lost
+// from the start: on_lost runs there with CONCLAVE_UNKNOWN. Open operations also end there with
+// CONCLAVE_UNKNOWN, because the parent completes them. Watches continue in both processes. So the contexts of
+// callbacks must not be on the stack of another thread, which the child does not have. If
+// another thread was using a handle without `background` during fork(), the child cannot use it.
+//
+// Structs. Those that you fill in have a field `size`, and later releases may add fields after it.
+// Set it to the size of the struct; 0 means the fields of this header. Start with zeros, which
+// select the defaults. A larger struct from a later release is accepted if its new fields are 0.
+// Otherwise the call returns CONCLAVE_BAD_REQUEST. Functions that take such a struct have a symbol
+// that ends in _v1: use that one in bindings. Their plain names are for programs that were built
+// before `size` existed.
 //
 // Memory. The handle owns everything that it returns. A result, and everything it points to, is
 // valid only during the callback that receives it. The library copies the strings and values that
@@ -80,6 +95,8 @@
 #ifdef __cplusplus
 extern "C" {
 #endif
+
+#define CONCLAVE_SIZED(name) __asm__(#name "_v1") // see "Structs" above
 
 // ---------------------------------------------------------------- status
 
@@ -112,10 +129,11 @@ enum conclave_status {
     CONCLAVE_FORCED = 24,
     CONCLAVE_OTHER_GROUP = 25, // conclave/groups.h
     // Results of the library itself.
-    CONCLAVE_TIMEOUT = 64, // no answer in time, and nothing was changed
-    CONCLAVE_CLOSED = 65,  // the handle was closed during the operation; it may have happened
-    CONCLAVE_LIMIT = 66,   // a limit of conclave_options is reached; nothing happened
-    CONCLAVE_SYSTEM = 67,  // the operating system refused a call; errno says why
+    CONCLAVE_TIMEOUT = 64,      // no answer in time, and nothing was changed
+    CONCLAVE_CLOSED = 65,       // the handle was closed during the operation; it may have happened
+    CONCLAVE_LIMIT = 66,        // a limit of conclave_options is reached; nothing happened
+    CONCLAVE_SYSTEM = 67,       // the operating system refused a call; errno says why
+    CONCLAVE_OTHER_THREAD = 68, // another thread is using the handle; nothing happened
 };
 
 // Short name for logs and scripts, such as "wait_timeout". Never NULL; valid forever.
@@ -130,6 +148,7 @@ typedef struct conclave conclave_t;
 #define CONCLAVE_ERROR_BYTES   256
 #define CONCLAVE_NAME_MAX      255        // bytes of a name, without the terminating zero
 #define CONCLAVE_VALUE_MAX     1024       // bytes of a value
+#define CONCLAVE_NOTE_MAX      255        // bytes of a note, without the terminating zero
 #define CONCLAVE_TTL_MS_MIN    10         // of a lease
 #define CONCLAVE_TTL_MS_MAX    86400000   // 24 h
 #define CONCLAVE_DELAY_MS_MAX  60000      // of a lock-delay
@@ -149,7 +168,8 @@ enum conclave_notice {
 // heavy load, buffers for packets take up to 300 KB more.
 struct conclave_options {
     // Required: "HOST:PORT,HOST:PORT,...", one to CONCLAVE_ENDPOINTS_MAX nodes of one cluster. A
-    // host is an IPv4 address, an IPv6 address in brackets, or a name. At least one must resolve. The handle learns the other members from the nodes.
+    // host is an IPv4 address, an IPv6 address in brackets, or a name. At least one must resolve.
+    // The handle learns the other members from the nodes.
     const char *endpoints;
     uint64_t cluster; // cluster id; 0: the id of the first node that answers
     // Only for clusters with several groups, see conclave/groups.h. A handle works with one group:
@@ -171,13 +191,17 @@ struct conclave_options {
     // only for leases that this handle keeps alive.
     void (*on_taken)(void *context, const char *name, uint64_t token, enum conclave_status reason);
     void *context; // for both callbacks
+    size_t size;
+    uint32_t background; // true: a thread of the library drives the handle, see "Threads" above
+    uint32_t reserved;
 };
 
 // Opens a handle: resolves the names and creates a socket, but sends nothing yet. Returns
 // CONCLAVE_OK, _BAD_REQUEST (an option is wrong) or _SYSTEM. After an error, *handle is NULL and
-// `error` contains a sentence. `error` has CONCLAVE_ERROR_BYTES bytes, or is NULL.
+// `error` contains a sentence. `error` has CONCLAVE_ERROR_BYTES bytes, or is NULL. With _BAD_REQUEST, errno
+// is EHOSTUNREACH if no name resolves at the moment, and otherwise EINVAL.
 enum conclave_status conclave_open(const struct conclave_options *options, conclave_t **handle,
-                                   char *error);
+                                   char *error) CONCLAVE_SIZED(conclave_open);
 // Ends open operations with CONCLAVE_CLOSED and frees everything. Never waits: it only sends
 // a request to close each session. Leases that are still open expire at the cluster after
 // their TTL, and their locks with them. Don't call it from a callback. NULL is allowed.
@@ -201,7 +225,9 @@ uint64_t conclave_client_counter(const conclave_t *handle, uint32_t index);
 // ---------------------------------------------------------------- driving a handle
 //
 // With an event loop: wait until conclave_fd() is readable or conclave_timeout_ms() has passed,
-// then call conclave_process(). Ask for the timeout again after every call into the library.
+// then call conclave_process(). Ask for the timeout again after every call into the library. A handle
+// with `background` needs none of this: its descriptor and its timeout are -1, and conclave_pump()
+// only sleeps.
 
 // The socket, for poll(2) and similar calls. Don't read from it or write to it. It is valid until
 // the handle is closed.
@@ -291,6 +317,8 @@ struct conclave_counter {
 struct conclave_key;        // conclave/keys.h
 struct conclave_txn_result; // conclave/keys.h
 struct conclave_trace;      // conclave/trace.h
+struct conclave_holder;     // conclave/holders.h
+struct conclave_place;      // conclave/holders.h
 
 // Each comment names the operations that set the field.
 struct conclave_result {
@@ -323,10 +351,12 @@ struct conclave_result {
     const struct conclave_trace *traces;       // node_traces
     uint64_t round_trip_us; // time from request to answer; 0 after a retry, or without a packet
     const struct conclave_health *health; // node_status; NULL: the node runs an older release
+    const struct conclave_place *places;  // places
+    const struct conclave_holder *holder; // lease_holder
 };
 
-// Called exactly once for each operation that was started, and never before the starting call has
-// returned. It may start operations. It must not call blocking functions, conclave_process(),
+// Called exactly once for each operation that was started, and never inside the starting call.
+// It may start operations. It must not call blocking functions, conclave_process(),
 // conclave_pump() or conclave_close().
 typedef void (*conclave_done_fn)(void *context, const struct conclave_result *result);
 
@@ -334,7 +364,7 @@ typedef void (*conclave_done_fn)(void *context, const struct conclave_result *re
 // will receive its result. Otherwise `done` is never called: CONCLAVE_BAD_REQUEST (an argument is
 // out of range), _TOO_LARGE (a value is too long), _LIMIT (too many operations are open). `done`
 // may be NULL if you don't need the result. Comments list the statuses that `done` can receive.
-// Each function has a blocking variant without _start, which returns that status.
+// Most functions have a blocking variant without _start, which returns that status.
 
 // ---------------------------------------------------------------- leases
 
@@ -365,16 +395,24 @@ struct conclave_lease_options {
     uint32_t delay_ms;
     conclave_lost_fn on_lost; // may be NULL
     void *context;            // for on_lost
+    size_t size;
+    // lease_open tells the cluster the host, process and user of this program, and this note. Others
+    // can then see who holds a lock: conclave/holders.h. May be NULL.
+    const char *note;
+    const char *program; // the program's name to show, of which 32 bytes count; NULL: its own
+    uint32_t process;    // the process id to show; 0: this process
+    uint32_t reserved;
 };
 
 // Grants a lease of ttl_ms (10 ms to 24 h) that you renew yourself.
 // CONCLAVE_OK, _FULL, _UNKNOWN, _TIMEOUT.
 enum conclave_status conclave_lease_grant_start(conclave_t *handle, uint64_t ttl_ms,
                                                 conclave_done_fn done, void *context);
-// Like lease_grant, with a lock-delay. It ignores margin_ms and on_lost.
+// Like lease_grant, with a lock-delay. It uses only ttl_ms and delay_ms.
 enum conclave_status conclave_lease_grant_with_start(conclave_t *handle,
                                                      const struct conclave_lease_options *options,
-                                                     conclave_done_fn done, void *context);
+                                                     conclave_done_fn done, void *context)
+    CONCLAVE_SIZED(conclave_lease_grant_with_start);
 // Renews a lease once, for its full TTL. CONCLAVE_OK, _NO_LEASE, _LEASE_EXPIRED, _UNKNOWN,
 // _TIMEOUT.
 enum conclave_status conclave_lease_keepalive_start(conclave_t *handle, uint64_t lease,
@@ -401,12 +439,14 @@ enum conclave_status conclave_lease_list_start(conclave_t *handle, uint64_t next
 // answer took longer than the TTL.
 enum conclave_status conclave_lease_open_start(conclave_t *handle,
                                                const struct conclave_lease_options *options,
-                                               conclave_done_fn done, void *context);
+                                               conclave_done_fn done, void *context)
+    CONCLAVE_SIZED(conclave_lease_open_start);
 // Keeps an existing lease alive: renews it at once and learns its TTL. Statuses as for
 // lease_keepalive, and CONCLAVE_BAD_REQUEST if margin_ms is more than half the TTL.
 enum conclave_status conclave_lease_adopt_start(conclave_t *handle, uint64_t lease,
                                                 const struct conclave_lease_options *options,
-                                                conclave_done_fn done, void *context);
+                                                conclave_done_fn done, void *context)
+    CONCLAVE_SIZED(conclave_lease_adopt_start);
 // Stops renewing a lease and revokes it. From this call on its locks count as not held. Open
 // acquires under it end with CONCLAVE_LEASE_EXPIRED or _NO_LEASE. Statuses as for lease_revoke.
 enum conclave_status conclave_lease_close_start(conclave_t *handle, uint64_t lease,
@@ -515,6 +555,11 @@ enum conclave_status conclave_node_counters_start(conclave_t *handle, uint32_t e
                                                   uint64_t skip, conclave_done_fn done,
                                                   void *context);
 
+// Reads the settings that should be the same on all nodes. result.value has one line for each, such
+// as "[raft] election = 150ms". CONCLAVE_OK, _BAD_REQUEST (the node runs an older release), _TIMEOUT.
+enum conclave_status conclave_node_settings_start(conclave_t *handle, uint32_t endpoint,
+                                                  conclave_done_fn done, void *context);
+
 // ---------------------------------------------------------------- blocking calls
 //
 // These calls start the operation described above and wait for its result. Results are written
@@ -525,7 +570,8 @@ enum conclave_status conclave_node_counters_start(conclave_t *handle, uint32_t e
 enum conclave_status conclave_lease_grant(conclave_t *handle, uint64_t ttl_ms, uint64_t *lease);
 enum conclave_status conclave_lease_grant_with(conclave_t *handle,
                                                const struct conclave_lease_options *options,
-                                               uint64_t *lease);
+                                               uint64_t *lease)
+    CONCLAVE_SIZED(conclave_lease_grant_with);
 enum conclave_status conclave_lease_keepalive(conclave_t *handle, uint64_t lease, uint64_t *ttl_ms);
 enum conclave_status conclave_lease_keepalive_many(conclave_t *handle, const uint64_t *leases,
                                                    uint32_t count, uint64_t renewed[2]);
@@ -534,10 +580,10 @@ enum conclave_status conclave_lease_ttl(conclave_t *handle, uint64_t lease, uint
                                         uint64_t *ttl_ms);
 enum conclave_status conclave_lease_open(conclave_t *handle,
                                          const struct conclave_lease_options *options,
-                                         uint64_t *lease);
+                                         uint64_t *lease) CONCLAVE_SIZED(conclave_lease_open);
 enum conclave_status conclave_lease_adopt(conclave_t *handle, uint64_t lease,
                                           const struct conclave_lease_options *options,
-                                          uint64_t *ttl_ms);
+                                          uint64_t *ttl_ms) CONCLAVE_SIZED(conclave_lease_adopt);
 enum conclave_status conclave_lease_close(conclave_t *handle, uint64_t lease);
 // Calls that list write up to `max` records to your array. *listed is the number written, *count
 // the number that exist. An array of CONCLAVE_LIST_MAX has room for every answer. *next: the page
@@ -585,6 +631,7 @@ enum conclave_status conclave_node_counters(conclave_t *handle, uint32_t endpoin
 
 #include "conclave/election.h"
 #include "conclave/groups.h"
+#include "conclave/holders.h"
 #include "conclave/keys.h"
 #include "conclave/recipes.h"
 #include "conclave/trace.h"

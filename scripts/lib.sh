@@ -1,7 +1,7 @@
 # Functions that all scripts share; sourced by them.
 # shellcheck shell=bash
 
-if [ -t 1 ] && [ -z "${NO_COLOR:-}" ]; then
+if [ -t 1 ] && [ -z "${NO_COLOR:-}" ] && [ "${TERM:-}" != dumb ]; then
     BOLD=$'\e[1m' DIM=$'\e[2m' RED=$'\e[31m' PLAIN=$'\e[0m'
 else
     BOLD='' DIM='' RED='' PLAIN=''
@@ -19,7 +19,19 @@ usage() { awk 'NR > 1 { if (!/^#/) exit; sub(/^# ?/, ""); print }' "$0"; }
 
 BUILD_DIR=${BUILD_DIR:-build}
 
-# build [DIR] [MESON-OPTION...]: configures DIR if that has not been done, then compiles what has changed.
+# Prints one of ninja's lines every five seconds.
+show_progress() {
+    local line next=$((SECONDS + 5))
+    while IFS= read -r line; do
+        [[ $line == \[* ]] && [ $SECONDS -ge $next ] || continue
+        next=$((SECONDS + 5))
+        line=${line#[}
+        say "${DIM}step ${line%%]*}${PLAIN}"
+    done
+}
+
+# build [DIR] [MESON-OPTION...]: configures DIR if that has not been done, then compiles what has changed. The
+# variable build_targets can name the targets; by default it builds all.
 build() {
     local dir=${1:-$BUILD_DIR}
     [ $# -gt 0 ] && shift
@@ -32,7 +44,8 @@ build() {
         fi
     fi
     say "compiling $dir"
-    if ! ninja -C "$dir" > "$dir.log" 2>&1; then
+    # shellcheck disable=SC2086 # a list of names
+    if ! (set -o pipefail; NINJA_STATUS='[%f of %t] ' ninja -C "$dir" ${build_targets:-} 2>&1 | tee "$dir.log" | show_progress); then
         grep -E 'error|FAILED|undefined' "$dir.log" | head -n 20 >&2
         die "$dir could not be compiled: see the lines above; the whole output is in $dir.log"
     fi

@@ -14,7 +14,7 @@ PUBLIC = "include include/conclave"
 # Module: (headers that others may include, modules that it may use). Lower layers come first.
 MODULES: dict[str, tuple[str, str]] = {
     "include": ("conclave.h", "include/conclave"),
-    "include/conclave": ("admin.h dpdk.h election.h groups.h keys.h recipes.h trace.h watch.h", "include"),
+    "include/conclave": ("admin.h dpdk.h election.h groups.h holders.h keys.h recipes.h trace.h watch.h", "include"),
     "dataplane/wire": ("address.h conclave_wire.h conclave_ops.h conclave_random.h members.h operations.h path.h "
                        "wire.h", ""),
     "dataplane/names": ("names.h", "dataplane/wire"),
@@ -26,10 +26,9 @@ MODULES: dict[str, tuple[str, str]] = {
     "dataplane/node": ("node.h", "dataplane/wire dataplane/port consensus/containers consensus/raft "
                                  "consensus/machine storage"),
     "dataplane/salvage": ("salvage.h backup_file.h", "dataplane/wire consensus/machine storage"),
-    "dataplane/daemon": ("config.h dev.h", "dataplane/wire dataplane/names dataplane/port dataplane/node consensus/raft "
-                                  "storage"),
+    "dataplane/daemon": ("config.h dev.h", "dataplane/wire dataplane/names dataplane/port dataplane/node storage"),
     "client/engine": ("engine.h", f"{PUBLIC} dataplane/wire"),
-    "client/library": ("handle.h transport.h", f"{PUBLIC} dataplane/wire dataplane/names client/engine"),
+    "client/library": ("handle.h sized.h transport.h", f"{PUBLIC} dataplane/wire dataplane/names client/engine"),
     "client/dpdk": ("", f"{PUBLIC} dataplane/port client/library"),
     "client/recipes": ("", f"{PUBLIC} client/library"),
     "client/cli": ("", f"{PUBLIC} dataplane/daemon dataplane/salvage dataplane/wire storage"),

@@ -5,6 +5,8 @@
 // finished operations do not interrupt that thread. Without operations in flight, poll makes no
 // system call. Otherwise it makes one only if there is something to submit, or if the kernel
 // reports a finished operation.
+//
+// If the kernel refuses io_uring, threads do its work (disk_threads.h).
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -21,6 +23,7 @@
 
 #include "disk.h"
 #include "disk_identity.h"
+#include "disk_threads.h"
 #include "read_ahead.h"
 
 #define FILL_BYTES       (1024u * 1024u) // per write when a file is created
@@ -38,7 +41,8 @@ struct disk_uring {
     uint64_t ours;    // bit i: a blocking call has created or written file i
     bool warned;      // about missing O_DIRECT
     bool ring_made;
-    struct read_ahead *ahead; // only until the buffers are registered or the ring is made
+    struct disk_threads *threads; // instead of the ring
+    struct read_ahead *ahead;     // only until the buffers are registered or the ring is made
     uint32_t ahead_file;
     bool files_registered;
     bool buffers_registered;
@@ -62,10 +66,10 @@ static int open_direct(struct disk_uring *d, const char *name, int flags) {
     if (fd >= 0 || errno != EINVAL) return fd;
     fd = openat(d->directory_fd, name, flags | O_RDWR | O_CLOEXEC, 0600);
     if (fd >= 0 && !d->warned)
-        fprintf(
-            stderr,
-            "%s: the file system does not support O_DIRECT, so writes go through the page cache\n",
-            d->directory);
+        fprintf(stderr,
+                "WARNING: %s: the file system does not support O_DIRECT, so writes go through the "
+                "page cache\n",
+                d->directory);
     d->warned |= fd >= 0;
     return fd;
 }
@@ -76,7 +80,8 @@ static void give_to_owner(const struct disk_uring *d, int fd) {
     if (geteuid() == 0 && fstat(d->directory_fd, &directory) == 0 && directory.st_uid != 0 &&
         fchown(fd, directory.st_uid, directory.st_gid) != 0)
         fprintf(stderr,
-                "%s: cannot change the owner of a new file to the owner of the directory: %s\n",
+                "WARNING: %s: cannot change the owner of a new file to the owner of the directory: "
+                "%s\n",
                 d->directory, strerror(errno));
 }
 
@@ -250,6 +255,14 @@ static void complete_sqe(struct disk_uring *d, struct io_uring_sqe *sqe, uint32_
 static bool uring_submit_write(struct disk *disk, uint32_t file, uint64_t offset,
                                const void *buffer, uint32_t bytes, uint64_t cookie) {
     struct disk_uring *d = (struct disk_uring *)disk;
+    bool durable = (d->scratch >> file & 1) == 0;
+    if (d->threads != NULL)
+        return disk_threads_submit(d->threads,
+                                   (struct disk_job){d->fds[file],
+                                                     durable ? DISK_WRITE_DURABLE : DISK_WRITE,
+                                                     {(void *)(uintptr_t)buffer, bytes},
+                                                     offset,
+                                                     cookie});
     struct io_uring_sqe *sqe = next_sqe(d);
     if (sqe == NULL) return false;
     int number = buffer_number(d, buffer, bytes);
@@ -257,7 +270,7 @@ static bool uring_submit_write(struct disk *disk, uint32_t file, uint64_t offset
         io_uring_prep_write_fixed(sqe, d->fds[file], buffer, bytes, offset, number);
     else
         io_uring_prep_write(sqe, d->fds[file], buffer, bytes, offset);
-    if ((d->scratch >> file & 1) == 0) sqe->rw_flags = RWF_DSYNC;
+    if (durable) sqe->rw_flags = RWF_DSYNC;
     complete_sqe(d, sqe, file, cookie);
     return true;
 }
@@ -265,6 +278,10 @@ static bool uring_submit_write(struct disk *disk, uint32_t file, uint64_t offset
 static bool uring_submit_read(struct disk *disk, uint32_t file, uint64_t offset, void *buffer,
                               uint32_t bytes, uint64_t cookie) {
     struct disk_uring *d = (struct disk_uring *)disk;
+    if (d->threads != NULL)
+        return disk_threads_submit(
+            d->threads,
+            (struct disk_job){d->fds[file], DISK_READ, {buffer, bytes}, offset, cookie});
     struct io_uring_sqe *sqe = next_sqe(d);
     if (sqe == NULL) return false;
     int number = buffer_number(d, buffer, bytes);
@@ -278,6 +295,7 @@ static bool uring_submit_read(struct disk *disk, uint32_t file, uint64_t offset,
 
 static uint32_t uring_poll(struct disk *disk, struct disk_completion *completions, uint32_t max) {
     struct disk_uring *d = (struct disk_uring *)disk;
+    if (d->threads != NULL) return disk_threads_poll(d->threads, completions, max);
     if (d->in_flight + d->unsubmitted == 0) return 0;
     if (d->unsubmitted > 0) {
         int went = io_uring_submit(&d->ring);
@@ -302,6 +320,7 @@ static uint32_t uring_poll(struct disk *disk, struct disk_completion *completion
 // as there is one, the caller must poll. Without one, the descriptor never becomes readable.
 static int uring_wait_fd(struct disk *disk) {
     struct disk_uring *d = (struct disk_uring *)disk;
+    if (d->threads != NULL) return disk_threads_wait_fd(d->threads);
     if (!d->ring_made && make_ring(d) != 0) return -1;
     return d->in_flight + d->unsubmitted == 0 ? d->ring.ring_fd : -1;
 }
@@ -316,6 +335,7 @@ static uint64_t uring_identity(struct disk *disk) {
 static void uring_close(struct disk *disk) {
     struct disk_uring *d = (struct disk_uring *)disk;
     stop_reading_ahead(d);
+    disk_threads_close(d->threads);
     if (d->ring_made) io_uring_queue_exit(&d->ring);
     for (uint32_t i = 0; i < DISK_FILES_MAX; i++)
         if (d->fds[i] >= 0) close(d->fds[i]);
@@ -378,20 +398,28 @@ static void sync_parent(const char *directory) {
     close(fd);
 }
 
-// The polling thread creates the ring later. If the kernel does not allow that, report it now:
-// otherwise writes would never finish.
-static bool ring_allowed(char error[256]) {
+// The polling thread creates the ring later, so find out now whether the kernel allows one.
+static bool choose_ring_or_threads(struct disk_uring *d, char error[256]) {
+    static bool warned; // once for all groups and nodes of a process
     struct io_uring probe;
-    int result = io_uring_queue_init(1, &probe, 0);
+    int result = io_uring_queue_init(DISK_QUEUE, &probe, 0);
     if (result == 0) {
         io_uring_queue_exit(&probe);
         return true;
     }
-    snprintf(error, 256,
-             "the kernel refuses io_uring (%s). Allow it: set sysctl kernel.io_uring_disabled=0, "
-             "and check the container's seccomp profile and the locked-memory limit",
-             strerror(-result));
-    return false;
+    d->threads = disk_threads_open();
+    if (d->threads == NULL)
+        snprintf(error, 256, "cannot start threads for the disk: %s", strerror(errno));
+    else if (!warned)
+        fprintf(stderr,
+                "WARNING: the kernel refuses io_uring (%s), so threads write to the disk instead. "
+                "That is as safe, but "
+                "slower. To use io_uring, check sysctl kernel.io_uring_disabled, the container's "
+                "seccomp profile and the "
+                "limit of locked memory\n",
+                strerror(-result));
+    warned = true;
+    return d->threads != NULL;
 }
 
 static int open_lock(const struct disk_uring *d) {
@@ -403,7 +431,6 @@ static int open_lock(const struct disk_uring *d) {
 }
 
 struct disk *disk_uring_open(const char *directory, char error[256]) {
-    if (!ring_allowed(error)) return NULL;
     struct disk_uring *d = calloc(1, sizeof *d);
     if (d == NULL) return NULL;
     d->disk.ops = &uring_ops;
@@ -435,5 +462,7 @@ struct disk *disk_uring_open(const char *directory, char error[256]) {
         uring_close(&d->disk);
         return NULL;
     }
-    return &d->disk;
+    if (choose_ring_or_threads(d, error)) return &d->disk;
+    uring_close(&d->disk);
+    return NULL;
 }

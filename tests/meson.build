@@ -9,3 +9,6 @@ subdir('porcupine')
 subdir('fuzz')
 subdir('cluster')
 subdir('upgrade')
+test('python', find_program('python/run.sh'), args: meson.project_build_root(),
+  depends: [conclave_cli, python_native], suite: 'python', timeout: 180)
+test('install', find_program('install.sh'), args: meson.project_build_root(), suite: 'install', timeout: 400)

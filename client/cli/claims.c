@@ -1,15 +1,17 @@
-// conclave holders, queue, check-token, force-release: shows who holds a lock or leads, and who
-// waits.
+// conclave holders, queue, check-token, release, force-release: shows who holds a lock or leads and who
+// waits, and ends a grant of another process.
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "answer.h"
+#include "hold.h"
+#include "holder.h"
 
 struct claims {
     bool election, yes;
-    uint64_t token;
+    uint64_t token, lease;
     struct cli *cli;
     const char *name;
     struct records records;
@@ -31,7 +33,9 @@ static const struct option_spec options[] = {ELECTION_OPTION, {0}};
     {"permits", "PERMITS", COLUMN_NUMBER, false},                                                  \
     {"priority", "PRIORITY", COLUMN_NUMBER, false},                                                \
     {"claim", NULL, COLUMN_NUMBER, false},                                                         \
+    HOLDER_COLUMNS,                                                                                \
     {NULL, NULL, COLUMN_TEXT, false}
+enum { TOKEN, LEASE, SESSION, SINCE, MODE, PERMITS, PRIORITY, CLAIM, HOLDER };
 static const struct column holder_columns[] = {
     {"token", "TOKEN", COLUMN_NUMBER, false},
     CLAIM_COLUMNS
@@ -55,19 +59,34 @@ static int claims_begin(struct claims *claims, struct args *args, struct words *
 // `number` is the token of a holder, or the place of a waiter.
 static void add_claim(struct claims *claims, uint64_t number, const struct conclave_claim *claim) {
     struct cell *cells = records_add(&claims->records);
-    cell_number(&cells[0], number);
-    cell_number(&cells[1], claim->lease);
-    cell_number(&cells[2], claim->session);
-    cell_number(&cells[3], claim->since_ms);
-    cell_text(&cells[4], claim->mode);
-    if (claim->permits) cell_number(&cells[5], claim->permits);
-    if (claims->election) cell_number(&cells[6], claim->priority);
-    cell_number(&cells[7], claim->claim);
+    cell_number(&cells[TOKEN], number);
+    cell_number(&cells[LEASE], claim->lease);
+    cell_number(&cells[SESSION], claim->session);
+    cell_number(&cells[SINCE], claim->since_ms);
+    cell_text(&cells[MODE], claim->mode);
+    if (claim->permits) cell_number(&cells[PERMITS], claim->permits);
+    if (claims->election) cell_number(&cells[PRIORITY], claim->priority);
+    cell_number(&cells[CLAIM], claim->claim);
+}
+
+static struct cell *claim_cells(const struct claims *claims, size_t index) {
+    return &claims->records.cells[index * claims->records.column_count];
+}
+
+// The list is useful without the descriptions, so a cluster that is too old or silent is no error.
+static void describe_claims(struct claims *claims) {
+    for (size_t i = 0; i < claims->records.count; i++) {
+        struct cell *cells = claim_cells(claims, i);
+        enum conclave_status status =
+            holder_ask(claims->cli, cells[LEASE].number, &cells[HOLDER], NULL);
+        if (status == CONCLAVE_BAD_REQUEST || status == CONCLAVE_TIMEOUT) return;
+    }
 }
 
 // {"name": ..., "count": ..., KEY: [...]} for JSON.
 static void print_claims(struct claims *claims, const char *key) {
     json_t *object = NULL;
+    describe_claims(claims);
     if (output_manner.format == OUTPUT_JSON) {
         object = json_pack("{s:s, s:I}", "name", claims->name, "count", (json_int_t)claims->count);
         if (!object) output_no_memory();
@@ -80,9 +99,22 @@ static void print_claims(struct claims *claims, const char *key) {
 static void read_holders(void *context, const struct conclave_result *result) {
     struct claims *claims = context;
     for (uint32_t i = 0; i < result->listed; i++) {
-        add_claim(claims, result->claims[i].token, &result->claims[i]);
+        const struct conclave_claim *claim = &result->claims[i];
+        if ((!claims->token || claims->token == claim->token) &&
+            (!claims->lease || claims->lease == claim->lease))
+            add_claim(claims, claim->token, claim);
     }
     claims->count = result->count;
+}
+
+// Only those with claims->token and ->lease, if they are set. End the records afterwards.
+static enum conclave_status find_holders(struct claims *claims) {
+    struct answer answer = {.read = read_holders, .context = claims};
+    records_begin(&claims->records, holder_columns);
+    return answer_wait(
+        claims->cli, &answer,
+        (claims->election ? conclave_election_holders_start : conclave_lock_holders_start)(
+            claims->cli->handle, claims->name, answer_told, &answer));
 }
 
 static int run_holders(struct cli *cli, struct args *args) {
@@ -90,12 +122,7 @@ static int run_holders(struct cli *cli, struct args *args) {
     struct words words;
     int ends = claims_begin(&claims, args, &words);
     if (ends >= 0) return ends;
-    records_begin(&claims.records, holder_columns);
-    struct answer answer = {.read = read_holders, .context = &claims};
-    enum conclave_status status = answer_wait(
-        cli, &answer,
-        (claims.election ? conclave_election_holders_start : conclave_lock_holders_start)(
-            cli->handle, claims.name, answer_told, &answer));
+    enum conclave_status status = find_holders(&claims);
     if (status != CONCLAVE_OK) return (int)cli_failed(cli, "Cannot list the holders", status);
     print_claims(&claims, "holders");
     return EXIT_DONE;
@@ -110,7 +137,7 @@ const struct verb verb_holders = {
         "The list was correct at a moment between the request and the answer; the holder may have "
         "changed since. If nobody holds the lock, nothing is printed (JSON: an empty list).",
     .example = "  $ conclave holders nightly-backup\n"
-               "  token=1207 lease=1203 session=1198 since=3m12s mode=exclusive claim=1207\n",
+               "  token=1207 lease=1203 session=1198 since=3m12s mode=exclusive ...\n",
     .run = run_holders,
 };
 
@@ -157,7 +184,7 @@ const struct verb verb_queue = {
     .help = "conclave reads a long queue in several parts, and waiters may come and go between "
             "them. If nobody waits, nothing is printed (JSON: an empty list).",
     .example = "  $ conclave queue nightly-backup\n"
-               "  place=1 lease=1210 session=1209 since=12.4s mode=exclusive claim=1211\n",
+               "  place=1 lease=1210 session=1209 since=12.4s mode=exclusive ...\n",
     .run = run_queue,
 };
 
@@ -206,9 +233,122 @@ const struct verb verb_check_token = {
     .run = run_check,
 };
 
+// ---------------------------------------------------------------- release
+
+// A program that holds a lock is not told about an ordinary release, and would continue to work.
+static bool is_detached(const struct claims *claims, const struct cell *holder) {
+    const struct cell *program = &holder[HOLDER_PROGRAM];
+    if (!program->present || strcmp(program->text, HOLD_DETACHED) == 0) return true;
+    char *text = holder_text(holder);
+    output_error("not_detached",
+                 "Lock '%s' was not taken with --detach: it is held by %s. Stop that program, or "
+                 "use conclave force-release.",
+                 claims->name, text);
+    free(text);
+    return false;
+}
+
+static int release_one(struct claims *claims) {
+    struct cli *cli = claims->cli;
+    enum conclave_status status = find_holders(claims);
+    uint64_t lease = claims->lease, held = 0;
+    bool refused = false;
+    if (claims->records.count == 1) {
+        struct cell *cells = claim_cells(claims, 0);
+        lease = cells[LEASE].number;
+        (void)holder_ask(cli, lease, &cells[HOLDER], &held);
+        refused = !is_detached(claims, &cells[HOLDER]);
+        if (!cells[HOLDER + HOLDER_PROGRAM].present) held = 0; // the lease may belong to a script
+        if (lease == 0) status = CONCLAVE_NOT_HOLDER;
+    }
+    records_end(&claims->records);
+    if (refused) return EXIT_REFUSED;
+    if (status == CONCLAVE_OK)
+        status = lease
+                     ? conclave_lock_release_under(cli->handle, claims->name, claims->token, lease)
+                     : conclave_lock_release(cli->handle, claims->name, claims->token);
+    if (status == CONCLAVE_OK && held == 1) (void)conclave_lease_revoke(cli->handle, lease);
+    if (status == CONCLAVE_NOT_HOLDER)
+        output_error("not_holder",
+                     "Token %ju does not hold lock '%s'. Its TTL is over, or it was released "
+                     "before. Others may have had the lock meanwhile.",
+                     (uintmax_t)claims->token, claims->name);
+    else if (status == CONCLAVE_MISMATCH)
+        output_error("mismatch",
+                     "Several holders of lock '%s' have this token: add --lease. conclave lock "
+                     "--detach -w json prints the lease.",
+                     claims->name);
+    else if (status != CONCLAVE_OK)
+        return (int)cli_failed(cli, "Cannot release the lock", status);
+    return (int)exit_status_of(status);
+}
+
+static int run_release(struct cli *cli, struct args *args) {
+    struct claims claims = {.cli = cli};
+    struct words words;
+    int ends = claims_begin(&claims, args, &words);
+    if (ends >= 0) return ends;
+    if (!claims.token && words.count < 2) {
+        output_error("usage",
+                     "TOKEN is missing: use the number that conclave lock --detach has printed.");
+        return EXIT_USAGE;
+    }
+    if (!claims.token &&
+        !parse_number("TOKEN", words.word[--words.count], 1, UINT64_MAX, &claims.token))
+        return EXIT_USAGE;
+    int exit_status = EXIT_DONE;
+    for (int i = 0; i < words.count; i++) {
+        claims.name = words.word[i];
+        int released = check_name(claims.name) ? release_one(&claims) : EXIT_USAGE;
+        if (exit_status == EXIT_DONE) exit_status = released;
+    }
+    return exit_status;
+}
+
+static const struct option_spec release_options[] = {
+    {0, "token", "TOKEN", OPTION_NUMBER, offsetof(struct claims, token), 1, UINT64_MAX,
+     "the token, instead of the last argument"},
+    {0, "lease", "LEASE", OPTION_NUMBER, offsetof(struct claims, lease), 1, UINT64_MAX - 1,
+     "the holder's lease; needed only if several shared holders have the same token"},
+    {0},
+};
+const struct verb verb_release = {
+    .name = "release",
+    .words = "NAME... TOKEN",
+    .summary = "release a lock that was taken with lock --detach",
+    .options = release_options,
+    .help =
+        "This works from any process on any machine. Exit status 5 means that the lock was already "
+        "lost, so the steps before were not protected all the time.",
+    .example = "  $ TOKEN=$(conclave lock deploy --detach --ttl 30m)\n"
+               "  $ ./deploy.sh\n"
+               "  $ conclave release deploy \"$TOKEN\"\n",
+    .exits = 1u << EXIT_LOST | 1u << EXIT_REFUSED,
+    .run = run_release,
+};
+
 // ---------------------------------------------------------------- force-release
 
-static bool confirmed(const struct claims *claims) {
+// On stderr, because standard output has the result.
+static void tell_holders(struct claims *claims) {
+    if (find_holders(claims) == CONCLAVE_OK) describe_claims(claims);
+    for (size_t i = 0; i < claims->records.count; i++) {
+        const struct cell *cells = claim_cells(claims, i);
+        char *text = holder_text(&cells[HOLDER]), since[DURATION_BYTES];
+        output_error("holder", "'%s' has been held for %s with token %ju by %s.", claims->name,
+                     duration_text(cells[SINCE].number, since), (uintmax_t)cells[TOKEN].number,
+                     text);
+        free(text);
+    }
+    // Another client may get the lock while the operator thinks. The answer is not about that one.
+    if (!claims->yes && claims->count == 1 && claims->records.count == 1)
+        claims->token = claim_cells(claims, 0)[TOKEN].number;
+    records_end(&claims->records);
+}
+
+static bool confirmed(struct claims *claims) {
+    // With JSON, scripts expect at most one object on stderr.
+    if (output_manner.format != OUTPUT_JSON) tell_holders(claims);
     if (claims->yes) return true;
     if (!isatty(STDIN_FILENO)) {
         output_error("usage",

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "change.h"
 #include "command.h"
 #include "help.h"
 
@@ -70,19 +71,7 @@ int cli_read(struct cli *cli, struct args *args, void *into, struct words *words
     }
     int ends = check_count(cli->verb, words);
     int error = ends < 0 && words->command ? command_find(words->command[0]) : 0;
-    return error ? cli_refuse_command(words->command[0], error) : ends;
-}
-
-int cli_refuse_command(const char *name, int error) {
-    if (error == ENOENT) {
-        output_error("usage",
-                     "Command '%s' not found: check its spelling and PATH; if it is a script, also "
-                     "its first line.",
-                     name);
-        return EXIT_NOT_FOUND;
-    }
-    output_error("usage", "Cannot run command '%s': %s.", name, strerror(error));
-    return EXIT_NOT_RUN;
+    return error ? command_refuse(words->command[0], error) : ends;
 }
 
 // ---------------------------------------------------------------- the cluster
@@ -132,11 +121,14 @@ static void keep_handle(struct cli *cli, const struct conclave_options *options)
     kept->list[kept->count++].timeout_ms = options->timeout_ms;
 }
 
-void cli_close(struct cli *cli) {
-    bool stays = false;
+bool cli_keeps_handle(const struct cli *cli) {
     for (uint32_t i = 0; cli->kept && i < cli->kept->count; i++)
-        stays |= cli->kept->list[i].handle == cli->handle;
-    if (!stays) conclave_close(cli->handle);
+        if (cli->kept->list[i].handle == cli->handle) return true;
+    return false;
+}
+
+void cli_close(struct cli *cli) {
+    if (!cli_keeps_handle(cli)) conclave_close(cli->handle);
     cli->handle = NULL;
 }
 
@@ -154,7 +146,7 @@ enum exit_status cli_open_with(struct cli *cli, struct conclave_options options)
     options.timeout_ms = cli_timeout_ms(cli, 5000);
     cli->handle = find_kept(cli, &options);
     if (cli->handle) return EXIT_DONE;
-    if (!options.operations) options.operations = 24; // lists read so many pages at once
+    if (!options.operations) options.operations = PIPELINE_DEPTH; // lists read 24 pages at once
     if (!options.leases) options.leases = 2;
     if (!options.locks) options.locks = 2;
     enum exit_status opened = network_open(&cli->network, &options, &cli->handle);
@@ -196,6 +188,12 @@ const char *cli_endpoints_hint(const struct cli *cli) {
     if (cli->endpoints) return "";
     return " Neither -e nor CONCLAVE_ENDPOINTS is set, so the default endpoints were "
            "used: " CLI_ENDPOINTS_DEFAULT ". To start a cluster there, run conclave dev.";
+}
+
+void cli_tell_waiting(const struct cli *cli) {
+    const char *problem = conclave_problem(cli->handle);
+    output_error("waiting", "The cluster does not answer yet; still waiting.%s%s%s",
+                 problem ? " " : "", problem ? problem : "", cli_endpoints_hint(cli));
 }
 
 enum exit_status cli_failed(const struct cli *cli, const char *what, enum conclave_status status) {

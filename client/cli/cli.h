@@ -17,7 +17,7 @@
 #define CLI_ENDPOINTS_DEFAULT "127.0.0.1:7100,127.0.0.1:7101,127.0.0.1:7102"
 
 // Handles that the shell keeps open, so that the next line can use the same session.
-#define KEPT_HANDLES 8
+#define KEPT_HANDLES (2 * CONCLAVE_GROUPS_MAX)
 struct kept_handles {
     uint32_t count;
     struct {
@@ -37,6 +37,7 @@ struct cli {
     const struct verb *verb;
     conclave_t *handle;        // of cli_open()
     struct kept_handles *kept; // NULL: each verb opens its own
+    struct pipeline *pipeline; // NULL: each write waits for its answer (change.h)
     bool one_group;            // the prefix can only occur in the group that is open
 };
 
@@ -46,9 +47,6 @@ extern const struct option_spec cli_options[], output_options[];
 // Reads the rest of a verb's command line: options into `into`, which holds the defaults, and as
 // many words as verb->words requires. Returns -1 to continue, or the exit status to end with.
 int cli_read(struct cli *cli, struct args *args, void *into, struct words *words);
-
-// Prints why a command can't be started, for this errno. Returns the exit status.
-int cli_refuse_command(const char *name, int error);
 
 // Opens cli->handle. Returns EXIT_DONE, or prints an error and returns the exit status. If the
 // cluster has several groups, cli_open() connects to the group that the user named, or else to the
@@ -64,6 +62,7 @@ bool cli_next_group(struct cli *cli);
 // As cli_open(), with the verb's own options. Endpoints, timeout and all options that are 0 are
 // filled in.
 enum exit_status cli_open_with(struct cli *cli, struct conclave_options options);
+bool cli_keeps_handle(const struct cli *cli); // does the shell keep cli->handle open?
 // Closes cli->handle, unless the shell keeps it.
 void cli_close(struct cli *cli);
 const char *cli_endpoints(const struct cli *cli);
@@ -75,6 +74,8 @@ enum exit_status cli_failed(const struct cli *cli, const char *what, enum concla
 // The same for the calls of conclave/admin.h, which older clusters do not know.
 enum exit_status cli_admin_failed(const struct cli *cli, const char *what,
                                   enum conclave_status status);
+// Prints that the cluster does not answer, and that the verb continues to wait for it.
+void cli_tell_waiting(const struct cli *cli);
 // Tells the user that the default endpoints were used, if so; "" otherwise.
 const char *cli_endpoints_hint(const struct cli *cli);
 // Prints the records in the requested format, and frees them. With JSON, they become the member

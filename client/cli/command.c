@@ -2,18 +2,17 @@
 #include "command.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "exit_status.h"
+#include "output.h"
 
 static int check_file(const char *path) {
     struct stat file;
@@ -42,115 +41,46 @@ int command_find(const char *name) {
     }
 }
 
-// ---------------------------------------------------------------- starting
-
-// The foreground process group of our terminal; -1: no terminal.
-static pid_t foreground(void) {
-    return tcgetpgrp(STDIN_FILENO);
+int command_refuse(const char *name, int error) {
+    if (error == ENOENT) {
+        output_error("usage",
+                     "Command '%s' not found: check its spelling and PATH; if it is a script, also "
+                     "its first line.",
+                     name);
+        return EXIT_NOT_FOUND;
+    }
+    output_error("usage", "Cannot run command '%s': %s.", name, strerror(error));
+    return EXIT_NOT_RUN;
 }
 
-// A background process that changes the foreground group gets SIGTTOU unless that is blocked.
-static void give_terminal(pid_t group) {
-    sigset_t set, before;
-    (void)sigemptyset(&set);
-    (void)sigaddset(&set, SIGTTOU);
-    (void)sigprocmask(SIG_BLOCK, &set, &before);
-    (void)tcsetpgrp(STDIN_FILENO, group);
-    (void)sigprocmask(SIG_SETMASK, &before, NULL);
-}
-
-// Takes the terminal back from the command, if the command has it.
-static void take_terminal(const struct command *command) {
-    if (command->terminal && foreground() == command->process) give_terminal(getpgrp());
-}
-
-// Runs in the child process. Returns only if the command can't be run.
-static void exec_command(char **words, const sigset_t *mask, bool ahead, pid_t parent) {
-    (void)setpgid(0, 0);
-    if (ahead) give_terminal(getpgrp());
-    if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0) return;
-    if (getppid() != parent) raise(SIGKILL); // the parent died before prctl() took effect
+// The child reports a failure itself. So the parent, which may have a lease to renew, never waits for
+// a child that is stopped or slow.
+static _Noreturn void exec_command(char **words, const sigset_t *mask, int gate) {
+    char go;
+    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+    if (read(gate, &go, 1) != 1) _exit(EXIT_NOT_RUN); // the parent has died
     (void)sigprocmask(SIG_SETMASK, mask, NULL);
     (void)execvp(words[0], words);
+    _exit(command_refuse(words[0], errno));
 }
 
-int command_start(struct command *command, char **words, const sigset_t *mask) {
-    int report[2]; // closed by a successful exec, else carries errno
-    if (pipe2(report, O_CLOEXEC) != 0) return errno;
-    bool terminal = foreground() >= 0;
-    bool ahead = terminal && foreground() == getpgrp();
-    pid_t parent = getpid();
-    pid_t process = fork();
-    if (process == 0) {
-        exec_command(words, mask, ahead, parent);
-        int error = errno;
-        (void)!write(report[1], &error, sizeof error);
-        _exit(EXIT_NOT_RUN);
+int command_start(char **words, const sigset_t *mask, void (*forked)(void), pid_t *process) {
+    int gate[2];
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, gate) != 0) return errno;
+    (void)fflush(stdout);
+    *process = fork();
+    if (*process == 0) {
+        (void)close(gate[0]);
+        exec_command(words, mask, gate[1]);
     }
-    int error = process < 0 ? errno : 0;
-    (void)close(report[1]);
-    if (process > 0) {
-        (void)setpgid(process, process); // both processes do this
-        *command = (struct command){.process = process, .terminal = terminal};
-        ssize_t told;
-        do {
-            told = read(report[0], &error, sizeof error);
-        } while (told < 0 && errno == EINTR);
-        if (told == (ssize_t)sizeof error) {
-            (void)waitpid(process, NULL, 0);
-            take_terminal(command);
-        } else {
-            error = 0;
-        }
-    }
-    (void)close(report[0]);
+    int error = *process < 0 ? errno : 0;
+    if (*process > 0 && forked) forked();
+    (void)send(gate[0], "", 1, MSG_NOSIGNAL);
+    (void)close(gate[0]);
+    (void)close(gate[1]);
     return error;
 }
 
-// ---------------------------------------------------------------- while it runs
-
-enum command_state command_poll(const struct command *command) {
-    siginfo_t info = {0};
-    // Don't reap it yet, so that no other process group can get its number.
-    int failed =
-        waitid(P_PID, (id_t)command->process, &info, WEXITED | WSTOPPED | WNOHANG | WNOWAIT);
-    if (failed || info.si_pid == 0) return COMMAND_RUNS;
-    if (info.si_code != CLD_STOPPED) return COMMAND_ENDED;
-    (void)waitid(P_PID, (id_t)command->process, &info, WSTOPPED | WNOHANG);
-    return COMMAND_STOPPED;
-}
-
-void command_signal(const struct command *command, int number) {
-    (void)kill(-command->process, number);
-}
-
-bool command_stop_along(const struct command *command) {
-    sigset_t set, before;
-    (void)sigemptyset(&set);
-    (void)sigaddset(&set, SIGCONT);
-    (void)sigprocmask(SIG_BLOCK, &set, &before); // SIGCONT still continues us, and stays pending
-    take_terminal(command);
-    (void)kill(0, SIGTSTP); // stop the whole job, like the terminal does
-    bool stopped = sigtimedwait(&set, NULL, &(struct timespec){0}) == SIGCONT;
-    (void)sigprocmask(SIG_SETMASK, &before, NULL);
-    // If no shell could continue us, the kernel does not stop us. Then the command continues too.
-    // But if it can't have the terminal, it must stay stopped, or it would stop again at every
-    // read.
-    return stopped || foreground() == getpgrp();
-}
-
-void command_continue(const struct command *command) {
-    if (foreground() == getpgrp()) give_terminal(command->process);
-    command_signal(command, SIGCONT);
-}
-
-int command_finish(const struct command *command, bool group_too) {
-    if (group_too) command_signal(command, SIGKILL);
-    int status = 0;
-    pid_t reaped;
-    do {
-        reaped = waitpid(command->process, &status, 0);
-    } while (reaped < 0 && errno == EINTR);
-    take_terminal(command);
+int command_exit_status(int status) {
     return WIFSIGNALED(status) ? EXIT_SIGNAL_BASE + WTERMSIG(status) : WEXITSTATUS(status);
 }

@@ -5,7 +5,7 @@
 #include <stddef.h>
 #include <stdio.h>
 
-static_assert(EXIT_BASE_MAX + EXIT_DAMAGED < EXIT_NOT_RUN, "moved statuses stay below a shell's");
+static_assert(EXIT_BASE_MAX + EXIT_UNHEALTHY < EXIT_NOT_RUN, "moved statuses stay below a shell's");
 
 enum exit_status exit_status_of(enum conclave_status status) {
     switch (status) {
@@ -59,8 +59,9 @@ static const char *const meanings[] = {
     [EXIT_ABSENT] = "no such key, decision, leader or data",
     [EXIT_CONFLICT] = "a condition did not hold; nothing was written (txn: only the else part)",
     [EXIT_COMPACTED] = "this part of the history is no longer available (watch --from)",
-    [EXIT_LEADERLESS] = "no leader (status --require-leader)",
+    [EXIT_LEADERLESS] = "no leader (status --require-leader or --check)",
     [EXIT_DAMAGED] = "the data directory or file is damaged",
+    [EXIT_UNHEALTHY] = "a node has a problem (status --check)",
 };
 
 void exit_status_list(uint32_t which) {

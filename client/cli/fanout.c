@@ -34,7 +34,7 @@ static enum exit_status open_all(struct cli *cli, struct fanout *fanout) {
     return exit_status;
 }
 
-static void wait_for_all(struct fanout *fanout) {
+void fanout_wait(struct fanout *fanout) {
     for (;;) {
         struct pollfd fds[CONCLAVE_ENDPOINTS_MAX];
         int timeout_ms = -1;
@@ -76,7 +76,7 @@ enum exit_status fanout_ask(struct cli *cli, struct fanouts *fanouts,
         if (exit_status != EXIT_DONE) break;
         for (uint32_t i = 0; i < fanout->count; i++)
             if (fanout->nodes[i].handle) start(&fanout->nodes[i]);
-        wait_for_all(fanout);
+        fanout_wait(fanout);
         if (!cli->group) groups = most_groups(&fanouts->list[0]);
     }
     return exit_status;

@@ -16,7 +16,8 @@ struct fanout_node {
     enum conclave_status status;
     struct conclave_node node;
     struct conclave_health health; // level 0 for nodes of the first release
-    struct records records;        // for the caller
+    char settings[CONCLAVE_VALUE_MAX + 1];
+    struct records records; // for the caller
 };
 struct fanout {
     uint32_t group;
@@ -35,6 +36,7 @@ struct fanouts { // one for each group of the cluster, usually just one
 // afterwards.
 enum exit_status fanout_ask(struct cli *cli, struct fanouts *fanouts,
                             void (*start)(struct fanout_node *node));
+void fanout_wait(struct fanout *fanout); // until no node is open, after the caller has asked again
 void fanout_close(struct fanouts *fanouts);
 // Returns EXIT_DONE if any node answered. Otherwise prints an error and returns EXIT_UNREACHABLE.
 enum exit_status fanout_reached(const struct cli *cli, const struct fanouts *fanouts);

@@ -212,13 +212,13 @@ static int run_del(struct cli *cli, struct args *args) {
     if (del.prefix ? !check_prefix(name) : !check_name(name)) return EXIT_USAGE;
     enum exit_status opened = del.prefix ? cli_open_prefix(cli, name) : cli_open_for(cli, name);
     if (opened != EXIT_DONE) return (int)opened;
-    if (del.prefix) return keys_delete(cli, name, false);
-    struct answer answer = {0};
-    enum conclave_status status = answer_wait(
-        cli, &answer, conclave_delete_start(cli->handle, name, del.version, answer_told, &answer));
-    if (status != CONCLAVE_OK) return key_failed(cli, name, status, &answer.result);
-    key_written(name, answer.result.version, answer.result.revision);
-    return EXIT_DONE;
+    if (del.prefix) {
+        pipeline_drain(cli->pipeline);
+        return keys_delete(cli, name, false);
+    }
+    struct change *change = change_begin(cli, name, key_changed);
+    return change_end(cli, change,
+                      conclave_delete_start(cli->handle, name, del.version, change_told, change));
 }
 
 const struct verb verb_del = {

@@ -5,19 +5,23 @@
 //                                    +-- the lease is lost: SIGTERM, then SIGKILL while it surely
 //                                        still lives at the server --> EXIT_LOST
 //
-// All names are held under one lease. So one log entry releases them all, and if this program is
-// killed, they become free after the TTL.
+// All names are held under one lease, so one log entry releases them all. With a command, a guard
+// process does all of this (guard.h).
 //
 // When CMD must end: libconclave reports the lease as lost `grace` before the server can expire it
-// (margin_ms of conclave_lease_open). CMD's process group then gets SIGTERM, and SIGKILL shortly
-// before the grace time is over. If the server reports the loss, or if this program was suspended
-// too long, there is no time left, and CMD gets SIGKILL at once. If the whole machine is suspended,
-// nobody on it can stop CMD in time. So the protected resource should check CONCLAVE_TOKEN.
+// (margin_ms of conclave_lease_open). All processes of CMD then get SIGTERM, and SIGKILL shortly
+// before the grace time is over. If the server reports the loss, there is no time left, and they get
+// SIGKILL at once. If the whole machine is suspended, nobody on it can stop CMD in time. So the
+// protected resource should check CONCLAVE_TOKEN.
 #ifndef CONCLAVE_CLI_HOLD_H
 #define CONCLAVE_CLI_HOLD_H
 
+#include <sys/types.h>
+
 #include "cli.h"
 #include "loop.h"
+
+#define HOLD_DETACHED "(detached)" // the program that others see for a holder with --detach
 
 struct hold { // first in the struct of a verb that uses HOLD_OPTIONS
     // From the command line.
@@ -27,11 +31,14 @@ struct hold { // first in the struct of a verb that uses HOLD_OPTIONS
     uint64_t grace_ms;
     uint64_t delay_ms;
     uint64_t exit_base;
+    const char *note;
+    bool detach;
     char **command; // NULL: none
 
     // From the verb.
     struct cli *cli;
-    const char *kind;   // "Lock"
+    const char *kind; // "Lock"
+    enum conclave_space space;
     char *const *names; // what is held
     int name_count;
     const char *variable; // environment variable of CMD that contains the names
@@ -44,7 +51,11 @@ struct hold { // first in the struct of a verb that uses HOLD_OPTIONS
     // Starts to acquire the names under hold->lease, like conclave_lock_acquire_start().
     enum conclave_status (*start)(struct hold *hold, uint64_t wait_ms, conclave_done_fn done,
                                   void *context);
+    // May be NULL. Runs before `start`, and may wait until end_ms. Any status but CONCLAVE_OK ends the attempt.
+    enum conclave_status (*prepare)(struct hold *hold, uint64_t end_ms);
 
+    pid_t process; // that others see as the holder
+    uint64_t began_ms;
     char what[32 + CONCLAVE_NAME_MAX]; // "Lock 'demo'"
     struct loop loop;
     struct outcome opening, getting, closing;
@@ -60,7 +71,13 @@ struct hold { // first in the struct of a verb that uses HOLD_OPTIONS
 // clang-format off
 #define HOLD_OPTIONS                                                                               \
     {0, "ttl", "DURATION", OPTION_MS, HOLD_AT(ttl_ms), CONCLAVE_TTL_MS_MIN, CONCLAVE_TTL_MS_MAX,   \
-     "if this machine fails, others can take over after this time (default 5s; 10ms to 24h)"},     \
+     "if this machine fails, others can take over after this time (10ms to 24h; default 5s, or "   \
+     "1h with --detach)"},                                                                         \
+    {0, "note", "TEXT", OPTION_TEXT, HOLD_AT(note), 0, 0,                                          \
+     "what others see about this holder, beside its host, process and user"},                      \
+    {0, "detach", NULL, OPTION_FLAG, HOLD_AT(detach), 0, 0,                                        \
+     "print the token and exit. Nothing renews the lease: it is held until conclave release (for " \
+     "elections: resign), or until the TTL is over"},                                              \
     {0, "try", NULL, OPTION_FLAG, HOLD_AT(tries), 0, 0,                                            \
      "exit at once if it is not free"},                                                            \
     {0, "wait", "DURATION", OPTION_MS, HOLD_AT(wait_ms), 1, CONCLAVE_TTL_MS_MAX,                   \
@@ -74,7 +91,7 @@ struct hold { // first in the struct of a verb that uses HOLD_OPTIONS
     {0, "exit-base", "N", OPTION_NUMBER, HOLD_AT(exit_base), 0, EXIT_BASE_MAX,                     \
      "add N to conclave's own exit statuses, to tell them from CMD's"}
 // clang-format on
-#define HOLD_DEFAULTS .ttl_ms = 5000, .wait_ms = CONCLAVE_WAIT_FOREVER
+#define HOLD_DEFAULTS .wait_ms = CONCLAVE_WAIT_FOREVER
 #define HOLD_EXITS                                                                                 \
     (1u << EXIT_HELD | 1u << EXIT_WAITED | 1u << EXIT_LOST | 1u << EXIT_UNSURE |                   \
      1u << EXIT_UNREACHABLE)

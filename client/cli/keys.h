@@ -4,6 +4,7 @@
 #define CONCLAVE_CLI_KEYS_H
 
 #include "answer.h"
+#include "change.h"
 
 // Prints what was written or deleted.
 void key_written(const char *name, uint64_t version, uint64_t revision);
@@ -11,6 +12,9 @@ void key_written(const char *name, uint64_t version, uint64_t revision);
 // the exit status.
 int key_failed(struct cli *cli, const char *name, enum conclave_status status,
                const struct conclave_result *result);
+
+// The `finish` of put and del.
+int key_changed(struct cli *cli, const struct change *change);
 
 // keys_list() prints all keys (or decisions) that begin with the prefix. keys_delete() deletes (or
 // forgets) them one by one, and prints how many. Both return the exit status.

@@ -106,6 +106,10 @@ static void take_word(struct reader *reader, struct token *token) {
     *reader->to++ = 0;
 }
 
+bool is_utf16(const char *text, size_t length) {
+    return length >= 2 && (memcmp(text, "\xff\xfe", 2) == 0 || memcmp(text, "\xfe\xff", 2) == 0);
+}
+
 bool tokens_read(struct tokens *tokens, const char *text, size_t length, const char *separators) {
     // Each word needs one more byte for its final zero: that of the space before it, or the extra
     // one at the end.
@@ -117,6 +121,8 @@ bool tokens_read(struct tokens *tokens, const char *text, size_t length, const c
                             .column = 1,
                             .to = tokens->bytes};
     if (!tokens->bytes) output_no_memory();
+    if (length >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0) reader.at += 3; // byte order mark
+    if (is_utf16(text, length)) reader.trouble = "This is UTF-16: save the text as UTF-8.";
     for (skip_space(&reader); reader.at < reader.end && !reader.trouble; skip_space(&reader)) {
         size_t room = (size_t)tokens->count + 1;
         tokens->list = reallocarray(tokens->list, room, sizeof *tokens->list);

@@ -29,5 +29,6 @@ struct tokens {
 // see `trouble`. Always call tokens_free() afterwards.
 bool tokens_read(struct tokens *tokens, const char *text, size_t length, const char *separators);
 void tokens_free(struct tokens *tokens);
+bool is_utf16(const char *text, size_t length); // does it begin with the mark of UTF-16?
 
 #endif

@@ -81,8 +81,9 @@ static bool options_fit(const struct lock *lock, const struct words *words) {
 
 static int run_lock(struct cli *cli, struct args *args) {
     struct lock lock = {
-        .hold = {HOLD_DEFAULTS, .cli = cli, .kind = "Lock", .variable = "CONCLAVE_LOCK",
-                 .looker = "holders", .settings = "mode or number of permits", .manner = "holders",
+        .hold = {HOLD_DEFAULTS, .cli = cli, .kind = "Lock", .space = CONCLAVE_SPACE_LOCK,
+                 .variable = "CONCLAVE_LOCK", .looker = "holders",
+                 .settings = "mode or number of permits", .manner = "holders",
                  .start = start_acquire, .release = conclave_lock_release_start},
     };
     struct words words;
@@ -102,7 +103,8 @@ const struct verb verb_lock = {
     .help = hold_help,
     .example = "  $ conclave lock nightly-backup --ttl 10s --wait 1m -- ./backup.sh /srv\n"
                "  $ conclave lock accounts/7 accounts/12 -- ./transfer.sh    # both, or none\n"
-               "  $ conclave lock downloads --permits 4 -- ./download.sh     # four at a time\n",
+               "  $ conclave lock downloads --permits 4 -- ./download.sh     # four at a time\n"
+               "  $ TOKEN=$(conclave lock deploy --detach --ttl 30m --note 'release 4.2')\n",
     .exits = HOLD_EXITS,
     .run = run_lock,
 };

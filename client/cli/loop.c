@@ -5,7 +5,6 @@
 #include <limits.h>
 #include <poll.h>
 #include <string.h>
-#include <sys/signalfd.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -17,20 +16,27 @@ uint64_t loop_now_ms(void) {
     return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 }
 
-bool loop_begin(struct loop *loop, conclave_t *handle) {
-    static const int ending[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGCHLD};
+sigset_t loop_signals(const int *numbers) {
     sigset_t set;
     (void)sigemptyset(&set);
-    for (size_t i = 0; i < sizeof ending / sizeof *ending; i++) {
-        // Signals that our caller ignores (nohup, SIGINT of a background job) stay ignored.
+    for (; *numbers; numbers++) {
         struct sigaction action;
-        (void)sigaction(ending[i], NULL, &action);
-        if (ending[i] == SIGCHLD || action.sa_handler != SIG_IGN) (void)sigaddset(&set, ending[i]);
+        (void)sigaction(*numbers, NULL, &action);
+        if (action.sa_handler != SIG_IGN) (void)sigaddset(&set, *numbers);
     }
+    return set;
+}
+
+bool loop_begin(struct loop *loop, conclave_t *handle) {
     (void)signal(SIGCHLD, SIG_DFL); // ignoring it would lose exit statuses
-    (void)sigprocmask(SIG_BLOCK, &set, &loop->before);
-    loop->handle = handle;
-    loop->signals = signalfd(-1, &set, SFD_NONBLOCK | SFD_CLOEXEC);
+    sigset_t set = loop_signals((const int[]){SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGCHLD, 0});
+    return loop_begin_with(loop, handle, &set);
+}
+
+bool loop_begin_with(struct loop *loop, conclave_t *handle, const sigset_t *set) {
+    *loop =
+        (struct loop){.handle = handle, .signals = signalfd(-1, set, SFD_NONBLOCK | SFD_CLOEXEC)};
+    (void)sigprocmask(SIG_BLOCK, set, &loop->before);
     if (loop->signals >= 0) return true;
     output_error("system", "Cannot create a signal descriptor: %s.", strerror(errno));
     return false;
@@ -46,10 +52,11 @@ static int poll_ms(const struct loop *loop, uint64_t until_ms) {
     return library_ms >= 0 && (uint64_t)library_ms < own_ms ? library_ms : (int)own_ms;
 }
 
-static int take_signal(const struct loop *loop) {
+static int take_signal(struct loop *loop) {
     struct signalfd_siginfo info;
     if (read(loop->signals, &info, sizeof info) != (ssize_t)sizeof info) return 0;
-    return (int)info.ssi_signo;
+    loop->typed = info.ssi_code == SI_KERNEL && info.ssi_signo != SIGHUP;
+    return loop->read_signal ? loop->read_signal(&info) : (int)info.ssi_signo;
 }
 
 int loop_wait(struct loop *loop, uint64_t until_ms) {
@@ -72,6 +79,7 @@ void outcome_told(void *context, const struct conclave_result *result) {
     struct outcome *outcome = context;
     outcome->told = true;
     outcome->result = *result;
+    if (result->claims && result->listed > 0) outcome->first_claim = result->claims[0];
     outcome->result.claims = NULL;
     outcome->result.counters = NULL;
     outcome->result.node = NULL;

@@ -9,6 +9,7 @@
 #include <signal.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/signalfd.h>
 
 #include "conclave.h"
 
@@ -16,12 +17,20 @@ struct loop {
     conclave_t *handle; // not owned
     int signals;        // signalfd
     sigset_t before;    // the signal mask that a command gets
+    bool typed;         // the last signal came from the terminal, so the whole job has got it
+    // Turns what was read into the number that the loop returns. NULL: the signal's own.
+    int (*read_signal)(const struct signalfd_siginfo *info);
 };
 
 uint64_t loop_now_ms(void); // CLOCK_BOOTTIME, like libconclave
 // From now on, SIGINT, SIGTERM, SIGHUP, SIGQUIT and SIGCHLD are read from the descriptor. False: an
 // error was printed.
 bool loop_begin(struct loop *loop, conclave_t *handle);
+// The same for another set of signals.
+bool loop_begin_with(struct loop *loop, conclave_t *handle, const sigset_t *set);
+// The signals of a list that ends with 0. Those that our caller ignores (nohup, SIGINT of a background
+// job) are left out, so that they stay ignored.
+sigset_t loop_signals(const int *numbers);
 // Waits until until_ms at most (UINT64_MAX: no limit), and processes what arrives. Returns the
 // number of the signal, or 0. Can return early.
 int loop_wait(struct loop *loop, uint64_t until_ms);
@@ -33,6 +42,7 @@ int loop_signal(struct loop *loop);
 struct outcome {
     bool told;
     struct conclave_result result; // without lists and node
+    struct conclave_claim first_claim;
 };
 void outcome_told(void *context, const struct conclave_result *result); // a conclave_done_fn
 // Waits for the operation. `started` is the result of its _start function. Returns the status;

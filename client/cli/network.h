@@ -15,6 +15,14 @@ bool network_check(const struct network *network);
 // Opens a handle. Returns EXIT_DONE, or prints an error and returns the exit status.
 enum exit_status network_open(struct network *network, const struct conclave_options *options,
                               conclave_t **handle);
+// Waits until one of the host names resolves, at most until this time (loop_now_ms). The name of a
+// container exists only while it runs.
+void network_await_names(const char *endpoints, uint64_t until_ms);
+
+// ---- network_dpdk.c, or without_server.c
+enum conclave_status network_open_dpdk(struct network *network,
+                                       const struct conclave_options *options, conclave_t **handle,
+                                       char *error);
 void network_end(struct network *network);
 
 #endif

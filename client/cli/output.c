@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <syslog.h>
 #include <unistd.h>
 
 #include "exit_status.h"
@@ -16,6 +17,10 @@
 #define SHARE_MARK 5  // percent for each mark of a bar
 
 struct output_manner output_manner;
+void (*output_catch_up)(void);
+
+static bool is_printable(const char *text);
+static char *escaped(const char *bytes, size_t length);
 
 void output_no_memory(void) {
     output_error("system", "Out of memory.");
@@ -28,6 +33,7 @@ void output_error(const char *kind, const char *format, ...) {
     va_start(list, format);
     int length = vasprintf(&message, format, list);
     va_end(list);
+    if (output_catch_up) output_catch_up();
     (void)fflush(stdout); // keeps the order if stdout and stderr go to the same place
     if (length < 0) {
         (void)fputs("conclave: Out of memory.\n", stderr);
@@ -36,13 +42,17 @@ void output_error(const char *kind, const char *format, ...) {
     json_t *json = output_manner.format == OUTPUT_JSON
                        ? json_pack("{s:s, s:s}", "error", kind, "message", message)
                        : NULL; // also if the message is not valid UTF-8
-    if (json) {
+    if (output_manner.syslog) {
+        syslog(LOG_USER | LOG_ERR, "%s", message);
+    } else if (json) {
         (void)json_dumpf(json, stderr, JSON_COMPACT);
         (void)fputc('\n', stderr);
-        json_decref(json);
     } else {
-        (void)fprintf(stderr, "conclave: %s\n", message);
+        char *shown = is_printable(message) ? NULL : escaped(message, (size_t)length);
+        (void)fprintf(stderr, "conclave: %s\n", shown ? shown : message);
+        free(shown);
     }
+    json_decref(json);
     free(message);
 }
 
@@ -75,7 +85,7 @@ void cell_number(struct cell *cell, uint64_t number) {
     cell->number = number;
 }
 
-void cell_text(struct cell *cell, const char *text) {
+void cell_raw(struct cell *cell, const char *text) {
     cell->present = true;
     free(cell->text);
     cell->text = strdup(text);
@@ -149,8 +159,15 @@ static bool is_text(const char *bytes, size_t length) {
     return true;
 }
 
-char *output_shown(const char *bytes, size_t length) {
-    if (output_manner.hex) return hex_of(bytes, length);
+static bool is_printable(const char *text) {
+    for (size_t left = strlen(text), step; left > 0; left -= step, text += step) {
+        step = *text >= ' ' && *text <= '~' ? 1 : shown_character(text, left);
+        if (step == 0) return false;
+    }
+    return true;
+}
+
+static char *escaped(const char *bytes, size_t length) { // the caller's
     char *text = allocate(4 * length), *to = text;
     for (size_t i = 0, step; i < length; i += step) {
         step = shown_character(bytes + i, length - i);
@@ -168,6 +185,22 @@ char *output_shown(const char *bytes, size_t length) {
     }
     *to = 0;
     return text;
+}
+
+char *output_shown(const char *bytes, size_t length) {
+    return output_manner.hex ? hex_of(bytes, length) : escaped(bytes, length);
+}
+
+static bool fits_json(const char *text) {
+    json_t *string = output_manner.format == OUTPUT_JSON ? json_string(text) : NULL;
+    json_decref(string);
+    return string != NULL;
+}
+
+void cell_text(struct cell *cell, const char *text) {
+    char *shown = is_printable(text) || fits_json(text) ? NULL : escaped(text, strlen(text));
+    cell_raw(cell, shown ? shown : text);
+    free(shown);
 }
 
 void cell_bytes(struct cell *cell, const void *bytes, size_t length) {
@@ -260,8 +293,8 @@ void records_print_simple(const struct records *records) {
 // ---------------------------------------------------------------- table
 
 static bool use_colours(void) {
-    const char *no = getenv("NO_COLOR");
-    return isatty(STDOUT_FILENO) && (!no || !*no);
+    const char *no = getenv("NO_COLOR"), *terminal = getenv("TERM");
+    return isatty(STDOUT_FILENO) && (!no || !*no) && !(terminal && strcmp(terminal, "dumb") == 0);
 }
 
 static size_t shown_width(const char *text) { // in characters, not bytes
@@ -408,7 +441,7 @@ static void print_json_value(json_t *json, size_t flags) {
 }
 
 void output_json(json_t *json) {
-    print_json_value(json, JSON_INDENT(2));
+    print_json_value(json, output_manner.one_line ? JSON_COMPACT : JSON_INDENT(2));
 }
 
 void output_json_line(json_t *json) {

@@ -1,7 +1,7 @@
 // Prints records in one of three formats.
 //
 //   simple   a line per record: field=value field=value ...; what a script cuts and a person reads
-//   table    columns under a heading, aligned, coloured on a terminal (not with NO_COLOR)
+//   table    columns under a heading, aligned, coloured on a terminal (not with NO_COLOR or TERM=dumb)
 //   json     objects whose names are the columns' keys; durations in milliseconds, hashes as text
 //            because readers of JSON lose digits beyond 2^53
 //
@@ -26,6 +26,8 @@ enum { OUTPUT_SIMPLE, OUTPUT_TABLE, OUTPUT_JSON }; // in the order of OUTPUT_FOR
 extern struct output_manner {
     unsigned format;
     bool hex;
+    bool one_line; // JSON without line breaks
+    bool syslog;   // errors go there, because nobody reads stderr any more
 } output_manner;
 
 enum column_kind {
@@ -68,7 +70,9 @@ void records_begin(struct records *records, const struct column *columns);
 // pointer is valid until the next record is added.
 struct cell *records_add(struct records *records);
 void cell_number(struct cell *cell, uint64_t number);
-void cell_text(struct cell *cell, const char *text);                  // copied
+// Copies the text. If it has characters that could harm a terminal, they are escaped as in a value.
+void cell_text(struct cell *cell, const char *text);
+void cell_raw(struct cell *cell, const char *text); // never escaped: for cells that are not printed
 void cell_bytes(struct cell *cell, const void *bytes, size_t length); // escaped, or hexadecimal
 void records_cut(struct records *records, size_t count); // keeps only the first `count`
 // Sorts the records by the text in their first column, and keeps the first `limit` of them (0:
@@ -91,6 +95,8 @@ void output_value(const char *bytes, size_t length);
 // Prints an error on stderr: "conclave: ..."; with -w json {"error": KIND, "message": ...} on one
 // line. KIND is the name of a library status, or another word such as "usage" or "lost".
 __attribute__((format(printf, 2, 3))) void output_error(const char *kind, const char *format, ...);
+// If it is set, output_error() calls it first, so that earlier output comes first.
+extern void (*output_catch_up)(void);
 // Flushes the output. False: an error was printed, for example because the disk is full or the pipe
 // is closed. Call it once, at the end.
 bool output_flush(void);

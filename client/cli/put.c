@@ -64,13 +64,15 @@ static const struct option_spec put_options[] = {
     {0},
 };
 
-static void read_put(void *context, const struct conclave_result *result) {
-    const struct put *put = context;
-    if (put->sequential && output_manner.format == OUTPUT_SIMPLE) {
-        (void)puts(result->name);
+int key_changed(struct cli *cli, const struct change *change) {
+    const struct conclave_result *result = &change->result;
+    if (result->status != CONCLAVE_OK) return key_failed(cli, change->name, result->status, result);
+    if (change->sequential && output_manner.format == OUTPUT_SIMPLE) {
+        (void)puts(change->written);
     } else {
-        key_written(result->name, result->version, result->revision);
+        key_written(change->written, result->version, result->revision);
     }
+    return EXIT_DONE;
 }
 
 static int run_put(struct cli *cli, struct args *args) {
@@ -97,13 +99,11 @@ static int run_put(struct cli *cli, struct args *args) {
         .version = put.version,
         .lease = put.lease,
     };
-    struct answer answer = {.read = read_put, .context = &put};
-    enum conclave_status status =
-        answer_wait(cli, &answer,
-                    conclave_put_start(cli->handle, words.word[0], value.bytes, value.length, &how,
-                                       answer_told, &answer));
-    return status == CONCLAVE_OK ? EXIT_DONE
-                                 : key_failed(cli, words.word[0], status, &answer.result);
+    struct change *change = change_begin(cli, words.word[0], key_changed);
+    change->sequential = put.sequential;
+    return change_end(cli, change,
+                      conclave_put_start(cli->handle, words.word[0], value.bytes, value.length,
+                                         &how, change_told, change));
 }
 
 const struct verb verb_put = {
@@ -125,22 +125,27 @@ const struct verb verb_put = {
 
 // ---------------------------------------------------------------- add, raise
 
-struct number {
-    const char *name;
-    const struct column *columns; // number, name, revision
-};
-
-static void read_number(void *context, const struct conclave_result *result) {
-    const struct number *number = context;
+// change->columns: number, name, revision.
+static int number_changed(struct cli *cli, const struct change *change) {
+    const struct conclave_result *result = &change->result;
+    if (result->status == CONCLAVE_MISMATCH) {
+        output_error("mismatch",
+                     "The value of key '%s' is not a whole number, or the sum does not fit into 64 "
+                     "bits: nothing was changed.",
+                     change->name);
+        return EXIT_REFUSED;
+    }
+    if (result->status != CONCLAVE_OK) return key_failed(cli, change->name, result->status, result);
     struct records records;
-    records_begin(&records, number->columns);
+    records_begin(&records, change->columns);
     struct cell *cells = records_add(&records);
     cell_number(&cells[0], (uint64_t)result->sum);
     if (output_manner.format != OUTPUT_SIMPLE) { // the simple format is only the number, for $( )
-        cell_text(&cells[1], number->name);
+        cell_text(&cells[1], change->name);
         cell_number(&cells[2], result->revision);
     }
     cli_print(&records, NULL, NULL);
+    return EXIT_DONE;
 }
 
 static int change_number(struct cli *cli, struct args *args, const struct column *columns,
@@ -154,18 +159,9 @@ static int change_number(struct cli *cli, struct args *args, const struct column
     if (!check_name(name) || !parse_integer("N", words.word[1], &operand)) return EXIT_USAGE;
     enum exit_status opened = cli_open_for(cli, name);
     if (opened != EXIT_DONE) return (int)opened;
-    struct number number = {name, columns};
-    struct answer answer = {.read = read_number, .context = &number};
-    enum conclave_status status =
-        answer_wait(cli, &answer, start(cli->handle, name, operand, answer_told, &answer));
-    if (status == CONCLAVE_MISMATCH) {
-        output_error("mismatch",
-                     "The value of key '%s' is not a whole number, or the sum does not fit into 64 "
-                     "bits: nothing was changed.",
-                     name);
-        return EXIT_REFUSED;
-    }
-    return status == CONCLAVE_OK ? EXIT_DONE : key_failed(cli, name, status, &answer.result);
+    struct change *change = change_begin(cli, name, number_changed);
+    change->columns = columns;
+    return change_end(cli, change, start(cli->handle, name, operand, change_told, change));
 }
 
 static int run_add(struct cli *cli, struct args *args) {

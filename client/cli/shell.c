@@ -1,9 +1,11 @@
 // conclave shell: runs verbs at a prompt, with history and completion.
 //
-// No line runs in the shell's own process. So Ctrl-C ends the running line but not the shell, and a
+// At a terminal, no line runs in the shell's own process. So Ctrl-C ends the running line but not the shell, and a
 // held lock is released as usual. Short requests share one process (worker.h). Every other line has
 // its own process, as in a terminal. A line that ends with & runs in the background. When the shell
 // ends, it stops everything that still runs.
+//
+// Without a terminal, the shell runs short requests itself, and pipelines writes (change.h).
 #include <editline/readline.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -19,6 +21,7 @@
 
 #include "complete.h"
 #include "help.h"
+#include "input.h"
 #include "lexer.h"
 #include "main.h"
 #include "worker.h"
@@ -29,15 +32,18 @@
 struct shell {
     struct cli *cli;
     bool terminal;
-    int status; // exit status of the last line
+    int status; // exit status of the last line, or CHANGE_PENDING
     bool done;
-    struct worker worker;
+    struct worker worker;     // with a terminal
+    struct kept_handles kept; // without one
+    struct pipeline pipeline;
     struct {
         pid_t process; // 0: free
         char *line;
     } jobs[JOBS_MAX];
 };
-static struct shell *completing; // because libedit passes no context to its callbacks
+static struct shell *running; // for callbacks without a context
+static volatile sig_atomic_t interrupted;
 
 // ---------------------------------------------------------------- background
 
@@ -87,11 +93,11 @@ static void end_jobs(struct shell *shell, const char *which) { // NULL: all
 static _Noreturn void run_here(const struct shell *shell, char **words, int count, bool behind) {
     (void)prctl(PR_SET_PDEATHSIG, SIGTERM); // releases what the line holds, however the shell ends
     (void)signal(SIGINT, behind ? SIG_IGN : SIG_DFL);
-    if (behind || !shell->terminal) take_input_away();
+    if (behind) take_input_away();
     struct cli cli = {.endpoints = shell->cli->endpoints, .timeout_ms = shell->cli->timeout_ms};
     int status = cli_main(&cli, count, words);
     (void)fflush(stdout);
-    _exit(status); // exit() would move back the position in the file that our lines come from
+    _exit(status);
 }
 
 static void take_status(struct shell *shell, int status) {
@@ -103,8 +109,8 @@ static void run_apart(struct shell *shell, char **words, int count, const char *
     bool behind = count > 1 && strcmp(words[count - 1], "&") == 0;
     int status = 0;
     (void)fflush(stdout);
-    if (!behind && worker_takes(words, count) &&
-        worker_run(&shell->worker, shell->cli, shell->terminal, words, count, &status)) {
+    if (!behind && shell->terminal && worker_takes(words, count) &&
+        worker_run(&shell->worker, shell->cli, words, count, &status)) {
         take_status(shell, status);
         return;
     }
@@ -126,6 +132,11 @@ static void run_words(struct shell *shell, char **words, int count, const char *
         words++;
         count--;
     }
+    if (!shell->terminal && worker_takes(words, count) && strcmp(words[count - 1], "&") != 0) {
+        shell->status = worker_run_here(shell->cli, &shell->kept, &shell->pipeline, words, count);
+        return;
+    }
+    pipeline_drain(&shell->pipeline);
     if (strcmp(words[0], "exit") == 0 || strcmp(words[0], "quit") == 0) {
         shell->done = true;
     } else if (strcmp(words[0], "end") == 0) {
@@ -180,7 +191,7 @@ static char *next_candidate(const char *text, int again) { // the caller's
         if (tokens_read(&tokens, rl_line_buffer, before, "") && tokens.count < LINE_WORDS_MAX - 1) {
             for (; count < tokens.count; count++) words[count] = tokens.list[count].text;
             words[count++] = strdupa(text);
-            complete(completing->cli, words, count, add_candidate, &candidates);
+            complete(running->cli, words, count, add_candidate, &candidates);
         }
         tokens_free(&tokens);
     }
@@ -205,12 +216,11 @@ static char *history_path(void) { // the caller frees it; NULL: there is no home
 }
 
 static void on_interrupt(int number) {
-    (void)number; // only interrupts waiting calls; the process of the line ends
+    interrupted = number; // also interrupts waiting calls; the process of the line ends
 }
 
 static void run_prompt(struct shell *shell) {
     char *path = history_path();
-    completing = shell;
     rl_readline_name = "conclave";
     rl_attempted_completion_function = candidates_for;
     rl_basic_word_break_characters = " \t\n\"'";
@@ -240,14 +250,32 @@ static void run_prompt(struct shell *shell) {
     free(path);
 }
 
+static void catch_up(void) {
+    pipeline_drain(&running->pipeline);
+    (void)fflush(stdout);
+}
+
 static void run_input(struct shell *shell) {
-    char *line = NULL;
-    size_t room = 0;
-    while (!shell->done && getline(&line, &room, stdin) >= 0) {
-        line[strcspn(line, "\n")] = 0;
-        run_line(shell, line);
+    struct input input = {.fd = fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1),
+                          .idle = catch_up};
+    size_t length;
+    take_input_away(); // `put NAME -` must not read the following lines
+    output_catch_up = catch_up;
+    for (const char *line; !shell->done && !interrupted && (line = input_line(&input, &length));) {
+        if (strlen(line) == length && !is_utf16(line, length)) {
+            run_line(shell, line);
+            continue;
+        }
+        output_error("usage", "The input is UTF-16, or is not text: save it as UTF-8.");
+        shell->status = EXIT_USAGE;
+        break;
     }
-    free(line);
+    catch_up();
+    output_catch_up = NULL;
+    if (shell->status == CHANGE_PENDING) shell->status = shell->pipeline.status;
+    if (interrupted) shell->status = EXIT_SIGNAL_BASE + interrupted;
+    cli_close_kept(&shell->kept);
+    input_end(&input);
 }
 
 static int run_shell(struct cli *cli, struct args *args) {
@@ -260,6 +288,7 @@ static int run_shell(struct cli *cli, struct args *args) {
         return EXIT_USAGE;
     }
     struct shell shell = {.cli = cli, .terminal = isatty(STDIN_FILENO)};
+    running = &shell;
     struct sigaction interrupt = {.sa_handler = on_interrupt};
     (void)sigaction(SIGINT, &interrupt, NULL);
     if (shell.terminal) {
@@ -269,19 +298,24 @@ static int run_shell(struct cli *cli, struct args *args) {
     }
     end_jobs(&shell, NULL);
     worker_end(&shell.worker);
+    running = NULL;
     return shell.status;
 }
 
 const struct verb verb_shell = {
     .name = "shell",
     .summary = "use all verbs at a prompt",
-    .help = "Quotes and comments work as in other shells: quotes keep words together, # starts a "
-            "comment. A line that ends with & runs in the background; `end N` stops background "
-            "line N, and `end` stops all of them. `exit` or Ctrl-D ends the shell and everything "
-            "that still runs in it. The history is kept in ~/.conclave_history.\n"
-            "\n"
-            "Without a terminal, the shell reads lines from standard input. Its exit status is "
-            "that of the last line.",
+    .help =
+        "Quotes and comments work as in other shells: quotes keep words together, # starts a "
+        "comment. A line that ends with & runs in the background; `end N` stops background "
+        "line N, and `end` stops all of them. `exit` or Ctrl-D ends the shell and everything "
+        "that still runs in it. The history is kept in ~/.conclave_history.\n"
+        "\n"
+        "Without a terminal, the shell reads lines from standard input. Its exit status is "
+        "that of the last line. It sends put, del, add and raise without waiting for each answer, "
+        "and prints the results in the order of the lines. Writes of one key happen in order, and "
+        "every other line waits for all writes before it. Writes of different keys can overtake "
+        "each other if a packet is lost.",
     .example = "  $ conclave shell\n"
                "  conclave> lock printer &\n"
                "  conclave> holders printer\n",

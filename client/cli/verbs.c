@@ -7,11 +7,14 @@
 
 const struct verb_entry verbs[] = {
     {"Locks", &verb_lock},
+    {NULL, &verb_release},
+    {NULL, &verb_locks},
     {NULL, &verb_holders},
     {NULL, &verb_queue},
     {NULL, &verb_check_token},
     {NULL, &verb_force_release},
     {"Elections", &verb_elect},
+    {NULL, &verb_elections},
     {NULL, &verb_leader},
     {NULL, &verb_observe},
     {NULL, &verb_proclaim},
@@ -61,8 +64,7 @@ static const struct {
 } elsewhere[] = {
     {"acquire", "lock"},
     {"semaphore", "lock NAME --permits N"},
-    {"unlock", "lock NAME -- CMD, which releases the lock when CMD ends"},
-    {"release", "lock NAME -- CMD, which releases the lock when CMD ends"},
+    {"unlock", "release NAME TOKEN"},
     {"campaign", "elect"},
     {"election", "elect"},
     {"kv", "put, or conclave get"},
@@ -87,6 +89,7 @@ static const struct {
     {"members", "member list"},
     {"move-leader", "member lead ID"},
     {"endpoint", "status"},
+    {"health", "status --check"},
     {"ping", "status"},
     {"info", "status"},
     {"metrics", "counters"},

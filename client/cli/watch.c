@@ -7,9 +7,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/wait.h>
 
-#include "answer.h"
+#include "cli.h"
 #include "command.h"
+#include "descendants.h"
 #include "loop.h"
 
 struct watch {
@@ -18,8 +20,10 @@ struct watch {
     struct cli *cli;
     char **command;
     struct loop loop;
+    struct outcome reading; // observe: the present leader
     struct records waiting; // events for which the command must still run
     uint64_t seen;
+    int failed; // exit status of the last command that failed
     bool over;
     enum conclave_status reason;
     uint64_t oldest; // oldest revision that is available, with CONCLAVE_COMPACTED
@@ -70,21 +74,28 @@ static int run_for(struct watch *watch, const struct cell *cells, const struct c
         const char *text = cells[i].text ? cells[i].text : number;
         if (cells[i].present ? setenv(variable, text, 1) : unsetenv(variable)) output_no_memory();
     }
-    struct command command;
-    int error = command_start(&command, watch->command, &watch->loop.before);
+    pid_t process;
+    int status, ending = 0,
+                error = command_start(watch->command, &watch->loop.before, NULL, &process);
     if (error) {
-        output_error("system", "Cannot run command '%s': %s.", watch->command[0], strerror(error));
+        watch->failed = command_refuse(watch->command[0], error);
         return 0;
     }
-    int ending = 0;
-    while (command_poll(&command) != COMMAND_ENDED) {
+    while (waitpid(process, &status, WNOHANG) == 0) {
         int came = loop_signal(&watch->loop);
         if (!came || came == SIGCHLD) continue;
         ending = came;
-        command_signal(&command, came);
+        struct job job = job_of_this_process();
+        if (!descendants_signal(came, watch->loop.typed ? REACH_OTHER_GROUPS : REACH_SESSION, &job))
+            (void)kill(process, came);
     }
-    (void)command_finish(&command, false);
-    return ending;
+    if (status == 0 || ending) return ending;
+    watch->failed = command_exit_status(status);
+    output_error("command",
+                 "Command '%s' failed with exit status %d, for the event '%s %s' at revision %ju.",
+                 watch->command[0], watch->failed, cells[0].text, cells[1].text,
+                 (uintmax_t)cells[3].number);
+    return 0;
 }
 
 static int run_waiting(struct watch *watch) {
@@ -121,7 +132,7 @@ static int wait_for_events(struct watch *watch) {
         if (!is_of_one_group(watch)) return EXIT_REFUSED;
         int passed_on = run_waiting(watch); // a signal that the command got too
         if (passed_on || (came && came != SIGCHLD)) return EXIT_DONE;
-        if (watch->count && watch->seen >= watch->count) return EXIT_DONE;
+        if (watch->count && watch->seen >= watch->count) return watch->failed;
         if (!output_flush()) return EXIT_SYSTEM;
     }
     return -1;
@@ -154,7 +165,7 @@ static void add_event(struct records *records, const struct conclave_event *even
                                          [CONCLAVE_SPACE_DECISION] = "decision"};
     struct cell *cells = records_add(records);
     cell_text(&cells[0], conclave_what_name(event->what));
-    cell_text(&cells[1], event->name);
+    (raw ? cell_raw : cell_text)(&cells[1], event->name);
     cell_text(&cells[2], spaces[event->space]);
     cell_number(&cells[3], event->revision);
     if (event->version) cell_number(&cells[4], event->version);
@@ -164,7 +175,7 @@ static void add_event(struct records *records, const struct conclave_event *even
     bool valued = event->space != CONCLAVE_SPACE_LOCK && event->what != CONCLAVE_DELETED;
     if (!valued) return;
     if (raw && !output_manner.hex) {
-        cell_text(&cells[7], event->value ? event->value : "");
+        cell_raw(&cells[7], event->value ? event->value : "");
     } else {
         cell_bytes(&cells[7], event->value, event->value_length);
     }
@@ -257,7 +268,9 @@ const struct verb verb_watch = {
             "CMD runs once for each event, one after the other. It gets the event in environment "
             "variables: CONCLAVE_EVENT (put, deleted, ended; granted, released, forced, preempted, "
             "proclaimed; decided), CONCLAVE_NAME and CONCLAVE_REVISION, and, if the event has "
-            "them, CONCLAVE_VALUE, CONCLAVE_VERSION, CONCLAVE_TOKEN and CONCLAVE_LEASE.",
+            "them, CONCLAVE_VALUE, CONCLAVE_VERSION, CONCLAVE_TOKEN and CONCLAVE_LEASE. If CMD "
+            "fails, conclave reports that and continues. With --count, its exit status is that of "
+            "the last CMD that failed.",
     .example = "  $ conclave watch config/ --prefix\n"
                "  put config/mode space=key revision=1207 version=1 value=blue\n"
                "  $ conclave watch config/mode -- sh -c './reload.sh \"$CONCLAVE_VALUE\"'\n",
@@ -300,27 +313,39 @@ static void on_leader(void *context, const struct conclave_event *event) {
                  event->lease, event->value, event->value_length);
 }
 
-static void read_leader(void *context, const struct conclave_result *result) {
-    print_leader("present", result->index, result->token, result->lease, result->value,
-                 result->value_length);
+static void on_present(void *context, const struct conclave_result *result) {
+    outcome_told(&((struct watch *)context)->reading, result);
+    if (result->status == CONCLAVE_OK || result->status == CONCLAVE_NOT_FOUND)
+        print_leader("present", result->index, result->token, result->lease, result->value,
+                     result->value_length);
 }
 
 static int run_observe(struct cli *cli, struct args *args) {
     struct watch watch = {.cli = cli};
     struct words words;
     int ends = begin_watch(&watch, args, &words);
+    bool told = false;
     while (ends < 0) { // start again if we missed history that is no longer available
-        struct answer answer = {.read = read_leader};
-        enum conclave_status status = answer_wait(
-            cli, &answer, conclave_leader_start(cli->handle, words.word[0], answer_told, &answer));
+        watch.reading = (struct outcome){0};
+        int ending = 0;
+        enum conclave_status status =
+            conclave_leader_start(cli->handle, words.word[0], on_present, &watch);
+        status = outcome_wait(&watch.reading, &watch.loop, status, UINT64_MAX, &ending);
+        if (ending) {
+            ends = EXIT_DONE;
+            break;
+        }
+        if (status == CONCLAVE_TIMEOUT && !cli->timeout_ms) {
+            if (!told) cli_tell_waiting(cli);
+            told = true;
+            continue;
+        }
         if (status != CONCLAVE_OK && status != CONCLAVE_NOT_FOUND)
             return (int)cli_failed(cli, "Cannot read the leader", status);
-        if (status == CONCLAVE_NOT_FOUND)
-            print_leader("present", answer.result.index, 0, 0, NULL, 0);
         struct conclave_watch wanted = {
             .space = CONCLAVE_SPACE_ELECTION,
             .name = words.word[0],
-            .from = answer.result.index + 1,
+            .from = watch.reading.result.index + 1,
             .on_event = on_leader,
             .on_end = on_end,
             .context = &watch,
@@ -328,6 +353,7 @@ static int run_observe(struct cli *cli, struct args *args) {
         ends = follow_watch(&watch, &wanted);
         if (ends < 0 && watch.reason != CONCLAVE_COMPACTED) ends = ended(&watch);
     }
+    cli_close(cli); // here, because an open operation still uses `watch`
     return ends;
 }
 

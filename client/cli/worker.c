@@ -22,19 +22,45 @@ static const struct verb *const quick[] = {
     &verb_resign,  &verb_put,        &verb_get,         &verb_del,          &verb_cas,
     &verb_add,     &verb_raise,      &verb_txn,         &verb_decide,       &verb_decided,
     &verb_forget,  &verb_lease_list, &verb_lease_grant, &verb_lease_revoke, &verb_lease_ttl,
+    &verb_locks,   &verb_elections,  &verb_release,
 };
+static const struct verb *const pipelined[] = {&verb_put, &verb_del, &verb_add, &verb_raise};
 
-bool worker_takes(char **words, int count) {
-    for (int i = 1; i < count; i++) { // DPDK starts only once in a process
-        if (strncmp(words[i], "--eal", strlen("--eal")) == 0) return false;
-    }
-    for (size_t i = 0; i < sizeof quick / sizeof *quick; i++) {
-        const char *name = quick[i]->name;
+static bool is_one_of(const struct verb *const *list, size_t length, char **words, int count) {
+    for (size_t i = 0; i < length; i++) {
+        const char *name = list[i]->name;
         size_t first = strcspn(name, " ");
         if (strlen(words[0]) != first || strncmp(words[0], name, first) != 0) continue;
         if (!name[first] || (count > 1 && strcmp(words[1], name + first + 1) == 0)) return true;
     }
     return false;
+}
+
+bool worker_takes(char **words, int count) {
+    for (int i = 1; i < count; i++) { // DPDK starts only once in a process
+        if (strncmp(words[i], "--eal", strlen("--eal")) == 0) return false;
+    }
+    return is_one_of(quick, sizeof quick / sizeof *quick, words, count);
+}
+
+int worker_run_here(const struct cli *shell, struct kept_handles *kept, struct pipeline *pipeline,
+                    char **words, int count) {
+    const struct output_manner manner = output_manner; // a line can have output options of its own
+    struct cli cli = {.endpoints = shell->endpoints,
+                      .timeout_ms = shell->timeout_ms,
+                      .kept = kept,
+                      .pipeline = pipeline};
+    if (!is_one_of(pipelined, sizeof pipelined / sizeof *pipelined, words, count))
+        pipeline_drain(pipeline);
+    int status = cli_main(&cli, count, words);
+    output_manner = manner;
+    // Open new handles for the next line: the cluster may have been set up again, with another id.
+    if (status == EXIT_UNSURE || status == EXIT_UNREACHABLE || (pipeline && pipeline->silent)) {
+        pipeline_drain(pipeline);
+        cli_close_kept(kept);
+        if (pipeline) pipeline->silent = false;
+    }
+    return status;
 }
 
 void take_input_away(void) {
@@ -72,18 +98,14 @@ static int run_line(const struct cli *shell, struct kept_handles *kept, char *te
     int count = 0;
     for (char *word = text; word < text + length; word += strlen(word) + 1) words[count++] = word;
     words[count] = NULL;
-    struct cli cli = {.endpoints = shell->endpoints, .timeout_ms = shell->timeout_ms, .kept = kept};
     (void)signal(SIGINT, SIG_DFL);
-    int status = cli_main(&cli, count, words);
+    int status = worker_run_here(shell, kept, NULL, words, count);
     (void)signal(SIGINT, SIG_IGN);
     (void)fflush(stdout);
-    // Open new handles for the next line: the cluster may have been set up again, with another id.
-    if (status == EXIT_UNSURE || status == EXIT_UNREACHABLE) cli_close_kept(kept);
     return status;
 }
 
 static _Noreturn void work(const struct cli *shell, int socket) {
-    const struct output_manner manner = output_manner; // a line can have output options of its own
     struct kept_handles kept = {0};
     uint32_t length;
     (void)signal(SIGINT, SIG_IGN);
@@ -93,7 +115,6 @@ static _Noreturn void work(const struct cli *shell, int socket) {
         if (!read_all(socket, text, length)) break;
         int status = run_line(shell, &kept, text, length);
         free(text);
-        output_manner = manner;
         if (!write_all(socket, &status, sizeof status)) break;
     }
     cli_close_kept(&kept);
@@ -102,14 +123,13 @@ static _Noreturn void work(const struct cli *shell, int socket) {
 
 // ---------------------------------------------------------------- in the shell
 
-static bool start_worker(struct worker *worker, const struct cli *cli, bool terminal) {
+static bool start_worker(struct worker *worker, const struct cli *cli) {
     int ends[2];
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0) return false;
     pid_t process = fork();
     if (process == 0) {
         (void)close(ends[0]);
         (void)prctl(PR_SET_PDEATHSIG, SIGTERM);
-        if (!terminal) take_input_away();
         work(cli, ends[1]);
     }
     (void)close(ends[1]);
@@ -135,13 +155,13 @@ static bool send_line(const struct worker *worker, char **words, int count) {
     return sent;
 }
 
-bool worker_run(struct worker *worker, const struct cli *cli, bool terminal, char **words,
-                int count, int *status) {
+bool worker_run(struct worker *worker, const struct cli *cli, char **words, int count,
+                int *status) {
     int exit_status;
     bool sent = worker->process && send_line(worker, words, count);
     if (worker->process && !sent) (void)reap_worker(worker); // the worker has ended
     if (!sent) {
-        if (!start_worker(worker, cli, terminal)) return false;
+        if (!start_worker(worker, cli)) return false;
         (void)send_line(worker, words, count);
     }
     if (read_all(worker->socket, &exit_status, sizeof exit_status))

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "dpdk_internal.h"
+#include "sized.h"
 
 #define LINK_WAIT_MS 10000u // a network card can take several seconds
 // Closing a device discards the frames that it has not sent yet, and the last ones close sessions.
@@ -59,6 +60,10 @@ enum conclave_status conclave_dpdk_start(const struct conclave_dpdk_options *opt
     *result = NULL;
     struct port_dpdk_options port;
     struct port_dpdk_queue queue;
+    if (!SIZED_FITS(options) || (options->queue && !SIZED_FITS(options->queue))) {
+        (void)snprintf(error, CONCLAVE_ERROR_BYTES, SIZED_REFUSAL);
+        return CONCLAVE_BAD_REQUEST;
+    }
     if (!options_convert(options, &port, &queue, error)) return CONCLAVE_BAD_REQUEST;
     conclave_dpdk_t *dpdk = create(options, port.more_ports + 1u);
     if (!dpdk) {

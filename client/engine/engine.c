@@ -315,6 +315,7 @@ const char *engine_counter_name(uint32_t counter) {
         [ENGINE_COUNT_RELAYS] = "relays",
         [ENGINE_COUNT_PROBES] = "probes",
         [ENGINE_COUNT_PATHS_NARROW] = "paths_narrow",
+        [ENGINE_COUNT_NOTES_REFUSED] = "notes_refused",
     };
     static_assert(sizeof names / sizeof *names == ENGINE_COUNTERS, "every counter has a name");
     return counter < ENGINE_COUNTERS ? names[counter] : NULL;

@@ -233,6 +233,8 @@ struct engine_lease_options {
     uint64_t ttl_ms;    // of a new lease
     uint64_t margin_ms; // 0: 1 ms + TTL/20, at most 1 s
     uint64_t delay_ms;  // lock-delay of a new lease
+    const char *note;   // of a new lease; it is left out if the cluster is too old for notes
+    uint16_t note_length;
     conclave_lost_fn lost;
     void *lost_context;
 };
@@ -331,6 +333,7 @@ enum engine_counter {
     ENGINE_COUNT_RELAYS, // times that a follower was asked to pass requests on, for a second
     ENGINE_COUNT_PROBES,
     ENGINE_COUNT_PATHS_NARROW,
+    ENGINE_COUNT_NOTES_REFUSED, // by a cluster that is too old for them
     ENGINE_COUNTERS
 };
 uint64_t engine_counter(const struct engine *engine, enum engine_counter counter);

@@ -173,9 +173,26 @@ void lease_tick(struct engine *engine, struct timer *timer) {
 
 // ---------------------------------------------------------------- opening and closing
 
+static void on_opened(void *context, const struct engine_result *answer);
+
+// A cluster below feature level 5 refuses notes. The refused request has just freed its slot.
+static void grant_without_note(struct engine_lease *lease) {
+    struct engine_call call = {.op = WIRE_OP_LEASE_GRANT,
+                               .urgent = true,
+                               .delay_ms = lease->delay_ms,
+                               .ttl_ms = lease->ttl_ms};
+    lease->noted = false;
+    lease->renewal = request_create(lease->engine, &call, true, on_opened, lease);
+    engine_count(lease->engine, ENGINE_COUNT_NOTES_REFUSED);
+}
+
 static void on_opened(void *context, const struct engine_result *answer) {
     struct engine_lease *lease = context;
     struct engine *engine = lease->engine;
+    if (answer->status == WIRE_BAD_REQUEST && lease->noted) {
+        grant_without_note(lease);
+        return;
+    }
     struct engine_result result = *answer;
     engine_done_fn done = lease->done;
     void *done_context = lease->context;
@@ -226,6 +243,8 @@ uint16_t engine_lease_keep(struct engine *engine, uint64_t now_ns,
         .lease = options->lease,
         .delay_ms = grant ? options->delay_ms : 0,
         .ttl_ms = grant ? options->ttl_ms : 0,
+        .value = options->note,
+        .value_length = options->note_length,
     };
     struct engine_request *request =
         lease ? request_create(engine, &call, true, on_opened, lease) : NULL;
@@ -235,6 +254,8 @@ uint16_t engine_lease_keep(struct engine *engine, uint64_t now_ns,
         .state = LEASE_OPENING,
         .ttl_ms = options->ttl_ms,
         .margin_ms = options->margin_ms,
+        .delay_ms = (uint32_t)options->delay_ms,
+        .noted = options->note_length > 0,
         .renewal = request,
         .lost = options->lost,
         .lost_context = options->lost_context,

@@ -78,6 +78,8 @@ static uint16_t copy_stream(conclave_t *handle, struct conclave_backup_sink *bac
 }
 
 enum conclave_status conclave_backup(conclave_t *handle, struct conclave_backup_sink *backup) {
+    if (!SIZED_FITS(backup)) return CONCLAVE_BAD_REQUEST;
+    HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     struct copy *copy = calloc(1, sizeof *copy);
     if (!copy) return CONCLAVE_SYSTEM;
     uint16_t status = WIRE_COMPACTED;

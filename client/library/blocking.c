@@ -61,6 +61,7 @@ void waiter_done(void *context, const struct conclave_result *result) {
 
 enum conclave_status waiter_wait(conclave_t *handle, struct waiter *waiter,
                                  enum conclave_status status) {
+    handle->starts_blocking = false;
     if (status != CONCLAVE_OK) return status;
     while (!waiter->done) (void)handle_round(handle, ROUND_NS);
     return waiter->too_small ? CONCLAVE_TOO_LARGE : waiter->result.status;
@@ -114,6 +115,7 @@ enum conclave_status conclave_lease_ttl(conclave_t *handle, uint64_t lease, uint
 enum conclave_status conclave_lease_open(conclave_t *handle,
                                          const struct conclave_lease_options *options,
                                          uint64_t *lease) {
+    HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     struct waiter waiter = {0};
     // A lease that was lost while the program was busy frees its slot first.
     if (!handle_calls_back(handle)) conclave_process(handle);

@@ -23,7 +23,16 @@ enum conclave_status waiter_wait(conclave_t *handle, struct waiter *waiter,
 // this is an error: the call could never finish, because the handle is not driven until the
 // callback returns.
 #define WAIT_FOR(handle, start)                                                                    \
-    (handle_calls_back(handle) ? CONCLAVE_BAD_REQUEST : waiter_wait(handle, &waiter, start))
+    ({                                                                                             \
+        struct handle_turn waiting = handle_take_turn(handle);                                     \
+        enum conclave_status waited =                                                              \
+            waiting.refused ? CONCLAVE_OTHER_THREAD                                                \
+            : handle_calls_back(handle)                                                            \
+                ? CONCLAVE_BAD_REQUEST                                                             \
+                : waiter_wait(handle, &waiter, (handle->starts_blocking = true, start));           \
+        handle_end_turn(&waiting);                                                                 \
+        waited;                                                                                    \
+    })
 
 // Stores the value if the caller wants it.
 static inline void store(uint64_t *to, uint64_t value) {

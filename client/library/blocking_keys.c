@@ -35,9 +35,11 @@ static void on_created(void *context, const struct conclave_result *result) {
 enum conclave_status conclave_put_sequential(conclave_t *handle, const char *prefix,
                                              const void *value, uint32_t value_length,
                                              uint64_t lease, char created[CONCLAVE_NAME_MAX + 1]) {
+    HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     struct creation creation = {.created = created};
     struct conclave_put_options options = {.how = CONCLAVE_PUT_SEQUENTIAL, .lease = lease};
     if (handle_calls_back(handle)) return CONCLAVE_BAD_REQUEST;
+    handle->starts_blocking = true;
     return waiter_wait(
         handle, &creation.waiter,
         conclave_put_start(handle, prefix, value, value_length, &options, on_created, &creation));

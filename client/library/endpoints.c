@@ -110,7 +110,10 @@ bool endpoints_parse(struct endpoints *endpoints, const char *text,
             return false;
         }
         if (!parse_one(endpoints, at + skip, end - skip, error)) return false;
-        if (!at[length]) return any_resolves(endpoints);
+        if (!at[length]) {
+            endpoints->unresolved = !any_resolves(endpoints);
+            return !endpoints->unresolved;
+        }
         at += length + 1;
     }
 }

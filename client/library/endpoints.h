@@ -9,6 +9,7 @@
 
 struct endpoints {
     uint32_t count;
+    bool unresolved; // endpoints_parse() failed only because no name resolves
     bool has_names;
     bool may_use_ipv6;
     uint64_t

@@ -15,9 +15,11 @@ struct conclave_handles {
 };
 
 uint32_t conclave_groups(const conclave_t *handle) {
+    HANDLE_READ(handle);
     return engine_groups(handle->engine);
 }
 uint32_t conclave_group(const conclave_t *handle) {
+    HANDLE_READ(handle);
     return engine_group(handle->engine);
 }
 uint32_t conclave_group_of(const char *name, uint32_t groups) {
@@ -45,6 +47,8 @@ static enum conclave_status wait_for_groups(conclave_t *handle, uint64_t timeout
 static enum conclave_status open_all(conclave_handles_t *all, const struct transport_source *source,
                                      struct conclave_options options, char *error) {
     options.name = NULL;
+    options.size = 0;
+    options.background = false;
     do {
         conclave_t **handle = &all->handle[all->count];
         options.group = all->count;
@@ -67,12 +71,18 @@ enum conclave_status conclave_private_handles_open(const struct transport_source
     char sink[CONCLAVE_ERROR_BYTES];
     if (!error) error = sink;
     *handles = NULL;
+    if (!SIZED_FITS(options)) {
+        (void)snprintf(error, CONCLAVE_ERROR_BYTES, SIZED_REFUSAL);
+        return CONCLAVE_BAD_REQUEST;
+    }
     conclave_handles_t *all = calloc(1, sizeof *all);
     if (!all) {
         (void)snprintf(error, CONCLAVE_ERROR_BYTES, "Not enough memory for handles.");
         return CONCLAVE_SYSTEM;
     }
     enum conclave_status status = open_all(all, source, *options, error);
+    if (status == CONCLAVE_OK && options->background)
+        status = handle_start_background(all->handle[0], error);
     if (status == CONCLAVE_OK) {
         *handles = all;
     } else {
@@ -109,9 +119,17 @@ enum conclave_status conclave_handles_lease(conclave_handles_t *handles, const c
                                             uint64_t *lease) {
     uint32_t group = conclave_group_of(name, handles->count);
     conclave_t *handle = handles->handle[group];
-    enum conclave_status status = CONCLAVE_OK;
-    if (conclave_lease_remaining_ms(handle, handles->lease[group]) == 0)
-        status = conclave_lease_open(handle, options, &handles->lease[group]);
-    if (status == CONCLAVE_OK && lease) *lease = handles->lease[group];
-    return status;
+    HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
+    uint64_t *current = &handles->lease[group], opened = 0;
+    if (conclave_lease_remaining_ms(handle, *current) == 0) {
+        enum conclave_status status = conclave_lease_open(handle, options, &opened);
+        if (status != CONCLAVE_OK) return status;
+        // Another thread may have opened one during the wait.
+        if (conclave_lease_remaining_ms(handle, *current) == 0)
+            *current = opened;
+        else
+            (void)conclave_lease_close_start(handle, opened, NULL, NULL);
+    }
+    if (lease) *lease = *current;
+    return CONCLAVE_OK;
 }

@@ -1,11 +1,8 @@
-// Opens, closes and drives a handle. It never waits, except in conclave_pump() and in the blocking
-// calls.
+// Opens and closes a handle, and tells what it knows.
 #include "handle.h"
 
 #include <assert.h>
 #include <errno.h>
-#include <limits.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,10 +13,6 @@
 #include "wire.h"
 
 #define MS_NS (1000ull * 1000ull)
-// Datagrams received in one round. The limit keeps a flood of them from delaying the timers.
-#define RECEIVE_MAX 256u
-// After this time, a child process that could not open a socket tries again.
-#define BORROWED_NS (20ull * MS_NS)
 
 uint64_t handle_now_ns(void) {
     struct timespec now;
@@ -48,8 +41,7 @@ static void tell_taken(void *context, uint8_t space, const char *name, uint32_t 
     }
 }
 
-// A random number that a copy of this process does not get, too.
-static uint64_t draw_random(void *context) {
+uint64_t handle_draw_random(void *context) {
     uint64_t number = 0;
     (void)context;
     if (getrandom(&number, sizeof number, 0) == sizeof number) return number;
@@ -67,6 +59,7 @@ static bool set_error(char *error, const char *sentence) {
 
 static bool convert_options(conclave_t *handle, const struct conclave_options *from,
                             struct engine_options *to, char *error) {
+    if (!SIZED_FITS(from) || from->reserved != 0) return set_error(error, SIZED_REFUSAL);
     if (!endpoints_parse(&handle->endpoints, from->endpoints, error)) return false;
     *to = (struct engine_options){
         .endpoint_count = handle->endpoints.count,
@@ -79,7 +72,7 @@ static bool convert_options(conclave_t *handle, const struct conclave_options *f
         .leases = or_default(from->leases, 64),
         .locks = or_default(from->locks, 256),
         .watches = or_default(from->watches, 64),
-        .draw_random = draw_random,
+        .draw_random = handle_draw_random,
         .notice = tell_notice,
         .taken = tell_taken,
         .context = handle,
@@ -115,6 +108,7 @@ static enum conclave_status create_engine(conclave_t *handle, struct engine_opti
     }
     options->seed = random[0];
     options->nonce = random[1];
+    handle->call_count = options->operations;
     handle->calls = calloc(options->operations, sizeof *handle->calls);
     handle->watch_count = options->watches;
     handle->watches = calloc(handle->watch_count, sizeof *handle->watches);
@@ -134,7 +128,15 @@ static enum conclave_status create_engine(conclave_t *handle, struct engine_opti
     memset(handle->memory, 0, bytes);
     handle->engine = engine_create(handle->memory, options, handle_now_ns());
     owner_take(&handle->owner);
+    holder_find_user(handle->user_name);
     return CONCLAVE_OK;
+}
+
+enum conclave_status handle_start_background(conclave_t *handle, char *error) {
+    if (handle->transport->fd >= 0) return background_start(handle, error);
+    (void)set_error(error, "A handle on a DPDK port cannot have a background thread: drive it with "
+                           "conclave_process().");
+    return CONCLAVE_BAD_REQUEST;
 }
 
 enum conclave_status conclave_private_open(const struct transport_source *source,
@@ -156,10 +158,14 @@ enum conclave_status conclave_private_open(const struct transport_source *source
     enum conclave_status status = CONCLAVE_BAD_REQUEST;
     if (convert_options(handle, options, &engine_options, error)) {
         status = source->open(source->context, &handle->transport, error);
+    } else {
+        errno = handle->endpoints.unresolved ? EHOSTUNREACH : EINVAL;
     }
     if (status == CONCLAVE_OK && handle->endpoints.may_use_ipv6 && handle->transport->ops->use_ipv6)
         handle->transport->ops->use_ipv6(handle->transport);
     if (status == CONCLAVE_OK) status = create_engine(handle, &engine_options, error);
+    if (status == CONCLAVE_OK && options->background)
+        status = handle_start_background(handle, error);
     if (status != CONCLAVE_OK) {
         int saved = errno;
         conclave_close(handle);
@@ -187,6 +193,7 @@ static void close_sessions(conclave_t *handle) {
 
 void conclave_close(conclave_t *handle) {
     if (!handle) return;
+    if (handle->background) background_stop(handle->background);
     assert(!handle->calling_back);
     conclave_t *before = handle;
     while (before->next != handle) before = before->next;
@@ -208,6 +215,7 @@ void conclave_close(conclave_t *handle) {
 // ---------------------------------------------------------------- what the handle knows
 
 uint64_t conclave_cluster(const conclave_t *handle) {
+    HANDLE_READ(handle);
     return engine_cluster(handle->engine);
 }
 
@@ -220,6 +228,8 @@ const char *conclave_endpoint_name(const conclave_t *handle, uint32_t endpoint) 
 }
 
 const char *conclave_problem(const conclave_t *handle) {
+    if (atomic_load(&handle->contested)) return conclave_status_sentence(CONCLAVE_OTHER_THREAD);
+    HANDLE_READ(handle);
     if (handle->transport->problem) return handle->transport->problem;
     return engine_problem(handle->engine);
 }
@@ -229,142 +239,7 @@ const char *conclave_client_counter_name(uint32_t index) {
 }
 
 uint64_t conclave_client_counter(const conclave_t *handle, uint32_t index) {
+    HANDLE_READ(handle);
     if (index == ENGINE_COUNT_SENDS_FAILED) return handle->transport->sends_failed;
     return index < ENGINE_COUNTERS ? engine_counter(handle->engine, (enum engine_counter)index) : 0;
-}
-
-// ---------------------------------------------------------------- driving
-
-void handle_enter(conclave_t *handle) {
-    if ((owner_is_here(&handle->owner) && !handle->borrowed) || handle->calling_back) return;
-    if (!owner_is_here(&handle->owner)) {
-        engine_forked(handle->engine, handle_now_ns(), draw_random(NULL));
-        names_end(handle->endpoints.lookup); // its thread is in the parent
-        handle->endpoints.lookup = NULL;
-        owner_take(&handle->owner);
-    }
-    handle->borrowed = !handle->transport->ops->unshare(handle->transport); // the next call retries
-}
-
-void handle_send(conclave_t *handle) {
-    if (handle->borrowed) return;
-    handle->gathered = 0;
-    uint64_t now_ns = handle_now_ns();
-    struct engine_datagram datagram;
-    struct transport *transport = handle->transport;
-    while (engine_send(handle->engine, now_ns, &datagram))
-        if (datagram.endpoint >> 16 != 0) transport->ops->send(transport, now_ns, &datagram);
-    transport->ops->flush(transport, now_ns);
-}
-
-void handle_flush(conclave_t *handle) {
-    handle_enter(handle);
-    if (!handle->calling_back && !handle->batching) handle_send(handle);
-}
-
-static void receive_packets(conclave_t *handle, uint64_t now_ns) {
-    if (handle->borrowed) return;
-    struct engine_datagram burst[TRANSPORT_BURST];
-    handle->unread = true;
-    for (uint32_t total = 0, count; handle->unread && total < RECEIVE_MAX; total += count) {
-        count = handle->transport->ops->receive(handle->transport, now_ns, burst);
-        handle->unread = count == TRANSPORT_BURST || handle->transport->more;
-        for (uint32_t i = 0; i < count; i++) {
-            engine_receive(handle->engine, handle_now_ns(), burst[i].endpoint, burst[i].bytes,
-                           burst[i].length);
-        }
-        if (handle->gathered >= HANDLE_GATHERED_MAX) handle_send(handle);
-    }
-}
-
-int conclave_fd(const conclave_t *handle) {
-    return handle->transport->fd;
-}
-
-static uint64_t timeout_ns(const conclave_t *handle) {
-    if (!owner_is_here(&handle->owner)) return 0;
-    if (handle->borrowed) return BORROWED_NS;
-    if (conclave_fd(handle) < 0) return 0; // the transport must be polled
-    if (handle->unread || handle->batching) return 0;
-    uint64_t next_ns = engine_next_timeout(handle->engine);
-    if (next_ns == UINT64_MAX) return UINT64_MAX;
-    uint64_t now_ns = handle_now_ns();
-    return next_ns > now_ns ? next_ns - now_ns : 0;
-}
-
-int conclave_timeout_ms(const conclave_t *handle) {
-    uint64_t ns = timeout_ns(handle);
-    if (ns == UINT64_MAX) return -1;
-    uint64_t ms = (ns + MS_NS - 1) / MS_NS; // rounded up: a wake-up that is too early is of no use
-    return ms < INT_MAX ? (int)ms : INT_MAX;
-}
-
-void conclave_process(conclave_t *handle) {
-    assert(!handle->calling_back);
-    handle_enter(handle);
-    handle->calling_back = true;
-    uint64_t now_ns = handle_now_ns();
-    if (handle->endpoints.has_names) endpoints_refresh(&handle->endpoints, handle->engine, now_ns);
-    engine_tick(handle->engine, now_ns);
-    receive_packets(handle, now_ns);
-    engine_tick(handle->engine, handle_now_ns());
-    handle->calling_back = false;
-    conclave_batch_end(handle);
-}
-
-void handle_join(conclave_t *handle, conclave_t *other) {
-    if (handle == other) return;
-    handle->next = other->next;
-    other->next = handle;
-}
-
-bool handle_calls_back(const conclave_t *handle) {
-    const conclave_t *each = handle;
-    do {
-        if (each->calling_back) return true;
-        each = each->next;
-    } while (each != handle);
-    return false;
-}
-
-static void process_all(conclave_t *handle) {
-    conclave_t *each = handle;
-    do {
-        conclave_process(each);
-        each = each->next;
-    } while (each != handle);
-}
-
-// False: a signal interrupted the wait.
-static bool wait_for_work(const conclave_t *handle, uint64_t wait_ns) {
-    struct pollfd polls[CONCLAVE_GROUPS_MAX];
-    nfds_t count = 0;
-    uint64_t ns = wait_ns;
-    const conclave_t *each = handle;
-    do {
-        uint64_t timer_ns = timeout_ns(each);
-        if (timer_ns < ns) ns = timer_ns;
-        polls[count++] = (struct pollfd){.fd = conclave_fd(each), .events = POLLIN};
-        each = each->next;
-    } while (each != handle);
-    if (ns == 0) return true;
-    struct timespec time = {
-        .tv_sec = (time_t)(ns / 1000000000ull),
-        .tv_nsec = (long)(ns % 1000000000ull),
-    };
-    return ppoll(polls, count, &time, NULL) >= 0 || errno != EINTR;
-}
-
-bool handle_round(conclave_t *handle, uint64_t wait_ns) {
-    bool uninterrupted = wait_for_work(handle, wait_ns);
-    process_all(handle);
-    return uninterrupted;
-}
-
-void conclave_pump(conclave_t *handle, uint32_t wait_ms) {
-    uint64_t end_ns = handle_now_ns() + wait_ms * MS_NS;
-    process_all(handle);
-    for (uint64_t now_ns; (now_ns = handle_now_ns()) < end_ns;) {
-        if (!handle_round(handle, end_ns - now_ns)) return;
-    }
 }

@@ -2,24 +2,32 @@
 #ifndef CONCLAVE_CLIENT_HANDLE_H
 #define CONCLAVE_CLIENT_HANDLE_H
 
+#include <poll.h>
+#include <pthread.h>
+
+#include "background.h"
 #include "endpoints.h"
 #include "engine.h"
 #include "owner.h"
+#include "sized.h"
 #include "transport.h"
 
 // A longer batch is sent in portions. The cluster then works while the program starts the rest, and
 // the requests are still in the cache when they are sent.
 #define HANDLE_GATHERED_MAX 256u
+#define HANDLE_USER_BYTES   33u
 
 struct handle_call { // an operation of the caller, until its callback
     conclave_t *handle;
     struct handle_call *next_free;
     conclave_done_fn done;
     void *context;
+    bool blocking; // see conclave.starts_blocking
 };
 
 struct handle_watch {
-    uint64_t id; // as the engine calls it; 0: this slot is free
+    bool blocking; // see conclave.starts_blocking
+    uint64_t id;   // as the engine calls it; 0: this slot is free
     void (*on_event)(void *context, const struct conclave_event *event);
     void (*on_end)(void *context, enum conclave_status status, uint64_t revision);
     void *context;
@@ -30,12 +38,18 @@ struct conclave {
     conclave_t *next; // ring of the handles that are driven together; alone: itself
     void *memory;
     struct transport *transport;
-    struct owner owner; // the process that uses this handle
-    bool borrowed;      // the transport still belongs to the parent process: don't use it
-    bool calling_back;  // inside conclave_process(), which sends at its end
-    bool batching;      // after conclave_batch_begin()
-    bool unread;        // the last round has left datagrams in the transport
-    uint32_t gathered;  // operations that were started since the last packet was sent
+    struct background *background; // NULL: the program drives the handle
+    _Atomic pthread_t user;        // without `background`: the thread that is in a call; 0: none
+    atomic_bool contested;         // a second thread has been refused
+    struct owner owner;            // the process that uses this handle
+    bool borrowed;     // the transport still belongs to the parent process: don't use it
+    bool calling_back; // inside conclave_process(), which sends at its end
+    bool batching;     // after conclave_batch_begin()
+    // A blocking call is starting its operation or watch, so the context is on its thread's stack.
+    bool starts_blocking;
+    bool unread;       // the last round has left datagrams in the transport
+    uint32_t gathered; // operations that were started since the last packet was sent
+    uint32_t call_count;
     struct handle_call *calls;
     struct handle_call *free_calls;
     uint32_t watch_count;
@@ -44,9 +58,50 @@ struct conclave {
     void (*on_taken)(void *context, const char *name, uint64_t token, enum conclave_status reason);
     void *context; // for both
     struct endpoints endpoints;
+    char user_name[HANDLE_USER_BYTES];
 };
 
+// ---- turns: a public function begins with HANDLE_USE(), or with HANDLE_READ() if its handle is const
+struct handle_turn {
+    bool refused;
+    _Atomic pthread_t *user; // what to give back at the end
+    struct background *background;
+};
+static inline struct handle_turn handle_take_turn(conclave_t *handle) {
+    if (handle->background) {
+        background_lock(handle->background);
+        (void)background_revive(handle->background);
+        return (struct handle_turn){.background = handle->background};
+    }
+    pthread_t self = pthread_self(), none = 0;
+    if (atomic_load_explicit(&handle->user, memory_order_relaxed) == self)
+        return (struct handle_turn){0};
+    if (atomic_compare_exchange_strong(&handle->user, &none, self))
+        return (struct handle_turn){.user = &handle->user};
+    atomic_store(&handle->contested, true);
+    return (struct handle_turn){.refused = true};
+}
+static inline void handle_end_turn(const struct handle_turn *turn) {
+    if (turn->user) atomic_store_explicit(turn->user, 0, memory_order_release);
+    if (turn->background) background_unlock(turn->background);
+}
+// This thread has the handle until the end of the block. If another thread has it, the function
+// returns the second argument.
+#define HANDLE_USE(handle, ...)                                                                    \
+    __attribute__((cleanup(handle_end_turn))) struct handle_turn turn = handle_take_turn(handle);  \
+    if (turn.refused) return __VA_ARGS__
+#define HANDLE_READ(handle)                                                                        \
+    __attribute__((cleanup(handle_end_turn))) struct handle_turn turn = {                          \
+        .background = (handle)->background};                                                       \
+    if (turn.background) background_lock(turn.background)
+
 uint64_t handle_now_ns(void);
+// A random number that a copy of this process does not get, too.
+uint64_t handle_draw_random(void *context);
+// Gives the handle and its ring a thread. After a failure, close them.
+enum conclave_status handle_start_background(conclave_t *handle, char *error);
+
+// ---- drive.c
 // Every function that drives or changes a handle calls this first. In a child process after fork(),
 // the first call makes the handle the child's own: see client/engine/session.c.
 void handle_enter(conclave_t *handle);
@@ -59,6 +114,11 @@ bool handle_calls_back(const conclave_t *handle);
 // Waits for a packet or a timer of any handle in the ring, at most wait_ns, and processes all of
 // them. False: a signal interrupted the wait.
 bool handle_round(conclave_t *handle, uint64_t wait_ns);
+// The steps of such a round. A time of 0 means at once, and UINT64_MAX never.
+uint64_t handle_ring_due_ns(const conclave_t *handle);
+nfds_t handle_ring_polls(const conclave_t *handle, struct pollfd polls[CONCLAVE_GROUPS_MAX]);
+bool handle_sleep(struct pollfd *polls, nfds_t count, uint64_t until_ns); // false: a signal came
+void handle_process_ring(conclave_t *handle);
 
 // ---- start.c: starting operations
 struct handle_target { // what the engine calls at the end of the operation
@@ -76,13 +136,23 @@ static inline void handle_free_call(struct handle_call *call) {
 // not started, and sends packets.
 enum conclave_status handle_started(conclave_t *handle, const struct handle_target *target,
                                     uint16_t status);
-// Does all of this for engine_start().
+// Does all of this for engine_start(), and takes a turn.
 enum conclave_status handle_start(conclave_t *handle, const struct engine_call *engine_call,
                                   conclave_done_fn done, void *context);
 // Runs one request, and waits for its result. Copies at most `room` bytes of its value.
 struct engine_result handle_await(conclave_t *handle, const struct engine_call *call, void *value,
                                   size_t room);
+// In a child process: the threads that were in blocking calls do not exist, and their stacks get reused.
+void handle_drop_blocking(conclave_t *handle);
 bool handle_take_name(const char *name, uint32_t *length); // false: its length is invalid
+
+// ---- holders.c
+void holder_find_user(char name[HANDLE_USER_BYTES]);
+// Writes the note of a lease that this program holds. Returns its length, or 0 if the options are wrong.
+uint16_t holder_write(const conclave_t *handle, const struct conclave_lease_options *options,
+                      char note[WIRE_NOTE_MAX]);
+// The texts of the result point into `note`, which ends with a zero.
+struct conclave_holder holder_read(const char *note, uint32_t length);
 
 // ---- results.c
 // Reports the result of an operation to the caller. context: its struct handle_call.

@@ -23,6 +23,7 @@ enum conclave_status conclave_put_start(conclave_t *handle, const char *name, co
                                         conclave_done_fn done, void *context) {
     struct engine_call call = {.op = WIRE_OP_PUT};
     if (options) {
+        if (!SIZED_FITS(options)) return CONCLAVE_BAD_REQUEST;
         call.mode = (uint8_t)options->how;
         call.version = options->version;
         call.lease = options->lease;

@@ -10,6 +10,7 @@ enum conclave_status conclave_lease_grant_start(conclave_t *handle, uint64_t ttl
 enum conclave_status conclave_lease_grant_with_start(conclave_t *handle,
                                                      const struct conclave_lease_options *options,
                                                      conclave_done_fn done, void *context) {
+    if (!SIZED_FITS(options)) return CONCLAVE_BAD_REQUEST;
     struct engine_call call = {
         .op = WIRE_OP_LEASE_GRANT, .delay_ms = options->delay_ms, .ttl_ms = options->ttl_ms};
     return handle_start(handle, &call, done, context);
@@ -54,6 +55,7 @@ enum conclave_status conclave_lease_ttl_start(conclave_t *handle, uint64_t lease
 static enum conclave_status start_keeping(conclave_t *handle,
                                           const struct engine_lease_options *keep,
                                           conclave_done_fn done, void *context) {
+    HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     struct handle_target target;
     if (!handle_take_call(handle, done, context, &target)) return CONCLAVE_LIMIT;
     return handle_started(
@@ -64,19 +66,24 @@ static enum conclave_status start_keeping(conclave_t *handle,
 enum conclave_status conclave_lease_open_start(conclave_t *handle,
                                                const struct conclave_lease_options *options,
                                                conclave_done_fn done, void *context) {
+    char note[WIRE_NOTE_MAX];
     struct engine_lease_options keep = {
+        .note = note,
+        .note_length = holder_write(handle, options, note),
         .ttl_ms = options->ttl_ms,
         .margin_ms = options->margin_ms,
         .delay_ms = options->delay_ms,
         .lost = options->on_lost,
         .lost_context = options->context,
     };
+    if (keep.note_length == 0) return CONCLAVE_BAD_REQUEST;
     return start_keeping(handle, &keep, done, context);
 }
 
 enum conclave_status conclave_lease_adopt_start(conclave_t *handle, uint64_t lease,
                                                 const struct conclave_lease_options *options,
                                                 conclave_done_fn done, void *context) {
+    if (!SIZED_FITS(options)) return CONCLAVE_BAD_REQUEST;
     struct engine_lease_options keep = {
         .lease = lease,
         .margin_ms = options->margin_ms,
@@ -89,6 +96,7 @@ enum conclave_status conclave_lease_adopt_start(conclave_t *handle, uint64_t lea
 
 enum conclave_status conclave_lease_close_start(conclave_t *handle, uint64_t lease,
                                                 conclave_done_fn done, void *context) {
+    HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     struct handle_target target;
     if (!handle_take_call(handle, done, context, &target)) return CONCLAVE_LIMIT;
     return handle_started(
@@ -97,12 +105,14 @@ enum conclave_status conclave_lease_close_start(conclave_t *handle, uint64_t lea
 }
 
 enum conclave_status conclave_lease_forget(conclave_t *handle, uint64_t lease) {
+    HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     handle_enter(handle);
     bool kept = engine_lease_forget(handle->engine, handle_now_ns(), lease);
     return kept ? CONCLAVE_OK : CONCLAVE_NO_LEASE;
 }
 
 uint64_t conclave_lease_remaining_ms(const conclave_t *handle, uint64_t lease) {
+    HANDLE_READ(handle);
     if (!owner_is_here(&handle->owner)) return 0; // it belongs to the parent process
     return engine_lease_remaining_ns(handle->engine, handle_now_ns(), lease) / 1000000;
 }

@@ -7,6 +7,7 @@
 static enum conclave_status start_acquire(conclave_t *handle,
                                           struct engine_acquire_options *acquire, const char *name,
                                           conclave_done_fn done, void *context) {
+    HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     struct handle_target target;
     if (!handle_take_name(name, &acquire->name_length)) return CONCLAVE_BAD_REQUEST;
     if (!handle_take_call(handle, done, context, &target)) return CONCLAVE_LIMIT;
@@ -19,6 +20,7 @@ static enum conclave_status start_acquire(conclave_t *handle,
 static enum conclave_status start_release(conclave_t *handle, uint8_t space, const char *name,
                                           uint64_t token, uint64_t lease, conclave_done_fn done,
                                           void *context) {
+    HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     struct engine_release_options release = {
         .space = space, .name = name, .token = token, .lease = lease};
     struct handle_target target;
@@ -31,6 +33,7 @@ static enum conclave_status start_release(conclave_t *handle, uint8_t space, con
 
 static enum conclave_status cancel_wait(conclave_t *handle, uint8_t space, const char *name,
                                         uint64_t lease) {
+    HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     uint32_t length;
     if (!handle_take_name(name, &length)) return CONCLAVE_BAD_REQUEST;
     handle_enter(handle);
@@ -39,6 +42,7 @@ static enum conclave_status cancel_wait(conclave_t *handle, uint8_t space, const
 }
 
 static bool is_held(const conclave_t *handle, uint8_t space, const char *name, uint64_t *token) {
+    HANDLE_READ(handle);
     uint32_t length;
     if (!handle_take_name(name, &length) || !owner_is_here(&handle->owner)) return false;
     uint64_t held = engine_held_token(handle->engine, handle_now_ns(), space, name, length);
@@ -88,6 +92,7 @@ enum conclave_status conclave_lock_acquire_all_start(conclave_t *handle, const c
                                                      uint32_t count, uint64_t lease,
                                                      uint64_t wait_ms, conclave_done_fn done,
                                                      void *context) {
+    HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     uint8_t list[WIRE_VALUE_MAX];
     uint32_t bytes = 0;
     static_assert(CONCLAVE_ALL_MAX == WIRE_WANTED_MAX, "names at once");
@@ -159,6 +164,7 @@ bool conclave_lock_held(const conclave_t *handle, const char *name, uint64_t *to
 enum conclave_status conclave_campaign_start(conclave_t *handle, const char *name, uint64_t lease,
                                              const struct conclave_campaign_options *options,
                                              conclave_done_fn done, void *context) {
+    if (!SIZED_FITS(options)) return CONCLAVE_BAD_REQUEST;
     struct engine_acquire_options acquire = {
         .space = WIRE_SPACE_ELECTION,
         .mode = (uint8_t)options->policy,

@@ -76,7 +76,8 @@ enum conclave_status conclave_member_change(conclave_t *handle,
                                                 (change->force ? WIRE_CHANGE_FORCE : 0)};
     uint64_t endpoint;
     error[0] = 0;
-    if (change->action < CONCLAVE_MEMBER_ADD || change->action > CONCLAVE_MEMBER_LEAD)
+    if (!SIZED_FITS(change) || change->action < CONCLAVE_MEMBER_ADD ||
+        change->action > CONCLAVE_MEMBER_LEAD)
         return CONCLAVE_BAD_REQUEST;
     if (change->address) {
         if (!endpoints_parse_one(change->address, &endpoint, error)) return CONCLAVE_BAD_REQUEST;

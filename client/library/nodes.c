@@ -20,3 +20,9 @@ enum conclave_status conclave_node_traces_start(conclave_t *handle, uint32_t end
     struct engine_call call = {.op = WIRE_OP_TRACES, .endpoint = endpoint, .first_trace = from};
     return handle_start(handle, &call, done, context);
 }
+
+enum conclave_status conclave_node_settings_start(conclave_t *handle, uint32_t endpoint,
+                                                  conclave_done_fn done, void *context) {
+    struct engine_call call = {.op = WIRE_OP_SETTINGS, .endpoint = endpoint};
+    return handle_start(handle, &call, done, context);
+}

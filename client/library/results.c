@@ -22,6 +22,8 @@ struct room {
         struct conclave_key keys[ROOM_RECORDS(struct wire_key)];
         struct conclave_txn_result results[ROOM_RECORDS(struct wire_result)];
         struct conclave_trace traces[ROOM_RECORDS(struct wire_trace)];
+        struct conclave_place places[ROOM_RECORDS(struct wire_place)];
+        struct conclave_holder holder;
         struct {
             struct conclave_node node;
             struct conclave_health health;
@@ -160,6 +162,20 @@ static const char *mode_name(const struct engine_result *from, uint8_t mode) {
     return from->mode == WIRE_SPACE_ELECTION ? policies[mode] : modes[mode];
 }
 
+static struct conclave_claim convert_claim(const struct engine_result *from,
+                                           const struct wire_claim *claim) {
+    return (struct conclave_claim){
+        .claim = claim->claim,
+        .lease = claim->lease,
+        .token = claim->token,
+        .session = claim->session,
+        .since_ms = claim->since_ms,
+        .mode = mode_name(from, claim->mode),
+        .permits = claim->limit,
+        .priority = claim->priority,
+    };
+}
+
 static void take_claims(struct conclave_result *to, const struct engine_result *from,
                         struct room *room) {
     to->listed = records(from, sizeof(struct wire_claim));
@@ -167,17 +183,35 @@ static void take_claims(struct conclave_result *to, const struct engine_result *
     for (uint32_t i = 0; i < to->listed; i++) {
         struct wire_claim claim;
         memcpy(&claim, (const uint8_t *)from->value + i * sizeof claim, sizeof claim);
-        room->claims[i] = (struct conclave_claim){
-            .claim = claim.claim,
-            .lease = claim.lease,
-            .token = claim.token,
-            .session = claim.session,
-            .since_ms = claim.since_ms,
-            .mode = mode_name(from, claim.mode),
-            .permits = claim.limit,
-            .priority = claim.priority,
-        };
+        room->claims[i] = convert_claim(from, &claim);
     }
+}
+
+// If the last record is incomplete, the list ends before it.
+static void take_places(struct conclave_result *to, const struct engine_result *from,
+                        struct room *room) {
+    struct wire_place place;
+    to->places = room->places;
+    for (uint32_t at = 0; at + sizeof place <= from->value_length;) {
+        memcpy(&place, (const uint8_t *)from->value + at, sizeof place);
+        const uint8_t *name = (const uint8_t *)from->value + at + sizeof place;
+        uint32_t length = (uint32_t)sizeof place + place.name_length + place.note_length;
+        if (at + length > from->value_length) break;
+        const char *note = copy_text(room, name + place.name_length, place.note_length);
+        room->places[to->listed++] = (struct conclave_place){
+            .name = copy_text(room, name, place.name_length),
+            .claim = convert_claim(from, &place.claim),
+            .holder = holder_read(note, place.note_length),
+        };
+        at += wire_pad(length);
+    }
+}
+
+static void take_holder(struct conclave_result *to, const struct engine_result *from,
+                        struct room *room) {
+    room->holder =
+        holder_read(copy_text(room, from->value, from->value_length), from->value_length);
+    to->holder = &room->holder;
 }
 
 static void take_leases(struct conclave_result *to, const struct engine_result *from,
@@ -388,7 +422,7 @@ static void take_answer(struct conclave_result *to, const struct engine_result *
         [TELL_VALUE] = take_value,     [TELL_NAME] = take_name,     [TELL_KEY] = take_key,
         [TELL_KEYS] = take_keys,       [TELL_CLAIMS] = take_claims, [TELL_LEASES] = take_leases,
         [TELL_RESULTS] = take_results, [TELL_STATUS] = take_status, [TELL_COUNTERS] = take_counters,
-        [TELL_TRACES] = take_traces,
+        [TELL_TRACES] = take_traces,   [TELL_PLACES] = take_places, [TELL_NOTE] = take_holder,
     };
     const struct wire_operation *operation = wire_operation(from->op);
     if (operation->must & WIRE_FIELD_LEASE) to->lease = from->lease;

@@ -14,6 +14,7 @@ bool handle_take_call(conclave_t *handle, conclave_done_fn done, void *context,
     handle->free_calls = call->next_free;
     call->done = done;
     call->context = context;
+    call->blocking = handle->starts_blocking;
     *target = (struct handle_target){.done = handle_tell, .call = call};
     return true;
 }
@@ -31,11 +32,29 @@ enum conclave_status handle_started(conclave_t *handle, const struct handle_targ
 
 enum conclave_status handle_start(conclave_t *handle, const struct engine_call *engine_call,
                                   conclave_done_fn done, void *context) {
+    HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     struct handle_target target;
     if (!handle_take_call(handle, done, context, &target)) return CONCLAVE_LIMIT;
     return handle_started(
         handle, &target,
         engine_start(handle->engine, handle_now_ns(), engine_call, target.done, target.call));
+}
+
+static void ignore_result(void *context, const struct conclave_result *result) {}
+
+void handle_drop_blocking(conclave_t *handle) {
+    for (struct handle_call *call = handle->calls; call < handle->calls + handle->call_count;
+         call++) {
+        if (!call->blocking) continue;
+        call->done = ignore_result;
+        call->context = NULL;
+    }
+    for (struct handle_watch *watch = handle->watches;
+         watch < handle->watches + handle->watch_count; watch++) {
+        if (!watch->blocking || watch->id == 0) continue;
+        (void)engine_watch_close(handle->engine, watch->id);
+        watch->id = 0;
+    }
 }
 
 struct awaited {
@@ -46,7 +65,9 @@ struct awaited {
 };
 
 static void on_awaited(void *context, const struct engine_result *result) {
-    struct awaited *awaited = context;
+    struct awaited *awaited = ((struct handle_call *)context)->context;
+    handle_free_call(context);
+    if (!awaited) return;
     size_t bytes = result->value_length < awaited->room ? result->value_length : awaited->room;
     if (bytes) memcpy(awaited->value, result->value, bytes);
     awaited->result = *result;
@@ -55,21 +76,27 @@ static void on_awaited(void *context, const struct engine_result *result) {
 
 struct engine_result handle_await(conclave_t *handle, const struct engine_call *call, void *value,
                                   size_t room) {
+    HANDLE_USE(handle, (struct engine_result){.status = CONCLAVE_OTHER_THREAD});
     struct awaited awaited = {.value = value, .room = room};
     if (handle_calls_back(handle)) return (struct engine_result){.status = WIRE_BAD_REQUEST};
-    handle_enter(handle);
-    uint16_t status = engine_start(handle->engine, handle_now_ns(), call, on_awaited, &awaited);
-    if (status != WIRE_OK) return (struct engine_result){.status = status};
-    handle_flush(handle);
+    struct handle_target target;
+    if (!handle_take_call(handle, ignore_result, &awaited, &target))
+        return (struct engine_result){.status = ENGINE_LIMIT};
+    target.call->blocking = true;
+    uint16_t status = engine_start(handle->engine, handle_now_ns(), call, on_awaited, target.call);
+    if (handle_started(handle, &target, status) != CONCLAVE_OK)
+        return (struct engine_result){.status = status};
     while (!awaited.done) (void)handle_round(handle, UINT32_MAX);
     return awaited.result;
 }
 
 void conclave_batch_begin(conclave_t *handle) {
+    HANDLE_USE(handle);
     handle->batching = true;
 }
 
 void conclave_batch_end(conclave_t *handle) {
+    HANDLE_USE(handle);
     handle->batching = false;
     handle_flush(handle);
 }

@@ -118,6 +118,10 @@ static const struct {
      "Too much is open on this handle at the same time: wait until something finishes, or raise "
      "the limits in the options of the handle."},
     {CONCLAVE_SYSTEM, "system", "The operating system refused a call of the library: see errno."},
+    {CONCLAVE_OTHER_THREAD, "other_thread",
+     "Two threads used the handle at the same time, so the second call did nothing: open the "
+     "handle "
+     "with the option `background`, or give each thread its own."},
 };
 #define ROWS (sizeof table / sizeof *table)
 

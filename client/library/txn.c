@@ -112,7 +112,8 @@ void conclave_txn_put(struct conclave_txn *txn, const char *name, const void *va
     if (options) {
         action.mode = (uint8_t)options->how;
         action.lease = options->lease;
-        bool possible = options->how < CONCLAVE_PUT_SEQUENTIAL && options->version == 0;
+        bool possible =
+            SIZED_FITS(options) && options->how < CONCLAVE_PUT_SEQUENTIAL && options->version == 0;
         if (!possible && txn->status == CONCLAVE_OK) txn->status = CONCLAVE_BAD_REQUEST;
     }
     add_action(txn, action, name, value, value_length);

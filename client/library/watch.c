@@ -75,6 +75,8 @@ static struct handle_watch *find_watch(const conclave_t *handle, uint64_t id) { 
 
 enum conclave_status conclave_watch_open(conclave_t *handle, const struct conclave_watch *watch,
                                          uint64_t *id) {
+    if (!SIZED_FITS(watch)) return CONCLAVE_BAD_REQUEST;
+    HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     size_t length = watch->name ? strnlen(watch->name, CONCLAVE_NAME_MAX + 1) : 0;
     if (length > CONCLAVE_NAME_MAX || !watch->on_event) return CONCLAVE_BAD_REQUEST;
     handle_enter(handle);
@@ -93,7 +95,8 @@ enum conclave_status conclave_watch_open(conclave_t *handle, const struct concla
     uint64_t opened = 0;
     uint16_t status = engine_watch_open(handle->engine, handle_now_ns(), &look, &opened);
     if (status != WIRE_OK) return (enum conclave_status)status;
-    *slot = (struct handle_watch){.id = opened,
+    *slot = (struct handle_watch){.blocking = handle->starts_blocking,
+                                  .id = opened,
                                   .on_event = watch->on_event,
                                   .on_end = watch->on_end,
                                   .context = watch->context};
@@ -102,6 +105,7 @@ enum conclave_status conclave_watch_open(conclave_t *handle, const struct concla
 }
 
 enum conclave_status conclave_watch_close(conclave_t *handle, uint64_t id) {
+    HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     handle_enter(handle);
     struct handle_watch *slot = id ? find_watch(handle, id) : NULL;
     if (!slot || !engine_watch_close(handle->engine, id)) return CONCLAVE_NOT_FOUND;

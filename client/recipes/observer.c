@@ -2,7 +2,7 @@
 // on. If the cluster no longer has the next events, the observer starts again with reading.
 #include <string.h>
 
-#include "conclave.h"
+#include "handle.h"
 
 static void read_leader(struct conclave_observer *observer);
 
@@ -101,6 +101,7 @@ enum conclave_status
 conclave_observer_start(conclave_t *handle, const char *name, struct conclave_observer *observer,
                         void (*on_change)(void *context, const struct conclave_observer *observer),
                         void *context) {
+    HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     if (!name || strnlen(name, CONCLAVE_NAME_MAX + 1) > CONCLAVE_NAME_MAX) {
         return CONCLAVE_BAD_REQUEST;
     }
@@ -115,6 +116,7 @@ conclave_observer_start(conclave_t *handle, const char *name, struct conclave_ob
 }
 
 bool conclave_observer_stop(struct conclave_observer *observer) {
+    HANDLE_USE(observer->handle, false);
     observer->stopped = true;
     if (observer->watch) (void)conclave_watch_close(observer->handle, observer->watch);
     observer->watch = 0;

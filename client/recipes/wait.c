@@ -39,6 +39,7 @@ static bool wait_for_change(conclave_t *handle, const struct changes *changes, u
 
 enum conclave_status recipe_wait(conclave_t *handle, const char *name, bool prefix,
                                  uint64_t wait_ms, recipe_check_fn check, void *context) {
+    HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     enum conclave_status status = check(handle, context); // often it holds already
     if (status != CONCLAVE_QUEUED) return status;
     if (wait_ms == 0) return CONCLAVE_WAIT_TIMEOUT;
@@ -58,7 +59,9 @@ enum conclave_status recipe_wait(conclave_t *handle, const char *name, bool pref
     do {
         if (changes.reason != CONCLAVE_OK) return changes.reason;
         if (changes.watch_ended) {
+            handle->starts_blocking = true;
             status = conclave_watch_open(handle, &wanted, &watch);
+            handle->starts_blocking = false;
             if (status != CONCLAVE_OK) return status;
         }
         changes = (struct changes){0};

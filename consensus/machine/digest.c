@@ -17,10 +17,13 @@ static uint64_t session_digest(const struct machine *m, uint32_t slot) {
     return hash_bytes(digest, &session, sizeof session);
 }
 
-static uint64_t lease_digest(const struct lease *lease) {
+static uint64_t lease_digest(const struct machine *m, const struct lease *lease) {
     uint64_t facts[] = {lease->id,          lease->deadline_ns, lease->renewals, lease->ttl_ms,
                         lease->claim_count, lease->key_count,   lease->taken,    lease->delay_ms};
-    return hash_bytes(TABLE_LEASE, facts, sizeof facts);
+    uint64_t digest = hash_bytes(TABLE_LEASE, facts, sizeof facts);
+    uint8_t note[WIRE_NOTE_MAX];
+    text_copy(m, lease->note, note, lease->note_length);
+    return lease->note != 0 ? hash_bytes(digest, note, lease->note_length) : digest;
 }
 
 static uint64_t claim_digest(const struct machine *m, uint64_t seed, uint32_t slot) {
@@ -71,7 +74,7 @@ uint64_t machine_digest(const struct machine *m) {
             if (t == TABLE_SESSION)
                 digest += session_digest(m, slot);
             else if (t == TABLE_LEASE)
-                digest += lease_digest(lease_at(m, slot));
+                digest += lease_digest(m, lease_at(m, slot));
             else if (t == TABLE_LOCK)
                 digest += lock_digest(m, slot);
             else if (t == TABLE_KEY)

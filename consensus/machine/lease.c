@@ -27,6 +27,14 @@ uint64_t lease_deadline(uint64_t time_ns, uint32_t ttl_ms) {
     return time_ns + ttl_ns + ttl_ns / MACHINE_DRIFT_DIVISOR;
 }
 
+// A note is only information for people, so a full table does not make the request fail.
+static void set_note(struct machine *m, struct lease *lease, const struct wire_request *request) {
+    text_free(m, lease->note);
+    lease->note_length =
+        text_room(m, text_pieces(request->value_length)) ? request->value_length : 0;
+    lease->note = text_store(m, wire_request_value(request), lease->note_length);
+}
+
 void lease_grant(struct machine *m, const struct wire_request *request,
                  struct machine_reply *reply) {
     uint32_t slot = pool_take(&m->pools[TABLE_LEASE]);
@@ -40,8 +48,9 @@ void lease_grant(struct machine *m, const struct wire_request *request,
         .id = m->number,
         .deadline_ns = lease_deadline(m->head.time_ns, (uint32_t)request->ttl_ms),
         .ttl_ms = (uint32_t)request->ttl_ms,
-        .delay_ms = (uint32_t)request->delay_ms,
+        .delay_ms = (uint16_t)request->delay_ms,
     };
+    if (request->value_length > 0) set_note(m, lease, request);
     lease_index(m, slot);
     reply->new_lease = lease->id;
     reply->ttl_ms = lease->ttl_ms;
@@ -59,6 +68,7 @@ void lease_keepalive(struct machine *m, const struct wire_request *request,
     if (reply->status != WIRE_OK) return;
     struct lease *lease = lease_edit(m, slot);
     lease_renew(m, lease);
+    if (request->value_length > 0) set_note(m, lease, request);
     reply->ttl_ms = lease->ttl_ms;
     reply->taken = lease->taken;
 }
@@ -81,6 +91,7 @@ void lease_keepalive_many(struct machine *m, const struct wire_request *request,
 static void lease_end(struct machine *m, uint32_t slot, uint16_t status) {
     lock_end_all_of_lease(m, slot, status);
     key_delete_all_of_lease(m, slot);
+    text_free(m, lease_at(m, slot)->note);
     index_remove(&m->leases, index_hash_id(&m->leases, lease_at(m, slot)->id), slot);
     pool_free(&m->pools[TABLE_LEASE], slot);
 }

@@ -29,6 +29,9 @@ uint32_t machine_level_of(const struct wire_request *request) {
         return (request->mode & WIRE_RANGE_DECISIONS) != 0;
     case WIRE_OP_ACQUIRE_ALL:
         return request->wait_ms != 0;
+    case WIRE_OP_LEASE_GRANT:
+    case WIRE_OP_LEASE_KEEPALIVE:
+        return request->value_length > 0 ? MACHINE_LEVEL_NOTES : 0;
     case WIRE_OP_TICK:
         return request->value_length > 0;
     default:

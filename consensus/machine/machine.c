@@ -60,6 +60,16 @@ bool machine_limits_fit(const struct machine *m, const struct machine_limits *li
     return limits_fit(limits, &m->capacity);
 }
 
+bool machine_admit_limits(struct machine *m, const struct machine_limits *limits) {
+    bool fit = machine_limits_fit(m, limits);
+    if (!fit) m->refused = *limits;
+    return fit;
+}
+
+struct machine_limits machine_limits_refused(const struct machine *m) {
+    return m->refused;
+}
+
 static bool limits_known(const struct machine *m) {
     return m->head.agreed.sessions != 0;
 }
@@ -78,7 +88,7 @@ static void raise_limits(struct machine *m, const struct machine_limits *limits)
     if (limits_fit(&m->head.agreed, limits)) machine_set_limits(m, limits);
 }
 
-static enum machine_fault check_noop(const struct machine *m, const void *data, uint32_t length) {
+static enum machine_fault check_noop(struct machine *m, const void *data, uint32_t length) {
     struct machine_limits wanted;
     if (limits_known(m)) return MACHINE_FAULT_NONE; // only the first NOOP sets the limits
     if (length != sizeof wanted) return MACHINE_FAULT_ENTRY;
@@ -86,7 +96,7 @@ static enum machine_fault check_noop(const struct machine *m, const void *data, 
     if (wanted.sessions == 0 || wanted.leases == 0 || wanted.locks == 0 || wanted.claims == 0 ||
         wanted.keys == 0 || wanted.pieces == 0)
         return MACHINE_FAULT_ENTRY;
-    return machine_limits_fit(m, &wanted) ? MACHINE_FAULT_NONE : MACHINE_FAULT_LIMITS;
+    return machine_admit_limits(m, &wanted) ? MACHINE_FAULT_NONE : MACHINE_FAULT_LIMITS;
 }
 
 static enum machine_fault check_tick(const struct machine *m, uint64_t index,
@@ -102,7 +112,7 @@ static bool command_valid(const struct wire_request *request, uint32_t length) {
 }
 
 // Finds everything that can be wrong with an entry, before the entry changes anything.
-static enum machine_fault check_entry(const struct machine *m, uint64_t index, uint64_t time_ns,
+static enum machine_fault check_entry(struct machine *m, uint64_t index, uint64_t time_ns,
                                       uint8_t type, const void *data, uint32_t length) {
     if (index != m->head.applied + 1 || time_ns < m->head.time_ns) return MACHINE_FAULT_ENTRY;
     if (type == RAFT_ENTRY_NOOP) return check_noop(m, data, length);
@@ -115,8 +125,8 @@ static enum machine_fault check_entry(const struct machine *m, uint64_t index, u
     if (wire_op_is_logged(request->op)) return MACHINE_FAULT_NONE;
     switch (request->op) {
     case WIRE_OP_RAISE_LIMITS:
-        return machine_limits_fit(m, (const void *)(request + 1)) ? MACHINE_FAULT_NONE
-                                                                  : MACHINE_FAULT_LIMITS;
+        return machine_admit_limits(m, (const void *)(request + 1)) ? MACHINE_FAULT_NONE
+                                                                    : MACHINE_FAULT_LIMITS;
     case WIRE_OP_RAISE_LEVEL:
         return level_check(request);
     case WIRE_OP_TICK:

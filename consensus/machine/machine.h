@@ -49,9 +49,10 @@ struct machine; // opaque
 // The feature level is the version of the replicated state. At level 0 the state machine behaves
 // exactly like the first release. RAISE_LEVEL raises the level when all nodes support the new one.
 // Until then, each node behaves exactly like an older one.
-#define MACHINE_LEVEL_NEWEST  4u
+#define MACHINE_LEVEL_NEWEST  5u
 #define MACHINE_LEVEL_DELTAS  3u // from here on, snapshots are packed and can have several parts
 #define MACHINE_LEVEL_MEMBERS 4u // from here on, the log has tables of members
+#define MACHINE_LEVEL_NOTES   5u // from here on, leases can have notes
 
 enum machine_fault {
     MACHINE_FAULT_NONE = 0,
@@ -109,6 +110,8 @@ uint32_t machine_regions(struct machine *machine, size_t ahead_bytes,
 // have the same limits as the leader.
 bool machine_has_spare(const struct machine *machine);
 // A hash of the limits, not 0. Nodes compare it to find out whether their limits are equal.
+// After MACHINE_FAULT_LIMITS or a failed restore: the limits that did not fit. All 0 if there were none.
+struct machine_limits machine_limits_refused(const struct machine *m);
 uint32_t machine_limits_mark(const struct machine_limits *limits);
 // For programs that read a node's data without its configuration. These functions raise `room` to
 // the limits that a machine needs: for the last restore, as far as it has come, or for this entry.

@@ -72,9 +72,11 @@ struct lease {
     uint32_t keys; // list of its keys, newest first
     uint32_t key_count;
     uint32_t taken;    // how many of its grants others have taken: forced or preempted
-    uint32_t delay_ms; // lock-delay
-    uint32_t reserved;
+    uint16_t delay_ms; // lock-delay
+    uint16_t note_length;
+    uint32_t note; // first piece
 };
+static_assert(WIRE_DELAY_MS_MAX <= UINT16_MAX, "a lock-delay fits its field");
 static_assert(sizeof(struct lease) == 56, "no padding");
 
 // A client's place at a lock, as a holder or in the queue. Each claim is in two lists: the holders
@@ -331,6 +333,7 @@ struct machine {
     struct machine_cluster cluster;
     uint64_t number; // of the last applied entry: its log index + cluster.first_number
     enum machine_fault fault;
+    struct machine_limits refused; // see machine_limits_refused()
     machine_notice_fn notice;
     void *notice_context;
     struct journal *journal; // NULL: there is none
@@ -699,6 +702,8 @@ void level_store_acknowledged(struct machine *m, const struct wire_request *requ
 bool level_is_valid(const struct machine_cluster *cluster); // checks a restored struct
 
 // machine.c
+// Like machine_limits_fit(), but remembers limits that do not fit.
+bool machine_admit_limits(struct machine *m, const struct machine_limits *limits);
 void machine_set_limits(struct machine *m, const struct machine_limits *limits);
 // Does this node have enough memory for these limits?
 bool machine_limits_fit(const struct machine *m, const struct machine_limits *limits);

@@ -3,6 +3,8 @@
 
 // One LEASE_LIST looks at no more than this many slots: about 10 us if most of them are empty.
 #define LEASES_LOOKED_AT 16384u
+// The same for PLACES, where each slot that is in use can cost two cache misses.
+#define CLAIMS_LOOKED_AT 1024u
 
 static uint64_t ms_since(uint64_t time_ns, uint64_t since_ns) {
     return time_ns > since_ns ? (time_ns - since_ns) / 1000000 : 0;
@@ -33,18 +35,24 @@ static void query_lease_ttl(const struct machine *m, uint64_t time_ns,
 }
 
 // The next page begins at a slot, and slots differ between nodes. So the number of a page also
-// contains the term, and is only valid while the same node leads.
+// contains the term, and is only valid while the same node leads. Returns the slot, or 0 if the page
+// is not valid.
+static uint32_t first_slot_of_page(const struct machine *m, const struct wire_request *request,
+                                   struct machine_reply *reply) {
+    uint32_t slot = (uint32_t)request->page;
+    if (slot == 0) return 1;
+    if (request->page >> 32 == (uint32_t)m->term) return slot;
+    reply->status = WIRE_COMPACTED;
+    return 0;
+}
+
 static uint32_t query_leases(const struct machine *m, uint64_t time_ns,
                              const struct wire_request *request, struct machine_reply *reply,
                              struct wire_lease *out) {
     const struct pool *pool = &m->pools[TABLE_LEASE];
-    uint32_t slot = (uint32_t)request->page, listed = 0, budget = LEASES_LOOKED_AT;
+    uint32_t slot = first_slot_of_page(m, request, reply), listed = 0, budget = LEASES_LOOKED_AT;
     reply->total = pool->used;
-    if (slot != 0 && request->page >> 32 != (uint32_t)m->term) {
-        reply->status = WIRE_COMPACTED;
-        return 0;
-    }
-    for (slot += slot == 0; slot <= pool->high; slot++) {
+    for (; slot != 0 && slot <= pool->high; slot++) {
         if (listed == WIRE_ANSWER_MAX / sizeof *out || budget-- == 0) {
             reply->next_page = m->term << 32 | slot;
             break;
@@ -60,6 +68,62 @@ static uint32_t query_leases(const struct machine *m, uint64_t time_ns,
                                             .keys = lease->key_count};
     }
     return listed * (uint32_t)sizeof *out;
+}
+
+static uint32_t query_note(const struct machine *m, uint64_t time_ns,
+                           const struct wire_request *request, struct machine_reply *reply,
+                           void *out) {
+    uint32_t slot;
+    reply->status = lease_check(m, request->lease, time_ns, &slot);
+    if (reply->status != WIRE_OK) return 0;
+    const struct lease *lease = lease_at(m, slot);
+    reply->total = lease->claim_count + lease->key_count;
+    text_copy(m, lease->note, out, lease->note_length);
+    return lease->note_length;
+}
+
+static bool claim_has_prefix(const struct machine *m, uint32_t slot,
+                             const struct wire_request *request) {
+    const struct label *label = &lock_at(m, claim_at(m, slot)->lock)->label;
+    uint8_t name[WIRE_NAME_MAX];
+    if (label->space != request->mode || label->length < request->name_length) return false;
+    label_copy(m, label, name);
+    return memcmp(name, wire_request_name(request), request->name_length) == 0;
+}
+
+// Returns the length of the record, or 0 if it does not fit.
+static uint32_t write_place(const struct machine *m, uint64_t time_ns, uint32_t slot, uint8_t *out,
+                            uint32_t room) {
+    const struct claim *claim = claim_at(m, slot);
+    const struct label *label = &lock_at(m, claim->lock)->label;
+    const struct lease *lease = claim->lease != 0 ? lease_at(m, claim->lease) : NULL;
+    struct wire_place place = {.claim = describe_claim(m, time_ns, slot),
+                               .name_length = label->length,
+                               .note_length = lease != NULL ? lease->note_length : 0};
+    uint32_t bytes = wire_pad((uint32_t)sizeof place + place.name_length + place.note_length);
+    if (bytes > room) return 0;
+    memset(out, 0, bytes);
+    memcpy(out, &place, sizeof place);
+    label_copy(m, label, out + sizeof place);
+    if (lease != NULL)
+        text_copy(m, lease->note, out + sizeof place + place.name_length, place.note_length);
+    return bytes;
+}
+
+static uint32_t query_places(const struct machine *m, uint64_t time_ns,
+                             const struct wire_request *request, struct machine_reply *reply,
+                             uint8_t *out) {
+    const struct pool *pool = &m->pools[TABLE_CLAIM];
+    uint32_t slot = first_slot_of_page(m, request, reply), end = slot + CLAIMS_LOOKED_AT, bytes = 0;
+    if (slot == 0) return 0;
+    for (; slot <= pool->high && slot < end; slot++) {
+        if (!pool_is_live(pool, slot) || !claim_has_prefix(m, slot, request)) continue;
+        uint32_t more = write_place(m, time_ns, slot, out + bytes, WIRE_ANSWER_MAX - bytes);
+        if (more == 0) break;
+        bytes += more;
+    }
+    if (slot <= pool->high) reply->next_page = m->term << 32 | slot;
+    return bytes;
 }
 
 // Lists holders or waiters. Leaves out the first `skip`, and lists as many as fit into the answer.
@@ -150,6 +214,10 @@ uint32_t machine_query(const struct machine *m, uint64_t time_ns,
         return 0;
     case WIRE_OP_LEASE_LIST:
         return query_leases(m, time_ns, request, reply, value);
+    case WIRE_OP_LEASE_NOTE:
+        return query_note(m, time_ns, request, reply, value);
+    case WIRE_OP_PLACES:
+        return query_places(m, time_ns, request, reply, value);
     case WIRE_OP_LEADER:
         return query_leader(m, time_ns, request, reply, value);
     case WIRE_OP_GET:

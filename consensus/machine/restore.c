@@ -22,7 +22,7 @@ static bool take_header(struct machine *m, const struct snapshot_stream_header *
     m->number = m->restored_number = header->head.applied;
     if (m->journal != NULL) journal_clear(m->journal, (struct journal_place){0});
     if (header->format < oldest_format || header->format > SNAPSHOT_PACKED ||
-        header->tables != TABLES || !machine_limits_fit(m, agreed))
+        header->tables != TABLES || !machine_admit_limits(m, agreed))
         return false;
     if (agreed->sessions != 0) machine_set_limits(m, agreed);
     for (uint32_t t = 0; t < TABLES; t++)

@@ -57,24 +57,10 @@ static const char help[] =
     "\n"
     "All settings: docs/configuration.md. To try a cluster in one process: conclave dev\n"
     "\n"
-    "Signals   TERM, INT  stop cleanly          USR1  print all counters to stderr\n"
+    "Signals   TERM, INT  stop cleanly          USR1  write all counters to the log\n"
+    "          HUP        ignored\n"
     "Exit      0 stopped by a signal            1 cannot start\n"
     "          2 usage or configuration error   3 node failed\n";
-
-// Writes the time first, unless the output goes to the journal of systemd, which adds its own.
-static void log_line(const char *text) {
-    char stamp[32] = "";
-    if (getenv("JOURNAL_STREAM") == NULL) {
-        struct timespec now;
-        struct tm local;
-        char clock[16];
-        clock_gettime(CLOCK_REALTIME, &now);
-        localtime_r(&now.tv_sec, &local);
-        strftime(clock, sizeof clock, "%H:%M:%S", &local);
-        snprintf(stamp, sizeof stamp, "%s.%03ld ", clock, now.tv_nsec / 1000000);
-    }
-    fprintf(stderr, "%s%s\n", stamp, text);
-}
 
 // ---------------------------------------------------------------- running
 
@@ -91,27 +77,23 @@ static void print_counters(const struct groups *groups, const struct topology *t
             snprintf(name, sizeof name, "lcore%u.%s", l, topology_counter_name(i));
             fprintf(stderr, "  %-40s %" PRIu64 "\n", name, topology_counter(topology, l, i));
         }
+    fprintf(stderr, "  %-40s %" PRIu64 "\n", "log.dropped", log_dropped());
 }
 
 // Role and leader also go to systemd, which shows them in `systemctl status`.
 static void log_role(struct host *host) {
     char text[HOST_REPORT_BYTES];
-    if (!host_report_role(host, text)) return;
-    log_line(text);
+    enum log_level level = host_report_role(host, text);
+    if (level == LEVEL_NONE) return;
+    log_line(level, "%s", text);
     sd_notifyf(0, "STATUS=%s", text);
 }
 
 static void log_news(struct host *host) {
     char text[HOST_REPORT_BYTES];
     log_role(host);
-    while (host_report_forced(host, text)) log_line(text);
-    if (host_report_wait(host, text)) log_line(text);
-    while (host_report_repair(host, text)) log_line(text);
-    if (host_report_limits(host, text)) log_line(text);
-    if (host_report_stranger(host, text)) log_line(text);
-    if (host_report_members(host, text)) log_line(text);
-    if (host_report_other_nodes(host, text)) log_line(text);
-    while (host_report_disk(host, text)) log_line(text);
+    for (enum log_level level; (level = host_report_next(host, text)) != LEVEL_NONE;)
+        log_line(level, "%s", text);
 }
 
 static bool log_failure(const struct host *host) {
@@ -119,7 +101,7 @@ static bool log_failure(const struct host *host) {
     if (failure == NULL) return false;
     char text[300];
     snprintf(text, sizeof text, "%s failed: %s", host_name(host), failure);
-    log_line(text);
+    log_line(LEVEL_ERROR, "%s", text);
     sd_notifyf(0, "STATUS=%s", text);
     return true;
 }
@@ -131,8 +113,11 @@ static int watch_groups(struct groups *groups, struct topology *topology,
     for (;;) {
         int number = sigtimedwait(signals, NULL, &interval);
         if (number == SIGUSR1) print_counters(groups, topology);
+        if (number == SIGHUP)
+            log_line(LEVEL_INFO, "SIGHUP is ignored. Settings are read only at start: to apply a "
+                                 "change, restart the node");
         if (number == SIGTERM || number == SIGINT) {
-            log_line(number == SIGTERM ? "stopping (SIGTERM)" : "stopping (SIGINT)");
+            log_line(LEVEL_INFO, "stopping (%s)", number == SIGTERM ? "SIGTERM" : "SIGINT");
             return EXIT_OK;
         }
         addresses_refresh(addresses, groups);
@@ -149,7 +134,7 @@ static int run_topology(struct groups *groups, struct topology *topology, const 
     if (host_config(groups->hosts[0])->port.type == CONFIG_DPDK)
         topology_on_start(topology, dpdk_eal_adopt_thread);
     if (!groups_register(groups, topology, error)) {
-        fprintf(stderr, "conclaved: %s\n", error);
+        log_line(LEVEL_ERROR, "cannot start: %s", error);
         return EXIT_START;
     }
     for (uint32_t i = 0; i < groups->count; i++) host_print_start(groups->hosts[i], stderr);
@@ -159,7 +144,7 @@ static int run_topology(struct groups *groups, struct topology *topology, const 
         fprintf(stderr, "  %-11s %s\n", i == 0 ? "topology" : "", text);
     }
     if (!topology_start(topology, error)) {
-        fprintf(stderr, "conclaved: %s\n", error);
+        log_line(LEVEL_ERROR, "cannot start: %s", error);
         return EXIT_START;
     }
     sd_notify(0, "READY=1");
@@ -169,9 +154,7 @@ static int run_topology(struct groups *groups, struct topology *topology, const 
     sd_notify(0, "STOPPING=1");
     if (code == EXIT_OK) groups_transfer_leadership(groups);
     topology_stop(topology);
-    // After a failure, the counters help to find the cause.
-    if (code == EXIT_FAILED) print_counters(groups, topology);
-    if (code == EXIT_OK) log_line("stopped");
+    if (code == EXIT_OK) log_line(LEVEL_INFO, "stopped");
     return code;
 }
 
@@ -181,13 +164,13 @@ static int await_address(struct config *config, const sigset_t *signals) {
     char why[256], text[340];
     for (uint64_t waited_ns = 0; !addresses_resolve(config, why); waited_ns += ADDRESS_RETRY_NS) {
         if (waited_ns >= config->address_wait_ns) {
-            fprintf(stderr, "conclaved: %s\n", why);
+            log_line(LEVEL_ERROR, "cannot start: %s", why);
             return EXIT_START;
         }
         if (waited_ns == 0) {
             snprintf(text, sizeof text, "waiting up to %" PRIu64 " s for the network: %s",
                      config->address_wait_ns / 1000000000, why);
-            log_line(text);
+            log_line(LEVEL_WARNING, "%s", text);
             sd_notifyf(0, "STATUS=%s", text);
         }
         int number = sigtimedwait(signals, NULL, &interval);
@@ -204,24 +187,26 @@ static int run_node(struct config *config) {
     sigaddset(&signals, SIGTERM);
     sigaddset(&signals, SIGINT);
     sigaddset(&signals, SIGUSR1);
+    sigaddset(&signals, SIGHUP);
     pthread_sigmask(SIG_BLOCK, &signals, NULL);
     // If the log exceeds `ulimit -f`, the write fails with EFBIG, and the node stops with a
     // message.
     signal(SIGXFSZ, SIG_IGN);
 
     char error[256];
-    fprintf(stderr, "conclaved %s\n", CONCLAVE_VERSION_TEXT);
+    log_begin();
+    log_line(LEVEL_INFO, "conclaved %s", CONCLAVE_VERSION_TEXT);
     int code = await_address(config, &signals);
     if (code >= 0) return code;
     struct groups groups;
     if (!groups_open(&groups, config, port_dpdk_open, error)) {
-        fprintf(stderr, "conclaved: %s\n", error);
+        log_line(LEVEL_ERROR, "cannot start: %s", error);
         return EXIT_START;
     }
     struct topology *topology = topology_create();
     code = EXIT_START;
     if (topology == NULL)
-        fprintf(stderr, "conclaved: not enough memory to create its threads\n");
+        log_line(LEVEL_ERROR, "cannot start: not enough memory for its threads");
     else
         code = run_topology(&groups, topology, &signals);
     topology_destroy(topology);

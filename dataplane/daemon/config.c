@@ -16,9 +16,6 @@
 
 #include "config_internal.h"
 
-// [port] eal is the longest value. The rest is for its name, "\r\n" and the terminating zero.
-#define LINE_BYTES ((int)CONFIG_EAL_BYTES + 128)
-
 // ---------------------------------------------------------------- errors
 
 // Errors are ordered by line. Errors without a line come last.
@@ -61,7 +58,7 @@ static bool section_known(const char *section) {
     uint32_t count;
     const struct config_key *keys = config_keys(&count);
     for (uint32_t i = 0; i < count; i++)
-        if (strcmp(keys[i].section, section) == 0) return true;
+        if (strcasecmp(keys[i].section, section) == 0) return true;
     return false;
 }
 
@@ -73,7 +70,7 @@ static void list_names(const char *section, char *text, size_t bytes) {
     size_t used = 0;
     text[0] = 0;
     for (uint32_t i = 0; i < count && used < bytes; i++) {
-        if (section != NULL ? strcmp(keys[i].section, section) != 0
+        if (section != NULL ? strcasecmp(keys[i].section, section) != 0
                             : strcmp(keys[i].section, last) == 0)
             continue;
         last = keys[i].section;
@@ -119,13 +116,19 @@ static bool check_line(struct config_reader *reader, const char *line, size_t by
                      "the line has %zu bytes; at most %zu are allowed", bytes, room);
         return false;
     }
-    char text[LINE_BYTES];
+    char text[CONFIG_LINE_BYTES];
     snprintf(text, sizeof text, "%.*s", (int)bytes, line);
     const char *at = text;
     while (isspace((unsigned char)*at)) at++;
     for (size_t n = strlen(text); n > 0 && isspace((unsigned char)text[n - 1]); n--)
         text[n - 1] = 0;
     if (*at == 0 || *at == ';' || *at == '#') return true;
+    const char *hidden = strstr(at, "\xc2\xa0");
+    if (hidden != NULL && strcspn(at, ";#/") > (size_t)(hidden - at)) {
+        config_error(reader, reader->line, "", "",
+                     "the line contains a non-breaking space; replace it by an ordinary one");
+        return false;
+    }
     if (*at == '[') return check_section(reader, at);
     const char *equals = strchr(at, '='), *comment = strchr(at, ';');
     if (equals == NULL || (comment != NULL && comment < equals) ||
@@ -139,14 +142,13 @@ static bool check_line(struct config_reader *reader, const char *line, size_t by
 
 static void check_start(struct config_reader *reader) {
     const char *text = reader->text;
-    if (reader->bytes >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0)
-        config_error(reader, 1, "", "",
-                     "the file begins with a byte order mark; save it as UTF-8 without one");
-    else if (reader->bytes >= 2 &&
-             (memcmp(text, "\xff\xfe", 2) == 0 || memcmp(text, "\xfe\xff", 2) == 0))
-        config_error(reader, 1, "", "", "the file is UTF-16; save it as plain UTF-8 or ASCII");
-    else
+    if (reader->bytes >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0) { // byte order mark
+        reader->text += 3;
+        reader->bytes -= 3;
+    }
+    if (reader->bytes < 2 || (memcmp(text, "\xff\xfe", 2) != 0 && memcmp(text, "\xfe\xff", 2) != 0))
         return;
+    config_error(reader, 1, "", "", "the file is UTF-16; save it as plain UTF-8 or ASCII");
     // Skip the file: every line of a UTF-16 file would cause another error.
     reader->bytes = 0;
 }
@@ -156,6 +158,8 @@ static char *next_line(char *buffer, int room, void *context) {
     struct config_reader *reader = context;
     if (reader->bytes == 0) return NULL;
     const char *line = reader->text, *end = memchr(line, '\n', reader->bytes);
+    if (end == NULL)
+        end = memchr(line, '\r', reader->bytes); // some editors end lines with that alone
     size_t bytes = end != NULL ? (size_t)(end - line) : reader->bytes;
     size_t taken = bytes + (end != NULL);
     reader->line++;
@@ -169,7 +173,7 @@ static char *next_line(char *buffer, int room, void *context) {
 
 // ---------------------------------------------------------------- keys
 
-static int on_key(void *context, const char *section, const char *name, const char *value) {
+static int on_key(void *context, const char *section, const char *name, const char *text) {
     struct config_reader *reader = context;
     struct config *config = reader->config;
     if (reader->unknown) return 1;
@@ -193,8 +197,9 @@ static int on_key(void *context, const char *section, const char *name, const ch
         return 1;
     }
     *line = reader->line;
-    char why[240];
-    if (!config_set(config, key, value, why, sizeof why)) {
+    char why[240], value[CONFIG_LINE_BYTES];
+    if (!config_read_value(key, text, value, why, sizeof why) ||
+        !config_set(config, key, value, why, sizeof why)) {
         reader->bad |= 1ull << (line - config->line);
         config_error(reader, reader->line, section, name, "%s", why);
     }
@@ -279,9 +284,10 @@ bool config_parse(struct config *config, const char *name, const char *text, siz
     config_defaults(config);
     memset(errors, 0, sizeof *errors);
     check_start(&reader);
-    bool readable = reader.bytes > 0 || bytes == 0;
+    bool readable = errors->count == 0;
     ini_use_stack = false;
-    ini_max_line = ini_initial_alloc = LINE_BYTES;
+    ini_max_line = ini_initial_alloc = CONFIG_LINE_BYTES;
+    ini_allow_inline_comments = false; // it knows nothing of quotes
     ini_allow_multiline = false; // otherwise an indented key would continue the previous value
     if (ini_parse_stream(next_line, &reader, on_key, &reader) == -2)
         config_error(&reader, 0, "", "", "not enough memory to read the file");
@@ -322,6 +328,34 @@ void config_print(const struct config *config, FILE *out) {
         if (strcmp(section, keys[i].section) != 0)
             fprintf(out, "%s[%s]\n", section[0] != 0 ? "\n" : "", keys[i].section);
         section = keys[i].section;
-        fprintf(out, "%s = %s\n", keys[i].name, text);
+        bool quoted = keys[i].kind == CONFIG_KIND_TEXT && config_needs_quotes(text) &&
+                      strchr(text, '\'') == NULL;
+        fprintf(out, quoted ? "%s = '%s'\n" : "%s = %s\n", keys[i].name, text);
+    }
+}
+
+static int compare_ids(const void *a, const void *b) {
+    return *(const uint16_t *)a - *(const uint16_t *)b;
+}
+
+// Of [cluster] nodes only the ids count, because nodes can know each other by different names.
+void config_shared_settings(const struct config *config, char *text, size_t bytes) {
+    uint32_t count;
+    const struct config_key *keys = config_keys(&count);
+    uint16_t ids[RAFT_NODES_MAX];
+    for (uint32_t i = 0; i < config->node.node_count; i++) ids[i] = config->node.nodes[i].id;
+    qsort(ids, config->node.node_count, sizeof *ids, compare_ids);
+    size_t used = (size_t)snprintf(text, bytes, "[cluster] nodes =");
+    for (uint32_t i = 0; i < config->node.node_count && used < bytes; i++)
+        used += (size_t)snprintf(text + used, bytes - used, "%s %u", i > 0 ? "," : "", ids[i]);
+    for (const struct config_key *key = keys; key < keys + count && used < bytes; key++) {
+        bool shared = strcmp(key->section, "raft") == 0 || strcmp(key->section, "limits") == 0 ||
+                      strcmp(key->name, "groups") == 0 || strcmp(key->name, "durability") == 0;
+        if (!shared || strcmp(key->name, "profile") == 0)
+            continue; // the profile only sets other keys
+        char value[32];
+        config_get(config, key, value, sizeof value);
+        used += (size_t)snprintf(text + used, bytes - used, "\n[%s] %s = %s", key->section,
+                                 key->name, value);
     }
 }

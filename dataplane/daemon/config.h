@@ -86,6 +86,8 @@ bool config_parse(struct config *config, const char *name, const char *text, siz
 // Prints the effective configuration: a file with all keys that apply to this type of port. Parsing
 // that file gives the same configuration.
 void config_print(const struct config *config, FILE *out);
+// Writes the settings that should be the same on all nodes: "[raft] election = 150ms\n" and so on.
+void config_shared_settings(const struct config *config, char *text, size_t bytes);
 void config_print_errors(const struct config_errors *errors, FILE *out);
 
 // For programs that build a configuration without a file (`conclave dev`): first the defaults, in

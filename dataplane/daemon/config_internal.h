@@ -1,5 +1,5 @@
 // What the files of the configuration share: config.c (reads the lines of a file), config_keys.c
-// (the table of keys), config_value.c (converts values from and to text), config_check.c (finds
+// (the table of keys), config_text.c (comments and quotes), config_value.c (converts values from and to text), config_check.c (finds
 // values that contradict each other).
 #ifndef CONCLAVE_CONFIG_INTERNAL_H
 #define CONCLAVE_CONFIG_INTERNAL_H
@@ -26,6 +26,12 @@ static_assert(CONFIG_KEYS_MAX <= 64, "a bit for each key");
 void config_error(struct config_reader *reader, uint32_t line, const char *section, const char *key,
                   const char *format, ...) __attribute__((format(printf, 5, 6)));
 
+// [port] eal is the longest value. The rest is for its name, "\r\n" and the terminating zero.
+#define CONFIG_LINE_BYTES (CONFIG_EAL_BYTES + 128u)
+// Turns the text after "key =" into the value. False, with the reason in `why`.
+bool config_read_value(const struct config_key *key, const char *text,
+                       char value[CONFIG_LINE_BYTES], char *why, size_t bytes);
+bool config_needs_quotes(const char *value); // to be read again as it is
 // Parses a value and stores it. False, with the reason and the allowed values in `why`.
 bool config_set(struct config *config, const struct config_key *key, const char *value, char *why,
                 size_t bytes);

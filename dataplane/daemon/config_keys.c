@@ -160,7 +160,7 @@ const struct config_key *config_keys(uint32_t *count) {
 
 const struct config_key *config_find(const char *section, const char *name) {
     for (uint32_t i = 0; i < KEYS; i++)
-        if (strcmp(keys[i].section, section) == 0 && strcmp(keys[i].name, name) == 0)
+        if (strcasecmp(keys[i].section, section) == 0 && strcasecmp(keys[i].name, name) == 0)
             return &keys[i];
     return NULL;
 }

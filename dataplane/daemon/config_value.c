@@ -97,12 +97,12 @@ static void explain_error(const struct config_key *key, const char *value, const
                           char *why, size_t bytes) {
     char range[128];
     config_describe_range(key, range, sizeof range);
-    bool comment = strstr(value, " #") != NULL || value[0] == '#';
+    bool comment = strpbrk(value, ";#") != NULL;
     snprintf(why, bytes, "\"%.60s\" %s; allowed: %s%s%s", value, problem, range,
              key->kind == CONFIG_KIND_DURATION ? ", in us, ms or s"
              : key->kind == CONFIG_KIND_SIZE   ? ", in KiB, MiB or GiB"
                                                : "",
-             comment ? "; a comment after a value starts with ; and not with #" : "");
+             comment ? "; a comment needs a blank before it" : "");
 }
 
 // ---------------------------------------------------------------- numbers
@@ -126,13 +126,13 @@ static const char *take_digits(const char *text, uint32_t base, uint64_t *number
 enum parsed { PARSED, PARSED_NOT, PARSED_OVERFLOW };
 
 static enum parsed parse_number(enum config_kind kind, const char *value, uint64_t *number) {
-    bool hex = kind == CONFIG_KIND_CLUSTER && strncmp(value, "0x", 2) == 0;
+    bool hex = kind == CONFIG_KIND_CLUSTER && strncasecmp(value, "0x", 2) == 0;
     bool overflow;
     const char *rest = take_digits(hex ? value + 2 : value, hex ? 16 : 10, number, &overflow);
     if (rest == NULL) return PARSED_NOT;
     if (*rest == ' ') rest++;
     for (const struct unit *u = units_of(kind); u->name != NULL; u++) {
-        if (strcmp(rest, u->name) != 0) continue;
+        if (strcasecmp(rest, u->name) != 0) continue;
         if (overflow || *number > UINT64_MAX / u->worth) return PARSED_OVERFLOW;
         *number *= u->worth;
         return PARSED;
@@ -341,7 +341,7 @@ static void print_cpus(const struct config_cpus *cpus, char *text, size_t bytes)
 static bool set_choice(struct config *config, const struct config_key *key, const char *value,
                        char *why, size_t bytes) {
     for (uint32_t i = 0; key->choices[i] != NULL; i++) {
-        if (strcmp(key->choices[i], value) != 0) continue;
+        if (strcasecmp(key->choices[i], value) != 0) continue;
         store_number(config, key, i);
         return true;
     }
@@ -354,11 +354,6 @@ static bool set_text(struct config *config, const struct config_key *key, const 
     size_t length = strlen(value);
     if (length < key->min || length > key->max) {
         explain_error(key, value, length == 0 ? "is empty" : "is too long", why, bytes);
-        return false;
-    }
-    // In the output of --check, this value would follow a blank and become a comment.
-    if (value[0] == ';') {
-        explain_error(key, value, "starts with ; like a comment", why, bytes);
         return false;
     }
     memcpy((uint8_t *)config + key->offset, value, length + 1);

@@ -183,7 +183,7 @@ static uint32_t find_leader(const struct dev *dev, uint32_t group) {
 static bool report_host(struct host *host, bool ready, bool *reported) {
     char text[HOST_REPORT_BYTES];
     const char *failure = host_failure(host);
-    bool changed = host_report_role(host, text);
+    bool changed = host_report_role(host, text) != LEVEL_NONE;
     if (changed && ready) printf("%s\n", text);
     while (host_report_forced(host, text)) printf("%s\n", text);
     if (failure == NULL) return true;
@@ -228,6 +228,7 @@ static int run_cluster(struct dev *dev) {
     sigaddset(&signals, SIGTERM);
     sigaddset(&signals, SIGHUP);
     pthread_sigmask(SIG_BLOCK, &signals, NULL);
+    signal(SIGPIPE, SIG_IGN); // the nodes continue if nobody reads the output
     if (!create_data_dir(dev)) return EXIT_SYSTEM;
     int code = EXIT_SYSTEM;
     print_start(dev);

@@ -99,6 +99,8 @@ static bool open_node(struct host *host, char error[256]) {
     options->scrub_step_ns =
         options->scrub_ns / 1000 < SCRUB_STEP_NS ? options->scrub_ns / 1000 : SCRUB_STEP_NS;
     options->clock = host_clock;
+    config_shared_settings(&host->config, host->settings, sizeof host->settings);
+    options->settings = host->settings;
     if (getrandom(&options->seed, sizeof options->seed, 0) != sizeof options->seed) {
         snprintf(error, 256, "the kernel returned no random numbers: %s", strerror(errno));
         return false;
@@ -162,11 +164,11 @@ void host_close(struct host *host) {
 }
 
 void host_tend(struct host *host, const struct host *first) {
-    struct host_snapshot own = host_snapshot(host), leading = host_snapshot(first);
+    host->seen = host_snapshot(host);
     node_provide_memory(host->node);
-    node_reserve_space(host->node, own.state_bytes);
-    if (leading.members.version > own.members.version)
-        node_follow_members(host->node, &leading.members);
+    node_reserve_space(host->node, host->seen.state_bytes);
+    if (first->seen.members.version > host->seen.members.version)
+        node_follow_members(host->node, &first->seen.members);
 }
 
 const struct config *host_config(const struct host *host) {

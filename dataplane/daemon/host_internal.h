@@ -14,6 +14,7 @@ struct host_snapshot { // of the consensus thread, for other threads
     struct wire_status status;
     struct wire_health health;
     struct wire_members members; // version 0: none yet
+    struct node_misplaced misplaced;
     uint64_t state_bytes;
     uint64_t damages; // that the scrub has found
 };
@@ -33,6 +34,9 @@ struct host_reported_wait {
     uint64_t since_ns;
     bool logged;
 };
+struct host_reported_place {
+    uint64_t heard_ns, due_ns;
+};
 struct host_reported {
     bool any; // whether status is valid
     struct wire_status status;
@@ -43,6 +47,7 @@ struct host_reported {
     uint64_t stranger_ns; // time of the last line; 0: none yet
     uint16_t lost[WIRE_HEALTH_NODES]; // nodes without all of their data
     struct host_reported_wait wait;
+    struct host_reported_place place;
 };
 
 struct host {
@@ -50,8 +55,10 @@ struct host {
     struct port *port;
     struct disk *disk;
     struct node *node;
-    char name[32];                // see host_name()
-    char stage_names[STAGES][24]; // "port", or "port 2" for group 2
+    char name[32];                 // see host_name()
+    char stage_names[STAGES][24];  // "port", or "port 2" for group 2
+    char settings[WIRE_VALUE_MAX]; // see config_shared_settings()
+    struct host_snapshot seen;     // by the last host_tend()
     struct host_reported reported;
     _Alignas(64) struct host_published published;
     _Alignas(64) struct activity activity; // of the consensus thread

@@ -66,9 +66,8 @@ void host_print_start(const struct host *host, FILE *out) {
     if (c->listen != 0) fprintf(out, "  published   %s\n", endpoint_text(c->endpoint, endpoint));
     print_durability(host, out);
     print_recovered(node_recovered(host->node), out);
-    // Later, host_report_other_nodes() compares with the table of members.
-    if (node_recovered(host->node)->other_nodes[0] != 0 &&
-        raft_members(node_raft(host->node))->version == 0)
+    // Later, report_other_nodes() compares with the table of members.
+    if (node_recovered(host->node)->other_nodes[0] != 0 && !node_has_members(host->node))
         fprintf(out, "  WARNING     %s\n", node_recovered(host->node)->other_nodes);
 }
 
@@ -96,7 +95,7 @@ static void write_role(const struct host *host, const struct wire_status *now,
     else if (now->leader != 0)
         snprintf(text, HOST_REPORT_BYTES, "%s: follows node %u, term %" PRIu64 "%s", host->name,
                  now->leader, now->term, recovering);
-    else if (now->flags & WIRE_STATUS_RECOVERING) // host_report_wait() says why
+    else if (now->flags & WIRE_STATUS_RECOVERING) // report_wait() says why
         snprintf(text, HOST_REPORT_BYTES,
                  "%s: knows no leader, term %" PRIu64 "; does not vote yet", host->name, now->term);
     else if (now->nodes == 1)
@@ -109,19 +108,20 @@ static void write_role(const struct host *host, const struct wire_status *now,
                  host->name, now->term, now->nodes / 2u + 1, now->nodes);
 }
 
-bool host_report_role(struct host *host, char text[HOST_REPORT_BYTES]) {
-    struct wire_status now, *before = &host->reported.status;
-    host_status(host, &now);
-    if (now.node == 0) return false; // nothing is published yet
+enum log_level host_report_role(struct host *host, char text[HOST_REPORT_BYTES]) {
+    struct wire_status now = host->seen.status, *before = &host->reported.status;
+    if (now.node == 0) return LEVEL_NONE; // nothing is published yet
     bool leads = now.role == WIRE_ROLE_LEADER, led = before->role == WIRE_ROLE_LEADER;
     // Without a leader, the term rises with each attempt of a candidate. These are not reported.
     bool same = host->reported.any && leads == led && now.leader == before->leader &&
                 (now.term == before->term || now.leader == 0) &&
                 ((now.flags ^ before->flags) & WIRE_STATUS_RECOVERING) == 0;
+    bool starts = !host->reported.any;
     host->reported.any = true;
     *before = now;
-    if (!same) write_role(host, &now, text);
-    return !same;
+    if (same) return LEVEL_NONE;
+    write_role(host, &now, text);
+    return now.leader != 0 || starts ? LEVEL_INFO : LEVEL_WARNING;
 }
 
 // ---------------------------------------------------------------- nodes without all of their data
@@ -130,8 +130,8 @@ bool host_report_role(struct host *host, char text[HOST_REPORT_BYTES]) {
 // them can vote a moment later.
 #define WAIT_NS (1000ull * 1000 * 1000)
 
-bool host_report_wait(struct host *host, char text[HOST_REPORT_BYTES]) {
-    struct wire_health now = host_snapshot(host).health;
+static enum log_level report_wait(struct host *host, char text[HOST_REPORT_BYTES]) {
+    struct wire_health now = host->seen.health;
     uint64_t now_ns = host_clock(NULL);
     struct host_reported_wait *before = &host->reported.wait;
     if (now.wait != before->wait || memcmp(now.on, before->on, sizeof now.on) != 0) {
@@ -140,17 +140,20 @@ bool host_report_wait(struct host *host, char text[HOST_REPORT_BYTES]) {
         memcpy(before->on, now.on, sizeof now.on);
         before->since_ns = now_ns;
         before->logged = false;
-        if (over) snprintf(text, HOST_REPORT_BYTES, "%s: no longer waits", host->name);
-        return over;
+        if (over)
+            snprintf(text, HOST_REPORT_BYTES,
+                     "%s: the problem above is solved, and this node takes part again", host->name);
+        return over ? LEVEL_INFO : LEVEL_NONE;
     }
     if (now.wait == WIRE_WAIT_NOTHING || before->logged || now_ns - before->since_ns < WAIT_NS)
-        return false;
+        return LEVEL_NONE;
     char why[HEALTH_TEXT_BYTES];
     health_text_wait(&host->config.node, &now, node_recovered(host->node)->trouble, why);
     bool votes = now.state == WIRE_DISK_WHOLE && now.wait != WIRE_WAIT_REMOVED;
     snprintf(text, HOST_REPORT_BYTES, "%s: %s: %s", host->name,
              votes ? "cannot lead" : "does not vote", why);
-    return before->logged = true;
+    before->logged = true;
+    return LEVEL_WARNING;
 }
 
 static bool contains(const uint16_t nodes[WIRE_HEALTH_NODES], uint16_t id) {
@@ -159,44 +162,44 @@ static bool contains(const uint16_t nodes[WIRE_HEALTH_NODES], uint16_t id) {
     return false;
 }
 
-bool host_report_repair(struct host *host, char text[HOST_REPORT_BYTES]) {
-    struct host_snapshot now = host_snapshot(host);
+static enum log_level report_repair(struct host *host, char text[HOST_REPORT_BYTES]) {
+    const struct host_snapshot *now = &host->seen;
     uint16_t *reported = host->reported.lost;
-    if (now.status.role != WIRE_ROLE_LEADER) {
+    if (now->status.role != WIRE_ROLE_LEADER) {
         memset(reported, 0, sizeof host->reported.lost);
-        return false;
+        return LEVEL_NONE;
     }
     for (uint32_t i = 0; i < WIRE_HEALTH_NODES; i++) {
-        if (reported[i] == 0 || contains(now.health.lost, reported[i])) continue;
+        if (reported[i] == 0 || contains(now->health.lost, reported[i])) continue;
         snprintf(text, HOST_REPORT_BYTES, "%s: node %u is up to date and votes again", host->name,
                  reported[i]);
         reported[i] = 0;
-        return true;
+        return LEVEL_INFO;
     }
-    for (uint32_t i = 0; i < WIRE_HEALTH_NODES && now.health.lost[i] != 0; i++) {
+    for (uint32_t i = 0; i < WIRE_HEALTH_NODES && now->health.lost[i] != 0; i++) {
         uint32_t free = 0;
-        if (contains(reported, now.health.lost[i])) continue;
+        if (contains(reported, now->health.lost[i])) continue;
         while (free < WIRE_HEALTH_NODES - 1 && reported[free] != 0) free++;
-        reported[free] = now.health.lost[i];
+        reported[free] = now->health.lost[i];
         snprintf(text, HOST_REPORT_BYTES,
                  "%s: node %u came back without all of its data; the leader is sending it the rest",
                  host->name, reported[free]);
-        return true;
+        return LEVEL_WARNING;
     }
-    return false;
+    return LEVEL_NONE;
 }
 
 // ---------------------------------------------------------------- members and the disk
 
-bool host_report_members(struct host *host, char text[HOST_REPORT_BYTES]) {
-    struct host_snapshot snapshot = host_snapshot(host);
-    struct wire_members now = snapshot.members;
+static enum log_level report_members(struct host *host, char text[HOST_REPORT_BYTES]) {
+    struct wire_members now = host->seen.members;
     // The members that a node finds at its start are no news.
     bool first = host->reported.members.version == 0;
-    if (first && snapshot.status.applied < snapshot.status.commit) return false;
-    if (memcmp(&now, &host->reported.members, sizeof now) == 0 || now.version == 0) return false;
+    if (first && host->seen.status.applied < host->seen.status.commit) return LEVEL_NONE;
+    if (memcmp(&now, &host->reported.members, sizeof now) == 0 || now.version == 0)
+        return LEVEL_NONE;
     host->reported.members = now;
-    if (first) return false;
+    if (first) return LEVEL_NONE;
     static_assert(HOST_REPORT_BYTES > 64 + WIRE_MEMBERS_MAX * (ENDPOINT_TEXT_BYTES + 20),
                   "all members fit");
     int used = sprintf(text, "%s: the members are", host->name);
@@ -208,21 +211,21 @@ bool host_report_members(struct host *host, char text[HOST_REPORT_BYTES]) {
                         : member_votes(m)         ? ""
                                                   : " (learner)");
     }
-    return true;
+    return LEVEL_INFO;
 }
 
-bool host_report_disk(struct host *host, char text[HOST_REPORT_BYTES]) {
-    struct host_snapshot now = host_snapshot(host);
-    bool full = (now.status.flags & WIRE_STATUS_DISK_FULL) != 0;
-    if (now.damages != host->reported.damages) {
-        host->reported.damages = now.damages;
+static enum log_level report_disk(struct host *host, char text[HOST_REPORT_BYTES]) {
+    const struct host_snapshot *now = &host->seen;
+    bool full = (now->status.flags & WIRE_STATUS_DISK_FULL) != 0;
+    if (now->damages != host->reported.damages) {
+        host->reported.damages = now->damages;
         snprintf(text, HOST_REPORT_BYTES,
                  "%s: found damaged data in %s, and writes a new snapshot that replaces it. "
                  "Nothing is lost, but check the disk",
                  host->name, host->config.data_dir);
-        return true;
+        return LEVEL_WARNING;
     }
-    if (full == host->reported.disk_full) return false;
+    if (full == host->reported.disk_full) return LEVEL_NONE;
     host->reported.disk_full = full;
     snprintf(text, HOST_REPORT_BYTES,
              full ? "%s: the disk of %s is full. If most nodes are in this state, the cluster soon "
@@ -230,53 +233,51 @@ bool host_report_disk(struct host *host, char text[HOST_REPORT_BYTES]) {
                     "Free some space; no restart is needed"
                   : "%s: the disk of %s has enough space again",
              host->name, host->config.data_dir);
-    return true;
+    return full ? LEVEL_ERROR : LEVEL_INFO;
 }
 
 // ---------------------------------------------------------------- configurations that differ
 
-bool host_report_other_nodes(struct host *host, char text[HOST_REPORT_BYTES]) {
+static enum log_level report_other_nodes(struct host *host, char text[HOST_REPORT_BYTES]) {
     const struct node_options *o = &host->config.node;
-    struct host_snapshot now = host_snapshot(host);
-    bool settled = now.status.leader != 0 && now.status.applied == now.status.commit,
-         same = o->node_count == now.members.count;
-    for (const struct wire_member *m = now.members.list; m < now.members.list + now.members.count;
-         m++)
+    const struct host_snapshot *now = &host->seen;
+    bool settled = now->status.leader != 0 && now->status.applied == now->status.commit,
+         same = o->node_count == now->members.count;
+    for (const struct wire_member *m = now->members.list;
+         m < now->members.list + now->members.count; m++)
         settled &= m->goal != WIRE_GOAL_GONE;
-    if (!settled || now.members.version == host->reported.compared ||
+    if (!settled || now->members.version == host->reported.compared ||
         wire_group_number(o->group) != 0)
-        return false;
-    host->reported.compared = now.members.version;
+        return LEVEL_NONE;
+    host->reported.compared = now->members.version;
     for (uint32_t i = 0; i < o->node_count; i++)
-        same &= members_find(&now.members, o->nodes[i].id) != NULL;
+        same &= members_find(&now->members, o->nodes[i].id) != NULL;
     snprintf(text, HOST_REPORT_BYTES,
              "%s: [cluster] nodes differs from the cluster's members, which count. Update the "
              "file, because a node with an "
              "empty disk depends on it. To change the members, use 'conclave member'",
              host->name);
-    return !same;
+    return same ? LEVEL_NONE : LEVEL_WARNING;
 }
 
-bool host_report_limits(struct host *host, char text[HOST_REPORT_BYTES]) {
-    struct wire_status now;
-    host_status(host, &now);
-    bool spare = (now.flags & WIRE_STATUS_SPARE) != 0;
-    if (spare == host->reported.spare) return false;
+static enum log_level report_limits(struct host *host, char text[HOST_REPORT_BYTES]) {
+    bool spare = (host->seen.status.flags & WIRE_STATUS_SPARE) != 0;
+    if (spare == host->reported.spare) return LEVEL_NONE;
     host->reported.spare = spare;
     snprintf(text, HOST_REPORT_BYTES,
              spare ? "%s: this node's [limits] are larger than the cluster's. The cluster's limits "
                      "grow when all nodes run with the same [limits]"
                    : "%s: the cluster's limits have grown to this node's [limits]",
              host->name);
-    return true;
+    return spare ? LEVEL_WARNING : LEVEL_INFO;
 }
 
 #define STRANGER_NS (60ull * 1000 * 1000 * 1000)
 
-bool host_report_stranger(struct host *host, char text[HOST_REPORT_BYTES]) {
+static enum log_level report_stranger(struct host *host, char text[HOST_REPORT_BYTES]) {
     uint64_t endpoint, cluster, now_ns = host_clock(NULL), *last_ns = &host->reported.stranger_ns;
     bool lately = *last_ns != 0 && now_ns - *last_ns < STRANGER_NS;
-    if (lately || !node_take_stranger(host->node, &endpoint, &cluster)) return false;
+    if (lately || !node_take_stranger(host->node, &endpoint, &cluster)) return LEVEL_NONE;
     char from[ENDPOINT_TEXT_BYTES];
     uint64_t own = host->config.node.cluster;
     *last_ns = now_ns;
@@ -292,7 +293,33 @@ bool host_report_stranger(struct host *host, char text[HOST_REPORT_BYTES]) {
                  "; this node belongs to 0x%" PRIx64
                  ". Nodes of one cluster need the same [cluster] id",
                  host->name, from, cluster, own);
-    return true;
+    return LEVEL_WARNING;
+}
+
+// A node that has moved is accepted after a moment, so only a refusal that lasts is reported.
+static enum log_level report_misplaced(struct host *host, char text[HOST_REPORT_BYTES]) {
+    const struct node_misplaced *now = &host->seen.misplaced;
+    struct host_reported_place *before = &host->reported.place;
+    if (now->heard_ns == before->heard_ns) return LEVEL_NONE;
+    if (now->heard_ns - before->heard_ns > STRANGER_NS / 6 || before->heard_ns == 0)
+        before->due_ns = now->heard_ns + WAIT_NS;
+    before->heard_ns = now->heard_ns;
+    if (now->heard_ns < before->due_ns) return LEVEL_NONE;
+    before->due_ns = now->heard_ns + STRANGER_NS;
+    char from[ENDPOINT_TEXT_BYTES], expected[ENDPOINT_TEXT_BYTES];
+    if (now->id == host->config.node.id)
+        snprintf(text, HOST_REPORT_BYTES,
+                 "%s: refuses packets from %s, which uses the same id. Each node needs its own "
+                 "[node] id",
+                 host->name, endpoint_text(now->from, from));
+    else
+        snprintf(text, HOST_REPORT_BYTES,
+                 "%s: refuses packets from %s, which says that it is node %" PRIu64
+                 ". This node expects node %" PRIu64
+                 " at %s. Check its address in [cluster] nodes on both nodes",
+                 host->name, endpoint_text(now->from, from), now->id, now->id,
+                 endpoint_text(now->expected, expected));
+    return LEVEL_WARNING;
 }
 
 // ---------------------------------------------------------------- forced releases
@@ -307,10 +334,10 @@ static void escape_name(const struct node_forced *forced, char out[4 * WIRE_NAME
     }
 }
 
-bool host_report_forced(struct host *host, char text[HOST_REPORT_BYTES]) {
+enum log_level host_report_forced(struct host *host, char text[HOST_REPORT_BYTES]) {
     struct node_forced forced;
     char name[4 * WIRE_NAME_MAX + 1];
-    if (!node_next_forced(host->node, &forced)) return false;
+    if (!node_next_forced(host->node, &forced)) return LEVEL_NONE;
     escape_name(&forced, name);
     snprintf(text, HOST_REPORT_BYTES,
              "%s: %s \"%s\" was force-released: %s %" PRIu64 ", requested by session %" PRIu64
@@ -318,5 +345,16 @@ bool host_report_forced(struct host *host, char text[HOST_REPORT_BYTES]) {
              host->name, forced.space == WIRE_SPACE_ELECTION ? "election" : "lock", name,
              forced.token != 0 ? "token" : "holders",
              forced.token != 0 ? forced.token : forced.holders, forced.session, forced.index);
-    return true;
+    return LEVEL_WARNING;
+}
+
+enum log_level host_report_next(struct host *host, char text[HOST_REPORT_BYTES]) {
+    static enum log_level (*const reports[])(struct host *, char[HOST_REPORT_BYTES]) = {
+        host_report_forced, report_wait,    report_repair,      report_limits, report_stranger,
+        report_misplaced,   report_members, report_other_nodes, report_disk,
+    };
+    enum log_level level = LEVEL_NONE;
+    for (size_t i = 0; i < sizeof reports / sizeof *reports && level == LEVEL_NONE; i++)
+        level = reports[i](host, text);
+    return level;
 }

@@ -3,7 +3,7 @@
 inc_daemon = include_directories('.')
 inih = dependency('inih')
 config_lib = static_library('conclave_config',
-  'config.c', 'config_keys.c', 'config_value.c', 'config_check.c',
+  'config.c', 'config_keys.c', 'config_value.c', 'config_check.c', 'config_text.c',
   include_directories: [inc_port, inc_node, inc_consensus, inc_storage], dependencies: [inih, names_dep])
 config_dep = declare_dependency(link_with: config_lib, dependencies: [inih, names_dep],
   include_directories: [inc_port, inc_node, inc_consensus, inc_storage, inc_daemon])
@@ -17,7 +17,7 @@ topology_dep = declare_dependency(link_with: topology_lib, include_directories: 
   dependencies: [threads, jemalloc_dep])
 
 host_lib = static_library('conclave_host', 'host.c', 'host_stages.c', 'host_status.c',
-  'host_report.c', 'health_text.c', 'groups.c', 'addresses.c',
+  'host_report.c', 'health_text.c', 'log.c', 'groups.c', 'addresses.c',
   include_directories: [inc_port, inc_node, inc_consensus, inc_storage],
   dependencies: [names_dep, dpdk_dep.partial_dependency(compile_args: true, includes: true)])
 host_dep = declare_dependency(link_with: host_lib,

@@ -1,4 +1,5 @@
 # Host names and socket addresses, for nodes and clients.
-conclave_names = static_library('conclave_names', 'names.c', 'lookup.c', dependencies: [wire_dep, threads])
+conclave_names = static_library('conclave_names', 'names.c', 'lookup.c', include_directories: inc_wire,
+  dependencies: threads)
 names_dep = declare_dependency(link_with: conclave_names, dependencies: [wire_dep, threads],
   include_directories: include_directories('.'))

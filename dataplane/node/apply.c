@@ -39,9 +39,6 @@ void consensus_on_notice(void *context, const struct machine_notice *notice) {
 
 static const char *fault_text(enum machine_fault fault) {
     switch (fault) {
-    case MACHINE_FAULT_LIMITS:
-        return "its [limits] are smaller than the cluster's. Set them at least as large as on the "
-               "other nodes";
     case MACHINE_FAULT_DIVERGED:
         return "its state differs from the leader's. Please report this bug. Move the data "
                "directory aside and keep it. Then start the node while the others run: it gets the "
@@ -52,6 +49,13 @@ static const char *fault_text(enum machine_fault fault) {
     default:
         return "a committed entry is malformed. Please report this bug";
     }
+}
+
+static void fail_at(struct stage_consensus *stage, uint64_t index, enum machine_fault fault) {
+    char limits[LIMITS_TEXT_BYTES];
+    bool small = fault == MACHINE_FAULT_LIMITS && consensus_limits_text(stage, limits);
+    consensus_fail(stage, "this node must stop at log index %llu: %s", (unsigned long long)index,
+                   small ? limits : fault_text(fault));
 }
 
 // The last entry that may be applied now.
@@ -108,8 +112,7 @@ uint32_t consensus_apply(struct stage_consensus *stage, bool output_waits) {
                       entry.length, &reply);
         enum machine_fault fault = machine_fault(stage->machine);
         if (fault != MACHINE_FAULT_NONE) {
-            consensus_fail(stage, "this node must stop at log index %llu: %s",
-                           (unsigned long long)next, fault_text(fault));
+            fail_at(stage, next, fault);
             return applied;
         }
         if (reply.duplicate) consensus_count(stage, CONSENSUS_COUNT_DUPLICATES, 1);

@@ -1,8 +1,9 @@
 // The audit trail of releases that an operator has forced. The consensus stage must not format or
 // write text, so another thread takes them and writes them to the node's log.
 //
-// Every node applies every entry, so the release is in every node's log. After a restart, a node
-// applies some entries again and reports them again, with the same index.
+// Every node applies every entry, so the release is in the log of every node that runs. A node that
+// starts applies old entries, from its disk and from the leader. It does not report those, because
+// its log would show them with the wrong time.
 #include <stdatomic.h>
 #include <string.h>
 
@@ -13,6 +14,7 @@ void consensus_audit(struct stage_consensus *stage, uint64_t index,
     struct consensus_audit *audit = &stage->audit;
     if (reply->status != WIRE_OK || reply->duplicate || reply->total == 0) return;
     consensus_count(stage, CONSENSUS_COUNT_FORCED, 1);
+    if (index <= audit->old_until) return;
     uint32_t written = atomic_load_explicit(&audit->written, memory_order_relaxed);
     if (written - atomic_load_explicit(&audit->taken, memory_order_acquire) == AUDIT_KEPT) {
         consensus_count(stage, CONSENSUS_COUNT_FORCED_UNTOLD, 1);

@@ -268,6 +268,12 @@ const struct wire_members *node_members(const struct node *node) {
 uint64_t node_damages(const struct node *node) {
     return node->consensus.counters[CONSENSUS_COUNT_SCRUB_DAMAGE];
 }
+struct node_misplaced node_misplaced(const struct node *node) {
+    return node->consensus.misplaced;
+}
+bool node_has_members(const struct node *node) {
+    return raft_members(node->consensus.raft)->version != 0;
+}
 uint64_t node_state_bytes(const struct node *node) {
     return machine_state_bytes(node->consensus.machine);
 }

@@ -66,6 +66,8 @@ uint64_t node_requests(const struct node *node); // of clients, since the start
 void node_status(const struct node *node, struct wire_status *status);
 void node_health(const struct node *node, struct wire_health *health);
 const struct wire_members *node_members(const struct node *node); // committed. NULL: none yet
+bool node_has_members(const struct node *node); // in its log, perhaps not applied yet
+struct node_misplaced node_misplaced(const struct node *node);
 uint64_t node_state_bytes(const struct node *node);
 uint64_t node_damages(const struct node *node); // that the scrub has found
 

@@ -186,9 +186,11 @@ static bool recover_snapshot(struct stage_consensus *stage, const struct store_r
     bool fits = machine_restore_end(stage->machine);
     if (found->snapshot_index == 0) return true;
     if (!fits || machine_applied(stage->machine) != found->snapshot_index) {
-        snprintf(error, 256,
-                 "the snapshot on disk does not fit this node's tables. Set [limits] at least as "
-                 "large as on the other nodes");
+        char limits[LIMITS_TEXT_BYTES];
+        snprintf(error, 256, "this node cannot load its snapshot: %s",
+                 consensus_limits_text(stage, limits)
+                     ? limits
+                     : "the content is not valid. Run 'conclave doctor' on the data directory");
         return false;
     }
     raft_restore_snapshot(stage->raft, found->snapshot_index, found->snapshot_term,
@@ -246,6 +248,7 @@ bool stage_consensus_recover(struct stage_consensus *stage, struct store *store,
     raft_restore_hard_state(stage->raft, found->term, found->vote);
     if (on_disk && !recover_snapshot(stage, found, error)) return false;
     if (on_disk && !recover_log(stage, store, error)) return false;
+    stage->audit.old_until = raft_last(stage->raft);
     raft_start(stage->raft, now_ns);
     consensus_peers_begin(stage);
     consensus_members_stepped(stage);

@@ -31,6 +31,13 @@ struct node_lender {
     void (*take_back)(struct node_lender *lender, void *memory);
 };
 
+// The last frame with the id of a known node, but from another address.
+struct node_misplaced {
+    uint64_t from, expected;
+    uint64_t heard_ns; // 0: there was none
+    uint64_t id;
+};
+
 struct node_options {
     uint64_t cluster;
     uint32_t group; // wire_group_pack(); each node belongs to one group. 0: there is only one group
@@ -69,6 +76,8 @@ struct node_options {
     // The operator says that nodes which do not answer have never had data. So the first start does
     // not wait for them.
     bool all_new;
+    // The answer to WIRE_OP_SETTINGS, at most WIRE_VALUE_MAX bytes. Owned by the caller; may be NULL.
+    const char *settings;
     struct port *port; // owned by the caller
     struct disk *disk; // owned by the caller
     // The counter for the moments in traces (trace.h). Any constant rate is fine. NULL: the

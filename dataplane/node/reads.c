@@ -84,9 +84,10 @@ static bool expiry_is_uncommitted(const struct machine *machine, const struct wi
 static void answer_read(struct stage_consensus *stage, const struct consensus_read *read,
                         uint64_t time_ns) {
     const struct wire_request *request = &read->asked.request;
-    // Page numbers of LEASE_LIST refer to this node's table. The client asks the next leader for
+    // Page numbers refer to this node's table. The client asks the next leader for
     // the next page, so this node must not answer any more.
-    if (request->op == WIRE_OP_LEASE_LIST && raft_role(stage->raft) != WIRE_ROLE_LEADER) {
+    bool paged = request->op == WIRE_OP_LEASE_LIST || request->op == WIRE_OP_PLACES;
+    if (paged && raft_role(stage->raft) != WIRE_ROLE_LEADER) {
         consensus_refuse(stage, read->endpoint, request, WIRE_NOT_LEADER);
         return;
     }

@@ -11,6 +11,7 @@ static void decode_append(struct stage_consensus *stage, const struct wire_appen
     struct consensus_inbox *inbox = &stage->inbox;
     uint32_t offset = 0;
     const struct wire_entry *entry;
+    audit_note_commit(&stage->audit, in->commit);
     m->append.prev_index = in->prev_index;
     m->append.prev_term = in->prev_term;
     m->append.commit = in->commit;
@@ -196,6 +197,14 @@ static bool vouches_for_sender(const struct stage_consensus *stage, const struct
     return first->type == WIRE_APPEND || first->type == WIRE_SNAPSHOT || first->type == WIRE_VOTE;
 }
 
+static void note_misplaced(struct stage_consensus *stage, uint16_t id, uint64_t endpoint) {
+    if (id == stage->options.id || peers_find(&stage->peers, id) != NULL)
+        stage->misplaced = (struct node_misplaced){.from = endpoint,
+                                                   .expected = consensus_endpoint_of(stage, id),
+                                                   .heard_ns = stage->now_ns,
+                                                   .id = id};
+}
+
 // NULL: the frame must be dropped.
 static struct consensus_peer *admit_sender(struct stage_consensus *stage,
                                            const struct packet *packet,
@@ -212,6 +221,7 @@ static struct consensus_peer *admit_sender(struct stage_consensus *stage,
     else
         peer = consensus_admit_stranger(stage, frame->source, packet->endpoint,
                                         vouches_for_sender(stage, frame, first));
+    if (peer == NULL && !foreign) note_misplaced(stage, frame->source, packet->endpoint);
     if (peer == NULL && first->type != WIRE_HELLO)
         consensus_count(stage, foreign ? CONSENSUS_COUNT_DROP_BIRTH : CONSENSUS_COUNT_DROP_SOURCE,
                         1);

@@ -11,8 +11,11 @@ void snapshot_restore_begin(struct stage_consensus *stage) {
 }
 
 static void refuse_snapshot(struct stage_consensus *stage) {
-    consensus_fail(stage, "cannot load the snapshot from the leader. It may need larger [limits]: "
-                          "set them at least as large as on the other nodes");
+    char limits[LIMITS_TEXT_BYTES];
+    consensus_fail(stage, "this node cannot load the leader's snapshot: %s",
+                   consensus_limits_text(stage, limits)
+                       ? limits
+                       : "the content is not valid. Please report this bug");
 }
 
 static void read_next_block(struct stage_consensus *stage) {

@@ -109,6 +109,7 @@ struct stage_consensus {
     struct node_memory memory;
     size_t provided[MACHINE_REGIONS + 1]; // open.c: bytes that have pages, the last for `waiters`
     char failure_text[256];
+    struct node_misplaced misplaced;
 };
 
 // ---- for node.c
@@ -157,6 +158,9 @@ static inline void consensus_count(struct stage_consensus *stage, enum consensus
 // Stops the stage. The text is for the operator.
 void consensus_fail(struct stage_consensus *stage, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+// After a fault or a failed restore: which limits are too small. False: they are not the reason.
+#define LIMITS_TEXT_BYTES 200u
+bool consensus_limits_text(const struct stage_consensus *stage, char text[LIMITS_TEXT_BYTES]);
 // Adds an event for the next raft_step(). The caller fills it in.
 struct raft_event *consensus_add_event(struct stage_consensus *stage, enum raft_event_type type);
 // 0: there is no such node.

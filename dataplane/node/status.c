@@ -81,6 +81,10 @@ void consensus_answer_locally(struct stage_consensus *stage, uint64_t endpoint,
         bytes = write_status(stage, value);
     } else if (request->op == WIRE_OP_MEMBERS) {
         bytes = write_members(stage, &reply, value);
+    } else if (request->op == WIRE_OP_SETTINGS) {
+        const char *settings = stage->options.settings != NULL ? stage->options.settings : "";
+        bytes = (uint32_t)strlen(settings);
+        memcpy(value, settings, bytes);
     } else if (request->op == WIRE_OP_TRACES) {
         reply.next_trace = request->first_trace;
         bytes = write_traces(stage, &reply.next_trace, value);

@@ -101,7 +101,7 @@ enum wire_put {
         uint64_t priority;    /* CAMPAIGN */                                                       \
         uint64_t version;     /* PUT, DELETE, MEMBER_CHANGE */                                     \
         uint64_t revision;    /* FORGET, WATCH, BACKUP */                                          \
-        uint64_t page;        /* LEASE_LIST */                                                     \
+        uint64_t page;        /* LEASE_LIST, PLACES */                                             \
         uint64_t lost_leader; /* STATUS */                                                         \
         uint64_t state_hash;  /* TICK */                                                           \
     };                                                                                             \
@@ -187,7 +187,7 @@ enum wire_status_code {
         uint64_t queued_claim; /* with WIRE_QUEUED */                                              \
         uint64_t revision;     /* keys, decisions, WATCH */                                        \
         uint64_t stream;       /* BACKUP */                                                        \
-        uint64_t next_page;    /* LEASE_LIST */                                                    \
+        uint64_t next_page;    /* LEASE_LIST, PLACES */                                            \
         uint64_t renewed;      /* KEEPALIVE_MANY: one bit for each of the first 64 leases */       \
         uint64_t leader;       /* with WIRE_NOT_LEADER: its node id */                             \
     };                                                                                             \
@@ -290,6 +290,20 @@ struct wire_claim {    // one holder, waiter, leader or candidate
     uint8_t reserved;
 };
 static_assert(sizeof(struct wire_claim) == 48, "claim is 48 bytes");
+
+// The note of a lease says who holds it. The cluster only stores it. libconclave writes five texts with
+// a zero between them: process id, host, user, program, and a remark.
+#define WIRE_NOTE_MAX 420u
+
+struct wire_place { // followed by the name, the note of the claim's lease, and zero padding to 8
+    struct wire_claim claim;
+    uint8_t name_length;
+    uint8_t reserved8;
+    uint16_t note_length;
+    uint32_t reserved;
+};
+static_assert(sizeof(struct wire_place) == 56, "place is 56 bytes");
+static_assert(56u + WIRE_NAME_MAX + WIRE_NOTE_MAX + 7u <= WIRE_ANSWER_MAX, "each place fits");
 
 #define WIRE_WANTED_MAX 16u // names in one ACQUIRE_ALL: one entry may serve the queues of all
 struct wire_wanted {        // followed by the name, no padding; each name once

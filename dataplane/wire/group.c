@@ -71,6 +71,7 @@ bool wire_request_is_of(const struct wire_request *request, uint32_t group) {
     case WIRE_OP_TXN:
         return parts_belong_to(request, group);
     case WIRE_OP_RANGE:
+    case WIRE_OP_PLACES:
         return true;
     case WIRE_OP_WATCH:
         if (request->mode & WIRE_WATCH_PREFIX) return true;

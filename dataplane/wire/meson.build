@@ -2,7 +2,9 @@
 conclave_operations = static_library('conclave_operations', 'operations.c', 'txn.c', 'members.c')
 operations_dep = declare_dependency(link_with: conclave_operations, include_directories: inc_wire)
 
-# The codec of frames. It needs ISA-L (CRC32C) only, so the client links it too.
-isal_dep = dependency('libisal')
-conclave_wire = static_library('conclave_wire', 'wire.c', 'group.c', 'address.c', 'path.c', dependencies: [isal_dep, operations_dep])
-wire_dep = declare_dependency(link_with: conclave_wire, dependencies: [isal_dep, operations_dep])
+# The codec of frames. Nodes and libconclave each add their own CRC32C.
+conclave_wire = static_library('conclave_wire', 'wire.c', 'group.c', 'address.c', 'path.c', dependencies: operations_dep)
+crc_plain_source = files('crc_plain.c')
+crc = server ? static_library('conclave_crc', 'crc_isal.c', dependencies: dependency('libisal')) \
+  : static_library('conclave_crc', crc_plain_source)
+wire_dep = declare_dependency(link_with: [conclave_wire, crc], dependencies: operations_dep)

@@ -41,9 +41,13 @@ static_assert(WIRE_SPACE_LOCK < CLAIM_SPACES && WIRE_SPACE_ELECTION < CLAIM_SPAC
 
 // ---------------------------------------------------------------- what the table can't say
 
+static bool note_fits(const struct wire_request *r, const uint8_t *value) {
+    return r->value_length <= WIRE_NOTE_MAX;
+}
+
 static bool grant_fits(const struct wire_request *r, const uint8_t *value) {
     return r->ttl_ms >= WIRE_TTL_MS_MIN && r->ttl_ms <= WIRE_TTL_MS_MAX &&
-           r->delay_ms <= WIRE_DELAY_MS_MAX;
+           r->delay_ms <= WIRE_DELAY_MS_MAX && note_fits(r, value);
 }
 
 static bool wait_fits(const struct wire_request *r) {

@@ -45,6 +45,8 @@ enum wire_tells { // what a field of a successful reply is
     TELL_STATUS,
     TELL_COUNTERS,
     TELL_TRACES,
+    TELL_PLACES,
+    TELL_NOTE,
 };
 
 #define WIRE_IN_MODE 0xffu // the field `mode` contains the space of the name

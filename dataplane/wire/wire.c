@@ -13,7 +13,6 @@
 #include "wire.h"
 
 #include <assert.h>
-#include <isa-l/crc.h>
 #include <stdbool.h>
 #include <string.h>
 
@@ -47,12 +46,6 @@ const char *wire_verdict_name(enum wire_verdict verdict) {
     };
     if ((unsigned)verdict >= WIRE_VERDICTS) return "bad_verdict";
     return names[verdict];
-}
-
-uint32_t wire_crc32c(uint32_t crc, const void *bytes, uint32_t length) {
-    // ISA-L does not change the bytes, but the type of its parameter lacks `const`.
-    unsigned char *data = (unsigned char *)(uintptr_t)bytes;
-    return ~crc32_iscsi(data, (int)length, ~crc);
 }
 
 // The checksum of a frame, computed with a zeroed tag.

@@ -60,6 +60,7 @@ struct conclave_member_request {
     bool learner;        // ADD: it stays a learner
     bool force;          // REMOVE: even if the voters that remain have no working majority
     uint64_t version;    // CONCLAVE_CONFLICT if the members have another one. 0: any
+    size_t size;
 };
 
 // Sets a goal, and returns when the cluster has stored it. The cluster then reaches it by itself, which
@@ -68,7 +69,8 @@ struct conclave_member_request {
 // bad address, `error` gets a sentence. Otherwise it is empty.
 enum conclave_status conclave_member_change(conclave_t *handle,
                                             const struct conclave_member_request *change,
-                                            char error[CONCLAVE_ERROR_BYTES]);
+                                            char error[CONCLAVE_ERROR_BYTES])
+    CONCLAVE_SIZED(conclave_member_change);
 
 // ---------------------------------------------------------------- backups
 
@@ -80,10 +82,12 @@ struct conclave_backup_sink {
     // Set before the first write.
     uint64_t bytes;
     uint64_t revision; // the copy has the state after this one
+    size_t size;
 };
 
 // Copies the state of the handle's group, as it was at one moment during this call.
-enum conclave_status conclave_backup(conclave_t *handle, struct conclave_backup_sink *backup);
+enum conclave_status conclave_backup(conclave_t *handle, struct conclave_backup_sink *backup)
+    CONCLAVE_SIZED(conclave_backup);
 
 #ifdef __cplusplus
 }

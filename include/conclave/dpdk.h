@@ -14,7 +14,8 @@
 // Waiting. A port has to be polled. conclave_fd() is -1 and conclave_timeout_ms() is 0. Blocking
 // calls and conclave_pump() poll instead of sleeping, and a signal does not end conclave_pump().
 //
-// Threads. Only one thread at a time may use a port and all its handles.
+// Threads. Only one thread at a time may use a port and all its handles. So
+// conclave_options.background is refused.
 //
 // Processes. After fork(), the port belongs to the parent. The child's operations time out, and
 // conclave_problem() says why. The child may close the handles and stop the port; that does not
@@ -46,6 +47,7 @@ struct conclave_dpdk_queue {
     // call. Like every callback, it may start operations, but must not wait or drive a handle.
     void (*poll)(void *context);
     void *context;
+    size_t size;
 };
 
 // Zero or NULL selects the default of a field.
@@ -63,6 +65,7 @@ struct conclave_dpdk_options {
     const char *device; // names, separated by commas; default: the only device
     // ... or your program has done that.
     const struct conclave_dpdk_queue *queue;
+    size_t size;
 };
 
 // Starts a port. Without `queue`, it waits up to 10 s for the links of the devices. EAL starts only
@@ -70,7 +73,8 @@ struct conclave_dpdk_options {
 // _BAD_REQUEST (an option is wrong) or _SYSTEM (DPDK refused). After an error, *dpdk is NULL and
 // `error` contains a sentence. `error` has CONCLAVE_ERROR_BYTES bytes, or is NULL.
 enum conclave_status conclave_dpdk_start(const struct conclave_dpdk_options *options,
-                                         conclave_dpdk_t **dpdk, char *error);
+                                         conclave_dpdk_t **dpdk, char *error)
+    CONCLAVE_SIZED(conclave_dpdk_start);
 // Frees the port as soon as all its handles are closed. Devices that the library has started are
 // closed then, and this process cannot start them again. NULL is allowed.
 void conclave_dpdk_stop(conclave_dpdk_t *dpdk);
@@ -79,10 +83,11 @@ void conclave_dpdk_stop(conclave_dpdk_t *dpdk);
 // no room for another handle. Each handle reserves 1 MiB for datagrams that wait to be processed.
 enum conclave_status conclave_dpdk_open(conclave_dpdk_t *dpdk,
                                         const struct conclave_options *options, conclave_t **handle,
-                                        char *error);
+                                        char *error) CONCLAVE_SIZED(conclave_dpdk_open);
 enum conclave_status conclave_dpdk_handles_open(conclave_dpdk_t *dpdk,
                                                 const struct conclave_options *options,
-                                                conclave_handles_t **handles, char *error);
+                                                conclave_handles_t **handles, char *error)
+    CONCLAVE_SIZED(conclave_dpdk_handles_open);
 
 // For a port with a `queue`: pass every burst that you receive. The library takes and frees the
 // datagrams for its address and UDP ports. It moves all other frames to the front of the array,

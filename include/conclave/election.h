@@ -30,6 +30,7 @@ struct conclave_campaign_options { // zeros: CONCLAVE_FIFO, don't wait, no value
     uint64_t wait_ms;      // 0: don't wait; CONCLAVE_WAIT_FOREVER: wait while the lease lives
     const void *value;     // what other clients read while this candidate leads
     uint32_t value_length; // at most CONCLAVE_VALUE_MAX
+    size_t size;
 };
 
 // Campaigns for the leadership. CONCLAVE_OK: this candidate leads now, and result.token is its
@@ -37,7 +38,8 @@ struct conclave_campaign_options { // zeros: CONCLAVE_FIFO, don't wait, no value
 // change the value: use conclave_proclaim_start() for that.
 enum conclave_status conclave_campaign_start(conclave_t *handle, const char *name, uint64_t lease,
                                              const struct conclave_campaign_options *options,
-                                             conclave_done_fn done, void *context);
+                                             conclave_done_fn done, void *context)
+    CONCLAVE_SIZED(conclave_campaign_start);
 // Cancels an open campaign, as conclave_lock_cancel() cancels an acquire.
 enum conclave_status conclave_campaign_cancel(conclave_t *handle, const char *name, uint64_t lease);
 // Changes the leader's value. CONCLAVE_OK, _NOT_HOLDER (this token no longer leads), _LEASE_EXPIRED
@@ -79,7 +81,7 @@ enum conclave_status conclave_election_queue_start(conclave_t *handle, const cha
 // With CONCLAVE_WOULD_BLOCK, *token is the leader's token.
 enum conclave_status conclave_campaign(conclave_t *handle, const char *name, uint64_t lease,
                                        const struct conclave_campaign_options *options,
-                                       uint64_t *token);
+                                       uint64_t *token) CONCLAVE_SIZED(conclave_campaign);
 enum conclave_status conclave_proclaim(conclave_t *handle, const char *name, uint64_t token,
                                        const void *value, uint32_t value_length);
 enum conclave_status conclave_resign(conclave_t *handle, const char *name, uint64_t token);

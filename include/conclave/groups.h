@@ -12,8 +12,8 @@
 //     if (s == CONCLAVE_OK) s = conclave_lock_acquire(c, "accounts/7", lease, 10000, &token);
 //
 // A blocking call or conclave_pump() on one of these handles renews the leases and calls the
-// callbacks of all of them. Only one thread at a time may use them, as if they were one handle.
-// With an event loop, each handle has its own conclave_fd() and conclave_process().
+// callbacks of all of them. For threads they count as one handle, and with `background` they share
+// one thread. With an event loop, each handle has its own conclave_fd() and conclave_process().
 #ifndef CONCLAVE_GROUPS_H
 #define CONCLAVE_GROUPS_H
 
@@ -38,7 +38,8 @@ typedef struct conclave_handles conclave_handles_t;
 // conclave_open() it first asks the cluster for the number of groups and waits for the answer:
 // CONCLAVE_TIMEOUT if there is none within timeout_ms. Other statuses as for conclave_open().
 enum conclave_status conclave_handles_open(const struct conclave_options *options,
-                                           conclave_handles_t **handles, char *error);
+                                           conclave_handles_t **handles, char *error)
+    CONCLAVE_SIZED(conclave_handles_open);
 // Closes all handles, as conclave_close() does, and frees them. NULL is allowed.
 void conclave_handles_close(conclave_handles_t *handles);
 // The number of groups, the handle of one group (NULL: there is no such group), and the handle for
@@ -53,7 +54,7 @@ conclave_t *conclave_handles_for(const conclave_handles_t *handles, const char *
 // conclave_lease_open().
 enum conclave_status conclave_handles_lease(conclave_handles_t *handles, const char *name,
                                             const struct conclave_lease_options *options,
-                                            uint64_t *lease);
+                                            uint64_t *lease) CONCLAVE_SIZED(conclave_handles_lease);
 
 #ifdef __cplusplus
 }

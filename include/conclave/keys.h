@@ -35,15 +35,16 @@ struct conclave_put_options { // zeros: write in any case, without a lease
     enum conclave_put how;
     uint64_t version; // write only if the key has this version (compare and swap); 0: any
     uint64_t lease;   // delete the key when this lease ends; 0: keep it
+    size_t size;
 };
 
 // Writes a key. The value has at most CONCLAVE_VALUE_MAX bytes; `options` may be NULL. Results:
 // result.revision, .version, .name. CONCLAVE_OK, _CONFLICT (result.revision and .version are those
 // of the existing key), _NOT_FOUND, _NO_LEASE, _LEASE_EXPIRED, _FULL, _UNKNOWN, _TIMEOUT.
-enum conclave_status conclave_put_start(conclave_t *handle, const char *name, const void *value,
-                                        uint32_t value_length,
-                                        const struct conclave_put_options *options,
-                                        conclave_done_fn done, void *context);
+enum conclave_status
+conclave_put_start(conclave_t *handle, const char *name, const void *value, uint32_t value_length,
+                   const struct conclave_put_options *options, conclave_done_fn done, void *context)
+    CONCLAVE_SIZED(conclave_put_start);
 // Reads a key: result.keys[0]. CONCLAVE_OK, _NOT_FOUND, _TIMEOUT.
 enum conclave_status conclave_get_start(conclave_t *handle, const char *name, conclave_done_fn done,
                                         void *context);
@@ -155,7 +156,8 @@ void conclave_txn_get(struct conclave_txn *txn, const char *name);
 // `options` may be NULL. CONCLAVE_PUT_SEQUENTIAL and options.version are not allowed here: compare
 // the version with conclave_txn_if_version().
 void conclave_txn_put(struct conclave_txn *txn, const char *name, const void *value,
-                      uint32_t value_length, const struct conclave_put_options *options);
+                      uint32_t value_length, const struct conclave_put_options *options)
+    CONCLAVE_SIZED(conclave_txn_put);
 void conclave_txn_delete(struct conclave_txn *txn, const char *name);
 void conclave_txn_add(struct conclave_txn *txn, const char *name, int64_t addend);
 // The actions after this call are executed if a comparison is false.
@@ -178,7 +180,8 @@ enum conclave_status conclave_txn_start(conclave_t *handle, const struct conclav
 // With CONCLAVE_CONFLICT, *revision and *version are those of the existing key.
 enum conclave_status conclave_put(conclave_t *handle, const char *name, const void *value,
                                   uint32_t value_length, const struct conclave_put_options *options,
-                                  uint64_t *revision, uint64_t *version);
+                                  uint64_t *revision, uint64_t *version)
+    CONCLAVE_SIZED(conclave_put);
 // Creates a key with CONCLAVE_PUT_SEQUENTIAL. `created` receives its name, or is NULL. The key is
 // deleted when `lease` ends; 0: it stays.
 enum conclave_status conclave_put_sequential(conclave_t *handle, const char *prefix,

@@ -67,6 +67,7 @@ struct conclave_watch {
     //   CONCLAVE_BAD_REQUEST  the cluster refused the watch.
     void (*on_end)(void *context, enum conclave_status status, uint64_t revision);
     void *context;
+    size_t size;
 };
 
 // Starts a watch; never waits. To follow a value without a gap, open the watch first and then read
@@ -74,7 +75,7 @@ struct conclave_watch {
 // perhaps some that it did. *id is for conclave_watch_close(); `id` may be NULL. CONCLAVE_OK,
 // _BAD_REQUEST, _LIMIT (conclave_options.watches). You may call it from callbacks.
 enum conclave_status conclave_watch_open(conclave_t *handle, const struct conclave_watch *watch,
-                                         uint64_t *id);
+                                         uint64_t *id) CONCLAVE_SIZED(conclave_watch_open);
 // Ends a watch; no event arrives after this call. CONCLAVE_OK, _NOT_FOUND. You may call it from
 // callbacks.
 enum conclave_status conclave_watch_close(conclave_t *handle, uint64_t id);

@@ -1,7 +1,8 @@
 # Each transcript is a test; those that need a cluster start their own on free ports.
 transcript_runner = find_program('run.py')
 foreach name : ['usage', 'help', 'unreachable', 'lock', 'queue', 'lost', 'lease', 'status',
-    'contradictions', 'terminal', 'dev', 'shell', 'shared', 'force', 'elect', 'keys', 'txn', 'watch', 'groups', 'trace', 'recover']
+    'contradictions', 'terminal', 'dev', 'shell', 'shared', 'force', 'elect', 'keys', 'txn', 'watch', 'groups', 'trace', 'recover',
+    'guard', 'container', 'holders']
   test('transcript_' + name, transcript_runner, args: [conclave_cli, files(name + '.txt')],
     suite: 'transcript', timeout: 60)
 endforeach

@@ -8,6 +8,7 @@ A transcript looks like a session in a terminal. The beginning of a line says wh
     # text          a comment
     needs a cluster starts `conclave dev` on free ports of loopback and sets CONCLAVE_ENDPOINTS
     needs a terminal  starts a shell with job control in a terminal that echoes nothing
+    needs namespaces  skips the transcript if this user may not create PID namespaces
     > text          is typed into that terminal, ^C and ^Z as control characters; continues when the
                     expected output has arrived
     $ command       is run by sh in an empty directory; `conclave` is the program under test
@@ -20,6 +21,7 @@ In expected output, a line `...` matches any lines, and placeholders match text 
 
     <name:N>  a number       <name:T>  a duration, 12.3s     <name:H>  a hash, 0x9f...
     <name:W>  one word       <name:S>  spaces, or none       <name:*>  anything in the line
+    <:L>      the time in a line of a node's log
 
 After its first match, a name always stands for the same text, and `<name>` repeats it. <:N> has no
 name. In commands and comparisons, <name> is replaced by its text. These names exist from the start:
@@ -27,7 +29,7 @@ name. In commands and comparisons, <name> is replaced by its text. These names e
 milliseconds.
 
 `$ command & name` starts a command in the background, and continues when its expected output has
-arrived. Then you can use:
+arrived. Output that follows it belongs to the next step for this command. Then you can use:
 
     $ signal SIGNAL name    sends it a signal; `cluster` is the cluster
     $ wait for name         waits until it ends; its further output and exit status follow here
@@ -60,6 +62,7 @@ KINDS = {
     "W": r"\S+",
     "S": r" *",
     "*": r".*",
+    "L": r"[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9:]{8}\.[0-9]{3}[+-][0-9]{2}:[0-9]{2}",
 }
 PLACEHOLDER = re.compile(r"<(\w*)(?::([A-Z*]))?>")
 PATIENCE_S = 15.0 * float(os.environ.get("TRANSCRIPT_PATIENCE", "1"))
@@ -121,10 +124,13 @@ class Process:
                 self.changed.wait(0.1)
             return True
 
-    def take(self):
+    def take(self, beginning=None):
+        """All output so far, or only the part that the pattern `beginning` matches."""
         with self.changed:
-            text, self.unread = self.text(), b""
-            return text
+            match = beginning.match(self.text()) if beginning else None
+            length = len(match[0].encode()) if match else len(self.unread)
+            taken, self.unread = self.unread[:length], self.unread[length:]
+            return taken.decode("utf-8", "replace")
 
     def end(self):
         if not self.until(lambda text: self.closed):
@@ -212,7 +218,7 @@ class Transcript:
                     steps.append((number, "prose", line, []))
                 elif line[:2] in ("$ ", "? ", "> "):
                     steps.append((number, line[0], line[2:], []))
-                elif line in ("needs a cluster", "needs a terminal"):
+                elif line in ("needs a cluster", "needs a terminal", "needs namespaces"):
                     steps.append((number, "needs", line, []))
                 elif steps and steps[-1][1] in "$>":
                     steps[-1][3].append(line)
@@ -263,8 +269,10 @@ class Transcript:
     def expect_soon(self, process, lines):
         lines, _ = self.split_exit(lines)
         pattern = self.pattern(lines)
-        process.until(lambda got: pattern.match(got))
-        self.expect(pattern, lines, process.take())
+        beginning = re.compile(pattern.pattern.removesuffix(r"\Z"))
+        process.until(beginning.match)
+        whole = pattern.match(process.text())
+        self.expect(pattern, lines, process.take(re.compile(re.escape(whole[0])) if whole else beginning))
 
     @staticmethod
     def split_exit(lines):
@@ -350,6 +358,9 @@ class Transcript:
             try:
                 if kind == "needs" and text == "needs a cluster":
                     self.cluster()
+                elif kind == "needs" and text == "needs namespaces":
+                    if subprocess.run(["unshare", "-Urpf", "--mount-proc", "true"], check=False).returncode != 0:
+                        sys.exit(77)
                 elif kind == "needs":
                     self.background["terminal"] = Terminal(self.work_dir, self.env)
                 elif kind == ">":

@@ -10,10 +10,12 @@ same() { # WHAT EXPECTED FOUND: nothing more and nothing less
     failed=1
 }
 
-declared=$(cc -E -P -I "$include" "$include/conclave/admin.h" | grep -oE '\bconclave_[a-z_]+\(' | tr -d '(' | sort -u)
+# The names in the headers, and the symbols that they stand for.
+declared=$(cc -E -P -I "$include" "$include/conclave/admin.h" | tr '\n' ' ' | sed 's/" *"//g' |
+    grep -oE '\bconclave_[a-z_]+(\(|_v1)' | tr -d '(' | sort -u)
 [ "$(printf '%s\n' "$declared" | wc -l)" -gt 50 ] || { echo "the headers declare hardly anything"; failed=1; }
-# These two are only for libconclave-dpdk.
-declared=$(printf '%s\n' "$declared" conclave_private_{open,handles_open} | sort)
+# The first two are only for libconclave-dpdk. The last one has had a size from its beginning.
+declared=$(printf '%s\n' "$declared" conclave_private_{open,handles_open} | grep -vx conclave_lease_describe_start | sort)
 same "declared (<) and exported by the shared library (>)" "$declared" \
     "$(nm -D --defined-only "$shared" | awk '$2 == "T" {sub(/@.*/, "", $3); print $3}' | sort)"
 same "declared (<) and seen in the static library (>)" "$declared" \
@@ -21,7 +23,7 @@ same "declared (<) and seen in the static library (>)" "$declared" \
 
 # Each header compiles alone, as C11 and C++11.
 for header in conclave.h conclave/election.h conclave/groups.h conclave/keys.h conclave/watch.h \
-    conclave/recipes.h conclave/dpdk.h conclave/admin.h; do
+    conclave/recipes.h conclave/dpdk.h conclave/admin.h conclave/holders.h; do
     for language in "c -std=c11" "c++ -std=c++11"; do
         [ "$language" = "c -std=c11" ] || command -v c++ > /dev/null || continue
         # shellcheck disable=SC2086
@@ -46,13 +48,12 @@ printf '%s\n' "$example" |
     failed=1
 }
 
-private=$(PKG_CONFIG_PATH=$pkgconfig pkg-config --static --libs conclave) || failed=1
-case $private in
-*-lconclave*-lisal*) ;;
-*) echo "pkg-config --static forgets what the static library needs: $private" && failed=1 ;;
-esac
+# Programs that were linked with the first release ask for each of its symbols in version CONCLAVE_0.
+same "symbols of version CONCLAVE_1" \
+    "$(printf '%s\n' "$declared" | grep -E '_v1$|_(lease_holder|node_settings|places)_start$')" \
+    "$(nm -D --defined-only "$shared" | awk '$2 == "T" && sub(/@@CONCLAVE_1$/, "", $3) {print $3}' | sort)"
 readelf -d "$shared" | grep -q 'SONAME.*libconclave.so.0\]' || { echo "no soname"; failed=1; }
-if readelf -d "$shared" | grep 'NEEDED.*librte'; then echo "libconclave needs DPDK" && failed=1; fi
+if readelf -d "$shared" | grep 'NEEDED.*lib\(rte\|isal\|uring\)'; then echo "libconclave needs a library of the server" && failed=1; fi
 case $(PKG_CONFIG_PATH=$pkgconfig pkg-config --libs conclave-dpdk) in
 *-lconclave-dpdk*-lconclave*) ;;
 *) echo "pkg-config does not name both libraries for conclave-dpdk" && failed=1 ;;

@@ -17,8 +17,9 @@ test('client_words', executable('test_client_words', 'test_words.c', cli_text_so
 
 # A recipe by itself, with the library played by the test.
 test('client_observer', executable('test_client_observer', 'test_observer.c',
-  '../../../client/recipes/observer.c', include_directories: inc_public,
-  dependencies: cmocka), suite: 'unit')
+  '../../../client/recipes/observer.c',
+  include_directories: [inc_public, include_directories('../../../client/library')],
+  dependencies: [cmocka, engine_dep, names_dep]), suite: 'unit')
 
 test('client_listing', executable('test_client_listing', 'test_listing.c', '../../../client/cli/listing.c',
   include_directories: [inc_public, include_directories('../../../client/cli')],
@@ -36,6 +37,9 @@ foreach name : ['live', 'recipes', 'handles', 'fork']
       dependencies: [client_dep, cmocka, threads]),
     suite: 'unit', timeout: 60, args: [conclave_cli])
 endforeach
+test('client_threads', executable('test_client_threads', 'test_threads.c', 'live.c',
+    dependencies: [client_dep, cmocka, threads]),
+  suite: ['unit', 'threads'], timeout: 60, args: conclave_cli)
 test('client_dpdk', executable('test_client_dpdk', 'test_dpdk.c', 'live.c', '../port/ring_devices.c',
     include_directories: include_directories('../port'),
     dependencies: [client_dpdk_dep, cmocka, threads, cc.find_library('rte_net_ring')]),

@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "handle.h"
 #include "seen.h"
 
 static struct {
@@ -14,6 +15,19 @@ static struct {
     void *context;
     struct conclave_watch watch;
 } played;
+static conclave_t played_handle;
+
+// The handle has no background thread.
+void background_lock(struct background *background) {
+    fail();
+}
+void background_unlock(struct background *background) {
+    fail();
+}
+bool background_revive(struct background *background) {
+    fail();
+    return false;
+}
 
 enum conclave_status conclave_leader_start(conclave_t *handle, const char *name,
                                            conclave_done_fn done, void *context) {
@@ -46,7 +60,8 @@ static void leads(uint64_t index, uint64_t token, const char *value) {
 static void what_a_gap_hid_is_told_afterwards(void **state) {
     struct conclave_observer observer;
     struct seen seen = {0};
-    assert_int_equal(conclave_observer_start(NULL, "o", &observer, on_change, &seen), CONCLAVE_OK);
+    assert_int_equal(conclave_observer_start(&played_handle, "o", &observer, on_change, &seen),
+                     CONCLAVE_OK);
     leads(10, 7, "here");
     assert_int_equal(seen.changes, 1);
     played.watch.on_end(played.watch.context, CONCLAVE_COMPACTED, 20);

@@ -9,6 +9,8 @@
 #include <cmocka.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "config.h"
 #include "store_internal.h"
@@ -33,7 +35,7 @@ static void accept_text(const char *text) {
 }
 
 static void must_refuse(const char *text, const char *sentence) {
-    assert_false(parse(text));
+    if (parse(text)) fail_msg("accepted instead of: %s", sentence);
     assert_string_equal(errors.list[0].text, sentence);
     assert_int_equal(errors.count, 1);
 }
@@ -152,8 +154,8 @@ static void lines_that_are_none(void **state) {
 
 static void names_that_are_none(void **state) {
     (void)state;
-    must_refuse(MINIMUM "[Raft]\nwindow = 3\nelection = x\n",
-                "f:7: [Raft]: no such section; allowed: [cluster], [node], [port], [raft], [wal], "
+    must_refuse(MINIMUM "[rafts]\nwindow = 3\nelection = x\n",
+                "f:7: [rafts]: no such section; allowed: [cluster], [node], [port], [raft], [wal], "
                 "[snapshot], [limits], [topology]");
     must_refuse(MINIMUM "[]\n",
                 "f:7: []: no such section; allowed: [cluster], [node], [port], [raft], "
@@ -166,8 +168,8 @@ static void names_that_are_none(void **state) {
     refuse_key("raft", "electoin = 100ms",
                "[raft] electoin: no such key; allowed: profile, election, heartbeat, log_entries, "
                "log_size, window, lease_reads");
-    refuse_key("raft", "Election = 100ms",
-               "[raft] Election: no such key; allowed: profile, election, heartbeat, log_entries, "
+    refuse_key("raft", "elections = 100ms",
+               "[raft] elections: no such key; allowed: profile, election, heartbeat, log_entries, "
                "log_size, window, lease_reads");
     refuse_key("raft", "= 5",
                "[raft]: no such key; allowed: profile, election, heartbeat, log_entries, "
@@ -178,8 +180,6 @@ static void names_that_are_none(void **state) {
 
 static void files_that_are_none(void **state) {
     (void)state;
-    must_refuse("\xef\xbb\xbf" MINIMUM,
-                "f:1: the file begins with a byte order mark; save it as UTF-8 without one");
     assert_false(config_parse(&config, "f", "\xff\xfe[\0c\0", 6, &errors));
     assert_string_equal(errors.list[0].text,
                         "f:1: the file is UTF-16; save it as plain UTF-8 or ASCII");
@@ -260,9 +260,9 @@ static void numbers(void **state) {
     refuse_key("wal", "segments =", "[wal] segments: \"\" is not a whole number; allowed: 3 to 32");
     refuse_key("wal", "segments = 4.0",
                "[wal] segments: \"4.0\" is not a whole number; allowed: 3 to 32");
-    refuse_key("wal", "segments = 4 # four",
-               "[wal] segments: \"4 # four\" is not a whole number; allowed: 3 to 32; a comment "
-               "after a value starts with ; and not with #");
+    refuse_key("wal", "segments = 4#four",
+               "[wal] segments: \"4#four\" is not a whole number; allowed: 3 to 32; a comment "
+               "needs a blank before it");
     refuse_key("wal", "segments = 4294967299", // would be 3 in 32 bits
                "[wal] segments: \"4294967299\" is out of range; allowed: 3 to 32");
     refuse_key("raft", "log_entries = 3000",
@@ -282,8 +282,8 @@ static void units(void **state) {
     refuse_key("raft", "election = 150",
                "[raft] election: \"150\" is not a duration; allowed: 10ms to 60s, in us, ms or s");
     refuse_key(
-        "raft", "election = 150 MS",
-        "[raft] election: \"150 MS\" is not a duration; allowed: 10ms to 60s, in us, ms or s");
+        "raft", "election = 150 msec",
+        "[raft] election: \"150 msec\" is not a duration; allowed: 10ms to 60s, in us, ms or s");
     refuse_key("raft", "election = 1.5s",
                "[raft] election: \"1.5s\" is not a duration; allowed: 10ms to 60s, in us, ms or s");
     refuse_key("raft", "election = 9999us",
@@ -322,8 +322,8 @@ static void words(void **state) {
     (void)state;
     must_refuse(MINIMUM "durability = ram\n",
                 "f:7: [node] durability: \"ram\" is not a valid value; allowed: disk or memory");
-    must_refuse(MINIMUM "durability = Disk\n",
-                "f:7: [node] durability: \"Disk\" is not a valid value; allowed: disk or memory");
+    must_refuse(MINIMUM "durability = disks\n",
+                "f:7: [node] durability: \"disks\" is not a valid value; allowed: disk or memory");
     refuse_key("port", "type = tcp",
                "[port] type: \"tcp\" is not a valid value; allowed: udp or dpdk");
     refuse_key(
@@ -406,9 +406,6 @@ static void keys_against_each_other(void **state) {
     refuse_key("raft", "window = 2000\nlog_entries = 1024",
                "[raft] window: 2000 entries are more than the log in memory holds; allowed: at "
                "most log_entries (1024)");
-    refuse_key(
-        "port", "eal =;-a 01:00.0\ntype = dpdk",
-        "[port] eal: \";-a 01:00.0\" starts with ; like a comment; allowed: 0 to 2047 bytes");
     refuse_key("raft", "log_size = 128MiB",
                "[raft] log_size: 131072 KiB is more than a quarter of the log on disk ([wal] "
                "segments * segment_size = 262144 KiB), so the log on disk could fill up and stay "
@@ -504,8 +501,8 @@ static void a_mistake_is_told_once(void **state) {
     refuse_key(
         "raft", "log_entries = 7\nwindow = 65536",
         "[raft] log_entries: \"7\" is out of range; allowed: 1024 to 16777216, a power of two");
-    refuse_key("port", "type = DPDK\neal = --no-huge",
-               "[port] type: \"DPDK\" is not a valid value; allowed: udp or dpdk");
+    refuse_key("port", "type = pmd\neal = --no-huge",
+               "[port] type: \"pmd\" is not a valid value; allowed: udp or dpdk");
     must_refuse("[cluster]\nid = 1\nnodes = 2@10.0.0.1:7100, x\n" NODE,
                 "f:3: [cluster] nodes: \"x\" is not a node; allowed: 1 to 9 nodes as ID@HOST:PORT, "
                 "separated by commas");
@@ -598,6 +595,63 @@ static void limits_are_those_of_the_modules(void **state) {
     }
 }
 
+static void assert_data_dir(const char *line, const char *expected) {
+    char text[1024], *printed;
+    size_t bytes;
+    snprintf(text, sizeof text, CLUSTER "[node]\nid = 1\ndata_dir = %s\n", line);
+    accept_text(text);
+    assert_string_equal(config.data_dir, expected);
+    FILE *out = open_memstream(&printed, &bytes);
+    config_print(&config, out);
+    fclose(out);
+    accept_text(printed);
+    free(printed);
+    assert_string_equal(config.data_dir, expected);
+}
+
+static void files_as_people_write_them(void **state) {
+    accept_text("\xef\xbb\xbf" MINIMUM);
+    accept_text("[cluster]\rid = 1\rnodes = 1@10.0.0.1:7100\r[node]\rid = 1\rdata_dir = d\r");
+    accept_text(
+        MINIMUM
+        "Durability\t=\t\"Memory\"\t# for tests\n[RAFT] # times\nElection = '2S' ; far away\n");
+    assert_true(config.node.memory && config.node.election_ns == 2000000000);
+    setenv("HOME", "/home/x", 1);
+    assert_data_dir("/x/d3 # the fast disk", "/x/d3");
+    assert_data_dir("/x/d#3", "/x/d#3");
+    assert_data_dir("\"/x/d #3 ; y\" # it's quoted", "/x/d #3 ; y");
+    assert_data_dir("~/d", "/home/x/d");
+    assert_data_dir("\"$HOME/d\"", "/home/x/d");
+    assert_data_dir("/a${HOME}b~", "/a/home/xb~");
+    assert_data_dir("'~/$HOME'", "~/$HOME");
+}
+
+static void what_cannot_be_guessed_is_named(void **state) {
+    unsetenv("HOME");
+    must_refuse(CLUSTER "[node]\nid = 1\ndata_dir = ~/d\n",
+                "f:6: [node] data_dir: ~ needs the environment variable HOME, which is not set; "
+                "write the whole path");
+    must_refuse(
+        CLUSTER "[node]\nid = 1\ndata_dir = ~root/d\n",
+        "f:6: [node] data_dir: ~ with the name of a user is not supported; write the whole path");
+    refuse_key("port", "type = \"udp", "[port] type: \"udp has a quote that is not closed");
+    refuse_key("port", "type = \xe2\x80\x9cudp",
+               "[port] type: \xe2\x80\x9cudp has typographic quotes; use straight ones, or none");
+    refuse_key("port", "type =\xc2\xa0udp",
+               "the line contains a non-breaking space; replace it by an ordinary one");
+}
+
+// The first release took the comment for a part of the name.
+static void data_under_an_odd_name_is_still_found(void **state) {
+    char parent[] = "/tmp/conclave-config.XXXXXX", odd[64], file[96];
+    assert_non_null(mkdtemp(parent));
+    snprintf(odd, sizeof odd, "%s/d3 # it's fast", parent);
+    snprintf(file, sizeof file, "%s/hard-state", odd);
+    assert_int_equal(mkdir(odd, 0700) | mknod(file, S_IFREG | 0600, 0), 0);
+    assert_data_dir(odd, odd);
+    assert_int_equal(unlink(file) | rmdir(odd) | rmdir(parent), 0);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(defaults_are_those_documented),
@@ -607,6 +661,9 @@ int main(void) {
         cmocka_unit_test(names_that_are_none),
         cmocka_unit_test(files_that_are_none),
         cmocka_unit_test(lines_too_long),
+        cmocka_unit_test(files_as_people_write_them),
+        cmocka_unit_test(what_cannot_be_guessed_is_named),
+        cmocka_unit_test(data_under_an_odd_name_is_still_found),
         cmocka_unit_test(required_keys),
         cmocka_unit_test(numbers),
         cmocka_unit_test(units),

@@ -47,6 +47,9 @@ static const struct ask good[] = {
     {.op = WIRE_OP_STATUS, .sequence = 12},
     {.op = WIRE_OP_COUNTERS, .sequence = 12, .amount = 20},
     {.op = WIRE_OP_MEMBERS, .sequence = 12},
+    {.op = WIRE_OP_SETTINGS, .sequence = 12},
+    {.op = WIRE_OP_PLACES, .sequence = 12, .name = "name"},
+    {.op = WIRE_OP_LEASE_NOTE, .sequence = 12, .lease = 9},
     {.op = WIRE_OP_MEMBER_CHANGE, .sequence = 12},
     {.op = WIRE_OP_BACKUP, .sequence = 12},
     {.op = WIRE_OP_LIMIT_STATE, .amount = 7},
@@ -62,6 +65,9 @@ enum { MODE = 1, COUNT = 2, NAME = 4, VALUE = 8, LEASE = 16, TOKEN = 32, AMOUNT 
 static uint32_t may_use(uint16_t op) {
     switch (op) {
     case WIRE_OP_LEASE_GRANT:
+        return TOKEN | VALUE;
+    case WIRE_OP_PLACES:
+        return MODE | NAME | TOKEN;
     case WIRE_OP_LEASE_LIST:
         return TOKEN;
     case WIRE_OP_LOCK_ACQUIRE:
@@ -70,6 +76,7 @@ static uint32_t may_use(uint16_t op) {
         return MODE | VALUE | TOKEN | AMOUNT;
     case WIRE_OP_ACQUIRE_ALL:
         return AMOUNT;
+    case WIRE_OP_LEASE_KEEPALIVE:
     case WIRE_OP_PROCLAIM:
         return VALUE;
     case WIRE_OP_FORCE_RELEASE:

@@ -170,6 +170,19 @@ static void test_leader_with_a_stalled_disk_is_replaced(void **state) {
     cluster_close(c);
 }
 
+// With one follower down, nothing is committed without the leader's disk, so there is no transfer.
+static void test_leader_that_cannot_commit_without_its_disk_steps_down(void **state) {
+    struct cluster *c = cluster_open(3);
+    cluster_make_leader(c, 1);
+    cluster_crash(c, 3);
+    c->nodes[1].disk_stalled = true;
+    assert_false(cluster_commits(c, 1, 50));
+    cluster_run(c, 11 * (uint32_t)(options_of(1, 3).election_ns / 1000000));
+    assert_int_equal(raft_counter(c->nodes[1].raft, RAFT_COUNT_STEPPED_DOWN_DISK), 1);
+    assert_int_not_equal(raft_role(c->nodes[1].raft), WIRE_ROLE_LEADER);
+    cluster_close(c);
+}
+
 // A node that could not write as the leader does not start an election.
 static void test_node_with_a_stalled_disk_does_not_campaign(void **state) {
     static const uint64_t terms[] = {1, 1};
@@ -309,6 +322,7 @@ int main(void) {
         cmocka_unit_test(test_partial_partition_of_three_does_not_livelock),
         cmocka_unit_test(test_node_back_from_a_partition_does_not_disturb),
         cmocka_unit_test(test_leader_with_a_stalled_disk_is_replaced),
+        cmocka_unit_test(test_leader_that_cannot_commit_without_its_disk_steps_down),
         cmocka_unit_test(test_node_with_a_stalled_disk_does_not_campaign),
         cmocka_unit_test(test_node_with_a_stalled_disk_starts_an_election_if_no_other_does),
         cmocka_unit_test(test_leader_with_an_idle_disk_stays),

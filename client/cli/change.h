@@ -1,0 +1,43 @@
+// Writes of one key whose result can be printed later: put, del, add and raise.
+//
+// Usually the verb waits for its answer. In a shell that reads a file or a pipe, it goes on to the next
+// line instead, with up to PIPELINE_DEPTH writes on their way. Results are printed in the order of the
+// lines. A write waits for earlier writes of the same key, and every other line waits for all of them.
+#ifndef CONCLAVE_CLI_CHANGE_H
+#define CONCLAVE_CLI_CHANGE_H
+
+#include "cli.h"
+
+#define PIPELINE_DEPTH 31u  // with 32 operations, a handle would open more sessions
+#define CHANGE_PENDING (-2) // instead of an exit status: it will be in pipeline.status
+
+struct change {
+    // Prints the result, and returns the exit status.
+    int (*finish)(struct cli *cli, const struct change *change);
+    const struct column *columns; // for `finish`
+    bool sequential;              // for `finish`
+    char name[CONCLAVE_NAME_MAX + 1];
+    char written[CONCLAVE_NAME_MAX + 1]; // put: the complete name
+    struct conclave_result result;       // only its numbers are valid
+    bool told;
+    struct cli cli;
+    struct output_manner manner;
+};
+
+struct pipeline {
+    struct change changes[PIPELINE_DEPTH];
+    uint32_t first, count;
+    int status;  // of the last change that was finished
+    bool silent; // the cluster did not answer one of them
+};
+
+// Returns the context for change_told(). cli->handle is open.
+struct change *change_begin(struct cli *cli, const char *name,
+                            int (*finish)(struct cli *cli, const struct change *change));
+void change_told(void *change, const struct conclave_result *result); // a conclave_done_fn
+// `started` is the result of the _start function. Returns the exit status, or CHANGE_PENDING.
+int change_end(struct cli *cli, struct change *change, enum conclave_status started);
+// Waits for all changes, and prints their results. NULL is allowed.
+void pipeline_drain(struct pipeline *pipeline);
+
+#endif

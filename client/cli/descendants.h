@@ -1,0 +1,26 @@
+// Sends signals to the processes that this one has started, directly or not. It must be a subreaper
+// (PR_SET_CHILD_SUBREAPER), or orphans are missed. They are found in /proc, which may belong to an
+// outer PID namespace.
+#ifndef CONCLAVE_CLI_DESCENDANTS_H
+#define CONCLAVE_CLI_DESCENDANTS_H
+
+#include <stdbool.h>
+
+struct job { // the session and the process group of a process, as /proc shows them
+    long session, group;
+};
+struct job job_of_this_process(void);
+
+enum descendants_reach {
+    REACH_ALL,
+    REACH_SESSION,      // those in the job's session: not services that have left it
+    REACH_OTHER_GROUPS, // those in its session, but not in its process group
+};
+// Parents get the signal before their children. `job` may be NULL for REACH_ALL. False: /proc is not
+// available.
+bool descendants_signal(int number, enum descendants_reach reach, const struct job *job);
+// Kills and reaps all of them. False: some have not ended within about two seconds, because they
+// belong to another user or hang in the kernel.
+bool descendants_kill(void);
+
+#endif

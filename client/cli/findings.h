@@ -1,0 +1,28 @@
+// The problems that `conclave status` reports. findings.c has those that the answers of the nodes show
+// directly, and health.c those that only --check looks for.
+#ifndef CONCLAVE_CLI_FINDINGS_H
+#define CONCLAVE_CLI_FINDINGS_H
+
+#include "fanout.h"
+
+struct findings {
+    uint32_t count;
+    bool contradiction;
+    bool leaderless;
+    const struct fanout *group; // the group that is being examined; NULL: it is about whole nodes
+    bool several;               // the cluster has several groups
+    json_t *problems;           // NULL: print problems on stderr
+};
+
+bool node_answered(const struct fanout_node *node);
+bool node_is_leader(const struct fanout_node *node);
+bool states_differ(const struct fanout_node *a, const struct fanout_node *b);
+void ask_for_status(struct fanout_node *node); // for fanout_ask()
+
+__attribute__((format(printf, 3, 4))) void findings_add(struct findings *findings, const char *kind,
+                                                        const char *format, ...);
+void findings_examine(struct findings *findings, const struct fanouts *fanouts);
+// Looks for nodes that are down, behind, without a leader or configured differently. Asks the nodes again.
+void findings_check_health(struct findings *findings, struct cli *cli, struct fanouts *fanouts);
+
+#endif

@@ -1,0 +1,178 @@
+// The work of the guard (guard.h): runs the command, and holds the names until all its processes have
+// ended. If they are lost before, it stops these processes.
+#include <errno.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "command.h"
+#include "descendants.h"
+#include "guard.h"
+#include "hold_internal.h"
+
+// Processes that end together with the command, as after Ctrl-C, get this long before conclave returns.
+#define STRAGGLERS_MS 30u
+
+// Most commands are shorter than this, and need no watch.
+#define WATCH_AFTER_MS 100u
+
+struct run {
+    pid_t command; // 0: it has ended
+    int exit_status;
+    bool stays; // conclave has returned
+};
+
+static void set_environment(const struct hold *hold) {
+    char token[24], lease[24], names[CONCLAVE_ALL_MAX * (CONCLAVE_NAME_MAX + 1)] = "";
+    (void)snprintf(token, sizeof token, "%ju", (uintmax_t)hold->token);
+    (void)snprintf(lease, sizeof lease, "%ju", (uintmax_t)hold->lease);
+    for (int i = 0; i < hold->name_count; i++) { // several names are separated by spaces
+        size_t used = strlen(names);
+        (void)snprintf(names + used, sizeof names - used, "%s%s", i ? " " : "", hold->names[i]);
+    }
+    // CMD needs the group to find its lease, if the cluster has several. An outer lock may have set
+    // another group.
+    char group[24];
+    (void)snprintf(group, sizeof group, "%u", conclave_group(hold->cli->handle));
+    bool several = conclave_groups(hold->cli->handle) > 1;
+    int failed = (several ? setenv("CONCLAVE_GROUP", group, 1) : unsetenv("CONCLAVE_GROUP")) |
+                 setenv("CONCLAVE_TOKEN", token, 1) | setenv("CONCLAVE_LEASE", lease, 1) |
+                 setenv(hold->variable, names, 1) |
+                 setenv("CONCLAVE_ENDPOINTS", cli_endpoints(hold->cli), 1);
+    if (failed) output_no_memory();
+}
+
+// When to kill the command after a loss: shortly before the server can expire the lease, because
+// SIGKILL needs some time. 0 (now) if the lease is already gone.
+static uint64_t kill_time_ms(const struct hold *hold) {
+    if (hold->lost_reason != CONCLAVE_UNKNOWN) return 0;
+    uint64_t reserve_ms = hold->grace_ms / 8;
+    if (reserve_ms < 1) reserve_ms = 1;
+    if (reserve_ms > 100) reserve_ms = 100;
+    return hold->deadline_ms + hold->grace_ms - reserve_ms;
+}
+
+static void note_deadline(struct hold *hold) {
+    uint64_t remaining_ms = conclave_lease_remaining_ms(hold->cli->handle, hold->lease);
+    if (remaining_ms == 0) return;
+    hold->deadline_ms = loop_now_ms() + remaining_ms;
+    // Both terms were rounded down. A guard that was stopped should find the lease lost.
+    guard_wake_at(hold->deadline_ms + (hold->grace_ms > 8 ? 2 : 0));
+}
+
+// Reaps the processes that have ended. False: none is left.
+static bool any_left(struct run *run) {
+    int status;
+    pid_t ended;
+    while ((ended = waitpid(-1, &status, WNOHANG)) > 0) {
+        if (ended != run->command) continue;
+        run->command = 0;
+        run->exit_status = command_exit_status(status);
+    }
+    return ended == 0 || errno != ECHILD;
+}
+
+static void on_event(void *context, const struct conclave_event *event) {
+    struct hold *hold = context;
+    enum conclave_status reason = event->what == CONCLAVE_WAS_FORCED      ? CONCLAVE_FORCED
+                                  : event->what == CONCLAVE_WAS_PREEMPTED ? CONCLAVE_PREEMPTED
+                                  : event->what == CONCLAVE_ENDED         ? CONCLAVE_NO_LEASE
+                                                                          : CONCLAVE_OK;
+    if (reason == CONCLAVE_OK || event->lease != hold->lease || hold->lost) return;
+    hold->lost = true;
+    hold->lost_reason = reason;
+}
+
+// An operator can take the lock or revoke the lease at any time. Without a watch, or after it has ended,
+// the guard learns of that only with the next renewal.
+static void watch_names(struct hold *hold) {
+    for (int i = 0; i < hold->name_count; i++) {
+        struct conclave_watch watch = {.space = hold->space,
+                                       .name = hold->names[i],
+                                       .from = hold->token,
+                                       .on_event = on_event,
+                                       .context = hold};
+        (void)conclave_watch_open(hold->cli->handle, &watch, NULL);
+    }
+}
+
+static void stay_behind(struct hold *hold, struct run *run) {
+    hold->process = getpid(); // so that `conclave holders` shows a process that exists
+    struct conclave_lease_options described = hold_lease_options(hold);
+    (void)conclave_lease_describe_start(hold->cli->handle, hold->lease, &described, NULL, NULL);
+    struct pollfd terminal = {.fd = STDERR_FILENO, .events = POLLOUT};
+    if (isatty(STDERR_FILENO) && poll(&terminal, 1, 0) == 1) // not after Ctrl-S: that would block
+        output_error(
+            "held",
+            "%s stays held, because the command has left processes running. To end them: kill %d",
+            hold->what, (int)hold->process);
+    guard_let_return(run->exit_status);
+    run->stays = true;
+}
+
+// Returns when all processes have ended, or when they must be stopped.
+static void supervise(struct hold *hold, struct run *run) {
+    uint64_t return_ms = UINT64_MAX, watch_ms = loop_now_ms() + WATCH_AFTER_MS;
+    while (any_left(run) && !hold->lost && !hold->ending) {
+        if (!run->command && !guard_can_stay()) return;
+        if (!run->command && return_ms == UINT64_MAX) return_ms = loop_now_ms() + STRAGGLERS_MS;
+        if (!run->stays && loop_now_ms() >= return_ms) stay_behind(hold, run);
+        if (loop_now_ms() >= watch_ms) {
+            watch_names(hold);
+            watch_ms = UINT64_MAX;
+        }
+        note_deadline(hold);
+        int came =
+            loop_wait(&hold->loop, run->stays || watch_ms < return_ms ? watch_ms : return_ms);
+        if (came == SIGKILL)
+            hold->ending = came;
+        else if (came && came != SIGCHLD)
+            guard_pass_on(came, run->command);
+    }
+}
+
+// False: some processes still run.
+static bool stop_all(struct hold *hold, struct run *run) {
+    uint64_t kill_ms = hold->lost ? kill_time_ms(hold) : 0;
+    if (loop_now_ms() < kill_ms) {
+        guard_wake_at(kill_ms);
+        if (!descendants_signal(SIGTERM, REACH_ALL, NULL) && run->command)
+            (void)kill(run->command, SIGTERM);
+        while (any_left(run) && loop_now_ms() < kill_ms &&
+               loop_wait(&hold->loop, kill_ms) != SIGKILL)
+            continue;
+    }
+    if (run->command) (void)kill(run->command, SIGKILL);
+    return descendants_kill();
+}
+
+int hold_run_command(struct hold *hold) {
+    struct run run = {0};
+    set_environment(hold);
+    note_deadline(hold);
+    if (conclave_lease_remaining_ms(hold->cli->handle, hold->lease) == 0 || hold->lost)
+        return hold_report_loss(hold, "before the command could start",
+                                hold->lost ? hold->lost_reason : CONCLAVE_UNKNOWN);
+    int error = guard_start_command(hold->command, &run.command);
+    if (error) run = (struct run){.exit_status = command_refuse(hold->command[0], error)};
+    supervise(hold, &run);
+    bool stopped = stop_all(hold, &run);
+    // Without a loss, processes that cannot be killed keep the lock.
+    while (!stopped && !hold->lost) {
+        (void)loop_wait(&hold->loop, UINT64_MAX);
+        stopped = !any_left(&run);
+    }
+    if (hold->lost)
+        return hold_report_loss(hold,
+                                stopped ? "while the command ran, so the command was stopped"
+                                        : "while the command ran, and some of its processes could "
+                                          "not be stopped: stop them now",
+                                hold->lost_reason);
+    enum conclave_status status = hold_close_lease(hold, hold->ttl_ms);
+    if (status == CONCLAVE_NO_LEASE || status == CONCLAVE_LEASE_EXPIRED)
+        return hold_report_loss(hold, "before the command ended", status);
+    return run.exit_status;
+}

@@ -1,0 +1,21 @@
+// What the files behind hold.h share: hold.c (options, releasing, and the forms without a command),
+// hold_acquire.c (waiting for the cluster and the names), hold_command.c (the guard's work).
+#ifndef CONCLAVE_CLI_HOLD_INTERNAL_H
+#define CONCLAVE_CLI_HOLD_INTERNAL_H
+
+#include "hold.h"
+
+#define GIVE_UP_MS 2000u // for locks that we did not get: the cluster may not answer
+
+enum exit_status hold_open_handle(struct hold *hold);
+struct conclave_lease_options hold_lease_options(struct hold *hold);
+// Opens a lease and gets the names. Afterwards, check hold->ending too.
+enum conclave_status hold_acquire(struct hold *hold);
+// Returns the exit status.
+int hold_run_command(struct hold *hold);
+// Releases everything, and waits at most patience_ms for the confirmation.
+enum conclave_status hold_close_lease(struct hold *hold, uint64_t patience_ms);
+// Prints "... was lost `then`", and why. Returns the exit status.
+int hold_report_loss(struct hold *hold, const char *then, enum conclave_status reason);
+
+#endif

@@ -1,0 +1,51 @@
+// The DPDK port of `conclave --eal`. See network.h.
+#include <fcntl.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "network.h"
+
+// `status` has one handle for the cluster, and one for each group of each node.
+#define HANDLES     (1 + CONCLAVE_ENDPOINTS_MAX * CONCLAVE_GROUPS_MAX)
+#define DESCRIPTORS 1024 // new descriptors get the lowest free numbers
+
+// After a wrong argument, DPDK prints its usage to standard output, where a script would take it
+// for a result. It goes to standard error instead.
+static enum conclave_status start_without_output(struct network *network, char *error) {
+    (void)fflush(stdout);
+    int output = dup(STDOUT_FILENO);
+    if (output >= 0) (void)dup2(STDERR_FILENO, STDOUT_FILENO);
+    enum conclave_status status = conclave_dpdk_start(&network->options, &network->dpdk, error);
+    if (output < 0) return status;
+    (void)fflush(stdout);
+    (void)dup2(output, STDOUT_FILENO);
+    (void)close(output);
+    return status;
+}
+
+// DPDK opens its descriptors without O_CLOEXEC. The CMD of `lock` must not inherit them, or its
+// children could keep the device busy. It must still inherit those that our caller has opened.
+static enum conclave_status start_dpdk(struct network *network, char *error) {
+    bool was_open[DESCRIPTORS];
+    for (int fd = 0; fd < DESCRIPTORS; fd++) was_open[fd] = fcntl(fd, F_GETFD) >= 0;
+    network->options.handles = HANDLES;
+    network->options.yield = true;
+    enum conclave_status status = start_without_output(network, error);
+    for (int fd = 0; fd < DESCRIPTORS; fd++) {
+        if (!was_open[fd]) (void)fcntl(fd, F_SETFD, FD_CLOEXEC);
+    }
+    return status;
+}
+
+enum conclave_status network_open_dpdk(struct network *network,
+                                       const struct conclave_options *options, conclave_t **handle,
+                                       char *error) {
+    enum conclave_status status = network->dpdk ? CONCLAVE_OK : start_dpdk(network, error);
+    return status == CONCLAVE_OK ? conclave_dpdk_open(network->dpdk, options, handle, error)
+                                 : status;
+}
+
+void network_end(struct network *network) {
+    conclave_dpdk_stop(network->dpdk);
+    network->dpdk = NULL;
+}

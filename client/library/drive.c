@@ -1,0 +1,187 @@
+// Drives a handle: sends, receives and runs its timers. It never waits, except in conclave_pump() and
+// in the blocking calls.
+#include <assert.h>
+#include <errno.h>
+#include <limits.h>
+#include <time.h>
+
+#include "handle.h"
+
+#define MS_NS (1000ull * 1000ull)
+// Datagrams received in one round. The limit keeps a flood of them from delaying the timers.
+#define RECEIVE_MAX 256u
+// After this time, a child process that could not open a socket tries again.
+#define BORROWED_NS (20ull * MS_NS)
+// Sleeping does not count the time in which the machine is suspended, but leases do.
+#define SLEEP_NS_MAX (1000ull * MS_NS)
+
+void handle_enter(conclave_t *handle) {
+    if ((owner_is_here(&handle->owner) && !handle->borrowed) || handle->calling_back) return;
+    if (!owner_is_here(&handle->owner)) {
+        engine_forked(handle->engine, handle_now_ns(), handle_draw_random(NULL));
+        names_end(handle->endpoints.lookup); // its thread is in the parent
+        handle->endpoints.lookup = NULL;
+        owner_take(&handle->owner);
+    }
+    handle->borrowed = !handle->transport->ops->unshare(handle->transport); // the next call retries
+}
+
+void handle_send(conclave_t *handle) {
+    if (handle->borrowed) return;
+    handle->gathered = 0;
+    uint64_t now_ns = handle_now_ns();
+    struct engine_datagram datagram;
+    struct transport *transport = handle->transport;
+    while (engine_send(handle->engine, now_ns, &datagram))
+        if (datagram.endpoint >> 16 != 0) transport->ops->send(transport, now_ns, &datagram);
+    transport->ops->flush(transport, now_ns);
+}
+
+void handle_flush(conclave_t *handle) {
+    handle_enter(handle);
+    if (!handle->calling_back && !handle->batching) handle_send(handle);
+}
+
+static void receive_packets(conclave_t *handle, uint64_t now_ns) {
+    if (handle->borrowed) return;
+    struct engine_datagram burst[TRANSPORT_BURST];
+    handle->unread = true;
+    for (uint32_t total = 0, count; handle->unread && total < RECEIVE_MAX; total += count) {
+        count = handle->transport->ops->receive(handle->transport, now_ns, burst);
+        handle->unread = count == TRANSPORT_BURST || handle->transport->more;
+        for (uint32_t i = 0; i < count; i++) {
+            engine_receive(handle->engine, handle_now_ns(), burst[i].endpoint, burst[i].bytes,
+                           burst[i].length);
+        }
+        if (handle->gathered >= HANDLE_GATHERED_MAX) handle_send(handle);
+    }
+}
+
+int conclave_fd(const conclave_t *handle) {
+    return handle->background ? -1 : handle->transport->fd;
+}
+
+static uint64_t due_ns(const conclave_t *handle) {
+    if (!owner_is_here(&handle->owner)) return 0;
+    if (handle->borrowed) return handle_now_ns() + BORROWED_NS;
+    if (handle->transport->fd < 0) return 0; // the transport must be polled
+    return handle->unread || handle->batching ? 0 : engine_next_timeout(handle->engine);
+}
+
+static uint64_t ns_until(uint64_t time_ns) {
+    uint64_t now_ns = time_ns != 0 ? handle_now_ns() : 0;
+    return time_ns > now_ns ? time_ns - now_ns : 0;
+}
+
+int conclave_timeout_ms(const conclave_t *handle) {
+    uint64_t time_ns = handle->background ? UINT64_MAX : due_ns(handle);
+    if (time_ns == UINT64_MAX) return -1;
+    // Rounded up: a wake-up that is too early is of no use.
+    uint64_t ms = (ns_until(time_ns) + MS_NS - 1) / MS_NS;
+    return ms < INT_MAX ? (int)ms : INT_MAX;
+}
+
+static void process(conclave_t *handle) {
+    HANDLE_USE(handle);
+    assert(!handle->calling_back);
+    handle_enter(handle);
+    handle->calling_back = true;
+    uint64_t now_ns = handle_now_ns();
+    if (handle->endpoints.has_names) endpoints_refresh(&handle->endpoints, handle->engine, now_ns);
+    engine_tick(handle->engine, now_ns);
+    receive_packets(handle, now_ns);
+    engine_tick(handle->engine, handle_now_ns());
+    handle->calling_back = false;
+    conclave_batch_end(handle);
+}
+
+void conclave_process(conclave_t *handle) {
+    if (handle->background)
+        conclave_batch_end(handle);
+    else
+        process(handle);
+}
+
+// ---------------------------------------------------------------- rings of handles
+
+void handle_join(conclave_t *handle, conclave_t *other) {
+    if (handle == other) return;
+    handle->next = other->next;
+    other->next = handle;
+}
+
+bool handle_calls_back(const conclave_t *handle) {
+    const conclave_t *each = handle;
+    do {
+        if (each->calling_back) return true;
+        each = each->next;
+    } while (each != handle);
+    return false;
+}
+
+void handle_process_ring(conclave_t *handle) {
+    conclave_t *each = handle;
+    do {
+        process(each);
+        each = each->next;
+    } while (each != handle);
+}
+
+uint64_t handle_ring_due_ns(const conclave_t *handle) {
+    uint64_t first_ns = due_ns(handle);
+    for (const conclave_t *each = handle->next; each != handle; each = each->next) {
+        uint64_t time_ns = due_ns(each);
+        if (time_ns < first_ns) first_ns = time_ns;
+    }
+    return first_ns;
+}
+
+nfds_t handle_ring_polls(const conclave_t *handle, struct pollfd polls[CONCLAVE_GROUPS_MAX]) {
+    nfds_t count = 0;
+    const conclave_t *each = handle;
+    do {
+        polls[count++] = (struct pollfd){.fd = each->transport->fd, .events = POLLIN};
+        each = each->next;
+    } while (each != handle);
+    return count;
+}
+
+bool handle_sleep(struct pollfd *polls, nfds_t count, uint64_t until_ns) {
+    uint64_t ns = ns_until(until_ns);
+    if (ns > SLEEP_NS_MAX) ns = SLEEP_NS_MAX;
+    struct timespec time = {
+        .tv_sec = (time_t)(ns / 1000000000ull),
+        .tv_nsec = (long)(ns % 1000000000ull),
+    };
+    return ppoll(polls, count, &time, NULL) >= 0 || errno != EINTR;
+}
+
+bool handle_round(conclave_t *handle, uint64_t wait_ns) {
+    if (handle->background && background_revive(handle->background)) {
+        background_wait(handle->background, wait_ns);
+        return true;
+    }
+    bool uninterrupted = true;
+    uint64_t until_ns = handle_ring_due_ns(handle), now_ns = until_ns != 0 ? handle_now_ns() : 0;
+    if (until_ns > now_ns) {
+        struct pollfd polls[CONCLAVE_GROUPS_MAX];
+        if (until_ns - now_ns > wait_ns) until_ns = now_ns + wait_ns;
+        uninterrupted = handle_sleep(polls, handle_ring_polls(handle, polls), until_ns);
+    }
+    handle_process_ring(handle);
+    return uninterrupted;
+}
+
+void conclave_pump(conclave_t *handle, uint32_t wait_ms) {
+    uint64_t end_ns = handle_now_ns() + wait_ms * MS_NS;
+    if (handle->background) {
+        conclave_batch_end(handle);
+        while (handle_now_ns() < end_ns && handle_sleep(NULL, 0, end_ns)) continue;
+        return;
+    }
+    HANDLE_USE(handle);
+    handle_process_ring(handle);
+    for (uint64_t now_ns; (now_ns = handle_now_ns()) < end_ns;) {
+        if (!handle_round(handle, end_ns - now_ns)) return;
+    }
+}

@@ -1,0 +1,33 @@
+// CRC32C for libconclave, which needs no other library and can therefore be linked statically.
+#include <string.h>
+
+#include "wire.h"
+
+#if defined(__SSE4_2__)
+#include <nmmintrin.h>
+#define ADD_WORD(crc, word) (uint32_t) _mm_crc32_u64(crc, word)
+#define ADD_BYTE            _mm_crc32_u8
+#elif defined(__ARM_FEATURE_CRC32)
+#include <arm_acle.h>
+#define ADD_WORD __crc32cd
+#define ADD_BYTE __crc32cb
+#else
+static uint32_t add_bits(uint64_t bits, uint32_t count) {
+    while (count-- > 0) bits = bits >> 1 ^ (bits & 1 ? 0x82f63b78u : 0);
+    return (uint32_t)bits;
+}
+#define ADD_WORD(crc, word) add_bits((crc) ^ (word), 64)
+#define ADD_BYTE(crc, byte) add_bits((crc) ^ (byte), 8)
+#endif
+
+uint32_t wire_crc32c(uint32_t crc, const void *bytes, uint32_t length) {
+    const uint8_t *at = bytes;
+    uint64_t word;
+    crc = ~crc;
+    for (; length >= sizeof word; length -= sizeof word, at += sizeof word) {
+        memcpy(&word, at, sizeof word);
+        crc = ADD_WORD(crc, word);
+    }
+    for (; length > 0; length--) crc = ADD_BYTE(crc, *at++);
+    return ~crc;
+}

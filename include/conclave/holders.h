@@ -1,0 +1,51 @@
+// Who holds what: lists of locks and elections, and the programs behind their leases.
+//
+// Each client describes itself, and the cluster does not check that. Treat the texts like any other
+// input. They are empty if the client or the cluster runs an older release, if the lease was created
+// with conclave_lease_grant(), or if the cluster's table of pieces was full.
+//
+// A cluster of an older release answers these calls with CONCLAVE_BAD_REQUEST.
+#ifndef CONCLAVE_HOLDERS_H
+#define CONCLAVE_HOLDERS_H
+
+#include "../conclave.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct conclave_holder { // the program that has opened a lease; no text is NULL
+    const char *host;
+    const char *user;
+    const char *program;
+    const char *note;
+    uint32_t process; // 0: not known
+};
+
+struct conclave_place { // a holder or waiter, with the name of its lock or election
+    const char *name;
+    struct conclave_claim claim;
+    struct conclave_holder holder;
+};
+
+// Lists the holders and waiters of all names that begin with `prefix` ("": all names), in no order.
+// These are locks, or elections. Start with next = 0, and continue with result.next until
+// it is 0. A page can be empty. Results: result.places, .listed. CONCLAVE_OK, _COMPACTED (the leader
+// has changed: start again), _TIMEOUT.
+enum conclave_status conclave_places_start(conclave_t *handle, bool elections, const char *prefix,
+                                           uint64_t next, conclave_done_fn done, void *context);
+// Reads who has opened a lease: result.holder. result.count is the number of its locks, waits and keys. CONCLAVE_OK, _NO_LEASE, _LEASE_EXPIRED, _TIMEOUT.
+enum conclave_status conclave_lease_holder_start(conclave_t *handle, uint64_t lease,
+                                                 conclave_done_fn done, void *context);
+// Makes this program the holder that others see, with options->note, ->program and ->process, and renews the
+// lease once. Statuses as for conclave_lease_keepalive_start().
+enum conclave_status conclave_lease_describe_start(conclave_t *handle, uint64_t lease,
+                                                   const struct conclave_lease_options *options,
+                                                   conclave_done_fn done, void *context)
+    CONCLAVE_SIZED(conclave_lease_describe_start);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif

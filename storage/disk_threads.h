@@ -1,0 +1,26 @@
+// Reads and writes on a few threads, for hosts that do not allow io_uring, such as containers with
+// Docker's default profile. One thread submits and polls, and it never waits for the disk.
+#ifndef CONCLAVE_DISK_THREADS_H
+#define CONCLAVE_DISK_THREADS_H
+
+#include <sys/uio.h>
+
+#include "disk.h"
+
+struct disk_job {
+    int fd;
+    enum { DISK_READ, DISK_WRITE, DISK_WRITE_DURABLE } kind;
+    struct iovec part;
+    uint64_t offset, cookie;
+};
+
+struct disk_threads *disk_threads_open(void); // NULL: see errno
+void disk_threads_close(
+    struct disk_threads *threads); // waits for the jobs that have begun. NULL is allowed
+// These three work like those of struct disk_ops.
+bool disk_threads_submit(struct disk_threads *threads, struct disk_job job);
+uint32_t disk_threads_poll(struct disk_threads *threads, struct disk_completion *completions,
+                           uint32_t max);
+int disk_threads_wait_fd(const struct disk_threads *threads);
+
+#endif

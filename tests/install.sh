@@ -1,0 +1,71 @@
+#!/usr/bin/env bash
+# The ways to get the library and the command line into another project: installed, built without the server's
+# dependencies, and as a subproject from a git URL. Each must run the README's program.
+#
+#   tests/install.sh BUILD
+set -euo pipefail
+build=$(cd "$1" && pwd)
+cd "$(dirname "$0")/.."
+. scripts/lib.sh
+source=$PWD work=$(mktemp -d) dev=''
+trap '[ -z "$dev" ] || kill $dev; wait; rm -rf "$work"' EXIT
+quietly() { "$@" > "$work/log" 2>&1 || die "$*: $(tail -n 20 "$work/log")"; }
+sed -n '/^```c$/,/^```$/ {/^```/d; p}' README.md > "$work/example.c"
+run_example() { [[ $("$@") =~ ^token\ [0-9]+$ ]] || die "$* did not print its token"; }
+
+headline "everything, installed"
+quietly meson install -C "$build" --no-rebuild --destdir "$work/all"
+prefix=$work/all$(meson introspect "$build" --buildoptions | jq -r '.[] | select(.name == "prefix").value')
+for file in bin/conclaved lib/systemd/system/conclave.service share/doc/conclave/{configuration.md,examples/leader.c}; do
+    [ -e "$prefix/$file" ] || die "$file is not installed"
+done
+while IFS=: read -r page link; do
+    [ -e "$(dirname "$page")/$link" ] || die "$page links to $link, which is not installed"
+done < <(cd "$work" && grep -roP --include='*.md' '\]\(\K(?!\w+://)[^)#]+' "$prefix/share/doc/conclave")
+port=$((20000 + RANDOM % 12000))
+export CONCLAVE_ENDPOINTS=127.0.0.1:$port
+(cd / && exec "$prefix/bin/conclave" dev --nodes 1 --base-port $port > "$work/dev.log" 2>&1) &
+dev=$!
+# shellcheck disable=SC2016 # for the inner shell
+token='echo "token $CONCLAVE_TOKEN"'
+run_example "$prefix/bin/conclave" lock backup --wait 30s -- sh -c "$token"
+
+# A repository with the files of this checkout, even if they are not committed.
+mkdir "$work/repository"
+tar -c README.md meson.build meson_options.txt client dataplane docs examples include python scripts | tar -x -C "$work/repository"
+git -C "$work/repository" init -q -b main
+git -C "$work/repository" add .
+git -C "$work/repository" -c user.name=test -c user.email=test@example.com commit -q -m all
+
+headline "only the client, where pkg-config knows no library of the server"
+mkdir "$work/pc"
+for name in jansson libedit libbsd libmd ncurses tinfo; do
+    cp "$(pkg-config --variable pcfiledir $name 2> /dev/null)/$name.pc" "$work/pc" 2> /dev/null || true
+done
+PKG_CONFIG_LIBDIR=$work/pc quietly meson setup "$work/client" "$source" --prefix "$work/small" --libdir lib -Doptimization=0 -Ddebug=false
+quietly meson install -C "$work/client"
+[ ! -e "$work/small/bin/conclaved" ] || die "the server was built"
+if ldd "$work"/small/{bin/conclave,lib/libconclave.so} | grep -E 'rte_|uring|isal|jemalloc'; then die "they need these"; fi
+run_example "$work/small/bin/conclave" lock backup -- sh -c "$token"
+flags() { PKG_CONFIG_LIBDIR=$work/small/lib/pkgconfig pkg-config --cflags --libs "$@" conclave; }
+# shellcheck disable=SC2046 # lists of options
+{
+    quietly cc "$work/example.c" -o "$work/shared" $(flags)
+    quietly cc -static "$work/example.c" -o "$work/static" $(flags --static)
+}
+run_example env LD_LIBRARY_PATH="$work/small/lib" "$work/shared"
+run_example "$work/static"
+
+headline "as a subproject"
+mkdir -p "$work/project/subprojects"
+cp "$work/example.c" "$work/project"
+printf '[wrap-git]\nurl = file://%s\nrevision = main\n' "$work/repository" > "$work/project/subprojects/conclave.wrap"
+cat > "$work/project/meson.build" << 'END'
+project('other', 'c', default_options: ['c_std=c11', 'b_lto=true'])
+executable('example', 'example.c', dependencies: subproject('conclave').get_variable('conclave_dep'))
+executable('by_name', 'example.c', dependencies: dependency('conclave'))
+END
+quietly meson setup "$work/project/build" "$work/project"
+quietly ninja -C "$work/project/build"
+run_example "$work/project/build/example"
+say "passed"

@@ -1,0 +1,264 @@
+"""The Python package against a real cluster. tests/python/run.sh installs the wheel and runs this."""
+import asyncio
+import ctypes
+import multiprocessing
+import os
+import random
+import re
+import signal
+import subprocess
+import sys
+import threading
+import time
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import conclave
+from conclave import _events
+
+CLI = os.environ["CONCLAVE_CLI"]
+cluster = None
+
+
+def setUpModule():
+    global cluster
+    for _ in range(20):  # the ports may be in use
+        port = random.randrange(20000, 32000)
+        cluster = subprocess.Popen(
+            [
+                "setpriv",
+                "--pdeathsig",
+                "TERM",
+                CLI,
+                "dev",
+                "--durability",
+                "memory",
+                "--groups",
+                "2",
+                "--base-port",
+                str(port),
+            ],
+            stdout=subprocess.PIPE,
+            text=True,
+        )
+        for line in cluster.stdout:
+            if "export" in line:
+                os.environ["CONCLAVE_ENDPOINTS"] = line.strip().split("=")[1]
+                return
+    raise RuntimeError("the cluster did not start")
+
+
+def tearDownModule():
+    cluster.terminate()
+    cluster.communicate()
+
+
+def cli(*words):
+    return subprocess.run([CLI, *words], capture_output=True, text=True, check=False)
+
+
+def soon(condition):
+    end = time.monotonic() + 10
+    while not condition() and time.monotonic() < end:
+        time.sleep(0.02)
+    return condition()
+
+
+def in_child(token):
+    try:
+        with conclave.lock("forked", wait=0):
+            return "held twice"
+    except conclave.Busy:
+        with conclave.lock("of the child") as own:
+            return type(token), own.held
+
+
+class Locks(unittest.TestCase):
+    def test_a_lock_stays_held_while_python_holds_the_gil(self):
+        with conclave.watch("noise") as events, conclave.lock("busy", ttl=1, note="at work") as token:
+            writer = subprocess.Popen(["sh", "-c", f"sleep 0.3; {CLI} put noise 1"], stdout=subprocess.DEVNULL)
+            ctypes.PyDLL(None).sleep(3)
+            self.assertTrue(token.held)
+            self.assertRegex(cli("holders", "busy").stdout, f"token={token} .* pid={os.getpid()} .* note=at work")
+            self.assertEqual(next(events).value, b"1")
+            writer.wait()
+        self.assertFalse(token.held)
+        self.assertEqual(cli("lease", "list").stdout, "")
+
+    def test_threads_exclude_each_other_even_with_one_object(self):
+        lock, inside, tokens = conclave.lock("threads"), [], []
+
+        def work(_):
+            with lock as token:
+                inside.append(token)
+                time.sleep(0.001)
+                self.assertEqual(inside, [token])
+                tokens.append(inside.pop())
+
+        with ThreadPoolExecutor(8) as pool:
+            list(pool.map(work, range(200)))
+        self.assertEqual(tokens, sorted(set(tokens)))
+
+    def test_waiting_ends(self):
+        with conclave.lock("two", permits=2), conclave.lock("two", permits=2):
+            for wait in (0, 0.1):
+                with self.assertRaises(conclave.Busy), conclave.lock("two", permits=2, wait=wait):
+                    pass
+        with conclave.lock("read", shared=True), conclave.lock("read", shared=True, wait=0):
+            pass
+
+    def test_ctrl_c_gives_up_the_place_in_the_queue(self):
+        with conclave.lock("queue"):
+            threading.Timer(0.3, os.kill, [os.getpid(), signal.SIGINT]).start()
+            with self.assertRaises(KeyboardInterrupt), conclave.lock("queue"):
+                pass
+            self.assertTrue(soon(lambda: cli("queue", "queue").stdout == ""))
+
+    def test_a_loss_is_reported(self):
+        told = []
+        with self.assertRaises(conclave.LockLost) as raised:
+            with conclave.lock("taken", ttl=1, on_lost=told.append) as token:
+                cli("force-release", "taken", "--yes")
+                self.assertTrue(soon(lambda: told))
+                self.assertFalse(token.held)
+                self.assertRaises(conclave.LockLost, token.check)
+        self.assertEqual([error.status for error in told + [raised.exception]], ["forced", "forced"])
+
+    def test_a_loss_just_before_the_end_is_reported(self):
+        with self.assertRaises(conclave.LockLost), conclave.lock("late", ttl=600):
+            cli("force-release", "late", "--yes")
+
+    def test_a_silent_cluster(self):
+        with conclave.Client(timeout=0.3) as client:
+            with self.assertRaises(conclave.LockLost), client.lock("silent", ttl=1) as token:
+                cluster.send_signal(signal.SIGSTOP)
+                os.waitpid(cluster.pid, os.WUNTRACED)
+                try:
+                    self.assertRaises(conclave.UnknownOutcome, client.put, "silent", "x")
+                    self.assertRaises(conclave.Unavailable, client.get, "silent")
+                    self.assertTrue(soon(lambda: not token.held))
+                finally:
+                    cluster.send_signal(signal.SIGCONT)
+            with client.lock("silent"):
+                pass
+
+    def test_the_parent_keeps_its_lock_after_fork(self):
+        with conclave.lock("forked", ttl=1) as token:
+            with multiprocessing.get_context("fork").Pool(2) as pool:
+                self.assertEqual(pool.map(in_child, [token] * 2), [(int, True)] * 2)
+            hold = conclave.lock("left by the child")
+            with hold as inner:
+                if (child := os.fork()) == 0:
+                    hold.__exit__(None)
+                    os._exit(inner.held)
+                self.assertEqual(os.waitpid(child, 0)[1], 0)
+                self.assertEqual(cli("check-token", "left by the child", str(inner)).returncode, 0)
+
+    def test_elections(self):
+        with conclave.Client() as client:
+            self.assertIsNone(client.leader("vote"))
+            with self.assertRaises(conclave.LockLost) as raised, client.elect("vote", "a", policy="preempt") as low:
+                client.proclaim("vote", low, "b")
+                self.assertEqual(client.leader("vote"), (b"b", low))
+                with client.elect("vote", "c", policy="preempt", priority=1):
+                    self.assertTrue(soon(lambda: not low.held))
+            self.assertEqual(raised.exception.status, "preempted")
+
+
+class Keys(unittest.TestCase):
+    def setUp(self):
+        self.client = conclave.Client()
+        self.addCleanup(self.client.close)
+
+    def test_keys(self):
+        c = self.client
+        self.assertEqual(c.put("k", b"\0\xff", if_version=0).version, 1)
+        self.assertRaises(conclave.Conflict, c.put, "k", "", if_version=0)
+        self.assertRaises(conclave.Conflict, c.delete, "k", if_version=2)
+        self.assertEqual(c.get("k")[:3], ("k", b"\0\xff", 1))
+        self.assertEqual([c.delete("k"), c.delete("k"), c.get("k")], [True, False, None])
+        self.assertEqual([c.add("n", -2), c.decide("d", "é"), c.decide("d", "x")], [-2, "é".encode(), "é".encode()])
+        names = sorted(f"list/{i}" for i in range(200))
+        for name in names:
+            c.put(name, "x" * 300)
+        self.assertEqual([key.name for key in c.keys("list/")], names)
+        with c.lease("worker") as lease:
+            c.put("worker", "", lease=lease)
+            self.assertIsNotNone(c.get("worker"))
+        self.assertIsNone(c.get("worker"))
+
+    def test_bad_arguments(self):
+        c = self.client
+        for call in (
+            lambda: c.put("a\0b", ""),
+            lambda: c.put("", ""),
+            lambda: c.put("a", "x" * 1025),
+            lambda: c.add("a", 2**63),
+            lambda: c.lock("a", ttl=-1).__enter__(),
+            lambda: c.lock("a", wait=float("nan")).__enter__(),
+            lambda: c.elect("a", policy="best").__enter__(),
+            lambda: c.watch("a", prefix=True),
+            lambda: conclave.Client("nowhere").get("a"),
+        ):
+            self.assertRaises(conclave.InvalidArgument, call)
+        self.assertRaises(conclave.Unavailable, conclave.Client("127.0.0.1:1", timeout=0.1).get, "a")
+        c.close()
+        self.assertRaisesRegex(conclave.Error, "closed", c.get, "a")
+
+    def test_a_slow_reader_misses_no_event(self):
+        self.addCleanup(setattr, _events, "UNREAD_MAX", _events.UNREAD_MAX)
+        _events.UNREAD_MAX = 7
+        with self.client.watch("{slow}/", prefix=True) as events:
+            for _ in range(100):
+                self.client.add("{slow}/n")
+            self.assertLessEqual(len(events._events._unread), 7)
+            self.assertEqual([next(events).version for _ in range(100)], list(range(1, 101)))
+            self.assertIsNone(events.next(0.05))
+            threading.Timer(0.05, self.client.close).start()
+            self.assertEqual(list(events), [])
+
+    def test_a_watch_from_the_future(self):
+        self.assertRaises(conclave.Compacted, next, self.client.watch("k", start=2**60))
+
+
+class Asyncio(unittest.IsolatedAsyncioTestCase):
+    async def test_more_requests_than_a_handle_takes(self):
+        async with conclave.aio.Client() as client:
+            sums = await asyncio.gather(*(client.add("many") for _ in range(4000)))
+        self.assertEqual(sorted(sums), list(range(1, 4001)))
+
+    async def test_cancelling_gives_up_the_lock_and_the_wait(self):
+        async def hold():
+            async with client.lock("tasks"):
+                await asyncio.sleep(60)
+
+        async with conclave.aio.Client() as client:
+            for pause in (0, 0.001, 0.2):
+                tasks = [asyncio.create_task(hold()) for _ in range(20)]
+                await asyncio.sleep(pause)
+                for task in tasks:
+                    task.cancel()
+                await asyncio.gather(*tasks, return_exceptions=True)
+                async with client.lock("tasks", wait=3):
+                    pass
+            self.assertTrue(soon(lambda: cli("locks", "tasks").stdout == ""))
+
+
+class Manual(unittest.TestCase):
+    def test_examples(self):
+        page = (Path(__file__).parents[2] / "docs/python.md").read_text()
+        examples = re.findall(r"```python\n(.*?)```", page, re.S)
+        self.assertEqual(len(examples), 3)
+        for example in examples:  # this cluster has two groups, so a prefix needs braces
+            done = subprocess.run(
+                [sys.executable, "-c", example.replace("config/", "{config}/")],
+                capture_output=True,
+                text=True,
+                timeout=60,
+            )
+            self.assertEqual((done.returncode, done.stderr), (0, ""))
+
+
+if __name__ == "__main__":
+    unittest.main()
