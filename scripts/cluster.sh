@@ -221,8 +221,8 @@ cluster_start() {
 
 # The log of a node since its last start, without the lines about its configuration.
 cluster_log() { # NODE
-    tac "$CLUSTER_DIR/node$1.log" | sed '/^conclaved [0-9]/q' | tac |
-        grep -vE '^conclaved |^  (node|cluster|port|durability|topology) ' | sed 's/^ */    /'
+    tac "$CLUSTER_DIR/node$1.log" | sed '/ conclaved [0-9]/q' | tac |
+        grep -vE ' info    (conclaved |  (node|cluster|port|durability|topology) )' | sed 's/^ */    /'
 }
 
 cluster_signal() {

@@ -125,8 +125,8 @@ static void tell_waiting(struct findings *findings, const struct fanout_node *no
 
 static void tell_disk_full(struct findings *findings, const struct fanout_node *node) {
     findings_add(findings, "disk_full",
-                 "The disk of node %u is full. If most disks are full, the cluster refuses to "
-                 "grow. Free some space; no restart is needed.",
+                 "The disk of node %u is full. If most disks are full, the cluster refuses "
+                 "new keys and locks. Free some space; no restart is needed.",
                  node->node.node);
 }
 

@@ -221,7 +221,7 @@ static const char *full_table(uint16_t table) {
         return "The cluster has reached its limit of holders and waiters ([limits] claims): "
                "release some locks, or try without waiting.";
     case WIRE_TABLE_KEY:
-        return "The cluster has reached its limit of keys and decisions ([limits] keys): delete "
+        return "The cluster has reached its limit of keys ([limits] keys): delete "
                "some keys.";
     case WIRE_TABLE_DECISION:
         return "The cluster has reached its limit of decisions (an eighth of [limits] keys and "
@@ -230,7 +230,7 @@ static const char *full_table(uint16_t table) {
         return "The cluster has no more space for values and long names ([limits] pieces): delete "
                "some keys.";
     case WIRE_TABLE_LEASE_CLAIMS:
-        return "This lease has reached the limit of 65,536 locks, claims and candidacies: use "
+        return "This lease has reached the limit of 65,536 locks, waits and candidacies: use "
                "several leases.";
     case WIRE_TABLE_LEASE_KEYS:
         return "This lease has reached the limit of 65,536 keys: use several leases.";

@@ -28,7 +28,8 @@ uint64_t lease_deadline(uint64_t time_ns, uint32_t ttl_ms) {
 }
 
 // A note is only information for people, so a full table does not make the request fail.
-static void set_note(struct machine *m, struct lease *lease, const struct wire_request *request) {
+__attribute__((noinline)) static void set_note(struct machine *m, struct lease *lease,
+                                               const struct wire_request *request) {
     text_free(m, lease->note);
     lease->note_length =
         text_room(m, text_pieces(request->value_length)) ? request->value_length : 0;

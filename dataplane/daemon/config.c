@@ -342,7 +342,7 @@ static int compare_ids(const void *a, const void *b) {
 void config_shared_settings(const struct config *config, char *text, size_t bytes) {
     uint32_t count;
     const struct config_key *keys = config_keys(&count);
-    uint16_t ids[RAFT_NODES_MAX];
+    uint16_t ids[RAFT_NODES_MAX] = {0};
     for (uint32_t i = 0; i < config->node.node_count; i++) ids[i] = config->node.nodes[i].id;
     qsort(ids, config->node.node_count, sizeof *ids, compare_ids);
     size_t used = (size_t)snprintf(text, bytes, "[cluster] nodes =");

@@ -88,8 +88,8 @@ static bool has_data_there(const char *text, char value[CONFIG_LINE_BYTES]) {
 }
 
 bool config_needs_quotes(const char *value) {
-    return strchr("'\"~" BLANKS, value[0]) != NULL || strchr(value, '$') != NULL ||
-           value[0] == '\xe2' || before_comment(value, ";#") != strlen(value);
+    return strchr("'\"~" BLANKS, (unsigned char)value[0]) != NULL || strchr(value, '$') != NULL ||
+           (unsigned char)value[0] == 0xe2 || before_comment(value, ";#") != strlen(value);
 }
 
 bool config_read_value(const struct config_key *key, const char *text,

@@ -1,7 +1,8 @@
 // CRC32C for libconclave, which needs no other library and can therefore be linked statically.
+#include <stdint.h>
 #include <string.h>
 
-#include "wire.h"
+#include "crc.h"
 
 #if defined(__SSE4_2__)
 #include <nmmintrin.h>
@@ -20,14 +21,12 @@ static uint32_t add_bits(uint64_t bits, uint32_t count) {
 #define ADD_BYTE(crc, byte) add_bits((crc) ^ (byte), 8)
 #endif
 
-uint32_t wire_crc32c(uint32_t crc, const void *bytes, uint32_t length) {
-    const uint8_t *at = bytes;
+unsigned int crc32_iscsi(const unsigned char *bytes, int length, unsigned int crc) {
     uint64_t word;
-    crc = ~crc;
-    for (; length >= sizeof word; length -= sizeof word, at += sizeof word) {
-        memcpy(&word, at, sizeof word);
+    for (; length >= (int)sizeof word; length -= (int)sizeof word, bytes += sizeof word) {
+        memcpy(&word, bytes, sizeof word);
         crc = ADD_WORD(crc, word);
     }
-    for (; length > 0; length--) crc = ADD_BYTE(crc, *at++);
-    return ~crc;
+    for (; length > 0; length--) crc = ADD_BYTE(crc, *bytes++);
+    return crc;
 }

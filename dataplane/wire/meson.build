@@ -5,6 +5,4 @@ operations_dep = declare_dependency(link_with: conclave_operations, include_dire
 # The codec of frames. Nodes and libconclave each add their own CRC32C.
 conclave_wire = static_library('conclave_wire', 'wire.c', 'group.c', 'address.c', 'path.c', dependencies: operations_dep)
 crc_plain_source = files('crc_plain.c')
-crc = server ? static_library('conclave_crc', 'crc_isal.c', dependencies: dependency('libisal')) \
-  : static_library('conclave_crc', crc_plain_source)
-wire_dep = declare_dependency(link_with: [conclave_wire, crc], dependencies: operations_dep)
+wire_dep = declare_dependency(link_with: conclave_wire, dependencies: [operations_dep, server ? dependency('libisal') : []])

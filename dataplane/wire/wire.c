@@ -16,6 +16,7 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "crc.h"
 #include "members.h"
 
 static_assert(WIRE_FRAME_MAX % 8 == 0, "a full frame ends on a message boundary");
@@ -46,6 +47,10 @@ const char *wire_verdict_name(enum wire_verdict verdict) {
     };
     if ((unsigned)verdict >= WIRE_VERDICTS) return "bad_verdict";
     return names[verdict];
+}
+
+uint32_t wire_crc32c(uint32_t crc, const void *bytes, uint32_t length) {
+    return ~crc32_iscsi(bytes, (int)length, ~crc);
 }
 
 // The checksum of a frame, computed with a zeroed tag.
