@@ -69,9 +69,9 @@ void lease_keepalive(struct machine *m, const struct wire_request *request,
     if (reply->status != WIRE_OK) return;
     struct lease *lease = lease_edit(m, slot);
     lease_renew(m, lease);
-    if (request->value_length > 0) set_note(m, lease, request);
     reply->ttl_ms = lease->ttl_ms;
     reply->taken = lease->taken;
+    if (request->value_length > 0) set_note(m, lease, request);
 }
 
 void lease_keepalive_many(struct machine *m, const struct wire_request *request,

@@ -162,9 +162,9 @@ uint32_t consensus_collect_completions(struct stage_consensus *stage) {
     void *done[STAGE_WAL_REQUESTS];
     uint32_t count = ring_take(stage->links.from_wal, done, STAGE_WAL_REQUESTS);
     for (uint32_t i = 0; i < count; i++) complete_request(stage, done[i]);
-    // Some other writes must not fail either: the restart of the log after a received snapshot, and
-    // the header that makes a snapshot the newest.
-    if (count > 0 && atomic_load_explicit(stage->links.wal_failed, memory_order_relaxed))
+    // Some other writes must not fail either: the restart of the log after a received snapshot, the
+    // header that makes a snapshot the newest, and log-end.
+    if (atomic_load_explicit(stage->links.wal_failed, memory_order_relaxed))
         consensus_fail(stage, "a write to disk failed. This node stopped, because the disk can no "
                               "longer be trusted. Check the disk, then start the node again");
     return count;

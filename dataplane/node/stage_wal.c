@@ -150,7 +150,8 @@ uint32_t stage_wal_poll(struct stage_wal *stage, uint64_t now_ns) {
     for (uint32_t i = 0, polled = count; i < polled; i++)
         if (done[i] == stage->installing)
             count += end_install(stage, done[i]->status, done + count);
-    if (work + count == 0) return 0;
+    // A write of log-end belongs to no request, but can fail too.
+    if (work + count == 0 && store_state(stage->store) != STORE_FAILED) return 0;
     // Publish before the completions: a thread that sees a completion also sees the new counters.
     publish_state(stage);
     if (count > 0) ring_put(stage->to_consensus, (void *const *)done, count);

@@ -38,13 +38,29 @@ uint32_t path_cut(const void *frame, bool second, void *to) {
     return wire_finish(&writer);
 }
 
+// The slot with a half of the same frame, or else a free one, or else the oldest. A place by checksum
+// would lose one of two frames whenever they meet, and again when they are sent again.
+static struct path_half *find_slot(struct path_half *slots, uint32_t count, uint64_t from,
+                                   uint32_t checksum) {
+    struct path_half *oldest = slots;
+    uint64_t newest = 0;
+    for (struct path_half *slot = slots; slot < slots + count; slot++) {
+        if (slot->from == from && slot->checksum == checksum) return slot;
+        if (slot->serial < oldest->serial) oldest = slot;
+        if (slot->serial > newest) newest = slot->serial;
+    }
+    oldest->from = 0;
+    oldest->serial = newest + 1;
+    return oldest;
+}
+
 uint32_t path_join(struct path_half *slots, uint32_t count, uint64_t from, void *frame) {
     uint32_t offset = 0;
     const struct wire_half *half = (const struct wire_half *)wire_next(frame, &offset);
-    struct path_half *slot = &slots[half->checksum % count];
+    struct path_half *slot = find_slot(slots, count, from, half->checksum);
     bool second = (half->head.flags & WIRE_HALF_SECOND) != 0;
     uint32_t bytes = half->head.length - (uint32_t)sizeof *half;
-    if (slot->from != from || slot->checksum != half->checksum || slot->second == second) {
+    if (slot->from == 0 || slot->second == second) {
         slot->from = from;
         slot->checksum = half->checksum;
         slot->length = (uint16_t)bytes;
@@ -55,6 +71,6 @@ uint32_t path_join(struct path_half *slots, uint32_t count, uint64_t from, void 
     uint8_t *whole = frame;
     memmove(whole + (second ? slot->length : 0), half + 1, bytes);
     memcpy(whole + (second ? 0 : bytes), slot->bytes, slot->length);
-    slot->from = 0;
+    slot->from = slot->serial = 0;
     return bytes + slot->length;
 }

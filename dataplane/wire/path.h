@@ -26,8 +26,9 @@ void path_write_probe(struct wire_writer *writer, bool is_long);
 // Writes one half of a finished frame as a frame of its own, and returns its length.
 uint32_t path_cut(const void *frame, bool second, void *to);
 
-struct path_half { // that waits for the other one
-    uint64_t from; // 0: this slot is free
+struct path_half {   // that waits for the other one
+    uint64_t from;   // 0: this slot is free
+    uint64_t serial; // higher for later halves; 0 if the slot is free
     uint32_t checksum;
     uint16_t length;
     bool second;

@@ -54,6 +54,8 @@ void sim_operator_destroy(struct sim_operator *op) {
 static void on_changed(void *context, const struct engine_result *result) {
     struct sim_operator *op = context;
     op->changing = false;
+    // A member can leave without a new version of the table. Then the request has nothing left to do.
+    if (result->status == WIRE_OK) op->sim->members.asked.version = 0;
     sim_trace(op->sim, "the operator gets status %u, detail %u", result->status, result->detail);
 }
 

@@ -105,12 +105,27 @@ static void halves_join_in_either_order_and_only_from_one_sender(void **state) {
     }
 }
 
+static void halves_of_different_frames_do_not_displace_each_other(void **state) {
+    _Alignas(8) uint8_t whole[WIRE_FRAME_MAX], half[WIRE_FRAME_MAX];
+    struct path_half slots[8] = {0};
+    for (uint32_t i = 0; i < 3 * 8;
+         i++) { // 8 halves that stay alone, then 8 first and 8 second ones
+        struct wire_writer writer;
+        wire_begin(&writer, whole, sizeof whole, 1 + (i < 16 ? i : i - 8), 0, 1);
+        path_write_probe(&writer, true);
+        uint32_t length = wire_finish(&writer);
+        (void)path_cut(whole, i >= 16, half);
+        assert_int_equal(path_join(slots, 8, 100, half), i >= 16 ? length : 0);
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(refusals),
         cmocka_unit_test(removing_the_successor_cancels_a_replacement),
         cmocka_unit_test(a_group_that_is_late_adds_before_it_removes),
         cmocka_unit_test(halves_join_in_either_order_and_only_from_one_sender),
+        cmocka_unit_test(halves_of_different_frames_do_not_displace_each_other),
     };
     return cmocka_run_group_tests_name("wire_members", tests, NULL, NULL);
 }
