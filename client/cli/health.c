@@ -26,7 +26,12 @@ static bool was_asked(const struct fanout *fanout, const struct conclave_member 
 static void check_members(struct findings *findings, const struct fanout *fanout,
                           conclave_t *handle) {
     struct conclave_members members;
-    if (conclave_member_list(handle, &members) != CONCLAVE_OK) return; // an older release
+    enum conclave_status status = conclave_member_list(handle, &members);
+    if (status == CONCLAVE_TIMEOUT)
+        findings_add(findings, "no_leader",
+                     "The nodes know a leader, but it does not answer reads: check that it runs, "
+                     "and its network.");
+    if (status != CONCLAVE_OK) return; // or it runs an older release
     for (const struct conclave_member *m = members.list; m < members.list + members.count; m++) {
         bool known = was_asked(fanout, m) && findings->count > 0;
         if (known || m->goal == CONCLAVE_GOAL_GONE) continue;

@@ -21,6 +21,7 @@ put_values 5000 > "$CLUSTER_DIR/puts" 2>&1 || true
 say "$(grep -c version= "$CLUSTER_DIR/puts") values were written, and then: $(grep -v -m1 version= "$CLUSTER_DIR/puts")"
 grep -v version= "$CLUSTER_DIR/puts" | grep -i disk > /dev/null || die "no refusal names the disk"
 [ "$(conclave status 2>&1 | grep -c 'The disk of node . is full')" = 3 ] || die "status does not name the disks"
+expect 15 conclave status --check
 grep -q 'the disk of .* is full' "$CLUSTER_DIR/node1.log" || die "the log does not name the disk"
 
 say "3,000 renewals, each with a write of its own, use the log three times"
