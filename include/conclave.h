@@ -65,9 +65,10 @@
 // handle gets a session and a socket of its own, and a new background thread if it had one. The
 // descriptor keeps its number. The parent keeps all leases and locks. In the child they are lost
 // from the start: on_lost runs there with CONCLAVE_UNKNOWN. Open operations also end there with
-// CONCLAVE_UNKNOWN, because the parent completes them. Watches continue in both processes. So the contexts of
-// callbacks must not be on the stack of another thread, which the child does not have. If
-// another thread was using a handle without `background` during fork(), the child cannot use it.
+// CONCLAVE_UNKNOWN, because the parent completes them. Watches continue in both processes. So the
+// contexts of callbacks must not be on the stack of another thread, which the child does not have.
+// If another thread was using a handle without `background` during fork(), the child cannot use
+// it.
 //
 // Structs. Those that you fill in have a field `size`, and later releases may add fields after it.
 // Set it to the size of the struct; 0 means the fields of this header. Start with zeros, which

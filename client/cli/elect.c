@@ -24,8 +24,8 @@ static const struct option_spec options[] = {
     {0, "hold-off", "DURATION", OPTION_MS, offsetof(struct elect, hold_off_ms), 0,
      CONCLAVE_TTL_MS_MAX,
      "with --policy preempt: wait this long before replacing a leader, so that a candidate that "
-     "keeps "
-     "failing does not disturb it all the time. If nobody leads, the candidate leads at once"},
+     "keeps failing does not disturb it all the time. If nobody leads, the candidate leads at "
+     "once"},
     HOLD_OPTIONS,
     {0},
 };

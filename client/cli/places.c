@@ -132,8 +132,7 @@ static int run_elections(struct cli *cli, struct args *args) {
 static const char help[] =
     "Prints one line for each holder and each waiter, sorted by name. A name exists only while a "
     "client holds it or waits for it. The state `delay` means that the holder is gone, and its "
-    "--delay "
-    "still keeps others out.\n"
+    "--delay still keeps others out.\n"
     "\n"
     "Each client reports its host, process, user, program and note itself. A long list is read in "
     "several parts, and clients may come and go between them.";

@@ -181,8 +181,7 @@ static int run_status(struct cli *cli, struct args *args) {
 static const struct option_spec options[] = {
     {0, "check", NULL, OPTION_FLAG, offsetof(struct status, check), 0, 0,
      "health check: print one sentence for each problem, and fail if a node is down, behind, "
-     "without a "
-     "leader, short of disk space, or configured differently from the others"},
+     "without a leader, short of disk space, or configured differently from the others"},
     {0, "require-leader", NULL, OPTION_FLAG, offsetof(struct status, require_leader), 0, 0,
      "exit with status 13 if no node that answers knows a leader"},
     {0},

@@ -120,8 +120,7 @@ static const struct {
     {CONCLAVE_SYSTEM, "system", "The operating system refused a call of the library: see errno."},
     {CONCLAVE_OTHER_THREAD, "other_thread",
      "Two threads used the handle at the same time, so the second call did nothing: open the "
-     "handle "
-     "with the option `background`, or give each thread its own."},
+     "handle with the option `background`, or give each thread its own."},
 };
 #define ROWS (sizeof table / sizeof *table)
 
