@@ -3,7 +3,7 @@
 #
 #   tests/cluster/health.sh BUILD udp
 # shellcheck disable=SC2034 # cluster_config reads it
-CLUSTER_IDLE=sleep
+CLUSTER_IDLE='sleep'
 . "$(dirname "$0")/lib.sh"
 cluster_test_begin "$@"
 healthy() { conclave status --check > /dev/null 2>&1; }
