@@ -35,6 +35,14 @@ static struct {
     timer_t timer;
 } guard;
 
+// The list ends with 0. Unlike loop_signals(), this includes signals that are ignored.
+static sigset_t signal_set(const int *numbers) {
+    sigset_t set;
+    (void)sigemptyset(&set);
+    for (; *numbers; numbers++) (void)sigaddset(&set, *numbers);
+    return set;
+}
+
 static void send_message(pid_t process, int value) {
     (void)sigqueue(process, MESSAGE, (union sigval){.sival_int = value});
 }
@@ -141,10 +149,7 @@ void guard_let_return(int exit_status) {
 }
 
 static _Noreturn void be_guard(pid_t reaper, int (*work)(void *context), void *context) {
-    sigset_t set;
-    (void)sigemptyset(&set);
-    for (const int *each = (const int[]){SIGTSTP, SIGTTIN, SIGTTOU, SIGCONT, 0}; *each; each++)
-        (void)sigaddset(&set, *each);
+    sigset_t set = signal_set((const int[]){SIGTSTP, SIGTTIN, SIGTTOU, SIGCONT, 0});
     (void)sigprocmask(SIG_UNBLOCK, &set, NULL); // a job that is stopped must not get the lock
     (void)prctl(PR_SET_NAME, "conclave-guard");
     adopt_orphans(reaper);
@@ -189,9 +194,7 @@ static _Noreturn void be_reaper(int (*work)(void *context), void *context) {
     rename_process();
     close_inherited();
     let_go_of_the_rest();
-    (void)sigemptyset(&set);
-    (void)sigaddset(&set, SIGCHLD);
-    (void)sigaddset(&set, MESSAGE);
+    set = signal_set((const int[]){SIGCHLD, MESSAGE, 0});
     int status;
     for (siginfo_t info; !reap(child, &status);) {
         if (sigwaitinfo(&set, &info) != MESSAGE) continue;
@@ -207,9 +210,7 @@ static _Noreturn void be_reaper(int (*work)(void *context), void *context) {
 
 // A shell ends a script after Ctrl-C only if the current program has died of it.
 static void die_of_interrupt(void) {
-    sigset_t set;
-    (void)sigemptyset(&set);
-    (void)sigaddset(&set, SIGINT);
+    sigset_t set = signal_set((const int[]){SIGINT, 0});
     (void)signal(SIGINT, SIG_DFL);
     (void)raise(SIGINT);
     (void)sigprocmask(SIG_UNBLOCK, &set, NULL);

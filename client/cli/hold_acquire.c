@@ -7,14 +7,17 @@
 #define WAIT_NOTE_MS 1000u
 #define ANSWER_MS    1000u // a cluster that works gets this long to answer, even with a shorter --wait
 
-static void on_lost(void *context, uint64_t lease, enum conclave_status reason) {
-    struct hold *hold = context;
+void hold_note_loss(struct hold *hold, enum conclave_status reason) {
     hold->lost = true;
     hold->lost_reason = reason;
 }
 
+static void on_lost(void *context, uint64_t lease, enum conclave_status reason) {
+    hold_note_loss(context, reason);
+}
+
 static void on_taken(void *context, const char *name, uint64_t token, enum conclave_status reason) {
-    on_lost(context, 0, reason);
+    hold_note_loss(context, reason);
 }
 
 struct conclave_lease_options hold_lease_options(struct hold *hold) {

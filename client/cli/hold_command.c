@@ -82,8 +82,7 @@ static void on_event(void *context, const struct conclave_event *event) {
                                   : event->what == CONCLAVE_ENDED         ? CONCLAVE_NO_LEASE
                                                                           : CONCLAVE_OK;
     if (reason == CONCLAVE_OK || event->lease != hold->lease || hold->lost) return;
-    hold->lost = true;
-    hold->lost_reason = reason;
+    hold_note_loss(hold, reason);
 }
 
 // An operator can take the lock or revoke the lease at any time. Without a watch, or after it has ended,

@@ -9,6 +9,7 @@
 
 enum exit_status hold_open_handle(struct hold *hold);
 struct conclave_lease_options hold_lease_options(struct hold *hold);
+void hold_note_loss(struct hold *hold, enum conclave_status reason);
 // Opens a lease and gets the names. Afterwards, check hold->ending too.
 enum conclave_status hold_acquire(struct hold *hold);
 // Returns the exit status.
