@@ -12,6 +12,7 @@
 
 #include "disk.h"
 #include "host_internal.h"
+#include "members.h"
 
 // How much of the log in memory may hold entries that a snapshot already covers. At full load, half
 // of it lasts a third of a second. A follower that did not run for that long needs no snapshot.
@@ -167,7 +168,7 @@ void host_tend(struct host *host, const struct host *first) {
     host->seen = host_snapshot(host);
     node_provide_memory(host->node);
     node_reserve_space(host->node, host->seen.state_bytes);
-    if (first->seen.members.version > host->seen.members.version)
+    if (members_lag(&host->seen.members, &first->seen.members))
         node_follow_members(host->node, &first->seen.members);
 }
 

@@ -148,8 +148,7 @@ void stage_consensus_follow_members(struct stage_consensus *stage,
 }
 
 static bool has_work(const struct stage_consensus *stage, const struct wire_members *table) {
-    bool work =
-        !raft_members_committed(stage->raft) || stage->members.first.version > table->version;
+    bool work = !raft_members_committed(stage->raft) || members_lag(table, &stage->members.first);
     for (const struct wire_member *m = table->list; m < table->list + table->count; m++) {
         const struct consensus_peer *peer = peers_find(&stage->peers, m->id);
         work |= m->goal == WIRE_GOAL_GONE || (m->goal == WIRE_GOAL_VOTER && !member_votes(m));

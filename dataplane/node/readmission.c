@@ -21,7 +21,9 @@ static bool must_answer(const struct stage_consensus *stage, const struct consen
            (newer != NULL && member_votes(members_find(newer, peer->id)));
 }
 
-// Another table is no reason to wait if it belongs to an older log, or if this node knows it.
+// Another table is no reason to wait if this node knows it, or if the other log is not newer than one
+// whose table this node has. If both end alike, the other node has named its floor: equal logs have
+// equal tables.
 static uint16_t find_disagreement(const struct stage_consensus *stage,
                                   const struct wire_hello *said) {
     const struct wire_members *own = raft_members(stage->raft),
@@ -35,9 +37,9 @@ static uint16_t find_disagreement(const struct stage_consensus *stage,
     if ((said->members ^ 1) == hash || (said->members ^ 1) == newer_hash) return WIRE_WAIT_ADDRESS;
     struct raft_log_end known = newer != NULL
                                     ? (struct raft_log_end){other->last_term, other->last_index}
-                                    : roll_call_own_newest(stage);
+                                    : roll_call_log_end(stage);
     bool lags =
-        raft_log_end_before((struct raft_log_end){said->last_term, said->last_index}, known);
+        !raft_log_end_before(known, (struct raft_log_end){said->last_term, said->last_index});
     return lags && (own->version != 0 || newer != NULL) ? WIRE_WAIT_NOTHING : WIRE_WAIT_MEMBERS;
 }
 

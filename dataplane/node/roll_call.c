@@ -42,6 +42,11 @@ struct raft_log_end roll_call_own_newest(const struct stage_consensus *stage) {
     return newest;
 }
 
+struct raft_log_end roll_call_log_end(const struct stage_consensus *stage) {
+    uint64_t last = raft_last(stage->raft);
+    return (struct raft_log_end){raft_term_at(stage->raft, last), last};
+}
+
 // The newest entry that the other node has ever acknowledged, as far as this node knows.
 static struct raft_log_end newest_acknowledged(const struct stage_consensus *stage, uint16_t node) {
     struct raft_log_end ticked = {0}, now = {0};
@@ -72,7 +77,7 @@ bool roll_call_is_fresh(const struct stage_consensus *stage, const struct consen
 const struct wire_members *roll_call_newer_table(const struct stage_consensus *stage) {
     const struct wire_members_message *other = &stage->roll_call.other;
     struct raft_log_end end = {other->last_term, other->last_index};
-    return raft_log_end_before(roll_call_own_newest(stage), end) ? &other->members : NULL;
+    return raft_log_end_before(roll_call_log_end(stage), end) ? &other->members : NULL;
 }
 
 // A node that has been silent for a while may come back with an older release, so only recent
@@ -150,7 +155,9 @@ static void answer_question(struct stage_consensus *stage, const struct wire_hel
     const struct wire_members *table = raft_members(stage->raft);
     bool member = members_find(table, source) != NULL;
     send_hello(stage, source, endpoint, WIRE_HELLO_ANSWER, hello->nonce, member && !admitted);
-    if (table->version != 0 && (!member || hello->members != roll_call_hash(table)))
+    // A moved disk also has to know up to which entry its table is the newest.
+    if (table->version != 0 &&
+        (!member || hello->members != roll_call_hash(table) || hello->state == WIRE_DISK_MOVED))
         send_members(stage, endpoint);
 }
 

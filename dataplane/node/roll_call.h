@@ -12,7 +12,7 @@ struct consensus_roll_call {
     uint64_t disk_id; // of this node's disk
     uint16_t disk;    // enum wire_disk: what the node found at its start, or learned since
     bool first_start; // the cluster has begun since this node started, and has no feature level yet
-    // Of the nodes whose table differs from this node's, the one with the newest log. Version 0: none.
+    // Of the nodes that have sent their table, the one with the newest log. Version 0: none.
     struct wire_members_message other;
 };
 
@@ -49,8 +49,9 @@ uint64_t consensus_random(struct stage_consensus *stage); // never 0
 // The members in a WIRE_HELLO. The lowest bit of an answer is inverted if the sender expects the
 // receiver at another address.
 uint32_t roll_call_hash(const struct wire_members *members);
-uint16_t roll_call_own_disk(const struct stage_consensus *stage); // enum wire_disk
-struct raft_log_end roll_call_own_newest(const struct stage_consensus *stage);
+uint16_t roll_call_own_disk(const struct stage_consensus *stage);              // enum wire_disk
+struct raft_log_end roll_call_own_newest(const struct stage_consensus *stage); // or its floor
+struct raft_log_end roll_call_log_end(const struct stage_consensus *stage);
 bool roll_call_is_fresh(const struct stage_consensus *stage, const struct consensus_peer *peer);
 // The table of another node whose log is newer than this node's. NULL: none is known.
 const struct wire_members *roll_call_newer_table(const struct stage_consensus *stage);

@@ -218,3 +218,12 @@ void members_follow(struct wire_members *members, const struct wire_members *fir
     }
     if (complete) members->version = first->version;
 }
+
+bool members_lag(const struct wire_members *members, const struct wire_members *first) {
+    // A member leaves the first group without a new version of its table.
+    for (uint32_t i = 0; i < members->count && first->version == members->version; i++)
+        if (members->list[i].goal != WIRE_GOAL_GONE &&
+            members_have_retired(first, members->list[i].id))
+            return true;
+    return first->version > members->version;
+}

@@ -29,5 +29,7 @@ uint16_t members_apply_request(struct wire_members *members, const struct wire_r
                                uint32_t groups);
 // Gives the table of a later group the goals and addresses that the first group has.
 void members_follow(struct wire_members *members, const struct wire_members *first);
+// Has the first group done something that this later group has yet to begin?
+bool members_lag(const struct wire_members *members, const struct wire_members *first);
 
 #endif

@@ -6,6 +6,9 @@
 
 #define MS              1000000ull
 #define SESSION_IDLE_NS (60000 * MS) // a session idle for less is never removed to make room
+// The model does not count bytes. A single session exceeds a limit for the state below this, and no
+// history reaches one of the higher limits that nodes choose.
+#define ROOM_KIB_AMPLE 2u
 
 struct model *model_create(const struct history *history) {
     struct model *m = malloc(sizeof *m);
@@ -219,6 +222,17 @@ static struct model_answer raise_level(struct model *m, const struct history_req
     return (struct model_answer){0};
 }
 
+static struct model_answer limit_state(struct model *m, const struct history_request *r) {
+    m->no_room = r->amount != 0 && r->amount < ROOM_KIB_AMPLE;
+    return (struct model_answer){0};
+}
+
+static bool only_frees_or_renews(uint16_t op) {
+    return op == WIRE_OP_LEASE_KEEPALIVE || op == WIRE_OP_KEEPALIVE_MANY ||
+           op == WIRE_OP_LEASE_REVOKE || op == WIRE_OP_RELEASE || op == WIRE_OP_FORCE_RELEASE ||
+           op == WIRE_OP_CANCEL || op == WIRE_OP_DELETE || op == WIRE_OP_FORGET;
+}
+
 static struct model_answer tick(struct model *m, const struct history_request *r) {
     (void)m, (void)r; // only time passes
     return (struct model_answer){0};
@@ -257,6 +271,7 @@ static const struct {
     {WIRE_OP_TICK, false, tick},
     {WIRE_OP_RAISE_LIMITS, false, set_limits},
     {WIRE_OP_RAISE_LEVEL, false, raise_level},
+    {WIRE_OP_LIMIT_STATE, false, limit_state},
 };
 
 // The answer to the first request with this number. From level 1 on, a decision may have been
@@ -289,7 +304,8 @@ static struct model_answer execute_once(struct model *m, const struct history_re
             return model_refusal(WIRE_STALE_SEQUENCE);
         return repeat(m, first, r, session->cache[at].answer);
     }
-    struct model_answer answer = apply(m, r);
+    struct model_answer answer =
+        m->no_room && !only_frees_or_renews(r->op) ? full(WIRE_TABLE_DISK) : apply(m, r);
     if (r->sequence > session->highest) session->highest = r->sequence;
     session->cache[at].sequence = r->sequence;
     session->cache[at].asked = r;

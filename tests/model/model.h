@@ -106,6 +106,7 @@ struct model {
     uint32_t text_bytes;
     uint32_t level; // feature level
     bool beyond;    // the model's own arrays are full: it judges nothing from here on
+    bool no_room;   // on the disks
     bool watched;   // record events
     // The model does not count every table, for example the space for values. If the service says
     // that such a table is full, the caller sets this, and the change gets WIRE_FULL if it needs

@@ -221,8 +221,8 @@ void play_damage_in_two_places(struct scenario *s) {
     (void)acquire_some(c, 'b');
     scenario_run(s, 50);
     for (uint16_t id = 1; id <= 3; id++) scenario_crash(s, id, ALL_LANDS);
-    GIVEN(s, sim_disk_damage_apart(disk_of(s, 1), true, ranges, 0));
-    GIVEN(s, sim_disk_damage_apart(disk_of(s, 2), true, ranges, 1));
+    GIVEN(s, sim_disk_damage_apart(disk_of(s, 1), true, false, ranges, 0));
+    GIVEN(s, sim_disk_damage_apart(disk_of(s, 2), true, false, ranges, 1));
     for (uint16_t id = 1; id <= 3; id++) scenario_restart(s, id);
     AWAIT(s, 3000, scenario_leader(s) != 0);
     MUST(s, caller_holder(c, "a") == token, "an acknowledged grant is gone");
@@ -241,8 +241,8 @@ void play_damage_and_a_short_log(struct scenario *s) {
     uint64_t token = acquire_some(c, 'c');
     scenario_run(s, 50);
     for (uint16_t id = 1; id <= 2; id++) scenario_crash(s, id, ALL_LANDS);
-    GIVEN(s, sim_disk_damage_apart(disk_of(s, 1), true, ranges, 1));
-    GIVEN(s, sim_disk_damage_apart(disk_of(s, 2), true, ranges, 2));
+    GIVEN(s, sim_disk_damage_apart(disk_of(s, 1), true, false, ranges, 1));
+    GIVEN(s, sim_disk_damage_apart(disk_of(s, 2), true, false, ranges, 2));
     for (uint16_t id = 1; id <= 3; id++) scenario_restart(s, id);
     AWAIT(s, 3000, scenario_leader(s) != 0);
     MUST(s, caller_holder(c, "ct") == token, "an acknowledged grant is gone");

@@ -103,6 +103,28 @@ void play_copies_with_old_table(struct scenario *s) {
     MUST(s, caller_holder(c, "a") == token, "the lock is lost");
 }
 
+// All nodes move with their directories, and node 3 has missed the newest voter. It is readmitted first,
+// and then names the newest entry of all as its own, although it still has the old table.
+void play_copies_with_lagging_table(struct scenario *s) {
+    struct caller *c = three_of_five(s);
+    scenario_crash(s, 3, ALL_LANDS);
+    add_voter(c, 4);
+    uint64_t token = caller_acquire(c, "a");
+    scenario_run(s, 50);
+    for (uint16_t id = 1; id <= 4; id++) {
+        if (id != 3) scenario_crash(s, id, ALL_LANDS);
+        sim_disk_move(scenario_machine(s, id)->disk);
+    }
+    for (uint16_t id = 1; id <= 2; id++) scenario_cut(s, id, 4);
+    for (uint16_t id = 1; id <= 4; id++) scenario_restart(s, id);
+    AWAIT(s, 1000, !raft_recovering(scenario_raft(s, 3)));
+    scenario_run(s, 1200);
+    GIVEN(s, raft_recovering(scenario_raft(s, 1)));
+    scenario_heal(s);
+    AWAIT(s, 2000, scenario_leader(s) != 0);
+    MUST(s, caller_holder(c, "a") == token, "the lock is lost");
+}
+
 // A copy of node 3's machine is started at another address, while the original only can't be reached.
 void play_copy_takes_address(struct scenario *s) {
     (void)three_of_five(s);

@@ -156,6 +156,7 @@ void play_config_kept_at_truncation(struct scenario *s);
 void play_removed_node_disrupts(struct scenario *s);
 void play_removal_stops_cluster(struct scenario *s);
 void play_copies_with_old_table(struct scenario *s);
+void play_copies_with_lagging_table(struct scenario *s);
 void play_copy_takes_address(struct scenario *s);
 void play_deaf_leader_stays(struct scenario *s);
 void play_stalled_leader_stays(struct scenario *s);
@@ -165,6 +166,7 @@ void play_narrow_path_after_restart(struct scenario *s);
     {"removed-node-disrupts", "a removed node learns it, and stops campaigning", play_removed_node_disrupts}, \
     {"removal-stops-cluster", "no change leaves the cluster without a working majority", play_removal_stops_cluster}, \
     {"copies-with-old-table", "copied disks wait for the voters of the newest table", play_copies_with_old_table}, \
+    {"copies-with-lagging-table", "copied disks do not wait for a node that only has an older table", play_copies_with_lagging_table}, \
     {"copy-takes-address", "a copied disk gets a new address only from an operator", play_copy_takes_address}, \
     {"deaf-leader-stays", "a leader that hears nobody is replaced within two timeouts", play_deaf_leader_stays}, \
     {"stalled-leader-stays", "a leader whose disk stalls is replaced within two timeouts", play_stalled_leader_stays}, \

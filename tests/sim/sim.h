@@ -65,8 +65,12 @@ void sim_disk_destroy(struct disk *disk);
 uint64_t sim_disk_next(const struct disk *disk); // next completion; UINT64_MAX: none
 // Power fails: a random set of sectors of each write in flight survives.
 void sim_disk_crash(struct disk *disk);
-// The disk is full: snapshots cannot be written, because only they grow.
+// The disk is full: snapshots cannot be written, because only they grow. Not even reserved space
+// helps, as on a file system that copies on write.
 void sim_disk_set_full(struct disk *disk, bool full);
+// No snapshot file can grow beyond this. From SIM_ROOM_LEAST on, the node must work as usual.
+#define SIM_ROOM_LEAST (2u << 20)
+void sim_disk_set_room(struct disk *disk, uint64_t bytes);
 void sim_disk_set_slow(struct disk *disk, uint64_t least_ns, uint64_t spread_ns);
 void sim_disk_stall(struct disk *disk, uint64_t until_ns);
 // Damages a sector, or makes it unreadable until it is written again. False: there was no data.
@@ -75,8 +79,8 @@ struct sim_disk_range { // of entries
     uint64_t from, to;
 };
 // Damages entries outside of these ranges, and adds their range. False: there were none.
-bool sim_disk_damage_apart(struct disk *disk, bool rot, struct sim_disk_range *ranges,
-                           uint32_t count);
+bool sim_disk_damage_apart(struct disk *disk, bool rot, bool spare_newest,
+                           struct sim_disk_range *ranges, uint32_t count);
 // The same for the newest batch of the log whose damage leaves a trace.
 bool sim_disk_damage_newest(struct disk *disk, bool rot);
 bool sim_disk_stalled(const struct disk *disk);

@@ -121,7 +121,6 @@ static void begin_life(struct client *client) {
     if (sim_strikes(sim, SIM_NARROW)) sim_net_narrow(sim->net, client->endpoint);
     recorder_begin(&sim->recorder, (uint8_t)client->number);
     struct engine_options options = {
-        .endpoint_count = sim->node_count,
         .seed = sim_draw(sim, UINT32_MAX),
         .nonce = sim_draw(sim, UINT64_MAX - 1) + 1,
         .timeout_ns = patience_ns(sim),
@@ -136,8 +135,7 @@ static void begin_life(struct client *client) {
         options.window = 1 + (uint32_t)(options.seed % 2);
         options.more_sessions = 3;
     }
-    for (uint32_t i = 0; i < sim->node_count; i++)
-        options.endpoints[i] = sim->machines[i].resolves_to;
+    sim_tell_endpoints(sim, &options);
     size_t bytes = (engine_bytes(&options) + 63u) & ~(size_t)63u;
     void *memory = aligned_alloc(64, bytes);
     memset(memory, 0, bytes);
@@ -300,8 +298,7 @@ bool sim_workload_suspend(struct sim_workload *workload, uint64_t until_ns, bool
 void sim_workload_resolve(struct sim_workload *workload, uint32_t machine) {
     for (uint32_t i = 0; i < workload->client_count; i++) {
         if (workload->clients[i].engine == NULL) continue;
-        engine_set_addresses(workload->clients[i].engine, machine,
-                             &workload->sim->machines[machine].resolves_to, 1);
+        sim_tell_address(workload->sim, workload->clients[i].engine, machine);
         sim_client_changed(workload->sim, i);
     }
 }

@@ -78,14 +78,18 @@ static bool entries_at(const struct sim_file *f, uint64_t offset, struct sim_dis
     return true;
 }
 
-bool sim_disk_damage_apart(struct disk *disk, bool rot, struct sim_disk_range *ranges,
-                           uint32_t count) {
+bool sim_disk_damage_apart(struct disk *disk, bool rot, bool spare_newest,
+                           struct sim_disk_range *ranges, uint32_t count) {
     struct sim_disk *d = (struct sim_disk *)disk;
+    uint32_t segment;
+    uint64_t newest;
+    spare_newest = spare_newest && ledger_newest(&d->on.ledger, false, &segment, &newest);
     for (uint32_t tries = 0; tries < 400; tries++) {
         struct sim_file *f = &d->on.files[sim_draw(d->sim, DISK_FILES_MAX)];
         if (strncmp(f->name, "wal-", 4) != 0 || f->size < STORE_BLOCK) continue;
         uint64_t offset = sim_draw(d->sim, f->size / STORE_BLOCK) * STORE_BLOCK;
-        bool apart = entries_at(f, offset, &ranges[count]);
+        bool apart = entries_at(f, offset, &ranges[count]) &&
+                     !(spare_newest && offset == newest && f == disk_file(d, segment));
         for (uint32_t i = 0; i < count && apart; i++)
             apart = ranges[count].to < ranges[i].from || ranges[count].from > ranges[i].to;
         if (!apart) continue;

@@ -211,7 +211,10 @@ static int32_t complete_write(struct sim_disk *d, const struct operation *o) {
         d->on.faulty = true;
         return -EIO;
     }
-    if (d->full && is_snapshot(f)) {
+    if (is_snapshot(f) &&
+        (d->full || (o->offset + o->bytes > d->room && o->offset + o->bytes > f->size))) {
+        if (!d->full && d->room >= SIM_ROOM_LEAST)
+            sim_broken(sim, "node %u writes a snapshot beyond its reserved space", d->machine->id);
         sim->stats.no_space++;
         return -ENOSPC;
     }
@@ -259,6 +262,12 @@ static uint64_t disk_identity(struct disk *disk) {
     return sim_disk_identity(disk);
 }
 
+static int disk_reserve(struct disk *disk, uint32_t first_file, uint64_t bytes) {
+    const struct sim_disk *d = (const struct sim_disk *)disk;
+    (void)first_file;
+    return d->full || bytes > d->room ? -ENOSPC : 0;
+}
+
 static const struct disk_ops ops = {
     .open = disk_open,
     .size = disk_size,
@@ -270,6 +279,7 @@ static const struct disk_ops ops = {
     .poll = disk_poll,
     .wait_fd = disk_wait_fd,
     .identity = disk_identity,
+    .reserve = disk_reserve,
     .close = disk_close,
 };
 
@@ -280,6 +290,7 @@ struct disk *sim_disk_create(struct sim *sim, struct sim_machine *machine) {
     d->machine = machine;
     d->least_ns = 50000;
     d->spread_ns = 100000;
+    d->room = UINT64_MAX;
     return &d->disk;
 }
 
@@ -298,6 +309,10 @@ uint64_t sim_disk_next(const struct disk *disk) {
 
 void sim_disk_set_full(struct disk *disk, bool full) {
     ((struct sim_disk *)disk)->full = full;
+}
+
+void sim_disk_set_room(struct disk *disk, uint64_t bytes) {
+    ((struct sim_disk *)disk)->room = bytes;
 }
 
 void sim_disk_set_slow(struct disk *disk, uint64_t least_ns, uint64_t spread_ns) {
@@ -351,7 +366,7 @@ bool sim_disk_stalled(const struct disk *disk) {
 
 bool sim_disk_well(const struct disk *disk) {
     const struct sim_disk *d = (const struct sim_disk *)disk;
-    return !d->full && !d->doomed && !sim_disk_stalled(disk);
+    return !d->full && d->room >= SIM_ROOM_LEAST && !d->doomed && !sim_disk_stalled(disk);
 }
 
 bool sim_disk_faulty(const struct disk *disk) {

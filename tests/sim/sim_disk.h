@@ -41,6 +41,7 @@ struct sim_disk {
     uint64_t least_ns, spread_ns;
     uint64_t stalled_ns; // nothing completes until then
     bool full;
+    uint64_t room;              // for each snapshot file
     bool doomed;                // a durable write has failed: its node must stop
     const char *held, *failing; // for scenarios: beginnings of names; NULL: none
     struct sim_platter on;

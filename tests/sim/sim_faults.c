@@ -29,10 +29,12 @@
 //   - A disk or file goes back in time without a trace only while a majority of the other nodes has
 //     everything that it loses. Their leader notices it, if it still leads then.
 //   - If all disks are damaged or short, entries that one of them has only in a snapshot are not
-//     damaged on another: a snapshot does not bring back single entries (sim_damage_all()).
+//     damaged on another: a snapshot does not bring back single entries (sim_damage_all()). And
+//     only a minority loses its newest batch, after which a node may not know how far its log went.
 //   - With durability in memory, a majority keeps running with its log (docs/semantics.md).
 //   - The operator asks only for changes of members that keep the life within its budget. "Majority"
 //     then means a majority of every set of voters that may be in force (sim_members.c).
+//   - If several nodes get new addresses, their lists of nodes are updated.
 //   - A cluster of one node has no other copy, so recoverable lives do not damage it.
 #include <stdio.h>
 #include <string.h>
@@ -105,6 +107,9 @@ const struct sim_fault_kind sim_fault_kinds[SIM_FAULTS] = {
     [SIM_READDRESS] = {"readdress", "nodes with a new address", SIM_PER_TIME, 40, 2000},
     [SIM_BACKUP] = {"backup", "backups begun", SIM_PER_TIME, 50, 3000},
     [SIM_NARROW] = {"narrow", "paths with a small MTU", SIM_PER_MACHINE, 30, 500000},
+    [SIM_SECOND_GROUP] = {"second-group", "groups that follow another", SIM_PER_MACHINE, 60,
+                          1000000},
+    [SIM_TIGHT] = {"tight", "disks with little room", SIM_PER_MACHINE, 40, 1000000},
 };
 
 uint64_t sim_fault_bit(const char *name) {
@@ -504,6 +509,23 @@ static void strike_by_time(struct sim *sim) {
     }
 }
 
+// As the server's thread that does not poll: it reserves space again and again.
+static void tend_space(struct sim *sim, struct sim_machine *machine) {
+    if (machine->tight_ns != 0 && sim->now_ns >= machine->tight_ns) {
+        machine->tight_ns = 0;
+        sim_disk_set_room(machine->disk, UINT64_MAX);
+    }
+    if (machine->full_ns != 0 && sim->now_ns >= machine->full_ns) {
+        machine->full_ns = 0;
+        sim_disk_set_full(machine->disk, false);
+        sim_trace(sim, "the disk of node %u has room again", machine->id);
+    }
+    if (machine->node == NULL) return;
+    uint64_t wake_ns = node_wake_consensus(machine->node);
+    node_reserve_space(machine->node, node_state_bytes(machine->node));
+    if (node_wake_consensus(machine->node) != wake_ns) sim_machine_changed(sim, machine);
+}
+
 void sim_faults_step(struct sim *sim) {
     struct sim_faults *faults = &sim->faults;
     strike_by_time(sim);
@@ -516,10 +538,7 @@ void sim_faults_step(struct sim *sim) {
         if (machine->crash_ns != 0 && sim->now_ns >= machine->crash_ns &&
             sim_crash(sim, machine)) // otherwise again in the next step
             machine->crash_ns = 0;
-        if (machine->full_ns == 0 || sim->now_ns < machine->full_ns) continue;
-        machine->full_ns = 0;
-        sim_disk_set_full(machine->disk, false);
-        sim_trace(sim, "the disk of node %u has room again", machine->id);
+        tend_space(sim, machine);
     }
     if (faults->all_ambushed) all_down(sim);
     faults->all_ambushed = false;
@@ -545,7 +564,8 @@ void sim_faults_heal(struct sim *sim) {
         machine->crash_ns = 0;
         memset(machine->stage_paused_ns, 0, sizeof machine->stage_paused_ns);
         machine->back_ns = sim->now_ns;
-        machine->full_ns = 0;
+        machine->full_ns = machine->tight_ns = 0;
+        sim_disk_set_room(machine->disk, UINT64_MAX);
         sim_disk_set_slow(machine->disk, 50000, 100000);
         sim_disk_set_full(machine->disk, false);
         sim_disk_stall(machine->disk, 0);

@@ -72,7 +72,9 @@ enum sim_fault {
     SIM_MEMBERS,
     SIM_READDRESS,
     SIM_BACKUP,
-    SIM_NARROW, // for the whole life
+    SIM_NARROW,       // for the whole life
+    SIM_SECOND_GROUP, // sim_first_group.c
+    SIM_TIGHT,        // from a start of the node on
     SIM_FAULTS
 };
 static_assert(SIM_FAULTS <= 64, "sim_options.without has a bit for each");

@@ -36,6 +36,7 @@ struct sim_machine { // a host with its node
     uint64_t paused_ns; // not polled until then
     uint64_t stage_paused_ns[3]; // the same for port, consensus and wal
     uint64_t full_ns;            // its disk is full until then; 0: it is not
+    uint64_t tight_ns;           // the same if it has only little room
     uint64_t unwell_ns;          // last time something was wrong with it: sim_liveness.c
     uint64_t away_ns;            // last time it was down, paused or could not write
     uint64_t crash_ns;  // its disk was damaged and it restarts then to notice; 0: not planned
@@ -107,11 +108,15 @@ struct sim_liveness {
     uint64_t progressed_ns; // every client had made progress since then
 };
 
+#define SIM_FIRST_TABLES 16u
 struct sim_members {           // sim_members.c
     struct wire_members table; // the newest committed one; version 0: none yet
     struct wire_members asked; // what the operator's open request would make of it; version 0: none
     uint32_t founders;         // set of machines
     uint16_t highest_id;
+    uint32_t moves;       // of nodes to other addresses
+    uint32_t first_count; // the newest tables of the first group, if this is the second one
+    struct wire_members first[SIM_FIRST_TABLES];
 };
 
 struct sim_operator; // sim_operator.c
@@ -129,7 +134,8 @@ struct sim {
     struct sim_net *net;
     uint32_t node_count;
     struct sim_machine machines[SIM_NODES_MAX];
-    bool memory; // durability of this life
+    bool memory;    // durability of this life
+    uint32_t group; // wire_group_pack(): the only one, or the second of two
     bool lease_reads;
     bool busy;       // clients hardly rest, and the log is small: there are always snapshots
     bool small_logs; // many snapshots, and nodes are down so long that they need one
@@ -220,6 +226,22 @@ void sim_configure(struct sim *sim, struct sim_machine *machine, struct node_opt
 void sim_install(struct sim *sim,
                  struct sim_machine *machine); // a new node, with a new id and disk
 bool sim_readdress(struct sim *sim);
+
+// sim_first_group.c
+const struct wire_members *sim_first_table(const struct sim *sim); // the one that operators change
+// False: the second group lags too far.
+bool sim_first_group_commit(struct sim *sim, const struct wire_members *table);
+void sim_first_group_step(struct sim *sim);
+bool sim_first_group_is_followed(const struct sim *sim);
+// Tables and clients' configurations name a machine by the port of its first group.
+static inline uint64_t sim_first_port(const struct sim *sim, uint64_t endpoint) {
+    return endpoint - wire_group_number(sim->group);
+}
+struct engine;
+struct engine_options;
+// sim_members.c: what the machines' names resolve to, for a new client and for a running one.
+void sim_tell_endpoints(const struct sim *sim, struct engine_options *options);
+void sim_tell_address(const struct sim *sim, struct engine *engine, uint32_t machine);
 
 // sim_operator.c
 struct sim_operator *sim_operator_create(struct sim *sim);

@@ -211,11 +211,13 @@ static struct sim_machine *who_has_all(struct sim *sim) {
 // Damages all disks but the keeper's, each in another place, and none in the first ranges.
 static bool damage_others(struct sim *sim, const struct sim_machine *keeper, bool rot,
                           struct sim_disk_range *ranges, uint32_t count) {
-    uint32_t first = count;
-    for (uint32_t i = 0; i < sim->node_count; i++)
-        if (&sim->machines[i] != keeper && sim->machines[i].node == NULL &&
-            sim_disk_damage_apart(sim->machines[i].disk, rot, ranges, count))
-            count++;
+    uint32_t first = count, sure_of_end = UINT32_MAX;
+    for (uint32_t i = 0; i < sim->node_count; i++) {
+        if (&sim->machines[i] == keeper || sim->machines[i].node != NULL) continue;
+        bool needed = !sim_is_majority(sim, sure_of_end & ~(1u << i));
+        if (!needed) sure_of_end &= ~(1u << i);
+        count += sim_disk_damage_apart(sim->machines[i].disk, rot, needed, ranges, count);
+    }
     return count > first;
 }
 

@@ -8,6 +8,7 @@
 // checks that a majority has had each committed entry.
 #include <string.h>
 
+#include "engine.h"
 #include "sim_internal.h"
 #include "wire/members.h"
 
@@ -37,6 +38,9 @@ struct sim_voters sim_voters(const struct sim *sim) {
         return (struct sim_voters){members->founders, members->founders};
     widen(sim, &members->table, &voters);
     widen(sim, &members->asked, &voters);
+    for (uint32_t i = 0; i < members->first_count; i++)
+        if (members_lag(&members->table, &members->first[i]))
+            widen(sim, &members->first[i], &voters);
     return voters;
 }
 
@@ -74,12 +78,14 @@ void sim_members_committed(struct sim *sim, uint64_t index, const void *bytes) {
 // A node that does not start can't be promoted, and keeps others from leaving.
 bool sim_members_settled(const struct sim *sim) {
     const struct wire_members *table = &sim->members.table;
-    bool settled = true;
+    bool settled = sim_first_group_is_followed(sim);
     for (uint32_t i = 0; i < sim->node_count; i++) {
         const struct sim_machine *machine = &sim->machines[i];
         const struct wire_member *member = members_find(table, machine->id);
+        if (machine->retired &&
+            (member != NULL || members_find(sim_first_table(sim), machine->id) != NULL))
+            return true;
         if (member == NULL) continue;
-        if (machine->retired) return true;
         settled &= member->goal == (member_votes(member) ? WIRE_GOAL_VOTER : WIRE_GOAL_LEARNER);
     }
     return settled;
@@ -96,7 +102,8 @@ void sim_members_begin(struct sim *sim, uint32_t founders) {
     }
 }
 
-// A lazy operator updates the list of nodes only when something has happened to the disk.
+// A lazy operator updates the list of nodes only when something has happened to the disk, or when
+// the node is not the first one to move.
 void sim_configure(struct sim *sim, struct sim_machine *machine, struct node_options *options) {
     if (machine->listed_count == 0 || machine->lacks) {
         machine->listed_count = 0;
@@ -111,6 +118,21 @@ void sim_configure(struct sim *sim, struct sim_machine *machine, struct node_opt
             if (m->id == machine->listed[n])
                 options->nodes[n].endpoint = m == machine ? m->endpoint : m->resolves_to;
     }
+}
+
+void sim_tell_endpoints(const struct sim *sim, struct engine_options *options) {
+    options->endpoint_count = sim->node_count;
+    for (uint32_t i = 0; i < sim->node_count; i++)
+        options->endpoints[i] = sim_first_port(sim, sim->machines[i].resolves_to);
+    if (sim->group == 0) return;
+    options->cluster = SIM_CLUSTER; // no first group is there to ask
+    options->groups = wire_group_count(sim->group);
+    options->group = wire_group_number(sim->group);
+}
+
+void sim_tell_address(const struct sim *sim, struct engine *engine, uint32_t machine) {
+    uint64_t address = sim_first_port(sim, sim->machines[machine].resolves_to);
+    engine_set_addresses(engine, machine, &address, 1);
 }
 
 void sim_install(struct sim *sim, struct sim_machine *machine) {
@@ -133,6 +155,7 @@ bool sim_readdress(struct sim *sim) {
     if (machine->absent || (machine->node != NULL && !sim_crash(sim, machine))) return false;
     sim_net_move(sim->net, machine->endpoint, machine->endpoint ^ OTHER_NETWORK);
     machine->endpoint ^= OTHER_NETWORK;
+    if (sim->members.moves++ > 0) machine->listed_count = 0;
     machine->resolves_ns = sim->now_ns + 1 + sim_draw(sim, 1000 * SIM_MS);
     sim_trace(sim, "node %u has a new address", machine->id);
     return true;
@@ -150,7 +173,8 @@ static void update_name(struct sim *sim, struct sim_machine *machine) {
 // A node that has left is switched off. So is, now and then, one that is only about to leave.
 static void switch_off(struct sim *sim, struct sim_machine *machine) {
     const struct wire_member *member = members_find(&sim->members.table, machine->id);
-    bool left = members_have_retired(&sim->members.table, machine->id);
+    bool left = members_have_retired(sim_first_table(sim), machine->id) && member == NULL &&
+                !members_lag(&sim->members.table, sim_first_table(sim));
     bool leaves = member != NULL && member->goal == WIRE_GOAL_GONE && member->successor == 0 &&
                   !sim->faults.beyond;
     if (!(left || leaves) || machine->swapped || sim_draw(sim, left ? 200 : 50) != 0) return;
@@ -164,6 +188,7 @@ static void switch_off(struct sim *sim, struct sim_machine *machine) {
 }
 
 void sim_members_step(struct sim *sim) {
+    sim_first_group_step(sim);
     for (struct sim_machine *machine = sim->machines; machine < sim->machines + sim->node_count;
          machine++) {
         if (machine->resolves_ns != 0) machine->unwell_ns = machine->away_ns = sim->now_ns;

@@ -26,8 +26,7 @@ struct sim_operator {
 struct sim_operator *sim_operator_create(struct sim *sim) {
     struct sim_operator *op = calloc(1, sizeof *op);
     const uint32_t *rate = sim->faults.rate;
-    struct engine_options options = {.endpoint_count = sim->node_count,
-                                     .seed = 1,
+    struct engine_options options = {.seed = 1,
                                      .nonce = 1,
                                      .timeout_ns = 500 * SIM_MS,
                                      .operations = 4,
@@ -37,7 +36,7 @@ struct sim_operator *sim_operator_create(struct sim *sim) {
     if (rate[SIM_MEMBERS] == 0 && rate[SIM_BACKUP] == 0 && rate[SIM_READDRESS] == 0) return op;
     op->endpoint = wire_endpoint_pack(0x0a000200u, 998);
     (void)sim_net_port(sim->net, op->endpoint, SIM_ACTOR_FAULTS);
-    for (uint32_t i = 0; i < sim->node_count; i++) options.endpoints[i] = sim->machines[i].endpoint;
+    sim_tell_endpoints(sim, &options);
     size_t bytes = (engine_bytes(&options) + 63u) & ~(size_t)63u;
     op->engine = engine_create(memset(aligned_alloc(64, bytes), 0, bytes), &options, sim->now_ns);
     return op;
@@ -81,10 +80,17 @@ static bool ask_for(struct sim_operator *op, uint8_t mode, struct wire_member_ch
         struct wire_request request;
         struct wire_member_change change;
     } message = {{.mode = mode}, change};
-    members->asked = members->table;
-    bool changes = members_apply_request(&members->asked, &message.request, 1) == 0 &&
-                   members->asked.version != members->table.version;
+    const struct wire_members *table = sim_first_table(op->sim);
+    members->asked = *table;
+    bool changes = members_apply_request(&members->asked, &message.request,
+                                         wire_group_count(op->sim->group)) == 0 &&
+                   members->asked.version != table->version;
     bool allowed = !changes || mode == WIRE_CHANGE_MOVE || sim_can_change(op->sim, joining);
+    if (op->sim->group != 0 && mode != WIRE_CHANGE_LEAD) {
+        bool done = changes && allowed && sim_first_group_commit(op->sim, &members->asked);
+        members->asked.version = 0;
+        return done;
+    }
     if (!changes || !allowed) members->asked.version = 0;
     op->mode = mode;
     op->change = change;
@@ -92,14 +98,15 @@ static bool ask_for(struct sim_operator *op, uint8_t mode, struct wire_member_ch
 }
 
 static struct wire_member_change with_address(const struct sim_machine *machine) {
-    struct wire_member_change change = {.id = machine->id, .port = (uint16_t)machine->endpoint};
+    struct wire_member_change change = {
+        .id = machine->id, .port = (uint16_t)sim_first_port(machine->sim, machine->endpoint)};
     (void)endpoint_ip(machine->endpoint, change.ip);
     return change;
 }
 
 static bool draw_change(struct sim_operator *op) {
     struct sim *sim = op->sim;
-    const struct wire_members *table = &sim->members.table;
+    const struct wire_members *table = sim_first_table(sim);
     struct sim_machine *machine = &sim->machines[sim_draw(sim, sim->node_count)];
     const struct wire_member *member = members_find(table, machine->id);
     uint64_t dice = sim_draw(sim, 8);
@@ -112,6 +119,7 @@ static bool draw_change(struct sim_operator *op) {
                                                    .flags = dice == 0 ? WIRE_CHANGE_FORCE : 0},
                        0);
     }
+    if (members_find(&sim->members.table, machine->id) != NULL) return false; // in the second group
     if (machine->absent) sim_install(sim, machine);
     struct wire_member_change change = with_address(machine);
     if (dice < 3) change.old = table->list[sim_draw(sim, table->count)].id;
@@ -206,13 +214,12 @@ void sim_operator_step(struct sim_operator *op) {
     struct engine_datagram datagram;
     uint64_t from;
     if (op->engine == NULL) return;
-    for (uint32_t i = 0; i < sim->node_count; i++)
-        engine_set_addresses(op->engine, i, &sim->machines[i].resolves_to, 1);
+    for (uint32_t i = 0; i < sim->node_count; i++) sim_tell_address(sim, op->engine, i);
     for (uint32_t length;
          (length = sim_net_receive(sim->net, op->endpoint, &from, bytes, sizeof bytes)) > 0;)
         engine_receive(op->engine, sim->now_ns, from, bytes, length);
     engine_tick(op->engine, sim->now_ns);
-    if (sim_draw(sim, 64) == 0) record_moves(op);
+    if (sim->group == 0 && sim_draw(sim, 64) == 0) record_moves(op);
     while (engine_send(op->engine, sim->now_ns, &datagram))
         sim_net_send(sim->net, op->endpoint, datagram.endpoint, datagram.bytes, datagram.length);
 }

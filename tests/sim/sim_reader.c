@@ -52,7 +52,7 @@ static void send_question(struct sim_reader *reader, const struct sim_machine *t
     struct sim *sim = reader->sim;
     _Alignas(8) uint8_t bytes[WIRE_FRAME_MAX];
     struct wire_writer writer;
-    wire_begin(&writer, bytes, sizeof bytes, SIM_CLUSTER, 0, 0);
+    wire_begin(&writer, bytes, sizeof bytes, SIM_CLUSTER, sim->group, 0);
     uint16_t op = draw_question(sim, space);
     if (op == WIRE_OP_RANGE || op == WIRE_OP_LEASE_LIST) name = "";
     struct wire_request *request =

@@ -48,6 +48,7 @@ void sim_boot(struct sim *sim, struct sim_machine *machine) {
     struct node_options options = {
         .cluster = SIM_CLUSTER,
         .id = machine->id,
+        .group = sim->group,
         .election_ns = SIM_ELECTION_NS,
         .heartbeat_ns = 20 * SIM_MS,
         // Busy lives fill the WAL first, other lives the log in memory.
@@ -87,6 +88,11 @@ void sim_boot(struct sim *sim, struct sim_machine *machine) {
         .clock_context = machine,
     };
     sim_configure(sim, machine, &options);
+    if (!sim->memory && sim_strikes(sim, SIM_TIGHT)) {
+        machine->tight_ns = sim->now_ns + sim_draw(sim, 4000 * SIM_MS);
+        sim_disk_set_room(machine->disk, sim_draw(sim, 3 * SIM_ROOM_LEAST));
+        sim_trace(sim, "the disk of node %u has little room", machine->id);
+    }
     char error[256] = "";
     machine->node = node_open(&options, sim_clock(sim, machine), error);
     if (machine->node == NULL) {
@@ -94,6 +100,7 @@ void sim_boot(struct sim *sim, struct sim_machine *machine) {
         return;
     }
     machine->been = true;
+    node_reserve_space(machine->node, node_state_bytes(machine->node));
     if (machine->must_tell && node_recovered(machine->node)->trouble[0] == 0)
         sim_broken(sim, "node %u does not say that a file is gone", machine->id);
     machine->must_tell = false;
@@ -154,6 +161,7 @@ static void create(struct sim *sim) {
     sim_faults_draw(sim);
     if (sim->options.nodes != 0) sim->node_count = sim->options.nodes;
     if (sim->node_count == 1) sim->memory = false;
+    if (sim_strikes(sim, SIM_SECOND_GROUP)) sim->group = wire_group_pack(1, 2);
     uint32_t founders = sim->node_count;
     if (sim->faults.rate[SIM_MEMBERS] != 0) sim->node_count = SIM_NODES_MAX;
     sim_faults_draw_atlas(sim);
@@ -162,9 +170,11 @@ static void create(struct sim *sim) {
     sim->net = sim_net_create(sim);
     for (uint32_t i = 0; i < sim->node_count; i++) {
         struct sim_machine *machine = &sim->machines[i];
+        machine->sim = sim;
         machine->id = (uint16_t)(i + 1);
         machine->lacks = true;
-        machine->endpoint = wire_endpoint_pack(0x0a000001u + i, 7100);
+        machine->endpoint =
+            wire_endpoint_pack(0x0a000001u + i, 7100) + wire_group_number(sim->group);
         if (sim_strikes(sim, SIM_DRIFT)) machine->drift_ppm = (int64_t)sim_draw(sim, 801) - 400;
         machine->clock_base_ns = (1 + sim_draw(sim, 1000)) * SIM_MS;
         machine->disk = sim_disk_create(sim, machine);

@@ -82,6 +82,20 @@ static void a_group_that_is_late_adds_before_it_removes(void **state) {
     assert_int_equal(second.version, table.version);
 }
 
+static void later_group_lags(void **state) {
+    begin_with_voters(3);
+    struct wire_members second = table;
+    assert_int_equal(ASK(REMOVE, .id = 2), 0);
+    assert_true(members_lag(&second, &table));
+    members_follow(&second, &table);
+    assert_false(members_lag(&second, &table));
+    members_drop(&table, 2); // the version stays
+    assert_true(members_lag(&second, &table));
+    members_follow(&second, &table);
+    assert_int_equal(members_find(&second, 2)->goal, WIRE_GOAL_GONE);
+    assert_false(members_lag(&second, &table));
+}
+
 static void halves_join_in_either_order_and_only_from_one_sender(void **state) {
     _Alignas(8) uint8_t whole[WIRE_FRAME_MAX], half[WIRE_FRAME_MAX];
     struct wire_writer writer;
@@ -124,6 +138,7 @@ int main(void) {
         cmocka_unit_test(refusals),
         cmocka_unit_test(removing_the_successor_cancels_a_replacement),
         cmocka_unit_test(a_group_that_is_late_adds_before_it_removes),
+        cmocka_unit_test(later_group_lags),
         cmocka_unit_test(halves_join_in_either_order_and_only_from_one_sender),
         cmocka_unit_test(halves_of_different_frames_do_not_displace_each_other),
     };

@@ -1,0 +1,91 @@
+// Several groups. They share nothing but the table of members, which the later groups take from the
+// first one, and nothing flows back. So a life simulates one group. In some lives it is the second of
+// two, and this file stands in for the first: it takes the operator's changes, promotes and removes
+// members at its own pace, and offers each node its tables, late and in any order.
+//
+// Rule: after healing, the second group has the members, voters and addresses of the first.
+#include <string.h>
+
+#include "sim_internal.h"
+#include "wire/address.h"
+#include "wire/members.h"
+
+// The linker sends the nodes' calls here: all names of the workload belong to the simulated group.
+// NOLINTBEGIN(bugprone-reserved-identifier)
+bool __wrap_wire_request_is_of(const struct wire_request *request, uint32_t group);
+bool __wrap_wire_request_is_of(const struct wire_request *request, uint32_t group) {
+    (void)request, (void)group;
+    return true;
+}
+// NOLINTEND(bugprone-reserved-identifier)
+
+const struct wire_members *sim_first_table(const struct sim *sim) {
+    const struct sim_members *members = &sim->members;
+    return members->first_count > 0 ? &members->first[members->first_count - 1] : &members->table;
+}
+
+bool sim_first_group_commit(struct sim *sim, const struct wire_members *table) {
+    struct sim_members *members = &sim->members;
+    if (members->first_count == SIM_FIRST_TABLES) {
+        if (members_lag(&members->table, &members->first[0])) return false;
+        memmove(members->first, members->first + 1, --members->first_count * sizeof *table);
+    }
+    members->first[members->first_count++] = *table;
+    sim_trace(sim, "first group: version %lu, %u members, and the machines %#x vote",
+              (unsigned long)table->version, table->count, sim_machines_voting(sim, table));
+    return true;
+}
+
+static bool has_moved(const struct sim *sim, const struct sim_machine *machine,
+                      const struct wire_member *member) {
+    return endpoint_of_node(member->ip, member->port) != sim_first_port(sim, machine->endpoint);
+}
+
+// What the first group's leader would do for this machine. False: nothing.
+static bool take_step(const struct sim *sim, const struct sim_machine *machine,
+                      struct wire_members *table) {
+    struct wire_member *member = members_edit(table, machine->id);
+    if (member == NULL) return false;
+    const struct wire_member *successor = members_find(table, member->successor);
+    bool awaited = member_votes(member) && successor != NULL &&
+                   successor->goal == WIRE_GOAL_VOTER && !member_votes(successor);
+    bool last = member_votes(member) && members_voters(table) == 1;
+    if (member->goal == WIRE_GOAL_GONE && !awaited && !last) {
+        members_drop(table, member->id);
+    } else if (machine->node != NULL && has_moved(sim, machine, member)) {
+        (void)endpoint_ip(machine->endpoint, member->ip);
+        table->version++;
+    } else if (machine->node != NULL && member->goal == WIRE_GOAL_VOTER && !member_votes(member)) {
+        member->flags |= WIRE_MEMBER_VOTES;
+    } else {
+        return false;
+    }
+    return true;
+}
+
+void sim_first_group_step(struct sim *sim) {
+    struct sim_members *members = &sim->members;
+    if (sim->group == 0 || members->table.version == 0) return;
+    struct sim_machine *machine = &sim->machines[sim_draw(sim, sim->node_count)];
+    struct wire_members next = *sim_first_table(sim);
+    if (members->first_count == 0 || (sim_draw(sim, 8) == 0 && take_step(sim, machine, &next)))
+        (void)sim_first_group_commit(sim, &next);
+    if (machine->node == NULL) return;
+    uint64_t age = sim_draw(sim, 2) * sim_draw(sim, members->first_count);
+    const struct wire_members *offered = &members->first[members->first_count - 1 - age];
+    const struct wire_members *own = node_members(machine->node);
+    if (!members_lag(own != NULL ? own : &(struct wire_members){0}, offered)) return;
+    node_follow_members(machine->node, offered);
+    sim_machine_changed(sim, machine);
+}
+
+bool sim_first_group_is_followed(const struct sim *sim) {
+    const struct wire_members *first = sim_first_table(sim), *own = &sim->members.table;
+    bool same = first->count == own->count;
+    for (const struct wire_member *m = first->list; m < first->list + first->count; m++) {
+        const struct wire_member *twin = members_find(own, m->id);
+        same = same && twin != NULL && twin->goal == m->goal && twin->port == m->port &&
+               member_votes(twin) == member_votes(m) && memcmp(twin->ip, m->ip, sizeof m->ip) == 0;
+    }
+    return same;
+}
