@@ -32,6 +32,9 @@ bool sim_can_be_lost(const struct sim *s, const struct sim_machine *m) {
 }
 void sim_damage_done(struct sim *s, struct sim_machine *m) {}
 void sim_trace(struct sim *s, const char *format, ...) {}
+void sim_broken(struct sim *s, const char *format, ...) {
+    abort();
+}
 uint64_t sim_draw(struct sim *s, uint64_t below) {
     uint64_t z = s->random += 0x9e3779b97f4a7c15ull;
     z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9ull;
