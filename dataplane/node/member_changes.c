@@ -174,7 +174,8 @@ static void plan_table(struct stage_consensus *stage, struct wire_members *next)
 void consensus_members_step(struct stage_consensus *stage) {
     const struct wire_members *table = raft_members(stage->raft);
     stage->members.due_ns = stage->now_ns + stage->options.heartbeat_ns;
-    atomic_store(&stage->members.pending, false);
+    // Entries that are not applied yet may raise the level, or limit the state.
+    atomic_store(&stage->members.pending, machine_applied(stage->machine) < raft_commit(stage->raft));
     if (machine_level(stage->machine) < MACHINE_LEVEL_MEMBERS) return;
     EACH_MEMBER(stage, table, member, peer) {
         if (!member_votes(member)) time_round(stage, peer);
