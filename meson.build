@@ -1,7 +1,7 @@
 # Each layer is a static library that sees only the headers of the layers below it. So an include or a call in the
 # wrong direction does not compile:
-#   dataplane -> storage -> consensus -> wire
-#   client -> wire, include; client/dpdk -> port
+#   dataplane -> storage -> consensus -> wire; dataplane -> security -> wire
+#   client -> security, wire, include; client/dpdk -> port
 project('conclave', 'c',
   version: '0.1.0',
   meson_version: '>= 1.0.0',
@@ -52,7 +52,8 @@ threads = dependency('threads')
 # libconclave needs only libc. Tests, examples and benchmarks need the server.
 wanted = get_option('server').disable_auto_if(meson.is_subproject())
 server = wanted.allowed()
-foreach name : ['libdpdk', 'liburing', 'libisal', 'libxxhash', 'inih', 'jemalloc', 'libsystemd', 'jansson', 'libedit']
+foreach name : ['libdpdk', 'liburing', 'libisal', 'libxxhash', 'inih', 'jemalloc', 'libsystemd', 'jansson', 'libedit',
+    'openssl', 'libseccomp']
   if server and not dependency(name, required: wanted).found()
     server = false
     warning(name + ' is missing, so only the client is built. For the server, run ./scripts/setup first.')
@@ -61,6 +62,7 @@ endforeach
 
 subdir('dataplane/wire')
 subdir('dataplane/names')
+subdir('security')
 if server
   subdir('consensus')
   subdir('storage')

@@ -19,11 +19,14 @@ conclave_whole = static_library('conclave_whole',
   'library/results.c', 'library/start.c', 'library/leases.c', 'library/nodes.c', 'library/locks.c', 'library/keys.c', 'library/txn.c',
   'library/watch.c', 'library/blocking.c', 'library/blocking_keys.c', 'library/transport_socket.c',
   'library/members.c', 'library/backup.c', 'library/drive.c', 'library/background.c', 'library/holders.c',
-  'library/unsized.c', crc_plain_source,
+  'library/access.c', 'library/unsized.c', crc_plain_source,
+  openssl.found() ? 'library/transport_sealed.c' : 'library/without_openssl.c',
   'recipes/wait.c', 'recipes/guard.c', 'recipes/count.c', 'recipes/barrier.c', 'recipes/group.c',
   'recipes/rate.c', 'recipes/observer.c',
-  include_directories: [inc_public, inc_wire, inc_engine, include_directories('library', 'recipes', '../dataplane/names')],
-  link_whole: [conclave_engine, conclave_names, conclave_wire, conclave_operations], dependencies: threads,
+  include_directories: [inc_public, inc_wire, inc_engine, inc_security,
+    include_directories('library', 'recipes', '../dataplane/names')],
+  link_whole: [conclave_engine, conclave_names, conclave_wire, conclave_operations]
+    + (openssl.found() ? [conclave_security] : []), dependencies: threads,
   c_args: client_args)
 libconclave_shared = shared_library('conclave', link_whole: conclave_whole,
   dependencies: threads, version: meson.project_version(), soversion: '0',
@@ -39,8 +42,9 @@ meson.override_dependency('conclave', conclave_dep)
 
 install_headers('../include/conclave.h')
 install_headers('../include/conclave/election.h', '../include/conclave/groups.h', '../include/conclave/keys.h',
-  '../include/conclave/watch.h', '../include/conclave/recipes.h',
-  '../include/conclave/trace.h', '../include/conclave/admin.h', '../include/conclave/holders.h', subdir: 'conclave')
+  '../include/conclave/watch.h', '../include/conclave/recipes.h', '../include/conclave/access.h',
+  '../include/conclave/trace.h', '../include/conclave/admin.h', '../include/conclave/holders.h',
+  '../include/conclave/access.h', subdir: 'conclave')
 import('pkgconfig').generate(libconclave_shared, name: 'conclave', filebase: 'conclave',
   description: 'Locks, elections, agreed values and watches of a Conclave cluster')
 
@@ -67,11 +71,12 @@ cli_sources = cli_text_sources + files('cli/main.c', 'cli/cli.c', 'cli/exit_stat
   'cli/descendants.c', 'cli/guard.c', 'cli/hold.c', 'cli/hold_acquire.c', 'cli/hold_command.c', 'cli/fanout.c',
   'cli/answer.c', 'cli/network.c', 'cli/lock.c', 'cli/elect.c', 'cli/claims.c', 'cli/holder.c', 'cli/places.c',
   'cli/leader.c', 'cli/put.c', 'cli/get.c', 'cli/listing.c', 'cli/decide.c', 'cli/txn.c', 'cli/watch.c', 'cli/lease.c',
-  'cli/status.c', 'cli/findings.c', 'cli/health.c', 'cli/counters.c', 'cli/trace.c', 'cli/member.c')
+  'cli/status.c', 'cli/findings.c', 'cli/health.c', 'cli/counters.c', 'cli/trace.c', 'cli/member.c',
+  'cli/access.c')
 cli_deps = [dependency('jansson', required: server), dependency('libedit', required: server)]
 if server
   cli_sources += files('cli/network_dpdk.c', 'cli/dev_verb.c', 'cli/cluster.c', 'cli/snapshot.c', 'cli/doctor.c',
-    'cli/wal.c', 'cli/stored.c')
+    'cli/wal.c', 'cli/stored.c', 'cli/credentials.c')
   cli_deps += [client_dpdk_dep, dev_dep, salvage_dep]
 else
   cli_sources += files('cli/without_server.c')

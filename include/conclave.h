@@ -8,6 +8,7 @@
 //     conclave/trace.h     where a node spends the time of a request
 //     conclave/holders.h   who holds what: host, process, user and a note
 //     conclave/admin.h     members and backups
+//     conclave/access.h    roles, identities and quotas
 //
 // A complete program that works while it holds the lock "backup":
 //
@@ -75,11 +76,13 @@
 // select the defaults. A larger struct from a later release is accepted if its new fields are 0.
 // Otherwise the call returns CONCLAVE_BAD_REQUEST. Functions that take such a struct have a symbol
 // that ends in _v1: use that one in bindings. Their plain names are for programs that were built
-// before `size` existed.
+// before `size` existed. When a struct grows, its functions also get a symbol that ends in _v2. The two
+// differ only in the fields that size 0 stands for.
 //
 // Memory. The handle owns everything that it returns. A result, and everything it points to, is
 // valid only during the callback that receives it. The library copies the strings and values that
-// you pass. It allocates all memory in conclave_open() and frees it in conclave_close().
+// you pass. It allocates all memory in conclave_open() and frees it in conclave_close(). Only the TLS
+// handshake with a secure cluster allocates in between.
 //
 // Units. Names that end in _ms are milliseconds of CLOCK_BOOTTIME, which includes suspended time.
 //
@@ -97,7 +100,8 @@
 extern "C" {
 #endif
 
-#define CONCLAVE_SIZED(name) __asm__(#name "_v1") // see "Structs" above
+#define CONCLAVE_SIZED(name)   __asm__(#name "_v1") // see "Structs" above
+#define CONCLAVE_SIZED_2(name) __asm__(#name "_v2")
 
 // ---------------------------------------------------------------- status
 
@@ -195,6 +199,14 @@ struct conclave_options {
     size_t size;
     uint32_t background; // true: a thread of the library drives the handle, see "Threads" above
     uint32_t reserved;
+    // For a secure cluster: the file with this client's certificate and key, or its pre-shared key. Default:
+    // the variable CONCLAVE_CREDENTIALS. "", or neither: frames are not sealed. The handle reads the file
+    // again about every six hours, and whenever it is refused, so you can replace it while the program runs.
+    const char *credentials;
+    // true, or CONCLAVE_ACCEPT=both: nodes that do not answer sealed frames get plain ones. This protects
+    // against nobody. It lets a program keep its leases while its cluster becomes secure.
+    uint32_t accept_open;
+    uint32_t reserved2;
 };
 
 // Opens a handle: resolves the names and creates a socket, but sends nothing yet. Returns
@@ -202,7 +214,7 @@ struct conclave_options {
 // `error` contains a sentence. `error` has CONCLAVE_ERROR_BYTES bytes, or is NULL. With _BAD_REQUEST, errno
 // is EHOSTUNREACH if no name resolves at the moment, and otherwise EINVAL.
 enum conclave_status conclave_open(const struct conclave_options *options, conclave_t **handle,
-                                   char *error) CONCLAVE_SIZED(conclave_open);
+                                   char *error) CONCLAVE_SIZED_2(conclave_open);
 // Ends open operations with CONCLAVE_CLOSED and frees everything. Never waits: it only sends
 // a request to close each session. Leases that are still open expire at the cluster after
 // their TTL, and their locks with them. Don't call it from a callback. NULL is allowed.
@@ -215,7 +227,8 @@ uint64_t conclave_cluster(const conclave_t *handle);
 uint32_t conclave_endpoint_count(const conclave_t *handle);
 const char *conclave_endpoint_name(const conclave_t *handle, uint32_t endpoint);
 // One sentence about the current problem, NULL while the cluster answers. Print it together with
-// CONCLAVE_TIMEOUT, CONCLAVE_UNKNOWN and CONCLAVE_FULL (it then names the full table).
+// CONCLAVE_TIMEOUT, _UNKNOWN, _UNAUTHENTICATED, _FULL (it then names the full table or quota) and _DENIED (it
+// then names the missing permission).
 const char *conclave_problem(const conclave_t *handle);
 
 // The library's own counters: packets, retries, drops by reason, and so on. Indices start at 0; the
@@ -308,6 +321,7 @@ struct conclave_health { // what a node reports about its disk and the other nod
     uint16_t waits_for[CONCLAVE_NODES_MAX]; // nodes it waits for or disagrees with; 0: end
     uint16_t repairs[CONCLAVE_NODES_MAX];   // leader only: ids of nodes that it brings up to date
     bool disk_full;                         // its disk has no room for a larger state
+    const char *security;                   // "open", "both" or "sealed": the frames that it serves
 };
 
 struct conclave_counter {

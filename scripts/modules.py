@@ -14,24 +14,28 @@ PUBLIC = "include include/conclave"
 # Module: (headers that others may include, modules that it may use). Lower layers come first.
 MODULES: dict[str, tuple[str, str]] = {
     "include": ("conclave.h", "include/conclave"),
-    "include/conclave": ("admin.h dpdk.h election.h groups.h holders.h keys.h recipes.h trace.h watch.h", "include"),
+    "include/conclave": ("access.h admin.h dpdk.h election.h groups.h holders.h keys.h recipes.h trace.h watch.h",
+                         "include"),
     "dataplane/wire": ("address.h conclave_wire.h conclave_ops.h conclave_random.h members.h operations.h path.h "
                        "wire.h", ""),
     "dataplane/names": ("names.h", "dataplane/wire"),
+    "security": ("acceptor.h authority.h dialer.h handshake.h", "dataplane/wire"),
     "consensus/containers": ("carve.h index.h pack.h pool.h tree.h wheel.h", "dataplane/wire"),
     "consensus/raft": ("raft.h", "dataplane/wire"),
     "consensus/machine": ("machine.h journal.h", "dataplane/wire consensus/containers consensus/raft"),
     "storage": ("store.h disk.h", "dataplane/wire consensus/raft"),
     "dataplane/port": ("port.h packet.h counters.h dpdk_eal.h", "dataplane/wire dataplane/names"),
     "dataplane/node": ("node.h", "dataplane/wire dataplane/port consensus/containers consensus/raft "
-                                 "consensus/machine storage"),
+                                 "consensus/machine storage security"),
     "dataplane/salvage": ("salvage.h backup_file.h", "dataplane/wire consensus/machine storage"),
-    "dataplane/daemon": ("config.h dev.h", "dataplane/wire dataplane/names dataplane/port dataplane/node storage"),
+    "dataplane/daemon": ("config.h dev.h", "dataplane/wire dataplane/names dataplane/port dataplane/node storage "
+                                           "security"),
     "client/engine": ("engine.h", f"{PUBLIC} dataplane/wire"),
-    "client/library": ("handle.h sized.h transport.h", f"{PUBLIC} dataplane/wire dataplane/names client/engine"),
+    "client/library": ("handle.h sized.h transport.h", f"{PUBLIC} dataplane/wire dataplane/names client/engine "
+                                                       "security"),
     "client/dpdk": ("", f"{PUBLIC} dataplane/port client/library"),
     "client/recipes": ("", f"{PUBLIC} client/library"),
-    "client/cli": ("", f"{PUBLIC} dataplane/daemon dataplane/salvage dataplane/wire storage"),
+    "client/cli": ("", f"{PUBLIC} dataplane/daemon dataplane/salvage dataplane/wire storage security"),
 }
 
 
@@ -66,7 +70,7 @@ def main() -> int:
     listed = subprocess.run(["git", "ls-files", "*.c", "*.h"], cwd=ROOT, capture_output=True, text=True,
                             check=True).stdout.split()
     headers = [f for f in listed if f.endswith(".h")]
-    product = [f for f in listed if f.split("/")[0] in ("include", "dataplane", "consensus", "storage", "client")]
+    product = [f for f in listed if f.split("/")[0] in {name.split("/")[0] for name in MODULES}]
     strangers = sorted({str(PurePosixPath(f).parent) for f in product} - set(MODULES))
     found = [f"{folder} is not in scripts/modules.py" for folder in strangers]
     for source in (f for f in product if str(PurePosixPath(f).parent) in MODULES):

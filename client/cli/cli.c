@@ -15,6 +15,9 @@ const struct option_spec cli_options[] = {
     {'e', "endpoints", "HOST:PORT,...", OPTION_TEXT, AT(endpoints), 0, 0,
      "the cluster's nodes (default: CONCLAVE_ENDPOINTS; if that is not set, " CLI_ENDPOINTS_DEFAULT
      ")"},
+    {0, "credentials", "FILE", OPTION_TEXT, AT(network.credentials), 0, 0,
+     "for a secure cluster: your certificate and key, or pre-shared key (default: "
+     "CONCLAVE_CREDENTIALS)"},
     {0, "timeout", "DURATION", OPTION_MS, AT(timeout_ms), 1, CONCLAVE_TTL_MS_MAX,
      "time limit for one operation, including retries (default 5s; 1s for status and counters)"},
     {0, "group", "N", OPTION_TEXT, AT(group), 0, 0,
@@ -100,8 +103,13 @@ static bool is_opened_by(conclave_t *handle, const struct conclave_options *opti
     return conclave_group(handle) == group;
 }
 
+// A line of the shell with credentials of its own gets a handle of its own.
+static struct kept_handles *usable_kept(const struct cli *cli) {
+    return cli->network.credentials ? NULL : cli->kept;
+}
+
 static conclave_t *find_kept(const struct cli *cli, const struct conclave_options *options) {
-    for (uint32_t i = 0; cli->kept && i < cli->kept->count; i++) {
+    for (uint32_t i = 0; usable_kept(cli) && i < cli->kept->count; i++) {
         conclave_t *handle = cli->kept->list[i].handle;
         if (cli->kept->list[i].timeout_ms == options->timeout_ms &&
             strcmp(cli->kept->list[i].endpoints, options->endpoints) == 0 &&
@@ -112,7 +120,7 @@ static conclave_t *find_kept(const struct cli *cli, const struct conclave_option
 }
 
 static void keep_handle(struct cli *cli, const struct conclave_options *options) {
-    struct kept_handles *kept = cli->kept;
+    struct kept_handles *kept = usable_kept(cli);
     if (!kept || kept->count == KEPT_HANDLES) return;
     char *endpoints = strdup(options->endpoints);
     if (!endpoints) output_no_memory();
@@ -197,16 +205,22 @@ void cli_tell_waiting(const struct cli *cli) {
 }
 
 enum exit_status cli_failed(const struct cli *cli, const char *what, enum conclave_status status) {
+    return cli_failed_with(cli, cli->handle, what, status);
+}
+
+enum exit_status cli_failed_with(const struct cli *cli, const conclave_t *handle, const char *what,
+                                 enum conclave_status status) {
     const char *sentence = conclave_status_sentence(status);
     bool silent = status == CONCLAVE_TIMEOUT || status == CONCLAVE_UNKNOWN;
-    bool full = status == CONCLAVE_FULL;
-    const char *problem = silent || full ? conclave_problem(cli->handle) : NULL;
+    bool refused =
+        status == CONCLAVE_FULL || status == CONCLAVE_DENIED || status == CONCLAVE_UNAUTHENTICATED;
+    const char *problem = silent || refused ? conclave_problem(handle) : NULL;
     const char *hint = silent ? cli_endpoints_hint(cli) : "";
     if (silent && !*hint) hint = " conclave status shows the state of each node.";
     if (problem && status == CONCLAVE_TIMEOUT) { // the problem has better advice
         sentence = "No answer came in time; nothing was changed.";
     }
-    if (problem && full) sentence = "Nothing was changed.";
+    if (problem && refused) sentence = status == CONCLAVE_FULL ? "Nothing was changed." : "Denied.";
     output_error(conclave_status_name(status), "%s: %s%s%s%s", what, sentence, problem ? " " : "",
                  problem ? problem : "", hint);
     return exit_status_of(status);
@@ -215,11 +229,11 @@ enum exit_status cli_failed(const struct cli *cli, const char *what, enum concla
 enum exit_status cli_admin_failed(const struct cli *cli, const char *what,
                                   enum conclave_status status) {
     if (status != CONCLAVE_BAD_REQUEST) return cli_failed(cli, what, status);
-    output_error(
-        "unsupported",
-        "%s needs feature level 4. The cluster reaches it when all its nodes run this release "
-        "at the same time: see conclave status.",
-        what);
+    output_error("unsupported",
+                 "%s needs a higher feature level. The cluster reaches it when all its nodes run "
+                 "this release "
+                 "at the same time: see conclave status.",
+                 what);
     return EXIT_REFUSED;
 }
 

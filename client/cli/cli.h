@@ -71,7 +71,9 @@ bool cli_take_group(const struct cli *cli, uint32_t *group);
 uint32_t cli_timeout_ms(const struct cli *cli, uint32_t otherwise);
 // Prints that `what` ("Lock 'demo'") failed, why, and what to do. Returns the exit status.
 enum exit_status cli_failed(const struct cli *cli, const char *what, enum conclave_status status);
-// The same for the calls of conclave/admin.h, which older clusters do not know.
+enum exit_status cli_failed_with(const struct cli *cli, const conclave_t *handle, const char *what,
+                                 enum conclave_status status);
+// The same for the calls of conclave/admin.h and access.h, which older clusters do not know.
 enum exit_status cli_admin_failed(const struct cli *cli, const char *what,
                                   enum conclave_status status);
 // Prints that the cluster does not answer, and that the verb continues to wait for it.

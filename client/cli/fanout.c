@@ -99,9 +99,17 @@ enum exit_status fanout_reached(const struct cli *cli, const struct fanouts *fan
     for (uint32_t i = 0; i < fanout->count; i++) {
         if (fanout->nodes[i].status == CONCLAVE_OK) return EXIT_DONE;
     }
+    for (const struct fanout_node *node = fanout->nodes; node < fanout->nodes + fanout->count;
+         node++)
+        if (node->status == CONCLAVE_UNAUTHENTICATED || node->status == CONCLAVE_DENIED)
+            return cli_failed_with(cli, node->handle, node->endpoint, node->status);
     output_error("timeout",
                  "No node answered within %u ms: check that the nodes run, that the endpoints are "
-                 "right, and that no firewall blocks UDP.%s",
-                 cli_timeout_ms(cli, FANOUT_TIMEOUT_MS), cli_endpoints_hint(cli));
+                 "right, and that no firewall blocks UDP.%s%s",
+                 cli_timeout_ms(cli, FANOUT_TIMEOUT_MS),
+                 network_has_credentials(&cli->network)
+                     ? " An open cluster does not answer a client with credentials."
+                     : "",
+                 cli_endpoints_hint(cli));
     return EXIT_UNREACHABLE;
 }

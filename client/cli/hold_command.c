@@ -42,7 +42,9 @@ static void set_environment(const struct hold *hold) {
                  setenv("CONCLAVE_TOKEN", token, 1) | setenv("CONCLAVE_LEASE", lease, 1) |
                  setenv(hold->variable, names, 1) |
                  setenv("CONCLAVE_ENDPOINTS", cli_endpoints(hold->cli), 1);
-    if (failed) output_no_memory();
+    const char *credentials = hold->cli->network.credentials;
+    if (failed || (credentials && setenv("CONCLAVE_CREDENTIALS", credentials, 1)))
+        output_no_memory();
 }
 
 // When to kill the command after a loss: shortly before the server can expire the lease, because

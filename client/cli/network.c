@@ -2,6 +2,7 @@
 #include "network.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #include "loop.h"
@@ -25,20 +26,31 @@ bool network_check(const struct network *network) {
     return true;
 }
 
-enum exit_status network_open(struct network *network, const struct conclave_options *options,
+bool network_has_credentials(const struct network *network) {
+    const char *path = network->credentials ? network->credentials : getenv("CONCLAVE_CREDENTIALS");
+    return path && *path;
+}
+
+enum exit_status network_open(struct network *network, const struct conclave_options *given,
                               conclave_t **handle) {
     char error[CONCLAVE_ERROR_BYTES];
+    struct conclave_options options = *given;
+    options.credentials = network->credentials;
     enum conclave_status status = network->options.eal
-                                      ? network_open_dpdk(network, options, handle, error)
-                                      : conclave_open(options, handle, error);
+                                      ? network_open_dpdk(network, &options, handle, error)
+                                      : conclave_open(&options, handle, error);
     if (status == CONCLAVE_OK) return EXIT_DONE;
     output_error(conclave_status_name(status), "%s", error);
     return exit_status_of(status);
 }
 
 void network_await_names(const char *endpoints, uint64_t until_ms) {
-    struct conclave_options options = {
-        .endpoints = endpoints, .operations = 1, .leases = 1, .locks = 1, .watches = 1};
+    struct conclave_options options = {.endpoints = endpoints,
+                                       .credentials = "",
+                                       .operations = 1,
+                                       .leases = 1,
+                                       .locks = 1,
+                                       .watches = 1};
     conclave_t *handle;
     while (conclave_open(&options, &handle, NULL) == CONCLAVE_BAD_REQUEST &&
            errno == EHOSTUNREACH && loop_now_ms() < until_ms)

@@ -7,11 +7,13 @@
 
 struct network {
     struct conclave_dpdk_options options; // from --eal, --device, --address and --gateway
-    conclave_dpdk_t *dpdk;                // started for the first handle
+    const char *credentials; // from --credentials. NULL: the library looks at its variable
+    conclave_dpdk_t *dpdk;   // started for the first handle
 };
 
 // Do the options fit together? False: an error was printed.
 bool network_check(const struct network *network);
+bool network_has_credentials(const struct network *network);
 // Opens a handle. Returns EXIT_DONE, or prints an error and returns the exit status.
 enum exit_status network_open(struct network *network, const struct conclave_options *options,
                               conclave_t **handle);

@@ -287,6 +287,9 @@ static int run_shell(struct cli *cli, struct args *args) {
                               "use --eal with single verbs.");
         return EXIT_USAGE;
     }
+    if (cli->network.credentials &&
+        setenv("CONCLAVE_CREDENTIALS", cli->network.credentials, 1) != 0)
+        output_no_memory();
     struct shell shell = {.cli = cli, .terminal = isatty(STDIN_FILENO)};
     running = &shell;
     struct sigaction interrupt = {.sa_handler = on_interrupt};

@@ -34,6 +34,7 @@ static const struct column columns[] = {
     {"waiting_for", NULL, COLUMN_LIST, false},
     {"repairs", NULL, COLUMN_LIST, false},
     {"disk_full", NULL, COLUMN_FLAG, false},
+    {"security", NULL, COLUMN_TEXT, false},
     {"group", "GROUP", COLUMN_NUMBER, false},
     {NULL, NULL, COLUMN_TEXT, false},
 };
@@ -67,6 +68,7 @@ enum {
     WAITING_FOR,
     REPAIRS,
     DISK_FULL,
+    SECURITY,
     GROUP, // only if there are several
 };
 
@@ -125,6 +127,7 @@ static void add_node(struct records *records, const struct fanout *fanout,
     cell_list(&cells[WAITING_FOR], from->health.waits_for);
     cell_list(&cells[REPAIRS], from->health.repairs);
     cell_number(&cells[DISK_FULL], from->health.disk_full);
+    cell_text(&cells[SECURITY], from->health.security ? from->health.security : "open");
 }
 
 struct status {
@@ -143,6 +146,20 @@ static void print_nodes(const struct fanouts *fanouts, json_t *object) {
     cli_print(&records, object, "nodes");
 }
 
+// The other formats have the field `security`. An open cluster can be healthy.
+static void tell_if_open(const struct fanout *fanout) {
+    uint32_t open = 0, answered = 0;
+    for (uint32_t i = 0; i < fanout->count; i++) {
+        const char *security = fanout->nodes[i].health.security;
+        if (!node_answered(&fanout->nodes[i])) continue;
+        answered++;
+        open += !security || strcmp(security, "sealed") != 0;
+    }
+    if (open > 0)
+        output_error("open", "The cluster is open: anybody who reaches %s can change everything.",
+                     open == answered ? "it" : "one of its open nodes");
+}
+
 static int show_status(struct cli *cli, struct fanouts *fanouts, const struct status *status) {
     bool json = output_manner.format == OUTPUT_JSON;
     bool brief = status->check && output_manner.format == OUTPUT_SIMPLE;
@@ -150,6 +167,8 @@ static int show_status(struct cli *cli, struct fanouts *fanouts, const struct st
     if (!json && !brief) print_nodes(fanouts, NULL); // the problems come below
     enum exit_status reached = fanout_reached(cli, fanouts);
     findings_examine(&findings, fanouts);
+    if (output_manner.format == OUTPUT_TABLE && findings.count == 0)
+        tell_if_open(&fanouts->list[0]);
     if (status->check && reached == EXIT_DONE) findings_check_health(&findings, cli, fanouts);
     bool healthy = reached == EXIT_DONE && findings.count == 0;
     if (json) {
@@ -198,7 +217,8 @@ const struct verb verb_status = {
             "  waits, waiting_for  why it does not vote, and for which nodes it waits\n"
             "Only in JSON: sessions, leases, locks, claims, keys, watches, first and snapshot (log "
             "indices), cluster, level (feature level of the cluster), disk (id of the data "
-            "directory), repairs (nodes that a leader brings up to date), disk_full.\n"
+            "directory), repairs (nodes that a leader brings up to date), disk_full, security "
+            "(open or both: it serves anybody; sealed: only clients with credentials).\n"
             "\n"
             "Problems are printed on standard error (JSON: in \"problems\"): different hashes at "
             "the same index, two leaders in one term, endpoints of different clusters, a node that "

@@ -65,6 +65,9 @@ extern const struct verb verb_lock, verb_locks, verb_release, verb_elections, ve
     verb_cluster_recover, verb_counters, verb_trace, verb_dev, verb_member_list, verb_member_add,
     verb_member_remove, verb_member_replace, verb_member_move, verb_member_promote,
     verb_member_lead, verb_snapshot_save, verb_snapshot_inspect, verb_snapshot_restore, verb_doctor,
-    verb_wal_inspect, verb_shell, verb_help, verb_complete;
+    verb_wal_inspect, verb_cluster_new, verb_credentials_new, verb_credentials_node,
+    verb_credentials_secret, verb_role_set, verb_role_list, verb_role_remove, verb_identity_set,
+    verb_identity_list, verb_identity_remove, verb_identity_revoke, verb_shell, verb_help,
+    verb_complete;
 
 #endif

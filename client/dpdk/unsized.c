@@ -1,4 +1,4 @@
-// The functions that programs call if they were built before the structs had a field `size`.
+// The functions that programs call if they were built before the structs had a field `size`, or grew.
 #include <conclave/dpdk.h>
 
 #include "sized.h"
@@ -18,4 +18,14 @@ UNSIZED(enum conclave_status, conclave_dpdk_open, conclave_dpdk_t *dpdk, const v
 UNSIZED(enum conclave_status, conclave_dpdk_handles_open, conclave_dpdk_t *dpdk, const void *old,
         conclave_handles_t **handles, char *error) {
     return conclave_dpdk_handles_open(dpdk, SIZED_COPY(conclave_options, old), handles, error);
+}
+
+SIZED_V1(enum conclave_status, conclave_dpdk_open, conclave_dpdk_t *dpdk, const void *old,
+         conclave_t **handle, char *error) {
+    return conclave_dpdk_open(dpdk, SIZED_OPTIONS(old), handle, error);
+}
+
+SIZED_V1(enum conclave_status, conclave_dpdk_handles_open, conclave_dpdk_t *dpdk, const void *old,
+         conclave_handles_t **handles, char *error) {
+    return conclave_dpdk_handles_open(dpdk, SIZED_OPTIONS(old), handles, error);
 }

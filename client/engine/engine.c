@@ -207,7 +207,11 @@ uint64_t engine_leader(const struct engine *engine) {
     return engine->endpoints[engine->leader].address;
 }
 
+#define QUOTA(name)                                                                                \
+    "This identity has used up its quota of " name ": free some, or ask the operator for more."
 static const char *full_table(uint16_t table) {
+    static const char *const quotas[] = {QUOTA("sessions"), QUOTA("leases"), QUOTA("claims"),
+                                         QUOTA("keys"),     QUOTA("bytes"),  QUOTA("watches")};
     switch (table) {
     case WIRE_TABLE_SESSION:
         return "The cluster has reached its limit of clients ([limits] sessions): a client that "
@@ -238,9 +242,32 @@ static const char *full_table(uint16_t table) {
         return "The disks of the cluster are full, so it takes no new data: free space on the "
                "nodes "
                "that 'conclave status' names, or delete keys.";
+    case WIRE_TABLE_PRINCIPAL:
+        return "The cluster has reached its limit of roles and identities: remove some.";
     default:
-        return NULL;
+        return table >= WIRE_TABLE_QUOTA && table < WIRE_TABLE_QUOTA + WIRE_QUOTA_REQUESTS
+                   ? quotas[table - WIRE_TABLE_QUOTA]
+                   : NULL;
     }
+}
+
+#define LACKS(permission, what)                                                                    \
+    "This identity lacks the permission '" permission "'" what                                     \
+    ": an operator can add it with 'conclave role set'."
+static const char *denial(uint16_t detail) {
+    static const char *const permissions[] = {LACKS("read", " for this name"),
+                                              LACKS("write", " for this name"),
+                                              LACKS("lock", " for this name"),
+                                              LACKS("force", " for this name"),
+                                              LACKS("monitor", ""),
+                                              LACKS("admin", "")};
+    if (detail > 0 && detail <= WIRE_MAY_ALL) return permissions[__builtin_ctz(detail)];
+    if (detail == WIRE_DENIED_REVOKED)
+        return "These credentials were revoked: ask the operator for new ones.";
+    if (detail == WIRE_DENIED_OWNER)
+        return "The lease belongs to another identity, and using it needs the permission 'admin'.";
+    return "The credentials are valid, but the cluster does not have their identity: an operator "
+           "can add it with 'conclave identity set'.";
 }
 
 const char *engine_problem(const struct engine *engine) {
@@ -256,7 +283,9 @@ const char *engine_problem(const struct engine *engine) {
                             "and the cluster id.",
         [TROUBLE_GROUP] = "The cluster has fewer groups than requested: use a lower number.",
     };
-    return engine->trouble == TROUBLE_FULL ? full_table(engine->full) : sentences[engine->trouble];
+    if (engine->trouble == TROUBLE_DENIED) return denial(engine->detail);
+    return engine->trouble == TROUBLE_FULL ? full_table(engine->detail)
+                                           : sentences[engine->trouble];
 }
 
 uint64_t engine_counter(const struct engine *engine, enum engine_counter counter) {

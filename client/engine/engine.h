@@ -117,6 +117,7 @@ struct engine_datagram {
     uint32_t length;
     const void *bytes; // valid until the next call into the engine
     bool joins;        // it may be sent in one train with the previous datagram (train.c)
+    bool opened;       // received: it was sealed, so it has no checksum
 };
 
 size_t engine_bytes(const struct engine_options *options);
@@ -254,8 +255,13 @@ uint64_t engine_lease_remaining_ns(const struct engine *engine, uint64_t now_ns,
 
 // Takes one datagram that came from the endpoint `from`. bytes must be aligned to 8. The engine
 // counts and drops everything that does not answer an open request.
-void engine_receive(struct engine *engine, uint64_t now_ns, uint64_t from, const void *bytes,
-                    uint32_t length);
+void engine_take(struct engine *engine, uint64_t now_ns, const struct engine_datagram *datagram);
+static inline void engine_receive(struct engine *engine, uint64_t now_ns, uint64_t from,
+                                  const void *bytes, uint32_t length) {
+    engine_take(engine, now_ns, &(struct engine_datagram){from, length, bytes});
+}
+// Ends all operations with WIRE_UNAUTHENTICATED. Only if none of their datagrams can have reached a node.
+void engine_refuse_all(struct engine *engine);
 void engine_tick(struct engine *engine, uint64_t now_ns);
 // Fills in the next datagram to send. False: there is none at present.
 bool engine_send(struct engine *engine, uint64_t now_ns, struct engine_datagram *datagram);

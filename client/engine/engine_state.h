@@ -311,6 +311,7 @@ enum engine_trouble {
     TROUBLE_CLUSTER,
     TROUBLE_GROUP,
     TROUBLE_FULL,
+    TROUBLE_DENIED,
 };
 
 struct engine {
@@ -321,7 +322,7 @@ struct engine {
     uint64_t order; // of the last request or watch that was started
     bool closed;
     enum engine_trouble trouble;
-    uint16_t full; // enum wire_table, with TROUBLE_FULL
+    uint16_t detail; // of the reply, with TROUBLE_FULL and TROUBLE_DENIED
 
     // 0: not known yet. Until then the configured endpoints are those of the first group.
     uint64_t cluster;

@@ -10,7 +10,9 @@ static bool frame_answers_status(const struct engine *engine, const void *bytes,
     for (const struct wire_head *head; (head = wire_next(bytes, &offset)) != NULL;) {
         if (head->type != WIRE_REPLY) continue;
         const struct wire_reply *reply = (const struct wire_reply *)(const void *)head;
-        if (reply->op != WIRE_OP_STATUS || reply->status != WIRE_OK) continue;
+        if (reply->op != WIRE_OP_STATUS ||
+            (reply->status != WIRE_OK && reply->status != WIRE_UNAUTHENTICATED))
+            continue;
         EACH(engine_request, request, request_bucket(engine, 0, reply->sequence), by_sequence) {
             if (request->wire.op == WIRE_OP_STATUS && request->wire.sequence == reply->sequence &&
                 request->target == from) {
@@ -71,14 +73,16 @@ static void take_message(struct engine *engine, uint32_t endpoint, const struct 
     }
 }
 
-static bool frame_is_valid(struct engine *engine, const void *bytes, uint32_t length) {
-    if (wire_check(bytes, length) == WIRE_VALID) return true;
+static bool frame_is_valid(struct engine *engine, const void *bytes, uint32_t length, bool opened) {
+    if (wire_check_as(bytes, length, opened) == WIRE_VALID) return true;
     engine_count(engine, ENGINE_COUNT_DROP_FRAME);
     return false;
 }
 
-void engine_receive(struct engine *engine, uint64_t now_ns, uint64_t from, const void *bytes,
-                    uint32_t length) {
+void engine_take(struct engine *engine, uint64_t now_ns, const struct engine_datagram *datagram) {
+    const void *bytes = datagram->bytes;
+    uint32_t length = datagram->length;
+    uint64_t from = datagram->endpoint;
     engine_tick(engine, now_ns);
     engine_count(engine, ENGINE_COUNT_DATAGRAMS_RECEIVED);
     uint32_t endpoint = route_find(engine, from);
@@ -86,10 +90,10 @@ void engine_receive(struct engine *engine, uint64_t now_ns, uint64_t from, const
         engine_count(engine, ENGINE_COUNT_DROP_SOURCE);
         return;
     }
-    if (!frame_is_valid(engine, bytes, length)) return;
+    if (!frame_is_valid(engine, bytes, length, datagram->opened)) return;
     if (((const struct wire_head *)((const struct wire_frame *)bytes + 1))->type == WIRE_HALF) {
         bytes = paths_join(engine, from, bytes, &length);
-        if (!bytes || !frame_is_valid(engine, bytes, length)) return;
+        if (!bytes || !frame_is_valid(engine, bytes, length, false)) return;
     }
     engine_wake_at(engine, engine->now_ns); // the messages may set any timer
     if (!frame_is_ours(engine, endpoint, bytes)) return;

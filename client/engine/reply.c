@@ -53,6 +53,27 @@ static void finish_with_reply(struct engine *engine, struct engine_request *requ
     request_finish(engine, request, &result);
 }
 
+// True: the reply is such a refusal.
+static bool note_refusal(struct engine *engine, const struct wire_reply *reply) {
+    if (reply->status != WIRE_FULL && reply->status != WIRE_DENIED &&
+        reply->status != WIRE_UNAUTHENTICATED)
+        return false;
+    engine->trouble = reply->status == WIRE_FULL     ? TROUBLE_FULL
+                      : reply->status == WIRE_DENIED ? TROUBLE_DENIED
+                                                     : TROUBLE_NONE;
+    engine->detail = reply->detail;
+    return true;
+}
+
+// A refusal of the client itself does not come from its session, so an earlier copy may have been executed.
+static bool may_have_happened(const struct engine_request *request,
+                              const struct wire_reply *reply) {
+    bool of_client = reply->status == WIRE_UNAUTHENTICATED ||
+                     (reply->status == WIRE_DENIED && (reply->detail == WIRE_DENIED_IDENTITY ||
+                                                       reply->detail == WIRE_DENIED_REVOKED));
+    return of_client && request->wire.session != 0 && request->attempts > request->redirects + 1;
+}
+
 // Replies usually come in the order of the requests. With thousands in flight, the next requests have
 // left the cache.
 static void prefetch_next(const struct engine *engine, const struct engine_request *request) {
@@ -89,6 +110,7 @@ void request_reply(struct engine *engine, uint32_t from, const struct wire_reply
     if (reply->index > engine->newest) engine->newest = reply->index;
     if (reply->op == WIRE_OP_WATCH) { // shows neither who leads nor how long a packet takes
         if (engine->trouble == TROUBLE_SILENT) engine->trouble = TROUBLE_NONE;
+        note_refusal(engine, reply);
         finish_with_reply(engine, request, reply);
         return;
     }
@@ -115,11 +137,10 @@ void request_reply(struct engine *engine, uint32_t from, const struct wire_reply
         engine_count(engine, ENGINE_COUNT_STALE_SEQUENCE);
         request_fail(engine, request, WIRE_UNKNOWN);
         if (!noticed) session_is_shared(engine);
+    } else if (reply->status >= WIRE_FULL && note_refusal(engine, reply) &&
+               may_have_happened(request, reply)) {
+        request_fail(engine, request, WIRE_UNKNOWN);
     } else {
-        if (reply->status == WIRE_FULL) {
-            engine->trouble = TROUBLE_FULL;
-            engine->full = reply->detail;
-        }
         finish_with_reply(engine, request, reply);
     }
 }

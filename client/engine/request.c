@@ -272,3 +272,12 @@ void request_close_all(struct engine *engine) {
         if (request->state != REQUEST_FREE) request_fail(engine, request, ENGINE_CLOSED);
     }
 }
+
+void engine_refuse_all(struct engine *engine) {
+    uint64_t newest = engine->order; // callbacks may start more
+    for (uint32_t i = 0; i < engine->request_count; i++) {
+        struct engine_request *request = &engine->requests[i];
+        if (request->state != REQUEST_FREE && request->order <= newest)
+            request_fail(engine, request, WIRE_UNAUTHENTICATED);
+    }
+}

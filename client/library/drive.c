@@ -46,15 +46,19 @@ static void receive_packets(conclave_t *handle, uint64_t now_ns) {
     if (handle->borrowed) return;
     struct engine_datagram burst[TRANSPORT_BURST];
     handle->unread = true;
-    for (uint32_t total = 0, count; handle->unread && total < RECEIVE_MAX; total += count) {
+    for (uint32_t bursts = 0, count; handle->unread && bursts < RECEIVE_MAX / TRANSPORT_BURST;
+         bursts++) {
         count = handle->transport->ops->receive(handle->transport, now_ns, burst);
         handle->unread = count == TRANSPORT_BURST || handle->transport->more;
         for (uint32_t i = 0; i < count; i++) {
-            engine_receive(handle->engine, handle_now_ns(), burst[i].endpoint, burst[i].bytes,
-                           burst[i].length);
+            engine_take(handle->engine, handle_now_ns(), &burst[i]);
         }
         if (handle->gathered >= HANDLE_GATHERED_MAX) handle_send(handle);
     }
+    if (!handle->transport->refused) return;
+    handle->transport->refused = false;
+    handle->refused = true;
+    engine_refuse_all(handle->engine);
 }
 
 int conclave_fd(const conclave_t *handle) {

@@ -35,11 +35,11 @@ static enum conclave_status wait_for_groups(conclave_t *handle, uint64_t timeout
     for (uint64_t now_ns; conclave_groups(handle) == 0;
          (void)handle_round(handle, end_ns - now_ns)) {
         now_ns = handle_now_ns();
-        if (now_ns < end_ns) continue;
+        if (now_ns < end_ns && !handle->refused) continue;
         const char *problem = conclave_problem(handle);
         (void)snprintf(error, CONCLAVE_ERROR_BYTES, "%s",
                        problem ? problem : conclave_status_sentence(CONCLAVE_TIMEOUT));
-        return CONCLAVE_TIMEOUT;
+        return handle->refused ? CONCLAVE_UNAUTHENTICATED : CONCLAVE_TIMEOUT;
     }
     return CONCLAVE_OK;
 }

@@ -59,7 +59,8 @@ static bool set_error(char *error, const char *sentence) {
 
 static bool convert_options(conclave_t *handle, const struct conclave_options *from,
                             struct engine_options *to, char *error) {
-    if (!SIZED_FITS(from) || from->reserved != 0) return set_error(error, SIZED_REFUSAL);
+    if (!SIZED_FITS(from) || from->reserved != 0 || from->reserved2 != 0)
+        return set_error(error, SIZED_REFUSAL);
     if (!endpoints_parse(&handle->endpoints, from->endpoints, error)) return false;
     *to = (struct engine_options){
         .endpoint_count = handle->endpoints.count,
@@ -139,6 +140,22 @@ enum conclave_status handle_start_background(conclave_t *handle, char *error) {
     return CONCLAVE_BAD_REQUEST;
 }
 
+static enum conclave_status use_credentials(conclave_t *handle,
+                                            const struct conclave_options *options, char *error) {
+    const char *path =
+        options->credentials ? options->credentials : secure_getenv("CONCLAVE_CREDENTIALS");
+    const char *accept = secure_getenv("CONCLAVE_ACCEPT");
+    if (!path || !*path) return CONCLAVE_OK;
+    if (accept && *accept && strcasecmp(accept, "both") != 0 && strcasecmp(accept, "sealed") != 0) {
+        (void)set_error(error, "The variable CONCLAVE_ACCEPT is wrong: use 'sealed' or 'both'.");
+        errno = EINVAL;
+        return CONCLAVE_BAD_REQUEST;
+    }
+    return transport_seal(&handle->transport, path,
+                          options->accept_open || (accept && strcasecmp(accept, "both") == 0),
+                          error);
+}
+
 enum conclave_status conclave_private_open(const struct transport_source *source,
                                            const struct conclave_options *options,
                                            conclave_t **result, char *error) {
@@ -163,6 +180,7 @@ enum conclave_status conclave_private_open(const struct transport_source *source
     }
     if (status == CONCLAVE_OK && handle->endpoints.may_use_ipv6 && handle->transport->ops->use_ipv6)
         handle->transport->ops->use_ipv6(handle->transport);
+    if (status == CONCLAVE_OK) status = use_credentials(handle, options, error);
     if (status == CONCLAVE_OK) status = create_engine(handle, &engine_options, error);
     if (status == CONCLAVE_OK && options->background)
         status = handle_start_background(handle, error);
@@ -188,6 +206,7 @@ static void close_sessions(conclave_t *handle) {
     uint64_t now_ns = handle_now_ns();
     while (engine_close_session(handle->engine, &datagram))
         handle->transport->ops->send(handle->transport, now_ns, &datagram);
+    if (handle->transport->ops->leave) handle->transport->ops->leave(handle->transport, now_ns);
     handle->transport->ops->flush(handle->transport, now_ns);
 }
 
@@ -235,11 +254,13 @@ const char *conclave_problem(const conclave_t *handle) {
 }
 
 const char *conclave_client_counter_name(uint32_t index) {
-    return engine_counter_name(index);
+    return index < ENGINE_COUNTERS ? engine_counter_name(index)
+                                   : transport_counter_name(index - ENGINE_COUNTERS);
 }
 
 uint64_t conclave_client_counter(const conclave_t *handle, uint32_t index) {
     HANDLE_READ(handle);
     if (index == ENGINE_COUNT_SENDS_FAILED) return handle->transport->sends_failed;
-    return index < ENGINE_COUNTERS ? engine_counter(handle->engine, (enum engine_counter)index) : 0;
+    return index < ENGINE_COUNTERS ? engine_counter(handle->engine, (enum engine_counter)index)
+                                   : transport_counter(handle->transport, index - ENGINE_COUNTERS);
 }

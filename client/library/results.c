@@ -66,8 +66,12 @@ static const char *table_name(const struct engine_result *from) {
         return "keys of this lease";
     case WIRE_TABLE_DISK:
         return "disk";
+    case WIRE_TABLE_PRINCIPAL:
+        return "roles and identities";
     default:
-        return "unknown";
+        return from->detail >= WIRE_TABLE_QUOTA && from->detail < WIRE_TABLE_QUOTA + WIRE_QUOTAS
+                   ? "quota"
+                   : "unknown";
     }
 }
 
@@ -362,8 +366,11 @@ static void take_status(struct conclave_result *to, const struct engine_result *
     to->node = &room->node;
     if (from->value_length < sizeof(struct wire_status) + sizeof(struct wire_health)) return;
     take_health(&room->health, (const void *)(value + sizeof(struct wire_status)));
-    room->health.disk_full =
-        (((const struct wire_status *)from->value)->flags & WIRE_STATUS_DISK_FULL) != 0;
+    uint8_t flags = ((const struct wire_status *)from->value)->flags;
+    room->health.disk_full = (flags & WIRE_STATUS_DISK_FULL) != 0;
+    room->health.security = flags & WIRE_STATUS_ONLY_SEALED ? "sealed"
+                            : flags & WIRE_STATUS_SEALS     ? "both"
+                                                            : "open";
     to->health = &room->health;
 }
 

@@ -1,10 +1,10 @@
 // The field `size` of the structs that callers fill in: see "Structs" in conclave.h.
 //
-// All fields that exist today are in the first version with a size. A later field must be read only if
-// `size` includes it, and its struct must not end with padding.
+// A struct must not end with padding. One that has grown is converted by its functions' _v1 symbols.
 #ifndef CONCLAVE_CLIENT_SIZED_H
 #define CONCLAVE_CLIENT_SIZED_H
 
+#include <conclave.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <string.h>
@@ -30,5 +30,19 @@ static inline bool sized_fits(const void *given, size_t size, size_t known) {
 #define UNSIZED(result, name, ...)                                                                 \
     result unsized_##name(__VA_ARGS__) __asm__(#name);                                             \
     result unsized_##name(__VA_ARGS__)
+
+// Defines the first symbol of a function whose struct has grown since.
+#define SIZED_V1(result, name, ...)                                                                \
+    result v1_##name(__VA_ARGS__) __asm__(#name "_v1");                                            \
+    result v1_##name(__VA_ARGS__)
+static inline const struct conclave_options *sized_options(const struct conclave_options *given,
+                                                           struct conclave_options *zeroed) {
+    const size_t first = offsetof(struct conclave_options, credentials);
+    if (given->size != 0 && given->size != first) return given;
+    memcpy(zeroed, given, first);
+    zeroed->size = 0;
+    return zeroed;
+}
+#define SIZED_OPTIONS(given) sized_options(given, &(struct conclave_options){0})
 
 #endif

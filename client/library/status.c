@@ -83,7 +83,9 @@ static const struct {
      "An argument is out of range, so nothing was changed: see the limits in the description of "
      "the call."},
     {CONCLAVE_UNAUTHENTICATED, "unauthenticated",
-     "The cluster does not know this client: check its key."},
+     "The cluster is secure, and has not accepted this client. Ask its operator for a file with "
+     "credentials ('conclave credentials new NAME' makes one), and name that file in the variable "
+     "CONCLAVE_CREDENTIALS."},
     {CONCLAVE_DENIED, "denied",
      "This client is not allowed to do that: ask the operator of the cluster."},
     {CONCLAVE_UNKNOWN, "unknown",

@@ -1,4 +1,4 @@
-// The functions that programs call if they were built before the structs had a field `size`.
+// The functions that programs call if they were built before the structs had a field `size`, or grew.
 #include <conclave/admin.h>
 
 #include "sized.h"
@@ -107,4 +107,13 @@ UNSIZED(enum conclave_status, conclave_backup, conclave_t *handle,
     struct old_backup backup = {old, &copy};
     copy.context = &backup;
     return conclave_backup(handle, &copy);
+}
+
+SIZED_V1(enum conclave_status, conclave_open, const void *old, conclave_t **handle, char *error) {
+    return conclave_open(SIZED_OPTIONS(old), handle, error);
+}
+
+SIZED_V1(enum conclave_status, conclave_handles_open, const void *old, conclave_handles_t **handles,
+         char *error) {
+    return conclave_handles_open(SIZED_OPTIONS(old), handles, error);
 }

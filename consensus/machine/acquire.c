@@ -25,6 +25,8 @@ static bool has_room(const struct machine *m, uint32_t lease, uint32_t locks, ui
     const struct pool *lock = &m->pools[TABLE_LOCK], *claim = &m->pools[TABLE_CLAIM];
     if (lease_at(m, lease)->claim_count + claims > WIRE_LEASE_CLAIMS_MAX)
         return reply_full(reply, WIRE_TABLE_LEASE_CLAIMS);
+    if (owner_exceeds(m, lease_at(m, lease)->owner, WIRE_QUOTA_CLAIMS, claims))
+        return reply_full(reply, WIRE_TABLE_QUOTA + WIRE_QUOTA_CLAIMS);
     if (claim->limit - claim->used < claims) return reply_full(reply, WIRE_TABLE_CLAIM);
     if (!text_room(m, pieces)) return reply_full(reply, WIRE_TABLE_PIECE);
     if (lock->limit - lock->used < locks) return reply_full(reply, WIRE_TABLE_LOCK);

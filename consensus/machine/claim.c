@@ -80,6 +80,7 @@ uint32_t claim_create(struct machine *m, const struct claim_request *request, ui
     if (lease->claims != 0) claim_edit_links(m, lease->claims)->lease_prev = slot;
     lease->claims = slot;
     lease->claim_count++;
+    owner_charge(m, lease->owner, WIRE_QUOTA_CLAIMS, 1);
     return slot;
 }
 
@@ -92,6 +93,7 @@ static inline void unlink_from_lease(struct machine *m, const struct claim *clai
     if (claim->lease_next != 0)
         claim_edit_links(m, claim->lease_next)->lease_prev = claim->lease_prev;
     lease->claim_count--;
+    owner_charge(m, lease->owner, WIRE_QUOTA_CLAIMS, -1);
 }
 
 void claim_unbind(struct machine *m, uint32_t slot) {

@@ -113,7 +113,8 @@ void decision_forget(struct machine *m, const struct wire_request *request,
     tree_remove(&m->decided, name, request->name_length, slot);
     m->decided_pieces -= text_pieces(key->value_length);
     text_free(m, key->value);
-    key->value = key->value_length = 0;
+    owner_charge_key(m, key, -1);
+    key->value = key->value_length = key->owner = 0;
     key->modified = m->number;
     key->forgotten_s = seconds_of(m->head.time_ns);
     append_forgotten(m, slot);

@@ -14,13 +14,13 @@ static uint64_t session_digest(const struct machine *m, uint32_t slot) {
         digest = hash_bytes(digest, value, cached->value_length);
         cached->value = 0;
     }
-    return hash_bytes(digest, &session, sizeof session);
+    return hash_bytes(digest + session.owner, &session, offsetof(struct session, owner));
 }
 
 static uint64_t lease_digest(const struct machine *m, const struct lease *lease) {
     uint64_t facts[] = {lease->id,          lease->deadline_ns, lease->renewals, lease->ttl_ms,
                         lease->claim_count, lease->key_count,   lease->taken,    lease->delay_ms};
-    uint64_t digest = hash_bytes(TABLE_LEASE, facts, sizeof facts);
+    uint64_t digest = hash_bytes(TABLE_LEASE + ((uint64_t)lease->owner << 32), facts, sizeof facts);
     uint8_t note[WIRE_NOTE_MAX];
     text_copy(m, lease->note, note, lease->note_length);
     return lease->note != 0 ? hash_bytes(digest, note, lease->note_length) : digest;
@@ -58,13 +58,20 @@ static uint64_t key_digest(const struct machine *m, uint32_t slot) {
     label_copy(m, &key->label, name);
     text_copy(m, key->value, value, key->value_length);
     uint64_t digest = hash_bytes(TABLE_KEY + key->label.space, facts, sizeof facts);
-    digest += key->forgotten_s;
+    digest += key->forgotten_s + ((uint64_t)key->owner << 32);
     digest = hash_bytes(digest, name, key->label.length);
     return hash_bytes(digest, value, key->value_length);
 }
 
+// With what it uses, which each node counts for itself.
+static uint64_t principal_digest(const struct machine *m, const struct principal *principal) {
+    const struct owner *owner = &m->owners[wire_stamp_owner(principal->stamp)];
+    return hash_bytes(hash_bytes(owner->role_count, principal, sizeof *principal), owner->used,
+                      sizeof owner->used);
+}
+
 uint64_t machine_digest(const struct machine *m) {
-    uint64_t digest = hash_bytes(TABLES, &m->head, sizeof m->head);
+    uint64_t digest = hash_bytes(TABLES_FIRST, &m->head, sizeof m->head);
     if (m->cluster.level > 0) digest = hash_bytes(digest, &m->cluster, sizeof m->cluster);
     if (m->members.version > 0) digest = hash_bytes(digest, &m->members, sizeof m->members);
     for (uint32_t t = 0; t < TABLES; t++) {
@@ -79,6 +86,8 @@ uint64_t machine_digest(const struct machine *m) {
                 digest += lock_digest(m, slot);
             else if (t == TABLE_KEY)
                 digest += key_digest(m, slot);
+            else if (t == TABLE_PRINCIPAL)
+                digest += principal_digest(m, principal_at(m, slot));
         }
     }
     return digest;

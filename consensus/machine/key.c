@@ -96,6 +96,7 @@ static void key_destroy(struct machine *m, uint32_t slot, enum wire_what why) {
     const struct key *key = key_at(m, slot);
     uint8_t name[WIRE_NAME_MAX];
     key_write_event(m, slot, why);
+    owner_charge_key(m, key, -1);
     label_copy(m, &key->label, name);
     key_unbind(m, slot);
     tree_remove(&m->names, name, key->label.length, slot); // a key: decide.c deletes decisions
@@ -107,8 +108,14 @@ static void key_destroy(struct machine *m, uint32_t slot, enum wire_what why) {
 
 static void key_store(struct machine *m, uint32_t slot, const void *value, uint32_t length) {
     struct key *key = key_edit(m, slot);
+    bool owned = (key->owner | m->owner) != 0;
+    if (owned) owner_charge_key(m, key, -1);
     key->value = text_replace(m, key->value, value, length);
     key->value_length = (uint16_t)length;
+    if (owned) {
+        key->owner = (uint16_t)m->owner;
+        owner_charge_key(m, key, 1);
+    }
     key->modified = m->number;
     key->version++;
 }
@@ -163,9 +170,29 @@ struct key_room key_room(const struct machine *m) {
                              .pieces = pieces->limit - pieces->used};
 }
 
+// A key counts for whoever has written it last. Returns 0, or the quota that the change would exceed.
+static uint16_t reserve_quota(const struct machine *m, const struct key_change *change,
+                              struct key_room *room) {
+    const struct key *key = change->slot != 0 ? key_at(m, change->slot) : NULL;
+    if (key != NULL && key->owner == m->owner) {
+        room->more_keys--;
+        room->more_bytes -= key->label.length + key->value_length;
+    }
+    if (change->op == WIRE_OP_DELETE) return 0;
+    room->more_keys++;
+    room->more_bytes += change->name_length + change->value_length;
+    if (owner_exceeds(m, m->owner, WIRE_QUOTA_KEYS, room->more_keys))
+        return WIRE_TABLE_QUOTA + WIRE_QUOTA_KEYS;
+    return owner_exceeds(m, m->owner, WIRE_QUOTA_BYTES, room->more_bytes)
+               ? WIRE_TABLE_QUOTA + WIRE_QUOTA_BYTES
+               : 0;
+}
+
 uint16_t key_reserve(const struct machine *m, const struct key_change *change,
                      struct key_room *room) {
     bool creates = change->slot == 0;
+    uint16_t quota = m->owner != 0 ? reserve_quota(m, change, room) : 0;
+    if (quota != 0) return quota;
     uint32_t name = label_pieces(change->name_length), value = text_pieces(change->value_length);
     if (!creates) room->pieces += text_pieces(key_at(m, change->slot)->value_length);
     if (change->op == WIRE_OP_DELETE) {

@@ -20,6 +20,7 @@ void lease_index(struct machine *m, uint32_t slot) {
     const struct lease *lease = lease_at(m, slot);
     index_add(&m->leases, index_hash_id(&m->leases, lease->id), slot);
     wheel_put_by(&m->lease_wheel, slot, lease->deadline_ns);
+    owner_charge(m, lease->owner, WIRE_QUOTA_LEASES, 1);
 }
 
 uint64_t lease_deadline(uint64_t time_ns, uint32_t ttl_ms) {
@@ -38,10 +39,11 @@ __attribute__((noinline)) static void set_note(struct machine *m, struct lease *
 
 void lease_grant(struct machine *m, const struct wire_request *request,
                  struct machine_reply *reply) {
-    uint32_t slot = pool_take(&m->pools[TABLE_LEASE]);
+    bool exceeds = owner_exceeds(m, m->owner, WIRE_QUOTA_LEASES, 1);
+    uint32_t slot = exceeds ? 0 : pool_take(&m->pools[TABLE_LEASE]);
     if (slot == 0) {
         reply->status = WIRE_FULL;
-        reply->detail = WIRE_TABLE_LEASE;
+        reply->detail = exceeds ? WIRE_TABLE_QUOTA + WIRE_QUOTA_LEASES : WIRE_TABLE_LEASE;
         return;
     }
     struct lease *lease = lease_at(m, slot);
@@ -50,6 +52,7 @@ void lease_grant(struct machine *m, const struct wire_request *request,
         .deadline_ns = lease_deadline(m->head.time_ns, (uint32_t)request->ttl_ms),
         .ttl_ms = (uint32_t)request->ttl_ms,
         .delay_ms = (uint16_t)request->delay_ms,
+        .owner = m->owner,
     };
     if (request->value_length > 0) set_note(m, lease, request);
     lease_index(m, slot);
@@ -93,6 +96,7 @@ static void lease_end(struct machine *m, uint32_t slot, uint16_t status) {
     lock_end_all_of_lease(m, slot, status);
     key_delete_all_of_lease(m, slot);
     text_free(m, lease_at(m, slot)->note);
+    owner_charge(m, lease_at(m, slot)->owner, WIRE_QUOTA_LEASES, -1);
     index_remove(&m->leases, index_hash_id(&m->leases, lease_at(m, slot)->id), slot);
     pool_free(&m->pools[TABLE_LEASE], slot);
 }
@@ -101,7 +105,9 @@ void lease_revoke(struct machine *m, const struct wire_request *request,
                   struct machine_reply *reply) {
     uint32_t slot;
     reply->status = lease_check(m, request->lease, m->head.time_ns, &slot);
-    if (reply->status == WIRE_OK) lease_end(m, slot, WIRE_NO_LEASE);
+    if (reply->status != WIRE_OK) return;
+    reply->foreign = lease_at(m, slot)->owner != m->owner;
+    lease_end(m, slot, WIRE_NO_LEASE);
 }
 
 void machine_drop_leases(struct machine *m) {

@@ -24,6 +24,7 @@ uint64_t machine_number(const struct machine *m) {
 }
 
 uint32_t machine_level_of(const struct wire_request *request) {
+    if (request->head.flags != 0) return MACHINE_LEVEL_ACCESS;
     switch (request->op) { // operations with fields that need a higher level than the others
     case WIRE_OP_RANGE:
         return (request->mode & WIRE_RANGE_DECISIONS) != 0;
@@ -99,6 +100,7 @@ bool level_refuses_growth(const struct machine *m, uint16_t op) {
     case WIRE_OP_CANCEL:
     case WIRE_OP_DELETE:
     case WIRE_OP_FORGET:
+    case WIRE_OP_ACCESS_CHANGE: // an operator must be able to lock out whoever has filled the disks
         return false;
     default:
         return machine_state_bytes(m) / 1024 >= m->cluster.room_kib;

@@ -18,6 +18,11 @@ void machine_clear(struct machine *m) {
     if (m->pools[TABLE_LOCK].high > 0) index_clear(&m->locks);
     if (m->pools[TABLE_CLAIM].high > 0) index_clear(&m->claims);
     if (m->pools[TABLE_KEY].high > 0) index_clear(&m->keys);
+    if (m->pools[TABLE_PRINCIPAL].high > 0) index_clear(&m->principals);
+    memset(m->owners, 0,
+           (WIRE_OWNER_FIRST +
+            (m->pools[TABLE_PRINCIPAL].high > 0 ? m->pools[TABLE_PRINCIPAL].capacity : 0)) *
+               sizeof *m->owners);
     index_clear(&m->sessions);
     index_clear(&m->nonces);
     for (uint32_t t = 0; t < TABLES; t++) pool_clear(&m->pools[t]);
@@ -47,6 +52,7 @@ void machine_set_limits(struct machine *m, const struct machine_limits *limits) 
     m->pools[TABLE_LEASE].limit = limits->leases;
     m->pools[TABLE_LOCK].limit = limits->locks;
     m->pools[TABLE_CLAIM].limit = limits->claims;
+    m->pools[TABLE_PRINCIPAL].limit = principals_max(limits->sessions);
     decision_set_limits(m);
 }
 
@@ -187,6 +193,9 @@ static void execute_client_command(struct machine *m, const struct wire_request 
     case WIRE_OP_DELETE:
         key_delete(m, request, reply);
         return;
+    case WIRE_OP_ACCESS_CHANGE:
+        principal_change(m, request, reply);
+        return;
     case WIRE_OP_FORGET:
         decision_forget(m, request, reply);
         return;
@@ -196,14 +205,24 @@ static void execute_client_command(struct machine *m, const struct wire_request 
     }
 }
 
-static void execute_if_room(struct machine *m, const struct wire_request *request,
-                            struct machine_reply *reply) {
-    if (level_refuses_growth(m, request->op)) {
+static void execute_if_allowed(struct machine *m, const struct wire_request *request,
+                               struct machine_reply *reply) {
+    uint16_t denial = machine_denial(m, request);
+    if (denial != 0) {
+        access_deny(reply, denial);
+    } else if (m->cluster.room_kib != 0 && level_refuses_growth(m, request->op)) {
         reply->status = WIRE_FULL;
         reply->detail = WIRE_TABLE_DISK;
     } else {
         execute_client_command(m, request, reply);
     }
+}
+
+// A retry can have another stamp, while a cluster becomes secure. It is still the same command.
+static uint64_t hash_without_stamp(const struct wire_request *request) {
+    _Alignas(8) uint8_t copy[WIRE_COMMAND_MAX];
+    ((struct wire_request *)memcpy(copy, request, request->head.length))->head.flags = 0;
+    return hash_bytes(0, copy, request->head.length);
 }
 
 static void execute_command(struct machine *m, const struct wire_request *request,
@@ -212,12 +231,17 @@ static void execute_command(struct machine *m, const struct wire_request *reques
     reply->session = request->session;
     reply->sequence = request->sequence;
     reply->op = request->op;
+    m->owner = wire_stamp_owner(request->head.flags);
+    if (request->head.flags != 0 && access_check_stamp(m, request->head.flags) != 0) {
+        access_deny(reply, WIRE_DENIED_IDENTITY);
+        return;
+    }
     switch (request->op) {
     case WIRE_OP_SESSION_OPEN:
         session_open(m, request, reply);
         return;
     case WIRE_OP_SESSION_CLOSE:
-        session_close(m, request);
+        session_close(m, request, reply);
         return;
     case WIRE_OP_EXPIRE_LEASES:
         lease_expire(m, value, request->value_length / (uint32_t)sizeof(struct wire_expiry));
@@ -240,7 +264,8 @@ static void execute_command(struct machine *m, const struct wire_request *reques
         return;
     default:
         session_run(m, request, reply,
-                    m->cluster.room_kib == 0 ? execute_client_command : execute_if_room);
+                    (m->cluster.room_kib | m->owner) == 0 ? execute_client_command
+                                                          : execute_if_allowed);
     }
 }
 
@@ -277,7 +302,10 @@ void machine_apply(struct machine *m, uint64_t index, uint64_t term, uint64_t ti
     m->number = index + m->cluster.first_number;
     m->head.time_ns = time_ns;
     m->term = term;
-    m->entry_hash = m->cluster.level > 0 ? hash_bytes(0, data, length) : 0;
+    bool stamped = type == RAFT_ENTRY_COMMAND && ((const struct wire_head *)data)->flags != 0;
+    m->entry_hash = stamped                ? hash_without_stamp(data)
+                    : m->cluster.level > 0 ? hash_bytes(0, data, length)
+                                           : 0;
     if (type == RAFT_ENTRY_COMMAND) {
         execute_command(m, data, reply);
     } else if (type == RAFT_ENTRY_MEMBERS) {

@@ -49,10 +49,12 @@ struct machine; // opaque
 // The feature level is the version of the replicated state. At level 0 the state machine behaves
 // exactly like the first release. RAISE_LEVEL raises the level when all nodes support the new one.
 // Until then, each node behaves exactly like an older one.
-#define MACHINE_LEVEL_NEWEST  5u
+#define MACHINE_LEVEL_NEWEST  6u
 #define MACHINE_LEVEL_DELTAS  3u // from here on, snapshots are packed and can have several parts
 #define MACHINE_LEVEL_MEMBERS 4u // from here on, the log has tables of members
 #define MACHINE_LEVEL_NOTES   5u // from here on, leases can have notes
+#define MACHINE_LEVEL_ACCESS                                                                       \
+    6u // from here on, there are roles and identities, and requests have stamps
 
 enum machine_fault {
     MACHINE_FAULT_NONE = 0,
@@ -71,6 +73,7 @@ struct machine_reply {
     uint16_t status; // enum wire_status_code
     uint16_t detail; // enum wire_table with WIRE_FULL
     bool duplicate;  // a retry: the reply comes from the session's cache, and nothing was executed
+    bool foreign;    // LEASE_REVOKE: the lease was another identity's
     // If the client now waits or leads, the machine may later send a notice about its claim. The
     // slot is a number below limits.claims, so the caller can use it as the index of a table of
     // client addresses. It differs between nodes. Without such a claim it is UINT32_MAX.
@@ -144,6 +147,24 @@ enum machine_fault machine_fault(const struct machine *machine);
 uint32_t machine_query(const struct machine *machine, uint64_t time_ns,
                        const struct wire_request *request, struct machine_reply *reply,
                        void *value);
+
+// machine_apply() and machine_query() check the permissions of a request's stamp. The node needs these
+// functions to stamp requests, and for those that it serves itself.
+struct machine_identity {
+    uint32_t stamp;    // 0: the cluster does not have this identity
+    uint64_t before_s; // credentials that were issued before this time are revoked
+};
+struct machine_identity machine_find_identity(const struct machine *machine, const char *name,
+                                              uint32_t length);
+// Of a stamp, even if its identity has been removed since. Returns the length; 0: it is not known.
+uint32_t machine_identity_name(const struct machine *machine, uint32_t stamp,
+                               char name[WIRE_IDENTITY_MAX]);
+uint64_t machine_quota(const struct machine *machine, uint32_t stamp,
+                       enum wire_quota quota); // 0: none
+// 0: the request is allowed. Otherwise the `detail` of WIRE_DENIED.
+uint16_t machine_denial(const struct machine *machine, const struct wire_request *request);
+bool machine_may_read(const struct machine *machine, uint32_t stamp, uint8_t space,
+                      const void *name, uint32_t length);
 
 // Loads the data that these requests need into the CPU's cache, for all of them at the same time.
 // Call this before you apply a burst of entries or answer a burst of reads. It does not change the

@@ -1,6 +1,6 @@
 // The tables of the state machine, and the functions that its files share.
 //
-// The replicated state is in six pools, in struct machine_head and in struct machine_cluster. It is
+// The replicated state is in seven pools, in struct machine_head and in struct machine_cluster. It is
 // the same on all nodes, apart from the slot numbers. Each node builds its own indexes, wheels and
 // ring of hashes from it. Objects refer to each other by slot number; 0 means none.
 //
@@ -18,6 +18,8 @@
 //   text.c        storage of names and values
 //   query.c       reads of locks, elections and leases
 //   read_key.c    reads of keys
+//   principal.c   roles and identities, and what each identity uses
+//   access.c      what a request may do
 //   journal.c     recent changes, for watches
 //   level.c       feature level, birth id and first number of the cluster
 //   snapshot.c    writes snapshots; snapshot_plan.c chooses their content
@@ -59,8 +61,9 @@ struct session {
     uint64_t last_index; // number of its newest command, including retries
     uint64_t last_ns;
     struct cached_reply replies[WIRE_SESSION_WINDOW]; // by sequence % window
+    uint64_t owner; // see WIRE_OWNER_BITS. Snapshots have it from MACHINE_LEVEL_ACCESS on
 };
-static_assert(sizeof(struct session) == 40 + 40 * WIRE_SESSION_WINDOW, "no padding");
+static_assert(sizeof(struct session) == 48 + 40 * WIRE_SESSION_WINDOW, "no padding");
 
 struct lease {
     uint64_t id; // number of the entry that granted it
@@ -70,7 +73,8 @@ struct lease {
     uint32_t claims; // list of its claims, newest first
     uint32_t claim_count;
     uint32_t keys; // list of its keys, newest first
-    uint32_t key_count;
+    uint32_t key_count : 32 - WIRE_OWNER_BITS;
+    uint32_t owner : WIRE_OWNER_BITS;
     uint32_t taken;    // how many of its grants others have taken: forced or preempted
     uint16_t delay_ms; // lock-delay
     uint16_t note_length;
@@ -160,7 +164,7 @@ struct key {
     uint32_t lease_prev, lease_next; // list of the lease, or of the forgotten decisions
     uint32_t value;                  // first piece
     uint16_t value_length;
-    uint16_t reserved16;
+    uint16_t owner;       // who has written it last
     uint32_t forgotten_s; // decisions: cluster time when it was forgotten; 0: it was not
     struct label label;
 };
@@ -169,6 +173,33 @@ static_assert(sizeof(struct key) == 96, "no padding");
 // From level 1 on, decisions have this much room in addition to the limit of keys or pieces.
 static inline uint32_t decisions_max(uint32_t limit) {
     return limit / 8 + 32;
+}
+
+// A role or an identity. A removed identity stays until its room is needed and it owns nothing.
+struct principal {
+    uint64_t before_s; // see WIRE_ACCESS_REVOKE
+    uint32_t stamp;    // roles have a number too
+    uint8_t kind;      // WIRE_ACCESS_ROLE, _IDENTITY or _REMOVE_IDENTITY
+    uint8_t name_length;
+    uint16_t value_length;
+    uint8_t value[WIRE_VALUE_MAX]; // as in the request
+    char name[WIRE_IDENTITY_MAX];
+};
+static_assert(sizeof(struct principal) == 16 + WIRE_VALUE_MAX + WIRE_IDENTITY_MAX, "no padding");
+
+// What each node derives for the number of a principal.
+struct owner {
+    uint32_t stamp; // of an identity that is not removed; else 0
+    uint16_t slot;  // 0: the number is free
+    uint16_t role_count;
+    uint16_t roles[WIRE_ROLES_MAX]; // slots of those that exist
+    uint64_t used[WIRE_QUOTAS_COUNTED];
+    uint64_t quotas[WIRE_QUOTAS];
+    uint64_t busy_until_ns; // none of its sessions is idle before this time
+};
+
+static inline uint32_t principals_max(uint32_t sessions) {
+    return sessions < 64 ? 64 : sessions < WIRE_PRINCIPALS_MAX ? sessions : WIRE_PRINCIPALS_MAX;
 }
 
 // The part of the replicated state that is not in the pools.
@@ -198,8 +229,11 @@ enum machine_table { // snapshots contain the tables in this order
     TABLE_LOCK,
     TABLE_CLAIM,
     TABLE_KEY,
+    TABLE_PRINCIPAL,
     TABLES
 };
+#define TABLES_FIRST                                                                               \
+    ((uint32_t)TABLE_PRINCIPAL) // of the first release, and of the head of a snapshot
 
 // The machine keeps the state hashes of this many entries. A TICK contains the leader's hash after
 // an earlier entry, and each node compares it with its own. A leader has fewer entries in flight.
@@ -239,9 +273,9 @@ struct snapshot_stream_header { // the store has a header of its own in front of
     uint32_t format;
     uint32_t tables;
     struct machine_head head;
-    uint32_t counts[TABLES]; // objects in each table
+    uint32_t counts[TABLES_FIRST]; // objects in each table
 };
-static_assert(sizeof(struct snapshot_stream_header) == 8 + 48 + 4 * TABLES &&
+static_assert(sizeof(struct snapshot_stream_header) == 8 + 48 + 4 * TABLES_FIRST &&
                   sizeof(struct snapshot_stream_header) % 8 == 0,
               "no padding");
 
@@ -251,7 +285,7 @@ struct snapshot_link {     // how a part continues the earlier ones, see snapsho
     uint64_t merge_weight; // of the parts since the last merge began
     uint32_t merging;      // 1: the next part continues a merge, at this table and group of slots
     uint32_t merge_table, merge_group;
-    uint32_t reserved;
+    uint32_t principals; // objects in that table
 };
 static_assert(sizeof(struct snapshot_link) == 40, "no padding");
 
@@ -342,7 +376,8 @@ struct machine {
     // List of locks whose next waiters may be able to get them now, see together.c.
     uint32_t *unsettled_next; // by slot of the lock; UINT32_MAX: the last one
     uint32_t unsettled;       // the first one; 0 between entries
-    struct index sessions, nonces, leases, locks, claims, keys;
+    struct index sessions, nonces, leases, locks, claims, keys, principals;
+    struct owner *owners;     // by number
     uint64_t restored_number; // `number` of the restored snapshot: older claims are all indexed
     struct tree names;        // keys in the order of their names
     struct tree decided;      // the same for decisions that are not forgotten; shares the nodes
@@ -356,6 +391,7 @@ struct machine {
 
     // The entry that is being applied.
     uint64_t term;
+    uint32_t owner;                             // of its stamp
     uint64_t entry_hash;                        // of its bytes; 0 at level 0
     _Alignas(8) uint8_t answer[WIRE_VALUE_MAX]; // value of the reply
     struct snapshot_link stored; // of the last stored part, with its own index as `previous`
@@ -400,6 +436,16 @@ static inline struct key *key_edit(struct machine *m, uint32_t slot) {
     return pool_edit_fields(&m->pools[TABLE_KEY], slot);
 }
 
+static inline const struct principal *principal_at(const struct machine *m, uint32_t slot) {
+    return pool_at(&m->pools[TABLE_PRINCIPAL], slot);
+}
+// The part of a table's objects that snapshots have at this level.
+static inline uint32_t stored_bytes(const struct machine *m, uint32_t table, uint32_t level) {
+    return table == TABLE_SESSION && level < MACHINE_LEVEL_ACCESS
+               ? (uint32_t)offsetof(struct session, owner)
+               : m->pools[table].item_bytes;
+}
+
 // Functions take slots of objects, and return 0 if there is no such object. *_index() adds a
 // restored object to the indexes and wheels. The functions that execute a request set `reply`,
 // whose status is WIRE_OK before.
@@ -413,7 +459,9 @@ void session_run(struct machine *m, const struct wire_request *request, struct m
                  session_execute_fn execute);
 void session_open(struct machine *m, const struct wire_request *request,
                   struct machine_reply *reply);
-void session_close(struct machine *m, const struct wire_request *request);
+void session_close(struct machine *m, const struct wire_request *request,
+                   struct machine_reply *reply);
+void session_close_all_of(struct machine *m, uint32_t owner);
 void session_index(struct machine *m, uint32_t slot);
 // Does no other session have its id or its nonce?
 bool session_is_unique(const struct machine *m, const struct session *session);
@@ -572,7 +620,8 @@ struct key_change {
 struct key_room { // what the next changes of an entry can still use
     uint32_t keys;
     uint32_t pieces;
-    uint32_t bound; // keys that this entry has bound to any lease so far
+    uint32_t bound;                // keys that this entry has bound to any lease so far
+    int32_t more_keys, more_bytes; // that its owner has so far
 };
 uint16_t key_check_change(const struct machine *m, struct key_change *change); // the status
 struct key_room key_room(const struct machine *m);
@@ -611,6 +660,55 @@ uint32_t key_range(const struct machine *m, const struct wire_request *request,
 
 // txn.c
 void txn_run(struct machine *m, const struct wire_request *request, struct machine_reply *reply);
+
+// principal.c
+void principal_change(struct machine *m, const struct wire_request *request,
+                      struct machine_reply *reply);
+uint32_t principal_list(const struct machine *m, const struct wire_request *request,
+                        struct machine_reply *reply, uint8_t *out);
+bool restore_admit_principal(struct machine *m, uint32_t slot);
+void principal_link_roles(struct machine *m); // of all identities, after roles have come or gone
+// Checks the owner of a restored object.
+static inline bool restore_check_owner(const struct machine *m, uint64_t owner) {
+    if (owner < WIRE_OWNER_FIRST) return owner == 0 || m->cluster.level >= MACHINE_LEVEL_ACCESS;
+    return owner < WIRE_OWNER_FIRST + m->pools[TABLE_PRINCIPAL].limit && m->owners[owner].slot != 0;
+}
+static inline void owner_charge(struct machine *m, uint64_t owner, enum wire_quota quota,
+                                int64_t amount) {
+    if (owner != 0) m->owners[owner].used[quota] += (uint64_t)amount;
+}
+static inline void owner_charge_key(struct machine *m, const struct key *key, int64_t sign) {
+    owner_charge(m, key->owner, WIRE_QUOTA_KEYS, sign);
+    owner_charge(m, key->owner, WIRE_QUOTA_BYTES, sign * (key->label.length + key->value_length));
+}
+// Would this much more exceed the quota?
+static inline bool owner_exceeds(const struct machine *m, uint32_t owner, enum wire_quota quota,
+                                 int64_t more) {
+    const struct owner *own = &m->owners[owner];
+    return owner != 0 && own->quotas[quota] != 0 && more > 0 &&
+           own->used[quota] + (uint64_t)more > own->quotas[quota];
+}
+
+// access.c
+// 0 if the stamp is still valid, else WIRE_DENIED_IDENTITY.
+uint16_t access_check_stamp(const struct machine *m, uint32_t stamp);
+// Objects from unsealed requests belong to all identities, and such requests may use all objects.
+static inline bool access_is_foreign(uint32_t caller, uint64_t owner) {
+    return caller != owner && caller != 0 && owner != 0;
+}
+bool access_may_use(const struct machine *m, uint32_t stamp, uint32_t owner); // its lease
+static inline void access_deny(struct machine_reply *reply, uint16_t detail) {
+    reply->status = WIRE_DENIED;
+    reply->detail = detail;
+}
+// The parts of a prefix that a stamp may read: sorted, and none within another. Returns their number.
+#define ACCESS_PREFIXES_MAX (WIRE_ROLES_MAX * WIRE_RULES_MAX)
+struct prefix {
+    const uint8_t *bytes;
+    uint32_t length;
+};
+uint32_t access_readable(const struct machine *m, uint32_t stamp, uint8_t space,
+                         struct prefix prefix, struct prefix parts[ACCESS_PREFIXES_MAX]);
 
 // text.c
 // The number of pieces that a value needs. Before it stores anything, the caller checks with

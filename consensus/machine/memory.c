@@ -13,9 +13,15 @@ static uint32_t all_pieces(const struct machine_limits *limits) {
     return limits->pieces + decisions_max(limits->pieces);
 }
 
+static size_t owners_bytes(uint32_t principals) {
+    return carve_bytes((WIRE_OWNER_FIRST + principals) * sizeof(struct owner));
+}
+
 size_t machine_bytes(const struct machine_limits *l) {
-    uint32_t keys = all_keys(l), pieces = all_pieces(l);
-    return carve_bytes(sizeof(struct machine)) + pool_bytes(l->sessions, sizeof(struct session)) +
+    uint32_t keys = all_keys(l), pieces = all_pieces(l), principals = principals_max(l->sessions);
+    return carve_bytes(sizeof(struct machine)) + pool_bytes(principals, sizeof(struct principal)) +
+           index_bytes(principals) + owners_bytes(principals) +
+           pool_bytes(l->sessions, sizeof(struct session)) +
            pool_bytes(l->leases, sizeof(struct lease)) + pool_bytes(l->locks, sizeof(struct lock)) +
            pool_bytes(l->claims, sizeof(struct claim)) + pool_bytes(keys, sizeof(struct key)) +
            index_bytes(keys) + tree_bytes(keys) + pool_bytes(pieces, sizeof(struct piece)) +
@@ -51,6 +57,10 @@ struct machine *machine_create(void *memory, const struct machine_limits *limits
     m->session_last = carve(&at, ((size_t)limits->sessions + 1) * sizeof(uint64_t));
     wheel_create(&m->lease_wheel, limits->leases, &at);
     wheel_create(&m->wait_wheel, limits->claims, &at);
+    uint32_t principals = principals_max(limits->sessions);
+    pool_create(&m->pools[TABLE_PRINCIPAL], principals, sizeof(struct principal), &at);
+    index_create(&m->principals, principals, &at);
+    m->owners = carve(&at, owners_bytes(principals));
     assert(at == (uint8_t *)memory + machine_bytes(limits));
     return m;
 }
@@ -69,12 +79,12 @@ uint32_t machine_regions(struct machine *m, size_t ahead_bytes,
     const struct index *indexes[] = {&m->sessions, &m->nonces, &m->leases,
                                      &m->locks,    &m->claims, &m->keys};
     struct machine_region *next = regions;
-    size_t slots[TABLES];
+    size_t slots[TABLES_FIRST]; // roles and identities change too seldom to need pages ahead
     *next++ = (struct machine_region){m, sizeof *m};
     for (uint32_t i = 0; i < sizeof indexes / sizeof indexes[0]; i++)
         *next++ = (struct machine_region){indexes[i]->buckets, sizeof(struct index_bucket)
                                                                    << indexes[i]->bits};
-    for (uint32_t t = 0; t < TABLES; t++) {
+    for (uint32_t t = 0; t < TABLES_FIRST; t++) {
         const struct pool *pool = &m->pools[t];
         size_t maps = (size_t)(pool->items - (uint8_t *)pool->groups); // in front of the items
         size_t copy_bytes = sizeof(struct pool_copy) + pool->item_bytes;

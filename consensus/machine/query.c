@@ -82,13 +82,14 @@ static uint32_t query_note(const struct machine *m, uint64_t time_ns,
     return lease->note_length;
 }
 
-static bool claim_has_prefix(const struct machine *m, uint32_t slot,
-                             const struct wire_request *request) {
+static bool claim_is_listed(const struct machine *m, uint32_t slot,
+                            const struct wire_request *request) {
     const struct label *label = &lock_at(m, claim_at(m, slot)->lock)->label;
     uint8_t name[WIRE_NAME_MAX];
     if (label->space != request->mode || label->length < request->name_length) return false;
     label_copy(m, label, name);
-    return memcmp(name, wire_request_name(request), request->name_length) == 0;
+    return memcmp(name, wire_request_name(request), request->name_length) == 0 &&
+           machine_may_read(m, request->head.flags, label->space, name, label->length);
 }
 
 // Returns the length of the record, or 0 if it does not fit.
@@ -117,7 +118,7 @@ static uint32_t query_places(const struct machine *m, uint64_t time_ns,
     uint32_t slot = first_slot_of_page(m, request, reply), end = slot + CLAIMS_LOOKED_AT, bytes = 0;
     if (slot == 0) return 0;
     for (; slot <= pool->high && slot < end; slot++) {
-        if (!pool_is_live(pool, slot) || !claim_has_prefix(m, slot, request)) continue;
+        if (!pool_is_live(pool, slot) || !claim_is_listed(m, slot, request)) continue;
         uint32_t more = write_place(m, time_ns, slot, out + bytes, WIRE_ANSWER_MAX - bytes);
         if (more == 0) break;
         bytes += more;
@@ -199,7 +200,13 @@ uint32_t machine_query(const struct machine *m, uint64_t time_ns,
                                     .sequence = request->sequence,
                                     .op = request->op,
                                     .claim_slot = UINT32_MAX};
+    if (request->head.flags != 0 && (reply->detail = machine_denial(m, request)) != 0) {
+        reply->status = WIRE_DENIED;
+        return 0;
+    }
     switch (request->op) {
+    case WIRE_OP_ACCESS_LIST:
+        return principal_list(m, request, reply, value);
     case WIRE_OP_LEASE_TTL:
         query_lease_ttl(m, time_ns, request, reply);
         return 0;

@@ -67,24 +67,41 @@ static uint32_t count_up_to(const struct machine *m, const struct tree *tree, co
     return alike.before + (behind ? alike.keys : 0);
 }
 
-uint32_t key_range(const struct machine *m, const struct wire_request *request,
-                   struct machine_reply *reply, uint8_t *out) {
-    const uint8_t *prefix = (const uint8_t *)request + sizeof *request;
+struct page { // of a range
+    uint8_t *out;
+    uint32_t bytes;
+    uint32_t left; // keys that may follow
+};
+
+// Adds keys with this prefix to the page, and returns the number of all of them.
+static uint32_t list_prefix(const struct machine *m, const struct wire_request *request,
+                            struct prefix prefix, struct page *page) {
     const struct tree *tree = request->mode & WIRE_RANGE_DECISIONS ? &m->decided : &m->names;
     bool values = (request->mode & WIRE_RANGE_NAMES) == 0;
-    struct tree_span span = span_of_prefix(m, tree, prefix, request->name_length);
-    uint32_t bytes = 0, at = span.before, end = span.before + span.keys, slot;
-    reply->total = span.keys;
-    if (span.keys > 0 && request->value_length > 0) {
-        uint32_t start = count_up_to(m, tree, prefix + request->name_length, request->value_length);
+    struct tree_span span = span_of_prefix(m, tree, prefix.bytes, prefix.length);
+    uint32_t at = span.before, end = span.before + span.keys, slot;
+    if (span.keys == 0 || page->left == 0) return span.keys;
+    if (request->value_length > 0) {
+        uint32_t start = count_up_to(m, tree, wire_request_value(request), request->value_length);
         if (start > at) at = start;
     }
-    if (request->count != 0 && at < end && end - at > request->count) end = at + request->count;
     struct tree_walk walk;
-    for (tree_walk(&walk, tree, at); at < end && (slot = tree_next(&walk)) != 0; at++) {
-        uint32_t more = write_key(m, slot, values, out + bytes, WIRE_ANSWER_MAX - bytes);
-        if (more == 0) break;
-        bytes += more;
+    for (tree_walk(&walk, tree, at); at < end && page->left > 0 && (slot = tree_next(&walk)) != 0;
+         at++) {
+        uint32_t more =
+            write_key(m, slot, values, page->out + page->bytes, WIRE_ANSWER_MAX - page->bytes);
+        page->left = more != 0 ? page->left - 1 : 0;
+        page->bytes += more;
     }
-    return bytes;
+    return span.keys;
+}
+
+uint32_t key_range(const struct machine *m, const struct wire_request *request,
+                   struct machine_reply *reply, uint8_t *out) {
+    struct prefix asked = {wire_request_name(request), request->name_length},
+                  parts[ACCESS_PREFIXES_MAX];
+    struct page page = {.out = out, .left = request->count != 0 ? request->count : UINT32_MAX};
+    uint32_t count = access_readable(m, request->head.flags, WIRE_SPACE_KEY, asked, parts);
+    for (uint32_t i = 0; i < count; i++) reply->total += list_prefix(m, request, parts[i], &page);
+    return page.bytes;
 }

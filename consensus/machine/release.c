@@ -33,6 +33,15 @@ static uint16_t find_holder(const struct machine *m, uint32_t slot, uint64_t tok
     return *holder != 0 && claim_at(m, *holder)->token == token ? WIRE_OK : WIRE_NOT_HOLDER;
 }
 
+// Tokens are no secret, so a request without a lease must come from the holder's identity.
+static bool deny_foreign_holder(const struct machine *m, const struct wire_request *request,
+                                uint32_t holder, struct machine_reply *reply) {
+    bool foreign = m->owner != 0 && !access_may_use(m, request->head.flags,
+                                                    lease_at(m, claim_at(m, holder)->lease)->owner);
+    if (foreign) access_deny(reply, WIRE_DENIED_OWNER);
+    return foreign;
+}
+
 void lock_release(struct machine *m, const struct wire_request *request,
                   struct machine_reply *reply) {
     uint32_t slot = lock_find(m, request->mode, request + 1, request->name_length), holder;
@@ -42,6 +51,7 @@ void lock_release(struct machine *m, const struct wire_request *request,
         reply->status = status;
         return;
     }
+    if (deny_foreign_holder(m, request, holder, reply)) return;
     lock_write_event(m, holder, WIRE_WHAT_RELEASED);
     lock_drop_holder(m, holder);
     lock_settle(m, slot);
@@ -57,6 +67,7 @@ void lock_proclaim(struct machine *m, const struct wire_request *request,
         reply->status = WIRE_NOT_HOLDER;
         return;
     }
+    if (deny_foreign_holder(m, request, leader, reply)) return;
     uint32_t pieces = text_pieces(request->value_length), had = text_pieces(claim->value_length);
     if (!claim_alive(m, leader, m->head.time_ns)) {
         reply->status = WIRE_LEASE_EXPIRED;

@@ -22,10 +22,10 @@ static bool take_header(struct machine *m, const struct snapshot_stream_header *
     m->number = m->restored_number = header->head.applied;
     if (m->journal != NULL) journal_clear(m->journal, (struct journal_place){0});
     if (header->format < oldest_format || header->format > SNAPSHOT_PACKED ||
-        header->tables != TABLES || !machine_admit_limits(m, agreed))
+        header->tables != TABLES_FIRST || !machine_admit_limits(m, agreed))
         return false;
     if (agreed->sessions != 0) machine_set_limits(m, agreed);
-    for (uint32_t t = 0; t < TABLES; t++)
+    for (uint32_t t = 0; t < TABLES_FIRST; t++)
         if (header->counts[t] <= m->pools[t].limit) pool_expect(&m->pools[t], header->counts[t]);
     return true;
 }
@@ -43,7 +43,7 @@ static bool take_cluster(struct machine *m, const struct machine_cluster *cluste
 static bool take_link(struct snapshot_in *in, const struct snapshot_link *link) {
     in->expected = 0;
     in->link = *link;
-    return link->reserved == 0 && (in->previous == 0 || link->previous == in->previous);
+    return in->previous == 0 || link->previous == in->previous;
 }
 
 static bool take_members(struct machine *m, const struct wire_members *members) {
@@ -55,7 +55,8 @@ static bool take_object(struct machine *m, const struct snapshot_mark *mark) {
     struct pool *pool = &m->pools[mark->what];
     if (restore_is_live(m, mark->what, mark->slot) || !pool_put(pool, mark->slot, true))
         return false;
-    memcpy(pool_at(pool, mark->slot), mark + 1, pool->item_bytes);
+    memcpy(memset(pool_at(pool, mark->slot), 0, pool->item_bytes), mark + 1,
+           stored_bytes(m, mark->what, 0));
     return true;
 }
 
@@ -83,7 +84,7 @@ static uint32_t unit_bytes(const struct machine *m, const struct snapshot_mark *
                  mark->what == SNAPSHOT_LINK;
     bool packed = in->header.format == SNAPSHOT_PACKED;
     if (in->expected != (opens ? mark->what : 0)) return 0;
-    if (mark->what < TABLES) return packed ? 0 : bytes + m->pools[mark->what].item_bytes;
+    if (mark->what < TABLES_FIRST) return packed ? 0 : bytes + stored_bytes(m, mark->what, 0);
     switch (mark->what) {
     case SNAPSHOT_HEAD:
         return bytes + (uint32_t)sizeof(struct snapshot_stream_header);
@@ -114,7 +115,7 @@ static bool take_unit(struct machine *m, const struct snapshot_mark *mark, uint3
     struct snapshot_in *in = &m->in;
     uint64_t sum_before = in->sum, sum_told;
     in->sum = hash_bytes(in->sum, mark, bytes);
-    if (mark->what < TABLES) return take_object(m, mark);
+    if (mark->what < TABLES_FIRST) return take_object(m, mark);
     switch (mark->what) {
     case SNAPSHOT_HEAD:
         return take_header(m, (const struct snapshot_stream_header *)(mark + 1));

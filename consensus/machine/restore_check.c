@@ -40,7 +40,8 @@ static bool admit_claim(struct machine *m, uint32_t slot) {
 static bool admit_session(struct machine *m, uint32_t slot) {
     const struct session *s = session_at(m, slot);
     bool valid = s->id > 0 && s->id <= s->last_index && s->last_index <= m->number &&
-                 s->last_ns <= m->in.header.head.time_ns && session_is_unique(m, s);
+                 s->last_ns <= m->in.header.head.time_ns && session_is_unique(m, s) &&
+                 restore_check_owner(m, s->owner);
     if (valid) session_index(m, slot);
     return valid;
 }
@@ -52,9 +53,11 @@ static bool admit_lease(struct machine *m, uint32_t slot) {
                  l->deadline_ns <= lease_deadline(m->in.header.head.time_ns, l->ttl_ms) &&
                  l->note_length <= (m->cluster.level >= MACHINE_LEVEL_NOTES ? WIRE_NOTE_MAX : 0) &&
                  restore_check_text(m, l->note, text_pieces(l->note_length)) &&
-                 lease_find(m, l->id) == 0;
-    if (valid) lease_index(m, slot);
-    return valid;
+                 lease_find(m, l->id) == 0 && restore_check_owner(m, l->owner);
+    if (!valid) return false;
+    lease_index(m, slot);
+    owner_charge(m, l->owner, WIRE_QUOTA_CLAIMS, l->claim_count);
+    return true;
 }
 
 static bool admit_lock(struct machine *m, uint32_t slot) {
@@ -141,9 +144,10 @@ static bool claim_is_linked(struct machine *m, uint32_t slot) {
 // been checked, it is enough to compare the totals.
 static bool totals_are_equal(const struct machine *m) {
     const struct snapshot_in *in = &m->in;
-    for (uint32_t t = 0; t < TABLES; t++)
+    for (uint32_t t = 0; t < TABLES_FIRST; t++)
         if (m->pools[t].used != in->header.counts[t]) return false;
-    return in->claims_of_locks == m->pools[TABLE_CLAIM].used &&
+    return in->link.principals == m->pools[TABLE_PRINCIPAL].used &&
+           in->claims_of_locks == m->pools[TABLE_CLAIM].used &&
            in->claims_of_leases == in->claims_with_lease &&
            in->keys_of_leases == in->keys_with_lease &&
            in->pieces_of_texts == m->pools[TABLE_PIECE].used;
@@ -155,6 +159,7 @@ static const struct pass {
     enum machine_table table;
     bool (*check)(struct machine *m, uint32_t slot);
 } passes[] = {
+    {TABLE_PRINCIPAL, restore_admit_principal},
     {TABLE_SESSION, admit_session},
     {TABLE_LEASE, admit_lease},
     {TABLE_LOCK, admit_lock},
@@ -215,6 +220,7 @@ static void adopt_state(struct machine *m) {
     pool_unselect(&m->pools[TABLE_PIECE]); // see restore_check_text()
     for (uint32_t slot = 1; slot <= m->pools[TABLE_SESSION].high; slot++)
         if (!pool_is_live(&m->pools[TABLE_SESSION], slot)) m->session_last[slot] = UINT64_MAX;
+    principal_link_roles(m);
     m->head = in->header.head;
     m->hashes_from = m->head.applied;
     m->hashes[m->head.applied % MACHINE_HASHES] = m->head.hash;

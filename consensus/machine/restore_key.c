@@ -75,7 +75,8 @@ static uint64_t window_of(const void *machine, uint32_t slot, uint32_t from, uin
 
 bool restore_admit_key(struct machine *m, uint32_t slot) {
     const struct key *key = key_at(m, slot);
-    if (!key_is_valid(m, key)) return false;
+    if (!key_is_valid(m, key) || !restore_check_owner(m, key->owner)) return false;
+    owner_charge_key(m, key, 1);
     key_index(m, slot);
     m->in.keys_with_lease += key->lease != 0;
     if (key->label.space == WIRE_SPACE_KEY) {

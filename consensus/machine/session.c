@@ -32,6 +32,7 @@ void session_index(struct machine *m, uint32_t slot) {
     index_add(&m->sessions, index_hash_id(&m->sessions, session->id), slot);
     index_add(&m->nonces, (uint32_t)index_hash(session->nonce), slot);
     m->session_last[slot] = session->last_index;
+    owner_charge(m, session->owner, WIRE_QUOTA_SESSIONS, 1);
 }
 
 static inline struct session *session_touch(struct machine *m, uint32_t slot) {
@@ -51,6 +52,7 @@ static void session_destroy(struct machine *m, uint32_t slot) {
     index_remove(&m->sessions, index_hash_id(&m->sessions, session->id), slot);
     index_remove(&m->nonces, (uint32_t)index_hash(session->nonce), slot);
     m->session_last[slot] = UINT64_MAX;
+    owner_charge(m, session->owner, WIRE_QUOTA_SESSIONS, -1);
     pool_free(&m->pools[TABLE_SESSION], slot);
 }
 
@@ -69,6 +71,43 @@ static void evict_idle(struct machine *m) {
         session_destroy(m, idle);
 }
 
+// The same among the sessions of the entry's owner, which has reached its quota.
+static void evict_own_idle(struct machine *m) {
+    struct owner *owner = &m->owners[m->owner];
+    uint32_t idle = 0;
+    uint64_t least = UINT64_MAX;
+    if (m->head.time_ns < owner->busy_until_ns) return; // this only saves the search
+    for (uint32_t slot = 1; slot <= m->pools[TABLE_SESSION].high; slot++) {
+        if (m->session_last[slot] >= least || session_at(m, slot)->owner != m->owner) continue;
+        least = m->session_last[slot];
+        idle = slot;
+    }
+    owner->busy_until_ns = session_at(m, idle)->last_ns + MACHINE_SESSION_IDLE_NS;
+    if (m->head.time_ns >= owner->busy_until_ns) session_destroy(m, idle);
+}
+
+// An optional session counts twice, so that half of the quota is left for first ones.
+static bool quota_has_session(struct machine *m, const struct wire_request *request) {
+    bool optional = (request->sequence & WIRE_SESSION_OPTIONAL) != 0;
+    int64_t more = 1 + (optional ? (int64_t)m->owners[m->owner].used[WIRE_QUOTA_SESSIONS] : 0);
+    if (owner_exceeds(m, m->owner, WIRE_QUOTA_SESSIONS, more)) evict_own_idle(m);
+    return !owner_exceeds(m, m->owner, WIRE_QUOTA_SESSIONS, more);
+}
+
+void session_close_all_of(struct machine *m, uint32_t owner) {
+    for (uint32_t slot = 1; m->owners[owner].used[WIRE_QUOTA_SESSIONS] > 0; slot++)
+        if (pool_is_live(&m->pools[TABLE_SESSION], slot) && session_at(m, slot)->owner == owner)
+            session_destroy(m, slot);
+}
+
+// True: the session is another identity's, and the reply says so.
+static inline bool deny_foreign(const struct machine *m, uint32_t slot,
+                                struct machine_reply *reply) {
+    bool foreign = m->owner != 0 && access_is_foreign(m->owner, session_at(m, slot)->owner);
+    if (foreign) access_deny(reply, WIRE_DENIED_OWNER);
+    return foreign;
+}
+
 // Idle sessions stay until their room is needed, so the number of all sessions does not tell.
 bool machine_sessions_are_scarce(const struct machine *m) {
     enum { SAMPLES = 64 };
@@ -84,27 +123,30 @@ bool machine_sessions_are_scarce(const struct machine *m) {
 
 // Later commands of the session, including retries, get NO_SESSION and are not executed, because
 // ids are never used again.
-void session_close(struct machine *m, const struct wire_request *request) {
+void session_close(struct machine *m, const struct wire_request *request,
+                   struct machine_reply *reply) {
     uint32_t slot = session_find(m, request->session);
-    if (slot != 0) session_destroy(m, slot);
+    if (slot != 0 && !deny_foreign(m, slot, reply)) session_destroy(m, slot);
 }
 
 void session_open(struct machine *m, const struct wire_request *request,
                   struct machine_reply *reply) {
     struct pool *pool = &m->pools[TABLE_SESSION];
     uint32_t slot = session_find_nonce(m, request->nonce);
+    if (slot != 0 && deny_foreign(m, slot, reply)) return;
     reply->duplicate = slot != 0;
     if (slot == 0) {
-        if (pool->used >= pool->limit) evict_idle(m);
-        slot = pool_take(pool);
+        bool allowed = quota_has_session(m, request);
+        if (allowed && pool->used >= pool->limit) evict_idle(m);
+        slot = allowed ? pool_take(pool) : 0;
         if (slot == 0) {
             reply->status = WIRE_FULL;
-            reply->detail = WIRE_TABLE_SESSION;
+            reply->detail = allowed ? WIRE_TABLE_SESSION : WIRE_TABLE_QUOTA + WIRE_QUOTA_SESSIONS;
             return;
         }
         struct session *session = session_at(m, slot);
-        *session =
-            (struct session){.id = m->number, .nonce = request->nonce, .last_index = m->number};
+        *session = (struct session){
+            .id = m->number, .nonce = request->nonce, .last_index = m->number, .owner = m->owner};
         session_index(m, slot);
     }
     reply->new_session = session_touch(m, slot)->id;
@@ -192,6 +234,7 @@ void session_run(struct machine *m, const struct wire_request *request, struct m
         reply->status = WIRE_NO_SESSION;
         return;
     }
+    if (deny_foreign(m, slot, reply)) return;
     struct session *session = session_touch(m, slot);
     uint64_t sequence = request->sequence;
     struct cached_reply *cached = &session->replies[sequence % WIRE_SESSION_WINDOW];

@@ -25,9 +25,9 @@ struct machine_part machine_snapshot_begin(struct machine *m, const struct machi
     out->header.format = format_of(m->cluster.level);
     out->cluster = m->cluster;
     out->members = m->members;
-    out->header.tables = TABLES;
+    out->header.tables = TABLES_FIRST;
     out->header.head = m->head;
-    for (uint32_t t = 0; t < TABLES; t++) out->header.counts[t] = m->pools[t].used;
+    for (uint32_t t = 0; t < TABLES_FIRST; t++) out->header.counts[t] = m->pools[t].used;
     if (m->journal != NULL) {
         out->events_first = journal_newest(m->journal, JOURNAL_BYTES, &out->events_from);
         out->events_end = m->journal->last;
@@ -69,7 +69,8 @@ static uint32_t write_object(struct machine *m, uint8_t *at, uint32_t room, uint
     if (room < sizeof(struct snapshot_mark) + pool->item_bytes) return 0;
     struct pool_object object = next_object(&m->out, pool, budget);
     if (object.slot == 0) return 0;
-    return write_unit(&m->out, at, m->out.table, object.slot, object.item, pool->item_bytes);
+    return write_unit(&m->out, at, m->out.table, object.slot, object.item,
+                      stored_bytes(m, m->out.table, 0));
 }
 
 static uint32_t write_blocks(struct machine *m, uint8_t *at, uint32_t room, uint32_t *budget) {

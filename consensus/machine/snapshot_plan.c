@@ -18,7 +18,7 @@ static uint64_t greater(uint64_t a, uint64_t b) {
 uint64_t machine_state_bytes(const struct machine *m) {
     uint64_t bytes = 0;
     for (uint32_t t = 0; t < TABLES; t++)
-        bytes += (uint64_t)m->pools[t].used * m->pools[t].item_bytes;
+        bytes += (uint64_t)m->pools[t].used * stored_bytes(m, t, m->cluster.level);
     return bytes;
 }
 
@@ -54,6 +54,7 @@ struct machine_part snapshot_plan(struct machine *m, const struct machine_mergin
     struct snapshot_link *link = &out->link;
     struct machine_part part = {0};
     *link = m->stored;
+    link->principals = m->pools[TABLE_PRINCIPAL].used;
     for (uint32_t t = 0; t < TABLES; t++) out->selected_bytes += pool_scan_begin(&m->pools[t]);
     uint64_t state = machine_state_bytes(m), changed = out->selected_bytes;
     uint64_t events = out->events_end - out->events_first, whole_weight = state + events;
@@ -62,7 +63,7 @@ struct machine_part snapshot_plan(struct machine *m, const struct machine_mergin
     bool whole = rules == NULL || link->previous == 0 || m->cluster.level < MACHINE_LEVEL_DELTAS;
     if (whole || !rules->postpone || link->weight >= MERGE_AT_LATEST * whole_weight) {
         whole = whole || (rules->bytes > 0 && state <= changed + rules->bytes);
-        uint64_t step = whole ? state : merge_step(m, rules, least);
+        uint64_t step = whole ? UINT64_MAX / 2 : merge_step(m, rules, least);
         bool due = m->unstored || link->weight >= MERGE_AT * whole_weight;
         part.begins_merge = whole || (!link->merging && due);
         if (part.begins_merge) begin_merge(link);

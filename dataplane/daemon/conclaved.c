@@ -10,7 +10,9 @@
 #include <systemd/sd-daemon.h>
 
 #include "addresses.h"
+#include "harden.h"
 #include "host_report.h"
+#include "host_security.h"
 #include "port/dpdk_eal.h"
 
 // Exit statuses. They are also in --help and docs/configuration.md.
@@ -55,6 +57,7 @@ static const char help[] =
     "  consensus = 3\n"
     "  wal = 4                            ; stages with the same number share a core\n"
     "\n"
+    "This node is open. For files with keys for a secure cluster: conclave cluster new\n"
     "All settings: docs/configuration.md. To try a cluster in one process: conclave dev\n"
     "\n"
     "Signals   TERM, INT  stop cleanly          USR1  write all counters to the log\n"
@@ -147,6 +150,8 @@ static int run_topology(struct groups *groups, struct topology *topology, const 
         log_line(LEVEL_ERROR, "cannot start: %s", error);
         return EXIT_START;
     }
+    if (config_is_secure(host_config(groups->hosts[0])) && !harden_process(error))
+        log_line(LEVEL_WARNING, "the process is not fully hardened: %s", error);
     sd_notify(0, "READY=1");
     struct addresses addresses = {0};
     int code = watch_groups(groups, topology, &addresses, signals);
@@ -264,7 +269,13 @@ int main(int argc, char **argv) {
     // A new cluster counts tokens from here. That is above the tokens of any former cluster that
     // wrote fewer than 2^20 entries a second, and small enough for a double.
     config.node.first_number = (uint64_t)time(NULL) << 20;
+    if (config_is_secure(&config)) harden_memory();
     if (!check) return run_node(&config);
+    char error[256];
+    if (config_is_secure(&config) && !host_security_check(&config, error)) {
+        fprintf(stderr, "%s: [security]: %s\n", path, error);
+        return EXIT_USAGE;
+    }
     config_print(&config, stdout);
     return EXIT_OK;
 }

@@ -297,6 +297,22 @@ bool config_parse(struct config *config, const char *name, const char *text, siz
     return errors->count == 0;
 }
 
+// So a directory with a node's configuration and keys can be copied anywhere.
+static void resolve_path(struct config_reader *reader, const char *key,
+                         char path[CONFIG_PATH_BYTES]) {
+    const char *slash = strrchr(reader->name, '/');
+    size_t directory = slash != NULL ? (size_t)(slash + 1 - reader->name) : 0,
+           length = strlen(path);
+    if (length == 0 || path[0] == '/') return;
+    if (directory + length >= CONFIG_PATH_BYTES) {
+        config_error(reader, 0, "security", key,
+                     "too long together with the file's directory; use a shorter absolute path");
+        return;
+    }
+    memmove(path + directory, path, length + 1);
+    memcpy(path, reader->name, directory);
+}
+
 bool config_read(struct config *config, const char *path, struct config_errors *errors) {
     struct config_reader reader = {.errors = errors, .name = path};
     memset(errors, 0, sizeof *errors);
@@ -308,8 +324,10 @@ bool config_read(struct config *config, const char *path, struct config_errors *
     else if (bytes > CONFIG_FILE_BYTES)
         config_error(&reader, 0, "", "", "longer than %u bytes: is it a configuration file?",
                      CONFIG_FILE_BYTES);
-    else
-        config_parse(config, path, text, bytes, errors);
+    else if (config_parse(config, path, text, bytes, errors)) {
+        resolve_path(&reader, "secret", config->security.secret);
+        resolve_path(&reader, "credentials", config->security.credentials);
+    }
     free(text);
     if (file != NULL) fclose(file);
     return errors->count == 0;

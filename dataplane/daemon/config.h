@@ -28,7 +28,8 @@
 #define CONFIG_FILE_BYTES (64u * 1024u)
 // Further errors are only counted.
 #define CONFIG_ERRORS_MAX 20u
-#define CONFIG_KEYS_MAX   48u
+#define CONFIG_KEYS_MAX   56u
+#define CONFIG_PATH_BYTES 1024u // of a key file
 // The highest CPU number in a cpu_set_t.
 #define CONFIG_CPU_MAX 1023u
 
@@ -41,6 +42,7 @@ struct config_cpus {
 enum config_durability { CONFIG_DISK, CONFIG_MEMORY };
 enum config_profile { CONFIG_DEFAULT, CONFIG_FAST, CONFIG_WIDE_AREA };
 enum config_port_type { CONFIG_UDP, CONFIG_DPDK };
+enum config_accept { CONFIG_SEALED, CONFIG_BOTH };
 enum config_idle { CONFIG_IDLE_AUTO, CONFIG_IDLE_SPIN, CONFIG_IDLE_YIELD, CONFIG_IDLE_SLEEP };
 
 struct config {
@@ -68,6 +70,12 @@ struct config {
         struct config_cpus port, consensus, wal; // all empty: one thread for each group, on any CPU
         enum config_idle idle;
     } topology;
+    struct { // config_read() makes relative paths relative to the file's directory
+        char secret[CONFIG_PATH_BYTES]; // "": the node is open
+        char credentials[CONFIG_PATH_BYTES];
+        char administrators[CONFIG_PATH_BYTES];
+        enum config_accept accept;
+    } security;
     uint32_t line[CONFIG_KEYS_MAX]; // of each key, in the order of the table; 0: default
 };
 
@@ -103,6 +111,10 @@ static inline uint64_t config_bound_endpoint(const struct config *config) {
     return config->listen != 0 ? config->listen : config->endpoint;
 }
 
+static inline bool config_is_secure(const struct config *config) {
+    return config->security.secret[0] != 0;
+}
+
 enum config_kind {
     CONFIG_KIND_NUMBER,
     CONFIG_KIND_CLUSTER, // decimal or 0x hexadecimal
@@ -130,6 +142,7 @@ struct config_key {
     uint32_t multiple; // the value must be a multiple of it; 0: any value
     const char *choices[5];
     enum { CONFIG_ANY_PORT, CONFIG_UDP_ONLY, CONFIG_DPDK_ONLY } port;
+    bool secure; // only with [security] secret
 };
 const struct config_key *config_keys(uint32_t *count);
 // For example "10ms to 60s", as in error messages and docs/configuration.md.

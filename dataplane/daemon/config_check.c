@@ -27,12 +27,48 @@ static void check_port_keys(struct config_reader *reader) {
     const struct config_key *keys = config_keys(&count);
     if (!was_accepted(reader, "port", "type")) return;
     for (uint32_t i = 0; i < count; i++) {
-        if (reader->config->line[i] == 0 || config_key_applies(reader->config, &keys[i])) continue;
+        if (reader->config->line[i] == 0 || keys[i].secure ||
+            config_key_applies(reader->config, &keys[i]))
+            continue;
         config_error(reader, reader->config->line[i], keys[i].section, keys[i].name,
                      "has no effect with type = %s; remove it, or set type = %s",
                      reader->config->port.type == CONFIG_UDP ? "udp" : "dpdk",
                      reader->config->port.type == CONFIG_UDP ? "dpdk" : "udp");
     }
+}
+
+static bool split_administrators(struct config *config) {
+    struct node_security *security = &config->node.security;
+    for (const char *at = config->security.administrators; *at != 0; at += *at == ',') {
+        at += strspn(at, " \t");
+        size_t span = strcspn(at, ","), length = span;
+        while (length > 0 && (at[length - 1] == ' ' || at[length - 1] == '\t')) length--;
+        if (length == 0 || length > WIRE_IDENTITY_MAX ||
+            security->administrator_count == NODE_ADMINISTRATORS_MAX)
+            return false;
+        struct identity *one = &security->administrators[security->administrator_count++];
+        one->name_length = (uint8_t)length;
+        memcpy(one->name, at, length);
+        at += span;
+    }
+    return true;
+}
+
+// A [security] section must never leave a node open by mistake.
+static void check_security(struct config_reader *reader) {
+    struct config *config = reader->config;
+    uint32_t count;
+    const struct config_key *keys = config_keys(&count);
+    for (uint32_t i = 0; i < count && config_key_line(config, "security", "secret") == 0; i++)
+        if (config->line[i] != 0 && keys[i].secure)
+            config_error(reader, config->line[i], keys[i].section, keys[i].name,
+                         "has no effect without a secret; add secret = FILE, see "
+                         "docs/operating/security.md");
+    if (!split_administrators(config))
+        config_error(reader, config_key_line(config, "security", "administrators"), "security",
+                     "administrators",
+                     "allowed: at most %u names of 1 to %u bytes, separated by commas",
+                     NODE_ADMINISTRATORS_MAX, WIRE_IDENTITY_MAX);
 }
 
 static void check_member(struct config_reader *reader) {
@@ -214,6 +250,7 @@ static void check_groups(struct config_reader *reader) {
 void config_check(struct config_reader *reader) {
     require_keys(reader);
     check_port_keys(reader);
+    check_security(reader);
     check_member(reader);
     check_times(reader);
     check_window(reader);

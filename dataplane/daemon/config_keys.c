@@ -80,6 +80,12 @@
 #define CPUS(name, member)                                                                         \
     { "topology", name, CONFIG_KIND_CPUS, false, FIELD(topology.member), .max = CONFIG_CPU_MAX }
 
+#define SECURITY(name, member, needs_secret)                                                       \
+    {                                                                                              \
+        "security", name, CONFIG_KIND_TEXT, false, FIELD(security.member),                         \
+            .min = 1, .max = CONFIG_PATH_BYTES - 1, .secure = (needs_secret)                       \
+    }
+
 static const struct config_key keys[] = {
     {"cluster", "id", CONFIG_KIND_CLUSTER, true, FIELD(node.cluster), .min = 1, .max = UINT64_MAX},
     {"cluster", "nodes", CONFIG_KIND_NODES, true, FIELD(node.nodes), .min = 1,
@@ -95,6 +101,12 @@ static const struct config_key keys[] = {
     {"node", "listen", CONFIG_KIND_ENDPOINT, false, FIELD(listen)},
     {"node", "wait_for_address", CONFIG_KIND_DURATION, false, FIELD(address_wait_ns),
      .fallback = "60s", .min = 0, .max = ADDRESS_WAIT_MAX},
+
+    SECURITY("secret", secret, false),
+    SECURITY("credentials", credentials, true),
+    SECURITY("administrators", administrators, true),
+    {"security", "accept", CONFIG_KIND_CHOICE, false, FIELD(security.accept), .fallback = "sealed",
+     .choices = {"sealed", "both"}, .secure = true},
 
     {"port", "type", CONFIG_KIND_CHOICE, false, FIELD(port.type), .fallback = "udp",
      .choices = {"udp", "dpdk"}},
@@ -174,5 +186,5 @@ uint32_t config_key_line(const struct config *config, const char *section, const
 bool config_key_applies(const struct config *config, const struct config_key *key) {
     if (key->port == CONFIG_UDP_ONLY) return config->port.type == CONFIG_UDP;
     if (key->port == CONFIG_DPDK_ONLY) return config->port.type == CONFIG_DPDK;
-    return true;
+    return !key->secure || config_is_secure(config);
 }

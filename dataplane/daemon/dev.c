@@ -185,7 +185,7 @@ static bool report_host(struct host *host, bool ready, bool *reported) {
     const char *failure = host_failure(host);
     bool changed = host_report_role(host, text) != LEVEL_NONE;
     if (changed && ready) printf("%s\n", text);
-    while (host_report_forced(host, text)) printf("%s\n", text);
+    while (host_report_audit(host, text)) printf("%s\n", text);
     if (failure == NULL) return true;
     if (!*reported) fprintf(stderr, "conclave dev: %s failed: %s\n", host_name(host), failure);
     *reported = true;

@@ -107,6 +107,7 @@ static bool open_node(struct host *host, char error[256]) {
         return false;
     }
     host->node = node_create(options, error);
+    explicit_bzero(options->security.seed, sizeof options->security.seed);
     if (host->node != NULL && !load_node(host->node, error)) {
         node_close(host->node);
         host->node = NULL;
@@ -114,15 +115,19 @@ static bool open_node(struct host *host, char error[256]) {
     return host->node != NULL;
 }
 
-// The disk comes first, because its lock shows whether this node is already running. The node comes
+// The disk comes before the port, because its lock shows whether this node is already running. The node comes
 // last, because on its first start it writes the whole log, and the port may be in use.
 static bool open_parts(struct host *host, host_dpdk_fn dpdk, const struct host *first,
                        char error[256]) {
+    bool secure = config_is_secure(&host->config);
+    if (secure && (host->security = host_security_open(&host->config, host->name, error)) == NULL)
+        return false;
     host->disk = disk_uring_open(host->config.data_dir, error);
     if (host->disk == NULL) return false;
     bool udp = host->config.port.type == CONFIG_UDP;
     return (udp ? open_udp(host, error) : open_dpdk(host, dpdk, first, error)) &&
-           open_node(host, error);
+           open_node(host, error) &&
+           (!secure || host_security_start(host->security, host->node, error));
 }
 
 static void set_names(struct host *host) {
@@ -155,6 +160,7 @@ struct host *host_open(const struct config *config, host_dpdk_fn dpdk, const str
 }
 
 void host_close(struct host *host) {
+    host_security_close(host->security);
     if (host->node != NULL) {
         node_rest(host->node);
         node_close(host->node);
@@ -166,6 +172,7 @@ void host_close(struct host *host) {
 
 void host_tend(struct host *host, const struct host *first) {
     host->seen = host_snapshot(host);
+    if (host->security != NULL) host_security_tend(host->security);
     node_provide_memory(host->node);
     node_reserve_space(host->node, host->seen.state_bytes);
     if (members_lag(&host->seen.members, &first->seen.members))

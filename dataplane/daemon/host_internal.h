@@ -7,6 +7,7 @@
 
 #include "activity.h"
 #include "host.h"
+#include "host_security.h"
 
 enum { STAGE_PORT, STAGE_CONSENSUS, STAGE_WAL, STAGES };
 
@@ -55,10 +56,11 @@ struct host {
     struct port *port;
     struct disk *disk;
     struct node *node;
-    char name[32];                 // see host_name()
-    char stage_names[STAGES][24];  // "port", or "port 2" for group 2
-    char settings[WIRE_VALUE_MAX]; // see config_shared_settings()
-    struct host_snapshot seen;     // by the last host_tend()
+    struct host_security *security; // NULL: the node is open
+    char name[32];                  // see host_name()
+    char stage_names[STAGES][24];   // "port", or "port 2" for group 2
+    char settings[WIRE_VALUE_MAX];  // see config_shared_settings()
+    struct host_snapshot seen;      // by the last host_tend()
     struct host_reported reported;
     _Alignas(64) struct host_published published;
     _Alignas(64) struct activity activity; // of the consensus thread

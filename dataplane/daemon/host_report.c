@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "audit_text.h"
 #include "health_text.h"
 #include "host_internal.h"
 #include "members.h"
@@ -24,6 +25,20 @@ static void print_durability(const struct host *host, FILE *out) {
                      "              it. If most nodes were stopped at the same time, no node\n"
                      "              can lead, and the state is lost. To start a new cluster,\n"
                      "              start all nodes with empty data directories.\n");
+}
+
+static void print_security(const struct host *host, FILE *out) {
+    const struct config *c = &host->config;
+    if (!config_is_secure(c))
+        fprintf(out,
+                "  security    OPEN: whoever reaches the port can read and change everything.\n"
+                "              To change that, see docs/operating/security.md.\n");
+    else
+        fprintf(out, "  security    %s; %s; AES-128-GCM by %s\n",
+                c->security.accept == CONFIG_BOTH ? "STILL OPEN (accept = both)" : "sealed",
+                c->security.credentials[0] != 0 ? "certificates and pre-shared keys"
+                                                : "pre-shared keys",
+                node_cipher(host->node));
 }
 
 static void print_recovered(const struct store_recovered *found, FILE *out) {
@@ -64,6 +79,7 @@ void host_print_start(const struct host *host, FILE *out) {
     fprintf(out, "  port        %s %s\n", c->port.type == CONFIG_UDP ? "udp" : "dpdk",
             endpoint_text(host->port->endpoint, endpoint));
     if (c->listen != 0) fprintf(out, "  published   %s\n", endpoint_text(c->endpoint, endpoint));
+    if (group == 0) print_security(host, out);
     print_durability(host, out);
     print_recovered(node_recovered(host->node), out);
     // Later, report_other_nodes() compares with the table of members.
@@ -322,36 +338,22 @@ static enum log_level report_misplaced(struct host *host, char text[HOST_REPORT_
     return LEVEL_WARNING;
 }
 
-// ---------------------------------------------------------------- forced releases
+// ---------------------------------------------------------------- the audit log
 
-// Writes bytes that are not printable ASCII as \xNN.
-static void escape_name(const struct node_forced *forced, char out[4 * WIRE_NAME_MAX + 1]) {
-    out[0] = 0;
-    for (uint32_t i = 0; i < forced->name_length; i++) {
-        uint8_t c = forced->name[i];
-        bool plain = c > 0x20 && c < 0x7f && c != '\\' && c != '"';
-        out += sprintf(out, plain ? "%c" : "\\x%02x", c);
-    }
-}
-
-enum log_level host_report_forced(struct host *host, char text[HOST_REPORT_BYTES]) {
-    struct node_forced forced;
-    char name[4 * WIRE_NAME_MAX + 1];
-    if (!node_next_forced(host->node, &forced)) return LEVEL_NONE;
-    escape_name(&forced, name);
-    snprintf(text, HOST_REPORT_BYTES,
-             "%s: %s \"%s\" was force-released: %s %" PRIu64 ", requested by session %" PRIu64
-             ", index %" PRIu64,
-             host->name, forced.space == WIRE_SPACE_ELECTION ? "election" : "lock", name,
-             forced.token != 0 ? "token" : "holders",
-             forced.token != 0 ? forced.token : forced.holders, forced.session, forced.index);
-    return LEVEL_WARNING;
+enum log_level host_report_audit(struct host *host, char text[HOST_REPORT_BYTES]) {
+    struct node_audit record;
+    if (!node_next_audit(host->node, &record)) return LEVEL_NONE;
+    size_t used = (size_t)sprintf(text, "%s: ", host->name);
+    audit_text(&record, text + used, HOST_REPORT_BYTES - used);
+    bool routine =
+        record.request.op == WIRE_OP_ACCESS_CHANGE || record.request.op == WIRE_OP_MEMBER_CHANGE;
+    return routine && record.denial == 0 ? LEVEL_INFO : LEVEL_WARNING;
 }
 
 enum log_level host_report_next(struct host *host, char text[HOST_REPORT_BYTES]) {
     static enum log_level (*const reports[])(struct host *, char[HOST_REPORT_BYTES]) = {
-        host_report_forced, report_wait,    report_repair,      report_limits, report_stranger,
-        report_misplaced,   report_members, report_other_nodes, report_disk,
+        host_report_audit, report_wait,    report_repair,      report_limits, report_stranger,
+        report_misplaced,  report_members, report_other_nodes, report_disk,
     };
     enum log_level level = LEVEL_NONE;
     for (size_t i = 0; i < sizeof reports / sizeof *reports && level == LEVEL_NONE; i++)

@@ -10,8 +10,8 @@
 #include "host.h"
 #include "log.h"
 
-// The longest line: a forced release with a name of 255 bytes, each written as \xNN.
-#define HOST_REPORT_BYTES 1280u
+// The longest line: a forced release with the longest name and identity, each byte written as \xNN.
+#define HOST_REPORT_BYTES 1920u
 
 // Several aligned lines, after host_open().
 void host_print_start(const struct host *host, FILE *out);
@@ -20,9 +20,9 @@ void host_print_counters(const struct host *host, FILE *out);
 
 // The node's role, leader or term has changed.
 enum log_level host_report_role(struct host *host, char text[HOST_REPORT_BYTES]);
-// An operator has forced the release of a lock or election. Repeat until there is nothing new.
-enum log_level host_report_forced(struct host *host, char text[HOST_REPORT_BYTES]);
-// Forced releases and all other news: votes, members, disks, and configurations that differ. Repeat
+// A record of the audit log, such as a forced release. Repeat until there is nothing new.
+enum log_level host_report_audit(struct host *host, char text[HOST_REPORT_BYTES]);
+// The audit log and all other news: votes, members, disks, and configurations that differ. Repeat
 // until there is nothing new.
 enum log_level host_report_next(struct host *host, char text[HOST_REPORT_BYTES]);
 

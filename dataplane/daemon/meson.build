@@ -4,9 +4,9 @@ inc_daemon = include_directories('.')
 inih = dependency('inih')
 config_lib = static_library('conclave_config',
   'config.c', 'config_keys.c', 'config_value.c', 'config_check.c', 'config_text.c',
-  include_directories: [inc_port, inc_node, inc_consensus, inc_storage], dependencies: [inih, names_dep])
+  include_directories: [inc_port, inc_node, inc_consensus, inc_storage, inc_security], dependencies: [inih, names_dep])
 config_dep = declare_dependency(link_with: config_lib, dependencies: [inih, names_dep],
-  include_directories: [inc_port, inc_node, inc_consensus, inc_storage, inc_daemon])
+  include_directories: [inc_port, inc_node, inc_consensus, inc_storage, inc_security, inc_daemon])
 
 # The allocator of the process. Sanitizers bring their own.
 jemalloc_dep = get_option('b_sanitize') == 'none' ? dependency('jemalloc') : dependency('', required: false)
@@ -17,9 +17,9 @@ topology_dep = declare_dependency(link_with: topology_lib, include_directories: 
   dependencies: [threads, jemalloc_dep])
 
 host_lib = static_library('conclave_host', 'host.c', 'host_stages.c', 'host_status.c',
-  'host_report.c', 'health_text.c', 'log.c', 'groups.c', 'addresses.c',
-  include_directories: [inc_port, inc_node, inc_consensus, inc_storage],
-  dependencies: [names_dep, dpdk_dep.partial_dependency(compile_args: true, includes: true)])
+  'host_report.c', 'host_security.c', 'audit_text.c', 'harden.c', 'health_text.c', 'log.c', 'groups.c', 'addresses.c',
+  include_directories: [inc_port, inc_node, inc_consensus, inc_storage, inc_security],
+  dependencies: [names_dep, dependency('libseccomp'), dpdk_dep.partial_dependency(compile_args: true, includes: true)])
 host_dep = declare_dependency(link_with: host_lib,
   dependencies: [config_dep, topology_dep, node_dep, storage_dep])
 

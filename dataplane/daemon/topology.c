@@ -288,6 +288,7 @@ static void mark_fed_lcores(struct topology *topology) {
 bool topology_start(struct topology *topology, char error[256]) {
     sigset_t all, before;
     sigfillset(&all);
+    sigdelset(&all, SIGRTMIN); // harden.c reaches each thread with it
     pthread_sigmask(SIG_SETMASK, &all, &before);
     bool good = true;
     mark_fed_lcores(topology);

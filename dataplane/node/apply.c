@@ -116,8 +116,8 @@ uint32_t consensus_apply(struct stage_consensus *stage, bool output_waits) {
             return applied;
         }
         if (reply.duplicate) consensus_count(stage, CONSENSUS_COUNT_DUPLICATES, 1);
-        if (reply.op == WIRE_OP_FORCE_RELEASE) consensus_audit(stage, next, entry.data, &reply);
         uint64_t endpoint = consensus_proposer(&stage->proposals, next, entry.term);
+        if (audit_may_concern(&reply)) consensus_audit(stage, next, endpoint, entry.data, &reply);
         if (endpoint == 0) continue;
         consensus_remember_waiter(stage, &reply, endpoint);
         consensus_send_reply(stage, endpoint, &reply, machine_number(stage->machine), reply.value,

@@ -1,41 +1,103 @@
-// The audit trail of releases that an operator has forced. The consensus stage must not format or
-// write text, so another thread takes them and writes them to the node's log.
+// The audit trail. The consensus stage must not format or write text, so another thread takes the
+// records and writes them to the node's log.
 //
-// Every node applies every entry, so the release is in the log of every node that runs. A node that
+// Every node applies every entry, so a change is in the log of every node that runs. A node that
 // starts applies old entries, from its disk and from the leader. It does not report those, because
-// its log would show them with the wrong time.
+// its log would show them with the wrong time. Only the node that took a request knows its address,
+// and only that node reports a denial or a change of members.
 #include <stdatomic.h>
 #include <string.h>
 
+#include "gate.h"
 #include "stage_consensus.h"
 
-void consensus_audit(struct stage_consensus *stage, uint64_t index,
-                     const struct wire_request *request, const struct machine_reply *reply) {
-    struct consensus_audit *audit = &stage->audit;
-    if (reply->status != WIRE_OK || reply->duplicate || reply->total == 0) return;
-    consensus_count(stage, CONSENSUS_COUNT_FORCED, 1);
-    if (index <= audit->old_until) return;
-    uint32_t written = atomic_load_explicit(&audit->written, memory_order_relaxed);
-    if (written - atomic_load_explicit(&audit->taken, memory_order_acquire) == AUDIT_KEPT) {
-        consensus_count(stage, CONSENSUS_COUNT_FORCED_UNTOLD, 1);
-        return;
-    }
-    struct node_forced *forced = &audit->forced[written % AUDIT_KEPT];
-    *forced = (struct node_forced){.index = index,
-                                   .session = request->session,
-                                   .token = request->token,
-                                   .holders = reply->total,
-                                   .space = request->mode,
-                                   .name_length = request->name_length};
-    memcpy(forced->name, request + 1, request->name_length);
-    atomic_store_explicit(&audit->written, written + 1, memory_order_release);
+// Any identity can cause denials. They get ten records a second, and half of the ring.
+#define DENIAL_NS       (100ull * 1000 * 1000)
+#define DENIAL_BURST_NS (20 * DENIAL_NS)
+
+static void name_caller(const struct stage_consensus *stage, uint32_t stamp, struct identity *who) {
+    const struct node_security *security = &stage->options.security;
+    uint32_t which = stamp >> WIRE_OWNER_BITS;
+    if (wire_stamp_owner(stamp) != WIRE_OWNER_ADMINISTRATOR)
+        who->name_length = (uint8_t)machine_identity_name(stage->machine, stamp, who->name);
+    else if (which < security->administrator_count)
+        *who = security->administrators[which];
+    else // the nodes have different lists
+        *who = (struct identity){.name_length = 15, .name = "(administrator)"};
 }
 
-bool stage_consensus_next_forced(struct stage_consensus *stage, struct node_forced *forced) {
+// NULL: `room` records are waiting already.
+static struct node_audit *begin_record(struct stage_consensus *stage, uint64_t endpoint,
+                                       const struct wire_request *request, uint32_t room) {
+    struct consensus_audit *audit = &stage->audit;
+    uint32_t written = atomic_load_explicit(&audit->written, memory_order_relaxed);
+    if (written - atomic_load_explicit(&audit->taken, memory_order_acquire) >= room) {
+        bool forced = request->op == WIRE_OP_FORCE_RELEASE && room == AUDIT_KEPT;
+        consensus_count(stage,
+                        forced ? CONSENSUS_COUNT_FORCED_UNTOLD : CONSENSUS_COUNT_AUDIT_UNTOLD, 1);
+        return NULL;
+    }
+    struct node_audit *record = &audit->records[written % AUDIT_KEPT];
+    uint64_t relay = (endpoint & ENDPOINT_RELAY) >> ENDPOINT_RELAY_SHIFT;
+    *record =
+        (struct node_audit){.address = relay != 0 ? stage->peers.list[relay - 1].endpoint
+                                                  : gate_address_of(stage->links.gate, endpoint),
+                            .relayed = relay != 0,
+                            .request = *request};
+    memcpy(record->text, request + 1, request->name_length + request->value_length);
+    name_caller(stage, request->head.flags, &record->who);
+    return record;
+}
+
+static void end_record(struct stage_consensus *stage) {
+    atomic_fetch_add_explicit(&stage->audit.written, 1, memory_order_release);
+}
+
+void consensus_audit_denial(struct stage_consensus *stage, uint64_t endpoint,
+                            const struct wire_request *request, uint16_t denial,
+                            const struct packet_sender *sender) {
+    uint64_t *used_ns = &stage->audit.denials_ns;
+    bool due = *used_ns < stage->now_ns + DENIAL_BURST_NS;
+    struct node_audit *record = begin_record(stage, endpoint, request, due ? AUDIT_KEPT / 2 : 0);
+    consensus_count(stage, CONSENSUS_COUNT_DENIED, 1);
+    if (record == NULL) return;
+    *used_ns = (*used_ns > stage->now_ns ? *used_ns : stage->now_ns) + DENIAL_NS;
+    record->denial = denial;
+    if (sender != NULL) {
+        record->who.name_length = sender->name_length;
+        memcpy(record->who.name, sender->name, sender->name_length);
+    }
+    end_record(stage);
+}
+
+void consensus_audit(struct stage_consensus *stage, uint64_t index, uint64_t endpoint,
+                     const struct wire_request *request, const struct machine_reply *reply) {
+    bool forces = reply->op == WIRE_OP_FORCE_RELEASE;
+    if (reply->duplicate) return;
+    if (endpoint != 0 && reply->status == WIRE_DENIED)
+        consensus_audit_denial(stage, endpoint, request, reply->detail, NULL);
+    consensus_count(stage, CONSENSUS_COUNT_OVER_QUOTA,
+                    reply->status == WIRE_FULL && reply->detail >= WIRE_TABLE_QUOTA);
+    if (reply->status != WIRE_OK || (forces && reply->total == 0)) return;
+    consensus_count(stage, CONSENSUS_COUNT_FORCED, forces);
+    struct node_audit *record =
+        index > stage->audit.old_until ? begin_record(stage, endpoint, request, AUDIT_KEPT) : NULL;
+    if (record == NULL) return;
+    record->index = index;
+    record->holders = reply->total;
+    end_record(stage);
+}
+
+void consensus_audit_members(struct stage_consensus *stage, uint64_t endpoint,
+                             const struct wire_request *request) {
+    if (begin_record(stage, endpoint, request, AUDIT_KEPT) != NULL) end_record(stage);
+}
+
+bool stage_consensus_next_audit(struct stage_consensus *stage, struct node_audit *record) {
     struct consensus_audit *audit = &stage->audit;
     uint32_t taken = atomic_load_explicit(&audit->taken, memory_order_relaxed);
     if (taken == atomic_load_explicit(&audit->written, memory_order_acquire)) return false;
-    *forced = audit->forced[taken % AUDIT_KEPT];
+    *record = audit->records[taken % AUDIT_KEPT];
     atomic_store_explicit(&audit->taken, taken + 1, memory_order_release);
     return true;
 }

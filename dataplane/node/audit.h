@@ -1,12 +1,13 @@
-// The audit trail of releases that an operator has forced.
+// The audit trail: see struct node_audit.
 #ifndef CONCLAVE_NODE_AUDIT_H
 #define CONCLAVE_NODE_AUDIT_H
 
 #include <stdbool.h>
 
 #include "options.h"
+#include "packet.h"
 
-// An operator forces a few releases at a time. If there are more than this at once, the rest is
+// An operator makes a few changes at a time. If there are more than this at once, the rest is
 // only counted.
 #define AUDIT_KEPT 64u
 
@@ -15,7 +16,8 @@ struct consensus_audit {
     _Atomic uint32_t written, taken; // rise endlessly. Each is written by one thread only
     uint64_t old_until; // entries up to this index were written before the node started
     bool leader_heard;
-    struct node_forced forced[AUDIT_KEPT];
+    uint64_t denials_ns; // the denials that were recorded have used up the time until then
+    struct node_audit records[AUDIT_KEPT];
 };
 
 struct stage_consensus;
@@ -26,8 +28,18 @@ static inline void audit_note_commit(struct consensus_audit *audit, uint64_t com
     audit->leader_heard = true;
     if (commit > audit->old_until) audit->old_until = commit;
 }
-// Call this for each FORCE_RELEASE that was applied.
-void consensus_audit(struct stage_consensus *stage, uint64_t index,
+static inline bool audit_may_concern(const struct machine_reply *reply) {
+    return reply->status >= WIRE_FULL || reply->op == WIRE_OP_FORCE_RELEASE ||
+           reply->op == WIRE_OP_ACCESS_CHANGE || reply->foreign;
+}
+// In these three, `endpoint` is the client's, or 0. The first is for applied entries that may concern the audit.
+void consensus_audit(struct stage_consensus *stage, uint64_t index, uint64_t endpoint,
                      const struct wire_request *request, const struct machine_reply *reply);
+// `sender` may be NULL, and the stamp then says who it was.
+void consensus_audit_denial(struct stage_consensus *stage, uint64_t endpoint,
+                            const struct wire_request *request, uint16_t denial,
+                            const struct packet_sender *sender);
+void consensus_audit_members(struct stage_consensus *stage, uint64_t endpoint,
+                             const struct wire_request *request);
 
 #endif

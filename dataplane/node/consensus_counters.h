@@ -62,6 +62,10 @@ enum consensus_counter {
     CONSENSUS_COUNT_BACKUP_REFUSED,
     CONSENSUS_COUNT_SCRUB_PASSES,
     CONSENSUS_COUNT_SCRUB_DAMAGE,
+    CONSENSUS_COUNT_DENIED, // requests without the permission, or of an identity that is not accepted
+    CONSENSUS_COUNT_BUSY_ROLES, // BUSY instead: this node may not know the newest roles yet
+    CONSENSUS_COUNT_OVER_QUOTA, // requests that got FULL because of a quota
+    CONSENSUS_COUNT_AUDIT_UNTOLD, // records for which the audit log had no room, apart from forced releases
     CONSENSUS_COUNTERS
 };
 

@@ -175,7 +175,8 @@ void consensus_members_step(struct stage_consensus *stage) {
     const struct wire_members *table = raft_members(stage->raft);
     stage->members.due_ns = stage->now_ns + stage->options.heartbeat_ns;
     // Entries that are not applied yet may raise the level, or limit the state.
-    atomic_store(&stage->members.pending, machine_applied(stage->machine) < raft_commit(stage->raft));
+    atomic_store(&stage->members.pending,
+                 machine_applied(stage->machine) < raft_commit(stage->raft));
     if (machine_level(stage->machine) < MACHINE_LEVEL_MEMBERS) return;
     EACH_MEMBER(stage, table, member, peer) {
         if (!member_votes(member)) time_round(stage, peer);
@@ -266,8 +267,10 @@ static uint16_t try_change(struct stage_consensus *stage, const struct wire_requ
 void consensus_change_members(struct stage_consensus *stage, uint64_t endpoint,
                               const struct wire_request *request) {
     struct machine_reply reply = {.sequence = request->sequence, .op = request->op};
+    bool proposed = stage->members.proposed;
     if (request->mode != WIRE_CHANGE_NOTHING)
         reply.status = try_change(stage, request, &reply.detail);
+    if (stage->members.proposed && !proposed) consensus_audit_members(stage, endpoint, request);
     consensus_count(stage, CONSENSUS_COUNT_CHANGES_REFUSED,
                     reply.status != WIRE_OK && reply.status != WIRE_BUSY);
     if (reply.status == WIRE_OK)

@@ -4,6 +4,7 @@
 
 #include <stdatomic.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "stage_consensus.h"
 #include "stage_port.h"
@@ -53,6 +54,7 @@ static void list_counters(struct node *node, struct port *port) {
         {"raft", RAFT_COUNTERS, raft_name, raft_value, node->consensus.raft},
         {"wal", STORE_COUNTERS + STAGE_WAL_COUNT_EXTRA, stage_wal_counter_name, read_atomic,
          node->wal.counters},
+        {"security", GATE_COUNTERS, gate_counter_name, gate_counter, node->port.gate},
     };
     for (uint32_t i = 0; i < sizeof groups / sizeof groups[0]; i++)
         counters_add(&node->counters, &groups[i]);
@@ -125,6 +127,9 @@ static bool open_port(struct node *node, const struct node_options *o, char erro
     if (port->busy == NULL) return false;
     port->narrow = node_memory_take(&node->memory, sizeof *port->narrow, error);
     if (port->narrow == NULL) return false;
+    if (o->security.secrets != NULL && (port->gate = gate_open(o, &node->memory, error)) == NULL)
+        return false;
+    explicit_bzero(node->consensus.options.security.seed, sizeof o->security.seed);
     if (packet_pool_create(&port->pool, STAGE_RX_PACKETS)) return true;
     snprintf(error, 256, "not enough memory for the packets that this node receives");
     return false;
@@ -143,6 +148,7 @@ static bool open_consensus(struct node *node, char error[256]) {
         .wal_urgent = &node->wal.urgent,
         .port_traced = &node->port.traced,
         .counters = &node->counters,
+        .gate = node->port.gate,
     };
     return stage_consensus_open(&node->consensus, &links, node->wal.store, &node->recovered, error);
 }
@@ -211,6 +217,7 @@ void node_close(struct node *node) {
     if (node->wal.store != NULL) store_close(node->wal.store);
     stage_consensus_close(&node->consensus);
     packet_pool_destroy(&node->port.pool);
+    gate_close(node->port.gate);
     for (uint32_t i = 0; i < NODE_RINGS; i++) ring_destroy(node->rings[i]);
     node_memory_return_all(&memory);
 }
@@ -236,7 +243,9 @@ uint32_t node_complete_consensus(struct node *node, uint64_t now_ns) {
 }
 
 uint64_t node_wake_port(const struct node *node) {
-    return rte_ring_empty(node->port.from_consensus) ? UINT64_MAX : 0;
+    // The thread that does handshakes can't wake this stage.
+    bool awaits = node->port.gate != NULL && gate_awaits_handshakes(node->port.gate);
+    return rte_ring_empty(node->port.from_consensus) && !awaits ? UINT64_MAX : 0;
 }
 uint64_t node_wake_consensus(const struct node *node) {
     return stage_consensus_wake_ns(&node->consensus);
@@ -277,8 +286,8 @@ bool node_has_members(const struct node *node) {
 uint64_t node_state_bytes(const struct node *node) {
     return machine_state_bytes(node->consensus.machine);
 }
-bool node_next_forced(struct node *node, struct node_forced *forced) {
-    return stage_consensus_next_forced(&node->consensus, forced);
+bool node_next_audit(struct node *node, struct node_audit *audit) {
+    return stage_consensus_next_audit(&node->consensus, audit);
 }
 bool node_take_stranger(struct node *node, uint64_t *endpoint, uint64_t *cluster) {
     *endpoint = atomic_exchange_explicit(&node->port.stranger, 0, memory_order_acquire);
@@ -299,4 +308,24 @@ const struct raft *node_raft(const struct node *node) {
 }
 const struct machine *node_machine(const struct node *node) {
     return node->consensus.machine;
+}
+
+// ---------------------------------------------------------------- with [security]
+
+void node_set_wall_clock(struct node *node, uint64_t wall_s) {
+    atomic_store_explicit(&node->port.gate->acceptor.wall_s, wall_s, memory_order_relaxed);
+}
+struct node_handshake *node_next_handshake(struct node *node) {
+    struct gate *gate = node->port.gate;
+    uint32_t next = gate->handshakes.answered;
+    return next != gate->handshakes.asked ? &gate->handshakes.list[next % GATE_HANDSHAKES] : NULL;
+}
+void node_end_handshake(struct node *node) {
+    node->port.gate->handshakes.answered++;
+}
+uint64_t node_take_refused(struct node *node, enum node_refusal refusal) {
+    return atomic_exchange(&node->port.gate->refused[refusal], 0);
+}
+const char *node_cipher(const struct node *node) {
+    return cipher_name(node->port.gate->dialer.cipher);
 }

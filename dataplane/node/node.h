@@ -71,9 +71,9 @@ struct node_misplaced node_misplaced(const struct node *node);
 uint64_t node_state_bytes(const struct node *node);
 uint64_t node_damages(const struct node *node); // that the scrub has found
 
-// Takes the next forced release, for the node's log. Each is returned once. False: there is none.
-// Any thread may call this, but only one.
-bool node_next_forced(struct node *node, struct node_forced *forced);
+// Takes the next record for the audit log. Each is returned once. False: there is none. Any thread may
+// call this, but only one.
+bool node_next_audit(struct node *node, struct node_audit *audit);
 
 // Takes the last node that has sent packets of another cluster, or of another group of this
 // cluster. False: there was none since the last call. Any thread may call this, but only one.
@@ -92,6 +92,17 @@ void node_reserve_space(struct node *node, uint64_t state_bytes);
 void node_set_addresses(struct node *node, uint16_t id, const uint64_t *endpoints, uint32_t count);
 // Operators change the members of the first group. Pass its node_members() to the others, again and again.
 void node_follow_members(struct node *node, const struct wire_members *first);
+
+// ---- Only with options.security, and for any thread.
+
+// Tickets end by this clock: seconds since 1970. Set it before the first poll, and then every second.
+void node_set_wall_clock(struct node *node, uint64_t wall_s);
+// One thread takes the steps of handshakes (security/handshake.h), and ends each before it takes the next.
+struct node_handshake *node_next_handshake(struct node *node); // NULL: none waits
+void node_end_handshake(struct node *node);
+// The last address that was refused for this reason. 0: none since the last call.
+uint64_t node_take_refused(struct node *node, enum node_refusal refusal);
+const char *node_cipher(const struct node *node); // see cipher_name()
 
 const struct counters *node_counters(const struct node *node);
 // What node_open() found on the disk.

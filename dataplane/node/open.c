@@ -76,6 +76,7 @@ bool stage_consensus_create(struct stage_consensus *stage, const struct node_opt
     machine_set_notice(stage->machine, consensus_on_notice, stage);
     journal_create(&watches->journal, history, history_bytes);
     watch_table_create(&watches->table, o->watches, &watches->journal, &table);
+    stage->watches.table.machine = stage->machine;
     machine_set_journal(stage->machine, &watches->journal);
     return true;
 }

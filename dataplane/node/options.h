@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "conclave_ops.h"
+#include "handshake.h"
 #include "machine/machine.h"
 #include "raft/raft.h"
 
@@ -37,6 +38,30 @@ struct node_misplaced {
     uint64_t heard_ns; // 0: there was none
     uint64_t id;
 };
+
+#define NODE_ADMINISTRATORS_MAX 16u
+
+struct node_security {
+    // NULL: the node is open, and the other fields do not count. Only node_read_disk() reads the secrets.
+    const struct secrets *secrets;
+    uint8_t seed[CIPHER_SECRET_BYTES]; // random, and never the same twice. The node wipes its copy
+    bool accepts_open;                 // unsealed frames are served too, without any check
+    enum cipher_choice cipher;
+    uint32_t administrator_count; // identities that may do everything
+    struct identity administrators[NODE_ADMINISTRATORS_MAX];
+    // The port stage calls this when node_next_handshake() has something. NULL: handshakes are dropped.
+    void (*wake)(void *context);
+    void *context;
+};
+
+struct node_handshake { // an ASK with a valid cookie
+    uint64_t from;
+    bool answered;                // the caller has replaced the datagram by its answer
+    enum handshake_result result; // and has set this, for the counters
+    struct sealed_tls datagram;
+};
+
+enum node_refusal { NODE_REFUSED_CLIENT, NODE_REFUSED_NODE, NODE_REFUSED_TICKET, NODE_REFUSALS };
 
 struct node_options {
     uint64_t cluster;
@@ -78,6 +103,7 @@ struct node_options {
     bool all_new;
     // The answer to WIRE_OP_SETTINGS, at most WIRE_VALUE_MAX bytes. Owned by the caller; may be NULL.
     const char *settings;
+    struct node_security security;
     struct port *port; // owned by the caller
     struct disk *disk; // owned by the caller
     // The counter for the moments in traces (trace.h). Any constant rate is fine. NULL: the
@@ -92,15 +118,17 @@ struct node_options {
     struct node_lender *lender;
 };
 
-// A release that an operator forced. Every node reports it in its own log.
-struct node_forced {
-    uint64_t index; // of the log entry
-    uint64_t session;
-    uint64_t token;   // of the holder that was to lose the lock. 0: any holder
-    uint64_t holders; // number of holders that lost it
-    uint8_t space;    // enum wire_space
-    uint8_t name_length;
-    uint8_t name[WIRE_NAME_MAX + 1];
+// For the audit log: a forced release, a revoked lease of another identity, a change of roles, identities
+// or members, or a request that was denied.
+struct node_audit {
+    uint64_t index;      // of the log entry. 0: there is none
+    uint64_t address;    // of the client. 0: not known, because another node has taken the request
+    bool relayed;        // it is that of the follower that has passed the request on
+    uint16_t denial;     // the `detail` of WIRE_DENIED. 0: the request was carried out
+    uint64_t holders;    // FORCE_RELEASE: that have lost the lock
+    struct identity who; // without a name: the request was not sealed
+    struct wire_request request;
+    uint8_t text[WIRE_NAME_MAX + WIRE_VALUE_MAX]; // its name and value
 };
 
 #endif

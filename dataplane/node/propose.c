@@ -20,7 +20,12 @@ void consensus_propose(struct stage_consensus *stage, uint64_t endpoint,
     if (ready && !stage->pace.holding) {
         if (stage->trace.armed) consensus_trace_request(stage, request, stage->proposals.count);
         consensus_add_proposal(stage, endpoint, request);
-    } else if (!ready || !consensus_pace_hold(stage, endpoint, request)) {
+    } else if (ready && consensus_pace_hold(stage, endpoint, request)) {
+        return;
+    } else if (ready && request->head.flags != 0 && request->op == WIRE_OP_LEASE_KEEPALIVE) {
+        consensus_add_proposal(stage, endpoint,
+                               request); // others have filled the queue, but not the log
+    } else {
         consensus_count(stage, CONSENSUS_COUNT_BUSY_LOG, 1);
         consensus_refuse(stage, endpoint, request, WIRE_BUSY);
     }

@@ -107,9 +107,11 @@ static uint16_t find_wait(const struct stage_consensus *stage, const struct tall
     if (leaderless && newer != NULL && members_find(newer, stage->options.id) == NULL)
         return WIRE_WAIT_JOIN;
     if (tally->odd != 0 && leaderless) return tally->disagreement;
+    bool begins = raft_term(stage->raft) == 0; // the others have not yet said that they do too
     if (!raft_recovering(stage->raft))
-        return leaderless && tally->silent == 0 && tally->whole < half ? WIRE_WAIT_OPERATOR
-                                                                       : WIRE_WAIT_NOTHING;
+        return leaderless && !begins && tally->silent == 0 && tally->whole < half
+                   ? WIRE_WAIT_OPERATOR
+                   : WIRE_WAIT_NOTHING;
     if (!leaderless || tally->whole > half) return WIRE_WAIT_LEADER;
     if (tally->silent == 0 && (tally->with_data > 0 || tally->lost > 0 || tally->all == 0))
         return WIRE_WAIT_OPERATOR;

@@ -152,9 +152,10 @@ static void handle_read(struct stage_consensus *stage, uint64_t endpoint,
         consensus_queue_read(stage, endpoint, request);
 }
 
-static void handle_request(struct stage_consensus *stage, const struct wire_head *head,
-                           uint64_t endpoint) {
-    const struct wire_request *request = (const struct wire_request *)head;
+// `caller` is NULL if the request was not sealed.
+static void handle_request(struct stage_consensus *stage, struct wire_head *head, uint64_t endpoint,
+                           const struct caller_stamp *caller) {
+    struct wire_request *request = (struct wire_request *)head;
     if (head->type != WIRE_REQUEST) {
         consensus_count(stage, CONSENSUS_COUNT_DROP_TYPE, 1);
         return;
@@ -165,6 +166,8 @@ static void handle_request(struct stage_consensus *stage, const struct wire_head
         refuse_counted(stage, endpoint, request, verdict, CONSENSUS_COUNT_BAD_REQUEST);
     } else if (stage->options.group != 0 && !wire_request_is_of(request, stage->options.group)) {
         refuse_counted(stage, endpoint, request, WIRE_OTHER_GROUP, CONSENSUS_COUNT_OTHER_GROUP);
+    } else if (caller != NULL && !consensus_admit_caller(stage, endpoint, request, caller)) {
+        return;
     } else if (wire_op_is_local(request->op)) {
         if (!consensus_keep_seeker(stage, endpoint, request))
             consensus_answer_locally(stage, endpoint, request);
@@ -228,16 +231,41 @@ static struct consensus_peer *admit_sender(struct stage_consensus *stage,
     return peer;
 }
 
-static void handle_requests(struct stage_consensus *stage, const struct packet *packet,
-                            uint64_t endpoint) {
+static inline struct wire_head *next_message(struct packet *packet, uint32_t *offset) {
+    const struct wire_head *head = wire_next(packet->data, offset);
+    return head != NULL
+               ? (struct wire_head *)(packet->data + ((const uint8_t *)head - packet->data))
+               : NULL;
+}
+
+static void handle_requests(struct stage_consensus *stage, struct packet *packet) {
+    struct caller_stamp caller;
+    bool sealed = endpoint_is_channel(packet->endpoint);
     uint32_t offset = 0;
-    for (const struct wire_head *head; (head = wire_next(packet->data, &offset)) != NULL;)
-        handle_request(stage, head, endpoint);
+    if (sealed) caller = consensus_identify(stage, packet);
+    for (struct wire_head *head; (head = next_message(packet, &offset)) != NULL;)
+        handle_request(stage, head, packet->endpoint, sealed ? &caller : NULL);
+}
+
+// A follower that still serves unsealed frames may pass on requests without a stamp.
+static void handle_relayed_requests(struct stage_consensus *stage, struct packet *packet,
+                                    uint64_t endpoint) {
+    bool needs_stamp = stage->links.gate != NULL && !stage->options.security.accepts_open;
+    uint32_t offset = 0;
+    for (struct wire_head *head; (head = next_message(packet, &offset)) != NULL;) {
+        const struct caller_stamp caller = {.stamp = head->flags};
+        head->flags = 0;
+        if (head->type == WIRE_REQUEST && needs_stamp && caller.stamp == 0)
+            refuse_counted(stage, endpoint, (struct wire_request *)head, WIRE_UNAUTHENTICATED,
+                           CONSENSUS_COUNT_DENIED);
+        else
+            handle_request(stage, head, endpoint, caller.stamp != 0 ? &caller : NULL);
+    }
 }
 
 // HELLO is handled for every sender, even for one with a wrong address or birth id, because it shows
 // what is wrong with other nodes.
-static void handle_node_frame(struct stage_consensus *stage, const struct packet *packet) {
+static void handle_node_frame(struct stage_consensus *stage, struct packet *packet) {
     const struct wire_frame *frame = (const struct wire_frame *)packet->data;
     uint32_t offset = 0;
     const struct wire_head *head = wire_next(packet->data, &offset);
@@ -252,18 +280,18 @@ static void handle_node_frame(struct stage_consensus *stage, const struct packet
         do handle_node_message(stage, peer, head);
         while ((head = wire_next(packet->data, &offset)) != NULL);
     } else if (head->type == WIRE_REQUEST) {
-        handle_requests(stage, packet, consensus_relayed_client(stage, peer, packet));
+        handle_relayed_requests(stage, packet, consensus_relayed_client(stage, peer, packet));
     } else {
         consensus_relay_to_client(stage, packet);
     }
 }
 
-static void handle_frame(struct stage_consensus *stage, const struct packet *packet) {
+static void handle_frame(struct stage_consensus *stage, struct packet *packet) {
     const struct wire_frame *frame = (const struct wire_frame *)packet->data;
     if (frame->source != 0)
         handle_node_frame(stage, packet);
     else if (!(frame->flags & WIRE_FRAME_RELAY) || !consensus_relay_to_leader(stage, packet))
-        handle_requests(stage, packet, packet->endpoint);
+        handle_requests(stage, packet);
 }
 
 uint32_t consensus_receive(struct stage_consensus *stage) {

@@ -22,9 +22,10 @@ static void pass_on(struct stage_consensus *stage, const struct packet *from, ui
     consensus_count(stage, CONSENSUS_COUNT_RELAYED, 1);
 }
 
-bool consensus_relay_to_leader(struct stage_consensus *stage, const struct packet *packet) {
+bool consensus_relay_to_leader(struct stage_consensus *stage, struct packet *packet) {
     const struct consensus_peer *leader = peers_find(&stage->peers, raft_leader(stage->raft));
-    if (leader == NULL || leader->endpoint == 0) return false;
+    if (leader == NULL || leader->endpoint == 0 || !consensus_stamp_frame(stage, packet))
+        return false;
     pass_on(stage, packet, leader->endpoint | ENDPOINT_NARROW, packet->endpoint);
     return true;
 }

@@ -10,7 +10,7 @@ struct stage_consensus;
 struct consensus_peer;
 
 // For a client's frame with WIRE_FRAME_RELAY. False: this node must answer it itself.
-bool consensus_relay_to_leader(struct stage_consensus *stage, const struct packet *packet);
+bool consensus_relay_to_leader(struct stage_consensus *stage, struct packet *packet);
 // For the leader's frame with WIRE_FRAME_RELAY.
 void consensus_relay_to_client(struct stage_consensus *stage, const struct packet *packet);
 // Leader: the endpoint of the client whose frame this follower has passed on.

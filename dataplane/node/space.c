@@ -39,13 +39,22 @@ static uint32_t voters_with_room(const struct stage_consensus *stage, uint32_t r
     return count;
 }
 
+// On a slow disk, a limit can take effect after the room has come back.
+static bool may_be_limited(struct stage_consensus *stage) {
+    struct consensus_space *space = &stage->space;
+    if (space->proposed) space->proposed_to = raft_last(stage->raft);
+    space->proposed = false;
+    return machine_room_kib(stage->machine) != 0 ||
+           machine_applied(stage->machine) < space->proposed_to;
+}
+
 bool consensus_limit_state(struct stage_consensus *stage) {
     const struct wire_members *table = raft_members(stage->raft);
     uint32_t own = unlimited_if_0(space_room_kib(&stage->space)), half = members_voters(table) / 2;
     uint32_t limit =
         voters_with_room(stage, own) > half ? own : 0; // the leader needs the room itself
     uint16_t roomy = 0;
-    bool lacking = own != UINT32_MAX || machine_room_kib(stage->machine) != 0;
+    bool lacking = may_be_limited(stage) || own != UINT32_MAX;
     EACH_MEMBER(stage, table, member, peer) {
         uint32_t room_kib = unlimited_if_0(peer->reported.room_kib);
         lacking |= room_kib != UINT32_MAX;
@@ -59,5 +68,5 @@ bool consensus_limit_state(struct stage_consensus *stage) {
     if (limit == 0 || limit == unlimited_if_0(machine_room_kib(stage->machine))) return lacking;
     struct wire_request *request = consensus_propose_own(stage, WIRE_OP_LIMIT_STATE, 0);
     if (request != NULL) request->room_kib = limit != UINT32_MAX ? limit : 0;
-    return true;
+    return stage->space.proposed = true;
 }

@@ -9,6 +9,8 @@
 #include <stdint.h>
 
 struct consensus_space {
+    bool proposed;             // a limit, in the last step
+    uint64_t proposed_to;      // the log has all proposed limits up to this index
     uint64_t reserved;         // bytes in each snapshot file. Only the thread that reserves uses it
     _Atomic uint32_t room_kib; // the largest state that fits. 0: there is enough space
     bool snapshot_failed;      // the last one, for lack of space

@@ -29,6 +29,7 @@
 #include "apply.h"
 #include "audit.h"
 #include "backup.h"
+#include "callers.h"
 #include "consensus_counters.h"
 #include "counters.h"
 #include "member_changes.h"
@@ -60,6 +61,7 @@ struct consensus_links {                        // to the other two stages, and 
     _Atomic uint32_t *wal_urgent;  // see term_start_is_urgent() in persist.c
     _Atomic uint32_t *port_traced; // the port stage notes when packets pass it
     const struct counters *counters;
+    const struct gate *gate; // NULL: the node is open. Only for gate_address_of()
 };
 
 struct stage_consensus {
@@ -146,7 +148,7 @@ void stage_consensus_follow_members(struct stage_consensus *stage,
 void stage_consensus_reserve_space(struct stage_consensus *stage, struct store *store,
                                    uint64_t state_bytes);
 void stage_consensus_provide_memory(struct stage_consensus *stage);
-bool stage_consensus_next_forced(struct stage_consensus *stage, struct node_forced *forced);
+bool stage_consensus_next_audit(struct stage_consensus *stage, struct node_audit *record);
 void stage_consensus_transfer_leadership(struct stage_consensus *stage, uint16_t to);
 
 // ---- for all parts

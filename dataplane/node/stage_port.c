@@ -21,6 +21,25 @@ static void note_time(struct stage_port *stage, void *const *packets, uint32_t c
         atomic_store_explicit(&((struct packet *)packets[i])->ticks, ticks, memory_order_relaxed);
 }
 
+// Requests and replies travel between nodes only if they are relayed, with the client's endpoint.
+static bool is_for_node(const struct packet *packet) {
+    const struct wire_frame *frame = (const struct wire_frame *)packet->data;
+    return ((const struct wire_head *)(frame + 1))->type < WIRE_PADDING || frame->counter != 0;
+}
+
+static void transmit(struct stage_port *stage, uint64_t now_ns, struct packet *const *packets,
+                     uint32_t count) {
+    struct packet *sealed[PACKET_BURST];
+    uint32_t kept = 0;
+    if (stage->gate == NULL) {
+        stage->port->ops->tx_burst(stage->port, now_ns, packets, count);
+        return;
+    }
+    for (uint32_t i = 0; i < count; i++)
+        if (gate_seal(stage->gate, now_ns, packets[i])) sealed[kept++] = packets[i];
+    stage->port->ops->tx_burst(stage->port, now_ns, sealed, kept);
+}
+
 static void send_narrow(struct stage_port *stage, uint64_t now_ns, struct packet *const *packets,
                         uint32_t count) {
     struct packet *out[PACKET_BURST];
@@ -33,11 +52,12 @@ static void send_narrow(struct stage_port *stage, uint64_t now_ns, struct packet
         for (uint32_t half = 0; cuts && half < 2; half++, filled++) {
             out[filled] = &stage->narrow->sending[filled];
             out[filled]->endpoint = packet->endpoint;
+            out[filled]->to_node = packet->to_node;
             out[filled]->length = (uint16_t)path_cut(packet->data, half, out[filled]->data);
         }
         count_frames(stage, STAGE_PORT_COUNT_CUT, cuts);
         if (filled + 2 <= PACKET_BURST && i + 1 < count) continue;
-        stage->port->ops->tx_burst(stage->port, now_ns, out, filled);
+        transmit(stage, now_ns, out, filled);
         filled = 0;
     }
 }
@@ -46,10 +66,12 @@ static void send_packets(struct stage_port *stage, uint64_t now_ns, struct packe
                          uint32_t count) {
     uint64_t endpoints = 0;
     for (uint32_t i = 0; i < count; i++) endpoints |= packets[i]->endpoint;
+    for (uint32_t i = 0; stage->gate != NULL && i < count; i++)
+        packets[i]->to_node = is_for_node(packets[i]);
     if (endpoint_is_narrow(endpoints))
         send_narrow(stage, now_ns, packets, count);
     else
-        stage->port->ops->tx_burst(stage->port, now_ns, packets, count);
+        transmit(stage, now_ns, packets, count);
 }
 
 uint32_t stage_port_send(struct stage_port *stage, uint64_t now_ns) {
@@ -63,32 +85,44 @@ uint32_t stage_port_send(struct stage_port *stage, uint64_t now_ns) {
     return sent;
 }
 
-// Replies to all requests in a client's frame with this status, and returns their number. Replies
-// that don't fit in one frame are not sent: the client repeats those requests.
-static uint32_t refuse_requests(struct stage_port *stage, uint64_t now_ns,
-                                const struct packet *packet, uint16_t status) {
+// Replies to the requests in a client's frame with this status, and returns their number. With an account,
+// only to those that the gate does not allow, and they are then removed from the frame. A reply is never
+// longer than its request.
+static uint32_t write_refusals(struct stage_port *stage, uint64_t now_ns, struct packet *packet,
+                               uint16_t status, struct account *account) {
     const struct wire_frame *frame = (const struct wire_frame *)packet->data;
+    bool scarce = stage->pool.free_count < STAGE_RX_RESERVE;
     struct wire_writer writer;
     uint32_t offset = 0, requests = 0;
-    const struct wire_head *head;
     // The reply names the client's group, even if it is wrong: the client ignores frames of other
     // groups.
     wire_begin(&writer, stage->busy->data, WIRE_FRAME_MAX, stage->cluster, frame->group,
                stage->node);
-    while ((head = wire_next(packet->data, &offset)) != NULL) {
-        if (head->type != WIRE_REQUEST) continue;
-        const struct wire_request *request = (const struct wire_request *)head;
+    for (const struct wire_head *head; (head = wire_next(packet->data, &offset)) != NULL;) {
+        struct wire_request *request =
+            (struct wire_request *)(packet->data + offset - head->length);
+        if (head->type != WIRE_REQUEST ||
+            (account != NULL &&
+             gate_allows_request(stage->gate, account, now_ns, request->op, scarce)))
+            continue;
         requests++;
         struct wire_reply *reply = wire_add(&writer, WIRE_REPLY, 0, sizeof *reply);
-        if (reply == NULL) continue;
         reply->session = request->session;
         reply->sequence = request->sequence;
         reply->op = request->op;
         reply->status = status;
+        request->head.type = WIRE_PADDING;
+        memset(&request->session, 0, head->length - sizeof *head);
     }
     stage->busy->length = (uint16_t)wire_finish(&writer);
     stage->busy->endpoint = packet->endpoint;
-    if (stage->busy->length > 0) send_packets(stage, now_ns, &stage->busy, 1);
+    return requests;
+}
+
+static uint32_t refuse_requests(struct stage_port *stage, uint64_t now_ns, struct packet *packet,
+                                uint16_t status, struct account *account) {
+    uint32_t requests = write_refusals(stage, now_ns, packet, status, account);
+    if (requests > 0) send_packets(stage, now_ns, &stage->busy, 1);
     return requests;
 }
 
@@ -100,23 +134,27 @@ static void note_stranger(struct stage_port *stage, const struct packet *packet)
     atomic_store_explicit(&stage->stranger, packet->endpoint, memory_order_release);
 }
 
-static bool check_frame(struct stage_port *stage, uint64_t now_ns, const struct packet *packet) {
-    enum wire_verdict verdict =
-        wire_check_for(packet->data, packet->length, stage->cluster, stage->group);
+static bool check_frame(struct stage_port *stage, uint64_t now_ns, struct packet *packet,
+                        bool opened) {
+    enum wire_verdict verdict = wire_check_as(packet->data, packet->length, opened);
+    if (verdict == WIRE_VALID)
+        verdict = wire_check_place(packet->data, stage->cluster, stage->group);
     if (verdict == WIRE_VALID) return true;
     count_frames(stage, STAGE_PORT_COUNT_VERDICTS + verdict - 1, 1);
     if (verdict == WIRE_BAD_CLUSTER || verdict == WIRE_BAD_GROUP) note_stranger(stage, packet);
     if (verdict == WIRE_BAD_GROUP && ((const struct wire_frame *)packet->data)->source == 0)
-        refuse_requests(stage, now_ns, packet, WIRE_OTHER_GROUP);
+        refuse_requests(stage, now_ns, packet, WIRE_OTHER_GROUP, NULL);
     return false;
 }
 
 static void answer_probe(struct stage_port *stage, uint64_t now_ns, struct packet *packet) {
     struct wire_frame *frame = (struct wire_frame *)packet->data;
+    packet->to_node = frame->source != 0;
+    packet->endpoint &= ~ENDPOINT_NARROW;
     frame->source = stage->node;
     ((struct wire_head *)(frame + 1))->flags = WIRE_PROBE_ANSWER;
     wire_finish(&(struct wire_writer){packet->data, WIRE_FRAME_MAX, packet->length});
-    stage->port->ops->tx_burst(stage->port, now_ns, &packet, 1);
+    transmit(stage, now_ns, &packet, 1);
 }
 
 // For a frame that begins with a probe or a half. True: there is a whole frame for consensus.
@@ -127,26 +165,60 @@ static bool handle_path_frame(struct stage_port *stage, uint64_t now_ns, struct 
         answer_probe(stage, now_ns, packet);
         return false;
     }
+    const struct wire_frame *frame = (const struct wire_frame *)packet->data;
+    uint16_t source = frame->source; // only this one is proved, not the one inside
     packet->length =
         (uint16_t)path_join(stage->narrow->waiting, STAGE_HALVES, packet->endpoint, packet->data);
     count_frames(stage, STAGE_PORT_COUNT_JOINED, packet->length != 0);
-    return packet->length != 0 && check_frame(stage, now_ns, packet);
+    if (packet->length == 0 || !check_frame(stage, now_ns, packet, false)) return false;
+    if (frame->source != source)
+        count_frames(stage, STAGE_PORT_COUNT_VERDICTS + WIRE_BAD_MESSAGE - 1, 1);
+    return frame->source == source;
+}
+
+// Opens and checks a frame at a node with a gate. A client without credentials is told so.
+static bool pass_gate(struct stage_port *stage, uint64_t now_ns, struct packet *packet,
+                      struct account **account) {
+    enum gate_verdict verdict = gate_receive(stage->gate, now_ns, packet, account);
+    if (verdict == GATE_DONE || !check_frame(stage, now_ns, packet, verdict == GATE_OPENED))
+        return false;
+    if (verdict == GATE_OPENED || gate_admits_plain(stage->gate, now_ns, packet)) return true;
+    if (((const struct wire_frame *)packet->data)->source == 0 &&
+        write_refusals(stage, now_ns, packet, WIRE_UNAUTHENTICATED, NULL) > 0)
+        stage->port->ops->tx_burst(stage->port, now_ns, &stage->busy, 1);
+    return false;
+}
+
+// True: some of the identity's requests are left in the frame.
+static bool limit_requests(struct stage_port *stage, uint64_t now_ns, struct packet *packet,
+                           struct account *account) {
+    uint32_t refused = refuse_requests(stage, now_ns, packet, WIRE_BUSY, account), offset = 0;
+    if (stage->pool.free_count < STAGE_RX_RESERVE)
+        count_frames(stage, STAGE_PORT_COUNT_RX_SHED_CLIENT, refused);
+    const struct wire_head *left = wire_next(packet->data, &offset);
+    return left != NULL && left->type == WIRE_REQUEST;
 }
 
 // True: the packet goes to consensus. False: it stays in this stage.
 static bool admit_frame(struct stage_port *stage, uint64_t now_ns, struct packet *packet) {
     const struct wire_frame *frame = (const struct wire_frame *)packet->data;
     const struct wire_head *first = (const struct wire_head *)(frame + 1);
-    if (!check_frame(stage, now_ns, packet)) return false;
+    struct account *account = NULL;
+    if (stage->gate == NULL ? !check_frame(stage, now_ns, packet, false)
+                            : !pass_gate(stage, now_ns, packet, &account))
+        return false;
     if ((first->type == WIRE_PROBE || first->type == WIRE_HALF) &&
         !handle_path_frame(stage, now_ns, packet, first))
         return false;
     if (frame->flags & WIRE_FRAME_NARROW && frame->source == 0) packet->endpoint |= ENDPOINT_NARROW;
     count_frames(stage, STAGE_PORT_COUNT_FRAMES, 1);
-    if (stage->pool.free_count >= STAGE_RX_RESERVE) return true;
+    if (stage->pool.free_count >= STAGE_RX_RESERVE && (account == NULL || !gate_limits(account)))
+        return true;
+    if (account != NULL && stage->pool.free_count >= STAGE_RX_RESERVE / 2)
+        return limit_requests(stage, now_ns, packet, account);
     if (frame->source == 0) {
         count_frames(stage, STAGE_PORT_COUNT_RX_SHED_CLIENT,
-                     refuse_requests(stage, now_ns, packet, WIRE_BUSY));
+                     refuse_requests(stage, now_ns, packet, WIRE_BUSY, NULL));
         return false;
     }
     if (stage->pool.free_count > 0) return true;
@@ -177,6 +249,7 @@ static uint32_t receive_frames(struct stage_port *stage, uint64_t now_ns) {
 uint32_t stage_port_poll(struct stage_port *stage, uint64_t now_ns) {
     packet_reclaim(&stage->pool, stage->from_consensus_empty);
     uint32_t work = stage_port_send(stage, now_ns);
+    if (stage->gate != NULL) work += gate_send_handshakes(stage->gate, now_ns);
     return work + receive_frames(stage, now_ns);
 }
 

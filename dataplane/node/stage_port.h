@@ -1,12 +1,13 @@
 // The port stage. It takes frames from the port, checks them completely, and passes them to
 // consensus. In the other direction, it sends the frames of consensus. It also answers probes,
-// and cuts and joins the frames of narrow paths (path.h).
+// and cuts and joins the frames of narrow paths (path.h). With [security], frames pass its gate (gate.h).
 //
 // Load is shed only here. When consensus falls behind, frames of other nodes take precedence, and
-// requests of clients get the reply BUSY.
+// requests of clients get the reply BUSY. Sealed renewals and releases come between the two.
 #ifndef CONCLAVE_STAGE_PORT_H
 #define CONCLAVE_STAGE_PORT_H
 
+#include "gate.h"
 #include "path.h"
 #include "port/port.h"
 #include "rings.h"
@@ -37,6 +38,7 @@ struct stage_narrow { // for narrow paths
 
 struct stage_port {
     struct port *port;
+    struct gate *gate; // NULL: the node is open
     uint64_t cluster;
     uint32_t group;
     uint16_t node;

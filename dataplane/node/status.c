@@ -30,6 +30,9 @@ void stage_consensus_status(const struct stage_consensus *stage, struct wire_sta
         .state_hash = machine_hash(stage->machine),
     };
     if (stage->options.memory) status->flags |= WIRE_STATUS_MEMORY;
+    if (stage->links.gate != NULL)
+        status->flags |= WIRE_STATUS_SEALS |
+                         (stage->options.security.accepts_open ? 0 : WIRE_STATUS_ONLY_SEALED);
     if (raft_recovering(raft)) status->flags |= WIRE_STATUS_RECOVERING;
     if (machine_has_spare(stage->machine)) status->flags |= WIRE_STATUS_SPARE;
     if (space_room_kib(&stage->space) != 0 || stage->space.snapshot_failed)

@@ -47,6 +47,20 @@ static const struct wire_request *correct_first_revision(const struct stage_cons
     return (const struct wire_request *)room;
 }
 
+static bool refuse_over_quota(struct stage_consensus *stage, uint64_t endpoint,
+                              const struct wire_request *request) {
+    uint64_t quota = machine_quota(stage->machine, request->head.flags, WIRE_QUOTA_WATCHES);
+    if (quota == 0 || !watch_table_exceeds(&stage->watches.table, endpoint, request, quota))
+        return false;
+    const struct machine_reply reply = {.sequence = request->sequence,
+                                        .op = WIRE_OP_WATCH,
+                                        .status = WIRE_FULL,
+                                        .detail = WIRE_TABLE_QUOTA + WIRE_QUOTA_WATCHES};
+    consensus_count(stage, CONSENSUS_COUNT_OVER_QUOTA, 1);
+    consensus_send_reply(stage, endpoint, &reply, 0, NULL, 0);
+    return true;
+}
+
 void consensus_watch(struct stage_consensus *stage, uint64_t endpoint,
                      const struct wire_request *request) {
     _Alignas(8) uint8_t room[WIRE_COMMAND_MAX];
@@ -55,6 +69,7 @@ void consensus_watch(struct stage_consensus *stage, uint64_t endpoint,
         answer_with_moments(stage, endpoint, request);
         return;
     }
+    if (request->head.flags != 0 && refuse_over_quota(stage, endpoint, request)) return;
     uint64_t wait_ms = request->wait_ms < WAIT_MS_MAX ? request->wait_ms : WAIT_MS_MAX;
     consensus_count(stage, CONSENSUS_COUNT_WATCHES, 1);
     if (!consensus_restoring(stage) &&

@@ -13,12 +13,13 @@ struct watch_question {
     struct journal_place place; // all events before it have been looked at
     uint32_t prev, next;        // in its list
     uint32_t list;
+    uint32_t stamp;
     uint8_t mode;
     uint8_t name_length;
     bool due; // answer now, even without events
     uint8_t name[WIRE_NAME_MAX];
 };
-static_assert(sizeof(struct watch_question) == 312, "docs/configuration.md counts with this size");
+static_assert(sizeof(struct watch_question) == 320, "docs/configuration.md counts with this size");
 
 // The lists after the buckets.
 enum { RUNNING = 1, AHEAD, FREE };
@@ -180,6 +181,7 @@ static void remove_question(struct watch_table *t, uint32_t slot) {
     index_remove(&t->askers, asker_hash(q->endpoint, q->sequence), slot);
     list_append(t, slot, t->mask + FREE);
     t->count--;
+    t->of_owner[wire_stamp_owner(q->stamp)]--;
 }
 
 static uint32_t find_question(const struct watch_table *t, uint64_t endpoint, uint64_t sequence) {
@@ -209,6 +211,12 @@ static uint64_t wheel_time(uint64_t revision) {
     return (revision < most ? revision : most) << shift;
 }
 
+bool watch_table_exceeds(const struct watch_table *t, uint64_t endpoint,
+                         const struct wire_request *request, uint64_t quota) {
+    return t->of_owner[wire_stamp_owner(request->head.flags)] >= quota &&
+           find_question(t, endpoint, request->sequence) == 0;
+}
+
 bool watch_table_ask(struct watch_table *t, uint64_t endpoint, const struct wire_request *request,
                      uint64_t applied, uint64_t until_ns) {
     uint32_t older = find_question(t, endpoint, request->sequence);
@@ -227,6 +235,8 @@ bool watch_table_ask(struct watch_table *t, uint64_t endpoint, const struct wire
     if (q->due) q->place = (struct journal_place){.revision = applied + 1};
     memcpy(q->name, request + 1, request->name_length);
     t->count++;
+    q->stamp = request->head.flags;
+    t->of_owner[wire_stamp_owner(q->stamp)]++;
     index_add(&t->askers, asker_hash(endpoint, request->sequence), slot);
     wheel_put(&t->deadlines, slot, until_ns);
     uint64_t needed = q->place.number == 0 ? q->place.revision - 1 : q->place.revision;
@@ -378,7 +388,9 @@ static bool read_events(struct watch_table *t, struct watch_question *q, uint32_
         const struct wire_happened *event = journal_next(t->journal, &behind);
         if (event == NULL) return true;
         (void)spend(budget, 1);
-        if (event_matches(q, event)) {
+        if (event_matches(q, event) &&
+            (q->stamp == 0 ||
+             machine_may_read(t->machine, q->stamp, event->space, event + 1, event->name_length))) {
             uint32_t bytes = journal_event_bytes(event->name_length, event->value_length);
             if (answer->bytes + bytes > sizeof answer->value) return false;
             memcpy(answer->value + answer->bytes, event, bytes);

@@ -27,6 +27,7 @@
 #include "containers/index.h"
 #include "containers/wheel.h"
 #include "machine/journal.h"
+#include "machine/machine.h"
 #include "watch_index.h"
 
 // The work per round, in steps of about 10 ns. A round has this budget twice: to find the questions
@@ -46,6 +47,7 @@ struct watch_list {
 
 struct watch_table {
     struct journal *journal;
+    const struct machine *machine;    // says what a stamp may read. NULL: no question has a stamp
     struct watch_question *questions; // by slot, from 1
     struct watch_list *lists;         // the buckets, then the running, the ahead, and the free ones
     uint32_t mask;                    // buckets - 1
@@ -69,6 +71,7 @@ struct watch_table {
     uint64_t gap_offset;
     struct journal_place gap;
     uint32_t gap_bucket;
+    uint32_t of_owner[1u << WIRE_OWNER_BITS]; // number of questions
 };
 
 struct watch_answer {
@@ -89,6 +92,9 @@ void watch_table_create(struct watch_table *table, uint32_t capacity, struct jou
 // question of the same client with the same sequence. False: the table is full.
 bool watch_table_ask(struct watch_table *table, uint64_t endpoint,
                      const struct wire_request *request, uint64_t applied, uint64_t until_ns);
+// Would this question give its identity more than `quota` of them?
+bool watch_table_exceeds(const struct watch_table *table, uint64_t endpoint,
+                         const struct wire_request *request, uint64_t quota);
 // Finds the questions that new events and deadlines concern. Call this after entries were applied,
 // and when watch_table_wake_ns() says so. Returns the work that was done.
 uint32_t watch_table_look(struct watch_table *table, uint64_t applied, uint64_t now_ns);

@@ -103,6 +103,7 @@ static void block_signals(sigset_t *before) {
     sigfillset(&set);
     sigdelset(&set, SIGBUS);
     sigdelset(&set, SIGSEGV);
+    sigdelset(&set, SIGRTMIN); // with which a node makes its threads drop their capabilities
     pthread_sigmask(SIG_BLOCK, &set, before);
 }
 

@@ -15,6 +15,14 @@
 // The most packets that one poll of a port or a ring handles. 32 is usual with DPDK.
 #define PACKET_BURST 32u
 
+struct packet_sender { // of a received packet whose endpoint is a sealed channel
+    uint64_t issued_s; // of its credentials
+    _Atomic uint32_t
+        *per_second; // where consensus tells the port stage how many requests it may send
+    uint8_t name_length;
+    char name[128];
+};
+
 struct packet {
     uint64_t endpoint; // of the sender or the receiver, see wire_endpoint_pack()
     // When the port stage received or sent it. Only while requests are traced (node/trace.h).
@@ -22,9 +30,11 @@ struct packet {
     uint16_t length; // of data in use
     // Only for a port with several UDP ports: the one that receives or sends it, counted from 0.
     uint16_t port_offset;
-    uint16_t reserved[2];
+    uint16_t to_node; // for the port stage: it is not for a client
+    uint16_t reserved;
     _Alignas(8) uint8_t data[WIRE_FRAME_MAX];
-    uint8_t pad[2048 - 24 - WIRE_FRAME_MAX];
+    struct packet_sender sender;
+    uint8_t pad[2048 - 24 - WIRE_FRAME_MAX - sizeof(struct packet_sender)];
 };
 static_assert(sizeof(struct packet) == 2048, "one packet is 2 KiB, so pools stay aligned");
 static_assert(offsetof(struct packet, data) % 8 == 0, "messages are read in place");

@@ -3,6 +3,7 @@
 //
 //   bits 0 to 15    the port. Adding n gives the endpoint of group n
 //   bits 16 to 56   an IPv4 address, or a hash of an IPv6 address
+//                   In a node, bit 56 without bit 63: bits 0 to 55 are a client's sealed channel
 //   bits 57 to 61   in the leader: the follower that relays for this client (node/relay.c)
 //   bit 62          the path to it loses long frames (path.h)
 //   bit 63          IPv6
@@ -17,10 +18,15 @@
 
 #include "conclave_wire.h"
 
+#define ENDPOINT_CHANNEL     (1ull << 56)
 #define ENDPOINT_RELAY_SHIFT 57u
 #define ENDPOINT_RELAY       (31ull << ENDPOINT_RELAY_SHIFT)
 #define ENDPOINT_NARROW      (1ull << 62)
 #define ENDPOINT_IPV6        (1ull << 63)
+
+static inline bool endpoint_is_channel(uint64_t endpoint) {
+    return (endpoint & (ENDPOINT_CHANNEL | ENDPOINT_IPV6)) == ENDPOINT_CHANNEL;
+}
 
 // IPv6 has a longer header, so Ethernet does not carry a whole frame with it.
 static inline bool endpoint_is_narrow(uint64_t endpoint) {

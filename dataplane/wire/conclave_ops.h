@@ -116,6 +116,7 @@ enum wire_put {
         uint64_t room_kib;    /* LIMIT_STATE */                                                    \
         uint64_t first_trace; /* TRACES */                                                         \
         uint64_t applied;     /* TICK */                                                           \
+        uint64_t before_s;    /* ACCESS_CHANGE */                                                  \
         uint64_t level;       /* RAISE_LEVEL */                                                    \
     }
 
@@ -160,11 +161,11 @@ enum wire_status_code {
     WIRE_FULL = 11, // a table or a lease is full; detail: enum wire_table
     WIRE_COMPACTED = 12,
     WIRE_BAD_REQUEST = 13,
-    WIRE_UNAUTHENTICATED = 14,
-    WIRE_DENIED = 15,
-    WIRE_UNKNOWN = 16,        // client side only: the result is not known
-    WIRE_NO_SESSION = 17,     // never opened, or forgotten: open another session, don't retry
-    WIRE_STALE_SEQUENCE = 18, // older than the session's window: not executed now, maybe before
+    WIRE_UNAUTHENTICATED = 14, // the node accepts only sealed frames
+    WIRE_DENIED = 15,          // detail: the missing enum wire_permission, or enum wire_denial
+    WIRE_UNKNOWN = 16,         // client side only: the result is not known
+    WIRE_NO_SESSION = 17,      // never opened, or forgotten: open another session, don't retry
+    WIRE_STALE_SEQUENCE = 18,  // older than the session's window: not executed now, maybe before
     WIRE_MISMATCH = 19,    // the name is in use with another mode, permits or policy; or the value
                            // is not a number; or several holders have this token: add the lease
     WIRE_CONFLICT = 20,    // the key has another version; token, amount: its revision and version
@@ -237,7 +238,8 @@ enum wire_table {
     WIRE_TABLE_LEASE_KEYS,   // one lease is at WIRE_LEASE_KEYS_MAX
     WIRE_TABLE_DECISION,     // from level 1 on decisions have their own space
     WIRE_TABLE_DISK,         // not a table: the disks have no room for a larger snapshot
-    WIRE_TABLES
+    WIRE_TABLE_PRINCIPAL,    // roles and identities
+    WIRE_TABLE_QUOTA,        // plus enum wire_quota: the client's identity has used it up
 };
 
 // One log entry ends a lease with all its claims and keys, and blocks other entries meanwhile: for
@@ -522,12 +524,100 @@ static_assert(sizeof(struct wire_member_list) == 496, "no padding");
 #define WIRE_BACKUP_BYTES 1368u
 #define WIRE_BACKUP_BLOCK 65536u
 
+// ---------------------------------------------------------------- roles and identities
+
+// From feature level 6 on, the node that takes a request from a sealed channel writes a *stamp* into its
+// head.flags. It says who has sent the request, in the log too. Clients must send 0, which is also the
+// stamp of an unsealed request. The low bits are a number, which objects remember as their owner. The
+// others distinguish identities that had this number one after the other.
+#define WIRE_OWNER_BITS          12u
+#define WIRE_OWNER_ADMINISTRATOR 1u // in [security] administrators; the other bits say which one
+#define WIRE_OWNER_FIRST         2u
+#define WIRE_PRINCIPALS_MAX                                                                        \
+    ((1u << WIRE_OWNER_BITS) - WIRE_OWNER_FIRST) // roles and identities together
+static inline uint32_t wire_stamp_owner(uint32_t stamp) {
+    return stamp & ((1u << WIRE_OWNER_BITS) - 1);
+}
+
+#define WIRE_IDENTITY_MAX 128u // bytes of the name of an identity
+#define WIRE_ROLE_MAX     56u  // of a role
+#define WIRE_ROLES_MAX    16u  // of an identity
+#define WIRE_RULES_MAX    32u  // of a role
+
+enum wire_permission {
+    WIRE_MAY_READ = 1,
+    WIRE_MAY_WRITE = 2,
+    WIRE_MAY_LOCK = 4, // includes reading locks and elections
+    WIRE_MAY_FORCE = 8,
+    // These two concern the whole cluster, so only a rule with the empty prefix has them.
+    WIRE_MAY_MONITOR = 16,
+    WIRE_MAY_ADMIN = 32,
+    WIRE_MAY_ALL = 63,
+};
+enum wire_denial {
+    WIRE_DENIED_IDENTITY = 64, // the cluster does not have it
+    WIRE_DENIED_REVOKED,
+    WIRE_DENIED_OWNER, // the lease or session belongs to another identity
+};
+// A permission or a denial in a word: "read", "identity" ...
+const char *wire_denial_name(uint16_t detail);
+
+enum wire_quota {
+    WIRE_QUOTA_SESSIONS,
+    WIRE_QUOTA_LEASES,
+    WIRE_QUOTA_CLAIMS,
+    WIRE_QUOTA_KEYS,     // and decisions
+    WIRE_QUOTA_BYTES,    // of their names and values
+    WIRE_QUOTA_WATCHES,  // at each node
+    WIRE_QUOTA_REQUESTS, // per second, at each node
+    WIRE_QUOTAS
+};
+#define WIRE_QUOTAS_COUNTED WIRE_QUOTA_WATCHES // those before it are in the replicated state
+#define WIRE_QUOTA_NAMES                                                                           \
+    { "sessions", "leases", "claims", "keys", "bytes", "watches", "requests" }
+
+enum wire_access {    // the `mode` of ACCESS_CHANGE. The first two also are that of ACCESS_LIST
+    WIRE_ACCESS_ROLE, // value: struct wire_rule[]
+    WIRE_ACCESS_IDENTITY, // value: uint64_t quotas[WIRE_QUOTAS], 0: none; then a wire_rule for each role
+    WIRE_ACCESS_REMOVE_ROLE,
+    WIRE_ACCESS_REMOVE_IDENTITY,
+    WIRE_ACCESS_REVOKE, // the identity's credentials that were issued before `before_s`
+    WIRE_ACCESSES
+};
+#define WIRE_QUOTA_BYTES_ALL (WIRE_QUOTAS * (uint32_t)sizeof(uint64_t))
+
+struct wire_rule {       // followed by the prefix, or the name of a role; no padding
+    uint8_t permissions; // 0 for a role's name
+    uint8_t length;
+};
+static_assert(WIRE_QUOTA_BYTES_ALL + WIRE_ROLES_MAX * (2 + WIRE_ROLE_MAX) <= WIRE_VALUE_MAX,
+              "all roles fit");
+static inline const struct wire_rule *wire_next_rule(const struct wire_rule *rule) {
+    return (const struct wire_rule *)((const uint8_t *)(rule + 1) + rule->length);
+}
+
+struct wire_principal { // a role or an identity; followed by its name, then its value
+    uint64_t before_s;  // see WIRE_ACCESS_REVOKE
+    uint64_t used[WIRE_QUOTAS_COUNTED];
+    uint16_t name_length, value_length;
+    uint32_t reserved;
+};
+static_assert(sizeof(struct wire_principal) == 56, "no padding");
+
+// Renewals and releases. They have room of their own when a node refuses other requests.
+static inline int wire_op_is_vital(uint16_t op) {
+    return op == WIRE_OP_LEASE_KEEPALIVE || op == WIRE_OP_KEEPALIVE_MANY || op == WIRE_OP_RELEASE ||
+           op == WIRE_OP_LEASE_REVOKE || op == WIRE_OP_CANCEL;
+}
+
 // ---------------------------------------------------------------- what a node reports of itself
 
-#define WIRE_STATUS_MEMORY     1u // flags: durability = memory
-#define WIRE_STATUS_RECOVERING 2u // flags: does not vote yet
-#define WIRE_STATUS_SPARE      4u // flags: its [limits] are higher than the cluster's
-#define WIRE_STATUS_DISK_FULL  8u // flags: its disk has no room for a larger snapshot
+#define WIRE_STATUS_MEMORY      1u  // flags: durability = memory
+#define WIRE_STATUS_RECOVERING  2u  // flags: does not vote yet
+#define WIRE_STATUS_SPARE       4u  // flags: its [limits] are higher than the cluster's
+#define WIRE_STATUS_DISK_FULL   8u  // flags: its disk has no room for a larger snapshot
+#define WIRE_STATUS_SEALS       16u // flags: it accepts sealed frames
+#define WIRE_STATUS_ONLY_SEALED 32u // flags: and no others
 
 struct wire_status {
     uint64_t cluster;

@@ -13,9 +13,8 @@
 // Nodes send each other Raft's RPCs (Ongaro's thesis, figure 3.1 and sections 4 to 6 and 9.6).
 // Clients and nodes exchange requests and replies: conclave_ops.h, which includes this header.
 //
-// Integrity: while `key_epoch` is 0, the first 4 bytes of `tag` contain the CRC32C of the whole
-// frame, computed with a zeroed `tag`. The other 12 bytes are zero. Other key epochs are reserved
-// for authentication, with an AEAD tag in this field.
+// Integrity: the first 4 bytes of `tag` contain the CRC32C of the whole frame, computed with a zeroed
+// `tag`. The other 12 bytes are zero. In a secure cluster, frames travel sealed: see security/sealed.h.
 //
 // This header only defines the layout. dataplane/wire/wire.h encodes frames and checks them.
 #ifndef CONCLAVE_WIRE_H
@@ -44,13 +43,14 @@
 struct wire_frame {
     uint32_t magic;
     uint8_t version;
-    uint8_t flags;    // WIRE_FRAME_*
-    uint16_t length;  // bytes of the whole frame, including this header
-    uint64_t cluster; // 0 only in a client's WIRE_OP_STATUS, which asks for the cluster's id
-    uint32_t group;   // wire_group_pack(): number of the Raft group, and number of groups
-    uint16_t source;  // node id of the sender, 0 for a client
-    uint16_t key_epoch;
-    // Without a key, between nodes: the birth id of the sender's cluster, 0 if it has none yet. In relayed frames between nodes: the client's endpoint. From and to clients: 0. With a key: the number of packets this sender sent in the epoch.
+    uint8_t flags;      // WIRE_FRAME_*
+    uint16_t length;    // bytes of the whole frame, including this header
+    uint64_t cluster;   // 0 only in a client's WIRE_OP_STATUS, which asks for the cluster's id
+    uint32_t group;     // wire_group_pack(): number of the Raft group, and number of groups
+    uint16_t source;    // node id of the sender, 0 for a client
+    uint16_t key_epoch; // always 0
+    // Between nodes: the birth id of the sender's cluster, 0 if it has none yet. In relayed frames
+    // between nodes: the client's endpoint. From and to clients: 0.
     uint64_t counter;
     uint8_t tag[16];
 };

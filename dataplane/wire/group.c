@@ -72,6 +72,8 @@ bool wire_request_is_of(const struct wire_request *request, uint32_t group) {
         return parts_belong_to(request, group);
     case WIRE_OP_RANGE:
     case WIRE_OP_PLACES:
+    case WIRE_OP_ACCESS_CHANGE:
+    case WIRE_OP_ACCESS_LIST:
         return true;
     case WIRE_OP_WATCH:
         if (request->mode & WIRE_WATCH_PREFIX) return true;

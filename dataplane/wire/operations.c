@@ -33,6 +33,13 @@ enum {
     FIRST_TRACE = WIRE_FIELD_AMOUNT,
     APPLIED = WIRE_FIELD_AMOUNT,
     LEVEL = WIRE_FIELD_AMOUNT,
+    BEFORE = WIRE_FIELD_AMOUNT,
+    READ = WIRE_MAY_READ,
+    WRITE = WIRE_MAY_WRITE,
+    LOCK = WIRE_MAY_LOCK,
+    FORCE = WIRE_MAY_FORCE,
+    MONITOR = WIRE_MAY_MONITOR,
+    ADMIN = WIRE_MAY_ADMIN,
 };
 #define IN_MODE      WIRE_IN_MODE
 #define CLAIM_SPACES 2u // modes that are a space with claims: locks or elections
@@ -133,6 +140,29 @@ static bool level_fits(const struct wire_request *r, const uint8_t *value) {
     return level.birth != 0 && level.first_number <= WIRE_FIRST_NUMBER_MAX;
 }
 
+bool wire_principal_fits(uint8_t kind, uint32_t name_length, const uint8_t *value,
+                         uint32_t length) {
+    bool role = kind == WIRE_ACCESS_ROLE;
+    uint32_t at = role ? 0 : WIRE_QUOTA_BYTES_ALL, count = 0;
+    for (; at + sizeof(struct wire_rule) <= length;
+         at += (uint32_t)sizeof(struct wire_rule) + value[at + 1], count++) {
+        const struct wire_rule *rule = (const struct wire_rule *)(value + at);
+        uint32_t allowed = !role ? 0 : rule->length == 0 ? WIRE_MAY_ALL : WIRE_MAY_MONITOR - 1;
+        if (rule->permissions & ~allowed ||
+            (role ? rule->permissions == 0 : rule->length == 0 || rule->length > WIRE_ROLE_MAX))
+            return false;
+    }
+    return at == length && count <= (role ? WIRE_RULES_MAX : WIRE_ROLES_MAX) && name_length > 0 &&
+           name_length <= (role ? WIRE_ROLE_MAX : WIRE_IDENTITY_MAX);
+}
+
+static bool access_fits(const struct wire_request *r, const uint8_t *value) {
+    if ((r->before_s != 0) != (r->mode == WIRE_ACCESS_REVOKE)) return false;
+    if (r->mode <= WIRE_ACCESS_IDENTITY)
+        return wire_principal_fits(r->mode, r->name_length, value, r->value_length);
+    return r->name_length > 0 && r->name_length <= WIRE_IDENTITY_MAX && r->value_length == 0;
+}
+
 // ---------------------------------------------------------------- the table
 
 const struct wire_operation wire_operations[256] = {
@@ -154,4 +184,13 @@ bool wire_operation_by_name(const char *name, uint16_t *op) {
         return true;
     }
     return false;
+}
+
+const char *wire_denial_name(uint16_t detail) {
+    static const char *const permissions[] = {"read", "write", "lock", "force", "monitor", "admin"};
+    static const char *const denials[] = {"identity", "revoked", "owner"};
+    if (detail > 0 && detail <= WIRE_MAY_ALL) return permissions[__builtin_ctz(detail)];
+    return detail >= WIRE_DENIED_IDENTITY && detail <= WIRE_DENIED_OWNER
+               ? denials[detail - WIRE_DENIED_IDENTITY]
+               : "unknown";
 }

@@ -58,6 +58,7 @@ struct wire_operation { // a row of operations.def, which explains the fields
     uint8_t space; // of a name that must be there: enum wire_space, or WIRE_IN_MODE
     uint8_t level;
     uint8_t unit;
+    uint8_t needs; // enum wire_permission
     struct {
         uint8_t token, amount, value; // enum wire_tells
     } tells;
@@ -120,12 +121,14 @@ static inline bool wire_padding_is_zero(const struct wire_request *request, uint
 }
 
 // Checks a request in a buffer of `length` bytes, as it came from the network or the log. Only the
-// leader sends internal operations. WIRE_OK, WIRE_BAD_REQUEST or WIRE_TOO_LARGE.
+// log has internal operations and stamps. WIRE_OK, WIRE_BAD_REQUEST or WIRE_TOO_LARGE.
 static inline uint16_t wire_request_check(const struct wire_request *request, uint32_t length,
                                           bool internal) {
     if (length < sizeof *request) return WIRE_BAD_REQUEST;
     if (length > WIRE_COMMAND_MAX || request->value_length > WIRE_VALUE_MAX) return WIRE_TOO_LARGE;
-    const struct wire_head head = {.type = WIRE_REQUEST, .length = (uint16_t)length};
+    const struct wire_head head = {.type = WIRE_REQUEST,
+                                   .length = (uint16_t)length,
+                                   .flags = internal ? request->head.flags : 0};
     uint32_t bytes = (uint32_t)sizeof *request + request->name_length + request->value_length;
     if (memcmp(&request->head, &head, sizeof head) != 0 || wire_pad(bytes) != length ||
         !wire_padding_is_zero(request, bytes, length) || !wire_operation_exists(request->op) ||
@@ -138,6 +141,9 @@ static inline uint16_t wire_request_check(const struct wire_request *request, ui
     }
     return wire_request_fits(request, wire_request_value(request)) ? WIRE_OK : WIRE_BAD_REQUEST;
 }
+
+// Is this the value of a role or an identity (enum wire_access)?
+bool wire_principal_fits(uint8_t kind, uint32_t name_length, const uint8_t *value, uint32_t length);
 
 // ---------------------------------------------------------------- transactions (txn.c)
 

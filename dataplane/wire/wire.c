@@ -223,7 +223,7 @@ static enum wire_verdict verdict_of(const struct wire_head *head, bool sound, ui
 
 // Checks one message, and that it has only the flags of its type. Its head->length bytes are inside
 // the frame.
-static enum wire_verdict check_message(const struct wire_head *head) {
+static enum wire_verdict check_message(const struct wire_head *head, uint32_t stamps) {
     const void *message = head;
     switch (head->type) {
     case WIRE_VOTE:
@@ -255,7 +255,7 @@ static enum wire_verdict check_message(const struct wire_head *head) {
     case WIRE_PADDING:
         return verdict_of(head, padding_is_sound(head), 0);
     case WIRE_REQUEST:
-        return verdict_of(head, request_is_sound(message), 0);
+        return verdict_of(head, request_is_sound(message), stamps);
     case WIRE_REPLY:
         return verdict_of(head, reply_is_sound(message), 0);
     case WIRE_EVENT:
@@ -270,22 +270,26 @@ static enum wire_verdict check_header(const struct wire_frame *frame, uint32_t l
     if (frame->version != WIRE_VERSION) return WIRE_BAD_VERSION;
     if (frame->flags > (WIRE_FRAME_RELAY | WIRE_FRAME_NARROW)) return WIRE_BAD_FLAGS;
     if (frame->length != length || length > WIRE_FRAME_MAX) return WIRE_BAD_LENGTH;
-    // This version does not support keys. Without a key, clients don't use the counter.
     if (frame->key_epoch != 0 || (frame->counter != 0 && frame->source == 0)) return WIRE_BAD_KEY;
-    uint32_t tag[4];
-    static_assert(sizeof tag == sizeof frame->tag, "the tag is four words");
-    memcpy(tag, frame->tag, sizeof tag);
-    if (tag[0] != frame_checksum(frame, length) || (tag[1] | tag[2] | tag[3]) != 0) {
-        return WIRE_BAD_CHECKSUM;
-    }
     return WIRE_VALID;
 }
 
-enum wire_verdict wire_check(const void *data, uint32_t length) {
+static bool has_checksum(const struct wire_frame *frame) {
+    uint32_t tag[4];
+    static_assert(sizeof tag == sizeof frame->tag, "the tag is four words");
+    memcpy(tag, frame->tag, sizeof tag);
+    return tag[0] == frame_checksum(frame, frame->length) && (tag[1] | tag[2] | tag[3]) == 0;
+}
+
+enum wire_verdict wire_check_as(const void *data, uint32_t length, bool opened) {
+    const struct wire_frame *frame = data;
     assert((uintptr_t)data % 8 == 0);
     if (length < FRAME_MIN) return WIRE_BAD_SHORT;
-    enum wire_verdict verdict = check_header(data, length);
+    enum wire_verdict verdict = check_header(frame, length);
     if (verdict != WIRE_VALID) return verdict;
+    if (!opened && !has_checksum(frame)) return WIRE_BAD_CHECKSUM;
+    // A follower stamps the requests that it passes on.
+    uint32_t stamps = frame->source != 0 && frame->flags & WIRE_FRAME_RELAY ? UINT32_MAX : 0;
     uint32_t offset = sizeof(struct wire_frame);
     while (offset < length) {
         uint32_t left = length - offset;
@@ -295,7 +299,7 @@ enum wire_verdict wire_check(const void *data, uint32_t length) {
         if (head->length < sizeof *head || head->length % 8 != 0 || head->length > left) {
             return WIRE_BAD_MESSAGE;
         }
-        verdict = check_message(head);
+        verdict = check_message(head, stamps);
         if (verdict != WIRE_VALID) return verdict;
         offset += head->length;
     }
@@ -312,10 +316,7 @@ static bool asks_status_only(const void *data) {
     return true;
 }
 
-enum wire_verdict wire_check_for(const void *data, uint32_t length, uint64_t cluster,
-                                 uint32_t group) {
-    enum wire_verdict verdict = wire_check(data, length);
-    if (verdict != WIRE_VALID) return verdict;
+enum wire_verdict wire_check_place(const void *data, uint64_t cluster, uint32_t group) {
     const struct wire_frame *frame = data;
     bool asks = frame->cluster == 0;
     if (asks ? !asks_status_only(data) : frame->cluster != cluster) return WIRE_BAD_CLUSTER;

@@ -19,7 +19,7 @@ enum wire_verdict {
     WIRE_BAD_FLAGS,
     WIRE_BAD_LENGTH, // the header contains another length than the datagram has
     WIRE_BAD_CHECKSUM,
-    WIRE_BAD_KEY, // unknown key epoch
+    WIRE_BAD_KEY, // `key_epoch` is set, or a client's `counter`
     WIRE_BAD_CLUSTER,
     WIRE_BAD_GROUP,
     WIRE_BAD_TYPE,    // unknown message type
@@ -56,13 +56,21 @@ uint32_t wire_finish(struct wire_writer *writer);
 // ---------------------------------------------------------------- reading
 // `data` must be aligned to 8.
 
-// Checks everything except cluster and group. A client may not know these yet.
-enum wire_verdict wire_check(const void *data, uint32_t length);
-// Like wire_check(), and also checks cluster and group. A frame with cluster 0 is valid only if all
-// its messages are requests for WIRE_OP_STATUS. Then only the number of the group has to match, and
-// not the number of groups.
-enum wire_verdict wire_check_for(const void *data, uint32_t length, uint64_t cluster,
-                                 uint32_t group);
+// Checks everything except cluster and group. A client may not know these yet. `opened`: the frame was
+// sealed, so it has no checksum.
+enum wire_verdict wire_check_as(const void *data, uint32_t length, bool opened);
+static inline enum wire_verdict wire_check(const void *data, uint32_t length) {
+    return wire_check_as(data, length, false);
+}
+// Checks cluster and group of a checked frame. A frame with cluster 0 is valid only if all its
+// messages are requests for WIRE_OP_STATUS. Then only the number of the group has to match, and not
+// the number of groups.
+enum wire_verdict wire_check_place(const void *data, uint64_t cluster, uint32_t group);
+static inline enum wire_verdict wire_check_for(const void *data, uint32_t length, uint64_t cluster,
+                                               uint32_t group) {
+    enum wire_verdict verdict = wire_check(data, length);
+    return verdict != WIRE_VALID ? verdict : wire_check_place(data, cluster, group);
+}
 // The next message of a checked frame. Skips padding. *offset starts at 0. NULL: there are no more.
 const struct wire_head *wire_next(const void *data, uint32_t *offset);
 // The next entry of a checked message. *offset starts at 0. NULL: there are no more. The bytes of

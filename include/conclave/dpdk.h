@@ -83,11 +83,11 @@ void conclave_dpdk_stop(conclave_dpdk_t *dpdk);
 // no room for another handle. Each handle reserves 1 MiB for datagrams that wait to be processed.
 enum conclave_status conclave_dpdk_open(conclave_dpdk_t *dpdk,
                                         const struct conclave_options *options, conclave_t **handle,
-                                        char *error) CONCLAVE_SIZED(conclave_dpdk_open);
+                                        char *error) CONCLAVE_SIZED_2(conclave_dpdk_open);
 enum conclave_status conclave_dpdk_handles_open(conclave_dpdk_t *dpdk,
                                                 const struct conclave_options *options,
                                                 conclave_handles_t **handles, char *error)
-    CONCLAVE_SIZED(conclave_dpdk_handles_open);
+    CONCLAVE_SIZED_2(conclave_dpdk_handles_open);
 
 // For a port with a `queue`: pass every burst that you receive. The library takes and frees the
 // datagrams for its address and UDP ports. It moves all other frames to the front of the array,

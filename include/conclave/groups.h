@@ -39,7 +39,7 @@ typedef struct conclave_handles conclave_handles_t;
 // CONCLAVE_TIMEOUT if there is none within timeout_ms. Other statuses as for conclave_open().
 enum conclave_status conclave_handles_open(const struct conclave_options *options,
                                            conclave_handles_t **handles, char *error)
-    CONCLAVE_SIZED(conclave_handles_open);
+    CONCLAVE_SIZED_2(conclave_handles_open);
 // Closes all handles, as conclave_close() does, and frees them. NULL is allowed.
 void conclave_handles_close(conclave_handles_t *handles);
 // The number of groups, the handle of one group (NULL: there is no such group), and the handle for

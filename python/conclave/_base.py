@@ -69,12 +69,13 @@ class Hold(Generic[T]):
 
 
 class BaseClient:
-    def __init__(self, endpoints: str | None = None, *, timeout: float = 5) -> None:
+    def __init__(self, endpoints: str | None = None, *, timeout: float = 5, credentials: str | None = None) -> None:
         """endpoints: "HOST:PORT,..."; by default CONCLAVE_ENDPOINTS, or else those of `conclave dev`.
 
         timeout: for one operation with its retries. Nothing is sent before the first operation.
+        credentials: the file for a secure cluster; by default CONCLAVE_CREDENTIALS.
         """
-        self._connection = Connection(endpoints, timeout)
+        self._connection = Connection(endpoints, timeout, credentials)
 
     def close(self) -> None:
         """Ends all operations and watches. Locks that are still held expire after their TTL."""

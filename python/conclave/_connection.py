@@ -11,7 +11,7 @@ from concurrent.futures import Future
 from typing import Any, Callable, Generator, TypeVar
 
 from . import _native
-from ._errors import Error, Unavailable, UnknownOutcome, error_of
+from ._errors import Denied, Error, Unavailable, UnknownOutcome, error_of
 from ._native import Message, mailbox
 from ._values import to_ms
 
@@ -51,7 +51,8 @@ def run(flow: Flow[T]) -> Future[T]:
 class Connection:
     """Opens the handles when they are first needed. Any thread may use it."""
 
-    def __init__(self, endpoints: str | None, timeout: float) -> None:
+    def __init__(self, endpoints: str | None, timeout: float, credentials: str | None) -> None:
+        self._credentials = None if credentials is None else os.fsencode(credentials)
         self._endpoints = endpoints or os.environ.get("CONCLAVE_ENDPOINTS") or DEFAULT_ENDPOINTS
         self._timeout_ms = to_ms("timeout", timeout, 0.001)
         self._closed = False
@@ -88,6 +89,7 @@ class Connection:
             on_taken=_native.ON_TAKEN,
             context=context,
             background=True,
+            credentials=self._credentials,
         )
         handles, sentence = ctypes.c_void_p(), ctypes.create_string_buffer(_native.ERROR_BYTES)
         status = _native.handles_open(ctypes.byref(options), ctypes.byref(handles), sentence)
@@ -139,7 +141,8 @@ class Connection:
     def _error(self, status: int, group: int) -> Error:
         error = error_of(status)
         with self._mutex:
-            known = self._handles and (isinstance(error, (Unavailable, UnknownOutcome)) or error.status == "full")
+            explained = isinstance(error, (Unavailable, UnknownOutcome, Denied)) or error.status == "full"
+            known = self._handles and explained
             problem = self.call(_native.problem, group) if known else None
         return error_of(status, f"{error} {problem.decode()}") if problem else error
 

@@ -40,6 +40,10 @@ class NotFound(Error):
     """The key does not exist."""
 
 
+class Denied(Error):
+    """The cluster is secure, and this client has no valid credentials, or lacks a permission."""
+
+
 class Compacted(Error):
     """The cluster no longer has the events that a watch needs. Read the state and watch again."""
 
@@ -53,6 +57,7 @@ _NAMES: dict[type[Error], str] = {
     Conflict: "conflict",
     NotFound: "not_found",
     Compacted: "compacted",
+    Denied: "denied unauthenticated",
 }
 
 

@@ -44,6 +44,9 @@ class Options(Sized):
         context=c_void_p,
         size=c_size_t,
         background=c_uint32,
+        reserved=c_uint32,
+        credentials=c_char_p,
+        accept_open=c_uint32,
     )
 
 

@@ -28,6 +28,7 @@ static const char help[] =
     "                 (default 6000)\n"
     "  --nodes N, --clients N   use these numbers instead of random ones\n"
     "  --without A,B  switch these faults off; --without help lists all\n"
+    "  --open         without security; otherwise seven of eight lives are sealed\n"
     "  --check-wake   also poll stages that have nothing to do, and check that they do nothing\n"
     "  --regressions FILE   simulate the seeds in this file, one on each line\n"
     "  --history FILE write the requests and replies of one life as JSON lines\n"
@@ -86,6 +87,9 @@ static void print_summary(const struct sim_stats *s, uint64_t lives, double simu
     printf("clients    %" PRIu64 " acquires: %" PRIu64 " granted, %" PRIu64 " refused, %" PRIu64
            " unknown; %" PRIu64 " releases, %" PRIu64 " leases lost; %" PRIu64 " reads\n",
            s->requests, s->grants, s->refused, s->unknown, s->releases, s->lost_leases, s->reads);
+    printf("security   %" PRIu64 " sealed frames accepted, %" PRIu64
+           " datagrams of a party without keys\n",
+           s->opened, s->forged);
     printf("checked    %" PRIu64 " operations in the order of the log (%" PRIu64 " not); %" PRIu64
            " acts of mischief; %" PRIu64 " histories cut\n",
            s->checked, s->unchecked, s->mischief, s->histories_cut);
@@ -135,16 +139,25 @@ static bool take_number(int o, uint64_t number, struct sim_plan *plan) {
     }
 }
 
-static const struct option names[] = {
-    {"seed", required_argument, NULL, 's'},    {"seeds", required_argument, NULL, 'n'},
-    {"from", required_argument, NULL, 'f'},    {"jobs", required_argument, NULL, 'j'},
-    {"faulty", required_argument, NULL, 'F'},  {"calm", required_argument, NULL, 'C'},
-    {"without", required_argument, NULL, 'W'}, {"nodes", required_argument, NULL, 'N'},
-    {"clients", required_argument, NULL, 'c'}, {"check-wake", no_argument, NULL, 'w'},
-    {"twice", no_argument, NULL, 't'},         {"hashes", no_argument, NULL, 'H'},
-    {"shrink", no_argument, NULL, 'S'},        {"verbose", no_argument, NULL, 'v'},
-    {"history", required_argument, NULL, 'y'}, {"regressions", required_argument, NULL, 'R'},
-    {"help", no_argument, NULL, 'h'},          {0}};
+static const struct option names[] = {{"seed", required_argument, NULL, 's'},
+                                      {"seeds", required_argument, NULL, 'n'},
+                                      {"from", required_argument, NULL, 'f'},
+                                      {"jobs", required_argument, NULL, 'j'},
+                                      {"faulty", required_argument, NULL, 'F'},
+                                      {"calm", required_argument, NULL, 'C'},
+                                      {"without", required_argument, NULL, 'W'},
+                                      {"nodes", required_argument, NULL, 'N'},
+                                      {"clients", required_argument, NULL, 'c'},
+                                      {"check-wake", no_argument, NULL, 'w'},
+                                      {"twice", no_argument, NULL, 't'},
+                                      {"hashes", no_argument, NULL, 'H'},
+                                      {"shrink", no_argument, NULL, 'S'},
+                                      {"verbose", no_argument, NULL, 'v'},
+                                      {"history", required_argument, NULL, 'y'},
+                                      {"regressions", required_argument, NULL, 'R'},
+                                      {"open", no_argument, NULL, 'o'},
+                                      {"help", no_argument, NULL, 'h'},
+                                      {0}};
 
 static bool parse(int argc, char **argv, struct sim_plan *plan, enum mode *mode, FILE **seeds) {
     struct sim_options *options = &plan->options;
@@ -161,6 +174,9 @@ static bool parse(int argc, char **argv, struct sim_plan *plan, enum mode *mode,
             break;
         case 'w':
             options->check_wake = true;
+            break;
+        case 'o':
+            options->open = true;
             break;
         case 't':
             plan->twice = true;
@@ -210,7 +226,7 @@ static void run_one(const struct sim_options *options, struct sim_tally *tally) 
 }
 
 // Each line begins with a seed; the rest says what it once broke. A line with --faulty and --calm
-// sets the length of the lives below it.
+// sets the length of the lives below it, and one with --open or --sealed their security.
 static void run_list(const struct sim_options *options, FILE *seeds, struct sim_tally *tally) {
     struct sim *sim = calloc(1, sizeof *sim);
     struct sim_options one = *options;
@@ -219,6 +235,8 @@ static void run_list(const struct sim_options *options, FILE *seeds, struct sim_
     while (fgets(line, sizeof line, seeds) != NULL)
         if (sscanf(line, "--faulty %" SCNu64 " --calm %" SCNu64, &faulty_ms, &calm_ms) == 2)
             one.faulty_ns = faulty_ms * SIM_MS, one.calm_ns = calm_ms * SIM_MS;
+        else if (strncmp(line, "--open", 6) == 0 || strncmp(line, "--sealed", 8) == 0)
+            one.open = line[2] == 'o';
         else if (sscanf(line, "%" SCNu64, &one.seed) == 1)
             (void)sim_run_one(sim, &one, tally, &hash, true);
     (void)fclose(seeds);

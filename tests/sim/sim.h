@@ -45,6 +45,7 @@ bool sim_net_is_cut(const struct sim_net *net, uint64_t a, uint64_t b);
 void sim_net_heal(struct sim_net *net);
 void sim_net_move(struct sim_net *net, uint64_t from, uint64_t to); // the port gets another address
 void sim_net_narrow(struct sim_net *net, uint64_t endpoint);        // its link drops long datagrams
+// For clients. In a sealed life it seals the frame, and sim_net_receive() opens frames.
 void sim_net_send(struct sim_net *net, uint64_t from, uint64_t to, const void *bytes,
                   uint32_t length);
 // Called for each datagram that is sent. False: the net does not deliver it. The filter may keep
@@ -146,7 +147,8 @@ struct sim_stats {
     uint64_t elections, applied;
     uint64_t checked, unchecked; // operations that the replay judged, and could not judge
     uint64_t histories_cut;      // lives that were too long for a history
-    uint64_t mischief;           // misuse by clients, for example repeated releases
+    uint64_t opened, forged; // sealed frames that were accepted; datagrams of a party without keys
+    uint64_t mischief;       // misuse by clients, for example repeated releases
 };
 
 #endif

@@ -84,8 +84,9 @@ static void check_promise(struct sim *sim, struct sim_machine *machine,
         uint64_t committed = raft_commit(node_raft(machine->node));
         committed += machine_number(state) - machine_applied(state); // as clients see it
         if (reply->index == 0 || reply->index > committed)
-            sim_broken(sim, "node %u answers for index %lu but has committed %lu", machine->id,
-                       (unsigned long)reply->index, (unsigned long)committed);
+            sim_broken(sim, "node %u answers %u to %u for index %lu but has committed %lu",
+                       machine->id, reply->status, reply->op, (unsigned long)reply->index,
+                       (unsigned long)committed);
         if (reply->index > sim->answered) sim->answered = reply->index;
         if (sim_strikes(sim, SIM_AMBUSH_ANSWER)) sim->faults.all_ambushed = true;
         return;

@@ -533,6 +533,7 @@ void sim_faults_step(struct sim *sim) {
     sim_losses_step(sim);
     sim_members_step(sim);
     sim_operator_step(sim->admin);
+    if (sim->stranger != NULL) sim_stranger_step(sim->stranger);
     for (uint32_t i = 0; i < sim->node_count; i++) {
         struct sim_machine *machine = &sim->machines[i];
         if (machine->crash_ns != 0 && sim->now_ns >= machine->crash_ns &&

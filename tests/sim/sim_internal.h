@@ -93,6 +93,7 @@ struct sim_options {
     uint64_t without;   // faults that are switched off: see sim_fault_bit()
     uint32_t nodes;     // 0: drawn from the seed
     uint32_t clients;   // 0: drawn from the seed
+    bool open;          // no security. Otherwise the seed decides
     bool verbose;
     bool check_wake;     // checks that polls before the due time do nothing
     const char *history; // file for the history, as JSON lines; NULL: none
@@ -146,6 +147,8 @@ struct sim {
     struct sim_reader *reader;
     struct sim_logs *logs;
     struct sim_operator *admin;
+    struct sim_seal *seal; // NULL: this life is open
+    struct sim_stranger *stranger;
     struct sim_members members;
     struct recorder recorder;
     uint64_t sampled; // index of the newest sample of the state
@@ -248,6 +251,24 @@ struct sim_operator *sim_operator_create(struct sim *sim);
 bool sim_operator_begin(struct sim_operator *op, enum sim_fault task); // false: not now
 void sim_operator_step(struct sim_operator *op);
 void sim_operator_destroy(struct sim_operator *op);
+
+// sim_seal.c
+struct dialer;
+struct sim_seal *sim_seal_create(struct sim *sim);
+void sim_seal_destroy(struct sim_seal *seal);
+void sim_seal_configure(struct sim_seal *seal, struct node_security *security);
+void sim_seal_started(struct node *node);
+struct dialer *sim_seal_dialer(struct sim_seal *seal, sealed_send_fn send,
+                               void *context); // free() it
+void sim_seal_sent(struct sim_seal *seal, uint64_t from, const void *bytes, uint32_t length);
+uint64_t sim_seal_hash(uint64_t from, const void *bytes, uint32_t length); // before it is opened
+void sim_seal_opened(struct sim_seal *seal, uint64_t hash);
+
+// sim_stranger.c
+struct sim_stranger *sim_stranger_create(struct sim *sim); // free() it
+void sim_stranger_hears(struct sim_stranger *stranger, uint64_t from, uint64_t to,
+                        const void *bytes, uint32_t length);
+void sim_stranger_step(struct sim_stranger *stranger);
 
 // sim_trace.c
 void sim_print_events(const struct sim *sim);

@@ -39,7 +39,7 @@ struct sim_voters sim_voters(const struct sim *sim) {
     widen(sim, &members->table, &voters);
     widen(sim, &members->asked, &voters);
     for (uint32_t i = 0; i < members->first_count; i++)
-        if (members_lag(&members->table, &members->first[i]))
+        if (i + 1 == members->first_count || members_lag(&members->table, &members->first[i]))
             widen(sim, &members->first[i], &voters);
     return voters;
 }

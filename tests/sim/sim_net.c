@@ -4,7 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "dialer.h"
 #include "sim_internal.h"
+#include "wire/wire.h"
 
 #define NET_PLACES_MAX   32u
 #define NET_NARROW_BYTES 1100u
@@ -47,6 +49,7 @@ struct place {
     uint32_t actor; // is told about datagrams on their way
     uint32_t count, room;
     struct datagram **heap;
+    struct dialer *dialer; // of a client in a sealed life
     bool narrow;
     bool cut_to[NET_PLACES_MAX]; // by place number
 };
@@ -145,15 +148,21 @@ static void bring_old(struct sim_net *net, uint64_t from, uint64_t to, const voi
         deliver(net, place_of(net, again->to), again->from, again->bytes, again->length);
 }
 
-void sim_net_send(struct sim_net *net, uint64_t from, uint64_t to, const void *bytes,
-                  uint32_t length) {
+static void transmit(struct sim_net *net, uint64_t from, uint64_t to, const void *bytes,
+                     uint32_t length) {
     struct sim *sim = net->sim;
     const struct place *source = place_of(net, from);
     struct place *target = place_of(net, to);
     sim->stats.datagrams++;
-    sim_check_sent(sim, from, to, bytes, length);
-    uint64_t sum; // a part of the frame's checksum represents its content
-    memcpy(&sum, (const uint8_t *)bytes + offsetof(struct wire_frame, tag), sizeof sum);
+    if (sim->seal == NULL) {
+        sim_check_sent(sim, from, to, bytes, length);
+    } else {
+        sim_seal_sent(sim->seal, from, bytes, length);
+        sim_stranger_hears(sim->stranger, from, to, bytes, length);
+    }
+    uint64_t sum = 0; // a part of the frame's checksum represents its content
+    if (length >= sizeof(struct wire_frame))
+        memcpy(&sum, (const uint8_t *)bytes + offsetof(struct wire_frame, tag), sizeof sum);
     sim_fold(sim, sum ^ from, sim->now_ns ^ to);
     if (target == NULL || source == NULL) return;
     if (net->filter != NULL && !net->filter(net->filter_context, from, to, bytes, length)) return;
@@ -168,6 +177,25 @@ void sim_net_send(struct sim_net *net, uint64_t from, uint64_t to, const void *b
     if (sim_strikes(sim, SIM_DUPLICATE)) deliver(net, target, from, bytes, length);
 }
 
+static void send_for_dialer(void *context, uint64_t to, const void *bytes, uint32_t length) {
+    struct place *place = context;
+    transmit(place->net, place->endpoint, to, bytes, length);
+}
+
+void sim_net_send(struct sim_net *net, uint64_t from, uint64_t to, const void *bytes,
+                  uint32_t length) {
+    _Alignas(8) uint8_t sealed[WIRE_FRAME_MAX];
+    struct place *place = place_of(net, from);
+    if (net->sim->seal == NULL) {
+        transmit(net, from, to, bytes, length);
+        return;
+    }
+    if (place->dialer == NULL)
+        place->dialer = sim_seal_dialer(net->sim->seal, send_for_dialer, place);
+    if (dialer_seal(place->dialer, net->sim->now_ns, to, bytes, length, sealed) == DIALER_SEALED)
+        transmit(net, from, to, sealed, length);
+}
+
 void sim_net_set_filter(struct sim_net *net, sim_net_filter filter, void *context) {
     net->filter = filter;
     net->filter_context = context;
@@ -175,7 +203,7 @@ void sim_net_set_filter(struct sim_net *net, sim_net_filter filter, void *contex
 
 void sim_net_inject(struct sim_net *net, uint64_t from, uint64_t to, const void *bytes,
                     uint32_t length) {
-    deliver(net, place_of(net, to), from, bytes, length);
+    if (place_of(net, to) != NULL) deliver(net, place_of(net, to), from, bytes, length);
 }
 
 static uint32_t receive(struct place *place, uint64_t *from, void *bytes, uint32_t capacity) {
@@ -190,7 +218,17 @@ static uint32_t receive(struct place *place, uint64_t *from, void *bytes, uint32
 
 uint32_t sim_net_receive(struct sim_net *net, uint64_t to, uint64_t *from, void *bytes,
                          uint32_t capacity) {
-    return receive(place_of(net, to), from, bytes, capacity);
+    struct place *place = place_of(net, to);
+    if (net->sim->seal == NULL) return receive(place, from, bytes, capacity);
+    for (uint32_t length; (length = receive(place, from, bytes, capacity)) > 0;) {
+        uint64_t hash = sim_seal_hash(*from, bytes, length);
+        if (place->dialer == NULL ||
+            !dialer_receive(place->dialer, net->sim->now_ns, *from, bytes, length))
+            continue;
+        sim_seal_opened(net->sim->seal, hash);
+        return wire_finish(&(struct wire_writer){bytes, capacity, length}); // adds the checksum
+    }
+    return 0;
 }
 
 static uint32_t net_rx_burst(struct port *port, uint64_t now_ns, struct packet *const *packets,
@@ -212,8 +250,8 @@ static uint32_t net_tx_burst(struct port *port, uint64_t now_ns, struct packet *
     struct place *place = (struct place *)port;
     (void)now_ns;
     for (uint32_t i = 0; i < count; i++)
-        sim_net_send(place->net, place->endpoint, packets[i]->endpoint, packets[i]->data,
-                     packets[i]->length);
+        transmit(place->net, place->endpoint, packets[i]->endpoint, packets[i]->data,
+                 packets[i]->length);
     return count;
 }
 
@@ -254,6 +292,8 @@ uint64_t sim_net_next(const struct port *port) {
 
 static void empty(struct place *place) {
     while (place->count > 0) give_datagram(place->heap[--place->count]);
+    free(place->dialer);
+    place->dialer = NULL;
 }
 
 void sim_net_forget(struct sim_net *net, uint64_t endpoint) {

@@ -137,10 +137,13 @@ static void record_moves(struct sim_operator *op) {
         if (member == NULL || m->node == NULL || sim_machine_whole(m) ||
             endpoint_of_node(member->ip, member->port) == m->endpoint)
             continue;
-        if (sim->members.asked.version != 0)
+        struct wire_member_change move = with_address(m);
+        if (sim->members.asked.version == 0)
+            (void)ask_for(op, WIRE_CHANGE_MOVE, move, 0);
+        else if (sim->liveness.healed_ns == 0)
             (void)send_change(op, op->mode, &op->change);
-        else
-            (void)ask_for(op, WIRE_CHANGE_MOVE, with_address(m), 0);
+        else // the open request may be refused until this node is back
+            (void)send_change(op, WIRE_CHANGE_MOVE, &move);
     }
 }
 

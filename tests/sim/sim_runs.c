@@ -34,6 +34,7 @@ void sim_print_command(const struct sim_options *options) {
         printf(" --faulty %" PRIu64, (uint64_t)(options->faulty_ns / SIM_MS));
     if (options->calm_ns != SIM_CALM_NS)
         printf(" --calm %" PRIu64, (uint64_t)(options->calm_ns / SIM_MS));
+    if (options->open) printf(" --open");
     if (options->nodes != 0) printf(" --nodes %u", options->nodes);
     if (options->clients != 0) printf(" --clients %u", options->clients);
     const char *before = " --without ";

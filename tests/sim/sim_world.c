@@ -88,6 +88,7 @@ void sim_boot(struct sim *sim, struct sim_machine *machine) {
         .clock_context = machine,
     };
     sim_configure(sim, machine, &options);
+    if (sim->seal != NULL) sim_seal_configure(sim->seal, &options.security);
     if (!sim->memory && sim_strikes(sim, SIM_TIGHT)) {
         machine->tight_ns = sim->now_ns + sim_draw(sim, 4000 * SIM_MS);
         sim_disk_set_room(machine->disk, sim_draw(sim, 3 * SIM_ROOM_LEAST));
@@ -100,6 +101,7 @@ void sim_boot(struct sim *sim, struct sim_machine *machine) {
         return;
     }
     machine->been = true;
+    if (sim->seal != NULL) sim_seal_started(machine->node);
     node_reserve_space(machine->node, node_state_bytes(machine->node));
     if (machine->must_tell && node_recovered(machine->node)->trouble[0] == 0)
         sim_broken(sim, "node %u does not say that a file is gone", machine->id);
@@ -168,6 +170,10 @@ static void create(struct sim *sim) {
     sim->recorder.history = history_create();
     sim->logs = sim_logs_create();
     sim->net = sim_net_create(sim);
+    if (!sim->options.open && sim->options.seed % 8 != 7) {
+        sim->seal = sim_seal_create(sim);
+        sim->stranger = sim_stranger_create(sim);
+    }
     for (uint32_t i = 0; i < sim->node_count; i++) {
         struct sim_machine *machine = &sim->machines[i];
         machine->sim = sim;
@@ -227,6 +233,8 @@ void sim_destroy(struct sim *sim) {
         if (sim->machines[i].disk != NULL) sim_disk_destroy(sim->machines[i].disk);
     }
     if (sim->net != NULL) sim_net_destroy(sim->net);
+    if (sim->seal != NULL) sim_seal_destroy(sim->seal);
+    free(sim->stranger);
     if (sim->logs != NULL) sim_logs_destroy(sim->logs);
     history_destroy(sim->recorder.history);
 }

@@ -11,11 +11,11 @@ same() { # WHAT EXPECTED FOUND: nothing more and nothing less
 }
 
 # The names in the headers, and the symbols that they stand for.
-declared=$(cc -E -P -I "$include" "$include/conclave/admin.h" | tr '\n' ' ' | sed 's/" *"//g' |
-    grep -oE '\bconclave_[a-z_]+(\(|_v1)' | tr -d '(' | sort -u)
+declared=$(cc -E -P -I "$include" -include conclave/access.h "$include/conclave/admin.h" | tr '\n' ' ' | sed 's/" *"//g' |
+    grep -oE '\bconclave_[a-z_]+(\(|_v[12])' | tr -d '(' | sort -u)
 [ "$(printf '%s\n' "$declared" | wc -l)" -gt 50 ] || { echo "the headers declare hardly anything"; failed=1; }
-# The first two are only for libconclave-dpdk. The last one has had a size from its beginning.
-declared=$(printf '%s\n' "$declared" conclave_private_{open,handles_open} | grep -vx conclave_lease_describe_start | sort)
+# The first two are only for libconclave-dpdk, and the next two for older programs. The last one has had a size from its beginning.
+declared=$(printf '%s\n' "$declared" conclave_private_{open,handles_open} conclave_{open,handles_open}_v1 | grep -vx conclave_lease_describe_start | sort)
 same "declared (<) and exported by the shared library (>)" "$declared" \
     "$(nm -D --defined-only "$shared" | awk '$2 == "T" {sub(/@.*/, "", $3); print $3}' | sort)"
 same "declared (<) and seen in the static library (>)" "$declared" \
@@ -23,7 +23,7 @@ same "declared (<) and seen in the static library (>)" "$declared" \
 
 # Each header compiles alone, as C11 and C++11.
 for header in conclave.h conclave/election.h conclave/groups.h conclave/keys.h conclave/watch.h \
-    conclave/recipes.h conclave/dpdk.h conclave/admin.h conclave/holders.h; do
+    conclave/recipes.h conclave/dpdk.h conclave/admin.h conclave/holders.h conclave/access.h; do
     for language in "c -std=c11" "c++ -std=c++11"; do
         [ "$language" = "c -std=c11" ] || command -v c++ > /dev/null || continue
         # shellcheck disable=SC2086

@@ -159,7 +159,8 @@ static struct machine_reply apply_checked(struct lab *lab, uint8_t type, const v
     assert_int_equal(machine_time(lab->machine), lab->time_ns);
     assert_true(reply.status < WIRE_STATUS_COUNT);
     if (reply.status == WIRE_FULL)
-        assert_true(reply.detail >= WIRE_TABLE_SESSION && reply.detail < WIRE_TABLES);
+        assert_true(reply.detail >= WIRE_TABLE_SESSION &&
+                    reply.detail < WIRE_TABLE_QUOTA + WIRE_QUOTAS);
     else
         assert_int_equal(reply.detail, 0);
     if (type == RAFT_ENTRY_NOOP) {

@@ -47,7 +47,7 @@ struct proposal { // of the leader, not yet in the log
 
 struct happened { // in all lives together
     uint64_t statuses[WIRE_STATUS_COUNT], notices[WIRE_STATUS_COUNT];
-    uint64_t full[WIRE_TABLES];
+    uint64_t full[WIRE_TABLE_QUOTA];
     uint64_t duplicates, evicted, restores, closed, together, granted_together;
 };
 

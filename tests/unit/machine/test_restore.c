@@ -10,7 +10,7 @@ static const struct machine_limits limits = {
     .sessions = 8, .leases = 16, .locks = 16, .claims = 40, .keys = 64, .pieces = 8192};
 
 static const uint32_t object_bytes[TABLES] = {
-    [TABLE_PIECE] = sizeof(struct piece), [TABLE_SESSION] = sizeof(struct session),
+    [TABLE_PIECE] = sizeof(struct piece), [TABLE_SESSION] = offsetof(struct session, owner),
     [TABLE_LEASE] = sizeof(struct lease), [TABLE_LOCK] = sizeof(struct lock),
     [TABLE_CLAIM] = sizeof(struct claim), [TABLE_KEY] = sizeof(struct key)};
 

@@ -207,8 +207,8 @@ static void head_and_reserved_must_be_as_defined(void **state) {
         }
         for (uint32_t bit = 0; bit < 32; bit++) {
             bad = command;
-            bad.request.head.flags = 1u << bit;
-            assert_bad(&bad, length);
+            bad.request.head.flags = 1u << bit; // only the log has stamps
+            assert_int_equal(verdict(&bad, length, false), WIRE_BAD_REQUEST);
         }
         for (uint32_t bit = 0; bit < 16 && !(may_use(good[i].op) & COUNT); bit++) {
             bad = command;

@@ -212,17 +212,17 @@ static void a_forced_release_is_told(void **state) {
     do_request(&force, "a"); // repeats the request
     force.sequence = 7;
     do_request(&force, "a"); // there is no holder
-    struct node_forced forced;
+    struct node_audit forced;
     for (uint32_t i = 0; i < 2; i++) {
-        assert_true(node_next_forced(one_node(), &forced));
-        assert_int_equal(forced.token, i == 0 ? pair.token : 0);
+        assert_true(node_next_audit(one_node(), &forced));
+        assert_int_equal(forced.request.token, i == 0 ? pair.token : 0);
         assert_int_equal(forced.holders, 1);
-        assert_int_equal(forced.session, pair.session);
-        assert_int_equal(forced.name_length, 1);
-        assert_int_equal(forced.name[0], 'a');
+        assert_int_equal(forced.request.session, pair.session);
+        assert_int_equal(forced.request.name_length, 1);
+        assert_int_equal(forced.text[0], 'a');
         assert_true(forced.index > pair.claim);
     }
-    assert_false(node_next_forced(one_node(), &forced));
+    assert_false(node_next_audit(one_node(), &forced));
     assert_int_equal(one_counter("node.forced_releases"), 2);
 }
 

@@ -1,0 +1,131 @@
+// See audit_text.h.
+#include "audit_text.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "names.h"
+#include "operations.h"
+
+const char *audit_quote(const void *name, uint32_t length, char out[AUDIT_NAME_BYTES]) {
+    char *at = stpcpy(out, "\"");
+    for (const uint8_t *c = name; c < (const uint8_t *)name + length; c++)
+        at += sprintf(at, *c > 0x20 && *c < 0x7f && *c != '\\' && *c != '"' ? "%c" : "\\x%02x", *c);
+    memcpy(at, "\"", 2);
+    return out;
+}
+
+struct line {
+    char *text;
+    size_t bytes;
+    char room[AUDIT_NAME_BYTES];
+};
+
+__attribute__((format(printf, 2, 3))) static void say(struct line *line, const char *format, ...) {
+    size_t used = strlen(line->text);
+    va_list list;
+    va_start(list, format);
+    vsnprintf(line->text + used, line->bytes - used, format, list);
+    va_end(list);
+}
+
+static const char *quote(struct line *line, const void *name, uint32_t length) {
+    return audit_quote(name, length, line->room);
+}
+
+static void say_who(struct line *line, const struct node_audit *record) {
+    char address[ENDPOINT_TEXT_BYTES];
+    say(line, "%s",
+        record->who.name_length > 0 ? quote(line, record->who.name, record->who.name_length)
+                                    : "an unsealed client");
+    if (record->address != 0)
+        say(line, " %s %s", record->relayed ? "through the node at" : "at",
+            endpoint_text(record->address, address));
+}
+
+static void say_rules(struct line *line, const uint8_t *at, const uint8_t *end) {
+    if (at == end) say(line, " nothing");
+    for (const struct wire_rule *rule = (const void *)at; (const uint8_t *)rule < end;
+         rule = wire_next_rule(rule)) {
+        say(line, " ");
+        for (uint32_t left = rule->permissions; left != 0; left &= left - 1)
+            say(line, "%s%c", wire_denial_name((uint16_t)left), left & (left - 1) ? ',' : ':');
+        say(line, "%s", quote(line, rule + 1, rule->length));
+    }
+}
+
+static void say_access(struct line *line, const struct node_audit *record) {
+    static const char *const verbs[WIRE_ACCESSES] = {"set the role", "set the identity",
+                                                     "removed the role", "removed the identity",
+                                                     "revoked the credentials of"};
+    static const char *const quotas[WIRE_QUOTAS] = WIRE_QUOTA_NAMES;
+    const struct wire_request *request = &record->request;
+    const uint8_t *value = record->text + request->name_length,
+                  *end = value + request->value_length;
+    say(line, " %s %s", verbs[request->mode], quote(line, record->text, request->name_length));
+    if (request->mode > WIRE_ACCESS_IDENTITY) return;
+    say(line, " to");
+    for (uint32_t i = 0; i < WIRE_QUOTAS && request->mode == WIRE_ACCESS_IDENTITY;
+         i++, value += sizeof(uint64_t)) {
+        uint64_t quota;
+        memcpy(&quota, value, sizeof quota);
+        if (quota != 0) say(line, " %s=%" PRIu64, quotas[i], quota);
+    }
+    say_rules(line, value, end);
+}
+
+static void say_members(struct line *line, const struct node_audit *record) {
+    static const char *const verbs[WIRE_CHANGES] = {"",     "add",     "remove", "add",
+                                                    "move", "promote", ""};
+    struct wire_member_change change;
+    char address[ENDPOINT_TEXT_BYTES];
+    memcpy(&change, record->text, sizeof change);
+    say(line, " asked to %s node %u", verbs[record->request.mode], change.id);
+    if (change.port != 0)
+        say(line, ", address %s", endpoint_text(endpoint_of_node(change.ip, change.port), address));
+    if (change.old != 0) say(line, ", in place of node %u", change.old);
+}
+
+static void say_denial(struct line *line, const struct node_audit *record) {
+    say(line, " was denied %s", wire_operation_name(record->request.op));
+    if (record->request.name_length > 0)
+        say(line, " %s", quote(line, record->text, record->request.name_length));
+    if (record->denial <= WIRE_MAY_ALL)
+        say(line, ": it lacks the permission %s", wire_denial_name(record->denial));
+    else
+        say(line,
+            record->denial == WIRE_DENIED_OWNER     ? ": the lease or session is another identity's"
+            : record->denial == WIRE_DENIED_REVOKED ? ": its credentials are revoked"
+                                                    : ": the cluster does not have this identity");
+}
+
+static void say_forced(struct line *line, const struct node_audit *record) {
+    const struct wire_request *request = &record->request;
+    say(line,
+        "%s %s was force-released: %s %" PRIu64 ", requested by session %" PRIu64
+        ", index %" PRIu64,
+        request->mode == WIRE_SPACE_ELECTION ? "election" : "lock",
+        quote(line, record->text, request->name_length), request->token != 0 ? "token" : "holders",
+        request->token != 0 ? request->token : record->holders, request->session, record->index);
+}
+
+void audit_text(const struct node_audit *record, char *text, size_t bytes) {
+    struct line line = {text, bytes};
+    uint16_t op = record->denial == 0 ? record->request.op : 0;
+    text[0] = 0;
+    if (op == WIRE_OP_FORCE_RELEASE && record->who.name_length == 0) { // as in an open cluster
+        say_forced(&line, record);
+        return;
+    }
+    say(&line, "audit: ");
+    say_who(&line, record);
+    if (op == 0) say_denial(&line, record);
+    if (op == WIRE_OP_FORCE_RELEASE) say(&line, ": ");
+    if (op == WIRE_OP_FORCE_RELEASE) say_forced(&line, record);
+    if (op == WIRE_OP_ACCESS_CHANGE) say_access(&line, record);
+    if (op == WIRE_OP_MEMBER_CHANGE) say_members(&line, record);
+    if (op == WIRE_OP_LEASE_REVOKE)
+        say(&line, " revoked lease %" PRIu64 " of another identity", record->request.lease);
+}

@@ -1,0 +1,159 @@
+// See harden.h.
+#include "harden.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <linux/capability.h>
+#include <seccomp.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+
+#define ROUNDS   200 // of signals, until all threads have answered
+#define ROUND_NS 5000000
+
+void harden_memory(void) {
+    setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0});
+    prctl(PR_SET_DUMPABLE, 0); // the limit does not count if dumps go to a program
+}
+
+// ---------------------------------------------------------------- capabilities
+
+// A thread can drop only its own, so the others get a signal.
+static void drop_own(int number) {
+    int saved = errno;
+    struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
+    struct __user_cap_data_struct none[_LINUX_CAPABILITY_U32S_3] = {{0}};
+    syscall(SYS_capset, &header, none);
+    errno = saved;
+}
+
+static bool has_capabilities(pid_t thread) {
+    struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3,
+                                              .pid = thread};
+    struct __user_cap_data_struct sets[_LINUX_CAPABILITY_U32S_3] = {{0}};
+    return syscall(SYS_capget, &header, sets) == 0 && (sets[0].permitted | sets[1].permitted) != 0;
+}
+
+// The kernel's workers for io_uring take no signals, and run no code of this program.
+static bool is_kernel_worker(pid_t thread) {
+    char path[64], name[16] = "";
+    snprintf(path, sizeof path, "/proc/self/task/%d/comm", (int)thread);
+    FILE *file = fopen(path, "re");
+    bool worker =
+        file != NULL && fgets(name, sizeof name, file) != NULL && strncmp(name, "iou-", 4) == 0;
+    if (file != NULL) fclose(file);
+    return worker;
+}
+
+// Returns the number of threads that still have some, or -1.
+static int signal_threads(void) {
+    DIR *threads = opendir("/proc/self/task");
+    int count = 0;
+    if (threads == NULL) return -1;
+    for (const struct dirent *entry; (entry = readdir(threads)) != NULL;) {
+        pid_t thread = (pid_t)strtol(entry->d_name, NULL, 10);
+        if (thread > 0 && has_capabilities(thread) && !is_kernel_worker(thread))
+            count += tgkill(getpid(), thread, SIGRTMIN) == 0;
+    }
+    closedir(threads);
+    return count;
+}
+
+static bool drop_capabilities(void) {
+    if (!has_capabilities(0)) return true;
+    sigaction(SIGRTMIN, &(struct sigaction){.sa_handler = drop_own, .sa_flags = SA_RESTART}, NULL);
+    drop_own(0);
+    int left = signal_threads();
+    for (int round = 0; left > 0 && round < ROUNDS; round++) {
+        nanosleep(&(struct timespec){.tv_nsec = ROUND_NS}, NULL);
+        left = signal_threads();
+    }
+    return left == 0;
+}
+
+// ---------------------------------------------------------------- system calls
+
+// A list of what is forbidden. DPDK's drivers and the modules that resolve names make calls that nobody can
+// list in advance, and a node must not fail because of a new one.
+static const char *const forbidden[] = {"execve",
+                                        "execveat",
+                                        "ptrace",
+                                        "process_vm_readv",
+                                        "process_vm_writev",
+                                        "pidfd_getfd",
+                                        "personality",
+                                        "unshare",
+                                        "setns",
+                                        "chroot",
+                                        "pivot_root",
+                                        "mount",
+                                        "umount2",
+                                        "fsopen",
+                                        "fsmount",
+                                        "move_mount",
+                                        "open_tree",
+                                        "init_module",
+                                        "finit_module",
+                                        "delete_module",
+                                        "kexec_load",
+                                        "kexec_file_load",
+                                        "reboot",
+                                        "swapon",
+                                        "swapoff",
+                                        "setuid",
+                                        "setgid",
+                                        "setreuid",
+                                        "setregid",
+                                        "setresuid",
+                                        "setresgid",
+                                        "setgroups",
+                                        "keyctl",
+                                        "add_key",
+                                        "request_key",
+                                        "perf_event_open",
+                                        "userfaultfd",
+                                        "open_by_handle_at",
+                                        "settimeofday",
+                                        "clock_settime",
+                                        "iopl",
+                                        "ioperm",
+                                        "listen",
+                                        "mknod",
+                                        "mknodat",
+                                        "chown",
+                                        "fchown",
+                                        "fchownat",
+                                        "lchown"};
+
+// Also sets no_new_privs in all threads. Returns 0 or -errno.
+static int install_filter(void) {
+    scmp_filter_ctx filter = seccomp_init(SCMP_ACT_ALLOW);
+    int result = filter != NULL ? seccomp_attr_set(filter, SCMP_FLTATR_CTL_TSYNC, 1) : -ENOMEM;
+    // Otherwise older kernels turn on a defence against speculation that slows the polling threads.
+    if (result == 0) (void)seccomp_attr_set(filter, SCMP_FLTATR_CTL_SSB, 1);
+    for (size_t i = 0; i < sizeof forbidden / sizeof *forbidden && result == 0; i++) {
+        int call = seccomp_syscall_resolve_name(forbidden[i]);
+        if (call >= 0) result = seccomp_rule_add(filter, SCMP_ACT_ERRNO(EPERM), call, 0);
+    }
+    if (result == 0) result = seccomp_load(filter);
+    if (filter != NULL) seccomp_release(filter);
+    return result;
+}
+
+bool harden_process(char why[256]) {
+    bool dropped = drop_capabilities();
+    int result = install_filter();
+    if (result != 0) prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
+    snprintf(why, 256, "%s%s%s%s", dropped ? "" : "some threads keep their capabilities",
+             !dropped && result != 0 ? "; " : "",
+             result != 0 ? "the system refuses a seccomp filter: " : "",
+             result != 0 ? strerror(-result) : "");
+    return dropped && result == 0;
+}

@@ -1,0 +1,13 @@
+// What a node with [security] gives up, so that a bug in it can do less harm.
+#ifndef CONCLAVE_HARDEN_H
+#define CONCLAVE_HARDEN_H
+
+#include <stdbool.h>
+
+// Before any key is read: no core dumps, and no debugger without privileges.
+void harden_memory(void);
+// When all threads run: takes all capabilities from each of them, sets no_new_privs, and installs a seccomp
+// filter. False: `why` says what the system has refused. The rest was done anyway.
+bool harden_process(char why[256]);
+
+#endif

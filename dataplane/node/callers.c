@@ -1,0 +1,96 @@
+// See callers.h.
+#include <string.h>
+
+#include "stage_consensus.h"
+
+// An identity that is not accepted can only ask who leads. More requests than this are refused at the port.
+#define STRANGER_PER_SECOND 1000u
+
+static uint32_t administrator_stamp(const struct node_security *security,
+                                    const struct packet_sender *sender) {
+    for (uint32_t i = 0; i < security->administrator_count; i++) {
+        const struct identity *one = &security->administrators[i];
+        if (one->name_length == sender->name_length &&
+            memcmp(one->name, sender->name, one->name_length) == 0)
+            return i << WIRE_OWNER_BITS | WIRE_OWNER_ADMINISTRATOR;
+    }
+    return 0;
+}
+
+static bool has_roles(const struct stage_consensus *stage) {
+    return machine_level(stage->machine) >= MACHINE_LEVEL_ACCESS;
+}
+
+struct caller_stamp consensus_identify(struct stage_consensus *stage, const struct packet *packet) {
+    const struct node_security *security = &stage->options.security;
+    const struct packet_sender *sender = &packet->sender;
+    struct caller_stamp caller = {.denial = WIRE_DENIED_IDENTITY, .sender = sender};
+    if (consensus_restoring(stage)) return caller;
+    struct machine_identity known =
+        machine_find_identity(stage->machine, sender->name, sender->name_length);
+    caller.stamp = administrator_stamp(security, sender);
+    if (caller.stamp == 0) caller.stamp = known.stamp;
+    if (sender->issued_s < known.before_s)
+        caller.denial = WIRE_DENIED_REVOKED;
+    else if (caller.stamp != 0 || (security->accepts_open && !has_roles(stage)))
+        caller.denial = 0;
+    // Revoked credentials share the account with their successors, so they must not change its rate.
+    uint64_t rate = caller.stamp == 0 && caller.denial != 0
+                        ? STRANGER_PER_SECOND
+                        : machine_quota(stage->machine, caller.stamp, WIRE_QUOTA_REQUESTS);
+    if (atomic_load_explicit(sender->per_second, memory_order_relaxed) != earlier(rate, UINT32_MAX))
+        atomic_store_explicit(sender->per_second, (uint32_t)earlier(rate, UINT32_MAX),
+                              memory_order_relaxed);
+    return caller;
+}
+
+// An entry that this node has yet to apply may allow the request.
+static bool may_be_behind(const struct stage_consensus *stage) {
+    bool leads = raft_role(stage->raft) == WIRE_ROLE_LEADER;
+    return consensus_restoring(stage) || !has_roles(stage) || raft_leader(stage->raft) == 0 ||
+           (leads && !raft_leader_ready(stage->raft)) ||
+           machine_applied(stage->machine) < raft_commit(stage->raft);
+}
+
+bool consensus_admit_caller(struct stage_consensus *stage, uint64_t endpoint,
+                            struct wire_request *request, const struct caller_stamp *caller) {
+    uint16_t op = request->op, denial = caller->denial;
+    bool at_any_node = wire_op_is_local(op) || op == WIRE_OP_WATCH;
+    if (op == WIRE_OP_STATUS || op == WIRE_OP_MEMBERS ||
+        (!at_any_node && raft_role(stage->raft) != WIRE_ROLE_LEADER))
+        return true; // clients need these two to find the leader, and the others get NOT_LEADER
+    request->head.flags = has_roles(stage) ? caller->stamp : 0;
+    if (denial == 0 && (at_any_node || op == WIRE_OP_MEMBER_CHANGE || op == WIRE_OP_BACKUP))
+        denial = machine_denial(stage->machine, request);
+    if (denial == 0) return true;
+    if (may_be_behind(stage)) {
+        consensus_count(stage, CONSENSUS_COUNT_BUSY_ROLES, 1);
+        consensus_refuse(stage, endpoint, request, WIRE_BUSY);
+        return false;
+    }
+    const struct machine_reply reply = {.session = request->session,
+                                        .sequence = request->sequence,
+                                        .op = op,
+                                        .status = WIRE_DENIED,
+                                        .detail = denial};
+    consensus_audit_denial(stage, endpoint, request, denial, caller->sender);
+    consensus_send_reply(stage, endpoint, &reply, 0, NULL, 0);
+    return false;
+}
+
+// The leader takes the frame for this node's, so it must have nothing but requests.
+bool consensus_stamp_frame(struct stage_consensus *stage, struct packet *packet) {
+    struct caller_stamp caller = {0};
+    uint32_t offset = 0;
+    for (const struct wire_head *head; (head = wire_next(packet->data, &offset)) != NULL;)
+        if (head->type != WIRE_REQUEST) return false;
+    if (endpoint_is_channel(packet->endpoint)) caller = consensus_identify(stage, packet);
+    // The leader may be ahead, and would then take the requests for unsealed ones.
+    if (caller.sender != NULL && !has_roles(stage) && !stage->options.security.accepts_open)
+        return false;
+    offset = 0;
+    for (const struct wire_head *head; caller.denial == 0 && has_roles(stage) &&
+                                       (head = wire_next(packet->data, &offset)) != NULL;)
+        ((struct wire_head *)(packet->data + offset - head->length))->flags = caller.stamp;
+    return caller.denial == 0;
+}

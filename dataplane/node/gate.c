@@ -1,0 +1,241 @@
+// See gate.h.
+#include "gate.h"
+
+#include <string.h>
+
+#include "address.h"
+
+#define SECOND_NS (1000ull * 1000 * 1000)
+#define BURST_NS  (SECOND_NS / 10) // an identity may use its rate this far ahead
+// An identity can always send this many renewals and releases per second, apart from its quota.
+#define VITAL_PER_SECOND     10000u
+#define CHANNELS_PER_SESSION 4u
+
+static_assert(ENDPOINT_CHANNEL == 1ull << ACCEPTOR_ID_BITS,
+              "an endpoint has room for a channel's id");
+static_assert(sizeof((struct packet_sender){0}.name) == WIRE_IDENTITY_MAX,
+              "and a packet for a name");
+
+static void count(struct gate *gate, enum gate_counter counter) {
+    COUNTER_ADD(gate->counters[counter], 1);
+}
+
+static void send_control(void *context, uint64_t to, const void *bytes, uint32_t length) {
+    struct gate *gate = context;
+    struct packet *packet = &gate->control;
+    packet->endpoint = to;
+    packet->length = (uint16_t)length;
+    memcpy(packet->data, bytes, length);
+    gate->port->ops->tx_burst(gate->port, gate->now_ns, &packet, 1);
+}
+
+// ---------------------------------------------------------------- opening
+
+static uint32_t channels_for(uint32_t sessions) {
+    uint32_t channels = CHANNELS_PER_SESSION * sessions, most = (1u << ACCEPTOR_SLOT_BITS) - 1;
+    return channels < 256 ? 256 : channels < most ? channels : most;
+}
+
+static void begin_dialer(struct gate *gate, const struct node_options *options) {
+    struct acceptor *acceptor = &gate->acceptor;
+    struct dialer *dialer = &gate->dialer;
+    struct pass pass;
+    dialer->cipher = acceptor->options.cipher;
+    dialer->send = send_control;
+    dialer->context = gate;
+    dialer->incarnation = acceptor->options.incarnation;
+    dialer->accepts_open = gate->accepts_open;
+    cipher_draw(&acceptor->random, dialer->random.seed, sizeof dialer->random.seed);
+    ticket_issue(&acceptor->keys, dialer->cipher, &acceptor->random,
+                 (struct ticket){.expires_s = UINT64_MAX, .node = options->id}, &pass);
+    dialer_set_pass(dialer, 0, &pass);
+    explicit_bzero(&pass, sizeof pass);
+}
+
+struct gate *gate_open(const struct node_options *options, struct node_memory *memory,
+                       char error[256]) {
+    const struct node_security *security = &options->security;
+    struct acceptor_options accepting = {.cluster = options->cluster,
+                                         .group = options->group,
+                                         .node = options->id,
+                                         .channels = channels_for(options->limits.sessions),
+                                         .secrets = security->secrets,
+                                         .send = send_control};
+    struct gate *gate = node_memory_reserve(
+        memory, sizeof *gate + acceptor_bytes(accepting.channels), false, error);
+    if (gate == NULL || (accepting.cipher = cipher_create(security->cipher, error)) == NULL)
+        return NULL;
+    gate->port = options->port;
+    gate->counters[GATE_COUNT_OPEN] = gate->accepts_open = security->accepts_open;
+    gate->handshakes.wake = security->wake;
+    gate->handshakes.context = security->context;
+    accepting.context = gate;
+    cipher_derive(security->seed, "acceptor", "", 0, accepting.seed, sizeof accepting.seed);
+    cipher_derive(security->seed, "incarnation", "", 0, &accepting.incarnation,
+                  sizeof accepting.incarnation);
+    acceptor_begin(&gate->acceptor, gate + 1, &accepting);
+    explicit_bzero(&accepting, sizeof accepting);
+    begin_dialer(gate, options);
+    return gate;
+}
+
+void gate_close(struct gate *gate) {
+    if (gate != NULL) cipher_destroy(gate->dialer.cipher);
+}
+
+// ---------------------------------------------------------------- handshakes
+
+static void queue_handshake(struct gate *gate, const struct packet *packet) {
+    uint32_t asked = atomic_load_explicit(&gate->handshakes.asked, memory_order_relaxed);
+    if (gate->handshakes.wake == NULL || asked - gate->handshakes.sent == GATE_HANDSHAKES) {
+        count(gate, GATE_COUNT_DROP_HANDSHAKE);
+        return;
+    }
+    struct node_handshake *handshake = &gate->handshakes.list[asked % GATE_HANDSHAKES];
+    handshake->from = packet->endpoint;
+    memcpy(&handshake->datagram, packet->data, sizeof handshake->datagram);
+    atomic_store_explicit(&gate->handshakes.asked, asked + 1, memory_order_release);
+    gate->handshakes.wake(gate->handshakes.context);
+}
+
+uint32_t gate_send_handshakes(struct gate *gate, uint64_t now_ns) {
+    uint32_t first = gate->handshakes.sent,
+             end = atomic_load_explicit(&gate->handshakes.answered, memory_order_acquire);
+    gate->now_ns = now_ns;
+    for (; gate->handshakes.sent != end; gate->handshakes.sent++) {
+        const struct node_handshake *handshake =
+            &gate->handshakes.list[gate->handshakes.sent % GATE_HANDSHAKES];
+        if (handshake->result != HANDSHAKE_GOES_ON)
+            count(gate, handshake->result == HANDSHAKE_DONE ? GATE_COUNT_HANDSHAKES
+                                                            : GATE_COUNT_HANDSHAKES_FAILED);
+        if (handshake->answered)
+            send_control(gate, handshake->from, &handshake->datagram, sizeof handshake->datagram);
+    }
+    return end - first;
+}
+
+// ---------------------------------------------------------------- receiving
+
+static void note_refusal(struct gate *gate, enum node_refusal refusal, uint64_t from) {
+    atomic_store_explicit(&gate->refused[refusal], from, memory_order_relaxed);
+}
+
+static enum gate_verdict open_frame(struct gate *gate, uint64_t now_ns, struct packet *packet,
+                                    struct account **account) {
+    const struct accepted *one =
+        acceptor_on_frame(&gate->acceptor, now_ns, packet->endpoint, packet->data, packet->length);
+    if (one == NULL) return GATE_DONE;
+    if (one->channel.source != 0) {
+        dialer_note_node(&gate->dialer, packet->endpoint, one->incarnation);
+        return GATE_OPENED;
+    }
+    packet->endpoint =
+        ENDPOINT_CHANNEL | one->id | (endpoint_is_narrow(packet->endpoint) ? ENDPOINT_NARROW : 0);
+    packet->sender.issued_s = one->identity.issued_s;
+    packet->sender.per_second = &one->account->per_second;
+    packet->sender.name_length = one->identity.name_length;
+    memcpy(packet->sender.name, one->identity.name, one->identity.name_length);
+    *account = one->account;
+    return GATE_OPENED;
+}
+
+enum gate_verdict gate_receive(struct gate *gate, uint64_t now_ns, struct packet *packet,
+                               struct account **account) {
+    const void *data = packet->data;
+    uint64_t from = packet->endpoint;
+    gate->now_ns = now_ns;
+    switch ((int)sealed_kind_of(data, packet->length)) {
+    case 0:
+        return GATE_PLAIN;
+    case SEALED_INWARD:
+    case SEALED_CLOSE:
+        return open_frame(gate, now_ns, packet, account);
+    case SEALED_OPEN:
+        if (!acceptor_on_open(&gate->acceptor, now_ns, from, data))
+            note_refusal(gate, NODE_REFUSED_TICKET, from);
+        break;
+    case SEALED_ACCEPT:
+    case SEALED_RESET:
+    case SEALED_REFUSE:
+        (void)dialer_receive(&gate->dialer, now_ns, from, packet->data, packet->length);
+        break;
+    case SEALED_KNOCK:
+        acceptor_on_knock(&gate->acceptor, now_ns, from, data);
+        break;
+    case SEALED_TLS_ASK:
+        if (acceptor_admits_handshake(&gate->acceptor, now_ns, from, data))
+            queue_handshake(gate, packet);
+        break;
+    default:
+        count(gate, GATE_COUNT_DROP_KIND);
+    }
+    return GATE_DONE;
+}
+
+bool gate_admits_plain(struct gate *gate, uint64_t now_ns, const struct packet *packet) {
+    bool from_node = ((const struct wire_frame *)packet->data)->source != 0;
+    count(gate, gate->accepts_open ? GATE_COUNT_UNSEALED : GATE_COUNT_DROP_UNSEALED);
+    if (!gate->accepts_open)
+        note_refusal(gate, from_node ? NODE_REFUSED_NODE : NODE_REFUSED_CLIENT, packet->endpoint);
+    else if (from_node)
+        dialer_note_plain(&gate->dialer, now_ns, packet->endpoint);
+    return gate->accepts_open;
+}
+
+// Each request makes the identity busy for its share of a second.
+static bool take_turn(uint64_t *busy_until_ns, uint64_t now_ns, uint32_t per_second) {
+    if (*busy_until_ns > now_ns + BURST_NS) return false;
+    *busy_until_ns = (*busy_until_ns > now_ns ? *busy_until_ns : now_ns) + SECOND_NS / per_second;
+    return true;
+}
+
+bool gate_allows_request(struct gate *gate, struct account *account, uint64_t now_ns, uint16_t op,
+                         bool scarce) {
+    uint32_t per_second = atomic_load_explicit(&account->per_second, memory_order_relaxed);
+    if (!scarce && (per_second == 0 || take_turn(&account->busy_until_ns[0], now_ns, per_second)))
+        return true;
+    if (wire_op_is_vital(op) && take_turn(&account->busy_until_ns[1], now_ns, VITAL_PER_SECOND))
+        return true;
+    if (!scarce) count(gate, GATE_COUNT_OVER_RATE);
+    return false;
+}
+
+// ---------------------------------------------------------------- sending
+
+bool gate_seal(struct gate *gate, uint64_t now_ns, struct packet *packet) {
+    gate->now_ns = now_ns;
+    if (endpoint_is_channel(packet->endpoint)) {
+        packet->endpoint = acceptor_seal(&gate->acceptor, packet->endpoint & (ENDPOINT_CHANNEL - 1),
+                                         packet->data, packet->length);
+        return packet->endpoint != 0;
+    }
+    if (!packet->to_node) return gate->accepts_open;
+    return dialer_seal(&gate->dialer, now_ns, packet->endpoint, packet->data, packet->length,
+                       packet->data) != DIALER_TAKEN;
+}
+
+// ---------------------------------------------------------------- for other threads
+
+uint64_t gate_address_of(const struct gate *gate, uint64_t endpoint) {
+    if (gate == NULL || !endpoint_is_channel(endpoint)) return endpoint & ~ENDPOINT_NARROW;
+    return acceptor_address_of(&gate->acceptor, endpoint & (ENDPOINT_CHANNEL - 1));
+}
+
+const char *gate_counter_name(uint32_t counter) {
+    static const char *const names[GATE_OWN_COUNTERS] = {
+        "open",       "unsealed",          "drop_unsealed",  "drop_kind",
+        "handshakes", "handshakes_failed", "drop_handshake", "over_rate"};
+    if (counter < GATE_OWN_COUNTERS) return names[counter];
+    counter -= GATE_OWN_COUNTERS;
+    return counter < ACCEPTOR_COUNTERS ? acceptor_counter_name(counter)
+                                       : dialer_counter_name(counter - ACCEPTOR_COUNTERS);
+}
+
+uint64_t gate_counter(const void *owner, uint32_t counter) {
+    const struct gate *gate = owner;
+    if (gate == NULL) return counter == GATE_COUNT_OPEN;
+    if (counter < GATE_OWN_COUNTERS) return gate->counters[counter];
+    counter -= GATE_OWN_COUNTERS;
+    return counter < ACCEPTOR_COUNTERS ? gate->acceptor.counters[counter]
+                                       : gate->dialer.counters[counter - ACCEPTOR_COUNTERS];
+}

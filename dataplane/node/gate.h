@@ -1,0 +1,84 @@
+// The gate of a node with [security]: the part of the port stage that seals and opens frames. Behind it,
+// all frames are plain.
+//
+// A frame from another node keeps its endpoint, and its source is what that node has proved. A client's
+// endpoint is replaced by its channel (address.h), so a reply can only reach the identity that has asked.
+// A node sends to other nodes only on channels that it has opened itself.
+#ifndef CONCLAVE_NODE_GATE_H
+#define CONCLAVE_NODE_GATE_H
+
+#include "acceptor.h"
+#include "dialer.h"
+#include "node_memory.h"
+#include "port/port.h"
+
+#define GATE_HANDSHAKES 256u // datagrams that wait for the thread that does handshakes
+
+enum gate_counter {
+    GATE_COUNT_OPEN,          // 1 if the node serves unsealed frames, else 0
+    GATE_COUNT_UNSEALED,      // frames that it has served
+    GATE_COUNT_DROP_UNSEALED, // and refused
+    GATE_COUNT_DROP_KIND,
+    GATE_COUNT_HANDSHAKES,
+    GATE_COUNT_HANDSHAKES_FAILED,
+    GATE_COUNT_DROP_HANDSHAKE, // the queue was full
+    GATE_COUNT_OVER_RATE,      // requests that got BUSY because of their identity's quota
+    GATE_OWN_COUNTERS,
+    GATE_COUNTERS = GATE_OWN_COUNTERS + ACCEPTOR_COUNTERS + DIALER_COUNTERS
+};
+
+struct gate {
+    struct port *port;
+    uint64_t now_ns;
+    bool accepts_open;
+    _Atomic uint64_t counters[GATE_OWN_COUNTERS];
+    _Atomic uint64_t
+        refused[NODE_REFUSALS]; // the last address of each kind; 0: none since it was taken
+    struct {                    // a ring. The numbers rise endlessly
+        void (*wake)(void *context);
+        void *context;
+        uint32_t sent;
+        _Atomic uint32_t asked, answered;
+        struct node_handshake list[GATE_HANDSHAKES];
+    } handshakes;
+    struct packet control; // for what the acceptor and the dialer send
+    struct acceptor acceptor;
+    struct dialer dialer;
+};
+
+// NULL: see `error`.
+struct gate *gate_open(const struct node_options *options, struct node_memory *memory,
+                       char error[256]);
+void gate_close(struct gate *gate); // before the memory is returned
+
+enum gate_verdict {
+    GATE_DONE,   // the gate has handled or dropped the packet
+    GATE_PLAIN,  // it is not sealed
+    GATE_OPENED, // it was
+};
+// For a client's frame, also sets *account and packet->sender.
+enum gate_verdict gate_receive(struct gate *gate, uint64_t now_ns, struct packet *packet,
+                               struct account **account);
+// For a plain frame that has passed its checks. False: it must be refused.
+bool gate_admits_plain(struct gate *gate, uint64_t now_ns, const struct packet *packet);
+// Seals the packet in place, and gives it its address. False: do not send it.
+bool gate_seal(struct gate *gate, uint64_t now_ns, struct packet *packet);
+uint32_t gate_send_handshakes(struct gate *gate, uint64_t now_ns); // the answers that are ready
+
+// May this request of an identity pass? `scarce`: the node is short of packets.
+bool gate_allows_request(struct gate *gate, struct account *account, uint64_t now_ns, uint16_t op,
+                         bool scarce);
+static inline bool gate_limits(const struct account *account) {
+    return atomic_load_explicit(&account->per_second, memory_order_relaxed) != 0;
+}
+static inline bool gate_awaits_handshakes(const struct gate *gate) {
+    return gate->handshakes.sent !=
+           atomic_load_explicit(&gate->handshakes.asked, memory_order_relaxed);
+}
+
+// For any thread.
+uint64_t gate_address_of(const struct gate *gate, uint64_t endpoint); // 0: its channel has ended
+const char *gate_counter_name(uint32_t counter);
+uint64_t gate_counter(const void *gate, uint32_t counter); // `gate` is NULL in an open node
+
+#endif

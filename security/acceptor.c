@@ -1,0 +1,281 @@
+// See acceptor.h.
+#include "acceptor.h"
+
+#include <stdatomic.h>
+#include <string.h>
+
+#define SECOND_NS     (1000ull * 1000 * 1000)
+#define COOKIE_NS     (15 * SECOND_NS) // a cookie is valid for one to two of these
+#define NODE_CHANNELS 16u              // of one node: it may know this one by several addresses
+#define ACCOUNT_TRIES 32u              // places in the table at which an account may be
+#define SWEPT_AT_ONCE 4u
+
+const char *acceptor_counter_name(uint32_t counter) {
+    static const char *const names[ACCEPTOR_COUNTERS] = {
+        "opens",         "channels",    "channels_evicted", "cookies",
+        "bad_cookie",    "bad_ticket",  "expired_ticket",   "drop_unknown",
+        "drop_replayed", "drop_forged", "drop_crowded",     "drop_gone"};
+    return names[counter];
+}
+
+static void count(struct acceptor *acceptor, enum acceptor_counter counter) {
+    atomic_fetch_add_explicit(&acceptor->counters[counter], 1, memory_order_relaxed);
+}
+
+// ---------------------------------------------------------------- memory
+
+static uint32_t accounts_for(uint32_t channels) {
+    uint32_t accounts = 64;
+    while (accounts < channels && accounts < 4 * WIRE_PRINCIPALS_MAX) accounts *= 2;
+    return accounts;
+}
+
+size_t acceptor_bytes(uint32_t channels) {
+    return ((size_t)channels + 1) * sizeof(struct accepted) +
+           accounts_for(channels) * sizeof(struct account);
+}
+
+void acceptor_begin(struct acceptor *acceptor, void *memory,
+                    const struct acceptor_options *options) {
+    assert(options->channels >= 16 && options->channels >> ACCEPTOR_SLOT_BITS == 0);
+    *acceptor = (struct acceptor){.options = *options, .slots = memory};
+    acceptor->options.secrets = NULL;
+    explicit_bzero(acceptor->options.seed, sizeof options->seed);
+    memcpy(acceptor->random.seed, options->seed, sizeof options->seed);
+    acceptor->accounts = (struct account *)(acceptor->slots + options->channels + 1);
+    acceptor->account_mask = accounts_for(options->channels) - 1;
+    cipher_draw(&acceptor->random, acceptor->local_secret, sizeof acceptor->local_secret);
+    ticket_keys_derive(&acceptor->keys, options->cipher, options->secrets, options->cluster);
+}
+
+// ---------------------------------------------------------------- slots and accounts
+
+static void join(struct acceptor *acceptor, struct accepted *one, struct account *account) {
+    uint32_t slot = (uint32_t)(one - acceptor->slots);
+    one->account = account;
+    one->prev = account->last;
+    one->next = 0;
+    *(account->last != 0 ? &acceptor->slots[account->last].next : &account->first) = slot;
+    account->last = slot;
+    account->count++;
+    acceptor->definite += account != &acceptor->tentative;
+}
+
+static void leave(struct acceptor *acceptor, const struct accepted *one) {
+    struct account *account = one->account;
+    *(one->prev != 0 ? &acceptor->slots[one->prev].next : &account->first) = one->next;
+    *(one->next != 0 ? &acceptor->slots[one->next].prev : &account->last) = one->prev;
+    account->count--;
+    acceptor->definite -= account != &acceptor->tentative;
+}
+
+static void end_channel(struct acceptor *acceptor, struct accepted *one) {
+    leave(acceptor, one);
+    atomic_store(&one->id, 0);
+    explicit_bzero(&one->channel, sizeof one->channel);
+    one->next = acceptor->free;
+    acceptor->free = (uint32_t)(one - acceptor->slots);
+}
+
+// If the other side still needs the channel, it gets a RESET and opens another one.
+static void evict(struct acceptor *acceptor, uint32_t slot) {
+    count(acceptor, ACCEPTOR_COUNT_EVICTED);
+    end_channel(acceptor, &acceptor->slots[slot]);
+}
+
+static struct accepted *next_in_turn(struct acceptor *acceptor) {
+    acceptor->hand = acceptor->hand % acceptor->high + 1;
+    return &acceptor->slots[acceptor->hand];
+}
+
+static struct accepted *take_slot(struct acceptor *acceptor, uint64_t now_ns) {
+    for (uint32_t i = 0; i < SWEPT_AT_ONCE && acceptor->high > 0; i++) {
+        struct accepted *one = next_in_turn(acceptor);
+        if (one->id != 0 && now_ns >= one->expires_ns) end_channel(acceptor, one);
+    }
+    if (acceptor->tentative.count >= acceptor->options.channels / 4)
+        evict(acceptor, acceptor->tentative.first);
+    if (acceptor->free == 0) return &acceptor->slots[++acceptor->high];
+    struct accepted *one = &acceptor->slots[acceptor->free];
+    acceptor->free = one->next;
+    return one;
+}
+
+// An account without channels stays until its place is needed, so closing them all resets no limit.
+static struct account *find_account(struct acceptor *acceptor, const struct accepted *one) {
+    struct account *unused = NULL;
+    uint64_t name;
+    if (one->channel.source != 0)
+        cipher_derive(acceptor->local_secret, "node", &one->channel.source,
+                      sizeof one->channel.source, &name, sizeof name);
+    else
+        cipher_derive(acceptor->local_secret, "client", one->identity.name,
+                      one->identity.name_length, &name, sizeof name);
+    for (uint32_t i = 0; i < ACCOUNT_TRIES; i++) {
+        struct account *account = &acceptor->accounts[(name + i) & acceptor->account_mask];
+        if (account->name == name) return account;
+        if (account->count == 0 && (unused == NULL || (account->name == 0 && unused->name != 0)))
+            unused = account;
+    }
+    if (unused == NULL) return NULL;
+    unused->name = name;
+    unused->busy_until_ns[0] = unused->busy_until_ns[1] = 0;
+    atomic_store_explicit(&unused->per_second, 0, memory_order_relaxed);
+    return unused;
+}
+
+// An identity never has more channels than are left for the others. Beyond that it loses its oldest.
+static bool make_definite(struct acceptor *acceptor, struct accepted *one) {
+    struct account *account = find_account(acceptor, one);
+    if (account == NULL) return false;
+    uint32_t left =
+        acceptor->options.channels - acceptor->options.channels / 4 - acceptor->definite;
+    if (account->count > 0 &&
+        (left == 0 || account->count >= (one->channel.source != 0 ? NODE_CHANNELS : left))) {
+        evict(acceptor, account->first);
+    } else if (left == 0) {
+        const struct accepted *other = next_in_turn(acceptor);
+        while (other->id == 0 || other->account == &acceptor->tentative)
+            other = next_in_turn(acceptor);
+        evict(acceptor, acceptor->hand);
+    }
+    leave(acceptor, one);
+    join(acceptor, one, account);
+    count(acceptor, ACCEPTOR_COUNT_CHANNELS);
+    return true;
+}
+
+// ---------------------------------------------------------------- opening
+
+static void send_hint(struct acceptor *acceptor, uint64_t to, enum sealed_kind kind, uint64_t id) {
+    struct sealed_head hint = sealed_head(kind, id);
+    acceptor->options.send(acceptor->options.context, to, &hint, sizeof hint);
+}
+
+// Other nodes keep channels that they seldom use, for the next election.
+static uint64_t end_of(const struct ticket *ticket, uint64_t now_ns, uint64_t wall_s) {
+    uint64_t left_s = ticket->expires_s - wall_s;
+    if (ticket->node != 0) return UINT64_MAX;
+    return now_ns + (left_s < 2 * CHANNEL_NS / SECOND_NS ? left_s * SECOND_NS : 2 * CHANNEL_NS);
+}
+
+static void accept_open(struct acceptor *acceptor, uint64_t now_ns, uint64_t from,
+                        const struct sealed_open *open, const struct ticket *ticket,
+                        uint64_t wall_s) {
+    const struct acceptor_options *o = &acceptor->options;
+    struct accepted *one = take_slot(acceptor, now_ns);
+    struct sealed_accept accept = {sealed_head(SEALED_ACCEPT, open->head.id),
+                                   .incarnation = o->incarnation, .cluster = o->cluster,
+                                   .group = o->group, .node = o->node};
+    uint64_t random[3];
+    cipher_draw(&acceptor->random, random, sizeof random);
+    memcpy(accept.nonce, random, sizeof accept.nonce);
+    accept.channel = random[2] >> (64 - ACCEPTOR_ID_BITS + ACCEPTOR_SLOT_BITS)
+                                      << ACCEPTOR_SLOT_BITS |
+                     (uint64_t)(one - acceptor->slots);
+    channel_prove_accept(ticket->secret, open, &accept, accept.proof);
+    channel_begin(&one->channel, o->cipher, ticket->secret, open, &accept, false, ticket->node);
+    one->expires_ns = end_of(ticket, now_ns, wall_s);
+    one->incarnation = open->incarnation;
+    one->identity = ticket->identity;
+    atomic_store(&one->address, from);
+    atomic_store(&one->id, accept.channel);
+    join(acceptor, one, &acceptor->tentative);
+    count(acceptor, ACCEPTOR_COUNT_OPENS);
+    o->send(o->context, from, &accept, sizeof accept);
+}
+
+bool acceptor_on_open(struct acceptor *acceptor, uint64_t now_ns, uint64_t from,
+                      const struct sealed_open *open) {
+    uint64_t wall_s = atomic_load_explicit(&acceptor->wall_s, memory_order_relaxed);
+    struct ticket ticket;
+    uint8_t proof[16];
+    bool ours = ticket_open(&acceptor->keys, acceptor->options.cipher, &open->ticket, &ticket);
+    bool valid = ours && ticket.expires_s > wall_s;
+    if (valid) channel_prove_open(ticket.secret, open, proof);
+    if (!valid) {
+        count(acceptor, ours ? ACCEPTOR_COUNT_EXPIRED_TICKET : ACCEPTOR_COUNT_BAD_TICKET);
+        send_hint(acceptor, from, SEALED_REFUSE, open->head.id);
+    } else if (cipher_equal(proof, open->proof)) {
+        accept_open(acceptor, now_ns, from, open, &ticket, wall_s);
+    } else {
+        count(acceptor, ACCEPTOR_COUNT_DROP_FORGED);
+    }
+    explicit_bzero(&ticket, sizeof ticket);
+    return valid;
+}
+
+// ---------------------------------------------------------------- frames
+
+static inline struct accepted *find_channel(const struct acceptor *acceptor, uint64_t id) {
+    uint32_t slot = (uint32_t)id & ((1u << ACCEPTOR_SLOT_BITS) - 1);
+    bool exists = slot != 0 && slot <= acceptor->options.channels && acceptor->slots[slot].id == id;
+    return exists ? &acceptor->slots[slot] : NULL;
+}
+
+struct accepted *acceptor_on_frame(struct acceptor *acceptor, uint64_t now_ns, uint64_t from,
+                                   void *data, uint32_t length) {
+    const struct sealed_head head = *(const struct sealed_head *)data;
+    struct accepted *one = find_channel(acceptor, head.id);
+    if (one == NULL || one->address != from || now_ns >= one->expires_ns) {
+        count(acceptor, ACCEPTOR_COUNT_DROP_UNKNOWN);
+        if (head.kind != SEALED_CLOSE) send_hint(acceptor, from, SEALED_RESET, head.id);
+        return NULL;
+    }
+    enum channel_verdict verdict =
+        channel_unseal(&one->channel, acceptor->options.cipher, data, length);
+    if (verdict != CHANNEL_OPENED)
+        count(acceptor, verdict == CHANNEL_FORGED ? ACCEPTOR_COUNT_DROP_FORGED
+                                                  : ACCEPTOR_COUNT_DROP_REPLAYED);
+    else if (head.kind == SEALED_CLOSE)
+        end_channel(acceptor, one);
+    else if (one->account != &acceptor->tentative || make_definite(acceptor, one))
+        return one;
+    else
+        count(acceptor, ACCEPTOR_COUNT_DROP_CROWDED);
+    return NULL;
+}
+
+uint64_t acceptor_seal(struct acceptor *acceptor, uint64_t channel, void *frame, uint32_t length) {
+    struct accepted *one = find_channel(acceptor, channel);
+    if (one == NULL) {
+        count(acceptor, ACCEPTOR_COUNT_DROP_GONE);
+        return 0;
+    }
+    channel_seal(&one->channel, acceptor->options.cipher, SEALED_OUTWARD, frame, length, frame);
+    return one->address;
+}
+
+uint64_t acceptor_address_of(const struct acceptor *acceptor, uint64_t channel) {
+    const struct accepted *one = find_channel(acceptor, channel);
+    uint64_t address = one != NULL ? one->address : 0;
+    return one != NULL && one->id == channel ? address
+                                             : 0; // the slot may have been reused meanwhile
+}
+
+// ---------------------------------------------------------------- cookies
+
+static void make_cookie(const struct acceptor *acceptor, uint64_t period, uint64_t from,
+                        uint64_t id, uint8_t cookie[16]) {
+    const uint64_t facts[] = {period, from, id};
+    cipher_derive(acceptor->local_secret, "cookie", facts, sizeof facts, cookie, 16);
+}
+
+void acceptor_on_knock(struct acceptor *acceptor, uint64_t now_ns, uint64_t from,
+                       const struct sealed_cookie *knock) {
+    struct sealed_cookie answer = {sealed_head(SEALED_COOKIE, knock->head.id)};
+    make_cookie(acceptor, now_ns / COOKIE_NS, from, knock->head.id, answer.cookie);
+    count(acceptor, ACCEPTOR_COUNT_COOKIES);
+    acceptor->options.send(acceptor->options.context, from, &answer, sizeof answer);
+}
+
+bool acceptor_admits_handshake(struct acceptor *acceptor, uint64_t now_ns, uint64_t from,
+                               const struct sealed_tls *ask) {
+    uint8_t cookie[16];
+    for (uint64_t age = 0; age < 2; age++) {
+        make_cookie(acceptor, now_ns / COOKIE_NS - age, from, ask->head.id, cookie);
+        if (cipher_equal(cookie, ask->cookie)) return true;
+    }
+    count(acceptor, ACCEPTOR_COUNT_BAD_COOKIE);
+    return false;
+}

@@ -1,0 +1,107 @@
+// A node's side of the channels that clients and other nodes open, and the cookies of handshakes.
+//
+// A party without keys gets at most one reply to a datagram, which is never longer than it. An OPEN can be
+// replayed, so a channel is only tentative until its first frame arrives. Tentative channels have room of
+// their own. That frame also proves the sender's address, and frames from other addresses are dropped.
+//
+// Nothing here allocates or calls the system.
+#ifndef CONCLAVE_SECURITY_ACCEPTOR_H
+#define CONCLAVE_SECURITY_ACCEPTOR_H
+
+#include "channel.h"
+#include "ticket.h"
+
+#define ACCEPTOR_SLOT_BITS 22u
+#define ACCEPTOR_ID_BITS   56u // of a channel's id: its slot, and random bits above
+
+enum acceptor_counter {
+    ACCEPTOR_COUNT_OPENS,    // accepted
+    ACCEPTOR_COUNT_CHANNELS, // that have become definite
+    ACCEPTOR_COUNT_EVICTED,  // channels that had to make room
+    ACCEPTOR_COUNT_COOKIES,  // sent
+    ACCEPTOR_COUNT_BAD_COOKIE,
+    ACCEPTOR_COUNT_BAD_TICKET,
+    ACCEPTOR_COUNT_EXPIRED_TICKET,
+    ACCEPTOR_COUNT_DROP_UNKNOWN, // frames of no channel, or from another address
+    ACCEPTOR_COUNT_DROP_REPLAYED,
+    ACCEPTOR_COUNT_DROP_FORGED,
+    ACCEPTOR_COUNT_DROP_CROWDED, // there was no room for another identity
+    ACCEPTOR_COUNT_DROP_GONE,    // replies to a channel that has ended
+    ACCEPTOR_COUNTERS
+};
+const char *acceptor_counter_name(uint32_t counter);
+
+struct account {   // all channels of one identity or node
+    uint64_t name; // a keyed hash
+    uint32_t count;
+    uint32_t first, last; // slots, oldest first
+    // For the caller, who limits the rate of requests. Zero in a new account.
+    _Atomic uint32_t per_second;
+    uint64_t busy_until_ns[2];
+};
+
+struct accepted {
+    _Atomic uint64_t id; // 0: the slot is free
+    _Atomic uint64_t address;
+    uint64_t expires_ns;
+    uint64_t incarnation;
+    struct account *account;
+    uint32_t prev, next;
+    struct identity identity;
+    struct channel channel; // `source` is the node, or 0 for a client
+};
+
+struct acceptor_options {
+    uint64_t cluster;
+    uint32_t group;
+    uint16_t node;
+    uint64_t incarnation;
+    uint32_t channels; // 16 to 2^ACCEPTOR_SLOT_BITS - 1. A quarter is for tentative ones
+    const struct secrets *secrets;
+    uint8_t seed[CIPHER_SECRET_BYTES];
+    struct cipher *cipher;
+    sealed_send_fn send;
+    void *context;
+};
+
+struct acceptor {
+    struct acceptor_options options;
+    _Atomic uint64_t wall_s; // seconds since 1970. Any thread may set it
+    struct cipher_random random;
+    uint8_t local_secret[CIPHER_SECRET_BYTES]; // for cookies and the names of accounts
+    struct accepted *slots;                    // from 1
+    struct account *accounts;
+    uint32_t account_mask;
+    uint32_t high;     // slots that were ever used
+    uint32_t free;     // a list by `next`
+    uint32_t definite; // channels
+    uint32_t hand;     // looks for expired channels
+    struct account tentative;
+    _Atomic uint64_t counters[ACCEPTOR_COUNTERS];
+    struct ticket_keys keys;
+};
+
+size_t acceptor_bytes(uint32_t channels);
+// `memory` is zeroed and aligned to 64. Only the pages of channels in use are touched. The secrets and the
+// seed are not kept.
+void acceptor_begin(struct acceptor *acceptor, void *memory,
+                    const struct acceptor_options *options);
+
+// False: the ticket is not one of this cluster's, or has expired.
+bool acceptor_on_open(struct acceptor *acceptor, uint64_t now_ns, uint64_t from,
+                      const struct sealed_open *open);
+// For INWARD and CLOSE. If it returns a channel, `data` now is a frame, see channel_unseal().
+struct accepted *acceptor_on_frame(struct acceptor *acceptor, uint64_t now_ns, uint64_t from,
+                                   void *data, uint32_t length);
+// Seals a frame in place, and returns the address to send it to. 0: the channel has ended.
+uint64_t acceptor_seal(struct acceptor *acceptor, uint64_t channel, void *frame, uint32_t length);
+uint64_t acceptor_address_of(const struct acceptor *acceptor,
+                             uint64_t channel); // for any thread; or 0
+
+void acceptor_on_knock(struct acceptor *acceptor, uint64_t now_ns, uint64_t from,
+                       const struct sealed_cookie *knock);
+// Has the sender of this ASK lately received a cookie at its address?
+bool acceptor_admits_handshake(struct acceptor *acceptor, uint64_t now_ns, uint64_t from,
+                               const struct sealed_tls *ask);
+
+#endif

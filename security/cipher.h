@@ -1,0 +1,55 @@
+// AES-128-GCM and HMAC-SHA256. Apart from cipher_create(), nothing here allocates or calls the system.
+#ifndef CONCLAVE_SECURITY_CIPHER_H
+#define CONCLAVE_SECURITY_CIPHER_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#define CIPHER_SECRET_BYTES 32u
+#define CIPHER_IV_BYTES     12u
+#define CIPHER_TAG_BYTES    16u
+
+enum cipher_choice {
+    CIPHER_FASTEST, // Intel's ipsec-mb if it is installed and the CPU has AES instructions
+    CIPHER_OPENSSL,
+};
+
+struct cipher; // for one thread at a time
+// NULL: see `error`. Call it before any other function of this file.
+struct cipher *cipher_create(enum cipher_choice choice, char error[256]);
+void cipher_destroy(struct cipher *cipher);
+const char *cipher_name(const struct cipher *cipher); // "ipsec-mb" or "OpenSSL"
+
+struct cipher_key { // fits only ciphers of the same name
+    _Alignas(64) uint8_t schedule[1280];
+};
+void cipher_set_key(const struct cipher *cipher, struct cipher_key *key, const uint8_t bytes[16]);
+
+struct cipher_text {
+    const uint8_t *iv;  // never the same twice for one key
+    const void *header; // authenticated, but not encrypted
+    uint32_t header_bytes;
+    const void *from;
+    void *to; // may be the same as `from`
+    uint32_t bytes;
+};
+void cipher_seal(struct cipher *cipher, const struct cipher_key *key,
+                 const struct cipher_text *text, uint8_t tag[CIPHER_TAG_BYTES]);
+// False: the tag is wrong, and `to` has garbage.
+bool cipher_open(struct cipher *cipher, const struct cipher_key *key,
+                 const struct cipher_text *text, const uint8_t tag[CIPHER_TAG_BYTES]);
+
+// The first `length` bytes, at most 32, of the HMAC of the label, its terminating zero, and the data.
+// Each purpose has a label of its own.
+void cipher_derive(const uint8_t secret[CIPHER_SECRET_BYTES], const char *label, const void *data,
+                   size_t bytes, void *out, size_t length);
+bool cipher_equal(const uint8_t a[16], const uint8_t b[16]); // in constant time
+
+struct cipher_random { // unpredictable numbers without a system call
+    uint8_t seed[CIPHER_SECRET_BYTES];
+    uint64_t drawn;
+};
+void cipher_draw(struct cipher_random *random, void *out, size_t length); // at most 32 bytes
+
+#endif

@@ -1,0 +1,247 @@
+// See dialer.h.
+#include "dialer.h"
+
+#include <stdatomic.h>
+#include <string.h>
+
+#define MS_NS (1000ull * 1000)
+// The least time between two OPENs for one address. It grows only if frames go out unsealed meanwhile:
+// that node may stay open for days.
+#define PAUSE_NS     (2 * MS_NS)
+#define PAUSE_NS_MAX (1000 * MS_NS)
+#define HELD_NS      (1000 * MS_NS) // an older frame is of no use any more
+#define IDLE_NS      (10 * MS_NS)
+// Unsealed frames may still be on their way for this long after a channel was opened.
+#define SETTLE_NS (1000 * MS_NS)
+
+const char *dialer_counter_name(uint32_t counter) {
+    static const char *const names[DIALER_COUNTERS] = {
+        "link_opens",        "link_channels",      "link_resets",
+        "link_refusals",     "link_drop_waiting",  "link_drop_foreign",
+        "link_drop_unknown", "link_drop_replayed", "link_drop_forged"};
+    return names[counter];
+}
+
+static void count(struct dialer *dialer, enum dialer_counter counter) {
+    atomic_fetch_add_explicit(&dialer->counters[counter], 1, memory_order_relaxed);
+}
+
+// ---------------------------------------------------------------- links
+
+static inline struct link *find_link(struct dialer *dialer, uint64_t address) {
+    for (uint32_t i = 0; i < dialer->link_count; i++)
+        if (dialer->addresses[i] == address) return &dialer->links[i];
+    return NULL;
+}
+
+static uint64_t address_of(const struct dialer *dialer, const struct link *link) {
+    return dialer->addresses[link - dialer->links];
+}
+
+static struct link *add_link(struct dialer *dialer, uint64_t address) {
+    uint32_t at = dialer->link_count < DIALER_LINKS ? dialer->link_count++ : 0;
+    for (uint32_t i = 0; i < dialer->link_count; i++)
+        if (dialer->links[i].used_ns < dialer->links[at].used_ns) at = i;
+    dialer->addresses[at] = address;
+    return memset(&dialer->links[at], 0, offsetof(struct link, channels));
+}
+
+// The channel can still receive.
+static void stop_sending(struct link *link) {
+    if (link->id[link->newest] == 0) return;
+    link->newest ^= 1;
+    link->id[link->newest] = 0;
+}
+
+// A repeated OPEN is the same one, so a late answer counts too.
+static void send_open(struct dialer *dialer, struct link *link, uint64_t now_ns) {
+    struct sealed_open *open = &link->open;
+    if (!dialer->has_pass || now_ns < link->next_open_ns) return;
+    if (open->head.id == 0) {
+        *open = (struct sealed_open){sealed_head(SEALED_OPEN, 0), dialer->incarnation,
+                                     .ticket = dialer->pass.ticket};
+        cipher_draw(&dialer->random, &open->head.id, sizeof open->head.id);
+        open->head.id |= 1;
+        cipher_draw(&dialer->random, open->nonce, sizeof open->nonce);
+        channel_prove_open(dialer->pass.secret, open, open->proof);
+    }
+    link->pause_ns = dialer->accepts_open && link->pause_ns != 0 ? 2 * link->pause_ns : PAUSE_NS;
+    if (link->pause_ns > PAUSE_NS_MAX) link->pause_ns = PAUSE_NS_MAX;
+    link->next_open_ns = now_ns + link->pause_ns;
+    count(dialer, DIALER_COUNT_OPENS);
+    dialer->send(dialer->context, address_of(dialer, link), open, sizeof *open);
+}
+
+void dialer_set_pass(struct dialer *dialer, uint64_t now_ns, const struct pass *pass) {
+    dialer->pass = *pass;
+    dialer->has_pass = true;
+    dialer->refused = false;
+    for (struct link *link = dialer->links; link < dialer->links + dialer->link_count; link++) {
+        link->doubted = true; // it ends with the old ticket
+        link->open.head.id = link->next_open_ns = link->pause_ns = 0;
+        if (link->held_count > 0) send_open(dialer, link, now_ns);
+    }
+}
+
+// ---------------------------------------------------------------- sending
+
+// The newest frames are kept.
+static void hold(struct dialer *dialer, struct link *link, uint64_t now_ns, const void *frame,
+                 uint32_t length) {
+    if (link->held_count >= DIALER_HELD) count(dialer, DIALER_COUNT_DROP_WAITING);
+    uint32_t at = link->held_count++ % DIALER_HELD;
+    link->held[at].since_ns = now_ns;
+    memcpy(link->held[at].frame, frame, length);
+}
+
+// The node may have restarted during a pause. The first frame after it is then sent again: some requests are
+// otherwise repeated only after seconds.
+static void keep_copy(struct link *link, uint64_t now_ns, const void *frame, uint32_t length) {
+    link->has_copy = true;
+    link->held[0].since_ns = now_ns;
+    memcpy(link->held[0].frame, frame, length);
+}
+
+// A sealed frame does not name its cluster and group, so the node could not refuse it.
+static inline bool seal_for(struct dialer *dialer, struct link *link, const void *frame,
+                            uint32_t length, void *sealed) {
+    const struct wire_frame *plain = frame;
+    struct channel *channel = &link->channels[link->newest];
+    if (plain->cluster != 0 &&
+        (plain->cluster != channel->cluster || plain->group != channel->group)) {
+        count(dialer, DIALER_COUNT_DROP_FOREIGN);
+        return false;
+    }
+    channel_seal(channel, dialer->cipher, SEALED_INWARD, frame, length, sealed);
+    return true;
+}
+
+static inline bool is_worn(const struct link *link, uint64_t now_ns, uint32_t times) {
+    const struct channel *channel = &link->channels[link->newest];
+    return now_ns - link->opened_ns >= times * CHANNEL_NS ||
+           (channel->sent | channel->highest) >= times * CHANNEL_FRAMES;
+}
+
+enum dialer_way dialer_seal(struct dialer *dialer, uint64_t now_ns, uint64_t to, const void *frame,
+                            uint32_t length, void *sealed) {
+    struct link *link = find_link(dialer, to);
+    if (link == NULL) link = add_link(dialer, to);
+    bool was_idle = now_ns - link->used_ns >= IDLE_NS;
+    link->used_ns = now_ns;
+    if (link->id[link->newest] == 0 || link->doubted || is_worn(link, now_ns, 1)) {
+        if (link->id[link->newest] != 0 && is_worn(link, now_ns, 2)) stop_sending(link);
+        send_open(dialer, link, now_ns);
+    }
+    if (link->id[link->newest] != 0) {
+        if (was_idle && link->held_count == 0) keep_copy(link, now_ns, frame, length);
+        return seal_for(dialer, link, frame, length, sealed) ? DIALER_SEALED : DIALER_TAKEN;
+    }
+    if (dialer->accepts_open) return DIALER_PLAIN;
+    hold(dialer, link, now_ns, frame, length);
+    return DIALER_TAKEN;
+}
+
+static void send_held(struct dialer *dialer, struct link *link, uint64_t now_ns) {
+    uint32_t end = link->held_count;
+    link->held_count = 0;
+    link->has_copy = false;
+    for (uint32_t i = end > DIALER_HELD ? end - DIALER_HELD : 0; i < end; i++) {
+        void *frame = link->held[i % DIALER_HELD].frame;
+        uint32_t length = ((const struct wire_frame *)frame)->length;
+        if (now_ns - link->held[i % DIALER_HELD].since_ns > HELD_NS)
+            count(dialer, DIALER_COUNT_DROP_WAITING);
+        else if (seal_for(dialer, link, frame, length, frame))
+            dialer->send(dialer->context, address_of(dialer, link), frame, length);
+    }
+}
+
+// ---------------------------------------------------------------- receiving
+
+static void on_accept(struct dialer *dialer, struct link *link, uint64_t now_ns,
+                      const struct sealed_accept *accept) {
+    uint8_t proof[16];
+    channel_prove_accept(dialer->pass.secret, &link->open, accept, proof);
+    if (!cipher_equal(proof, accept->proof) ||
+        (dialer->pass.cluster != 0 && accept->cluster != dialer->pass.cluster)) {
+        count(dialer, DIALER_COUNT_DROP_FORGED);
+        return;
+    }
+    stop_sending(link);
+    channel_begin(&link->channels[link->newest], dialer->cipher, dialer->pass.secret, &link->open,
+                  accept, true, accept->node);
+    link->id[link->newest] = link->open.head.id;
+    link->open.head.id = link->pause_ns = 0;
+    link->doubted = false;
+    link->opened_ns = now_ns;
+    link->incarnation = accept->incarnation;
+    count(dialer, DIALER_COUNT_CHANNELS);
+    send_held(dialer, link, now_ns);
+}
+
+static bool on_frame(struct dialer *dialer, struct channel *channel, void *data, uint32_t length) {
+    enum channel_verdict verdict = channel_unseal(channel, dialer->cipher, data, length);
+    if (verdict == CHANNEL_OPENED) return true;
+    count(dialer,
+          verdict == CHANNEL_FORGED ? DIALER_COUNT_DROP_FORGED : DIALER_COUNT_DROP_REPLAYED);
+    return false;
+}
+
+bool dialer_receive(struct dialer *dialer, uint64_t now_ns, uint64_t from, void *data,
+                    uint32_t length) {
+    const struct sealed_head *head = data;
+    struct link *link =
+        sealed_kind_of(data, length) != 0 && head->id != 0 ? find_link(dialer, from) : NULL;
+    enum sealed_kind kind = link != NULL ? head->kind : 0;
+    if (kind == SEALED_OUTWARD && (head->id == link->id[0] || head->id == link->id[1]))
+        return on_frame(dialer, &link->channels[head->id == link->id[1]], data, length);
+    if (kind == SEALED_ACCEPT && head->id == link->open.head.id) {
+        on_accept(dialer, link, now_ns, data);
+    } else if (kind == SEALED_REFUSE && head->id == link->open.head.id) {
+        count(dialer, DIALER_COUNT_REFUSALS);
+        dialer->refused = true;
+    } else if (kind == SEALED_RESET && link->id[link->newest] != 0 &&
+               head->id == link->channels[link->newest].peer_id) {
+        count(dialer, DIALER_COUNT_RESETS);
+        link->doubted = true;
+        if (link->held_count == 0 && link->has_copy) link->held_count = 1;
+        send_open(dialer, link, now_ns);
+    } else {
+        count(dialer, DIALER_COUNT_DROP_UNKNOWN);
+    }
+    return false;
+}
+
+void dialer_note_node(struct dialer *dialer, uint64_t address, uint64_t incarnation) {
+    struct link *link = find_link(dialer, address);
+    if (link == NULL || link->incarnation == incarnation) return;
+    stop_sending(link);
+    link->next_open_ns = link->pause_ns = 0;
+}
+
+void dialer_note_sealed_only(struct dialer *dialer, uint64_t address) {
+    struct link *link = find_link(dialer, address);
+    if (link != NULL) link->next_open_ns = link->pause_ns = 0;
+}
+
+void dialer_note_plain(struct dialer *dialer, uint64_t now_ns, uint64_t address) {
+    struct link *link = find_link(dialer, address);
+    if (link != NULL && now_ns - link->opened_ns > SETTLE_NS) stop_sending(link);
+}
+
+// ---------------------------------------------------------------- the end
+
+void dialer_close_channels(struct dialer *dialer) {
+    for (struct link *link = dialer->links; link < dialer->links + dialer->link_count; link++) {
+        struct wire_frame frame = {0};
+        if (link->id[link->newest] == 0) continue;
+        channel_seal(&link->channels[link->newest], dialer->cipher, SEALED_CLOSE, &frame,
+                     sizeof frame, &frame);
+        dialer->send(dialer->context, address_of(dialer, link), &frame, sizeof frame);
+    }
+}
+
+void dialer_forget_links(struct dialer *dialer) {
+    for (uint32_t i = 0; i < dialer->link_count; i++)
+        explicit_bzero(&dialer->links[i], offsetof(struct link, held));
+    dialer->link_count = 0;
+}

@@ -1,0 +1,88 @@
+// The side that opens channels: a client to the nodes, and each node to the other nodes. It has one link
+// for each address, and opens its channel when the first frame is sent.
+//
+// A dialer has no timers. Whoever waits for an answer sends the frame again, and that repeats the OPEN.
+// Nothing here allocates or calls the system.
+#ifndef CONCLAVE_SECURITY_DIALER_H
+#define CONCLAVE_SECURITY_DIALER_H
+
+#include "channel.h"
+#include "ticket.h"
+
+#define DIALER_LINKS 48u // with more addresses, the one that was not used for longest is forgotten
+#define DIALER_HELD  4u  // frames that wait for a link's channel
+
+enum dialer_counter {
+    DIALER_COUNT_OPENS,        // sent
+    DIALER_COUNT_CHANNELS,     // that were accepted
+    DIALER_COUNT_RESETS,       // hints that a node has lost a channel
+    DIALER_COUNT_REFUSALS,     // hints that a node does not accept the ticket
+    DIALER_COUNT_DROP_WAITING, // too many frames waited for a channel
+    DIALER_COUNT_DROP_FOREIGN, // frames for another cluster or group than the node's
+    DIALER_COUNT_DROP_UNKNOWN, // datagrams for no link or channel
+    DIALER_COUNT_DROP_REPLAYED,
+    DIALER_COUNT_DROP_FORGED,
+    DIALER_COUNTERS
+};
+const char *dialer_counter_name(uint32_t counter);
+
+struct link {
+    uint64_t id[2];  // own ids of the channels. 0: none
+    uint32_t newest; // of the two; the other one only receives
+    bool doubted;    // the newest channel may be gone, or is due to be replaced
+    uint64_t opened_ns, used_ns;
+    uint64_t incarnation; // of the node
+    uint64_t next_open_ns, pause_ns;
+    struct sealed_open open; // that waits for its answer. head.id 0: none
+    uint32_t held_count;
+    bool has_copy; // of a frame that was sent, in held[0]
+    struct channel channels[2];
+    struct {
+        uint64_t since_ns;
+        uint64_t frame[WIRE_FRAME_MAX / 8];
+    } held[DIALER_HELD];
+};
+
+struct dialer { // the caller zeroes it, and sets the first fields
+    struct cipher *cipher;
+    struct cipher_random random;
+    sealed_send_fn send; // for all datagrams except the frames that dialer_seal() returns
+    void *context;
+    uint64_t incarnation; // of a node. 0: a client
+    bool accepts_open;    // frames go out unsealed while their link has no channel
+
+    bool has_pass;
+    bool refused; // a node has refused the pass. For the caller, who clears it
+    struct pass pass;
+    _Atomic uint64_t counters[DIALER_COUNTERS];
+    uint32_t link_count;
+    uint64_t addresses[DIALER_LINKS];
+    struct link links[DIALER_LINKS];
+};
+
+// Opens the channels that frames wait for. The others are replaced when they are next used.
+void dialer_set_pass(struct dialer *dialer, uint64_t now_ns, const struct pass *pass);
+
+enum dialer_way {
+    DIALER_SEALED, // send `sealed`
+    DIALER_PLAIN,  // send the frame as it is
+    DIALER_TAKEN,  // send nothing: the frame waits for a channel, or was dropped
+};
+// `sealed` may be `frame`.
+enum dialer_way dialer_seal(struct dialer *dialer, uint64_t now_ns, uint64_t to, const void *frame,
+                            uint32_t length, void *sealed);
+// Takes any datagram. True: `data` now is a frame, see channel_unseal().
+bool dialer_receive(struct dialer *dialer, uint64_t now_ns, uint64_t from, void *data,
+                    uint32_t length);
+
+// The node at this address has proved that it runs in this incarnation.
+void dialer_note_node(struct dialer *dialer, uint64_t address, uint64_t incarnation);
+// With `accepts_open`: it has sent an unsealed frame, so it may have lost its keys.
+void dialer_note_plain(struct dialer *dialer, uint64_t now_ns, uint64_t address);
+// The opposite: it has refused an unsealed frame, so an OPEN is worth a try at once.
+void dialer_note_sealed_only(struct dialer *dialer, uint64_t address);
+
+void dialer_close_channels(struct dialer *dialer); // tells the nodes
+void dialer_forget_links(struct dialer *dialer);   // and wipes their keys
+
+#endif

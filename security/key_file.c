@@ -1,0 +1,219 @@
+// See key_file.h.
+#include "key_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define FILE_BYTES_MAX (64u << 10)
+
+uint32_t pre_shared_secret_id(const uint8_t secret[CIPHER_SECRET_BYTES]) {
+    uint32_t id;
+    cipher_derive(secret, "pre-shared id", "", 0, &id, sizeof id);
+    return id;
+}
+
+void pre_shared_derive(const uint8_t secret[CIPHER_SECRET_BYTES], struct pre_shared_key *key) {
+    cipher_derive(secret, "pre-shared key", &key->label, pre_shared_label_bytes(&key->label),
+                  key->key, sizeof key->key);
+}
+
+// ---------------------------------------------------------------- blocks
+// These return NULL, or what is wrong with the file.
+
+static const char *take_certificate(struct key_file *file, const uint8_t *bytes, long length) {
+    if (file->other_count == KEY_FILE_CERTIFICATES) return "has more than 16 certificates";
+    X509 *certificate = openssl.d2i_X509(NULL, &bytes, length);
+    if (certificate == NULL) return "has a damaged certificate";
+    file->others[file->other_count++] = certificate;
+    return NULL;
+}
+
+static const char *take_key(struct key_file *file, const uint8_t *bytes, long length) {
+    if (file->key != NULL) return "has more than one private key";
+    file->key = openssl.d2i_AutoPrivateKey(NULL, &bytes, length);
+    return file->key == NULL ? "has a private key that is damaged or needs a password" : NULL;
+}
+
+static const char *take_secret(struct key_file *file, const uint8_t *bytes, long length) {
+    if (file->secrets.count == SECRETS_MAX) return "has more than two secrets";
+    if (length != CIPHER_SECRET_BYTES) return "has a secret that is not 32 bytes long";
+    memcpy(file->secrets.list[file->secrets.count++], bytes, CIPHER_SECRET_BYTES);
+    return NULL;
+}
+
+static const char *take_pre_shared(struct key_file *file, const uint8_t *bytes, long length) {
+    struct pre_shared_key *key = &file->pre_shared;
+    if (file->has_pre_shared) return "has more than one pre-shared key";
+    if (length <= (long)sizeof *key) memcpy(key, bytes, (size_t)length);
+    file->has_pre_shared = length == (long)(sizeof key->key + pre_shared_label_bytes(&key->label));
+    return file->has_pre_shared ? NULL : "has a damaged pre-shared key";
+}
+
+static const char *take_block(struct key_file *file, const char *name, const uint8_t *bytes,
+                              long length) {
+    if (strcmp(name, "CERTIFICATE") == 0) return take_certificate(file, bytes, length);
+    if (strstr(name, "PRIVATE KEY") != NULL) return take_key(file, bytes, length);
+    if (strcmp(name, KEY_FILE_SECRET) == 0) return take_secret(file, bytes, length);
+    if (strcmp(name, KEY_FILE_PRE_SHARED) == 0) return take_pre_shared(file, bytes, length);
+    return NULL;
+}
+
+static const char *take_blocks(struct key_file *file, const char *text, size_t bytes) {
+    BIO *bio = openssl.BIO_new_mem_buf(text, (int)bytes);
+    const char *wrong = bio == NULL ? "does not fit into memory" : NULL;
+    char *name, *header;
+    uint8_t *data;
+    long length;
+    uint32_t blocks = 0;
+    openssl.ERR_clear_error();
+    for (; wrong == NULL && openssl.PEM_read_bio(bio, &name, &header, &data, &length); blocks++) {
+        wrong = take_block(file, name, data, length);
+        openssl.CRYPTO_free(name, __FILE__, __LINE__);
+        openssl.CRYPTO_free(header, __FILE__, __LINE__);
+        openssl.CRYPTO_clear_free(data, (size_t)length, __FILE__, __LINE__);
+    }
+    if (wrong == NULL && ERR_GET_REASON(openssl.ERR_peek_error()) != PEM_R_NO_START_LINE)
+        wrong = "has a block that is damaged or cut off";
+    if (wrong == NULL && blocks == 0)
+        wrong = memchr(text, 0, bytes) != NULL ? "is binary or UTF-16, and not a PEM file"
+                                               : "has no line that begins with -----BEGIN";
+    openssl.BIO_free(bio);
+    return wrong;
+}
+
+static const char *find_own(struct key_file *file) {
+    for (uint32_t i = 0; i < file->other_count && file->key != NULL; i++) {
+        if (!openssl.X509_check_private_key(file->others[i], file->key)) continue;
+        file->own = file->others[i];
+        file->others[i] = file->others[--file->other_count];
+        return NULL;
+    }
+    return file->key != NULL ? "has no certificate for its private key" : NULL;
+}
+
+// ---------------------------------------------------------------- files
+
+// LoadCredential= gives the service access by an ACL, which shows as a permission of the group.
+static bool is_from_systemd(const char *path) {
+    const char *directory = secure_getenv("CREDENTIALS_DIRECTORY");
+    size_t length = directory != NULL ? strlen(directory) : 0;
+    return length > 0 && strncmp(path, directory, length) == 0 && path[length] == '/';
+}
+
+// Returns the length, or -1.
+static ssize_t read_private(const char *path, char text[FILE_BYTES_MAX], char error[256]) {
+    struct stat status;
+    ssize_t length = 0, more = -1;
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    bool known = fd >= 0 && fstat(fd, &status) == 0;
+    bool exposed = known && S_ISREG(status.st_mode) &&
+                   (status.st_mode & (is_from_systemd(path) ? 007 : 077)) != 0;
+    while (known && !exposed &&
+           (more = read(fd, text + length, FILE_BYTES_MAX - (size_t)length)) > 0)
+        length += more;
+    if (exposed)
+        snprintf(error, 256,
+                 "other users have access to the key file %.150s (mode %03o): run chmod 600 on it",
+                 path, status.st_mode & 0777);
+    else if (more < 0)
+        snprintf(error, 256, "cannot read the key file %.150s: %s", path, strerror(errno));
+    else if (length == FILE_BYTES_MAX)
+        snprintf(error, 256, "%.150s is too long for a key file", path);
+    if (fd >= 0) close(fd);
+    return more < 0 || length == FILE_BYTES_MAX ? -1 : length;
+}
+
+bool key_file_read(struct key_file *file, const char *path, char error[256]) {
+    *file = (struct key_file){0};
+    if (!openssl_load(error)) return false;
+    char *text = malloc(FILE_BYTES_MAX);
+    if (text == NULL) {
+        snprintf(error, 256, "not enough memory to read a key file");
+        return false;
+    }
+    ssize_t length = read_private(path, text, error);
+    const char *wrong = length >= 0 ? take_blocks(file, text, (size_t)length) : NULL;
+    if (wrong == NULL) wrong = find_own(file);
+    openssl.ERR_clear_error();
+    explicit_bzero(text, length >= 0 ? (size_t)length : FILE_BYTES_MAX);
+    free(text);
+    if (wrong == NULL) return length >= 0;
+    snprintf(error, 256, "the key file %.150s %s", path, wrong);
+    key_file_close(file);
+    return false;
+}
+
+void key_file_close(struct key_file *file) {
+    openssl.EVP_PKEY_free(file->key);
+    openssl.X509_free(file->own);
+    for (uint32_t i = 0; i < file->other_count; i++) openssl.X509_free(file->others[i]);
+    explicit_bzero(file, sizeof *file);
+}
+
+// ---------------------------------------------------------------- certificates
+
+static uint64_t seconds_of(const ASN1_TIME *time) {
+    struct tm parts;
+    time_t seconds = openssl.ASN1_TIME_to_tm(time, &parts) ? timegm(&parts) : 0;
+    return seconds > 0 ? (uint64_t)seconds : 0;
+}
+
+uint64_t certificate_end_s(const X509 *certificate) {
+    return seconds_of(openssl.X509_get0_notAfter(certificate));
+}
+
+static bool set_name(struct identity *identity, const uint8_t *bytes, int length) {
+    if (length <= 0 || length > (int)WIRE_IDENTITY_MAX || memchr(bytes, 0, (size_t)length) != NULL)
+        return false;
+    identity->name_length = (uint8_t)length;
+    memcpy(identity->name, bytes, (size_t)length);
+    return true;
+}
+
+// -1: the certificate has no URI.
+static int name_by_uri(X509 *certificate, struct identity *identity) {
+    GENERAL_NAMES *names = openssl.X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
+    int named = -1;
+    for (int i = 0; named < 0 && i < openssl.OPENSSL_sk_num((OPENSSL_STACK *)names); i++) {
+        const GENERAL_NAME *name = openssl.OPENSSL_sk_value((OPENSSL_STACK *)names, i);
+        if (name->type == GEN_URI)
+            named =
+                set_name(identity, openssl.ASN1_STRING_get0_data(name->d.uniformResourceIdentifier),
+                         openssl.ASN1_STRING_length(name->d.uniformResourceIdentifier));
+    }
+    openssl.GENERAL_NAMES_free(names);
+    return named;
+}
+
+bool certificate_identity(X509 *certificate, struct identity *identity) {
+    *identity = (struct identity){.issued_s = seconds_of(openssl.X509_get0_notBefore(certificate))};
+    int by_uri = name_by_uri(certificate, identity);
+    if (by_uri >= 0) return by_uri;
+    const X509_NAME *subject = openssl.X509_get_subject_name(certificate);
+    int at = openssl.X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+    if (at < 0) return false;
+    uint8_t *text = NULL;
+    int length = openssl.ASN1_STRING_to_UTF8(
+        &text, openssl.X509_NAME_ENTRY_get_data(openssl.X509_NAME_get_entry(subject, at)));
+    bool named = set_name(identity, text, length);
+    openssl.CRYPTO_free(text, __FILE__, __LINE__);
+    return named;
+}
+
+bool certificate_of_cluster(X509 *certificate, uint64_t *cluster, uint16_t *node) {
+    struct identity identity = {0};
+    char uri[WIRE_IDENTITY_MAX + 1] = "", *rest;
+    if (name_by_uri(certificate, &identity) != 1) return false;
+    memcpy(uri, identity.name, identity.name_length);
+    if (strncmp(uri, "conclave://", 11) != 0) return false;
+    *cluster = strtoull(uri + 11, &rest, strncasecmp(uri + 11, "0x", 2) == 0 ? 16 : 10);
+    *node = 0;
+    if (strncmp(rest, "/node/", 6) != 0) return *cluster != 0 && strcmp(rest, "/authority") == 0;
+    unsigned long id = strtoul(rest + 6, &rest, 10);
+    *node = (uint16_t)id;
+    return *cluster != 0 && *rest == 0 && id > 0 && id <= UINT16_MAX;
+}

@@ -1,0 +1,51 @@
+// Files with keys. They consist of PEM blocks in any order, and text between the blocks is ignored.
+#ifndef CONCLAVE_SECURITY_KEY_FILE_H
+#define CONCLAVE_SECURITY_KEY_FILE_H
+
+#include "libraries.h"
+#include "ticket.h"
+
+#define KEY_FILE_CERTIFICATES 16u
+#define KEY_FILE_SECRET       "CONCLAVE CLUSTER SECRET"
+#define KEY_FILE_PRE_SHARED   "CONCLAVE PRE-SHARED KEY"
+
+// A pre-shared key is derived from the cluster's secret and its label, so nodes need no list of them.
+struct pre_shared_label { // TLS sends it unencrypted, without the unused part of the name
+    uint32_t secret;      // which of the cluster's secrets
+    uint32_t reserved;
+    uint64_t expires_s;
+    struct identity identity;
+};
+struct pre_shared_key {
+    uint8_t key[CIPHER_SECRET_BYTES];
+    struct pre_shared_label label;
+};
+static inline size_t pre_shared_label_bytes(const struct pre_shared_label *label) {
+    return offsetof(struct pre_shared_label, identity.name) + label->identity.name_length;
+}
+uint32_t pre_shared_secret_id(const uint8_t secret[CIPHER_SECRET_BYTES]);
+void pre_shared_derive(const uint8_t secret[CIPHER_SECRET_BYTES], struct pre_shared_key *key);
+
+struct key_file {
+    EVP_PKEY *key; // NULL: none
+    X509 *own;     // the certificate of that key. NULL: none
+    uint32_t other_count;
+    X509 *others[KEY_FILE_CERTIFICATES]; // trusted if self-signed, and otherwise sent along
+    struct secrets secrets;
+    bool has_pre_shared;
+    struct pre_shared_key pre_shared;
+};
+
+// Refuses a file that others than its owner may use. False: `error` says why, and there is nothing to close.
+bool key_file_read(struct key_file *file, const char *path, char error[256]);
+void key_file_close(struct key_file *file); // wipes it
+
+// ---------------------------------------------------------------- certificates
+
+// Its first URI, or else its common name. False: it has neither, or the name is too long.
+bool certificate_identity(X509 *certificate, struct identity *identity);
+uint64_t certificate_end_s(const X509 *certificate);
+// Reads the URI conclave://CLUSTER/node/ID, or conclave://CLUSTER/authority, for which *node is 0.
+bool certificate_of_cluster(X509 *certificate, uint64_t *cluster, uint16_t *node);
+
+#endif

@@ -1,0 +1,24 @@
+// OpenSSL is loaded when it is first needed. So programs that use an open cluster still need only
+// libc, and start as fast as without it.
+#ifndef CONCLAVE_SECURITY_LIBRARIES_H
+#define CONCLAVE_SECURITY_LIBRARIES_H
+
+// SHA256_Init() and its relatives are the only way to hash without allocating memory.
+#define OPENSSL_SUPPRESS_DEPRECATED
+#include <openssl/err.h>
+#include <openssl/sha.h>
+#include <openssl/ssl.h>
+#include <openssl/x509v3.h>
+#include <stdbool.h>
+
+struct openssl {
+#define FUNCTION(name) __typeof__(name) *(name);
+#include "openssl.def"
+#undef FUNCTION
+};
+__attribute__((visibility("hidden"))) extern struct openssl openssl;
+
+// Fills `openssl`. Any thread may call it, any number of times. False: `error` says what to install.
+bool openssl_load(char error[256]);
+
+#endif

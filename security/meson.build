@@ -1,0 +1,14 @@
+# Encryption, tickets and handshakes, for nodes and clients. OpenSSL and ipsec-mb are loaded when they are first needed,
+# so the build takes only their headers. A client can be built without them, and then uses only open clusters.
+openssl = dependency('openssl', version: '>= 3', required: server)
+inc_security = include_directories('.')
+if openssl.found()
+  security_uses = [openssl.partial_dependency(compile_args: true, includes: true), threads]
+  conclave_security = static_library('conclave_security', 'libraries.c', 'cipher.c', 'channel.c', 'ticket.c', 'dialer.c',
+    'key_file.c', 'tls.c', 'handshake_client.c', include_directories: inc_wire, dependencies: security_uses)
+  # What only nodes and operators need.
+  security_server = static_library('conclave_security_server', 'acceptor.c', 'handshake_server.c', 'authority.c',
+    include_directories: inc_wire, dependencies: security_uses, build_by_default: server)
+  security_dep = declare_dependency(link_with: [security_server, conclave_security],
+    include_directories: [inc_security, inc_wire], dependencies: security_uses)
+endif

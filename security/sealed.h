@@ -1,0 +1,126 @@
+// The datagrams of a secure cluster. docs/security-design.md explains how they work together.
+//
+// They begin like the frames of conclave_wire.h, with another version. Older releases drop them.
+#ifndef CONCLAVE_SEALED_H
+#define CONCLAVE_SEALED_H
+
+#include <stdbool.h>
+
+#include "conclave_ops.h"
+
+#define SEALED_VERSION 2u
+
+enum sealed_kind {
+    SEALED_INWARD = 1, // a frame from the side that has opened the channel
+    SEALED_OUTWARD,    // a frame to that side
+    SEALED_CLOSE,      // like INWARD, without messages: the channel is no longer needed
+    SEALED_OPEN,
+    SEALED_ACCEPT,
+    // Two hints. Anybody who sees the traffic can forge them, so they never end anything that works.
+    SEALED_RESET,  // the node does not know this channel
+    SEALED_REFUSE, // it does not accept the ticket of this OPEN
+    // The handshake that leads to a ticket.
+    SEALED_KNOCK,
+    SEALED_COOKIE,
+    SEALED_TLS_ASK,
+    SEALED_TLS_ANSWER,
+};
+
+struct sealed_head {
+    uint32_t magic;
+    uint8_t version;
+    uint8_t kind;   // enum sealed_kind
+    uint16_t flags; // of the frame; else 0
+    // Frames and RESET: the id that the receiver of the frame has given to the channel. OPEN, ACCEPT and
+    // REFUSE: the opener's id for it. Handshakes: a random number of the client.
+    uint64_t id;
+};
+
+// Takes the place of struct wire_frame, so a sealed frame is not longer. Cluster, group and source
+// are those of the channel. The fields before the tag are the associated data of AES-GCM.
+struct sealed_frame {
+    struct sealed_head head;
+    uint64_t sequence; // counts the frames of this channel and direction, from 1
+    uint64_t counter;  // as in wire_frame
+    uint8_t tag[16];
+};
+static_assert(sizeof(struct sealed_frame) == sizeof(struct wire_frame), "the same length");
+
+struct sealed_ticket { // only nodes can read it: see ticket.h
+    uint32_t key;      // which of the cluster's secrets has sealed it
+    uint8_t iv[12];
+    uint8_t content[192];
+    uint8_t tag[16];
+};
+
+struct sealed_open {
+    struct sealed_head head;
+    uint64_t incarnation; // nodes: a random number of this start
+    uint8_t nonce[16];
+    struct sealed_ticket ticket;
+    uint8_t proof[16]; // that the sender has the ticket's secret
+};
+static_assert(sizeof(struct sealed_open) == 280, "no padding");
+
+struct sealed_accept {
+    struct sealed_head head;
+    uint64_t channel; // the node's id for it
+    uint64_t incarnation;
+    uint64_t cluster;
+    uint32_t group;
+    uint16_t node;
+    uint16_t reserved;
+    uint8_t nonce[16];
+    uint8_t proof[16];
+};
+static_assert(sizeof(struct sealed_accept) == 80, "shorter than the OPEN");
+
+struct sealed_cookie { // also the KNOCK, with zeros
+    struct sealed_head head;
+    uint8_t cookie[16];
+};
+
+// TLS is a stream of bytes in each direction. The client sends one ASK at a time, and repeats it until
+// it has the ANSWER. Both always have this whole length, which also fits a narrow path.
+#define SEALED_TLS_BYTES 976u
+struct sealed_tls {
+    struct sealed_head head;
+    uint8_t cookie[16];
+    uint32_t offset;   // of `bytes` in the sender's stream
+    uint32_t length;   // of them
+    uint32_t received; // bytes of the other stream that the sender has
+    uint32_t reserved;
+    uint8_t bytes[SEALED_TLS_BYTES];
+};
+static_assert(sizeof(struct sealed_tls) == 1024, "no padding");
+
+static inline struct sealed_head sealed_head(enum sealed_kind kind, uint64_t id) {
+    return (struct sealed_head){
+        .magic = WIRE_MAGIC, .version = SEALED_VERSION, .kind = (uint8_t)kind, .id = id};
+}
+
+// The kind of a datagram that is aligned to 8. 0: it is none of these, or has the wrong length.
+static inline enum sealed_kind sealed_kind_of(const void *data, uint32_t length) {
+    static const uint16_t lengths[] = {[SEALED_CLOSE] = sizeof(struct sealed_frame),
+                                       [SEALED_OPEN] = sizeof(struct sealed_open),
+                                       [SEALED_ACCEPT] = sizeof(struct sealed_accept),
+                                       [SEALED_RESET] = sizeof(struct sealed_head),
+                                       [SEALED_REFUSE] = sizeof(struct sealed_head),
+                                       [SEALED_KNOCK] = sizeof(struct sealed_cookie),
+                                       [SEALED_COOKIE] = sizeof(struct sealed_cookie),
+                                       [SEALED_TLS_ASK] = sizeof(struct sealed_tls),
+                                       [SEALED_TLS_ANSWER] = sizeof(struct sealed_tls)};
+    const struct sealed_head *head = data;
+    if (length < sizeof *head || head->magic != WIRE_MAGIC || head->version != SEALED_VERSION ||
+        head->kind == 0 || head->kind > SEALED_TLS_ANSWER)
+        return 0;
+    bool fits = head->kind <= SEALED_OUTWARD
+                    ? length > sizeof(struct sealed_frame) && length <= WIRE_FRAME_MAX
+                    : length == lengths[head->kind] && head->flags == 0;
+    return fits ? head->kind : 0;
+}
+
+// Sends a datagram. It must copy the bytes, and must not call back.
+typedef void (*sealed_send_fn)(void *context, uint64_t to, const void *bytes, uint32_t length);
+
+#endif

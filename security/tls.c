@@ -1,0 +1,136 @@
+// See tls.h.
+#include "tls.h"
+
+#include <string.h>
+
+#define EARLY_S                                                                                    \
+    300 // a new certificate works at once, even if the issuer's clock is ahead by this much
+
+int tls_verify(int valid, X509_STORE_CTX *store) {
+    time_t soon = time(NULL) + EARLY_S;
+    if (valid || openssl.X509_STORE_CTX_get_error(store) != X509_V_ERR_CERT_NOT_YET_VALID)
+        return valid;
+    const X509 *certificate = openssl.X509_STORE_CTX_get_current_cert(store);
+    if (openssl.X509_cmp_time(openssl.X509_get0_notBefore(certificate), &soon) >= 0) return 0;
+    openssl.X509_STORE_CTX_set_error(store, X509_V_OK);
+    return 1;
+}
+
+// Returns NULL, or what is wrong.
+static const char *use_certificates(SSL_CTX *context, const struct key_file *file) {
+    bool trusts = false;
+    if (!openssl.SSL_CTX_use_certificate(context, file->own) ||
+        !openssl.SSL_CTX_use_PrivateKey(context, file->key))
+        return "OpenSSL does not accept its key; it may be too short";
+    for (uint32_t i = 0; i < file->other_count; i++) {
+        bool root = openssl.X509_self_signed(file->others[i], 0) == 1;
+        trusts |= root;
+        if (root ? !openssl.X509_STORE_add_cert(openssl.SSL_CTX_get_cert_store(context),
+                                                file->others[i])
+                 : !openssl.SSL_CTX_ctrl(context, SSL_CTRL_CHAIN_CERT, 1, file->others[i]))
+            return "OpenSSL does not accept one of its certificates";
+    }
+    return trusts ? NULL : "it lacks the authority's own certificate: append that to the file";
+}
+
+SSL_CTX *tls_create_context(const struct key_file *file, SSL_verify_cb verify, char error[256]) {
+    char groups[] = "X25519"; // OpenSSL's default list takes three times as long
+    SSL_CTX *context = openssl.SSL_CTX_new(openssl.TLS_method());
+    const char *wrong = "OpenSSL provides no TLS 1.3 with X25519 and AES-128-GCM";
+    if (context != NULL &&
+        openssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_MIN_PROTO_VERSION, TLS1_3_VERSION, NULL) &&
+        openssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_GROUPS_LIST, 0, groups) &&
+        openssl.SSL_CTX_set_ciphersuites(context, "TLS_AES_128_GCM_SHA256"))
+        wrong = file->own != NULL ? use_certificates(context, file) : NULL;
+    openssl.ERR_clear_error();
+    if (wrong != NULL) {
+        snprintf(error, 256, "cannot use the credentials: %s", wrong);
+        openssl.SSL_CTX_free(context);
+        return NULL;
+    }
+    openssl.SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, verify);
+    openssl.SSL_CTX_set_num_tickets(context, 0);
+    openssl.SSL_CTX_set_options(context, SSL_OP_NO_TICKET);
+    openssl.SSL_CTX_clear_options(context, SSL_OP_ENABLE_MIDDLEBOX_COMPAT);
+    openssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_SESS_CACHE_MODE, SSL_SESS_CACHE_OFF, NULL);
+    openssl.SSL_CTX_ctrl(context, SSL_CTRL_MODE, SSL_MODE_NO_AUTO_CHAIN, NULL);
+    return context;
+}
+
+SSL_SESSION *tls_pre_shared_session(SSL *ssl, const uint8_t key[CIPHER_SECRET_BYTES]) {
+    static const uint8_t aes_128_gcm_sha256[] = {0x13, 0x01};
+    SSL_SESSION *session = openssl.SSL_SESSION_new();
+    if (session != NULL && openssl.SSL_SESSION_set1_master_key(session, key, CIPHER_SECRET_BYTES) &&
+        openssl.SSL_SESSION_set_cipher(session, openssl.SSL_CIPHER_find(ssl, aes_128_gcm_sha256)) &&
+        openssl.SSL_SESSION_set_protocol_version(session, TLS1_3_VERSION))
+        return session;
+    openssl.SSL_SESSION_free(session);
+    return NULL;
+}
+
+// ---------------------------------------------------------------- one handshake
+
+bool tls_begin(struct tls *tls, SSL_CTX *context, bool server, void *owner) {
+    tls->received = tls->produced = 0;
+    tls->ssl = openssl.SSL_new(context);
+    if (tls->ssl == NULL) return false;
+    tls->in = openssl.BIO_new(openssl.BIO_s_mem());
+    tls->out = openssl.BIO_new(openssl.BIO_s_mem());
+    openssl.SSL_set_bio(tls->ssl, tls->in, tls->out); // it owns them now
+    (server ? openssl.SSL_set_accept_state : openssl.SSL_set_connect_state)(tls->ssl);
+    if (tls->in == NULL || tls->out == NULL || !openssl.SSL_set_ex_data(tls->ssl, 0, owner))
+        tls_end(tls);
+    return tls->ssl != NULL;
+}
+
+void *tls_owner(const SSL *ssl) {
+    return openssl.SSL_get_ex_data(ssl, 0);
+}
+
+void tls_end(struct tls *tls) {
+    if (tls->ssl == NULL) return;
+    openssl.SSL_free(tls->ssl);
+    openssl.ERR_clear_error(); // the program may use OpenSSL too
+    tls->ssl = NULL;
+}
+
+bool tls_take(struct tls *tls, const struct sealed_tls *datagram) {
+    if (tls->ssl == NULL || datagram->offset != tls->received || datagram->length == 0 ||
+        datagram->length > SEALED_TLS_BYTES || tls->received + datagram->length > TLS_STREAM_MAX)
+        return false;
+    openssl.ERR_clear_error();
+    if (openssl.BIO_write(tls->in, datagram->bytes, (int)datagram->length) <= 0) return false;
+    tls->received += datagram->length;
+    return true;
+}
+
+void tls_collect(struct tls *tls) {
+    int bytes = openssl.BIO_read(tls->out, tls->output + tls->produced,
+                                 (int)(TLS_STREAM_MAX - tls->produced));
+    if (bytes > 0) tls->produced += (uint32_t)bytes;
+}
+
+void tls_fill(const struct tls *tls, uint32_t offset, struct sealed_tls *datagram) {
+    if (offset > tls->produced) offset = tls->produced;
+    datagram->offset = offset;
+    datagram->length =
+        tls->produced - offset < SEALED_TLS_BYTES ? tls->produced - offset : SEALED_TLS_BYTES;
+    datagram->received = tls->received;
+    datagram->reserved = 0;
+    memset(datagram->bytes, 0, sizeof datagram->bytes);
+    memcpy(datagram->bytes, tls->output + offset, datagram->length);
+}
+
+const char *tls_failure(const struct tls *tls, int result) {
+    if (openssl.SSL_get_error(tls->ssl, result) == SSL_ERROR_WANT_READ) return NULL;
+    long verified = openssl.SSL_get_verify_result(tls->ssl);
+    if (verified != X509_V_OK) return openssl.X509_verify_cert_error_string(verified);
+    const char *reason = openssl.ERR_reason_error_string(openssl.ERR_peek_error());
+    return reason != NULL ? reason : "TLS has failed";
+}
+
+bool tls_export_secret(const struct tls *tls, uint8_t secret[CIPHER_SECRET_BYTES]) {
+    static const char label[] = "EXPORTER-conclave-ticket";
+    return openssl.SSL_export_keying_material(tls->ssl, secret, CIPHER_SECRET_BYTES, label,
+                                              sizeof label - 1, NULL, 0, 0) == 1;
+}

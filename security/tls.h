@@ -1,0 +1,40 @@
+// What both sides of a handshake share: the settings of TLS, and its two streams of bytes.
+#ifndef CONCLAVE_SECURITY_TLS_H
+#define CONCLAVE_SECURITY_TLS_H
+
+#include "key_file.h"
+
+#define TLS_STREAM_MAX 16384u // in each direction: enough for four large RSA certificates
+
+struct tls_grant {    // the only data that a node sends over TLS
+    uint64_t valid_s; // from now on
+    struct sealed_ticket ticket;
+};
+
+struct tls {
+    SSL *ssl; // NULL: it has ended, but its output can still be sent
+    BIO *in, *out;
+    uint32_t received; // bytes that have gone in
+    uint32_t produced; // bytes in `output`
+    uint8_t output[TLS_STREAM_MAX];
+};
+
+// TLS 1.3 only, with the file's certificates if it has any. NULL: see `error`.
+SSL_CTX *tls_create_context(const struct key_file *file, SSL_verify_cb verify, char error[256]);
+int tls_verify(int valid, X509_STORE_CTX *store); // `verify` must end with this
+SSL_SESSION *tls_pre_shared_session(SSL *ssl, const uint8_t key[CIPHER_SECRET_BYTES]);
+
+// `owner` is what tls_owner() returns in callbacks. False: no memory.
+bool tls_begin(struct tls *tls, SSL_CTX *context, bool server, void *owner);
+void *tls_owner(const SSL *ssl);
+void tls_end(struct tls *tls);
+// True: the datagram has the next bytes of the stream, and OpenSSL now has them.
+bool tls_take(struct tls *tls, const struct sealed_tls *datagram);
+void tls_collect(struct tls *tls); // takes what OpenSSL has written
+// Fills in all but head and cookie, with the output from this offset on.
+void tls_fill(const struct tls *tls, uint32_t offset, struct sealed_tls *datagram);
+// After a call of OpenSSL that returned this. NULL: it only needs more bytes.
+const char *tls_failure(const struct tls *tls, int result);
+bool tls_export_secret(const struct tls *tls, uint8_t secret[CIPHER_SECRET_BYTES]);
+
+#endif

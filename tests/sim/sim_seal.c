@@ -1,0 +1,156 @@
+// Security. Seven of eight lives are sealed: the nodes have a secret, and each client has an
+// administrator's ticket and a dialer. Handshakes need threads and real randomness, so they are left out.
+//
+// Rules: a party opens only frames that a party with keys has sent, unchanged, and each at most once. A
+// node sends nothing unsealed but refusals.
+#include <stdlib.h>
+#include <string.h>
+
+#include "gate.h"
+#include "sim_internal.h"
+#include "wire/address.h"
+#include "wire/wire.h"
+
+#define WALL_S 1000000000u
+
+static const struct secrets secrets = {1, {"the secret of simulated clusters"}};
+static const struct identity client = {.issued_s = 1, .name_length = 6, .name = "client"};
+
+struct sim_seal {
+    struct sim *sim;
+    struct cipher *cipher;
+    struct cipher_random random;
+    uint32_t count, mask;
+    uint64_t *sent; // a set of hashes. The lowest bit says that the frame was opened
+    struct ticket_keys keys;
+};
+
+static struct sim_seal *current; // for the functions that the linker puts in the gate's place
+
+struct sim_seal *sim_seal_create(struct sim *sim) {
+    static struct cipher *cipher;
+    char error[256];
+    if (cipher == NULL && (cipher = cipher_create(CIPHER_FASTEST, error)) == NULL)
+        sim_broken(sim, "%s", error);
+    current = aligned_alloc(_Alignof(struct sim_seal), sizeof *current);
+    *current = (struct sim_seal){sim, cipher, .mask = 4095, .sent = calloc(4096, sizeof(uint64_t))};
+    memcpy(current->random.seed, &sim->options.seed, sizeof sim->options.seed);
+    ticket_keys_derive(&current->keys, cipher, &secrets, SIM_CLUSTER);
+    return current;
+}
+
+void sim_seal_destroy(struct sim_seal *seal) {
+    free(seal->sent);
+    free(seal);
+    current = NULL;
+}
+
+void sim_seal_configure(struct sim_seal *seal, struct node_security *security) {
+    *security =
+        (struct node_security){&secrets, .administrator_count = 1, .administrators = {client}};
+    cipher_draw(&seal->random, security->seed, sizeof security->seed);
+}
+
+void sim_seal_started(struct node *node) {
+    node_set_wall_clock(node, WALL_S);
+}
+
+struct dialer *sim_seal_dialer(struct sim_seal *seal, sealed_send_fn send, void *context) {
+    struct dialer *dialer = aligned_alloc(_Alignof(struct dialer), sizeof *dialer);
+    struct pass pass;
+    memset(dialer, 0, offsetof(struct dialer, links));
+    for (uint32_t i = 0; i < DIALER_LINKS; i++) dialer->links[i].used_ns = 0;
+    dialer->cipher = seal->cipher;
+    dialer->send = send;
+    dialer->context = context;
+    cipher_draw(&seal->random, dialer->random.seed, sizeof dialer->random.seed);
+    ticket_issue(&seal->keys, seal->cipher, &seal->random,
+                 (struct ticket){.expires_s = WALL_S + HANDSHAKE_TICKET_S, .identity = client},
+                 &pass);
+    dialer_set_pass(dialer, 0, &pass);
+    return dialer;
+}
+
+// ---------------------------------------------------------------- rules
+
+uint64_t sim_seal_hash(uint64_t from, const void *bytes, uint32_t length) {
+    uint64_t tag = 0;
+    if (length >= sizeof(struct sealed_frame))
+        memcpy(&tag, (const uint8_t *)bytes + offsetof(struct sealed_frame, tag), sizeof tag);
+    return (tag ^ from << 2 ^ (uint64_t)wire_crc32c(length, bytes, length) << 32) << 2 | 2;
+}
+
+static uint64_t *place_of(const struct sim_seal *seal, uint64_t hash) {
+    uint32_t at = (uint32_t)(hash >> 34) & seal->mask;
+    while (seal->sent[at] != 0 && seal->sent[at] >> 1 != hash >> 1) at = (at + 1) & seal->mask;
+    return &seal->sent[at];
+}
+
+static void grow(struct sim_seal *seal) {
+    uint64_t *old = seal->sent;
+    uint32_t size = seal->mask + 1;
+    seal->mask = 4 * size - 1;
+    seal->sent = calloc(4 * (size_t)size, sizeof *old);
+    for (uint32_t i = 0; i < size; i++)
+        if (old[i] != 0) *place_of(seal, old[i]) = old[i];
+    free(old);
+}
+
+static void check_refusals(struct sim *sim, const void *bytes, uint32_t length) {
+    uint32_t offset = 0;
+    if (wire_check(bytes, length) != WIRE_VALID)
+        sim_broken(sim, "a node sends a malformed datagram");
+    for (const struct wire_head *head; (head = wire_next(bytes, &offset)) != NULL;) {
+        const struct wire_reply *reply = (const struct wire_reply *)head;
+        if (head->type != WIRE_REPLY ||
+            (reply->status != WIRE_UNAUTHENTICATED && reply->status != WIRE_OTHER_GROUP))
+            sim_broken(sim, "a node sends a message of type %u unsealed", head->type);
+    }
+}
+
+void sim_seal_sent(struct sim_seal *seal, uint64_t from, const void *bytes, uint32_t length) {
+    enum sealed_kind kind = sealed_kind_of(bytes, length);
+    if (kind == 0) check_refusals(seal->sim, bytes, length);
+    if (kind != SEALED_INWARD && kind != SEALED_OUTWARD) return;
+    if (++seal->count > seal->mask / 2) grow(seal);
+    uint64_t hash = sim_seal_hash(from, bytes, length), *place = place_of(seal, hash);
+    if (*place != 0) sim_broken(seal->sim, "the same sealed frame is sent twice");
+    *place = hash;
+}
+
+void sim_seal_opened(struct sim_seal *seal, uint64_t hash) {
+    uint64_t *place = place_of(seal, hash);
+    if (*place == 0) sim_broken(seal->sim, "a frame is accepted that nobody with keys has sent");
+    if (*place & 1) sim_broken(seal->sim, "a frame is accepted twice");
+    *place |= 1;
+    seal->sim->stats.opened++;
+}
+
+// ---------------------------------------------------------------- between a node and its gate
+
+// NOLINTBEGIN(bugprone-reserved-identifier)
+__typeof__(gate_seal) __real_gate_seal, __wrap_gate_seal;
+__typeof__(gate_receive) __real_gate_receive, __wrap_gate_receive;
+__typeof__(gate_admits_plain) __real_gate_admits_plain, __wrap_gate_admits_plain;
+
+bool __wrap_gate_seal(struct gate *gate, uint64_t now_ns, struct packet *packet) {
+    if (packet->to_node || endpoint_is_channel(packet->endpoint))
+        sim_check_sent(current->sim, gate->port->endpoint, gate_address_of(gate, packet->endpoint),
+                       packet->data, packet->length);
+    return __real_gate_seal(gate, now_ns, packet);
+}
+
+enum gate_verdict __wrap_gate_receive(struct gate *gate, uint64_t now_ns, struct packet *packet,
+                                      struct account **account) {
+    uint64_t hash = sim_seal_hash(packet->endpoint, packet->data, packet->length);
+    enum gate_verdict verdict = __real_gate_receive(gate, now_ns, packet, account);
+    if (verdict == GATE_OPENED) sim_seal_opened(current, hash);
+    return verdict;
+}
+
+bool __wrap_gate_admits_plain(struct gate *gate, uint64_t now_ns, const struct packet *packet) {
+    if (__real_gate_admits_plain(gate, now_ns, packet))
+        sim_broken(current->sim, "an unsealed frame is accepted");
+    return false;
+}
+// NOLINTEND(bugprone-reserved-identifier)
