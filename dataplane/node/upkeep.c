@@ -158,6 +158,10 @@ void consensus_upkeep(struct stage_consensus *stage) {
         expire_waits(stage, time_ns);
     }
     if (tick_due(stage) <= time_ns) propose_tick(stage, time_ns);
+    if (stage->upkeep.term != raft_term(stage->raft)) { // other leaders may have left work
+        stage->upkeep.term = raft_term(stage->raft);
+        consensus_members_look_again(stage);
+    }
     if (stage->now_ns >= members_due_ns(&stage->members)) consensus_members_step(stage);
 }
 

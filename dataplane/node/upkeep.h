@@ -8,6 +8,7 @@
 #include "raft/raft.h"
 
 struct consensus_upkeep {
+    uint64_t term;         // of the last upkeep
     uint64_t ticked_ns;    // cluster time of the last tick proposed
     uint64_t ticked_index; // the last entry applied at that time
     uint64_t raised_ns;    // when this leader last proposed a higher feature level. 0: never

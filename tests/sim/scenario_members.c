@@ -178,3 +178,44 @@ void play_narrow_path_after_restart(struct scenario *s) {
     AWAIT(s, 1500, scenario_leader(s) == 1);
     scenario_settle(s);
 }
+
+// ---------------------------------------------------------------- full disks
+
+// A state of this size would not fit.
+static void set_short_of_space(struct scenario *s, uint16_t id, bool is_short) {
+    sim_disk_set_room(scenario_machine(s, id)->disk, is_short ? 64u << 20 : UINT64_MAX);
+    node_reserve_space(scenario_machine(s, id)->node, is_short ? 1u << 30 : 0);
+}
+
+static bool is_limited(struct scenario *s, uint16_t id) {
+    return machine_room_kib(node_machine(scenario_machine(s, id)->node)) != 0;
+}
+
+void play_limit_outlasts_full_disk(struct scenario *s) {
+    (void)scenario_cluster(s, 1, LARGE_LOGS, 1);
+    scenario_run(s, 100);
+    sim_disk_hold(scenario_machine(s, 1)->disk, "wal");
+    set_short_of_space(s, 1, true);
+    scenario_run(s, 30);
+    set_short_of_space(s, 1, false);
+    scenario_run(s, 50);
+    sim_disk_hold(scenario_machine(s, 1)->disk, NULL);
+    AWAIT(s, 20, is_limited(s, 1));
+    scenario_run(s, 100);
+    MUST(s, !is_limited(s, 1), "the state stays limited, though the disk has room");
+}
+
+void play_limit_of_another_leader(struct scenario *s) {
+    (void)scenario_cluster(s, 3, LARGE_LOGS, 1);
+    scenario_run(s, 200);
+    node_transfer_leadership(scenario_machine(s, 1)->node, 2);
+    AWAIT(s, 100, scenario_leader(s) == 2);
+    set_short_of_space(s, 2, true);
+    set_short_of_space(s, 3, true);
+    AWAIT(s, 500, is_limited(s, 1));
+    scenario_crash(s, 2, ALL_LANDS);
+    set_short_of_space(s, 3, false);
+    scenario_elect(s, 1);
+    scenario_run(s, 300);
+    MUST(s, !is_limited(s, 1), "the state stays limited, though the disks have room");
+}

@@ -161,7 +161,11 @@ void play_copy_takes_address(struct scenario *s);
 void play_deaf_leader_stays(struct scenario *s);
 void play_stalled_leader_stays(struct scenario *s);
 void play_narrow_path_after_restart(struct scenario *s);
+void play_limit_outlasts_full_disk(struct scenario *s);
+void play_limit_of_another_leader(struct scenario *s);
 #define SCENARIOS_MEMBERS \
+    {"limit-outlasts-full-disk", "a limit that takes effect late is lifted", play_limit_outlasts_full_disk}, \
+    {"limit-of-another-leader", "a former leader that leads again lifts a limit", play_limit_of_another_leader}, \
     {"config-kept-at-truncation", "a table that is truncated no longer counts", play_config_kept_at_truncation}, \
     {"removed-node-disrupts", "a removed node learns it, and stops campaigning", play_removed_node_disrupts}, \
     {"removal-stops-cluster", "no change leaves the cluster without a working majority", play_removal_stops_cluster}, \

@@ -225,7 +225,10 @@ static bool damage_others(struct sim *sim, const struct sim_machine *keeper, boo
 bool sim_damage_several(struct sim *sim, bool rot) {
     const struct sim_machine *keeper = who_has_all(sim);
     struct sim_disk_range ranges[SIM_NODES_MAX];
-    if (keeper == NULL) return false;
+    // If damage hides the second voter from the first, that one knows nobody to ask for the entries.
+    bool has_grown =
+        sim->stats.voters_changed > 0 && __builtin_popcount(sim_voters(sim).possible) == 2;
+    if (keeper == NULL || has_grown) return false;
     stop_all(sim);
     return all_sound(sim, true) && damage_others(sim, keeper, rot, ranges, 0);
 }
