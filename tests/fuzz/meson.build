@@ -1,6 +1,10 @@
 # One program per parser. Without -Dfuzz=true they replay tests/fuzz/corpus/<name> as tests; with it
 # (clang only) they are libFuzzer programs: fuzz_wire -max_total_time=60 tests/fuzz/corpus/wire
+parties_dep = declare_dependency(sources: '../unit/security/parties.c',
+  include_directories: include_directories('../unit/security'), dependencies: [security_dep, wire_dep])
 fuzz_targets = {
+  'ticket': parties_dep,
+  'handshake': parties_dep,
   'wire': wire_dep,
   'net': net_dep,
   'config': config_dep,

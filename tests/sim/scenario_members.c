@@ -210,9 +210,11 @@ void play_limit_of_another_leader(struct scenario *s) {
     scenario_run(s, 200);
     node_transfer_leadership(scenario_machine(s, 1)->node, 2);
     AWAIT(s, 100, scenario_leader(s) == 2);
-    set_short_of_space(s, 2, true);
     set_short_of_space(s, 3, true);
+    scenario_run(s, 200); // or node 2 would hand over
+    set_short_of_space(s, 2, true);
     AWAIT(s, 500, is_limited(s, 1));
+    scenario_run(s, 50);
     scenario_crash(s, 2, ALL_LANDS);
     set_short_of_space(s, 3, false);
     scenario_elect(s, 1);

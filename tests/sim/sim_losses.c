@@ -199,6 +199,9 @@ static struct sim_machine *who_has_all(struct sim *sim) {
     struct sim_machine *leader = sim_leader(sim);
     if (sim->memory || sim->node_count == 1 || leader == NULL || !all_sound(sim, false))
         return NULL;
+    // If damage hides the second voter from the first, that one knows nobody to ask for the entries.
+    if (sim->stats.voters_changed > 0 && __builtin_popcount(sim_voters(sim).possible) == 2)
+        return NULL;
     const struct raft *raft = node_raft(leader->node);
     if (raft_durable(raft) != raft_last(raft)) return NULL;
     for (uint32_t i = 0; i < sim->node_count; i++) {
@@ -225,10 +228,7 @@ static bool damage_others(struct sim *sim, const struct sim_machine *keeper, boo
 bool sim_damage_several(struct sim *sim, bool rot) {
     const struct sim_machine *keeper = who_has_all(sim);
     struct sim_disk_range ranges[SIM_NODES_MAX];
-    // If damage hides the second voter from the first, that one knows nobody to ask for the entries.
-    bool has_grown =
-        sim->stats.voters_changed > 0 && __builtin_popcount(sim_voters(sim).possible) == 2;
-    if (keeper == NULL || has_grown) return false;
+    if (keeper == NULL) return false;
     stop_all(sim);
     return all_sound(sim, true) && damage_others(sim, keeper, rot, ranges, 0);
 }

@@ -162,7 +162,7 @@ static struct machine_reply apply_checked(struct lab *lab, uint8_t type, const v
         assert_true(reply.detail >= WIRE_TABLE_SESSION &&
                     reply.detail < WIRE_TABLE_QUOTA + WIRE_QUOTAS);
     else
-        assert_int_equal(reply.detail, 0);
+        assert_int_equal(reply.detail != 0, reply.status == WIRE_DENIED);
     if (type == RAFT_ENTRY_NOOP) {
         assert_int_equal(reply.claim_slot, UINT32_MAX);
         return reply;
@@ -195,6 +195,7 @@ struct machine_reply lab_apply(struct lab *lab, const struct ask *ask) {
     uint32_t length = command.request.head.length;
     bool internal = wire_op_is_internal(ask->op);
     assert_int_equal(wire_request_check(&command.request, length, internal), WIRE_OK);
+    command.request.head.flags = ask->stamp;
     return apply_checked(lab, RAFT_ENTRY_COMMAND, &command, length);
 }
 
@@ -223,10 +224,14 @@ struct machine_reply lab_follow(struct lab *lab, const struct lab *leader) {
 // ---------------------------------------------------------------- clients
 
 struct client client_open(struct lab *lab) {
+    return client_open_as(lab, 0);
+}
+
+struct client client_open_as(struct lab *lab, uint32_t stamp) {
     static uint64_t nonce = 0x6e6f6e63650000ull;
-    struct client client = {.nonce = ++nonce};
-    struct machine_reply reply =
-        lab_apply(lab, &(struct ask){.op = WIRE_OP_SESSION_OPEN, .token = client.nonce});
+    struct client client = {.nonce = ++nonce, .stamp = stamp};
+    struct machine_reply reply = lab_apply(
+        lab, &(struct ask){.op = WIRE_OP_SESSION_OPEN, .token = client.nonce, .stamp = stamp});
     assert_int_equal(reply.status, WIRE_OK);
     assert_true(reply.token != 0);
     client.session = reply.token;
@@ -235,6 +240,7 @@ struct client client_open(struct lab *lab) {
 
 struct machine_reply client_do(struct lab *lab, struct client *client, struct ask ask) {
     ask.session = client->session;
+    ask.stamp = client->stamp;
     ask.sequence = ++client->sequence;
     return lab_apply(lab, &ask);
 }
@@ -242,6 +248,7 @@ struct machine_reply client_do(struct lab *lab, struct client *client, struct as
 struct machine_reply client_again(struct lab *lab, const struct client *client, struct ask ask,
                                   uint64_t sequence) {
     ask.session = client->session;
+    ask.stamp = client->stamp;
     ask.sequence = sequence;
     return lab_apply(lab, &ask);
 }
@@ -319,6 +326,7 @@ struct machine_reply lab_query(struct lab *lab, const struct ask *ask, void *val
     memset(&reply, 0xa5, sizeof reply);
     _Alignas(8) uint8_t room[WIRE_ANSWER_MAX];
     uint64_t hash = machine_hash(lab->machine);
+    command.request.head.flags = ask->stamp;
     *bytes = machine_query(lab->machine, lab->time_ns, &command.request, &reply, room);
     assert_true(*bytes <= WIRE_ANSWER_MAX);
     memcpy(value, room, *bytes);
@@ -326,7 +334,7 @@ struct machine_reply lab_query(struct lab *lab, const struct ask *ask, void *val
     assert_int_equal(reply.op, ask->op);
     assert_int_equal(reply.sequence, ask->sequence);
     assert_int_equal(reply.session, 0);
-    assert_int_equal(reply.detail, 0);
+    assert_int_equal(reply.detail != 0, reply.status == WIRE_DENIED);
     assert_false(reply.duplicate);
     check_slot(lab, &reply);
     if (ask->op == WIRE_OP_CLAIM && reply.status == WIRE_QUEUED)

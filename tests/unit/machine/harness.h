@@ -1,7 +1,7 @@
 // A test bench for the replicated state machine. It applies entries to one machine one by one, and
 // keeps the replies and notices. All tests in this folder use it, because it checks these rules at
 // each entry, whatever the command is:
-//   - the reply repeats session, sequence and operation; its detail is 0, except with WIRE_FULL;
+//   - the reply repeats session, sequence and operation; its detail is 0, except with FULL and DENIED;
 //   - applied index and time are those of the entry, also during a notice;
 //   - the slot of a waiting claim belongs to this claim only, until its notice. The data plane has
 //     a table of addresses with the same slots;
@@ -53,6 +53,7 @@ struct ask {
     uint32_t name_length; // 0 with a name: strlen
     const void *value;
     uint32_t value_length;
+    uint32_t stamp;
 };
 
 union command {
@@ -92,6 +93,7 @@ struct client {
     uint64_t session;
     uint64_t sequence; // last used
     uint64_t nonce;
+    uint32_t stamp;
 };
 
 void command_build(union command *command, const struct ask *ask);
@@ -117,6 +119,7 @@ void lab_later(struct lab *lab, uint64_t ns);
 
 // Clients: each call uses a new sequence.
 struct client client_open(struct lab *lab);
+struct client client_open_as(struct lab *lab, uint32_t stamp);
 struct machine_reply client_do(struct lab *lab, struct client *client, struct ask ask);
 struct machine_reply client_again(struct lab *lab, const struct client *client, struct ask ask,
                                   uint64_t sequence);

@@ -1,0 +1,118 @@
+// See parties.h.
+#include "parties.h"
+
+#include <dirent.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "authority.h"
+#include "wire.h"
+
+struct datagram parties_sent;
+uint32_t parties_sent_count;
+const struct secrets parties_secrets = {1, {"the secret of the test's cluster"}};
+
+void parties_send(void *context, uint64_t to, const void *bytes, uint32_t length) {
+    parties_sent_count++;
+    parties_sent.to = to;
+    parties_sent.length = length;
+    memmove(parties_sent.bytes, bytes, length);
+}
+
+static struct cipher *shared_cipher(void) {
+    static struct cipher *cipher;
+    char error[256];
+    if (cipher == NULL && (cipher = cipher_create(CIPHER_FASTEST, error)) == NULL) abort();
+    return cipher;
+}
+
+static void *zeroed(size_t bytes) {
+    bytes = (bytes + 63) & ~(size_t)63;
+    return memset(aligned_alloc(64, bytes), 0, bytes);
+}
+
+struct acceptor *parties_node(const struct secrets *secrets, uint64_t cluster, uint8_t life) {
+    struct acceptor *node = zeroed(sizeof *node + acceptor_bytes(PARTIES_CHANNELS));
+    acceptor_begin(
+        node, node + 1,
+        &(struct acceptor_options){
+            cluster, 0, 1, life, PARTIES_CHANNELS, secrets, {life}, shared_cipher(), parties_send});
+    node->wall_s = PARTIES_WALL_S;
+    return node;
+}
+
+struct dialer *parties_client(struct acceptor *node, const char *name, uint64_t valid_s,
+                              uint8_t life) {
+    struct dialer *client = zeroed(sizeof *client);
+    struct ticket ticket = {PARTIES_WALL_S + valid_s,
+                            .identity.name_length = (uint8_t)strlen(name)};
+    struct pass pass;
+    memcpy(ticket.identity.name, name, strlen(name));
+    client->cipher = shared_cipher();
+    client->random.seed[1] = life;
+    client->send = parties_send;
+    ticket_issue(&node->keys, client->cipher, &client->random, ticket, &pass);
+    dialer_set_pass(client, 0, &pass);
+    return client;
+}
+
+struct datagram parties_frame(uint64_t number) {
+    struct datagram frame = {0};
+    struct wire_writer writer;
+    wire_begin(&writer, frame.bytes, WIRE_FRAME_MAX, PARTIES_CLUSTER, 0, 0);
+    struct wire_request *request = wire_add(&writer, WIRE_REQUEST, 0, sizeof *request);
+    request->op = WIRE_OP_STATUS;
+    request->sequence = number;
+    frame.length = wire_finish(&writer);
+    return frame;
+}
+
+struct datagram parties_connect(struct acceptor *node, struct dialer *client, uint64_t address,
+                                uint64_t now_ns) {
+    struct datagram step = parties_frame(1);
+    (void)dialer_seal(client, now_ns, PARTIES_NODE, step.bytes, step.length, step.bytes);
+    step = parties_sent;
+    (void)acceptor_on_open(node, now_ns, address, (const struct sealed_open *)step.bytes);
+    step = parties_sent;
+    (void)dialer_receive(client, now_ns, PARTIES_NODE, step.bytes, step.length);
+    return parties_sent;
+}
+
+// ---------------------------------------------------------------- key files
+
+static char directory[256];
+
+static void remove_files(void) {
+    DIR *files = opendir(directory);
+    for (const struct dirent *file; (file = readdir(files)) != NULL;)
+        unlinkat(dirfd(files), file->d_name, 0);
+    closedir(files);
+    rmdir(directory);
+}
+
+static void make_files(void) {
+    const struct authority_order node = {NULL, 1, 86400}, alice = {"alice", 0, 86400};
+    char error[256] = "";
+    snprintf(directory, sizeof directory, "%s/conclave-keys-XXXXXX",
+             getenv("TMPDIR") ? getenv("TMPDIR") : "/tmp");
+    if (mkdtemp(directory) != NULL && atexit(remove_files) == 0 &&
+        authority_new_secret(parties_file("secret"), error) &&
+        authority_new(parties_file("authority"), PARTIES_CLUSTER, error) &&
+        authority_certify(parties_file("authority"), &node, parties_file("node"), error) &&
+        authority_certify(parties_file("authority"), &alice, parties_file("alice"), error) &&
+        authority_pre_share(parties_file("secret"), &alice, parties_file("alice-shared"), error))
+        return;
+    fprintf(stderr, "cannot make key files in %s: %s\n", directory, error);
+    abort();
+}
+
+const char *parties_file(const char *name) {
+    static char paths[4][300];
+    static uint32_t next;
+    if (directory[0] == 0) make_files();
+    char *path = paths[next++ % 4];
+    snprintf(path, sizeof paths[0], "%s/%s", directory, name);
+    return path;
+}

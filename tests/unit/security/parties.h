@@ -1,0 +1,40 @@
+// A node's acceptor and the dialers of clients, with the test as their network. Also for the fuzz targets.
+#ifndef SECURITY_PARTIES_H
+#define SECURITY_PARTIES_H
+
+#include "acceptor.h"
+#include "dialer.h"
+#include "handshake.h"
+
+#define PARTIES_CLUSTER  7u
+#define PARTIES_NODE     0x100u // its address
+#define PARTIES_CHANNELS 32u
+#define PARTIES_WALL_S   1000u
+
+struct datagram {
+    uint64_t to;
+    uint32_t length; // 0: none
+    _Alignas(8) uint8_t bytes[WIRE_FRAME_MAX];
+};
+extern struct datagram parties_sent; // the last one that anybody has sent
+extern uint32_t parties_sent_count;
+extern const struct secrets parties_secrets;
+void parties_send(void *context, uint64_t to, const void *bytes, uint32_t length);
+
+// free() what these return. `life` makes a party's random numbers differ from those of others.
+struct acceptor *parties_node(const struct secrets *secrets, uint64_t cluster, uint8_t life);
+// Its ticket is from this node, and valid for `valid_s`.
+struct dialer *parties_client(struct acceptor *node, const char *name, uint64_t valid_s,
+                              uint8_t life);
+// A frame with one request, whose sequence is this number.
+struct datagram parties_frame(uint64_t number);
+// Opens a channel from this address. Returns the first sealed frame, which the node has not seen yet.
+struct datagram parties_connect(struct acceptor *node, struct dialer *client, uint64_t address,
+                                uint64_t now_ns);
+
+// Makes a directory with a secret, an authority, and credentials for node 1 and for the client "alice".
+// It is removed at exit. Returns the path of a file in it: "secret", "authority", "node", "alice",
+// "alice-shared", or a new name. The text is valid for the next three calls.
+const char *parties_file(const char *name);
+
+#endif

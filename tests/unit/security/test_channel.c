@@ -1,0 +1,266 @@
+// Ciphers, channels and tickets.
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "parties.h"
+#include "wire.h"
+
+#define ADDRESS   0x200u
+#define SECOND_NS 1000000000ull
+#define NOW       SECOND_NS
+
+static struct acceptor *node;
+static struct dialer *client;
+
+static int set_up(void **state) {
+    node = parties_node(&parties_secrets, PARTIES_CLUSTER, 1);
+    client = parties_client(node, "alice", 86400, 1);
+    return 0;
+}
+
+static int tear_down(void **state) {
+    free(node);
+    free(client);
+    return 0;
+}
+
+static struct accepted *arrive_at(uint64_t now_ns, uint64_t from, struct datagram frame) {
+    if (sealed_kind_of(frame.bytes, frame.length) == 0) return NULL;
+    return acceptor_on_frame(node, now_ns, from, frame.bytes, frame.length);
+}
+
+static struct accepted *arrive(struct datagram frame) {
+    return arrive_at(NOW, ADDRESS, frame);
+}
+
+static struct datagram seal(uint64_t now_ns, uint64_t number) {
+    struct datagram frame = parties_frame(number);
+    assert_int_equal(
+        dialer_seal(client, now_ns, PARTIES_NODE, frame.bytes, frame.length, frame.bytes),
+        DIALER_SEALED);
+    return frame;
+}
+
+static enum sealed_kind last_kind(void) {
+    return sealed_kind_of(parties_sent.bytes, parties_sent.length);
+}
+
+// ---------------------------------------------------------------- ciphers
+
+// Test case 2 of the specification of GCM, and then all lengths against the other implementation.
+static void both_ciphers_agree(void **state) {
+    char error[256];
+    struct cipher *ciphers[] = {cipher_create(CIPHER_FASTEST, error),
+                                cipher_create(CIPHER_OPENSSL, error)};
+    static struct cipher_key keys[2];
+    static uint8_t plain[WIRE_FRAME_MAX], text[WIRE_FRAME_MAX];
+    uint8_t tag[16], iv[CIPHER_IV_BYTES] = {0};
+    for (int i = 0; i < 2; i++) {
+        cipher_set_key(ciphers[i], &keys[i], plain);
+        cipher_seal(ciphers[i], &keys[i], &(struct cipher_text){iv, plain, 0, plain, text, 16},
+                    tag);
+        assert_memory_equal(text,
+                            "\x03\x88\xda\xce\x60\xb6\xa3\x92\xf3\x28\xc2\xb9\x71\xb2\xfe\x78", 16);
+        assert_memory_equal(tag, "\xab\x6e\x47\xd4\x2c\xec\x13\xbd\xf5\x3a\x67\xb2\x12\x57\xbd\xdf",
+                            16);
+    }
+    for (uint32_t bytes = 0; bytes < WIRE_FRAME_MAX; bytes++) {
+        uint32_t i = bytes / 8 % 2;
+        iv[bytes % sizeof iv] = plain[bytes] = (uint8_t)(bytes * 37);
+        cipher_seal(ciphers[i], &keys[i], &(struct cipher_text){iv, plain, 32, plain, text, bytes},
+                    tag);
+        const struct cipher_text back = {iv, plain, 32, text, text, bytes};
+        tag[bytes % 16] ^= bytes % 5 == 0;
+        assert_int_equal(cipher_open(ciphers[!i], &keys[!i], &back, tag), bytes % 5 != 0);
+        if (bytes % 5 != 0) assert_memory_equal(text, plain, bytes);
+    }
+    cipher_destroy(ciphers[0]);
+    cipher_destroy(ciphers[1]);
+}
+
+// ---------------------------------------------------------------- frames
+
+static void frames_travel_in_both_directions(void **state) {
+    struct datagram frame = parties_connect(node, client, ADDRESS, NOW), plain = parties_frame(1);
+    const size_t head = sizeof(struct wire_frame);
+    assert_int_equal(frame.length, plain.length);
+    assert_memory_not_equal(frame.bytes + head, plain.bytes + head, 16);
+    struct datagram inward = frame;
+    const struct accepted *one = acceptor_on_frame(node, NOW, ADDRESS, frame.bytes, frame.length);
+    assert_memory_equal(one->identity.name, "alice", 5);
+    assert_int_equal(wire_check_as(frame.bytes, frame.length, true), WIRE_VALID);
+    assert_memory_equal(frame.bytes + head, plain.bytes + head, plain.length - head);
+    assert_int_equal(acceptor_seal(node, one->id, frame.bytes, frame.length), ADDRESS);
+    // The same text with the same sequence: each direction needs its own key or IV.
+    assert_memory_not_equal(frame.bytes + head, inward.bytes + head, 16);
+    assert_true(dialer_receive(client, NOW, PARTIES_NODE, frame.bytes, frame.length));
+    assert_memory_equal(frame.bytes + head, plain.bytes + head, plain.length - head);
+}
+
+static void a_client_cannot_pass_for_a_node(void **state) {
+    assert_non_null(arrive(parties_connect(node, client, ADDRESS, NOW)));
+    struct datagram frame = parties_frame(2);
+    ((struct wire_frame *)frame.bytes)->source = 2;
+    (void)dialer_seal(client, NOW, PARTIES_NODE, frame.bytes, frame.length, frame.bytes);
+    assert_non_null(acceptor_on_frame(node, NOW, ADDRESS, frame.bytes, frame.length));
+    assert_int_equal(((struct wire_frame *)frame.bytes)->source, 0);
+}
+
+static void no_changed_bit_is_accepted_or_does_harm(void **state) {
+    const struct datagram frame = parties_connect(node, client, ADDRESS, NOW);
+    for (uint32_t bit = 0; bit < frame.length * 8; bit++) {
+        struct datagram changed = frame;
+        changed.bytes[bit / 8] ^= (uint8_t)(1u << bit % 8);
+        assert_null(arrive(changed));
+    }
+    assert_null(arrive_at(NOW, ADDRESS + 1, frame));
+    assert_non_null(arrive(frame));
+    assert_null(arrive(frame));
+}
+
+static void the_window_takes_each_frame_once(void **state) {
+    enum { FRAMES = 5 * CHANNEL_WINDOW };
+    struct datagram *frames = calloc(FRAMES, sizeof *frames);
+    bool taken[FRAMES] = {0};
+    uint32_t highest = 0, random = 1;
+    assert_non_null(arrive(parties_connect(node, client, ADDRESS, NOW)));
+    for (uint32_t i = 0; i < FRAMES; i++) frames[i] = seal(NOW, i);
+    for (uint32_t step = 0; step < 4 * FRAMES; step++) {
+        random = random * 1103515245 + 12345;
+        uint32_t ahead = step / 4 + (step % 3001 == 0 ? 2 * CHANNEL_WINDOW : 0),
+                 back = (random >> 16) % (CHANNEL_WINDOW + 200);
+        uint32_t i = (ahead > back ? ahead - back : 0) % FRAMES;
+        bool expected = !taken[i] && i + CHANNEL_WINDOW > highest;
+        assert_int_equal(arrive(frames[i]) != NULL, expected);
+        taken[i] = true;
+        if (i > highest) highest = i;
+    }
+    free(frames);
+}
+
+// ---------------------------------------------------------------- opening
+
+static void a_replayed_open_gives_other_keys(void **state) {
+    struct datagram open = parties_frame(1);
+    (void)dialer_seal(client, NOW, PARTIES_NODE, open.bytes, open.length, open.bytes);
+    open = parties_sent;
+    assert_true(acceptor_on_open(node, NOW, ADDRESS, (void *)open.bytes));
+    struct datagram accept = parties_sent;
+    (void)dialer_receive(client, NOW, PARTIES_NODE, accept.bytes, accept.length);
+    struct datagram frame = parties_sent;
+    assert_non_null(arrive(frame));
+    for (uint32_t i = 0; i < 4 * PARTIES_CHANNELS; i++) {
+        assert_true(acceptor_on_open(node, NOW, ADDRESS, (void *)open.bytes));
+        ((struct sealed_head *)frame.bytes)->id =
+            ((struct sealed_accept *)parties_sent.bytes)->channel;
+        assert_null(arrive(frame));
+    }
+    assert_non_null(arrive(seal(NOW, 2))); // and the real channel has kept its place
+}
+
+static void assert_answer(struct acceptor *other, enum sealed_kind kind) {
+    struct datagram frame = parties_frame(1);
+    dialer_forget_links(client);
+    (void)dialer_seal(client, NOW, PARTIES_NODE, frame.bytes, frame.length, frame.bytes);
+    frame = parties_sent;
+    (void)acceptor_on_open(other, NOW, ADDRESS, (void *)frame.bytes);
+    assert_int_equal(last_kind(), kind);
+    free(other);
+}
+
+static void a_ticket_is_for_all_nodes_of_its_cluster_and_for_its_time(void **state) {
+    struct secrets next = {1, {"another secret"}}, both = next;
+    memcpy(both.list[both.count++], parties_secrets.list[0], CIPHER_SECRET_BYTES);
+    assert_answer(parties_node(&parties_secrets, PARTIES_CLUSTER, 2), SEALED_ACCEPT);
+    assert_answer(parties_node(&both, PARTIES_CLUSTER, 2), SEALED_ACCEPT);
+    assert_answer(parties_node(&next, PARTIES_CLUSTER, 2), SEALED_REFUSE);
+    assert_answer(parties_node(&parties_secrets, PARTIES_CLUSTER + 1, 2), SEALED_REFUSE);
+    struct acceptor *later = parties_node(&parties_secrets, PARTIES_CLUSTER, 2);
+    later->wall_s += 86400;
+    assert_answer(later, SEALED_REFUSE);
+    client->pass.secret[0] ^= 1; // an overheard ticket gets no answer
+    assert_answer(parties_node(&parties_secrets, PARTIES_CLUSTER, 2), SEALED_OPEN);
+}
+
+static void a_channel_ends_with_its_ticket(void **state) {
+    free(client);
+    client = parties_client(node, "alice", 10, 1);
+    assert_non_null(arrive(parties_connect(node, client, ADDRESS, NOW)));
+    assert_null(arrive_at(NOW + 10 * SECOND_NS, ADDRESS, seal(NOW, 2)));
+}
+
+static void keys_change_after_an_hour_and_overlap(void **state) {
+    uint64_t first = arrive(parties_connect(node, client, ADDRESS, NOW))->id,
+             later = NOW + CHANNEL_NS;
+    struct datagram old = seal(later, 2), step = parties_sent;
+    assert_int_equal(last_kind(), SEALED_OPEN);
+    assert_true(acceptor_on_open(node, later, ADDRESS, (void *)step.bytes));
+    step = parties_sent;
+    (void)dialer_receive(client, later, PARTIES_NODE, step.bytes, step.length);
+    assert_int_not_equal(arrive_at(later, ADDRESS, seal(later, 3))->id, first);
+    assert_int_equal(arrive_at(later, ADDRESS, old)->id, first);
+    step = parties_frame(2);
+    (void)acceptor_seal(node, first, step.bytes, step.length);
+    assert_true(dialer_receive(client, later, PARTIES_NODE, step.bytes, step.length));
+}
+
+static void a_restarted_node_costs_one_round_trip(void **state) {
+    assert_non_null(arrive(parties_connect(node, client, ADDRESS, NOW)));
+    free(node);
+    node = parties_node(&parties_secrets, PARTIES_CLUSTER, 2);
+    assert_null(arrive_at(2 * NOW, ADDRESS, seal(2 * NOW, 2)));
+    struct datagram step = parties_sent;
+    assert_int_equal(last_kind(), SEALED_RESET);
+    (void)dialer_receive(client, 2 * NOW, PARTIES_NODE, step.bytes, step.length);
+    step = parties_sent;
+    assert_true(acceptor_on_open(node, 2 * NOW, ADDRESS, (void *)step.bytes));
+    step = parties_sent;
+    (void)dialer_receive(client, 2 * NOW, PARTIES_NODE, step.bytes, step.length);
+    assert_non_null(arrive_at(2 * NOW, ADDRESS, parties_sent));
+}
+
+static void one_identity_does_not_push_out_another(void **state) {
+    assert_non_null(arrive(parties_connect(node, client, ADDRESS, NOW)));
+    struct dialer *greedy = parties_client(node, "greedy", 86400, 2);
+    for (uint32_t i = 1; i < 4 * PARTIES_CHANNELS; i++) {
+        dialer_forget_links(greedy);
+        assert_non_null(
+            arrive_at(NOW, ADDRESS + i, parties_connect(node, greedy, ADDRESS + i, NOW)));
+    }
+    assert_non_null(arrive(seal(NOW, 2)));
+    free(greedy);
+}
+
+static void a_cookie_is_for_one_address_and_a_short_time(void **state) {
+    struct sealed_tls ask = {sealed_head(SEALED_TLS_ASK, 5)};
+    acceptor_on_knock(node, NOW, ADDRESS, &(struct sealed_cookie){sealed_head(SEALED_KNOCK, 5)});
+    assert_false(acceptor_admits_handshake(node, NOW, ADDRESS, &ask));
+    memcpy(ask.cookie, ((struct sealed_cookie *)parties_sent.bytes)->cookie, sizeof ask.cookie);
+    assert_true(acceptor_admits_handshake(node, NOW + 15 * SECOND_NS, ADDRESS, &ask));
+    assert_false(acceptor_admits_handshake(node, NOW + 30 * SECOND_NS, ADDRESS, &ask));
+    assert_false(acceptor_admits_handshake(node, NOW, ADDRESS + 1, &ask));
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        TEST(both_ciphers_agree),
+        TEST(frames_travel_in_both_directions),
+        TEST(a_client_cannot_pass_for_a_node),
+        TEST(no_changed_bit_is_accepted_or_does_harm),
+        TEST(the_window_takes_each_frame_once),
+        TEST(a_replayed_open_gives_other_keys),
+        TEST(a_ticket_is_for_all_nodes_of_its_cluster_and_for_its_time),
+        TEST(a_channel_ends_with_its_ticket),
+        TEST(keys_change_after_an_hour_and_overlap),
+        TEST(a_restarted_node_costs_one_round_trip),
+        TEST(one_identity_does_not_push_out_another),
+        TEST(a_cookie_is_for_one_address_and_a_short_time),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,206 @@
+// Key files, and the handshake that leads from them to a ticket.
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+
+#include <cmocka.h>
+
+#include "authority.h"
+#include "key_file.h"
+#include "parties.h"
+
+#define ADDRESS 0x200u
+#define STEP_NS 25000000u
+
+static char error[256];
+static struct secrets secrets;
+static struct handshake_server *server;
+static struct handshake_outcome outcome; // the node's last one that was an end
+static struct handshake_end end;
+
+static struct handshake_server *open_server(const char *credentials, uint16_t node) {
+    return handshake_server_create(
+        &(struct handshake_server_options){credentials, &secrets, PARTIES_CLUSTER, node}, error);
+}
+
+static int set_up(void **state) {
+    outcome = (struct handshake_outcome){0};
+    return !handshake_read_secrets(parties_file("secret"), &secrets, error) ||
+           (server = open_server(parties_file("node"), 1)) == NULL;
+}
+
+static int tear_down(void **state) {
+    handshake_server_destroy(server);
+    return 0;
+}
+
+// The node's clock is `ahead_s` ahead. Bit i of `lost` loses datagram i.
+static enum handshake_result shake_hands(const char *file, uint64_t ahead_s, uint32_t lost) {
+    static struct cipher_random random;
+    struct handshake_client client = {parties_file(file), &random, parties_send};
+    enum handshake_result result = HANDSHAKE_GOES_ON;
+    parties_sent.length = 0;
+    for (uint64_t now_ns = STEP_NS; result == HANDSHAKE_GOES_ON || parties_sent.length > 0;
+         now_ns += STEP_NS, lost >>= 2) {
+        assert_true(now_ns < 40ull * STEP_NS);
+        if (parties_sent.length == 0) handshake_pursue(&client, now_ns, PARTIES_NODE);
+        struct datagram step = parties_sent;
+        struct sealed_tls *ask = (struct sealed_tls *)step.bytes;
+        struct handshake_outcome one = {0};
+        parties_sent.length = 0;
+        if (lost & 1) continue;
+        if (ask->head.kind == SEALED_KNOCK)
+            ask->head.kind = SEALED_COOKIE;
+        else
+            assert_true(
+                handshake_serve(server, ADDRESS, (uint64_t)time(NULL) + ahead_s, ask, &one));
+        if (one.result != HANDSHAKE_GOES_ON) outcome = one;
+        if (!(lost & 2) && result == HANDSHAKE_GOES_ON)
+            result = handshake_receive(&client, now_ns, PARTIES_NODE, ask, &end);
+    }
+    return result;
+}
+
+static void assert_ticket_of(const char *name) {
+    struct acceptor *node = parties_node(&secrets, PARTIES_CLUSTER, 1);
+    struct ticket ticket;
+    assert_true(ticket_open(&node->keys, node->options.cipher, &end.pass.ticket, &ticket));
+    assert_memory_equal(ticket.secret, end.pass.secret, sizeof ticket.secret);
+    assert_int_equal(ticket.node, 0);
+    assert_int_equal(ticket.identity.name_length, strlen(name));
+    assert_memory_equal(ticket.identity.name, name, strlen(name));
+    free(node);
+}
+
+static void assert_fails(const char *file, uint64_t ahead_s, const char *words) {
+    assert_int_equal(shake_hands(file, ahead_s, 0), HANDSHAKE_FAILED);
+    assert_int_equal(outcome.result, HANDSHAKE_FAILED);
+    if (strstr(end.error, words) == NULL) fail_msg("%s", end.error);
+}
+
+static size_t read_file(const char *name, char text[8192]) {
+    FILE *file = fopen(parties_file(name), "r");
+    size_t length = fread(text, 1, 8191, file);
+    text[length] = 0;
+    fclose(file);
+    return length;
+}
+
+static void write_file(const char *name, const char *text, size_t length) {
+    FILE *file = fopen(parties_file(name), "w");
+    fwrite(text, 1, length, file);
+    fclose(file);
+    chmod(parties_file(name), 0600);
+}
+
+// ---------------------------------------------------------------- handshakes
+
+static void both_kinds_of_credentials_lead_to_a_ticket_despite_losses(void **state) {
+    for (uint32_t lost = 0; lost < 256; lost += 1 + lost / 4) {
+        assert_int_equal(shake_hands(lost % 2 ? "alice" : "alice-shared", 0, lost), HANDSHAKE_DONE);
+        assert_ticket_of("alice");
+        assert_int_equal(end.valid_s, HANDSHAKE_TICKET_S);
+    }
+}
+
+static void a_ticket_ends_with_the_credentials(void **state) {
+    assert_int_equal(shake_hands("alice", 86000, 0), HANDSHAKE_DONE);
+    assert_in_range(end.valid_s, 1, 402);
+    assert_fails("alice", 86500, "does not accept");
+    assert_fails("alice-shared", 86500, "does not accept");
+}
+
+static void credentials_of_others_are_refused(void **state) {
+    const struct authority_order alice = {"alice", 0, 86400};
+    char text[2 * 8192];
+    assert_true(authority_new(parties_file("other-authority"), PARTIES_CLUSTER, error));
+    assert_true(
+        authority_certify(parties_file("other-authority"), &alice, parties_file("other"), error));
+    assert_fails("other", 0, "not trusted");
+    // It trusts the node, but the node must not trust it.
+    size_t length = read_file("other", text);
+    read_file("authority", text + length);
+    const char *certificate = strstr(text + length, "-----BEGIN CERTIFICATE");
+    memmove(text + length, certificate, strlen(certificate) + 1);
+    write_file("trusting", text, strlen(text));
+    assert_fails("trusting", 0, "does not accept this certificate");
+    assert_true(authority_new_secret(parties_file("other-secret"), error));
+    assert_true(authority_pre_share(parties_file("other-secret"), &alice,
+                                    parties_file("other-shared"), error));
+    assert_fails("other-shared", 0, "pre-shared key");
+}
+
+static void a_pre_shared_key_is_for_its_name_and_time(void **state) {
+    struct key_file file;
+    assert_true(key_file_read(&file, parties_file("alice-shared"), error));
+    for (size_t at = 0; at < pre_shared_label_bytes(&file.pre_shared.label); at++) {
+        struct pre_shared_key changed = file.pre_shared;
+        ((uint8_t *)&changed.label)[at] ^= 1;
+        pre_shared_derive(secrets.list[0], &changed);
+        assert_memory_not_equal(changed.key, file.pre_shared.key, sizeof changed.key);
+    }
+    key_file_close(&file);
+}
+
+static void only_a_nodes_own_certificate_makes_a_node(void **state) {
+    assert_null(open_server(parties_file("alice"), 1));
+    assert_null(open_server(parties_file("node"), 2));
+    assert_non_null(strstr(error, "conclave://0x7/node/2"));
+    const struct authority_order pretender = {"conclave://0x7/node/1", 0, 86400};
+    assert_false(
+        authority_certify(parties_file("authority"), &pretender, parties_file("pretender"), error));
+    assert_fails("node", 0, "does not accept this certificate"); // nor does it make a client
+}
+
+// ---------------------------------------------------------------- files
+
+static void assert_unusable(const char *name, const char *words) {
+    assert_false(handshake_check_credentials(parties_file(name), error));
+    if (strstr(error, words) == NULL) fail_msg("%s", error);
+}
+
+static void files_as_people_save_them(void **state) {
+    char clean[8192], text[2 * 8192] = "\xef\xbb\xbf";
+    size_t length = read_file("alice", clean), at = 3;
+    for (const char *c = strstr(clean, "-----BEGIN"); *c != 0; text[at++] = *c++)
+        if (*c == '\n') text[at++] = ' ', text[at++] = '\r';
+    write_file("saved", text, at - 3); // and without the last line end
+    assert_int_equal(shake_hands("saved", 0, 0), HANDSHAKE_DONE);
+    write_file("saved", clean, length - 100);
+    assert_unusable("saved", "cut off");
+    write_file("saved", "\xff\xfe-\0-\0", 6);
+    assert_unusable("saved", "UTF-16");
+    write_file("saved", "", 0);
+    assert_unusable("saved", "BEGIN");
+    assert_unusable("secret", "must have either");
+    assert_unusable("missing", "No such file");
+    assert_unusable(".", "directory");
+}
+
+static void files_that_others_can_read_are_refused(void **state) {
+    char text[8192];
+    write_file("exposed", text, read_file("alice", text));
+    for (mode_t others = 1; others <= 040; others *= 2) {
+        chmod(parties_file("exposed"), 0600 | others);
+        assert_unusable("exposed", "chmod 600");
+    }
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        TEST(both_kinds_of_credentials_lead_to_a_ticket_despite_losses),
+        TEST(a_ticket_ends_with_the_credentials),
+        TEST(credentials_of_others_are_refused),
+        TEST(a_pre_shared_key_is_for_its_name_and_time),
+        TEST(only_a_nodes_own_certificate_makes_a_node),
+        TEST(files_as_people_save_them),
+        TEST(files_that_others_can_read_are_refused),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
