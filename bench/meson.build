@@ -11,6 +11,7 @@ pairs = executable('pairs', 'pairs.c', 'pairs_report.c', link_with: locker, depe
 failover = executable('failover', 'failover.c', link_with: locker, dependencies: locker_deps)
 growth_client = executable('growth_client', 'growth/main.c', 'growth/run.c', 'growth/kinds.c',
   dependencies: client_dep)
+executable('crowd', 'crowd.c', dependencies: client_dep)
 executable('watch_conclave', 'watch/main.c', 'watch/conclave.c', dependencies: client_dep)
 
 # The load generator. A driver for another system is built only if the client library of that system is

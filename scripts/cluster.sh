@@ -10,6 +10,7 @@
 #            cards
 #   memif    like mesh, but the cables are shared memory, without the kernel. A client can have such a port too,
 #            as number 0. Other clients have a veth to each node
+# With CLUSTER_SEALED=1 the cluster is secure, and clients are its administrator.
 
 BIN=${BIN:-$PWD/build}
 CLUSTER_NODES=${CLUSTER_NODES:-3}
@@ -32,6 +33,10 @@ cluster_init() {
         ENDPOINTS="$ENDPOINTS${ENDPOINTS:+,}$at"
     done
     export CONCLAVE_ENDPOINTS=$ENDPOINTS
+    if [ -n "${CLUSTER_SEALED:-}" ]; then
+        "$BIN/client/conclave" cluster new --id 0xc0c1 --nodes "$nodes" --dir "$CLUSTER_DIR/keys" > /dev/null
+        export CONCLAVE_CREDENTIALS=$CLUSTER_DIR/keys/admin/admin.pem
+    fi
     if [ "$CLUSTER_PORT" = dpdk ]; then cluster_network; fi
     for i in $(seq "$CLUSTER_NODES"); do cluster_config "$i" "$nodes" > "$CLUSTER_DIR/node$i.ini"; done
 }
@@ -183,6 +188,9 @@ log_size = ${CLUSTER_LOG:-16MiB}
 segment_size = ${CLUSTER_SEGMENT:-16MiB}
 segments = 4
 INI
+    [ -z "${CLUSTER_SEALED:-}" ] ||
+        printf '\n[security]\nsecret = %s/cluster.secret\ncredentials = %s/node.pem\nadministrators = admin\n' \
+            "keys/node-$i" "keys/node-$i"
     [ -z "${CLUSTER_LEASES:-}" ] || printf '\n[limits]\nleases = %s\n' "$CLUSTER_LEASES"
     if [ "$CLUSTER_PORT" = dpdk ]; then
         printf '\n[port]\ntype = dpdk\neal = %s\ndevice = %s\n' "$(cluster_eal "$i")" "$(cluster_devices "$i")"
@@ -209,11 +217,12 @@ start_in_net() {
 }
 conclave() { in_net "$BIN/client/conclave" "$@"; }
 
+cluster_config_file() { echo "$CLUSTER_DIR/node$1.ini"; }
 cluster_start() {
     local i
     for i in "$@"; do
         rm -f "$CLUSTER_DIR/$i"-*.sock # a killed node leaves them behind
-        start_in_net "$BIN/dataplane/conclaved" --config "$CLUSTER_DIR/node$i.ini" >> "$CLUSTER_DIR/node$i.log" 2>&1
+        start_in_net "$BIN/dataplane/conclaved" --config "$(cluster_config_file "$i")" >> "$CLUSTER_DIR/node$i.log" 2>&1
         CLUSTER_PID[$i]=$!
         [ "$CLUSTER_LINKS" != memif ] || wait_for 10 "node $i's shared memory" [ -S "$CLUSTER_DIR/$i-0.sock" ]
     done
@@ -222,7 +231,7 @@ cluster_start() {
 # The log of a node since its last start, without the lines about its configuration.
 cluster_log() { # NODE
     tac "$CLUSTER_DIR/node$1.log" | sed '/ conclaved [0-9]/q' | tac |
-        grep -vE ' info    (conclaved |  (node|cluster|port|durability|topology) )' | sed 's/^ */    /'
+        grep -vE ' info    (conclaved |  (node|cluster|port|security|durability|topology) |  *To change that)' | sed 's/^ */    /'
 }
 
 cluster_signal() {

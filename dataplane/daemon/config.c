@@ -11,6 +11,7 @@
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include <ini.h>
 
@@ -297,13 +298,26 @@ bool config_parse(struct config *config, const char *name, const char *text, siz
     return errors->count == 0;
 }
 
+// A service that runs as a user of its own gets copies of the key files from systemd.
+static bool take_from_systemd(char path[CONFIG_PATH_BYTES]) {
+    const char *directory = secure_getenv("CREDENTIALS_DIRECTORY");
+    char copy[CONFIG_PATH_BYTES];
+    struct stat status;
+    // conclave.service passes one byte if the file does not exist.
+    bool has = directory != NULL &&
+               snprintf(copy, sizeof copy, "%s/%s", directory, path) < (int)sizeof copy &&
+               stat(copy, &status) == 0 && status.st_size > 1;
+    if (has) memcpy(path, copy, sizeof copy);
+    return has;
+}
+
 // So a directory with a node's configuration and keys can be copied anywhere.
 static void resolve_path(struct config_reader *reader, const char *key,
                          char path[CONFIG_PATH_BYTES]) {
     const char *slash = strrchr(reader->name, '/');
     size_t directory = slash != NULL ? (size_t)(slash + 1 - reader->name) : 0,
            length = strlen(path);
-    if (length == 0 || path[0] == '/') return;
+    if (length == 0 || path[0] == '/' || take_from_systemd(path)) return;
     if (directory + length >= CONFIG_PATH_BYTES) {
         config_error(reader, 0, "security", key,
                      "too long together with the file's directory; use a shorter absolute path");

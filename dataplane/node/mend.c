@@ -48,9 +48,7 @@ static bool read_tail_entry(void *context, uint64_t index, const struct raft_ent
 
 size_t consensus_mend_bytes(const struct stage_consensus *stage) {
     const struct node_options *o = &stage->options;
-    if (o->memory || raft_members(stage->raft)->count == 1 || raft_recovering(stage->raft) ||
-        !raft_below_floor(stage->raft))
-        return 0;
+    if (o->memory || raft_recovering(stage->raft) || !raft_below_floor(stage->raft)) return 0;
     return o->log_bytes + (size_t)o->log_entries * sizeof(struct wire_entry);
 }
 
@@ -61,7 +59,8 @@ bool consensus_mend_begin(struct stage_consensus *stage, struct store *store, vo
     uint32_t place = 0;
     const struct wire_members *table = raft_members(stage->raft);
     while (place < table->count && table->list[place].id != stage->options.id) place++;
-    *mend = (struct consensus_mend){.next = memory, .turn = place, .end = raft_last(stage->raft)};
+    *mend =
+        (struct consensus_mend){.next = memory, .turn = place - 1, .end = raft_last(stage->raft)};
     if (!store_tail(store, read_tail_entry, &reader)) mend->next = NULL;
     mend->stop = reader.at;
     mend->due_ns = stage->now_ns + (1 + TURN_ELECTIONS * place) * stage->options.election_ns;
@@ -120,14 +119,12 @@ static void append_tail(struct stage_consensus *stage, uint64_t prev_term) {
 }
 
 // Asks a node for the entries after `last`. `progress`: its last answer had some, so ask the same
-// node again.
+// node again. Any known node may be asked, because the damage can hide changes of the members.
 static void ask_for_entries(struct stage_consensus *stage, uint64_t last, bool progress) {
-    const struct wire_members *table = raft_members(stage->raft);
     struct consensus_mend *mend = &stage->mend;
-    mend->turn = (mend->turn + !progress) % table->count;
-    if (table->list[mend->turn].id == stage->options.id)
-        mend->turn = (mend->turn + 1) % table->count;
-    uint64_t endpoint = consensus_route_to(stage, table->list[mend->turn].id);
+    if (stage->peers.count == 0) return;
+    mend->turn = (mend->turn + !progress) % stage->peers.count;
+    uint64_t endpoint = consensus_route_to(stage, stage->peers.list[mend->turn].id);
     if (endpoint == 0) return;
     consensus_flush(stage); // the message gets its own frame
     struct wire_mend *out = consensus_new_message(stage, endpoint, WIRE_MEND, 0, sizeof *out);

@@ -94,10 +94,10 @@ static uint32_t write_refusals(struct stage_port *stage, uint64_t now_ns, struct
     bool scarce = stage->pool.free_count < STAGE_RX_RESERVE;
     struct wire_writer writer;
     uint32_t offset = 0, requests = 0;
-    // The reply names the client's group, even if it is wrong: the client ignores frames of other
-    // groups.
-    wire_begin(&writer, stage->busy->data, WIRE_FRAME_MAX, stage->cluster, frame->group,
-               stage->node);
+    // A client ignores frames of other groups than its own, even if that is wrong. One without credentials
+    // learns the number of groups from the refusal.
+    wire_begin(&writer, stage->busy->data, WIRE_FRAME_MAX, stage->cluster,
+               status == WIRE_UNAUTHENTICATED ? stage->group : frame->group, stage->node);
     for (const struct wire_head *head; (head = wire_next(packet->data, &offset)) != NULL;) {
         struct wire_request *request =
             (struct wire_request *)(packet->data + offset - head->length);

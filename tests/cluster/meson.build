@@ -16,6 +16,7 @@ cluster_tests = {
   'damage': 150,
   'recover': 90,
   'disk_full': 240,
+  'security': 120,
 }
 foreach name, seconds : cluster_tests
   foreach port : ['udp', 'dpdk']
@@ -30,9 +31,9 @@ foreach name, seconds : {'lost_disk': 120, 'first_start': 120, 'grown': 60, 'dis
   test(name, find_program(name + '.sh'), args: [meson.project_build_root(), 'udp'],
     depends: [conclaved, conclave_cli], suite: 'cluster', timeout: seconds, is_parallel: false)
 endforeach
-foreach page : ['addresses', 'backup', 'disks', 'members', 'recovering', 'upgrading']
+foreach page : ['addresses', 'backup', 'disks', 'members', 'recovering', 'upgrading', 'security', 'securing']
   test('operating_' + page, find_program('operating.sh'), args: [meson.project_build_root(), page],
-    depends: [conclaved, conclave_cli], suite: 'cluster', timeout: 120, is_parallel: false)
+    depends: [conclaved, conclave_cli, witness], suite: 'cluster', timeout: 120, is_parallel: false)
 endforeach
 test('damaged_disk', find_program('damaged_disk.py'), args: [meson.project_build_root(), '--trials', '12'],
   depends: [conclaved, conclave_cli], suite: 'cluster', timeout: 300, is_parallel: false)

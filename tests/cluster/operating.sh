@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Runs every command of one page in docs/operating on a cluster of three nodes. Each must succeed, and afterwards the
 # cluster must work and have its data. The page's hosts become loopback addresses, each with its own directory. Small
-# functions stand in for ssh, scp and systemctl.
+# functions stand in for ssh, scp and systemctl. On the pages about security, a client works during all restarts, and must
+# keep its lease and its watch.
 #
 #   tests/cluster/operating.sh BUILD PAGE
 # shellcheck disable=SC2034,SC2317 # cluster_config reads the variables, and the page calls the functions
@@ -11,34 +12,46 @@ cluster_test_prepare "$1" udp
 page=$PWD/docs/operating/$2.md
 net=127.$((1 + $$ % 250)).$(($$ / 250 % 250)).
 
-on_host() { sed "s|/var/lib/conclave/|$CLUSTER_DIR/host$1/|g; s|/etc/conclave/node.ini|$CLUSTER_DIR/node$1.ini|g" <<< "$2"; }
+on_host() { sed "s|/var/lib/conclave/|$CLUSTER_DIR/host$1/|g; s|/etc/conclave/|$CLUSTER_DIR/host$1/|g" <<< "$2"; }
+cluster_config_file() { echo "$CLUSTER_DIR/host$1/node.ini"; }
 ssh() {
     HOST=${1##*.}
     eval "$(on_host "$HOST" "${*:2}")"
 }
 scp() {
-    local host=${2%%:*}
-    cp "$1" "$(on_host "${host##*.}" "${2#*:}")"
+    local target=${*: -1} host
+    host=${target%%:*} host=${host##*.}
+    cp "${@:1:$#-1}" "$(on_host "$host" "${target#*:}")"
+    sed -i "s|/var/lib/conclave/|$CLUSTER_DIR/host$host/|" "$(cluster_config_file "$host")"
+}
+start_witness() {
+    conclave put before 1 --timeout 20s > /dev/null
+    "$BIN/tests/cluster/witness" "$CONCLAVE_ENDPOINTS" witness > "$CLUSTER_DIR/witness.out" 2> "$CLUSTER_DIR/witness.log" &
+    LEDGER=$!
+    wait_for 10 "the witness" [ -s "$CLUSTER_DIR/witness.out" ]
 }
 systemctl() { # VERB conclave. As with Type=notify, a start returns when the node answers.
+    [[ $1 != restart || $page != */secur* || -n $LEDGER ]] || start_witness
     [ "$1" = start ] || cluster_stop "$HOST"
     [ "$1" != stop ] || return 0
     cluster_start "$HOST"
-    wait_for 20 "node $HOST" answers "$(grep -oE "\b$HOST@[^, ]+" "$CLUSTER_DIR/node$HOST.ini" | cut -d@ -f2)"
+    wait_for 20 "node $HOST" answers "$(grep -oE "\b$HOST@[^, ]+" "$(cluster_config_file "$HOST")" | cut -d@ -f2)"
 }
-answers() { conclave status -e "$1" --timeout 200ms > /dev/null 2>&1; }
+answers() { conclave status -e "$1" --timeout 500ms > /dev/null 2>&1 || [ $? = 8 ]; } # 8: it needs credentials
 members_work() { conclave member list -w json | jq -e '.members | length == 3 and all(.role == "voter" and (.state == "works" or .state == "leads"))' > /dev/null; }
 
 founders="1@${net}1:7100, 2@${net}2:7100, 3@${net}3:7100"
 for host in 1 2 3 4 5 6; do
     mkdir "$CLUSTER_DIR/host$host"
     [ $host -le 3 ] || founders+=", $host@$net$host:7100"
-    cluster_config $host "$founders" | sed "s|^data_dir = .*|data_dir = $CLUSTER_DIR/host$host/data|" > "$CLUSTER_DIR/node$host.ini"
+    cluster_config $host "$founders" | sed "s|^data_dir = .*|data_dir = $CLUSTER_DIR/host$host/data|" > "$(cluster_config_file $host)"
 done
 CONCLAVE_ENDPOINTS=${net}1:7100,${net}2:7100,${net}3:7100
-cluster_start 1 2 3
-conclave put before 1 --timeout 20s > /dev/null
-wait_for 10 "all nodes to have the same log" logs_are_equal
+if [ "$2" != security ]; then # that page begins without a cluster
+    cluster_start 1 2 3
+    conclave put before 1 --timeout 20s > /dev/null
+    wait_for 10 "all nodes to have the same log" logs_are_equal
+fi
 
 sed -n '/^```sh$/,/^```$/ { /^```/d; p }' "$page" | sed "s/10\.0\.0\./$net/g" > "$CLUSTER_DIR/commands"
 [ -s "$CLUSTER_DIR/commands" ] || die "$page has no commands"
@@ -46,6 +59,7 @@ cd "$CLUSTER_DIR" || exit
 # shellcheck disable=SC1091
 . ./commands
 
+[ -z "$LEDGER" ] || { kill -TERM "$LEDGER" && wait "$LEDGER" && cat witness.log; } || die "the witness: $(cat witness.log)"
 [ "$(conclave get before)" = 1 ] || die "the key is lost"
 wait_for 20 "three voters that work" members_work
 cluster_test_end

@@ -199,9 +199,6 @@ static struct sim_machine *who_has_all(struct sim *sim) {
     struct sim_machine *leader = sim_leader(sim);
     if (sim->memory || sim->node_count == 1 || leader == NULL || !all_sound(sim, false))
         return NULL;
-    // If damage hides the second voter from the first, that one knows nobody to ask for the entries.
-    if (sim->stats.voters_changed > 0 && __builtin_popcount(sim_voters(sim).possible) == 2)
-        return NULL;
     const struct raft *raft = node_raft(leader->node);
     if (raft_durable(raft) != raft_last(raft)) return NULL;
     for (uint32_t i = 0; i < sim->node_count; i++) {

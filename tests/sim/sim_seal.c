@@ -102,8 +102,7 @@ static void check_refusals(struct sim *sim, const void *bytes, uint32_t length) 
         sim_broken(sim, "a node sends a malformed datagram");
     for (const struct wire_head *head; (head = wire_next(bytes, &offset)) != NULL;) {
         const struct wire_reply *reply = (const struct wire_reply *)head;
-        if (head->type != WIRE_REPLY ||
-            (reply->status != WIRE_UNAUTHENTICATED && reply->status != WIRE_OTHER_GROUP))
+        if (head->type != WIRE_REPLY || reply->status != WIRE_UNAUTHENTICATED)
             sim_broken(sim, "a node sends a message of type %u unsealed", head->type);
     }
 }

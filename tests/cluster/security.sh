@@ -1,0 +1,111 @@
+#!/usr/bin/env bash
+# A secure cluster with two groups, as its operator, a limited client, a greedy client and a stranger see it.
+#
+#   tests/cluster/security.sh BUILD udp|dpdk
+# shellcheck disable=SC2034 # for cluster_init
+CLUSTER_SEALED=1 CLUSTER_GROUPS=2 CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB
+. "$(dirname "$0")/lib.sh"
+cluster_test_begin "$1" "$2"
+keys=$CLUSTER_DIR/keys
+as() { CONCLAVE_CREDENTIALS=$keys/$1.pem conclave "${@:2}"; }
+said() { grep -q -- "$1" "$CLUSTER_DIR/said" || die "expected '$1' in: $(cat "$CLUSTER_DIR/said")"; }
+denied() { # PERMISSION ARGUMENT...
+    expect 8 as alice "${@:2}"
+    said "permission.*$1"
+}
+audited() { cat "$CLUSTER_DIR"/node*.log | grep -q -- "audit: $1"; }
+total() { conclave counters -w json | jq --arg name "$1" '[.nodes[].counters[$name] // 0] | add'; }
+
+headline "a client without credentials is told how to get them"
+CONCLAVE_CREDENTIALS='' expect 8 conclave get x
+said "conclave credentials new"
+
+headline "a role limited to team-a/"
+conclave role set team-a read,write,lock:team-a/
+conclave identity set alice team-a --quota watches=4
+conclave credentials new alice --authority "$keys/authority" --out "$keys/alice.pem"
+conclave credentials new greedy --pre-shared --authority "$keys/authority" --out "$keys/greedy.pem"
+expect 8 as greedy get team-a/1
+said "identity"
+for name in team-b/{1..4} team-a team-a/{1..4}; do conclave put "$name" "value of $name" > /dev/null; done
+cluster_hold team-b/lock
+denied read get team-b/1
+denied read get --prefix team-b/
+denied read watch team-b/1 --count 1
+denied read holders team-b/lock
+denied write put team-b/1 x
+denied write del team-b/1
+denied lock lock team-b/other -- true
+denied lock elect team-b/other me -- true
+denied force force-release team-a/lock --yes
+denied admin role set team-a admin
+denied admin snapshot save "$CLUSTER_DIR/backup"
+denied monitor member remove 3 # it reads the members first
+denied monitor counters
+denied read txn if exists team-b/1 then get team-b/1
+[ "$(as alice get --prefix '' -w json | jq -c '[.. | .name? // empty] | sort')" = '["team-a/1","team-a/2","team-a/3","team-a/4"]' ] ||
+    die "a list has other names than those of team-a"
+for group in 0 1; do # the names of team-b come first in the history
+    as alice watch --prefix team --group $group --from 1 --count 1 > "$CLUSTER_DIR/said"
+    said "team-a/"
+done
+wait_for 5 "the audit line of a denial" audited '"alice" at .* was denied put "team-b/1"'
+conclave force-release team-b/lock --yes > /dev/null
+wait_for 5 "the audit line of a forced release" audited '"admin" at .*team-b/lock'
+
+headline "a greedy client costs nobody a lease"
+conclave identity set greedy team-a --quota requests=200,keys=10
+CONCLAVE_CREDENTIALS=$keys/greedy.pem start_in_net "$BIN/client/conclave" lock team-a/own --ttl 1s -- sleep 4
+own=$!
+CONCLAVE_CREDENTIALS=$keys/alice.pem start_in_net "$BIN/client/conclave" lock team-a/lock --ttl 1s -- sleep 4
+other=$!
+seq -f 'put team-a/greedy%g x' 100000 |
+    CONCLAVE_CREDENTIALS=$keys/greedy.pem in_net timeout 3 "$BIN/client/conclave" shell > "$CLUSTER_DIR/said" 2>&1 || true
+said "quota"
+wait $own && wait $other || die "a lease was lost"
+[ "$(total security.over_rate)" -gt 0 ] || die "the rate was not limited"
+
+headline "revoked credentials stop at once"
+CONCLAVE_CREDENTIALS=$keys/alice.pem start_in_net "$BIN/client/conclave" lock team-a/held --ttl 1s -- sleep 60 2> /dev/null
+holder=$!
+holds() { [ "$(holder_token team-a/held)" != 0 ]; }
+wait_for 10 "alice's lock" holds
+conclave identity revoke alice
+conclave lock team-a/held --wait 10s -- true
+! wait $holder || die "the holder has not noticed it"
+expect 8 as alice get team-a/1
+said "revoked"
+
+headline "roles survive a restart of all nodes, and garbage changes nothing"
+cluster_kill 1 2 3
+cluster_start 1 2 3
+[ "$(as greedy get team-a/2 --timeout 20s)" = "value of team-a/2" ] || die "the role is gone"
+expect 8 as alice get team-a/1
+in_net python3 - "${ENDPOINTS%%,*}" << 'END'
+import random, socket, sys
+host, port = sys.argv[1].split(":")
+out, chance = socket.socket(socket.AF_INET, socket.SOCK_DGRAM), random.Random(1)
+for _ in range(3000):
+    kind, length = chance.choice([(1, 200), (3, 48), (4, 280), (5, 80), (6, 16), (8, 32), (10, 1024), (12, 16)])
+    out.sendto(b"CNCL\2" + bytes([kind, 0, 0]) + chance.randbytes(length - 8), (host, int(port)))
+END
+[ "$(total security.bad_ticket)" -gt 0 ] || die "the garbage has not arrived"
+states_equal
+
+headline "secrets stay in their files"
+pid=${CLUSTER_PID[1]}
+grep -hv -- ----- "$keys"/node-1/cluster.secret "$keys"/node-1/node.pem | grep -E '^[A-Za-z0-9+/=]{40,}$' > "$CLUSTER_DIR/lines"
+"$BIN/dataplane/conclaved" --config "$CLUSTER_DIR/node1.ini" --check > "$CLUSTER_DIR/check.log"
+! grep -qaFf "$CLUSTER_DIR/lines" "$CLUSTER_DIR"/*.log "/proc/$pid/cmdline" || die "a key is in a log or in the process title"
+grep -qE '^Max core file size +0 +0' "/proc/$pid/limits" || die "the node may dump core"
+for task in "/proc/$pid"/task/*; do
+    grep -q '^iou-' "$task/comm" && continue
+    [ "$(grep -cE '^(CapEff:.0+|CapPrm:.0+|NoNewPrivs:.1|Seccomp:.2)$' "$task/status")" = 4 ] ||
+        die "the thread $(cat "$task/comm") is not hardened"
+done
+chmod g+r "$keys/node-1/cluster.secret" "$keys/greedy.pem"
+expect 2 "$BIN/dataplane/conclaved" --config "$CLUSTER_DIR/node1.ini" --check
+said "chmod 600"
+expect 2 as greedy get team-a/1
+said "chmod 600"
+cluster_test_end
