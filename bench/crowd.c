@@ -57,6 +57,11 @@ static void process(unsigned opened, int wait_ms) {
     }
 }
 
+// The handles also ask for the members. A real client would read the answers.
+static void settle(void) {
+    for (double until_ms = now_ms() + 2000; now_ms() < until_ms;) process(count, 1);
+}
+
 static void open_all(const char *endpoints) {
     const struct conclave_options options = {.endpoints = endpoints, .timeout_ms = 60000};
     for (unsigned i = 0; i < count; i++) {
@@ -82,12 +87,15 @@ int main(int argc, char **argv) {
     require(handles != NULL && poller >= 0, "not enough memory");
     open_all(argv[1]);
     setvbuf(stdout, NULL, _IOLBF, 0);
+    settle();
     puts("ready");
     while (fgets(line, sizeof line, stdin) != NULL) {
         double began_ms = now_ms();
         for (unsigned i = 0; i < count; i++) start_write(i);
         while (open_writes > 0) process(count, 0);
-        printf("%.0f\n", now_ms() - began_ms);
+        double took_ms = now_ms() - began_ms;
+        settle();
+        printf("%.0f\n", took_ms);
     }
     return 0;
 }

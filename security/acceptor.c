@@ -147,11 +147,6 @@ static bool make_definite(struct acceptor *acceptor, struct accepted *one) {
 
 // ---------------------------------------------------------------- opening
 
-static void send_hint(struct acceptor *acceptor, uint64_t to, enum sealed_kind kind, uint64_t id) {
-    struct sealed_head hint = sealed_head(kind, id);
-    acceptor->options.send(acceptor->options.context, to, &hint, sizeof hint);
-}
-
 // Other nodes keep channels that they seldom use, for the next election.
 static uint64_t end_of(const struct ticket *ticket, uint64_t now_ns, uint64_t wall_s) {
     uint64_t left_s = ticket->expires_s - wall_s;
@@ -195,7 +190,8 @@ bool acceptor_on_open(struct acceptor *acceptor, uint64_t now_ns, uint64_t from,
     if (valid) channel_prove_open(ticket.secret, open, proof);
     if (!valid) {
         count(acceptor, ours ? ACCEPTOR_COUNT_EXPIRED_TICKET : ACCEPTOR_COUNT_BAD_TICKET);
-        send_hint(acceptor, from, SEALED_REFUSE, open->head.id);
+        struct sealed_head refusal = sealed_head(SEALED_REFUSE, open->head.id);
+        acceptor->options.send(acceptor->options.context, from, &refusal, sizeof refusal);
     } else if (cipher_equal(proof, open->proof)) {
         accept_open(acceptor, now_ns, from, open, &ticket, wall_s);
     } else {
@@ -219,7 +215,9 @@ struct accepted *acceptor_on_frame(struct acceptor *acceptor, uint64_t now_ns, u
     struct accepted *one = find_channel(acceptor, head.id);
     if (one == NULL || one->address != from || now_ns >= one->expires_ns) {
         count(acceptor, ACCEPTOR_COUNT_DROP_UNKNOWN);
-        if (head.kind != SEALED_CLOSE) send_hint(acceptor, from, SEALED_RESET, head.id);
+        struct sealed_reset reset = {sealed_head(SEALED_RESET, head.id), acceptor->leader};
+        if (head.kind != SEALED_CLOSE)
+            acceptor->options.send(acceptor->options.context, from, &reset, sizeof reset);
         return NULL;
     }
     enum channel_verdict verdict =

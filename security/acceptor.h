@@ -67,6 +67,7 @@ struct acceptor_options {
 struct acceptor {
     struct acceptor_options options;
     _Atomic uint64_t wall_s; // seconds since 1970. Any thread may set it
+    _Atomic uint64_t leader; // for RESET. The same
     struct cipher_random random;
     uint8_t local_secret[CIPHER_SECRET_BYTES]; // for cookies and the names of accounts
     struct accepted *slots;                    // from 1

@@ -5,14 +5,15 @@
 
 #define SEEN_WORDS (2 * CHANNEL_WINDOW / 64)
 
-struct exchange { // without the proof of the ACCEPT
-    struct sealed_open open;
+struct exchange {
+    uint8_t open[16]; // its proof stands for all its fields, and is faster to hash
     uint8_t accept[offsetof(struct sealed_accept, proof)];
 };
 
 static struct exchange exchange_of(const struct sealed_open *open,
                                    const struct sealed_accept *accept) {
-    struct exchange exchange = {.open = *open};
+    struct exchange exchange;
+    memcpy(exchange.open, open->proof, sizeof exchange.open);
     memcpy(exchange.accept, accept, sizeof exchange.accept);
     return exchange;
 }

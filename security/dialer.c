@@ -4,6 +4,8 @@
 #include <stdatomic.h>
 #include <string.h>
 
+#include "wire.h"
+
 #define MS_NS (1000ull * 1000)
 // The least time between two OPENs for one address. It grows only if frames go out unsealed meanwhile:
 // that node may stay open for days.
@@ -186,6 +188,35 @@ static bool on_frame(struct dialer *dialer, struct channel *channel, void *data,
     return false;
 }
 
+static bool is_only_for_leader(const void *frame) {
+    uint32_t offset = 0;
+    for (const struct wire_head *head; (head = wire_next(frame, &offset)) != NULL;) {
+        const struct wire_request *request = (const struct wire_request *)head;
+        if (head->type != WIRE_REQUEST || wire_op_is_local(request->op) ||
+            request->op == WIRE_OP_WATCH)
+            return false;
+    }
+    return true;
+}
+
+// After a pause, a client does not open a channel only to hear that another node leads.
+static void on_reset(struct dialer *dialer, struct link *link, uint64_t now_ns,
+                     const struct sealed_reset *reset) {
+    bool first = !link->doubted, resends = link->held_count == 0 && link->has_copy;
+    count(dialer, first ? DIALER_COUNT_RESETS : DIALER_COUNT_DROP_REPLAYED);
+    link->doubted = true;
+    dialer->leader = 0;
+    if (first && resends && dialer->follows_leader && reset->leader != 0 &&
+        link->held[0].since_ns == link->used_ns && is_only_for_leader(link->held[0].frame)) {
+        dialer->leader = reset->leader;
+        link->has_copy = false;
+        stop_sending(link);
+        return;
+    }
+    if (resends) link->held_count = 1;
+    send_open(dialer, link, now_ns);
+}
+
 bool dialer_receive(struct dialer *dialer, uint64_t now_ns, uint64_t from, void *data,
                     uint32_t length) {
     const struct sealed_head *head = data;
@@ -201,10 +232,7 @@ bool dialer_receive(struct dialer *dialer, uint64_t now_ns, uint64_t from, void 
         dialer->refused = true;
     } else if (kind == SEALED_RESET && link->id[link->newest] != 0 &&
                head->id == link->channels[link->newest].peer_id) {
-        count(dialer, DIALER_COUNT_RESETS);
-        link->doubted = true;
-        if (link->held_count == 0 && link->has_copy) link->held_count = 1;
-        send_open(dialer, link, now_ns);
+        on_reset(dialer, link, now_ns, data);
     } else {
         count(dialer, DIALER_COUNT_DROP_UNKNOWN);
     }

@@ -15,7 +15,7 @@
 enum dialer_counter {
     DIALER_COUNT_OPENS,        // sent
     DIALER_COUNT_CHANNELS,     // that were accepted
-    DIALER_COUNT_RESETS,       // hints that a node has lost a channel
+    DIALER_COUNT_RESETS,       // hints that a node has lost a channel; the first one for each
     DIALER_COUNT_REFUSALS,     // hints that a node does not accept the ticket
     DIALER_COUNT_DROP_WAITING, // too many frames waited for a channel
     DIALER_COUNT_DROP_FOREIGN, // frames for another cluster or group than the node's
@@ -50,7 +50,10 @@ struct dialer { // the caller zeroes it, and sets the first fields
     void *context;
     uint64_t incarnation; // of a node. 0: a client
     bool accepts_open;    // frames go out unsealed while their link has no channel
+    bool follows_leader;  // the caller reads `leader`
 
+    // After DIALER_COUNT_RESETS has risen. Not 0: the last frame is lost, and should go to this endpoint.
+    uint64_t leader;
     bool has_pass;
     bool refused; // a node has refused the pass. For the caller, who clears it
     struct pass pass;

@@ -75,6 +75,11 @@ struct sealed_accept {
 };
 static_assert(sizeof(struct sealed_accept) == 80, "shorter than the OPEN");
 
+struct sealed_reset {
+    struct sealed_head head;
+    uint64_t leader; // its endpoint, if the node knows that another one leads. Else 0
+};
+
 struct sealed_cookie { // also the KNOCK, with zeros
     struct sealed_head head;
     uint8_t cookie[16];
@@ -104,7 +109,7 @@ static inline enum sealed_kind sealed_kind_of(const void *data, uint32_t length)
     static const uint16_t lengths[] = {[SEALED_CLOSE] = sizeof(struct sealed_frame),
                                        [SEALED_OPEN] = sizeof(struct sealed_open),
                                        [SEALED_ACCEPT] = sizeof(struct sealed_accept),
-                                       [SEALED_RESET] = sizeof(struct sealed_head),
+                                       [SEALED_RESET] = sizeof(struct sealed_reset),
                                        [SEALED_REFUSE] = sizeof(struct sealed_head),
                                        [SEALED_KNOCK] = sizeof(struct sealed_cookie),
                                        [SEALED_COOKIE] = sizeof(struct sealed_cookie),

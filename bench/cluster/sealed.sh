@@ -43,18 +43,19 @@ sealed_latency() {
 sealed_failover() {
     FIGURES=$PWD/build-release/failover.jsonl
     : > "$FIGURES"
-    failovers udp memory fast 9 7
+    failovers udp memory fast 9 7 2> /dev/null
     jq .ms "$FIGURES" | middle
 }
 
-# All nodes are killed and started again. The clients return when there is a leader.
+# All nodes are killed and started again. The clients return when there is a leader. They need a whole CPU, so the
+# nodes sleep when they have no work.
 sealed_crowd() {
     local answer
-    sealed_cluster udp disk
+    CLUSTER_IDLE=sleep CLUSTER_PIN=0 sealed_cluster udp disk
     coproc CROWD { "$BIN/bench/crowd" "$ENDPOINTS" "${OPTION[--clients]:-10000}"; }
     read -r answer <&"${CROWD[0]}"
-    for _ in 1 2 3; do
-        cluster_kill 1 2 3
+    for _ in 1 2 3 4 5; do
+        cluster_kill 1 2 3 2> /dev/null
         cluster_start 1 2 3
         cluster_wait_leader
         echo >&"${CROWD[1]}"

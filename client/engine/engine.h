@@ -118,6 +118,9 @@ struct engine_datagram {
     const void *bytes; // valid until the next call into the engine
     bool joins;        // it may be sent in one train with the previous datagram (train.c)
     bool opened;       // received: it was sealed, so it has no checksum
+    // If opened with length 0, the node has lost its channel. 0: it gets the first frame again on a new
+    // one. Otherwise it has named this leader, without proof.
+    uint64_t leader;
 };
 
 size_t engine_bytes(const struct engine_options *options);

@@ -203,6 +203,7 @@ void retry_refused(struct engine *engine, struct engine_request *request, uint64
 void retry_answered(struct engine *engine, struct engine_request *request); // by the leader
 // Another node leads: sends it all requests that went elsewhere, without waiting for their time.
 void retry_all_at(struct engine *engine, uint32_t leader);
+void retry_after_reset(struct engine *engine, uint32_t endpoint, uint64_t leader);
 void retry_requests(struct engine *engine); // passes on to send.c all whose turn has come
 
 // ---- send.c: engine_send()

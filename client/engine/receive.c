@@ -90,6 +90,11 @@ void engine_take(struct engine *engine, uint64_t now_ns, const struct engine_dat
         engine_count(engine, ENGINE_COUNT_DROP_SOURCE);
         return;
     }
+    if (datagram->opened && length == 0) {
+        route_heard(engine, endpoint);
+        retry_after_reset(engine, endpoint, datagram->leader);
+        return;
+    }
     if (!frame_is_valid(engine, bytes, length, datagram->opened)) return;
     if (((const struct wire_head *)((const struct wire_frame *)bytes + 1))->type == WIRE_HALF) {
         bytes = paths_join(engine, from, bytes, &length);

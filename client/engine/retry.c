@@ -18,6 +18,7 @@
 #define RISE_EVERY 4u // so many completed requests let one more refused request go
 // Late replies postpone the repetition of unanswered requests at most by this time.
 #define POSTPONE_NS_MAX (250ull * MS_NS)
+#define CROWD_NS        (400ull * MS_NS) // for a node to open the channels of 10,000 clients
 
 // May this request be repeated by its own timer? It becomes a probe if necessary and possible.
 static bool take_turn(struct engine *engine, struct engine_request *request) {
@@ -82,6 +83,28 @@ void retry_all_at(struct engine *engine, uint32_t leader) {
     EACH(engine_request, request, &engine->for_leader, for_leader) {
         if (request->target != leader || !request->awaiting) retry_now(engine, request);
     }
+}
+
+// The node has probably restarted, and all its clients return with this one. If they took the delay for a
+// dead leader, each would open channels to all nodes. The next answers correct the estimate.
+void retry_after_reset(struct engine *engine, uint32_t endpoint, uint64_t leader) {
+    if (engine->variation_ns < CROWD_NS / 4) engine->variation_ns = CROWD_NS / 4;
+    uint64_t next_ns = engine->now_ns + round_trip_patience_ns(engine);
+    if (engine->seek_request && engine->leaderless_ns == 0) {
+        request_cancel(engine, engine->seek_request);
+        engine->seek_request = NULL;
+    }
+    members_begin(engine); // the question for them can wait
+    if (leader != 0 && engine->leader == endpoint && route_find(engine, leader) != ROUTE_MAX)
+        (void)route_follow(engine, endpoint, leader);
+    EACH(engine_request, request, &engine->silences[endpoint], silence) {
+        bool timed = !request->queue.list || request->queue.list == &engine->retry.due;
+        if (request->awaiting && leader != 0)
+            retry_refused(engine, request, 0);
+        else if (request->awaiting && timed && request->next_ns < next_ns)
+            request_sleep(engine, request, next_ns);
+    }
+    engine_wake_at(engine, engine->now_ns);
 }
 
 // The request goes before younger ones, because an overloaded leader refuses the end of a burst.

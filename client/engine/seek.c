@@ -96,11 +96,13 @@ static uint64_t missing_at_ns(const struct engine *engine) {
         return NEVER; // its ports are not the configured ones
     uint32_t requests = engine->request_count - engine->free_requests.count;
     if (requests == (engine->learn_request ? 1 : 0)) return NEVER; // nobody needs the cluster
-    uint64_t heard_ns = 0;
+    uint64_t heard_ns = 0, silence_ns = 0;
     for (uint32_t i = 0; i < engine->endpoint_count; i++) {
         if (engine->endpoints[i].heard_ns > heard_ns) heard_ns = engine->endpoints[i].heard_ns;
+        if (engine->endpoints[i].silence_ns > silence_ns)
+            silence_ns = engine->endpoints[i].silence_ns;
     }
-    return heard_ns + MISSING_NS;
+    return silence_ns > heard_ns ? heard_ns + MISSING_NS : NEVER; // else the client was only idle
 }
 
 bool seek_cluster_is_missing(struct engine *engine) {

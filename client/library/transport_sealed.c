@@ -127,7 +127,7 @@ static bool take_plain(struct transport_sealed *sealed, const struct engine_data
     return false;
 }
 
-// True: it is a frame for the engine.
+// True: it is for the engine.
 static bool take_datagram(struct transport_sealed *sealed, struct engine_datagram *datagram) {
     enum sealed_kind kind = sealed_kind_of(datagram->bytes, datagram->length);
     if (kind == SEALED_COOKIE || kind == SEALED_TLS_ANSWER) {
@@ -135,12 +135,16 @@ static bool take_datagram(struct transport_sealed *sealed, struct engine_datagra
         return false;
     }
     if (kind == 0 && take_plain(sealed, datagram)) return true;
+    uint64_t resets = sealed->dialer.counters[DIALER_COUNT_RESETS];
     // The bytes are in the inner transport's own buffer.
     datagram->opened = dialer_receive(&sealed->dialer, sealed->now_ns, datagram->endpoint,
                                       (void *)(uintptr_t)datagram->bytes, datagram->length);
     if (kind == SEALED_REFUSE && sealed->dialer.refused) seek_ticket(sealed, datagram->endpoint);
     if (datagram->opened) sealed->foreign = sealed->dialer.counters[DIALER_COUNT_DROP_FOREIGN];
-    return datagram->opened;
+    if (resets == sealed->dialer.counters[DIALER_COUNT_RESETS]) return datagram->opened;
+    datagram->length = 0;
+    datagram->leader = sealed->dialer.leader;
+    return datagram->opened = true;
 }
 
 static uint32_t sealed_receive(struct transport *transport, uint64_t now_ns,
@@ -238,6 +242,7 @@ enum conclave_status transport_seal(struct transport **transport, const char *cr
     sealed->dialer.send = send_control;
     sealed->dialer.context = sealed;
     sealed->dialer.accepts_open = accepts_open;
+    sealed->dialer.follows_leader = true;
     *transport = &sealed->transport;
     return CONCLAVE_OK;
 }

@@ -77,6 +77,10 @@ static inline bool gate_awaits_handshakes(const struct gate *gate) {
 }
 
 // For any thread.
+static inline void gate_name_leader(struct gate *gate, uint64_t endpoint) { // 0: none, or this node
+    if (atomic_load_explicit(&gate->acceptor.leader, memory_order_relaxed) != endpoint)
+        atomic_store_explicit(&gate->acceptor.leader, endpoint, memory_order_relaxed);
+}
 uint64_t gate_address_of(const struct gate *gate, uint64_t endpoint); // 0: its channel has ended
 const char *gate_counter_name(uint32_t counter);
 uint64_t gate_counter(const void *gate, uint32_t counter); // `gate` is NULL in an open node

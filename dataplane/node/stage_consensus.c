@@ -1,6 +1,8 @@
 // The round of the consensus stage, and what its parts share. See stage_consensus.h.
 #include "stage_consensus.h"
 
+#include "gate.h"
+
 #include <stdarg.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -59,6 +61,11 @@ static uint32_t step_raft(struct stage_consensus *stage) {
     return work;
 }
 
+static void tell_gate_who_leads(const struct stage_consensus *stage) {
+    const struct consensus_peer *leader = peers_find(&stage->peers, raft_leader(stage->raft));
+    gate_name_leader(stage->links.gate, leader != NULL ? leader->endpoint : 0);
+}
+
 uint32_t stage_consensus_poll(struct stage_consensus *stage, uint64_t now_ns) {
     if (stage->failure != NULL) return 0;
     set_clock(stage, now_ns);
@@ -75,6 +82,7 @@ uint32_t stage_consensus_poll(struct stage_consensus *stage, uint64_t now_ns) {
         set_clock(stage, stage->options.clock(stage->options.clock_context));
     work += received + step_raft(stage);
     consensus_answer_seekers(stage);
+    if (stage->links.gate != NULL) tell_gate_who_leads(stage);
     if (trace_is_open(&stage->trace)) consensus_trace_stepped(stage);
     consensus_settle_proposals(stage);
     consensus_send_raft_messages(stage); // before this node's own write begins (thesis 10.2.1)

@@ -61,7 +61,7 @@ struct consensus_links {                        // to the other two stages, and 
     _Atomic uint32_t *wal_urgent;  // see term_start_is_urgent() in persist.c
     _Atomic uint32_t *port_traced; // the port stage notes when packets pass it
     const struct counters *counters;
-    const struct gate *gate; // NULL: the node is open. Only for gate_address_of()
+    struct gate *gate; // NULL: the node is open. Only for its functions "for any thread"
 };
 
 struct stage_consensus {

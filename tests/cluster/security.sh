@@ -86,7 +86,7 @@ import random, socket, sys
 host, port = sys.argv[1].split(":")
 out, chance = socket.socket(socket.AF_INET, socket.SOCK_DGRAM), random.Random(1)
 for _ in range(3000):
-    kind, length = chance.choice([(1, 200), (3, 48), (4, 280), (5, 80), (6, 16), (8, 32), (10, 1024), (12, 16)])
+    kind, length = chance.choice([(1, 200), (3, 48), (4, 280), (5, 80), (6, 24), (8, 32), (10, 1024), (12, 16)])
     out.sendto(b"CNCL\2" + bytes([kind, 0, 0]) + chance.randbytes(length - 8), (host, int(port)))
 END
 [ "$(total security.bad_ticket)" -gt 0 ] || die "the garbage has not arrived"

@@ -132,7 +132,9 @@ static void alter(struct sim *sim, struct datagram *out) {
         frame->head.kind = frame->head.kind == SEALED_INWARD ? SEALED_OUTWARD : SEALED_INWARD;
         return;
     case 5:
-        out->from = heard.to, out->to = heard.from, out->length = sizeof frame->head;
+        out->from = heard.to, out->to = heard.from,
+        out->length =
+            frame->head.kind == SEALED_OPEN ? sizeof frame->head : sizeof(struct sealed_reset);
         frame->head = sealed_head(frame->head.kind == SEALED_OPEN ? SEALED_REFUSE : SEALED_RESET,
                                   frame->head.id);
         return;

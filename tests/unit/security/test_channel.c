@@ -224,6 +224,23 @@ static void a_restarted_node_costs_one_round_trip(void **state) {
     assert_non_null(arrive_at(2 * NOW, ADDRESS, parties_sent));
 }
 
+static void a_restarted_follower_names_the_leader(void **state) {
+    assert_non_null(arrive(parties_connect(node, client, ADDRESS, NOW)));
+    free(node);
+    node = parties_node(&parties_secrets, PARTIES_CLUSTER, 2);
+    node->leader = PARTIES_NODE + 1;
+    client->follows_leader = true;
+    struct datagram step = parties_frame(2);
+    ((struct wire_request *)(step.bytes + sizeof(struct wire_frame)))->op = WIRE_OP_LEASE_LIST;
+    (void)dialer_seal(client, 2 * NOW, PARTIES_NODE, step.bytes, step.length, step.bytes);
+    assert_null(arrive_at(2 * NOW, ADDRESS, step));
+    step = parties_sent;
+    (void)dialer_receive(client, 2 * NOW, PARTIES_NODE, step.bytes, step.length);
+    assert_int_equal(client->leader, PARTIES_NODE + 1);
+    assert_int_equal(last_kind(), SEALED_RESET); // and no OPEN
+    assert_non_null(arrive_at(2 * NOW, ADDRESS, parties_connect(node, client, ADDRESS, 2 * NOW)));
+}
+
 static void one_identity_does_not_push_out_another(void **state) {
     assert_non_null(arrive(parties_connect(node, client, ADDRESS, NOW)));
     struct dialer *greedy = parties_client(node, "greedy", 86400, 2);
@@ -259,6 +276,7 @@ int main(void) {
         TEST(a_channel_ends_with_its_ticket),
         TEST(keys_change_after_an_hour_and_overlap),
         TEST(a_restarted_node_costs_one_round_trip),
+        TEST(a_restarted_follower_names_the_leader),
         TEST(one_identity_does_not_push_out_another),
         TEST(a_cookie_is_for_one_address_and_a_short_time),
     };
