@@ -44,9 +44,15 @@ static void load_ipsec_mb(void) {
     if (!version || !allocate || !begin || version() >> 8 != IMB_VERSION_NUM >> 8 ||
         !__builtin_cpu_supports("aes") || !__builtin_cpu_supports("pclmul"))
         return;
+    // Without VAES, the code for AVX-512 is no faster, and makes the CPU lower its clock.
+    __typeof__(init_mb_mgr_avx2) *narrow = dlsym(library, "init_mb_mgr_avx2");
+    bool throttles = __builtin_cpu_supports("avx512f") && !__builtin_cpu_supports("vpclmulqdq");
     IMB_ARCH architecture;
-    manager = allocate(0);
-    if (manager != NULL) begin(manager, &architecture);
+    if ((manager = allocate(0)) == NULL) return;
+    if (throttles && narrow != NULL)
+        narrow(manager);
+    else
+        begin(manager, &architecture);
 }
 
 static bool has_ipsec_mb(void) {

@@ -28,7 +28,6 @@ middle() { sort -g | awk '{ all[NR] = $1 } END { print all[int((NR + 1) / 2)] }'
 
 sealed_throughput() { # DURABILITY IN-FLIGHT
     sealed_cluster udp "$1"
-    bind_leader "$(cluster_leader_process)" "${CLUSTER_PID[@]}"
     for _ in 1 2 3; do library_rate -c "$2"; done | middle
 }
 

@@ -218,13 +218,6 @@ static void execute_if_allowed(struct machine *m, const struct wire_request *req
     }
 }
 
-// A retry can have another stamp, while a cluster becomes secure. It is still the same command.
-static uint64_t hash_without_stamp(const struct wire_request *request) {
-    _Alignas(8) uint8_t copy[WIRE_COMMAND_MAX];
-    ((struct wire_request *)memcpy(copy, request, request->head.length))->head.flags = 0;
-    return hash_bytes(0, copy, request->head.length);
-}
-
 static void execute_command(struct machine *m, const struct wire_request *request,
                             struct machine_reply *reply) {
     const void *value = request + 1; // internal commands have no name in front of the value
@@ -303,7 +296,7 @@ void machine_apply(struct machine *m, uint64_t index, uint64_t term, uint64_t ti
     m->head.time_ns = time_ns;
     m->term = term;
     bool stamped = type == RAFT_ENTRY_COMMAND && ((const struct wire_head *)data)->flags != 0;
-    m->entry_hash = stamped                ? hash_without_stamp(data)
+    m->entry_hash = stamped                ? session_hash_stamped(data)
                     : m->cluster.level > 0 ? hash_bytes(0, data, length)
                                            : 0;
     if (type == RAFT_ENTRY_COMMAND) {

@@ -461,6 +461,7 @@ void session_open(struct machine *m, const struct wire_request *request,
                   struct machine_reply *reply);
 void session_close(struct machine *m, const struct wire_request *request,
                    struct machine_reply *reply);
+uint64_t session_hash_stamped(const struct wire_request *request); // for entry_hash
 void session_close_all_of(struct machine *m, uint32_t owner);
 void session_index(struct machine *m, uint32_t slot);
 // Does no other session have its id or its nonce?

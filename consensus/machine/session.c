@@ -9,6 +9,7 @@
 // A retry gets the same value as the first request. The results of a transaction are stored in
 // pieces until the cache needs their place for another reply. The value of a decision is read
 // again: it never changes, but it may have been forgotten.
+#include "machine/hash.h"
 #include "machine/machine_internal.h"
 
 static uint32_t session_find(const struct machine *m, uint64_t id) {
@@ -211,9 +212,22 @@ static uint32_t command_mark(const struct machine *m) {
     return (uint32_t)m->entry_hash;
 }
 
+uint64_t session_hash_stamped(const struct wire_request *request) {
+    return hash_bytes(0, &request->head + 1, request->head.length - sizeof request->head);
+}
+
+// While a cluster becomes secure, one copy of a command can have a stamp, and another none.
+static bool was_marked_otherwise(const struct wire_request *request, uint32_t mark) {
+    _Alignas(8) uint8_t copy[WIRE_COMMAND_MAX];
+    ((struct wire_request *)memcpy(copy, request, request->head.length))->head.flags = 0;
+    return mark == (uint32_t)(request->head.flags != 0 ? hash_bytes(0, copy, request->head.length)
+                                                       : session_hash_stamped(request));
+}
+
 static void reply_from_cache(struct machine *m, const struct wire_request *request,
                              const struct cached_reply *cached, struct machine_reply *reply) {
-    if (cached->command != 0 && cached->command != command_mark(m)) {
+    if (cached->command != 0 && cached->command != command_mark(m) &&
+        !was_marked_otherwise(request, cached->command)) {
         reply->status = WIRE_STALE_SEQUENCE;
         return;
     }

@@ -22,7 +22,7 @@ said "conclave credentials new"
 
 headline "a role limited to team-a/"
 conclave role set team-a read,write,lock:team-a/
-conclave identity set alice team-a --quota watches=4
+conclave identity set alice team-a --quota watches=1
 conclave credentials new alice --authority "$keys/authority" --out "$keys/alice.pem"
 conclave credentials new greedy --pre-shared --authority "$keys/authority" --out "$keys/greedy.pem"
 expect 8 as greedy get team-a/1
@@ -49,9 +49,33 @@ for group in 0 1; do # the names of team-b come first in the history
     as alice watch --prefix team --group $group --from 1 --count 1 > "$CLUSTER_DIR/said"
     said "team-a/"
 done
+watchers=()
+for _ in 1 2 3 4; do # more than the three nodes have room for
+    CONCLAVE_CREDENTIALS=$keys/alice.pem start_in_net "$BIN/client/conclave" watch team-a/1 2>> "$CLUSTER_DIR/watches"
+    watchers+=($!)
+done
+wait_for 10 "the quota of watches" grep -q quota "$CLUSTER_DIR/watches"
+kill "${watchers[@]}" 2> /dev/null || true
 wait_for 5 "the audit line of a denial" audited '"alice" at .* was denied put "team-b/1"'
 conclave force-release team-b/lock --yes > /dev/null
 wait_for 5 "the audit line of a forced release" audited '"admin" at .*team-b/lock'
+
+headline "certificates of another authority, with an intermediate one"
+(
+    cd "$keys" && umask 077
+    certify() { # NAME SIGNER EXTENSION
+        openssl req -x509 -newkey rsa:2048 -nodes -subj "/CN=$1" -keyout "$1.key" -out "$1.crt" ${2:+-CA $2.crt -CAkey $2.key} \
+            -addext "$3" 2> /dev/null
+    }
+    certify root '' keyUsage=keyCertSign
+    certify middle root keyUsage=keyCertSign
+    certify leaf middle subjectAltName=URI:spiffe://example.org/app
+    sed -n '/BEGIN CERT/,/END CERT/p' authority/authority.pem | cat leaf.key leaf.crt middle.crt - > foreign.pem
+)
+conclave identity set spiffe://example.org/app team-a
+expect 8 as foreign get team-a/1
+wait_for 5 "the audit line of a handshake" audited 'refused the handshake of "spiffe://example.org/app"'
+for node in 1 2 3; do cat "$keys/root.crt" >> "$keys/node-$node/node.pem"; done # for the next start
 
 headline "a greedy client costs nobody a lease"
 conclave identity set greedy team-a --quota requests=200,keys=10
@@ -81,6 +105,7 @@ cluster_kill 1 2 3
 cluster_start 1 2 3
 [ "$(as greedy get team-a/2 --timeout 20s)" = "value of team-a/2" ] || die "the role is gone"
 expect 8 as alice get team-a/1
+expect 0 as foreign get team-a/1
 in_net python3 - "${ENDPOINTS%%,*}" << 'END'
 import random, socket, sys
 host, port = sys.argv[1].split(":")

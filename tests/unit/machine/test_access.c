@@ -249,6 +249,9 @@ static void what_an_open_cluster_has_granted_stays_usable(void **state) {
     assert_true(again.duplicate);
     assert_int_equal(again.token, first.token);
     OK(keepalive(lab, &old, lease));
+    old.stamp = 0;
+    old.sequence--;
+    assert_true(keepalive(lab, &old, lease).duplicate);
 }
 
 static void changes_count_from_their_entry_on(void **state) {

@@ -53,6 +53,22 @@ static void a_write_under_way_does_not_count(void **state) {
     assert_non_null(answer());
 }
 
+// The leader would take any other message for this node's.
+static void only_requests_are_relayed(void **state) {
+    one_append(2, 1, 0, 0, 0, NULL);
+    one_run(5);
+    struct wire_vote *vote = one_say(ONE_CLIENT, WIRE_VOTE, 0, sizeof *vote);
+    vote->term = 9;
+    ((struct wire_frame *)vote - 1)->flags = WIRE_FRAME_RELAY;
+    one_run(5);
+    assert_int_equal(one_counter("node.relayed"), 0);
+    struct wire_request *request = one_say(ONE_CLIENT, WIRE_REQUEST, 0, sizeof *request);
+    request->op = WIRE_OP_LEASE_LIST;
+    ((struct wire_frame *)request - 1)->flags = WIRE_FRAME_RELAY;
+    one_run(5);
+    assert_int_equal(one_counter("node.relayed"), 1);
+}
+
 static void a_vote_waits_for_the_disk(void **state) {
     (void)state;
     one_hold_disk(true);
@@ -449,6 +465,7 @@ int main(void) {
         THREE(an_answer_waits_for_commit),
         THREE(a_request_is_of_no_earlier_time_than_it_came),
         THREE(a_vote_waits_for_the_disk),
+        THREE(only_requests_are_relayed),
         THREE(an_entry_of_another_term_answers_nobody),
         THREE(what_the_cluster_does_not_know_yet_is_refused),
         THREE(a_forced_release_is_told),

@@ -121,11 +121,33 @@ nodes_are_not_answered(void **state) { // otherwise, two nodes could reply to ea
     assert_int_equal(rte_ring_count(f.stage.to_consensus), 0);
 }
 
+// The gate proves only the sender of each half.
+static void halves_cannot_name_another_sender(void **state) {
+    static struct stage_narrow narrow;
+    static struct packet whole;
+    struct wire_writer writer;
+    f.stage.narrow = &narrow;
+    wire_begin(&writer, whole.data, WIRE_FRAME_MAX, CLUSTER, f.stage.group, 2);
+    ((struct wire_vote *)wire_add(&writer, WIRE_VOTE, 0, sizeof(struct wire_vote)))->term = 1;
+    wire_fill(&writer);
+    wire_finish(&writer);
+    for (uint32_t i = 0; i < 4; i++) {
+        f.in.length = (uint16_t)path_cut(whole.data, i % 2, f.in.data);
+        ((struct wire_frame *)f.in.data)->source = i < 2 ? 0 : 2;
+        wire_finish(&(struct wire_writer){f.in.data, WIRE_FRAME_MAX, f.in.length});
+        f.in.endpoint = CLIENT;
+        f.waits = true;
+        stage_port_poll(&f.stage, 1);
+        assert_int_equal(rte_ring_count(f.stage.to_consensus), i == 3);
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(its_own_group_goes_on, begin, end),
         cmocka_unit_test_setup_teardown(another_division_is_refused_by_name, begin, end),
         cmocka_unit_test_setup_teardown(nodes_are_not_answered, begin, end),
+        cmocka_unit_test_setup_teardown(halves_cannot_name_another_sender, begin, end),
     };
     return cmocka_run_group_tests_name("stage_port", tests, NULL, NULL);
 }
