@@ -36,7 +36,7 @@ sealed_latency() {
     CLUSTER_LINKS=memif
     sealed_cluster dpdk memory
     bind_leader "$(cluster_leader_process)" "${CLUSTER_PID[@]}"
-    for _ in 1 2 3; do library_latency; done | middle
+    for _ in 1 2 3; do library_latency 2> /dev/null; done | middle
 }
 
 sealed_failover() {

@@ -8,6 +8,7 @@ import re
 import signal
 import subprocess
 import sys
+import tempfile
 import threading
 import time
 import unittest
@@ -243,6 +244,28 @@ class Asyncio(unittest.IsolatedAsyncioTestCase):
                 async with client.lock("tasks", wait=3):
                     pass
             self.assertTrue(soon(lambda: cli("locks", "tasks").stdout == ""))
+
+
+class Secure(unittest.TestCase):
+    def test_credentials(self):
+        endpoint = f"127.0.0.2:{random.randrange(20000, 32000)}"
+        with tempfile.TemporaryDirectory() as work:
+            cli("cluster", "new", "--nodes", f"1@{endpoint}", "--dir", f"{work}/c")
+            cli("credentials", "new", "app", "--authority", f"{work}/c/authority", "--out", f"{work}/app.pem")
+            server = Path(CLI).parents[1] / "dataplane/conclaved"
+            node = subprocess.Popen([server, "--config", f"{work}/c/node-1/node.ini"], stderr=subprocess.DEVNULL)
+            try:
+                with conclave.Client(endpoint, timeout=30, credentials=f"{work}/c/admin/admin.pem") as client:
+                    client.put("a", "1")
+                with self.assertRaisesRegex(conclave.Denied, "identity"):
+                    with conclave.Client(endpoint, credentials=f"{work}/app.pem") as client:
+                        client.get("a")
+                with self.assertRaisesRegex(conclave.Denied, "CONCLAVE_CREDENTIALS"):
+                    with conclave.Client(endpoint) as client:
+                        client.get("a")
+            finally:
+                node.terminate()
+                node.wait()
 
 
 class Manual(unittest.TestCase):

@@ -33,6 +33,39 @@ static void the_leader_is_found_from_any_node_and_followed(void **state) {
     }
 }
 
+static void count_status_request(struct harness *h, uint32_t node,
+                                 const struct wire_request *request) {
+    *(int *)h->user += request->op == WIRE_OP_STATUS;
+}
+
+static void a_pause_of_the_client_is_no_silence_of_the_cluster(void **state) {
+    struct harness *h = harness_open(39);
+    int questions = 0;
+    (void)harness_must_grant(h);
+    harness_run(h, 10 * SECOND);
+    h->watch = count_status_request;
+    h->user = &questions;
+    (void)harness_must_grant(h);
+    assert_int_equal(questions, 0);
+    harness_close(h);
+}
+
+static void a_reset_leads_to_the_named_leader(void **state) {
+    struct harness *h = harness_open(38);
+    struct outcome after = {.harness = h};
+    (void)harness_must_grant(h);
+    h->cut[0] = true;
+    h->fake.leader = 2;
+    harness_grant(h, &after);
+    harness_run(h, MS);
+    engine_take(h->engine, h->now_ns,
+                &(struct engine_datagram){h->fake.endpoints[0], .opened = true,
+                                          .leader = h->fake.endpoints[2]});
+    assert_true(harness_until(h, &after.told, 10 * MS));
+    assert_int_equal(engine_counter(h->engine, ENGINE_COUNT_LEADER_QUESTIONS), 0);
+    harness_close(h);
+}
+
 // The engine asks the other nodes for the leader long before it sends the request again.
 static void other_nodes_are_asked_when_the_leader_is_silent(void **state) {
     struct harness *h = harness_open(40);
@@ -176,6 +209,8 @@ int main(void) {
         cmocka_unit_test(a_hint_to_a_dead_node_does_not_hide_the_leader),
         cmocka_unit_test(operations_with_short_timeouts_also_find_a_working_node),
         cmocka_unit_test(a_leader_that_was_not_configured_is_accepted_from_a_hint),
+        cmocka_unit_test(a_pause_of_the_client_is_no_silence_of_the_cluster),
+        cmocka_unit_test(a_reset_leads_to_the_named_leader),
         cmocka_unit_test(a_missing_leader_is_reported_while_any_node_answers),
         cmocka_unit_test(without_a_leader_requests_wait_for_one),
     };
