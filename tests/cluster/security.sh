@@ -42,7 +42,7 @@ denied admin role set team-a admin
 denied admin snapshot save "$CLUSTER_DIR/backup"
 denied monitor member remove 3 # it reads the members first
 denied monitor counters
-denied read txn if exists team-b/1 then get team-b/1
+denied read txn 'if exists team-b/1 then get team-b/1'
 [ "$(as alice get --prefix '' -w json | jq -c '[.. | .name? // empty] | sort')" = '["team-a/1","team-a/2","team-a/3","team-a/4"]' ] ||
     die "a list has other names than those of team-a"
 for group in 0 1; do # the names of team-b come first in the history

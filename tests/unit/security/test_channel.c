@@ -152,13 +152,12 @@ static void a_replayed_open_gives_other_keys(void **state) {
     assert_true(acceptor_on_open(node, NOW, ADDRESS, (void *)open.bytes));
     struct datagram accept = parties_sent;
     (void)dialer_receive(client, NOW, PARTIES_NODE, accept.bytes, accept.length);
-    struct datagram frame = parties_sent;
-    assert_non_null(arrive(frame));
+    const struct channel *real = &arrive(parties_sent)->channel;
     for (uint32_t i = 0; i < 4 * PARTIES_CHANNELS; i++) {
         assert_true(acceptor_on_open(node, NOW, ADDRESS, (void *)open.bytes));
-        ((struct sealed_head *)frame.bytes)->id =
-            ((struct sealed_accept *)parties_sent.bytes)->channel;
-        assert_null(arrive(frame));
+        const struct channel *replayed = &node->slots[node->tentative.last].channel;
+        assert_memory_not_equal(replayed->send.schedule, real->send.schedule, 16);
+        assert_memory_not_equal(replayed->receive.schedule, real->receive.schedule, 16);
     }
     assert_non_null(arrive(seal(NOW, 2))); // and the real channel has kept its place
 }
