@@ -13,10 +13,12 @@
 
 static bool take_name(const char *what, const char *text, char *name, size_t most) {
     if (!check_name(text)) return false;
-    if (strlen(text) > most)
+    size_t length = strlen(text);
+    if (length > most)
         output_error("usage", "The name of %s can have at most %zu bytes.", what, most);
-    (void)snprintf(name, most + 1, "%s", text);
-    return strlen(text) <= most;
+    else
+        memcpy(name, text, length + 1);
+    return length <= most;
 }
 
 static bool is_word(const char *text, size_t length, const char *word) {
