@@ -16,6 +16,10 @@
 #define SIM_ELECTION_NS   (100 * SIM_MS)
 #define CLIENT_TTL_MAX_MS 2200u // of the leases that clients take
 
+struct sim_voters { // machines that vote in all, or in any, of the tables that may be in force
+    uint32_t sure, possible;
+};
+
 struct sim_machine { // a host with its node
     struct sim *sim;
     uint16_t id;
@@ -33,12 +37,13 @@ struct sim_machine { // a host with its node
     char complaint[24]; // first word of the reason why its node did not start
     bool must_tell;     // a file that its node needs is missing: it must say so when it starts
     uint64_t back_ns;   // when it restarts
-    uint64_t paused_ns; // not polled until then
-    uint64_t stage_paused_ns[3]; // the same for port, consensus and wal
-    uint64_t full_ns;            // its disk is full until then; 0: it is not
-    uint64_t tight_ns;           // the same if it has only little room
-    uint64_t unwell_ns;          // last time something was wrong with it: sim_liveness.c
-    uint64_t away_ns;            // last time it was down, paused or could not write
+    struct sim_voters remembered; // at the time to which its disk can be set back
+    uint64_t paused_ns;           // not polled until then
+    uint64_t stage_paused_ns[3];  // the same for port, consensus and wal
+    uint64_t full_ns;             // its disk is full until then; 0: it is not
+    uint64_t tight_ns;            // the same if it has only little room
+    uint64_t unwell_ns;           // last time something was wrong with it: sim_liveness.c
+    uint64_t away_ns;             // last time it was down, paused or could not write
     uint64_t crash_ns;  // its disk was damaged and it restarts then to notice; 0: not planned
     bool ambushed;      // it has just promised something: it crashes now
     uint64_t doomed_ns; // it keeps running after a failed durable write since then; 0: none
@@ -213,12 +218,9 @@ void sim_reader_flood(struct sim_reader *reader, const struct sim_machine *machi
 void sim_reader_destroy(struct sim_reader *reader);
 
 // sim_members.c
-struct sim_voters {
-    uint32_t sure,
-        possible; // machines that vote in all, or in any, of the tables that may be in force
-};
 struct sim_voters sim_voters(const struct sim *sim);
-bool sim_is_majority(const struct sim *sim, uint32_t set); // in all of these tables
+bool sim_is_majority_of(struct sim_voters voters, uint32_t set); // in all of these tables
+bool sim_is_majority(const struct sim *sim, uint32_t set);
 uint32_t sim_machines_voting(const struct sim *sim, const struct wire_members *table);
 bool sim_is_member(const struct sim *sim, const struct sim_machine *machine); // and not absent
 void sim_members_begin(struct sim *sim, uint32_t founders);

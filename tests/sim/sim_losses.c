@@ -70,7 +70,7 @@ bool sim_can_change(const struct sim *sim, uint32_t joining) {
 
 // A majority of the other disks has every entry in this node's log. They also have its term, in
 // which a leader was already found. So the cluster decides nothing again, whatever this node
-// forgets.
+// forgets. That must also hold for the voters that the restored disk knows, or they would be a cluster again.
 static bool others_have_all(struct sim *sim, const struct sim_machine *machine) {
     const struct sim_machine *leader = sim_leader(sim);
     uint32_t having = 0;
@@ -88,7 +88,7 @@ static bool others_have_all(struct sim *sim, const struct sim_machine *machine) 
             (last < raft_first(theirs) || raft_term_at(theirs, last) == raft_term_at(raft, last));
         having |= (uint32_t)has << i;
     }
-    return sim_is_majority(sim, having);
+    return sim_is_majority(sim, having) && sim_is_majority_of(machine->remembered, having);
 }
 
 // ---------------------------------------------------------------- single files
@@ -143,6 +143,7 @@ bool sim_lose(struct sim *sim, struct sim_machine *machine, enum sim_fault fault
     if (machine->swapped || machine->absent) return false;
     if (goes_back(fault) && (!sim_disk_remembers(machine->disk) || sim_draw(sim, 4) == 0)) {
         sim_disk_remember(machine->disk);
+        machine->remembered = sim_voters(sim);
         return false;
     }
     if (!(goes_back(fault) ? can_go_back(sim, machine) : sim_can_lack(sim, machine))) return false;

@@ -45,10 +45,13 @@ struct sim_voters sim_voters(const struct sim *sim) {
 }
 
 // In the worst table, all possible voters outside the set vote, and only the sure ones in it.
-bool sim_is_majority(const struct sim *sim, uint32_t set) {
-    struct sim_voters voters = sim_voters(sim);
+bool sim_is_majority_of(struct sim_voters voters, uint32_t set) {
     return __builtin_popcount(voters.sure & set) > __builtin_popcount(voters.possible & ~set) ||
            (voters.possible & ~set) == 0;
+}
+
+bool sim_is_majority(const struct sim *sim, uint32_t set) {
+    return sim_is_majority_of(sim_voters(sim), set);
 }
 
 bool sim_is_member(const struct sim *sim, const struct sim_machine *machine) {
