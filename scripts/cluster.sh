@@ -16,6 +16,7 @@ BIN=${BIN:-$PWD/build}
 CLUSTER_NODES=${CLUSTER_NODES:-3}
 CLUSTER_LINKS=${CLUSTER_LINKS:-bridge}
 CLUSTER_GROUPS=${CLUSTER_GROUPS:-1}
+CLUSTER_KEY=${CLUSTER_KEY:-$$} # makes ports and names differ from those of other clusters
 declare -A CLUSTER_PID
 
 # cluster_init PORT DURABILITY [DRIVER]: creates directories, network and configuration files.
@@ -24,7 +25,7 @@ cluster_init() {
     mkdir -p "$BIN"
     CLUSTER_DIR=$(mktemp -d "$BIN/cluster.XXXXXX")
     CLUSTER_NS="" CLUSTER_HUGE=""
-    local i base=$((20000 + $$ % 20000)) nodes=""
+    local i base=$((20000 + CLUSTER_KEY % 20000)) nodes=""
     ENDPOINTS=""
     for i in $(seq "$CLUSTER_NODES"); do
         local at
@@ -42,7 +43,7 @@ cluster_init() {
 }
 
 cluster_network() {
-    CLUSTER_NS=conclave-$$
+    CLUSTER_NS=conclave-$CLUSTER_KEY
     ip netns add "$CLUSTER_NS"
     ip -n "$CLUSTER_NS" link set lo up
     ip -n "$CLUSTER_NS" link add sink0 type bridge
@@ -149,7 +150,7 @@ cluster_vdevs() { # NODE: its devices with their arguments
 cluster_eal() {
     local memory="--in-memory" free
     free=$(awk '/HugePages_Free/ {print $2}' /proc/meminfo)
-    [ "${free:-0}" -ge 40 ] || memory="--no-huge -m 96 --file-prefix conclave-$$-$1"
+    [ "${free:-0}" -ge 40 ] || memory="--no-huge -m 96 --file-prefix conclave-$CLUSTER_KEY-$1"
     echo "$memory --no-pci --no-telemetry$(cluster_vdevs "$1" | sed 's/^/ --vdev /' | tr -d '\n')"
 }
 

@@ -262,7 +262,7 @@ struct engine_claim *claim_new(struct engine *engine, const struct engine_name *
     claim->engine = engine;
     if (name) name_set(&claim->name, name->space, name->text, name->length);
     list_append(name_bucket(engine, name, lease), &claim->by_name);
-    list_append(hash_bucket(&engine->claims_by_lease, lease), &claim->by_lease);
+    list_append(&engine->new_claims, &claim->by_lease);
     engine->owned++;
     engine->claimed += locks;
     engine->claims_of_several += name == NULL;
@@ -332,6 +332,7 @@ uint16_t engine_acquire(struct engine *engine, uint64_t now_ns,
     }
     struct engine_name name;
     name_set(&name, options->space, options->name, options->name_length);
+    __builtin_prefetch(release_bucket(engine, options->name, options->name_length)); // for admit.c
     bool kept = engine_lease_remaining_ns(engine, engine->now_ns, options->lease) > 0;
     struct engine_grant *grant = kept ? grant_find(engine, &name, options->lease) : NULL;
     if (grant) return acquire_again(engine, options, grant, done, context);
@@ -408,15 +409,25 @@ void claim_leader_changed(struct engine *engine) {
     }
 }
 
+// Most claims end before anybody asks for those of a lease, so they are sorted into the table only then.
+static const struct list *lease_bucket(struct engine *engine, uint64_t lease) {
+    EACH(engine_claim, claim, &engine->new_claims, by_lease) {
+        list_append(hash_bucket(&engine->claims_by_lease, claim->lease), &claim->by_lease);
+    }
+    return hash_bucket(&engine->claims_by_lease, lease);
+}
+
 void claim_lease_closing(struct engine *engine, uint64_t lease) {
-    EACH(engine_claim, claim, hash_bucket(&engine->claims_by_lease, lease), by_lease) {
+    const struct list *bucket = lease_bucket(engine, lease);
+    EACH(engine_claim, claim, bucket, by_lease) {
         if (claim->lease == lease) claim->lease_closing = true;
     }
 }
 
 void claim_fail_lease(struct engine *engine, uint64_t lease, uint16_t status) {
+    const struct list *bucket = lease_bucket(engine, lease);
     struct list failing = {0}; // the callbacks may change the bucket
-    EACH(engine_claim, claim, hash_bucket(&engine->claims_by_lease, lease), by_lease) {
+    EACH(engine_claim, claim, bucket, by_lease) {
         if (claim->lease == lease) list_append(&failing, &claim->by_lease);
     }
     while (failing.first)

@@ -68,6 +68,7 @@ struct engine_options {
     uint32_t watches;       // limit: open watches
     uint32_t more_sessions; // limit: sessions beside the first one
     uint32_t window;        // limit: open sequence numbers of a session; 0: WIRE_SESSION_WINDOW
+    bool sealed;            // the caller seals all datagrams
     engine_notice_fn notice;
     engine_taken_fn taken;
     void *context; // for draw_random, notice and taken

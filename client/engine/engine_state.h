@@ -376,6 +376,7 @@ struct engine {
     struct list free_claims;
     struct hash_table claims_by_name; // and lease; with several locks, only by lease
     struct hash_table claims_by_lease;
+    struct list new_claims; // not yet in claims_by_lease
     struct hash_table claims_by_id;
     struct timers claim_timers;
     uint32_t claimed; // locks that all claims want

@@ -1,7 +1,8 @@
 // Replies to open requests.
 #include "engine_internal.h"
 
-#define PREFETCH_FROM 64u // open requests
+#define PREFETCH_FROM  64u // open requests
+#define PREFETCH_AHEAD 5u
 
 static struct engine_request *find_open(struct engine *engine, uint32_t from,
                                         const struct wire_reply *reply) {
@@ -74,21 +75,30 @@ static bool may_have_happened(const struct engine_request *request,
     return of_client && request->wire.session != 0 && request->attempts > request->redirects + 1;
 }
 
+static void prefetch(const void *object, size_t bytes) {
+    for (size_t at = 0; at < bytes; at += 64) __builtin_prefetch((const char *)object + at);
+}
+
 // Replies usually come in the order of the requests. With thousands in flight, the next requests have
-// left the cache.
+// left the cache. The nearer one is, the further its pointers are followed.
 static void prefetch_next(const struct engine *engine, const struct engine_request *request) {
+    const struct engine_request *next[PREFETCH_AHEAD];
     if (engine->for_leader.count < PREFETCH_FROM) return;
-    struct engine_request *next = OBJECT_OF(request->for_leader.next, engine_request, for_leader);
-    if (!next || !next->for_leader.next) return;
-    const char *after = (char *)OBJECT_OF(next->for_leader.next, engine_request, for_leader);
-    __builtin_prefetch(next->context);
-    __builtin_prefetch(next->by_name.list);
-    if (request_acquires(next)) { // its context is a claim
-        for (size_t at = 64; at <= offsetof(struct engine_claim, name); at += 64)
-            __builtin_prefetch((const char *)next->context + at);
+    for (uint32_t i = 0; i < PREFETCH_AHEAD; i++) {
+        next[i] = request = OBJECT_OF(request->for_leader.next, engine_request, for_leader);
+        if (!request) return;
     }
-    for (size_t at = 0; at < offsetof(struct engine_request, name) + 64; at += 64)
-        __builtin_prefetch(after + at);
+    prefetch(next[4], offsetof(struct engine_request, name) + 64);
+    prefetch(next[2]->context,
+             request_acquires(next[2]) ? offsetof(struct engine_claim, name) + 64 : 1);
+    __builtin_prefetch(next[2]->by_name.list);
+    __builtin_prefetch(next[2]->by_sequence.list);
+    __builtin_prefetch(next[2]->session);
+    if (request_acquires(next[0])) { // its context is a claim
+        const struct engine_claim *claim = next[0]->context;
+        __builtin_prefetch(claim->by_name.list);
+        __builtin_prefetch(claim->context);
+    }
     __asm__ volatile(""); // or gcc removes the call
 }
 

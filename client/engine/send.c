@@ -52,7 +52,8 @@ void send_finish_datagram(struct engine *engine, struct engine_datagram *datagra
     datagram->endpoint = engine->endpoints[target].address;
     datagram->joins = false;
     datagram->bytes = engine->frame;
-    datagram->length = wire_finish(writer);
+    bool sealed = engine->options.sealed && !paths_are_narrow(engine, target);
+    datagram->length = sealed ? wire_finish_for_seal(writer) : wire_finish(writer);
     engine_count(engine, ENGINE_COUNT_DATAGRAMS_SENT);
 }
 

@@ -41,8 +41,11 @@ static bool add_rule(struct value *value, uint32_t permissions, const char *text
 
 static enum conclave_status change(conclave_t *handle, enum wire_access mode, const char *name,
                                    const struct value *value, uint64_t before_s) {
-    uint32_t length;
-    if (!handle_take_name(name, &length)) return CONCLAVE_BAD_REQUEST;
+    size_t most = mode == WIRE_ACCESS_ROLE || mode == WIRE_ACCESS_REMOVE_ROLE
+                      ? CONCLAVE_ROLE_MAX
+                      : CONCLAVE_IDENTITY_MAX;
+    size_t length = name ? strnlen(name, most + 1) : 0;
+    if (length == 0 || length > most) return CONCLAVE_BAD_REQUEST;
     struct engine_call call = {.op = WIRE_OP_ACCESS_CHANGE,
                                .mode = (uint8_t)mode,
                                .name = name,

@@ -6,13 +6,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/random.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "wire.h"
 
-#define MS_NS (1000ull * 1000ull)
+#define MS_NS           (1000ull * 1000ull)
+#define HUGE_PAGE_BYTES (2u << 20)
 
 uint64_t handle_now_ns(void) {
     struct timespec now;
@@ -99,6 +101,15 @@ static bool convert_options(conclave_t *handle, const struct conclave_options *f
     return true;
 }
 
+// With thousands of operations, each one would miss the TLB several times on small pages.
+static void *allocate_tables(size_t bytes) {
+    void *memory = NULL;
+    bool huge = bytes >= HUGE_PAGE_BYTES;
+    if (posix_memalign(&memory, huge ? HUGE_PAGE_BYTES : 64, bytes) != 0) return NULL;
+    if (huge) (void)madvise(memory, bytes, MADV_HUGEPAGE);
+    return memory;
+}
+
 static enum conclave_status create_engine(conclave_t *handle, struct engine_options *options,
                                           char *error) {
     uint64_t random[2];
@@ -114,7 +125,7 @@ static enum conclave_status create_engine(conclave_t *handle, struct engine_opti
     handle->watch_count = options->watches;
     handle->watches = calloc(handle->watch_count, sizeof *handle->watches);
     size_t bytes = engine_bytes(options);
-    handle->memory = aligned_alloc(64, bytes);
+    handle->memory = allocate_tables(bytes);
     if (!handle->calls || !handle->watches || !handle->memory) {
         (void)snprintf(error, CONCLAVE_ERROR_BYTES,
                        "Not enough memory: %zu bytes are needed, lower the limits in the options.",
@@ -141,7 +152,8 @@ enum conclave_status handle_start_background(conclave_t *handle, char *error) {
 }
 
 static enum conclave_status use_credentials(conclave_t *handle,
-                                            const struct conclave_options *options, char *error) {
+                                            const struct conclave_options *options,
+                                            bool *only_sealed, char *error) {
     const char *path =
         options->credentials ? options->credentials : secure_getenv("CONCLAVE_CREDENTIALS");
     const char *accept = secure_getenv("CONCLAVE_ACCEPT");
@@ -151,9 +163,8 @@ static enum conclave_status use_credentials(conclave_t *handle,
         errno = EINVAL;
         return CONCLAVE_BAD_REQUEST;
     }
-    return transport_seal(&handle->transport, path,
-                          options->accept_open || (accept && strcasecmp(accept, "both") == 0),
-                          error);
+    *only_sealed = !options->accept_open && !(accept && strcasecmp(accept, "both") == 0);
+    return transport_seal(&handle->transport, path, !*only_sealed, error);
 }
 
 enum conclave_status conclave_private_open(const struct transport_source *source,
@@ -180,7 +191,8 @@ enum conclave_status conclave_private_open(const struct transport_source *source
     }
     if (status == CONCLAVE_OK && handle->endpoints.may_use_ipv6 && handle->transport->ops->use_ipv6)
         handle->transport->ops->use_ipv6(handle->transport);
-    if (status == CONCLAVE_OK) status = use_credentials(handle, options, error);
+    if (status == CONCLAVE_OK)
+        status = use_credentials(handle, options, &engine_options.sealed, error);
     if (status == CONCLAVE_OK) status = create_engine(handle, &engine_options, error);
     if (status == CONCLAVE_OK && options->background)
         status = handle_start_background(handle, error);

@@ -14,8 +14,9 @@
 
 // A longer batch is sent in portions. The cluster then works while the program starts the rest, and
 // the requests are still in the cache when they are sent.
-#define HANDLE_GATHERED_MAX 256u
-#define HANDLE_USER_BYTES   33u
+#define HANDLE_GATHERED_MAX  256u
+#define HANDLE_USER_BYTES    33u
+#define HANDLE_RECENT_CYCLES 20000u
 
 struct handle_call { // an operation of the caller, until its callback
     conclave_t *handle;
@@ -50,6 +51,7 @@ struct conclave {
     bool refused;      // a handshake has failed before the first ticket
     bool unread;       // the last round has left datagrams in the transport
     uint32_t gathered; // operations that were started since the last packet was sent
+    uint64_t recent_ns, recent_cycles;
     uint32_t call_count;
     struct handle_call *calls;
     struct handle_call *free_calls;
@@ -97,6 +99,16 @@ static inline void handle_end_turn(const struct handle_turn *turn) {
     if (turn.background) background_lock(turn.background)
 
 uint64_t handle_now_ns(void);
+// For the start of an operation. It may be some microseconds old, because reading the clock waits for all
+// earlier accesses to memory.
+static inline uint64_t handle_recent_ns(conclave_t *handle) {
+#ifdef __x86_64__
+    uint64_t cycles = __builtin_ia32_rdtsc();
+    if (cycles - handle->recent_cycles < HANDLE_RECENT_CYCLES) return handle->recent_ns;
+    handle->recent_cycles = cycles;
+#endif
+    return handle->recent_ns = handle_now_ns();
+}
 // A random number that a copy of this process does not get, too.
 uint64_t handle_draw_random(void *context);
 // Gives the handle and its ring a thread. After a failure, close them.

@@ -12,9 +12,9 @@ static enum conclave_status start_acquire(conclave_t *handle,
     if (!handle_take_name(name, &acquire->name_length)) return CONCLAVE_BAD_REQUEST;
     if (!handle_take_call(handle, done, context, &target)) return CONCLAVE_LIMIT;
     acquire->name = name;
-    return handle_started(
-        handle, &target,
-        engine_acquire(handle->engine, handle_now_ns(), acquire, target.done, target.call));
+    return handle_started(handle, &target,
+                          engine_acquire(handle->engine, handle_recent_ns(handle), acquire,
+                                         target.done, target.call));
 }
 
 static enum conclave_status start_release(conclave_t *handle, uint8_t space, const char *name,
@@ -26,9 +26,9 @@ static enum conclave_status start_release(conclave_t *handle, uint8_t space, con
     struct handle_target target;
     if (!handle_take_name(name, &release.name_length)) return CONCLAVE_BAD_REQUEST;
     if (!handle_take_call(handle, done, context, &target)) return CONCLAVE_LIMIT;
-    return handle_started(
-        handle, &target,
-        engine_release(handle->engine, handle_now_ns(), &release, target.done, target.call));
+    return handle_started(handle, &target,
+                          engine_release(handle->engine, handle_recent_ns(handle), &release,
+                                         target.done, target.call));
 }
 
 static enum conclave_status cancel_wait(conclave_t *handle, uint8_t space, const char *name,

@@ -9,7 +9,11 @@
 static void close_frame(struct stage_consensus *stage, struct consensus_frame *frame) {
     if (frame->packet == NULL) return;
     if (frame->packet->endpoint & ENDPOINT_RELAY) consensus_relay_reply(stage, frame->packet);
-    frame->packet->length = (uint16_t)wire_finish(&frame->writer);
+    const struct node_security *security = &stage->options.security;
+    bool sealed = security->secrets != NULL && !security->accepts_open &&
+                  !endpoint_is_narrow(frame->packet->endpoint);
+    frame->packet->length =
+        (uint16_t)(sealed ? wire_finish_for_seal(&frame->writer) : wire_finish(&frame->writer));
     void *out = frame->packet;
     frame->packet = NULL;
     stage->outbox.open--;

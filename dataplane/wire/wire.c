@@ -103,10 +103,14 @@ void wire_fill(struct wire_writer *writer) {
     if (room >= sizeof(struct wire_head)) (void)wire_add(writer, WIRE_PADDING, 0, room);
 }
 
+uint32_t wire_finish_for_seal(struct wire_writer *writer) {
+    if (writer->length == sizeof(struct wire_frame)) return 0;
+    return ((struct wire_frame *)(void *)writer->data)->length = (uint16_t)writer->length;
+}
+
 uint32_t wire_finish(struct wire_writer *writer) {
     struct wire_frame *frame = (struct wire_frame *)(void *)writer->data;
-    if (writer->length == sizeof *frame) return 0;
-    frame->length = (uint16_t)writer->length;
+    if (wire_finish_for_seal(writer) == 0) return 0;
     uint32_t crc = frame_checksum(frame, writer->length);
     memset(frame->tag, 0, sizeof frame->tag);
     memcpy(frame->tag, &crc, sizeof crc);

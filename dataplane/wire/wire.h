@@ -52,6 +52,8 @@ uint32_t wire_room(const struct wire_writer *writer);
 void wire_fill(struct wire_writer *writer);
 // Writes length and checksum. Returns the length of the frame, or 0 if it has no message.
 uint32_t wire_finish(struct wire_writer *writer);
+// The same without a checksum, for a frame that will be sealed as a whole. One that is cut in halves needs it.
+uint32_t wire_finish_for_seal(struct wire_writer *writer);
 
 // ---------------------------------------------------------------- reading
 // `data` must be aligned to 8.

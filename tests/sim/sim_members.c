@@ -124,6 +124,7 @@ void sim_configure(struct sim *sim, struct sim_machine *machine, struct node_opt
 }
 
 void sim_tell_endpoints(const struct sim *sim, struct engine_options *options) {
+    options->sealed = sim->seal != NULL;
     options->endpoint_count = sim->node_count;
     for (uint32_t i = 0; i < sim->node_count; i++)
         options->endpoints[i] = sim_first_port(sim, sim->machines[i].resolves_to);
