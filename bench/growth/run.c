@@ -7,6 +7,7 @@
 #include <time.h>
 
 #define OBJECTS_PER_LISTENER 1024u
+#define SLOTS_AHEAD          16u
 #define WARM_S               0.2
 #define PATIENCE_S           60u // for one operation
 
@@ -45,14 +46,12 @@ static struct object *choose_object(uint32_t slot) {
     return &run.objects[slot + (uint32_t)lrand48() % owned * RUN_SLOTS];
 }
 
-// The next object is chosen one write ahead, so that the client's own cache misses don't count.
 static void start_next(struct slot *slot) {
     uint32_t number = (uint32_t)(slot - run.slots);
-    struct object *object = slot->next;
+    struct object *object = slot->current = slot->next;
     run.in_flight++;
     if (run.filled) {
         slot->next = choose_object(number);
-        if (!run.kind->stateless) __builtin_prefetch(slot->next);
         run.kind->write(object);
     } else {
         bool more = run_number(object) + RUN_SLOTS < run.count;
@@ -61,8 +60,20 @@ static void start_next(struct slot *slot) {
     }
 }
 
+// Replies come in the order of the slots. So the client prefetches, and its own cache misses don't count.
+static void prefetch_objects(const struct object *object) {
+    if (run_number(object) % SLOTS_AHEAD != 0) return;
+    for (uint32_t i = 1; i <= SLOTS_AHEAD; i++) {
+        const struct slot *soon = &run.slots[(run_number(object) + i) % RUN_SLOTS];
+        __builtin_prefetch(soon->current);
+        __builtin_prefetch(soon->next);
+    }
+    __asm__ volatile(""); // or gcc removes the call
+}
+
 void run_count(struct object *object) {
     struct slot *slot = slot_of(object);
+    if (!run.kind->stateless) prefetch_objects(object);
     double at_s = now_s(), waited_s = at_s - slot->sent_s;
     slot->sent_s = at_s;
     run.figures.all++;

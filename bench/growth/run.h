@@ -33,7 +33,7 @@ struct kind {
 };
 
 struct slot {
-    struct object *next;
+    struct object *current, *next;
     double sent_s;
 };
 

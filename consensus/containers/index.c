@@ -12,13 +12,6 @@ static uint32_t matching_words(const struct index_bucket *bucket, uint32_t mask,
     return (uint32_t)(both | both >> 32);
 }
 
-// Distance from a full bucket to the next one to try. It is odd, so that every bucket is tried at
-// some time. It depends on the hash, because the neighbours of a full bucket are often full as
-// well.
-static uint32_t probe_distance(uint32_t hash) {
-    return hash * 0x9e3779b1u >> 7 | 1;
-}
-
 // The next object that may match. after.place 0: only the preferred place was checked so far.
 struct index_at index_beside(const struct index *index, uint32_t hash, struct index_at after) {
     uint32_t tag = index_tag(index, hash), home = hash & index->mask;
@@ -33,7 +26,7 @@ struct index_at index_beside(const struct index *index, uint32_t hash, struct in
             return (struct index_at){.slot = bucket->words[place] & index->slots,
                                      .place = at * INDEX_WORDS + place};
         }
-        at = (at + probe_distance(hash)) & index->mask;
+        at = (at + index_distance(hash)) & index->mask;
         looked_at = 0;
         if (bucket->words[0] < INDEX_PASSED || at == home) return (struct index_at){0};
     }
@@ -45,7 +38,7 @@ void index_add_beside(struct index *index, uint32_t hash, uint32_t slot) {
     uint32_t free;
     while ((free = matching_words(bucket, UINT32_MAX, 0)) == 0) {
         bucket->words[0] += INDEX_PASSED;
-        bucket = &index->buckets[(bucket - index->buckets + probe_distance(hash)) & index->mask];
+        bucket = &index->buckets[(bucket - index->buckets + index_distance(hash)) & index->mask];
     }
     bucket->words[__builtin_ctz(free)] = index_tag(index, hash) | slot;
     bucket->words[0]++;
@@ -56,7 +49,7 @@ void index_remove_beside(struct index *index, uint32_t hash, uint32_t slot) {
     uint32_t word = index_tag(index, hash) | slot, found;
     while ((found = matching_words(bucket, UINT32_MAX, word)) == 0) {
         bucket->words[0] -= INDEX_PASSED;
-        bucket = &index->buckets[(bucket - index->buckets + probe_distance(hash)) & index->mask];
+        bucket = &index->buckets[(bucket - index->buckets + index_distance(hash)) & index->mask];
     }
     bucket->words[__builtin_ctz(found)] = 0;
     bucket->words[0]--;

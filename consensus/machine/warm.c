@@ -4,6 +4,7 @@
 // next: a bucket of the index, then the record, then its value or holder. A command would wait for
 // memory at each step. So this code takes the first step for all requests of a burst, then the
 // second step for all, and so on. The CPU then waits for many memory accesses at the same time.
+// Spreading the steps between the entries is slower: a prefetch that misses the TLB holds up what follows it.
 //
 // This changes nothing, and its results are not used. Each command searches again, and then finds
 // the data in the cache.
@@ -32,11 +33,12 @@ static inline void prefetch_item(const struct pool *pool, uint32_t slot) {
 }
 
 // Step 1: the buckets of the indexes.
-static void fetch_buckets(const struct machine *m, struct ahead *one,
+static inline void fetch_buckets(const struct machine *m, struct ahead *one,
                           const struct wire_request *request) {
-    uint8_t space = wire_request_space(request);
     *one = (struct ahead){.request = request};
-    if (request->lease != 0 && m->pools[TABLE_LEASE].used >= POOL_FEW) {
+    uint8_t space = wire_request_space(request);
+    enum machine_table listed = request->op == WIRE_OP_LOCK_ACQUIRE ? TABLE_CLAIM : TABLE_LEASE;
+    if (request->lease != 0 && (m->pools[TABLE_LEASE].used | m->pools[listed].used) >= POOL_FEW) {
         one->lease_hash = index_hash_id(&m->leases, request->lease);
         prefetch(index_home(&m->leases, one->lease_hash));
     }
@@ -51,100 +53,101 @@ static void fetch_buckets(const struct machine *m, struct ahead *one,
     prefetch(index_home(one->index, one->hash));
 }
 
-// Step 2: the records that the buckets contain.
-static void fetch_records(const struct machine *m, struct ahead *ahead, uint32_t count) {
-    for (uint32_t i = 0; i < count; i++) {
-        struct ahead *one = &ahead[i];
-        if (one->lease_hash != 0) one->lease = index_first(&m->leases, one->lease_hash).slot;
-        if (one->index != NULL) one->slot = index_first(one->index, one->hash).slot;
-        prefetch_item(&m->pools[TABLE_LEASE], one->lease);
-        prefetch_item(one->pool, one->slot);
-    }
+// Step 2: the next bucket, if the first one has been full.
+static inline void fetch_beside(const struct ahead *one) {
+    if (one->index != NULL) index_prefetch_beside(one->index, one->hash);
 }
 
-// Step 3: what the records refer to. That is the value of a key, or the first holder of a lock and,
-// for a release, the claims next to it.
-static void fetch_linked(const struct machine *m, struct ahead *ahead, uint32_t count) {
-    for (uint32_t i = 0; i < count; i++) {
-        struct ahead *one = &ahead[i];
-        if (one->lease != 0) prefetch_item(&m->pools[TABLE_CLAIM], lease_at(m, one->lease)->claims);
-        if (one->slot == 0) continue;
-        if (one->index == &m->keys)
-            prefetch_item(&m->pools[TABLE_PIECE], key_at(m, one->slot)->value);
-        else
-            prefetch_item(&m->pools[TABLE_CLAIM], lock_at(m, one->slot)->first_holder);
-    }
-    for (uint32_t i = 0; i < count; i++) {
-        const struct ahead *one = &ahead[i];
-        if (one->request->op != WIRE_OP_RELEASE || one->slot == 0) continue;
-        uint32_t holder = lock_at(m, one->slot)->first_holder;
-        if (holder == 0) continue;
-        const struct claim *claim = claim_at(m, holder);
-        if (claim->lease != 0) prefetch(&lease_at(m, claim->lease)->claims);
-        prefetch_item(&m->pools[TABLE_CLAIM], claim->lease_prev);
-        prefetch_item(&m->pools[TABLE_CLAIM], claim->lease_next);
-    }
+// Step 3: the records that the buckets contain.
+static inline void fetch_records(const struct machine *m, struct ahead *one) {
+    if (one->lease_hash != 0) one->lease = index_first(&m->leases, one->lease_hash).slot;
+    if (one->index != NULL) one->slot = index_first(one->index, one->hash).slot;
+    prefetch_item(&m->pools[TABLE_LEASE], one->lease);
+    prefetch_item(one->pool, one->slot);
+    if (one->branch != 0 && (one->slot != 0) != (one->request->op == WIRE_OP_DELETE)) one->branch = 0;
 }
 
-// Step 4: the path in the tree of names, for keys that will be created or deleted.
-static void fetch_tree_path(const struct machine *m, struct ahead *ahead, uint32_t count) {
-    for (uint32_t i = 0; i < count; i++) {
-        bool there = ahead[i].slot != 0, deletes = ahead[i].request->op == WIRE_OP_DELETE;
-        if (there != deletes) ahead[i].branch = 0;
-    }
-    for (uint32_t level = 0; level < LEVELS; level++) {
-        uint32_t left = 0;
-        for (uint32_t i = 0; i < count; i++) {
-            struct ahead *one = &ahead[i];
-            if (one->branch == 0 || one->branch & TREE_KEY) continue;
+// Step 4: what the records refer to: the newest claim of a lease, the value of a key, or the first holder of a lock.
+static inline void fetch_linked(const struct machine *m, const struct ahead *one) {
+    if (one->lease != 0) prefetch_item(&m->pools[TABLE_CLAIM], lease_at(m, one->lease)->claims);
+    if (one->slot == 0) return;
+    if (one->index == &m->keys)
+        prefetch_item(&m->pools[TABLE_PIECE], key_at(m, one->slot)->value);
+    else
+        prefetch_item(&m->pools[TABLE_CLAIM], lock_at(m, one->slot)->first_holder);
+}
+
+// Step 5: for a release, the claims next to the holder.
+static inline void fetch_neighbours(const struct machine *m, const struct ahead *one) {
+    if (one->slot == 0 || one->request->op != WIRE_OP_RELEASE) return;
+    uint32_t holder = lock_at(m, one->slot)->first_holder;
+    if (holder == 0) return;
+    const struct claim *claim = claim_at(m, holder);
+    if (claim->lease != 0) prefetch(&lease_at(m, claim->lease)->claims);
+    prefetch_item(&m->pools[TABLE_CLAIM], claim->lease_prev);
+    prefetch_item(&m->pools[TABLE_CLAIM], claim->lease_next);
+}
+
+// After step 3, a key that will be created or deleted goes down the tree of names. Each of the requests in the
+// set goes one level. Returns those that have further to go.
+static uint32_t fetch_tree_level(const struct machine *m, struct ahead *ahead, uint32_t set) {
+    for (uint32_t left = set; left != 0; left &= left - 1) {
+        struct ahead *one = &ahead[__builtin_ctz(left)];
+        if (one->branch != 0 && !(one->branch & TREE_KEY))
             one->branch =
                 tree_below(&m->names, one->branch, one->request + 1, one->request->name_length);
-            if (one->branch & TREE_KEY)
-                prefetch_item(&m->pools[TABLE_KEY], one->branch & ~TREE_KEY);
-            else
-                prefetch(&m->names.nodes[one->branch]);
-            left++;
-        }
-        if (left == 0) return;
+        if (one->branch & TREE_KEY)
+            prefetch_item(&m->pools[TABLE_KEY], one->branch & ~TREE_KEY);
+        else
+            prefetch(&m->names.nodes[one->branch]);
+        if (one->branch == 0 || one->branch & TREE_KEY) set ^= left & -left;
     }
+    return set;
 }
 
-// The freed slots that so many new objects will get.
-static void fetch_freed(const struct machine *m, enum machine_table table, uint32_t count) {
+static inline void fetch_freed(const struct machine *m, enum machine_table table, uint32_t skip) {
     const struct pool *pool = &m->pools[table];
-    if (count == 0 || pool->used < POOL_FEW) return;
-    for (uint32_t i = 0, slot; i < count && (slot = pool_next_freed(pool, i)) != 0; i++) {
-        prefetch_item(pool, slot);
-        if (table == TABLE_LEASE) prefetch(&m->lease_wheel.links[slot]);
-    }
+    uint32_t slot = pool->used >= POOL_FEW ? pool_next_freed(pool, skip) : 0;
+    prefetch_item(pool, slot);
+    if (table == TABLE_LEASE) prefetch(&m->lease_wheel.links[slot]);
 }
 
-// Step 5: the room for new objects.
-static void fetch_room(const struct machine *m, const struct ahead *ahead, uint32_t count) {
-    uint32_t leases = 0, locks = 0, keys = 0;
-    for (uint32_t i = 0; i < count; i++) {
-        uint16_t op = ahead[i].request->op;
-        leases += op == WIRE_OP_LEASE_GRANT;
-        locks += op == WIRE_OP_LOCK_ACQUIRE;
-        keys += op == WIRE_OP_PUT && ahead[i].slot == 0;
+struct takers { // requests that take freed slots before this one
+    uint32_t leases, locks, keys;
+};
+
+// Along with step 4: the room for new objects.
+static inline void fetch_room(const struct machine *m, const struct ahead *one, struct takers *before) {
+    uint16_t op = one->request->op;
+    if (op == WIRE_OP_LEASE_GRANT) {
+        fetch_freed(m, TABLE_LEASE, before->leases++);
+    } else if (op == WIRE_OP_LOCK_ACQUIRE) {
+        fetch_freed(m, TABLE_LOCK, before->locks);
+        fetch_freed(m, TABLE_CLAIM, before->locks++);
+    } else if (op == WIRE_OP_PUT && one->slot == 0) {
+        fetch_freed(m, TABLE_KEY, before->keys);
+        fetch_freed(m, TABLE_PIECE, before->keys++);
     }
-    fetch_freed(m, TABLE_LEASE, leases);
-    fetch_freed(m, TABLE_LOCK, locks);
-    fetch_freed(m, TABLE_CLAIM, locks);
-    fetch_freed(m, TABLE_KEY, keys);
-    fetch_freed(m, TABLE_PIECE, keys);
 }
 
 void machine_warm(const struct machine *m, const struct wire_request *const *requests,
                   uint32_t count) {
     struct ahead ahead[MACHINE_WARM_MAX];
+    struct takers takers = {0};
+    uint32_t in_tree = 0;
     assert(count <= MACHINE_WARM_MAX);
-    if (m->pools[TABLE_KEY].used + m->pools[TABLE_LOCK].used + m->pools[TABLE_LEASE].used <
-        POOL_FEW)
-        return;
+    if (m->pools[TABLE_KEY].used + m->pools[TABLE_LOCK].used + m->pools[TABLE_LEASE].used < POOL_FEW) return;
     for (uint32_t i = 0; i < count; i++) fetch_buckets(m, &ahead[i], requests[i]);
-    fetch_records(m, ahead, count);
-    fetch_linked(m, ahead, count);
-    fetch_tree_path(m, ahead, count);
-    fetch_room(m, ahead, count);
+    for (uint32_t i = 0; i < count; i++) fetch_beside(&ahead[i]);
+    for (uint32_t i = 0; i < count; i++) {
+        fetch_records(m, &ahead[i]);
+        in_tree |= (uint32_t)(ahead[i].branch != 0) << i;
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        fetch_linked(m, &ahead[i]);
+        fetch_room(m, &ahead[i], &takers);
+    }
+    for (uint32_t i = 0; i < count; i++) fetch_neighbours(m, &ahead[i]);
+    for (uint32_t level = 0; level < LEVELS && in_tree != 0; level++)
+        in_tree = fetch_tree_level(m, ahead, in_tree);
 }
