@@ -31,7 +31,7 @@ struct pool_marks { // a bit for each slot of a group
 // Each change of an object reads both, so they share a cache line.
 struct pool_group {
     _Alignas(32) struct pool_marks changed; // since the last scan began
-    uint64_t live;             // a bit for each slot that has an object
+    uint64_t live;                          // a bit for each slot that has an object
 };
 
 struct pool_copy { // the object follows

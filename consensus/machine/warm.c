@@ -25,16 +25,17 @@ struct ahead {
     uint32_t branch;           // of the tree of names; 0: the tree is not searched
 };
 
-// The object, and the bits that say whether it is live and whether it has changed.
+// The object, and the bits that say whether it is live and whether it has changed. The bits are really read,
+// which paces the loop: with prefetches alone, the CPU drops some of them.
 static inline void prefetch_item(const struct pool *pool, uint32_t slot) {
     if (slot == 0) return;
     pool_prefetch(pool, slot);
-    prefetch(&pool->groups[slot / POOL_GROUP]);
+    (void)*(const volatile uint64_t *)&pool->groups[slot / POOL_GROUP].live;
 }
 
 // Step 1: the buckets of the indexes.
 static inline void fetch_buckets(const struct machine *m, struct ahead *one,
-                          const struct wire_request *request) {
+                                 const struct wire_request *request) {
     *one = (struct ahead){.request = request};
     uint8_t space = wire_request_space(request);
     enum machine_table listed = request->op == WIRE_OP_LOCK_ACQUIRE ? TABLE_CLAIM : TABLE_LEASE;
@@ -64,7 +65,8 @@ static inline void fetch_records(const struct machine *m, struct ahead *one) {
     if (one->index != NULL) one->slot = index_first(one->index, one->hash).slot;
     prefetch_item(&m->pools[TABLE_LEASE], one->lease);
     prefetch_item(one->pool, one->slot);
-    if (one->branch != 0 && (one->slot != 0) != (one->request->op == WIRE_OP_DELETE)) one->branch = 0;
+    if (one->branch != 0 && (one->slot != 0) != (one->request->op == WIRE_OP_DELETE))
+        one->branch = 0;
 }
 
 // Step 4: what the records refer to: the newest claim of a lease, the value of a key, or the first holder of a lock.
@@ -117,7 +119,8 @@ struct takers { // requests that take freed slots before this one
 };
 
 // Along with step 4: the room for new objects.
-static inline void fetch_room(const struct machine *m, const struct ahead *one, struct takers *before) {
+static inline void fetch_room(const struct machine *m, const struct ahead *one,
+                              struct takers *before) {
     uint16_t op = one->request->op;
     if (op == WIRE_OP_LEASE_GRANT) {
         fetch_freed(m, TABLE_LEASE, before->leases++);
@@ -136,7 +139,9 @@ void machine_warm(const struct machine *m, const struct wire_request *const *req
     struct takers takers = {0};
     uint32_t in_tree = 0;
     assert(count <= MACHINE_WARM_MAX);
-    if (m->pools[TABLE_KEY].used + m->pools[TABLE_LOCK].used + m->pools[TABLE_LEASE].used < POOL_FEW) return;
+    if (m->pools[TABLE_KEY].used + m->pools[TABLE_LOCK].used + m->pools[TABLE_LEASE].used <
+        POOL_FEW)
+        return;
     for (uint32_t i = 0; i < count; i++) fetch_buckets(m, &ahead[i], requests[i]);
     for (uint32_t i = 0; i < count; i++) fetch_beside(&ahead[i]);
     for (uint32_t i = 0; i < count; i++) {
