@@ -51,7 +51,7 @@ sealed_ask() { # SIDE
     echo "$figure"
 }
 
-# sealed_turns SIDE-ARGUMENT...: ten pairs of figures from each pair of clusters.
+# sealed_turns SIDE-ARGUMENT...: four pairs of figures from each pair of clusters.
 sealed_turns() {
     local pipe=$PWD/build-release/sealed.pipe side round ask answer sides figures
     for _ in $(seq "${OPTION[--rounds]:-10}"); do
@@ -64,7 +64,7 @@ sealed_turns() {
             SEALED_ASK[side]=$ask SEALED_ANSWER[side]=$answer
             read -r <&"$answer" || die "a cluster did not start"
         done
-        for round in $(seq 10); do
+        for round in 1 2 3 4; do
             for side in $((round % 2)) $((1 - round % 2)); do figures[side]=$(sealed_ask "$side"); done
             echo "[${figures[0]}, ${figures[1]}]"
         done
@@ -112,7 +112,7 @@ sealed_crowd() {
 }
 
 sealed() {
-    take_options "--rounds= --part= --clients=" "$@"
+    take_options "--rounds= --part= --clients= --mix=" "$@"
     local parts=${OPTION[--part]:-throughput,latency,failover,crowd} durability in_flight
     release_build
     say "medians of ${OPTION[--rounds]:-10} pairs of clusters; the client and three nodes share $(nproc) cores"
@@ -120,7 +120,7 @@ sealed() {
     for durability in disk memory; do
         for in_flight in 64 512; do
             [[ $parts != *throughput* ]] || sealed_turns udp $durability sealed_throughput $in_flight |
-                sealed_row "puts/s, $durability, $in_flight in flight" .0f
+                sealed_row "${OPTION[--mix]:-put}/s, $durability, $in_flight in flight" .0f
         done
     done
     [[ $parts != *latency* || $(id -u) != 0 ]] || sealed_turns dpdk memory sealed_latency |

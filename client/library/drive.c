@@ -90,11 +90,11 @@ static void process(conclave_t *handle) {
     assert(!handle->calling_back);
     handle_enter(handle);
     handle->calling_back = true;
-    uint64_t now_ns = handle_now_ns();
+    uint64_t now_ns = handle_recent_ns(handle);
     if (handle->endpoints.has_names) endpoints_refresh(&handle->endpoints, handle->engine, now_ns);
     engine_tick(handle->engine, now_ns);
     receive_packets(handle, now_ns);
-    engine_tick(handle->engine, handle_now_ns());
+    engine_tick(handle->engine, handle_recent_ns(handle));
     handle->calling_back = false;
     conclave_batch_end(handle);
 }

@@ -216,6 +216,21 @@ static void a_batch_of_many_changes_is_sent_together(void **state) {
     conclave_close(c);
 }
 
+// The handle does not read the clock for each start.
+static void a_timeout_counts_from_the_start_even_after_a_pause(void **state) {
+    struct conclave_options options = {
+        .endpoints = live_endpoints(), .name = "pause", .timeout_ms = 1000};
+    conclave_t *c = NULL;
+    uint32_t done = 0;
+    ok(conclave_open(&options, &c, NULL));
+    ok(conclave_add(c, "pause", 1, NULL));
+    conclave_batch_begin(c);
+    (void)usleep(1100000);
+    ok(conclave_add_start(c, "pause", 1, count_success, &done));
+    while (done == 0) conclave_pump(c, 1);
+    conclave_close(c);
+}
+
 static void released_counters_keep_their_indices(void **state) {
     assert_string_equal(conclave_client_counter_name(26), "stale_sequence");
     assert_string_equal(conclave_client_counter_name(27), "events");
@@ -235,6 +250,7 @@ int main(int argc, char **argv) {
         cmocka_unit_test(waiting_recipes_renew_the_leases_of_all_groups),
         cmocka_unit_test(lost_leases_can_always_be_replaced),
         cmocka_unit_test(a_batch_of_many_changes_is_sent_together),
+        cmocka_unit_test(a_timeout_counts_from_the_start_even_after_a_pause),
         cmocka_unit_test(released_counters_keep_their_indices),
         cmocka_unit_test(recipes_work_with_braces),
         cmocka_unit_test(callbacks_may_not_block_on_any),
