@@ -27,6 +27,11 @@ if get_option('b_sanitize') == 'none' and get_option('optimization') != '0'
 endif
 add_project_arguments('-D_GNU_SOURCE', language: 'c')
 add_project_link_arguments('-Wl,-z,relro,-z,now,-z,noexecstack', language: 'c')
+if get_option('b_lto') and cc.get_id() == 'gcc'
+  # Across files, gcc warns whenever the limit of a strnlen() is longer than the caller's array.
+  add_project_arguments('-Wno-stringop-overread', language: 'c')
+  add_project_link_arguments('-Wno-stringop-overread', language: 'c')
+endif
 if host_machine.cpu_family() == 'x86_64'
   # If gcc knows that a name or a value is short, it copies it with `rep movs`, which is slow to start.
   add_project_arguments(cc.get_supported_arguments('-mstringop-strategy=libcall'), language: 'c')

@@ -101,8 +101,7 @@ void conclave_batch_end(conclave_t *handle) {
     handle_flush(handle);
 }
 
-// Not inlined, or gcc warns that the limit is longer than a caller's array.
-__attribute__((noinline)) bool handle_take_name(const char *name, uint32_t *length) {
+bool handle_take_name(const char *name, uint32_t *length) {
     size_t bytes = name ? strnlen(name, CONCLAVE_NAME_MAX + 1) : 0;
     *length = (uint32_t)bytes;
     return bytes >= 1 && bytes <= CONCLAVE_NAME_MAX;

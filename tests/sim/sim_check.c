@@ -109,7 +109,7 @@ void sim_check_sent(struct sim *sim, uint64_t from, uint64_t to, const void *byt
     for (uint32_t i = 0; i < sim->node_count; i++) {
         struct sim_machine *machine = &sim->machines[i];
         if (machine->endpoint != from || machine->node == NULL) continue;
-        if (wire_check(bytes, length) != WIRE_VALID)
+        if (wire_check_as(bytes, length, sim->seal != NULL) != WIRE_VALID)
             sim_broken(sim, "node %u sends a malformed frame", machine->id);
         // A follower passes on the leader's replies, and may not know of their entries yet.
         const struct wire_frame *frame = bytes;
