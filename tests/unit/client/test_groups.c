@@ -10,7 +10,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "address.h"
 #include "engine.h"
+#include "path.h"
 #include "wire.h"
 
 #define CLUSTER 0xc0c1u
@@ -31,24 +33,32 @@ static void done(void *context, const struct engine_result *result) {
     f.result = *result;
 }
 
-static void begin(uint64_t cluster, uint32_t group, const char *name) {
-    struct engine_options options = {.endpoints = {NODE},
-                                     .endpoint_count = 1,
-                                     .cluster = cluster,
-                                     .group = group,
-                                     .nonce = 1,
-                                     .timeout_ns = 500 * MS,
-                                     .operations = 4,
-                                     .leases = 1,
-                                     .locks = 1,
-                                     .watches = 1};
-    if (name != NULL) options.name_hash = wire_name_hash(name, (uint32_t)strlen(name));
+static struct engine_options usual_options(void) {
+    return (struct engine_options){.endpoints = {NODE},
+                                   .endpoint_count = 1,
+                                   .nonce = 1,
+                                   .timeout_ns = 500 * MS,
+                                   .operations = 4,
+                                   .leases = 1,
+                                   .locks = 1,
+                                   .watches = 1};
+}
+
+static void begin_with(struct engine_options options) {
     size_t bytes = (engine_bytes(&options) + 63) & ~(size_t)63;
     void *memory = aligned_alloc(64, bytes);
     memset(memory, 0, bytes);
     memset(&f, 0, sizeof f);
     f.now_ns = 1000 * MS;
     f.engine = engine_create(memory, &options, f.now_ns);
+}
+
+static void begin(uint64_t cluster, uint32_t group, const char *name) {
+    struct engine_options options = usual_options();
+    options.cluster = cluster;
+    options.group = group;
+    if (name != NULL) options.name_hash = wire_name_hash(name, (uint32_t)strlen(name));
+    begin_with(options);
 }
 
 static void end(void) {
@@ -176,9 +186,37 @@ static void frames_of_another_group_are_dropped(void **state) {
     end();
 }
 
+// The seal protects each half, and only the checksum shows that they belong together.
+static void a_sealed_frame_has_a_checksum_if_it_is_cut(void **state) {
+    (void)state;
+    static const char name[WIRE_NAME_MAX] = "k";
+    _Alignas(8) uint8_t frame[WIRE_FRAME_MAX];
+    struct path_half half = {0};
+    struct engine_options options = usual_options();
+    struct engine_call call = {
+        .op = WIRE_OP_GET, .mode = WIRE_SPACE_KEY, .name = name, .name_length = sizeof name};
+    options.endpoints[0] |= ENDPOINT_NARROW;
+    options.cluster = CLUSTER;
+    options.groups = 1;
+    options.sealed = true;
+    begin_with(options);
+    for (int i = 0; i < 4; i++)
+        assert_int_equal(engine_start(f.engine, f.now_ns, &call, done, NULL), WIRE_OK);
+    uint32_t length = 0;
+    while (length == 0 && engine_send(f.engine, f.now_ns, &f.sent)) {
+        memcpy(frame, f.sent.bytes, f.sent.length);
+        if (((const struct wire_head *)((struct wire_frame *)frame + 1))->type == WIRE_HALF)
+            length = path_join(&half, 1, 1, frame);
+    }
+    assert_true(length > PATH_NARROW_MAX);
+    assert_int_equal(wire_check(frame, length), WIRE_VALID);
+    end();
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_name_finds_its_group),
+        cmocka_unit_test(a_sealed_frame_has_a_checksum_if_it_is_cut),
         cmocka_unit_test(a_cluster_with_one_group_uses_the_configured_port),
         cmocka_unit_test(a_status_waits_for_its_group),
         cmocka_unit_test(another_cluster_teaches_nothing),
