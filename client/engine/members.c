@@ -39,8 +39,10 @@ void members_begin(struct engine *engine) {
 
 void members_note_status(struct engine *engine, const struct wire_status *status, uint32_t bytes) {
     const struct wire_health *health = (const void *)(status + 1);
+    // A node that has lost its data tells level 0, but a cluster that has had a table keeps one.
     engine->members.supported =
-        bytes >= sizeof *status + sizeof *health && health->level >= LEVEL_WITH_TABLE;
+        engine->members.version != 0 ||
+        (bytes >= sizeof *status + sizeof *health && health->level >= LEVEL_WITH_TABLE);
     if (status->nodes > engine->options.endpoint_count) members_suspect(engine);
 }
 
