@@ -34,6 +34,7 @@ middle() { sort -g | awk '{ all[NR] = $1 } END { print all[int((NR + 1) / 2)] }'
 sealed_side() {
     # shellcheck disable=SC2034 # for cluster_init
     CLUSTER_KEY=$BASHPID
+    # shellcheck disable=SC2034
     [ "$1" = udp ] || CLUSTER_LINKS=memif
     sealed_cluster "$1" "$2" < /dev/null > /dev/null
     shift 2

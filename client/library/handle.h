@@ -100,7 +100,7 @@ static inline void handle_end_turn(const struct handle_turn *turn) {
 
 uint64_t handle_now_ns(void);
 // For timers. It may be some microseconds old, and is cheaper: reading the clock waits for all earlier
-// accesses to memory. What decides whether a lease is alive uses handle_now_ns().
+// accesses to memory. Replies, and questions whether a lock is held, need handle_now_ns().
 static inline uint64_t handle_recent_ns(conclave_t *handle) {
 #ifdef __x86_64__
     uint64_t cycles = __builtin_ia32_rdtsc();
