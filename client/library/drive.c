@@ -23,7 +23,9 @@ void handle_enter(conclave_t *handle) {
         handle->endpoints.lookup = NULL;
         owner_take(&handle->owner);
     }
-    handle->borrowed = !handle->transport->ops->unshare(handle->transport); // the next call retries
+    // After a failure, the next call tries again.
+    handle->borrowed = (handle->sealing && !sealing_unshare(handle->sealing)) ||
+                       !handle->transport->ops->unshare(handle->transport);
 }
 
 void handle_send(conclave_t *handle) {
@@ -31,10 +33,9 @@ void handle_send(conclave_t *handle) {
     handle->gathered = 0;
     uint64_t now_ns = handle_now_ns();
     struct engine_datagram datagram;
-    struct transport *transport = handle->transport;
     while (engine_send(handle->engine, now_ns, &datagram))
-        if (datagram.endpoint >> 16 != 0) transport->ops->send(transport, now_ns, &datagram);
-    transport->ops->flush(transport, now_ns);
+        if (datagram.endpoint >> 16 != 0) handle_transmit(handle, now_ns, &datagram);
+    handle->transport->ops->flush(handle->transport, now_ns);
 }
 
 void handle_flush(conclave_t *handle) {
@@ -45,18 +46,20 @@ void handle_flush(conclave_t *handle) {
 static void receive_packets(conclave_t *handle, uint64_t now_ns) {
     if (handle->borrowed) return;
     struct engine_datagram burst[TRANSPORT_BURST];
+    bool refused = false;
     handle->unread = true;
     for (uint32_t bursts = 0, count; handle->unread && bursts < RECEIVE_MAX / TRANSPORT_BURST;
          bursts++) {
         count = handle->transport->ops->receive(handle->transport, now_ns, burst);
         handle->unread = count == TRANSPORT_BURST || handle->transport->more;
+        if (count > 0 && handle->sealing)
+            count = sealing_receive(handle->sealing, now_ns, burst, count, &refused);
         for (uint32_t i = 0; i < count; i++) {
             engine_take(handle->engine, handle_now_ns(), &burst[i]);
         }
         if (handle->gathered >= HANDLE_GATHERED_MAX) handle_send(handle);
     }
-    if (!handle->transport->refused) return;
-    handle->transport->refused = false;
+    if (!refused) return;
     handle->refused = true;
     engine_refuse_all(handle->engine);
 }

@@ -164,7 +164,7 @@ static enum conclave_status use_credentials(conclave_t *handle,
         return CONCLAVE_BAD_REQUEST;
     }
     *only_sealed = !options->accept_open && !(accept && strcasecmp(accept, "both") == 0);
-    return transport_seal(&handle->transport, path, !*only_sealed, error);
+    return sealing_open(&handle->sealing, handle->transport, path, !*only_sealed, error);
 }
 
 enum conclave_status conclave_private_open(const struct transport_source *source,
@@ -217,8 +217,8 @@ static void close_sessions(conclave_t *handle) {
     if (!owner_is_here(&handle->owner) || handle->borrowed) return;
     uint64_t now_ns = handle_now_ns();
     while (engine_close_session(handle->engine, &datagram))
-        handle->transport->ops->send(handle->transport, now_ns, &datagram);
-    if (handle->transport->ops->leave) handle->transport->ops->leave(handle->transport, now_ns);
+        handle_transmit(handle, now_ns, &datagram);
+    if (handle->sealing) sealing_leave(handle->sealing, now_ns);
     handle->transport->ops->flush(handle->transport, now_ns);
 }
 
@@ -234,6 +234,7 @@ void conclave_close(conclave_t *handle) {
         handle->calling_back = true;
         engine_close(handle->engine);
     }
+    if (handle->sealing) sealing_close(handle->sealing);
     if (handle->transport) handle->transport->ops->close(handle->transport);
     names_end(handle->endpoints.lookup);
     owner_end(&handle->owner);
@@ -262,17 +263,18 @@ const char *conclave_problem(const conclave_t *handle) {
     if (atomic_load(&handle->contested)) return conclave_status_sentence(CONCLAVE_OTHER_THREAD);
     HANDLE_READ(handle);
     if (handle->transport->problem) return handle->transport->problem;
-    return engine_problem(handle->engine);
+    const char *problem = handle->sealing ? sealing_problem(handle->sealing) : NULL;
+    return problem ? problem : engine_problem(handle->engine);
 }
 
 const char *conclave_client_counter_name(uint32_t index) {
     return index < ENGINE_COUNTERS ? engine_counter_name(index)
-                                   : transport_counter_name(index - ENGINE_COUNTERS);
+                                   : sealing_counter_name(index - ENGINE_COUNTERS);
 }
 
 uint64_t conclave_client_counter(const conclave_t *handle, uint32_t index) {
     HANDLE_READ(handle);
     if (index == ENGINE_COUNT_SENDS_FAILED) return handle->transport->sends_failed;
-    return index < ENGINE_COUNTERS ? engine_counter(handle->engine, (enum engine_counter)index)
-                                   : transport_counter(handle->transport, index - ENGINE_COUNTERS);
+    if (index < ENGINE_COUNTERS) return engine_counter(handle->engine, (enum engine_counter)index);
+    return handle->sealing ? sealing_counter(handle->sealing, index - ENGINE_COUNTERS) : 0;
 }

@@ -9,6 +9,7 @@
 #include "endpoints.h"
 #include "engine.h"
 #include "owner.h"
+#include "sealing.h"
 #include "sized.h"
 #include "transport.h"
 
@@ -39,6 +40,7 @@ struct conclave {
     conclave_t *next; // ring of the handles that are driven together; alone: itself
     void *memory;
     struct transport *transport;
+    struct sealing *sealing;       // NULL: the handle has no credentials
     struct background *background; // NULL: the program drives the handle
     _Atomic pthread_t user;        // without `background`: the thread that is in a call; 0: none
     atomic_bool contested;         // a second thread has been refused
@@ -108,6 +110,14 @@ static inline uint64_t handle_recent_ns(conclave_t *handle) {
     handle->recent_cycles = cycles;
 #endif
     return handle->recent_ns = handle_now_ns();
+}
+// The caller flushes the transport.
+static inline void handle_transmit(conclave_t *handle, uint64_t now_ns,
+                                   const struct engine_datagram *datagram) {
+    if (handle->sealing)
+        sealing_send(handle->sealing, now_ns, datagram);
+    else
+        handle->transport->ops->send(handle->transport, now_ns, datagram);
 }
 // A random number that a copy of this process does not get, too.
 uint64_t handle_draw_random(void *context);

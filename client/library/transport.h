@@ -1,6 +1,6 @@
 // A transport carries the datagrams of one handle. libconclave has one kind, a UDP socket
-// (transport_socket.c). libconclave-dpdk adds another one (client/dpdk). A handle with credentials
-// wraps either of them in transport_sealed.c.
+// (transport_socket.c). libconclave-dpdk adds another one (client/dpdk). Neither knows whether
+// the datagrams are sealed (sealing.h).
 //
 // No function of a transport waits. It drops and counts a datagram that it cannot send, and the
 // engine sends it again later, like a lost packet.
@@ -27,8 +27,6 @@ struct transport_ops {
     // In a child process after fork(): stops sharing the transport with the parent. False:
     // `problem` says why that failed, and only unshare() and close() may be called.
     bool (*unshare)(struct transport *transport);
-    // Before the last flush() of the process that owns the transport. May be NULL.
-    void (*leave)(struct transport *transport, uint64_t now_ns);
     void (*close)(struct transport *transport); // and frees it
     // Directly after opening: reach IPv6 addresses too, if the machine has IPv6. NULL: not possible.
     void (*use_ipv6)(struct transport *transport);
@@ -38,8 +36,7 @@ struct transport {
     const struct transport_ops *ops;
     // Readable when a datagram waits. -1: the transport must be polled, so nobody may sleep.
     int fd;
-    bool more;    // the last receive() may have left datagrams, even if `fd` is not readable
-    bool refused; // the cluster does not accept the credentials. The handle clears it
+    bool more; // the last receive() may have left datagrams, even if `fd` is not readable
     uint64_t sends_failed;
     const char *problem; // a sentence for conclave_problem(); NULL: the last datagram was sent
 };
@@ -53,13 +50,6 @@ struct transport_source {
 };
 
 extern const struct transport_source transport_sockets;
-
-// Replaces *transport by one that seals and opens its datagrams. After a failure it is unchanged.
-enum conclave_status transport_seal(struct transport **transport, const char *credentials,
-                                    bool accepts_open, char error[CONCLAVE_ERROR_BYTES]);
-// The counters of sealed transports. The name is NULL after the last one. Other transports have zeros.
-const char *transport_counter_name(uint32_t index);
-uint64_t transport_counter(const struct transport *transport, uint32_t index);
 
 // conclave_open() and conclave_handles_open() with transports from `source`. libconclave exports
 // them only for libconclave-dpdk of the same version.

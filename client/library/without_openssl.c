@@ -1,11 +1,13 @@
-// For a build without OpenSSL's headers: such a library uses only open clusters.
+// For a build without OpenSSL's headers: such a library uses only open clusters. No sealing exists in
+// it, so the functions that take one are never called.
 #include <errno.h>
 #include <stdio.h>
 
-#include "transport.h"
+#include "sealing.h"
 
-enum conclave_status transport_seal(struct transport **transport, const char *credentials,
-                                    bool accepts_open, char error[CONCLAVE_ERROR_BYTES]) {
+enum conclave_status sealing_open(struct sealing **result, struct transport *transport,
+                                  const char *credentials, bool accepts_open,
+                                  char error[CONCLAVE_ERROR_BYTES]) {
     (void)snprintf(
         error, CONCLAVE_ERROR_BYTES,
         "This libconclave cannot use credentials: install libssl-dev, and build it again.");
@@ -13,10 +15,28 @@ enum conclave_status transport_seal(struct transport **transport, const char *cr
     return CONCLAVE_BAD_REQUEST;
 }
 
-const char *transport_counter_name(uint32_t index) {
+const char *sealing_counter_name(uint32_t index) {
     return NULL;
 }
 
-uint64_t transport_counter(const struct transport *transport, uint32_t index) {
+void sealing_close(struct sealing *sealing) {}
+void sealing_send(struct sealing *sealing, uint64_t now_ns,
+                  const struct engine_datagram *datagram) {}
+void sealing_leave(struct sealing *sealing, uint64_t now_ns) {}
+
+uint32_t sealing_receive(struct sealing *sealing, uint64_t now_ns,
+                         struct engine_datagram *datagrams, uint32_t count, bool *refused) {
+    return 0;
+}
+
+bool sealing_unshare(struct sealing *sealing) {
+    return false;
+}
+
+const char *sealing_problem(const struct sealing *sealing) {
+    return NULL;
+}
+
+uint64_t sealing_counter(const struct sealing *sealing, uint32_t index) {
     return 0;
 }

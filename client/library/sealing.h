@@ -1,0 +1,33 @@
+// Seals and opens the frames of a handle with credentials. It gets a ticket by a handshake, and opens a
+// channel to each node that the engine sends to. The handle's transport carries the datagrams.
+//
+// It has no timers: the engine repeats what gets no answer, and that repeats the step that is due here.
+#ifndef CONCLAVE_CLIENT_SEALING_H
+#define CONCLAVE_CLIENT_SEALING_H
+
+#include "transport.h"
+
+struct sealing;
+
+// After a failure, `error` contains a sentence.
+enum conclave_status sealing_open(struct sealing **result, struct transport *transport,
+                                  const char *credentials, bool accepts_open,
+                                  char error[CONCLAVE_ERROR_BYTES]);
+void sealing_close(struct sealing *sealing); // not the transport
+
+// Takes the place of the transport's send(). The caller flushes the transport.
+void sealing_send(struct sealing *sealing, uint64_t now_ns, const struct engine_datagram *datagram);
+// Opens what the transport has received, in place. Moves the datagrams for the engine to the front, and
+// returns their number. Sets *refused if the cluster does not accept the credentials.
+uint32_t sealing_receive(struct sealing *sealing, uint64_t now_ns,
+                         struct engine_datagram *datagrams, uint32_t count, bool *refused);
+// In a child process after fork(). False: nothing may be sent.
+bool sealing_unshare(struct sealing *sealing);
+// Tells the nodes that the channels end. The caller flushes the transport.
+void sealing_leave(struct sealing *sealing, uint64_t now_ns);
+
+const char *sealing_problem(const struct sealing *sealing); // a sentence, or NULL
+const char *sealing_counter_name(uint32_t index);           // NULL after the last one
+uint64_t sealing_counter(const struct sealing *sealing, uint32_t index);
+
+#endif
