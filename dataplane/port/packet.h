@@ -25,18 +25,19 @@ struct packet_sender { // of a received packet whose endpoint is a sealed channe
 
 struct packet {
     uint64_t endpoint; // of the sender or the receiver, see wire_endpoint_pack()
-    // When the port stage received or sent it. Only while requests are traced (node/trace.h).
-    _Atomic uint64_t ticks;
-    uint16_t length; // of data in use
+    uint16_t length;   // of data in use
     // Only for a port with several UDP ports: the one that receives or sends it, counted from 0.
     uint16_t port_offset;
     uint16_t to_node; // for the port stage: it is not for a client
     uint16_t reserved;
     _Alignas(8) uint8_t data[WIRE_FRAME_MAX];
+    // When the port stage received or sent it. Only while requests are traced (node/trace.h).
+    _Atomic uint64_t ticks;
     struct packet_sender sender;
     uint8_t pad[2048 - 24 - WIRE_FRAME_MAX - sizeof(struct packet_sender)];
 };
 static_assert(sizeof(struct packet) == 2048, "one packet is 2 KiB, so pools stay aligned");
-static_assert(offsetof(struct packet, data) % 8 == 0, "messages are read in place");
+static_assert(offsetof(struct packet, data) + sizeof(struct wire_frame) == 64,
+              "the messages begin a cache line, where the cipher is fastest");
 
 #endif
