@@ -32,9 +32,13 @@ library_rows() { # DURABILITY
     done
 }
 
+memif_pairs() { # in_net|start_in_net PAIRS-ARGUMENT...
+    "$1" "$BIN/bench/pairs" -e "$ENDPOINTS" -w json -l 10.77.0.100:7100 --eal "$(cluster_eal 0)" \
+        --device "$(cluster_devices 0)" "${@:2}"
+}
+
 library_latency() { # PAIRS-ARGUMENT...: the median of one client's acquires, in microseconds
-    in_net "$BIN/bench/pairs" -e "$ENDPOINTS" -n 2000 -w json -l 10.77.0.100:7100 --eal "$(cluster_eal 0)" \
-        --device "$(cluster_devices 0)" "$@" | jq -e .acquire.p50_us || die "operations failed in: pairs $*"
+    memif_pairs in_net -n 2000 "$@" | jq -e .acquire.p50_us || die "operations failed in: pairs $*"
 }
 
 # Only net_memif is fast enough to show what the library adds to a single request. Both clients use the

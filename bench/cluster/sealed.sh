@@ -1,7 +1,8 @@
 # ./scripts/bench sealed: what security costs. Sourced by scripts/bench.
 #
-# The speed of the machine changes by more than security costs. So for throughput and latency an open and a sealed
-# cluster run side by side and take short turns, and each is frozen during the other's.
+# The speed of the machine changes within a second by more than security costs. So for throughput and latency an open
+# and a sealed cluster run side by side, each with its client. They take turns of 20 ms, and each is frozen during the
+# other's.
 # shellcheck shell=bash
 
 # sealed_row WORDS FORMAT: reads pairs of figures, the open one first.
@@ -30,62 +31,103 @@ sealed_cluster() { # PORT DURABILITY
 }
 middle() { sort -g | awk '{ all[NR] = $1 } END { print all[int((NR + 1) / 2)] }'; }
 
-# sealed_side PORT DURABILITY FUNCTION ARGUMENT...: a cluster that runs the function for each line of input.
+# From now on, clients may use only the names of the benchmarks.
+# shellcheck disable=SC2153 # cluster_init sets CLUSTER_DIR
+sealed_take_role() {
+    conclave role set bench read,write,lock:bench/
+    conclave identity set bench bench
+    conclave credentials new bench --authority "$CLUSTER_DIR/keys/authority" --out "$CLUSTER_DIR/bench.pem"
+    export CONCLAVE_CREDENTIALS=$CLUSTER_DIR/bench.pem
+}
+
+# sealed_run: takes a turn for each line of input, and answers with an empty line. Ends during the turn in which the
+# client ends, and sets SEALED_SHARE to the part of the time that it has had.
+sealed_run() {
+    local first='' begun=0 had=0
+    while cluster_signal STOP 0 1 2 3 && echo && read -r; do
+        begun=${EPOCHREALTIME/[.,]/}
+        cluster_signal CONT 0 1 2 3
+        sleep 0.02
+        had=$((had + ${EPOCHREALTIME/[.,]/} - begun)) first=${first:-$begun}
+        kill -0 "${CLUSTER_PID[0]}" 2> /dev/null || break
+    done
+    SEALED_SHARE=$(jq -n "$had / (${EPOCHREALTIME/[.,]/} - ${first:-0})")
+    cluster_signal STOP 1 2 3
+    unset 'CLUSTER_PID[0]'
+}
+
+# sealed_side PORT DURABILITY FIGURE CLIENT...: a cluster and its client. The function CLIENT starts it. FIGURE is a
+# filter for jq that picks the result from its output. The side answers each line of input with one line.
 sealed_side() {
+    local figure=$3
     # shellcheck disable=SC2034 # for cluster_init
     CLUSTER_KEY=$BASHPID
     # shellcheck disable=SC2034
     [ "$1" = udp ] || CLUSTER_LINKS=memif
     sealed_cluster "$1" "$2" < /dev/null > /dev/null
-    shift 2
-    local figure=ready
-    while cluster_signal STOP 1 2 3 && echo "$figure" && read -r; do
-        cluster_signal CONT 1 2 3
-        figure=$(bind_leader "$(cluster_leader_process)" "${CLUSTER_PID[@]}" && "$@")
+    [[ -z $CLUSTER_SEALED || -n ${OPTION[--administrator]:-} ]] || sealed_take_role < /dev/null > /dev/null
+    shift 3
+    echo
+    read -r || return
+    bind_leader "$(cluster_leader_process)" "${CLUSTER_PID[@]}"
+    echo
+    read -r || return
+    "$@" > "$CLUSTER_DIR/client.json" 2> "$CLUSTER_DIR/client.log"
+    CLUSTER_PID[0]=$! # so that it is frozen and removed with the nodes
+    sealed_run
+    figure=$(jq -es --argjson share "$SEALED_SHARE" ".[0] | $figure" "$CLUSTER_DIR/client.json") ||
+        die "the client has failed: $(tail -n 3 "$CLUSTER_DIR/client.log")"
+    # The turns stay as long until the other side is done too.
+    while echo "$figure" && read -r; do sleep 0.02; done
+}
+
+sealed_hear() { read -r "SEALED_SAID[$1]" <&"${SEALED_ANSWER[$1]}" || die "a measurement failed"; }
+
+sealed_turn() { # of both sides
+    local side
+    for side in "${SEALED_ORDER[@]}"; do
+        echo >&"${SEALED_ASK[side]}"
+        sealed_hear "$side"
     done
 }
 
-sealed_ask() { # SIDE
-    local figure
-    echo >&"${SEALED_ASK[$1]}"
-    read -r figure <&"${SEALED_ANSWER[$1]}" || die "a measurement failed"
-    echo "$figure"
+# sealed_pair SIDE-ARGUMENT...: prints the figures of the open and of the sealed side.
+sealed_pair() {
+    local pipe=$PWD/build-release/sealed.pipe side ask answer sides
+    for side in "${SEALED_ORDER[@]}"; do
+        rm -f "$pipe".*
+        mkfifo "$pipe.ask" "$pipe.answer"
+        (CLUSTER_SEALED=${side#0} sealed_side "$@") < "$pipe.ask" > "$pipe.answer" &
+        sides[side]=$!
+        exec {ask}> "$pipe.ask" {answer}< "$pipe.answer"
+        SEALED_ASK[side]=$ask SEALED_ANSWER[side]=$answer
+        rm "$pipe".*
+        sealed_hear "$side"
+    done
+    until [[ -n ${SEALED_SAID[0]} && -n ${SEALED_SAID[1]} ]]; do sealed_turn; done
+    echo "[${SEALED_SAID[0]}, ${SEALED_SAID[1]}]"
+    for side in "${SEALED_ORDER[1]}" "${SEALED_ORDER[0]}"; do # the second has inherited the pipes of the first
+        ask=${SEALED_ASK[side]} answer=${SEALED_ANSWER[side]}
+        exec {ask}>&- {answer}<&-
+        wait "${sides[side]}" 2> /dev/null
+    done
 }
 
-# sealed_turns SIDE-ARGUMENT...: four pairs of figures from each pair of clusters.
-sealed_turns() {
-    local pipe=$PWD/build-release/sealed.pipe side round ask answer sides figures
-    for _ in $(seq "${OPTION[--rounds]:-10}"); do
-        for side in 0 1; do
-            rm -f "$pipe".*
-            mkfifo "$pipe.ask" "$pipe.answer"
-            (CLUSTER_SEALED=${side#0} sealed_side "$@") < "$pipe.ask" > "$pipe.answer" &
-            sides[side]=$!
-            exec {ask}> "$pipe.ask" {answer}< "$pipe.answer"
-            SEALED_ASK[side]=$ask SEALED_ANSWER[side]=$answer
-            read -r <&"$answer" || die "a cluster did not start"
-        done
-        for round in 1 2 3 4; do
-            for side in $((round % 2)) $((1 - round % 2)); do figures[side]=$(sealed_ask "$side"); done
-            echo "[${figures[0]}, ${figures[1]}]"
-        done
-        for side in 1 0; do
-            ask=${SEALED_ASK[side]} answer=${SEALED_ANSWER[side]}
-            exec {ask}>&- {answer}<&-
-            wait "${sides[side]}" 2> /dev/null
-        done
+sealed_pairs() { # SIDE-ARGUMENT...
+    local round
+    for round in $(seq "${OPTION[--rounds]:-10}"); do
+        SEALED_ORDER=($((round % 2)) $((1 - round % 2)))
+        sealed_pair "$@"
     done
-    rm -f "$pipe".*
 }
 
 # The client may use any CPU.
-sealed_throughput() { # IN-FLIGHT
-    taskset -pc "${CPUS_BEFORE[-1]% *}" $BASHPID > /dev/null
-    OPTION[--seconds]=0.2
-    library_rate -c "$1"
+sealed_load() { # IN-FLIGHT
+    start_in_net taskset -c "${CPUS_BEFORE[-1]% *}" "$BIN/bench/load" -d conclave -e "$ENDPOINTS" \
+        -m "${OPTION[--mix]:-put}" -c "$1" --warm 0.5 -t 3 -w json
 }
 
-sealed_latency() { library_latency 2> /dev/null; }
+sealed_acquires() { memif_pairs start_in_net -n 1000000 -t 3; }
 
 sealed_failover() {
     FIGURES=$PWD/build-release/failover.jsonl
@@ -113,18 +155,21 @@ sealed_crowd() {
 }
 
 sealed() {
-    take_options "--rounds= --part= --clients= --mix=" "$@"
+    take_options "--rounds= --part= --clients= --mix= --administrator" "$@"
     local parts=${OPTION[--part]:-throughput,latency,failover,crowd} durability in_flight
+    # shellcheck disable=SC2016 # a variable of jq
+    local rate='select(.failed == 0 and .achieved > 0) | .achieved / $share'
     release_build
     say "medians of ${OPTION[--rounds]:-10} pairs of clusters; the client and three nodes share $(nproc) cores"
     printf '  %-42s %9s %9s %10s %6s %13s\n' '' open sealed difference ratio quartiles
     for durability in disk memory; do
         for in_flight in 64 512; do
-            [[ $parts != *throughput* ]] || sealed_turns udp $durability sealed_throughput $in_flight |
+            [[ $parts != *throughput* ]] ||
+                sealed_pairs udp $durability "$rate" sealed_load $in_flight |
                 sealed_row "${OPTION[--mix]:-put}/s, $durability, $in_flight in flight" .0f
         done
     done
-    [[ $parts != *latency* || $(id -u) != 0 ]] || sealed_turns dpdk memory sealed_latency |
+    [[ $parts != *latency* || $(id -u) != 0 ]] || sealed_pairs dpdk memory .acquire.p50_us sealed_acquires |
         sealed_row "acquire over net_memif, p50 in us" .1f
     [[ $parts != *failover* ]] || sealed_lives sealed_failover | sealed_row "failover with profile fast, ms" .1f
     OPTION[--rounds]=1 # the handshakes take a minute
