@@ -46,6 +46,12 @@ static void *setup(uint64_t keys) {
     return w;
 }
 
+static void *setup_with_role(uint64_t keys) {
+    struct world *w = setup(keys);
+    if (w != NULL) burst_take_role(w->burst);
+    return w;
+}
+
 static void put_over(void *context, uint64_t iterations) {
     struct world *w = context;
     while (iterations-- > 0) {
@@ -96,6 +102,13 @@ void bench_key(void) {
          .items = BURST,
          .argument_count = 3,
          .arguments = {1000, 100000, 1000000}},
+        {.name = "machine/put_with_role",
+         .setup = setup_with_role,
+         .run = put_over,
+         .teardown = teardown,
+         .items = BURST,
+         .argument_count = 1,
+         .arguments = {1000}},
         {.name = "machine/get",
          .setup = setup,
          .run = get,

@@ -23,7 +23,9 @@ uint64_t burst_draw(struct burst *b, uint64_t below) {
 struct wire_request *burst_command(struct burst *b, uint32_t place, uint16_t op) {
     struct wire_request *request = (struct wire_request *)b->commands[place];
     *request = (struct wire_request){
-        .head = {.type = WIRE_REQUEST, .length = sizeof *request}, .op = op, .session = b->session};
+        .head = {.type = WIRE_REQUEST, .length = sizeof *request, .flags = b->stamp},
+        .op = op,
+        .session = b->session};
     return request;
 }
 
@@ -114,6 +116,29 @@ struct burst *burst_open(uint64_t locks, uint64_t keys) {
     open->token = 4711;
     b->session = apply(b, open, open->head.length, RAFT_ENTRY_COMMAND).token;
     return b;
+}
+
+// The role and the identity have the same name. The value ends with one rule.
+static void set_principal(struct burst *b, uint8_t kind, uint8_t permissions, const char *text) {
+    struct wire_request *request = burst_command(b, 0, WIRE_OP_ACCESS_CHANGE);
+    uint32_t quotas = kind == WIRE_ACCESS_IDENTITY ? WIRE_QUOTA_BYTES_ALL : 0;
+    const struct wire_rule rule = {permissions, (uint8_t)strlen(text)};
+    request->mode = kind;
+    request->name_length = 1;
+    request->value_length = (uint16_t)(quotas + sizeof rule + rule.length);
+    uint32_t bytes = wire_pad(1u + request->value_length);
+    uint8_t *name = memset(request + 1, 0, bytes);
+    *name = 'w';
+    memcpy(mempcpy(name + 1 + quotas, &rule, sizeof rule), text, rule.length);
+    request->head.length += (uint16_t)bytes;
+    burst_apply(b, 1);
+}
+
+void burst_take_role(struct burst *b) {
+    b->stamp = WIRE_OWNER_ADMINISTRATOR;
+    set_principal(b, WIRE_ACCESS_ROLE, WIRE_MAY_READ | WIRE_MAY_WRITE | WIRE_MAY_LOCK, "service/");
+    set_principal(b, WIRE_ACCESS_IDENTITY, 0, "w");
+    b->stamp = machine_find_identity(b->machine, "w", 1).stamp;
 }
 
 void burst_close(void *burst) {

@@ -14,6 +14,7 @@ struct burst {
     void *history;
     uint64_t index, time_ns, random;
     uint64_t session, sequence;
+    uint32_t stamp; // of the commands
     _Alignas(8) uint8_t commands[BURST][WIRE_COMMAND_MAX];
     const struct wire_request *requests[BURST];
     struct machine_reply replies[BURST]; // of the last burst
@@ -23,6 +24,8 @@ struct burst {
 // pieces. Returns NULL after printing an error.
 struct burst *burst_open(uint64_t locks, uint64_t keys);
 void burst_close(void *burst);
+// From now on, the commands come from an identity whose role allows the names of burst_name().
+void burst_take_role(struct burst *burst);
 // Zeroed memory in huge pages, like the tables of a node; NULL: there is none. Release it with
 // free().
 void *burst_memory(size_t bytes);

@@ -28,6 +28,7 @@ static const struct path paths[] = {
     {"machine/acquire_release", 1000, 30},
     {"machine/keepalive", 1000, 30},
     {"machine/put", 1000, 30},
+    {"machine/put_with_role", 1000, 30},
     {"machine/get", 1000, 30},
     {"machine/acquire_release", 1000000, 30},
     {"machine/keepalive", 1000000, 30},

@@ -9,9 +9,22 @@ static bool is_limited(uint32_t stamp) {
     return stamp != 0 && wire_stamp_owner(stamp) != WIRE_OWNER_ADMINISTRATOR;
 }
 
-static bool begins_with(struct prefix text, struct prefix prefix) {
-    return text.length >= prefix.length &&
-           (prefix.length == 0 || memcmp(text.bytes, prefix.bytes, prefix.length) == 0);
+static inline bool same_part(const uint8_t *a, const uint8_t *b, uint32_t at, uint32_t bytes) {
+    return memcmp(a + at, b + at, bytes) == 0; // `bytes` is constant, so this is no call
+}
+
+// Every node does this for every command. A call of memcmp() would cost more than the comparison.
+static inline bool begins_with(struct prefix text, struct prefix prefix) {
+    const uint8_t *a = text.bytes, *b = prefix.bytes;
+    uint32_t length = prefix.length, at = 0;
+    if (text.length < length) return false;
+    if (length >= 8) {
+        while (at < length - 8 && same_part(a, b, at, 8)) at += 8;
+        return at >= length - 8 && same_part(a, b, length - 8, 8);
+    }
+    if (length >= 4) return same_part(a, b, 0, 4) && same_part(a, b, length - 4, 4);
+    while (at < length && a[at] == b[at]) at++;
+    return at == length;
 }
 
 static struct prefix prefix_of(const struct wire_rule *rule) {
@@ -194,4 +207,14 @@ uint16_t machine_denial(const struct machine *m, const struct wire_request *requ
     return inspects && missing_for_cluster(m, stamp, WIRE_MAY_MONITOR) == 0
                ? 0
                : check_lease(m, stamp, request->lease);
+}
+
+// A command that needs a permission for its own name has no names in its value.
+__attribute__((flatten)) uint16_t access_command_denial(const struct machine *m,
+                                                        const struct wire_request *request) {
+    uint32_t stamp = request->head.flags, needs = wire_operation(request->op)->needs;
+    if (needs == 0) return machine_denial(m, request);
+    uint16_t denial = missing(m, stamp, needs, wire_request_space(request),
+                              (struct prefix){wire_request_name(request), request->name_length});
+    return denial != 0 || request->lease == 0 ? denial : check_lease(m, stamp, request->lease);
 }

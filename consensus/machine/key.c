@@ -108,14 +108,14 @@ static void key_destroy(struct machine *m, uint32_t slot, enum wire_what why) {
 
 static void key_store(struct machine *m, uint32_t slot, const void *value, uint32_t length) {
     struct key *key = key_edit(m, slot);
-    bool owned = (key->owner | m->owner) != 0;
-    if (owned) owner_charge_key(m, key, -1);
-    key->value = text_replace(m, key->value, value, length);
-    key->value_length = (uint16_t)length;
-    if (owned) {
+    if (key->owner != m->owner) {
+        owner_charge_key(m, key, -1);
         key->owner = (uint16_t)m->owner;
         owner_charge_key(m, key, 1);
     }
+    owner_charge(m, m->owner, WIRE_QUOTA_BYTES, (int64_t)length - key->value_length);
+    key->value = text_replace(m, key->value, value, length);
+    key->value_length = (uint16_t)length;
     key->modified = m->number;
     key->version++;
 }
@@ -170,6 +170,11 @@ struct key_room key_room(const struct machine *m) {
                              .pieces = pieces->limit - pieces->used};
 }
 
+static bool has_key_quotas(const struct machine *m) {
+    const uint64_t *quotas = m->owners[m->owner].quotas;
+    return m->owner != 0 && (quotas[WIRE_QUOTA_KEYS] | quotas[WIRE_QUOTA_BYTES]) != 0;
+}
+
 // A key counts for whoever has written it last. Returns 0, or the quota that the change would exceed.
 static uint16_t reserve_quota(const struct machine *m, const struct key_change *change,
                               struct key_room *room) {
@@ -191,7 +196,7 @@ static uint16_t reserve_quota(const struct machine *m, const struct key_change *
 uint16_t key_reserve(const struct machine *m, const struct key_change *change,
                      struct key_room *room) {
     bool creates = change->slot == 0;
-    uint16_t quota = m->owner != 0 ? reserve_quota(m, change, room) : 0;
+    uint16_t quota = has_key_quotas(m) ? reserve_quota(m, change, room) : 0;
     if (quota != 0) return quota;
     uint32_t name = label_pieces(change->name_length), value = text_pieces(change->value_length);
     if (!creates) room->pieces += text_pieces(key_at(m, change->slot)->value_length);

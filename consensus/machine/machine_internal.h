@@ -674,6 +674,10 @@ static inline bool restore_check_owner(const struct machine *m, uint64_t owner) 
     if (owner < WIRE_OWNER_FIRST) return owner == 0 || m->cluster.level >= MACHINE_LEVEL_ACCESS;
     return owner < WIRE_OWNER_FIRST + m->pools[TABLE_PRINCIPAL].limit && m->owners[owner].slot != 0;
 }
+static inline const struct owner *owner_of_stamp(const struct machine *m, uint32_t stamp) {
+    uint32_t number = wire_stamp_owner(stamp);
+    return &m->owners[number < WIRE_OWNER_FIRST + m->pools[TABLE_PRINCIPAL].limit ? number : 0];
+}
 static inline void owner_charge(struct machine *m, uint64_t owner, enum wire_quota quota,
                                 int64_t amount) {
     if (owner != 0) m->owners[owner].used[quota] += (uint64_t)amount;
@@ -692,7 +696,13 @@ static inline bool owner_exceeds(const struct machine *m, uint32_t owner, enum w
 
 // access.c
 // 0 if the stamp is still valid, else WIRE_DENIED_IDENTITY.
-uint16_t access_check_stamp(const struct machine *m, uint32_t stamp);
+static inline uint16_t access_check_stamp(const struct machine *m, uint32_t stamp) {
+    bool valid = stamp == 0 || wire_stamp_owner(stamp) == WIRE_OWNER_ADMINISTRATOR ||
+                 owner_of_stamp(m, stamp)->stamp == stamp;
+    return valid ? 0 : WIRE_DENIED_IDENTITY;
+}
+// Like machine_denial(), but faster. For a command with the valid stamp of an identity with roles.
+uint16_t access_command_denial(const struct machine *m, const struct wire_request *request);
 // Objects from unsealed requests belong to all identities, and such requests may use all objects.
 static inline bool access_is_foreign(uint32_t caller, uint64_t owner) {
     return caller != owner && caller != 0 && owner != 0;

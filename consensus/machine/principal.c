@@ -194,11 +194,6 @@ struct machine_identity machine_find_identity(const struct machine *m, const cha
     return (struct machine_identity){owner_of(m, slot)->stamp, principal_at(m, slot)->before_s};
 }
 
-static const struct owner *owner_of_stamp(const struct machine *m, uint32_t stamp) {
-    uint32_t number = wire_stamp_owner(stamp);
-    return &m->owners[number < WIRE_OWNER_FIRST + m->pools[TABLE_PRINCIPAL].limit ? number : 0];
-}
-
 uint32_t machine_identity_name(const struct machine *m, uint32_t stamp,
                                char name[WIRE_IDENTITY_MAX]) {
     uint32_t slot = owner_of_stamp(m, stamp)->slot;
@@ -209,10 +204,4 @@ uint32_t machine_identity_name(const struct machine *m, uint32_t stamp,
 
 uint64_t machine_quota(const struct machine *m, uint32_t stamp, enum wire_quota quota) {
     return owner_of_stamp(m, stamp)->quotas[quota];
-}
-
-uint16_t access_check_stamp(const struct machine *m, uint32_t stamp) {
-    bool valid = stamp == 0 || wire_stamp_owner(stamp) == WIRE_OWNER_ADMINISTRATOR ||
-                 owner_of_stamp(m, stamp)->stamp == stamp;
-    return valid ? 0 : WIRE_DENIED_IDENTITY;
 }

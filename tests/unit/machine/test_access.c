@@ -156,6 +156,24 @@ static void each_operation_stops_at_the_prefix(void **state) {
 }
 
 // Each part has a name of 8 bytes.
+static void each_byte_of_a_prefix_counts(void **state) {
+    for (size_t length = 1; length <= 40; length++) {
+        char name[42] = {0};
+        for (size_t i = 0; i < length; i++) name[i] = (char)('0' + i);
+        set_role("a", (struct rule[]){{RW, name}, {0}});
+        OK(put(lab, &alice, name, "v"));
+        name[length] = 'x';
+        assert_int_equal(del(lab, &alice, name).status, WIRE_NOT_FOUND);
+        for (size_t i = 0; i < length; i++) {
+            name[i] ^= 1;
+            DENIED(put(lab, &alice, name, "v"), WIRE_MAY_WRITE);
+            name[i] ^= 1;
+        }
+        name[length - 1] = 0;
+        if (length > 1) DENIED(put(lab, &alice, name, "v"), WIRE_MAY_WRITE);
+    }
+}
+
 static void no_part_of_a_transaction_is_left_out(void **state) {
     struct {
         struct wire_txn txn;
@@ -325,6 +343,21 @@ static void quotas_of_keys_and_bytes(void **state) {
     OK(put(lab, &alice, "team-a/2", "two")); // shrinking is always allowed
 }
 
+// Alice has no quota while she writes, so only the counting can make the later puts fail.
+static void a_key_counts_for_its_last_writer(void **state) {
+    OK(put(lab, &admin, "team-a/1", "a long value"));
+    OK(put(lab, &alice, "team-a/1", "v"));
+    OK(put(lab, &alice, "team-a/1", "two"));
+    OK(put(lab, &alice, "team-a/2", "v"));
+    OK(put(lab, &admin, "team-a/2", "another value"));
+    OK(set_identity("alice", "a", WIRE_QUOTA_BYTES, 8 + 3 + 8 + 1));
+    OVER(put(lab, &alice, "team-a/3", "vv"), WIRE_QUOTA_BYTES);
+    OK(put(lab, &alice, "team-a/3", "v"));
+    OK(set_identity("alice", "a", WIRE_QUOTA_KEYS, 3));
+    OK(put(lab, &alice, "team-a/4", "v"));
+    OVER(put(lab, &alice, "team-a/2", "v"), WIRE_QUOTA_KEYS);
+}
+
 // A snapshot does not store how much is used.
 static void snapshots_keep_roles_owners_and_what_is_used(void **state) {
     OK(set_identity("alice", "a", WIRE_QUOTA_CLAIMS, 1));
@@ -355,6 +388,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         TEST(no_operation_is_free_by_mistake),
         TEST(each_operation_stops_at_the_prefix),
+        TEST(each_byte_of_a_prefix_counts),
         TEST(no_part_of_a_transaction_is_left_out),
         TEST(lists_leave_out_what_may_not_be_read),
         TEST(leases_and_sessions_belong_to_their_identity),
@@ -363,6 +397,7 @@ int main(void) {
         TEST(a_number_is_reused_without_its_rights),
         TEST(quotas_of_leases_claims_and_sessions),
         TEST(quotas_of_keys_and_bytes),
+        TEST(a_key_counts_for_its_last_writer),
         TEST(snapshots_keep_roles_owners_and_what_is_used),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
