@@ -25,7 +25,8 @@ cluster_init() {
     mkdir -p "$BIN"
     CLUSTER_DIR=$(mktemp -d "$BIN/cluster.XXXXXX")
     CLUSTER_NS="" CLUSTER_HUGE=""
-    local i base=$((20000 + CLUSTER_KEY % 20000)) nodes=""
+    # Below 32768, where the kernel begins to choose ports for clients.
+    local i base=$((20000 + CLUSTER_KEY % 12000)) nodes=""
     ENDPOINTS=""
     for i in $(seq "$CLUSTER_NODES"); do
         local at
