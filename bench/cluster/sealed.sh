@@ -8,6 +8,7 @@
 # sealed_row WORDS FORMAT: reads pairs of figures, the open one first.
 sealed_row() {
     jq -rs 'def at(share): sort | (.[(length - 1) * share | floor] + .[(length - 1) * share | ceil]) / 2;
+        select(length > 0) |
         [(map(.[0]), map(.[1]), map(.[1] - .[0]) | at(0.5)), (map(.[1] / .[0]) | at(0.5), at(0.25), at(0.75))] | @tsv' |
         awk -v words="$1" -v f="$2" \
             '{printf "  %-42s %9" f " %9" f " %+10" f " %6.2f %6.2f - %.2f\n", words, $1, $2, $3, $4, $5, $6}'
