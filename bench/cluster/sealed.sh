@@ -45,7 +45,8 @@ sealed_take_role() {
 # client ends, and sets SEALED_SHARE to the part of the time that it has had.
 sealed_run() {
     local first='' begun=0 had=0
-    while cluster_signal STOP 0 1 2 3 && echo && read -r; do
+    while cluster_signal STOP 0 1 2 3 && echo; do
+        read -r || exit
         begun=${EPOCHREALTIME/[.,]/}
         cluster_signal CONT 0 1 2 3
         sleep 0.02
