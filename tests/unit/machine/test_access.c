@@ -155,7 +155,6 @@ static void each_operation_stops_at_the_prefix(void **state) {
            WIRE_MAY_LOCK);
 }
 
-// Each part has a name of 8 bytes.
 static void each_byte_of_a_prefix_counts(void **state) {
     for (size_t length = 1; length <= 40; length++) {
         char name[42] = {0};
@@ -174,6 +173,7 @@ static void each_byte_of_a_prefix_counts(void **state) {
     }
 }
 
+// Each part has a name of 8 bytes.
 static void no_part_of_a_transaction_is_left_out(void **state) {
     struct {
         struct wire_txn txn;
