@@ -49,12 +49,13 @@ struct machine; // opaque
 // The feature level is the version of the replicated state. At level 0 the state machine behaves
 // exactly like the first release. RAISE_LEVEL raises the level when all nodes support the new one.
 // Until then, each node behaves exactly like an older one.
-#define MACHINE_LEVEL_NEWEST  6u
+#define MACHINE_LEVEL_NEWEST  7u
 #define MACHINE_LEVEL_DELTAS  3u // from here on, snapshots are packed and can have several parts
 #define MACHINE_LEVEL_MEMBERS 4u // from here on, the log has tables of members
 #define MACHINE_LEVEL_NOTES   5u // from here on, leases can have notes
 #define MACHINE_LEVEL_ACCESS                                                                       \
     6u // from here on, there are roles and identities, and requests have stamps
+#define MACHINE_LEVEL_7 7u // several corrections, which docs/operating/upgrading.md lists
 
 enum machine_fault {
     MACHINE_FAULT_NONE = 0,
