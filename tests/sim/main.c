@@ -28,6 +28,7 @@ static const char help[] =
     "                 (default 6000)\n"
     "  --nodes N, --clients N   use these numbers instead of random ones\n"
     "  --without A,B  switch these faults off; --without help lists all\n"
+    "  --with A,B     let these faults strike in every life, at their highest rate\n"
     "  --open         without security; otherwise seven of eight lives are sealed\n"
     "  --check-wake   also poll stages that have nothing to do, and check that they do nothing\n"
     "  --regressions FILE   simulate the seeds in this file, one on each line\n"
@@ -95,9 +96,9 @@ static void print_summary(const struct sim_stats *s, uint64_t lives, double simu
            s->checked, s->unchecked, s->mischief, s->histories_cut);
 }
 
-static bool parse_without(char *names, uint64_t *without) {
+static bool parse_faults(char *names, sim_fault_set *faults) {
     for (char *name = strtok(names, ","); name != NULL; name = strtok(NULL, ",")) {
-        *without |= sim_fault_bit(name);
+        *faults |= sim_fault_bit(name);
         if (sim_fault_bit(name) != 0) continue;
         fprintf(stderr, "sim: there is no fault called '%s'; these are:", name);
         for (uint32_t i = 0; i < SIM_FAULTS; i++) fprintf(stderr, " %s", sim_fault_kinds[i].name);
@@ -146,6 +147,7 @@ static const struct option names[] = {{"seed", required_argument, NULL, 's'},
                                       {"faulty", required_argument, NULL, 'F'},
                                       {"calm", required_argument, NULL, 'C'},
                                       {"without", required_argument, NULL, 'W'},
+                                      {"with", required_argument, NULL, 'A'},
                                       {"nodes", required_argument, NULL, 'N'},
                                       {"clients", required_argument, NULL, 'c'},
                                       {"check-wake", no_argument, NULL, 'w'},
@@ -170,7 +172,8 @@ static bool parse(int argc, char **argv, struct sim_plan *plan, enum mode *mode,
             options->seed = number, *mode = MODE_ONE;
             break;
         case 'W':
-            if (!parse_without(optarg, &options->without)) return false;
+        case 'A':
+            if (!parse_faults(optarg, o == 'A' ? &options->with : &options->without)) return false;
             break;
         case 'w':
             options->check_wake = true;

@@ -112,9 +112,9 @@ const struct sim_fault_kind sim_fault_kinds[SIM_FAULTS] = {
     [SIM_TIGHT] = {"tight", "disks with little room", SIM_PER_MACHINE, 40, 1000000},
 };
 
-uint64_t sim_fault_bit(const char *name) {
+sim_fault_set sim_fault_bit(const char *name) {
     for (uint32_t i = 0; i < SIM_FAULTS; i++)
-        if (strcmp(sim_fault_kinds[i].name, name) == 0) return 1ull << i;
+        if (strcmp(sim_fault_kinds[i].name, name) == 0) return SIM_FAULT_BIT(i);
     return 0;
 }
 
@@ -174,6 +174,9 @@ void sim_faults_draw(struct sim *sim) {
     sim->random ^= 0x6c6f73736573ull;
     if (sim_draw(sim, 5) < 2) draw_rates(sim, SIM_EMPTY, SIM_MEMBERS);
     if (sim_draw(sim, 5) < 2) draw_rates(sim, SIM_MEMBERS, SIM_FAULTS);
+    for (uint32_t i = 0; i < SIM_FAULTS; i++)
+        if (sim->options.with & ~sim->options.without & SIM_FAULT_BIT(i))
+            sim->faults.rate[i] = sim_fault_kinds[i].rate_max;
     sim->random = random;
     // Lives with locks only: this is what most clients do.
     if (sim_draw(sim, 3) == 0)

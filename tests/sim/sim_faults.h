@@ -77,7 +77,9 @@ enum sim_fault {
     SIM_TIGHT,        // from a start of the node on
     SIM_FAULTS
 };
-static_assert(SIM_FAULTS <= 64, "sim_options.without has a bit for each");
+typedef unsigned __int128 sim_fault_set;
+#define SIM_FAULT_BIT(fault) ((sim_fault_set)1 << (fault))
+static_assert(SIM_FAULTS <= 128, "a set has a bit for each");
 
 enum sim_per {        // the unit of a rate
     SIM_PER_DATAGRAM, // a million of them
@@ -117,8 +119,7 @@ struct sim_faults {
     uint64_t doubt_from_ns, doubt_ns;
 };
 
-// The bit of this kind in sim_options.without; 0: unknown name.
-uint64_t sim_fault_bit(const char *name);
+sim_fault_set sim_fault_bit(const char *name); // 0: unknown name
 void sim_faults_draw(struct sim *sim);
 void sim_faults_draw_atlas(struct sim *sim); // after the number of nodes is set
 void sim_first_start(struct sim *sim);

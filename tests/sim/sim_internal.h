@@ -93,12 +93,13 @@ struct sim_event {
 
 struct sim_options {
     uint64_t seed;
-    uint64_t faulty_ns; // simulated time with faults
-    uint64_t calm_ns;   // then without faults: progress is required
-    uint64_t without;   // faults that are switched off: see sim_fault_bit()
-    uint32_t nodes;     // 0: drawn from the seed
-    uint32_t clients;   // 0: drawn from the seed
-    bool open;          // no security. Otherwise the seed decides
+    uint64_t faulty_ns;    // simulated time with faults
+    uint64_t calm_ns;      // then without faults: progress is required
+    sim_fault_set without; // faults that are switched off
+    sim_fault_set with;    // faults that strike at their highest rate
+    uint32_t nodes;        // 0: drawn from the seed
+    uint32_t clients;      // 0: drawn from the seed
+    bool open;             // no security. Otherwise the seed decides
     bool verbose;
     bool check_wake;     // checks that polls before the due time do nothing
     const char *history; // file for the history, as JSON lines; NULL: none

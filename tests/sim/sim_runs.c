@@ -28,6 +28,14 @@ struct shared {
     } workers[JOBS_MAX];
 };
 
+static void print_faults(const char *before, sim_fault_set faults) {
+    for (uint32_t i = 0; i < SIM_FAULTS; i++) {
+        if (!(faults & SIM_FAULT_BIT(i))) continue;
+        printf("%s%s", before, sim_fault_kinds[i].name);
+        before = ",";
+    }
+}
+
 void sim_print_command(const struct sim_options *options) {
     printf("sim --seed %" PRIu64, options->seed);
     if (options->faulty_ns != SIM_FAULTY_NS)
@@ -37,12 +45,8 @@ void sim_print_command(const struct sim_options *options) {
     if (options->open) printf(" --open");
     if (options->nodes != 0) printf(" --nodes %u", options->nodes);
     if (options->clients != 0) printf(" --clients %u", options->clients);
-    const char *before = " --without ";
-    for (uint32_t i = 0; i < SIM_FAULTS; i++) {
-        if (!(options->without >> i & 1u)) continue;
-        printf("%s%s", before, sim_fault_kinds[i].name);
-        before = ",";
-    }
+    print_faults(" --with ", options->with);
+    print_faults(" --without ", options->without);
     if (options->check_wake) printf(" --check-wake");
 }
 

@@ -56,7 +56,7 @@ static bool switch_off(struct shrink *s) {
     bool any = false;
     for (uint32_t i = 0; i < SIM_FAULTS; i++) {
         struct sim_options less = s->best;
-        less.without |= 1ull << i;
+        less.without |= SIM_FAULT_BIT(i);
         if (less.without != s->best.without && attempt(s, less)) any = true;
     }
     return any;
