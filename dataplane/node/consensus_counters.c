@@ -44,6 +44,7 @@ const char *consensus_counter_name(uint32_t counter) {
         [CONSENSUS_COUNT_HELLOS] = "hellos",
         [CONSENSUS_COUNT_DROP_BIRTH] = "drop_birth",
         [CONSENSUS_COUNT_DROP_UNKNOWN_VOTE] = "drop_unknown_vote",
+        [CONSENSUS_COUNT_DROP_UNKNOWN_LEADER] = "drop_unknown_leader",
         [CONSENSUS_COUNT_OLD_COPIES] = "old_copies",
         [CONSENSUS_COUNT_LEVELS] = "levels_proposed",
         [CONSENSUS_COUNT_MENDS_ASKED] = "mends_asked",

@@ -42,6 +42,7 @@ enum consensus_counter {
     CONSENSUS_COUNT_HELLOS,            // received in roll calls
     CONSENSUS_COUNT_DROP_BIRTH,        // the sender's cluster has the same id, but began separately
     CONSENSUS_COUNT_DROP_UNKNOWN_VOTE, // the candidate has not answered this node's roll call yet
+    CONSENSUS_COUNT_DROP_UNKNOWN_LEADER, // the same for a leader
     CONSENSUS_COUNT_OLD_COPIES,        // nodes whose disk lacked entries that they had acknowledged
     CONSENSUS_COUNT_LEVELS,            // feature levels that this leader proposed
     CONSENSUS_COUNT_MENDS_ASKED,       // questions for entries that damage has cut from this log

@@ -27,8 +27,9 @@ struct consensus_peer {
         uint64_t heard_ns;      // when its last valid answer arrived. 0: none yet
         struct wire_hello said; // its last answer
     } roll;
-    struct {             // from its replies to AppendEntries
-        uint32_t limits; // machine_limits_mark()
+    struct raft_log_end witnessed; // witness.c: it had this entry, by ticks that were not applied
+    struct {                       // from its replies to AppendEntries
+        uint32_t limits;           // machine_limits_mark()
         uint32_t room_kib;
         uint64_t heard_ns;
     } reported;

@@ -97,6 +97,9 @@ static bool is_for_raft(struct stage_consensus *stage, struct consensus_peer *pe
     switch (head->type) {
     case WIRE_VOTE:
         return consensus_admit_vote(stage, (const struct wire_vote *)head, peer);
+    case WIRE_APPEND:
+    case WIRE_SNAPSHOT:
+        return peer->roll.heard_ns != 0 || consensus_admit_unheard_leader(stage, peer);
     case WIRE_MEND:
         consensus_on_mend(stage, (const struct wire_mend *)head, peer->endpoint);
         return false;

@@ -13,10 +13,10 @@
 //                    none has lost data. It votes only for logs that reach the newest entry of all
 //                    nodes. So a whole cluster can move to other machines, but an old backup can't
 //                    decide an election.
-//   Old copies       An answer says how much of the log the asking node has acknowledged. The
-//                    leader knows that, and so do the ticks in the log. If the node's disk has
-//                    less, the node is recovering. Nodes exchange votes only after they have told
-//                    each other this.
+//   Old copies       An answer says how much of the log the asking node has acknowledged. If the
+//                    node's disk has less, the node is recovering. A node takes neither requests for
+//                    votes nor entries from another node before it has that answer. witness.c
+//                    collects the evidence.
 //   Separate births  Two clusters with the same cluster id that began separately don't mix.
 //   Feature levels   An answer contains the highest feature level that the node supports.
 //   Members          A node with another table of members gets the table with the answer. So it learns
@@ -45,15 +45,6 @@ struct raft_log_end roll_call_own_newest(const struct stage_consensus *stage) {
 struct raft_log_end roll_call_log_end(const struct stage_consensus *stage) {
     uint64_t last = raft_last(stage->raft);
     return (struct raft_log_end){raft_term_at(stage->raft, last), last};
-}
-
-// The newest entry that the other node has ever acknowledged, as far as this node knows.
-static struct raft_log_end newest_acknowledged(const struct stage_consensus *stage, uint16_t node) {
-    struct raft_log_end ticked = {0}, now = {0};
-    (void)machine_acknowledged(stage->machine, node, &ticked.term, &ticked.index);
-    now.index = raft_match(stage->raft, node);
-    now.term = now.index != 0 ? raft_term_at(stage->raft, now.index) : 0;
-    return raft_log_end_before(ticked, now) ? now : ticked;
 }
 
 uint16_t roll_call_own_disk(const struct stage_consensus *stage) {
@@ -99,8 +90,7 @@ uint32_t consensus_common_level(const struct stage_consensus *stage) {
 static void send_hello(struct stage_consensus *stage, uint16_t node, uint64_t endpoint,
                        uint32_t flags, uint64_t nonce, bool misplaced) {
     const struct consensus_roll_call *roll = &stage->roll_call;
-    struct raft_log_end newest = roll_call_own_newest(stage),
-                        known = newest_acknowledged(stage, node);
+    struct raft_log_end newest = roll_call_own_newest(stage), known = witness_newest(stage, node);
     consensus_flush(stage); // the message gets its own frame
     if (stage->founder) flags |= WIRE_HELLO_FOUNDER;
     struct wire_hello *hello =
@@ -199,7 +189,9 @@ void consensus_on_hello(struct stage_consensus *stage, const struct wire_hello *
     consensus_count(stage, CONSENSUS_COUNT_HELLOS, 1);
     bool answer = (hello->head.flags & WIRE_HELLO_ANSWER) != 0;
     bool foreign = hello->birth != 0 && stage->birth != 0 && hello->birth != stage->birth;
-    if (!answer) answer_question(stage, hello, source, endpoint, peer != NULL || foreign);
+    // During a restore, the answer could lack what the snapshot proves. The question is repeated.
+    if (!answer && !consensus_restoring(stage))
+        answer_question(stage, hello, source, endpoint, peer != NULL || foreign);
     if (foreign && source != stage->options.id &&
         consensus_endpoint_of(stage, source) == endpoint) {
         peer = peers_find(&stage->peers, source);
@@ -218,17 +210,29 @@ void consensus_on_hello(struct stage_consensus *stage, const struct wire_hello *
     stage->roll_call.due_ns = 0; // this may have been the last missing answer
 }
 
-bool consensus_admit_vote(struct stage_consensus *stage, const struct wire_vote *vote,
-                          struct consensus_peer *peer) {
-    if (stage->birth == 0)
-        return true; // some nodes may run the first release, which knows no HELLO
-    struct raft_log_end candidate = {vote->last_term, vote->last_index};
-    bool lacks = raft_log_end_before(candidate, newest_acknowledged(stage, peer->id));
-    if (peer->roll.heard_ns != 0 && !lacks) return true;
-    consensus_count(stage, CONSENSUS_COUNT_DROP_UNKNOWN_VOTE, 1);
-    if (stage->now_ns - peer->roll.asked_ns >= stage->options.heartbeat_ns || lacks)
+static bool ask_first(struct stage_consensus *stage, struct consensus_peer *peer,
+                      enum consensus_counter dropped, bool at_once) {
+    consensus_count(stage, dropped, 1);
+    if (stage->now_ns - peer->roll.asked_ns >= stage->options.heartbeat_ns || at_once)
         send_question(stage, peer);
     return false;
+}
+
+// Without a birth id, some nodes may run the first release, which knows no HELLO.
+bool consensus_admit_vote(struct stage_consensus *stage, const struct wire_vote *vote,
+                          struct consensus_peer *peer) {
+    if (stage->birth == 0) return true;
+    struct raft_log_end candidate = {vote->last_term, vote->last_index};
+    bool lacks = raft_log_end_before(candidate, witness_newest(stage, peer->id));
+    return (peer->roll.heard_ns != 0 && !lacks && !consensus_restoring(stage)) ||
+           ask_first(stage, peer, CONSENSUS_COUNT_DROP_UNKNOWN_VOTE, lacks);
+}
+
+// A former leader's entries could hide that this node lacks something, and the two could then commit
+// others in place of the lost ones.
+bool consensus_admit_unheard_leader(struct stage_consensus *stage, struct consensus_peer *peer) {
+    return stage->birth == 0 || raft_recovering(stage->raft) ||
+           ask_first(stage, peer, CONSENSUS_COUNT_DROP_UNKNOWN_LEADER, false);
 }
 
 // ---------------------------------------------------------------- each round

@@ -37,6 +37,8 @@ void consensus_on_members(struct stage_consensus *stage,
 // what they know about the other one's disk.
 bool consensus_admit_vote(struct stage_consensus *stage, const struct wire_vote *vote,
                           struct consensus_peer *peer);
+// The same for entries and snapshots, from a node that has not answered the roll call yet.
+bool consensus_admit_unheard_leader(struct stage_consensus *stage, struct consensus_peer *peer);
 // The highest feature level that all nodes support; 0 if one of them has not said it recently.
 uint32_t consensus_common_level(const struct stage_consensus *stage);
 void consensus_end_first_start(struct stage_consensus *stage); // the cluster has its feature level

@@ -15,6 +15,7 @@
 //   relay.c      clients that can't reach the leader       space.c     full disks
 //   backup.c     snapshots for clients                     scrub.c     damage on the disk
 //   member_changes.c  members that come and go              readmission.c  may this node vote again?
+//   witness.c    what other nodes are known to have had
 //
 // Each part has a header and a struct of its own. The rest of the stage uses it through functions.
 // After stage_consensus_open(), no part allocates memory, waits, or makes a system call.
@@ -52,6 +53,7 @@
 #include "trace.h"
 #include "upkeep.h"
 #include "watch.h"
+#include "witness.h"
 
 struct consensus_links {                        // to the other two stages, and to the node
     struct rte_ring *from_port, *to_port_empty; // received packets, and their way back
@@ -90,6 +92,7 @@ struct stage_consensus {
     struct consensus_scrub scrub;
     struct consensus_members members;
     struct consensus_peers peers;
+    struct consensus_witness witness;
     struct consensus_roll_call roll_call;
     struct consensus_pace pace;
     struct consensus_inbox inbox;

@@ -96,10 +96,9 @@ static void raise_level(struct stage_consensus *stage) {
 
 #define TICK_NS      (250ull * 1000 * 1000)       // while there are leases
 #define TICK_IDLE_NS (10ull * 1000 * 1000 * 1000) // while there are none
-// Other entries carry time forward too, but not the rest of a tick. So under load, when more than
-// this many entries were applied since the last tick, the next one comes after this time.
-#define TICK_BUSY_NS      (1000ull * 1000 * 1000)
-#define TICK_BUSY_ENTRIES 64u
+// Other entries carry time forward too, but not the rest of a tick. So a tick follows them after this
+// time. It is also the age from which a snapshot of a node's machine is noticed (witness.h).
+#define TICK_AFTER_ENTRY_NS (250ull * 1000 * 1000)
 
 // The cluster time of the next tick.
 static uint64_t tick_due(const struct stage_consensus *stage) {
@@ -112,38 +111,22 @@ static uint64_t tick_due(const struct stage_consensus *stage) {
         last_ns = upkeep->ticked_ns;
     bool leases = machine_sizes(stage->machine).leases > 0;
     uint64_t due_ns = last_ns + (leases ? TICK_NS : TICK_IDLE_NS);
-    if (upkeep->ticked_ns + TICK_BUSY_NS >= due_ns ||
-        machine_applied(stage->machine) <= upkeep->ticked_index + TICK_BUSY_ENTRIES)
-        return due_ns;
-    return upkeep->ticked_ns + TICK_BUSY_NS;
-}
-
-// How far each other node has acknowledged the log. All logs then contain this, and can show a node
-// that its disk is an old copy (roll_call.c).
-static uint32_t list_acknowledged(const struct stage_consensus *stage,
-                                  struct wire_seen seen[RAFT_NODES_MAX]) {
-    uint32_t count = 0;
-    if (machine_level(stage->machine) == 0) return 0;
-    EACH_MEMBER(stage, raft_members(stage->raft), member, peer) {
-        uint64_t index = raft_match(stage->raft, peer->id);
-        uint64_t term = index != 0 ? raft_term_at(stage->raft, index) : 0;
-        if (term != 0 && member_votes(member))
-            seen[count++] = (struct wire_seen){.node = peer->id, .term = term, .index = index};
-    }
-    return count;
+    if (machine_applied(stage->machine) <= upkeep->ticked_index) return due_ns;
+    return earlier(due_ns, upkeep->quiet_ns + TICK_AFTER_ENTRY_NS);
 }
 
 static void propose_tick(struct stage_consensus *stage, uint64_t time_ns) {
-    struct wire_seen seen[RAFT_NODES_MAX];
+    struct wire_seen seen[WIRE_SEEN_MAX];
     raise_limits(stage);
-    uint32_t bytes = list_acknowledged(stage, seen) * (uint32_t)sizeof seen[0];
+    uint32_t bytes = witness_list(stage, seen) * (uint32_t)sizeof seen[0];
     struct wire_request *request = consensus_propose_own(stage, WIRE_OP_TICK, bytes);
     if (request == NULL) return;
     memcpy(request + 1, seen, bytes);
     request->applied = machine_applied(stage->machine);
     request->state_hash = machine_hash(stage->machine);
     stage->upkeep.ticked_ns = time_ns;
-    stage->upkeep.ticked_index = machine_applied(stage->machine);
+    stage->upkeep.ticked_index = machine_applied(stage->machine) + 1; // the tick needs no tick
+    stage->upkeep.quiet_ns = time_ns;
     consensus_count(stage, CONSENSUS_COUNT_TICKS, 1);
 }
 
@@ -157,11 +140,14 @@ void consensus_upkeep(struct stage_consensus *stage) {
         expire_leases(stage, time_ns);
         expire_waits(stage, time_ns);
     }
-    if (tick_due(stage) <= time_ns) propose_tick(stage, time_ns);
     if (stage->upkeep.term != raft_term(stage->raft)) { // other leaders may have left work
         stage->upkeep.term = raft_term(stage->raft);
+        stage->upkeep.quiet_ns = time_ns;
         consensus_members_look_again(stage);
     }
+    if (machine_applied(stage->machine) <= stage->upkeep.ticked_index)
+        stage->upkeep.quiet_ns = time_ns;
+    if (tick_due(stage) <= time_ns) propose_tick(stage, time_ns);
     if (stage->now_ns >= members_due_ns(&stage->members)) consensus_members_step(stage);
 }
 

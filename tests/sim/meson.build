@@ -6,7 +6,7 @@ sim = executable('sim', 'main.c', 'sim_runs.c', 'sim_shrink.c', 'sim_world.c', '
   'sim_mischief.c', 'sim_task.c', 'sim_belief.c', 'sim_keys.c', 'sim_watch.c', 'sim_logs.c', 'sim_faults.c', 'sim_ledger.c', 'sim_liveness.c', 'sim_members.c', 'sim_first_group.c', 'sim_operator.c', 'recorder.c',
   'sim_seal.c', 'sim_stranger.c',
   'scenario.c', 'scenario_world.c', 'scenario_caller.c', 'scenario_raft.c', 'scenario_links.c',
-  'scenario_snapshot.c', 'scenario_wal.c', 'scenario_disks.c', 'scenario_lock.c', 'scenario_service.c', 'scenario_engine.c', 'scenario_handover.c', 'scenario_members.c', '../disk/durable_names.c',
+  'scenario_snapshot.c', 'scenario_wal.c', 'scenario_disks.c', 'scenario_set_back.c', 'scenario_lock.c', 'scenario_service.c', 'scenario_engine.c', 'scenario_handover.c', 'scenario_members.c', '../disk/durable_names.c',
   link_args: '-Wl,--wrap=wire_request_is_of,--wrap=gate_seal,--wrap=gate_receive,--wrap=gate_admits_plain',
   link_with: checkers, include_directories: [inc_test_disk], dependencies: [model_dep, node_dep, engine_dep])
 # About 40 s on one core. Sanitizers make each life five times slower.

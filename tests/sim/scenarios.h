@@ -88,6 +88,17 @@ void play_damage_and_a_short_log(struct scenario *s);
     {"damage-in-two-places", "two nodes with damage in different places and a healthy one form a cluster", play_damage_in_two_places}, \
     {"damage-and-a-short-log", "they also do with a node that lacks the newest entries", play_damage_and_a_short_log}
 
+// scenario_set_back.c
+void play_leader_set_back(struct scenario *s);
+void play_witness_restarted(struct scenario *s);
+void play_set_back_among_few_writes(struct scenario *s);
+void play_set_back_follows_old_leader(struct scenario *s);
+#define SCENARIOS_SET_BACK \
+    {"leader-set-back", "another node notices that a leader's machine was put back", play_leader_set_back}, \
+    {"witness-restarted", "a node that has restarted notices it too", play_witness_restarted}, \
+    {"set-back-among-few-writes", "ticks record what the nodes have, however few the writes are", play_set_back_among_few_writes}, \
+    {"set-back-follows-old-leader", "a machine that was put back does not help a former leader to commit", play_set_back_follows_old_leader}
+
 // scenario_lock.c
 void play_grant_to_dead_waiter(struct scenario *s);
 void play_stalled_expiry(struct scenario *s);

@@ -1,0 +1,99 @@
+// Scenarios of machines that are put back from a snapshot. Their disks show no sign of it, so only
+// the ticks in other nodes' logs can.
+#include "scenarios.h"
+
+#define TICKED_MS 600u // the entries from before are recorded in a tick
+
+static void remember(struct scenario *s, uint16_t id) {
+    sim_disk_remember(scenario_machine(s, id)->disk);
+}
+
+static void put_back(struct scenario *s, uint16_t id) {
+    scenario_crash(s, id, ALL_LANDS);
+    sim_disk_set_back(scenario_machine(s, id)->disk, true);
+    scenario_restart(s, id);
+    GIVEN(s, !raft_recovering(scenario_raft(s, id)));
+}
+
+// Only the node that is down still has the grant.
+static void waits_for(struct scenario *s, uint16_t id, struct caller *c, uint64_t token) {
+    scenario_run(s, 1500);
+    MUST(s, scenario_leader(s) == 0, "a node leads with the help of one that was put back");
+    scenario_no_rules(s);
+    scenario_restart(s, id);
+    MUST(s, caller_holder(c, "a") == token, "an acknowledged grant is gone");
+    scenario_settle(s);
+}
+
+void play_leader_set_back(struct scenario *s) {
+    struct caller *c = scenario_cluster(s, 3, LARGE_LOGS, 1);
+    remember(s, 1);
+    (void)caller_acquire(c, "b");
+    scenario_run(s, TICKED_MS);
+    scenario_isolate(s, 3);
+    uint64_t token = caller_acquire(c, "a");
+    scenario_crash(s, 2, ALL_LANDS);
+    put_back(s, 1);
+    scenario_heal(s);
+    waits_for(s, 2, c, token);
+}
+
+// After its restart, node 3 does not know which of its entries are committed, and applies none.
+void play_witness_restarted(struct scenario *s) {
+    struct caller *c = scenario_cluster(s, 3, LARGE_LOGS, 1);
+    remember(s, 2);
+    (void)caller_acquire(c, "b");
+    scenario_run(s, TICKED_MS);
+    scenario_crash(s, 3, ALL_LANDS);
+    uint64_t token = caller_acquire(c, "a");
+    scenario_crash(s, 1, ALL_LANDS);
+    put_back(s, 2);
+    scenario_restart(s, 3);
+    waits_for(s, 1, c, token);
+}
+
+// Writes come so regularly that cluster time needs no tick.
+void play_set_back_among_few_writes(struct scenario *s) {
+    struct caller *c = scenario_cluster(s, 3, LARGE_LOGS, 1);
+    scenario_run(s, TICKED_MS);
+    remember(s, 2);
+    for (uint32_t ms = 0; ms < TICKED_MS; ms += 100) {
+        (void)caller_call(c, &(struct ask){.op = WIRE_OP_LEASE_KEEPALIVE});
+        scenario_run(s, 100);
+    }
+    scenario_isolate(s, 3);
+    uint64_t token = caller_acquire(c, "a");
+    scenario_crash(s, 1, ALL_LANDS);
+    put_back(s, 2);
+    scenario_heal(s);
+    waits_for(s, 1, c, token);
+}
+
+// Node 3 is suspended while it leads, and has never had a reply of node 2. When it continues, it must
+// not bring node 2 up to date before node 2 has learned what it lacks.
+void play_set_back_follows_old_leader(struct scenario *s) {
+    struct caller *c = scenario_cluster(s, 3, LARGE_LOGS, 1);
+    struct sim_machine *old = scenario_machine(s, 3);
+    remember(s, 2);
+    (void)caller_acquire(c, "b");
+    scenario_run(s, TICKED_MS);
+    scenario_crash(s, 2, ALL_LANDS);
+    scenario_crash(s, 1, ALL_LANDS);
+    scenario_restart(s, 1);
+    scenario_elect(s, 3);
+    AWAIT(s, 500, scenario_leader(s) == 3);
+    uint64_t suspended_ns = s->sim->now_ns;
+    s->paused[3] = true;
+    scenario_restart(s, 2);
+    scenario_elect(s, 1);
+    uint64_t token = caller_acquire(c, "a");
+    scenario_crash(s, 1, ALL_LANDS);
+    scenario_rule(s, (struct scenario_rule){.to = 2, .type = WIRE_HELLO, .action = DROP});
+    put_back(s, 2);
+    sim_net_forget(s->sim->net, old->endpoint);
+    old->clock_base_ns -= s->sim->now_ns - suspended_ns;
+    s->paused[3] = false;
+    GIVEN(s, scenario_leads(s, 3));
+    (void)caller_send(c, 3, &(struct ask){.op = WIRE_OP_LEASE_KEEPALIVE});
+    waits_for(s, 1, c, token);
+}
