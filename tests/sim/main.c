@@ -79,6 +79,7 @@ static void print_summary(const struct sim_stats *s, uint64_t lives, double simu
            " busy answers\n",
            s->restarts, s->stops, s->refused_starts, s->recoveries, s->spared, s->plots,
            s->replaced, s->busy);
+    printf("snapshots  %" PRIu64 " machines put back that others had to notice\n", s->witnessed);
     printf("atlas      %" PRIu64 " lives beyond budget, %" PRIu64
            " of them halted; slowest client %" PRIu64 " ms after healing\n",
            s->beyond, s->halted, s->slowest_ms);

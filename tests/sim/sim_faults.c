@@ -27,7 +27,8 @@
 //   - Not all disks are emptied, and no majority goes back in time together. What is left is a new
 //     cluster, or an older one, and no disk can show the difference.
 //   - A disk or file goes back in time without a trace only while a majority of the other nodes has
-//     everything that it loses. Their leader notices it, if it still leads then.
+//     everything that it loses. A whole disk also does, even the leader's, while such a majority must
+//     notice it (sim_witnesses.c).
 //   - If all disks are damaged or short, entries that one of them has only in a snapshot are not
 //     damaged on another: a snapshot does not bring back single entries (sim_damage_all()). And
 //     only a minority loses its newest batch, after which a node may not know how far its log went.
@@ -353,8 +354,15 @@ static void end_plot(struct sim *sim) {
     sim->stats.plots++;
     if (loss || sim_crash(sim, damaged))
         damaged->back_ns = sim->now_ns + sim_draw(sim, 20 * SIM_MS);
-    if (leader == NULL || leader == damaged || leader == faults->plot.late) return;
-    if (sim_crash(sim, leader)) leader->back_ns += 500 * SIM_MS;
+    struct sim_machine *late = faults->plot.late;
+    if (fault == SIM_BACK_IN_PLACE) { // the stopped node has missed everything, and may restart
+        sim_net_forget(sim->net, late->endpoint);
+        if (sim_draw(sim, 2) == 0 && sim_crash(sim, late)) late->back_ns = sim->now_ns;
+    }
+    struct sim_machine *other = leader; // has what the damaged node has lost
+    if (leader == damaged) other = &sim->machines[sim_draw(sim, sim->node_count)];
+    if (other == NULL || other == damaged || other == late) return;
+    if (sim_crash(sim, other)) other->back_ns += 500 * SIM_MS;
 }
 
 static bool damage(struct sim *sim, struct sim_machine *machine, bool rot) {

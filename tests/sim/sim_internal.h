@@ -20,6 +20,12 @@ struct sim_voters { // machines that vote in all, or in any, of the tables that 
     uint32_t sure, possible;
 };
 
+struct sim_proof { // that a machine has had more than the copy of its disk: sim_witnesses.c
+    uint64_t copy_end, copy_term;
+    uint64_t term, after, from_ns; // while it is under way
+    uint64_t index;                // 0: not complete
+};
+
 struct sim_machine { // a host with its node
     struct sim *sim;
     uint16_t id;
@@ -38,12 +44,14 @@ struct sim_machine { // a host with its node
     bool must_tell;     // a file that its node needs is missing: it must say so when it starts
     uint64_t back_ns;   // when it restarts
     struct sim_voters remembered; // at the time to which its disk can be set back
-    uint64_t paused_ns;           // not polled until then
-    uint64_t stage_paused_ns[3];  // the same for port, consensus and wal
-    uint64_t full_ns;             // its disk is full until then; 0: it is not
-    uint64_t tight_ns;            // the same if it has only little room
-    uint64_t unwell_ns;           // last time something was wrong with it: sim_liveness.c
-    uint64_t away_ns;             // last time it was down, paused or could not write
+    struct sim_proof proof;
+    uint64_t keeps;              // its disk has the committed entries up to here
+    uint64_t paused_ns;          // not polled until then
+    uint64_t stage_paused_ns[3]; // the same for port, consensus and wal
+    uint64_t full_ns;            // its disk is full until then; 0: it is not
+    uint64_t tight_ns;           // the same if it has only little room
+    uint64_t unwell_ns;          // last time something was wrong with it: sim_liveness.c
+    uint64_t away_ns;            // last time it was down, paused or could not write
     uint64_t crash_ns;  // its disk was damaged and it restarts then to notice; 0: not planned
     bool ambushed;      // it has just promised something: it crashes now
     uint64_t doomed_ns; // it keeps running after a failed durable write since then; 0: none
@@ -232,6 +240,12 @@ void sim_configure(struct sim *sim, struct sim_machine *machine, struct node_opt
 void sim_install(struct sim *sim,
                  struct sim_machine *machine); // a new node, with a new id and disk
 bool sim_readdress(struct sim *sim);
+
+// sim_witnesses.c
+void sim_witnesses_begin(struct sim_machine *machine); // its disk has just been copied
+void sim_witnesses_step(struct sim *sim);
+// The other machines that would notice if this one were put back to that copy.
+uint32_t sim_witnesses(const struct sim *sim, const struct sim_machine *machine);
 
 // sim_first_group.c
 const struct wire_members *sim_first_table(const struct sim *sim); // the one that operators change

@@ -8,7 +8,7 @@
 //
 // Some losses leave no trace on any disk, and have their own condition. A disk is restored in
 // place, with everything that could show it, only while a majority of the others has all that it
-// loses.
+// loses, or must notice it (sim_witnesses.c).
 #include <string.h>
 
 #include "sim_internal.h"
@@ -91,6 +91,12 @@ static bool others_have_all(struct sim *sim, const struct sim_machine *machine) 
     return sim_is_majority(sim, having) && sim_is_majority_of(machine->remembered, having);
 }
 
+static bool others_must_notice(const struct sim *sim, const struct sim_machine *machine) {
+    uint32_t witnesses = sim_witnesses(sim, machine) & sound_machines(sim);
+    return machine->node != NULL && !sim->memory && sim_is_majority(sim, witnesses) &&
+           sim_is_majority_of(machine->remembered, witnesses);
+}
+
 // ---------------------------------------------------------------- single files
 
 static bool strike_file(struct sim *sim, struct sim_machine *machine, enum sim_fault fault,
@@ -141,14 +147,19 @@ bool sim_lose(struct sim *sim, struct sim_machine *machine, enum sim_fault fault
     bool in_place = fault == SIM_BACK_IN_PLACE ||
                     (fault >= SIM_FILE_LOST && fault <= SIM_FILE_BACK && sim_draw(sim, 2) == 0);
     if (machine->swapped || machine->absent) return false;
-    if (goes_back(fault) && (!sim_disk_remembers(machine->disk) || sim_draw(sim, 4) == 0)) {
+    bool snapshot = fault == SIM_BACK_IN_PLACE; // of the whole machine. Its proof takes time
+    if (goes_back(fault) &&
+        (!sim_disk_remembers(machine->disk) || sim_draw(sim, snapshot ? 12 : 4) == 0)) {
         sim_disk_remember(machine->disk);
+        sim_witnesses_begin(machine);
         machine->remembered = sim_voters(sim);
         return false;
     }
     if (!(goes_back(fault) ? can_go_back(sim, machine) : sim_can_lack(sim, machine))) return false;
     // A node that knows of its loss would forget that too.
-    if (goes_back(fault) && in_place && (machine->lacks || !others_have_all(sim, machine)))
+    bool witnessed = snapshot && others_must_notice(sim, machine);
+    if (goes_back(fault) && in_place &&
+        (machine->lacks || !(witnessed || others_have_all(sim, machine))))
         return false;
     uint64_t last = machine->node != NULL ? raft_last(node_raft(machine->node)) : 0;
     if (machine->node != NULL && !sim_crash(sim, machine)) return false; // stopped for this
@@ -158,6 +169,7 @@ bool sim_lose(struct sim *sim, struct sim_machine *machine, enum sim_fault fault
     } else {
         strike_whole_disk(sim, machine, fault);
     }
+    sim->stats.witnessed += witnessed;
     machine->lacks = true;
     machine->set_back |= goes_back(fault);
     // It still lacks what it had lost before and has not got back.
@@ -319,6 +331,7 @@ static bool is_whole_again(const struct sim_machine *machine) {
 }
 
 void sim_losses_step(struct sim *sim) {
+    if (sim->faults.rate[SIM_BACK_IN_PLACE] != 0) sim_witnesses_step(sim);
     if (sim->faults.swapped_ns != 0 && sim->now_ns >= sim->faults.swapped_ns) swap_back(sim);
     for (uint32_t i = 0; i < sim->node_count; i++) {
         struct sim_machine *machine = &sim->machines[i];
