@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <signal.h>
 #include <string.h>
 #include <sys/random.h>
 #include <unistd.h>
@@ -31,14 +32,20 @@ static bool write_blocks(BIO *bio, const struct key_file *file) {
                                   (long)(sizeof key->key + pre_shared_label_bytes(&key->label))));
 }
 
+// "-" is standard output.
 static bool write_file(const char *path, const struct key_file *file, char error[256]) {
-    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    bool named = strcmp(path, "-") != 0;
+    sigset_t all, before;
+    sigfillset(&all);
+    sigprocmask(SIG_BLOCK, named ? &all : NULL, &before); // a signal must not leave half a file
+    int fd = named ? open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600) : dup(STDOUT_FILENO);
     BIO *bio = fd >= 0 ? openssl.BIO_new_fd(fd, BIO_NOCLOSE) : NULL;
-    bool written = bio != NULL && write_blocks(bio, file) && fsync(fd) == 0;
+    bool written = bio != NULL && write_blocks(bio, file) && (!named || fsync(fd) == 0);
     if (!written) snprintf(error, 256, "cannot create %.150s: %s", path, strerror(errno));
     openssl.BIO_free(bio);
     if (fd >= 0) close(fd);
-    if (fd >= 0 && !written) unlink(path);
+    if (fd >= 0 && named && !written) unlink(path);
+    sigprocmask(SIG_SETMASK, &before, NULL);
     return written;
 }
 

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -58,6 +59,7 @@ static int print_file(bool made, const struct order *order, const char *path) {
                                             {NULL, NULL, COLUMN_TEXT, false}};
     struct records records;
     if (!made) return failed(order);
+    if (strcmp(path, "-") == 0) return EXIT_DONE; // standard output has the content
     records_begin(&records, columns);
     cell_text(records_add(&records), path);
     cli_print(&records, NULL, NULL);
@@ -228,8 +230,12 @@ static int run_cluster_new(struct cli *cli, struct args *args) {
     if (!order.id) order.id = id;
     if (!check_order(&order, &config) || !take_directory(&order, root)) return EXIT_USAGE;
     char *endpoints = endpoints_of(order.nodes);
+    sigset_t all, before;
+    (void)sigfillset(&all);
+    (void)sigprocmask(SIG_BLOCK, &all, &before); // a signal must not leave half of the files
     bool made =
         make_directory(&order, order.directory) && make_cluster(&order, &config, root, endpoints);
+    (void)sigprocmask(SIG_SETMASK, &before, NULL);
     if (made) print_cluster(&order, &config, endpoints);
     free(endpoints);
     return made ? EXIT_DONE : failed(&order);
@@ -310,7 +316,7 @@ static const struct option_spec file_options[] = {
     {0, "authority", "DIR", OPTION_TEXT, AT(directory), 0, 0,
      "made by cluster new (default: cluster/authority)"},
     {0, "out", "FILE", OPTION_TEXT, AT(out), 0, 0,
-     "the file to create (default: NAME.pem, or node.pem)"},
+     "the file to create, or - for standard output (default: NAME.pem, or node.pem)"},
     VALID_OPTION,
     {0},
 };

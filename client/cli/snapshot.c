@@ -1,7 +1,7 @@
 // conclave snapshot: saves a backup of a running cluster, describes it, and starts a new cluster with it.
 #include <inttypes.h>
-#include <signal.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "backup_file.h"
@@ -47,6 +47,17 @@ static void print_summary(const char *path, const struct backup_summary *summary
     cli_print(&records, output_manner.format == OUTPUT_JSON ? json_object() : NULL, "groups");
 }
 
+static enum exit_status write_failed(const char *path, const char *error) {
+    return stored_failed(strcmp(path, BACKUP_STANDARD) == 0 ? "Standard output" : path, "",
+                         SALVAGE_FAILED, error);
+}
+
+static enum exit_status read_failed(const char *path, enum salvage_result result,
+                                    const char *error) {
+    return stored_failed(strcmp(path, BACKUP_STANDARD) == 0 ? "Standard input" : path, "", result,
+                         error);
+}
+
 // ---------------------------------------------------------------- save
 
 #define PROGRESS_MS 1000
@@ -56,24 +67,17 @@ struct saving {
     struct conclave_backup_sink backup;
     uint32_t group;
     uint64_t shown_ms;
-    sigset_t ending; // blocked, so that the unfinished file is removed first
     char error[SALVAGE_ERROR];
 };
 
 static bool write_piece(void *context, uint64_t offset, const void *bytes, size_t length) {
     struct saving *saving = context;
-    sigset_t pending;
-    (void)sigpending(&pending);
-    (void)sigandset(&pending, &pending, &saving->ending);
     if (isatty(STDERR_FILENO) && loop_now_ms() - saving->shown_ms >= PROGRESS_MS) {
         saving->shown_ms = loop_now_ms();
         (void)fprintf(stderr, "group %u: %" PRIu64 " of %" PRIu64 " MiB\n", saving->group,
                       offset >> 20, saving->backup.bytes >> 20);
     }
-    (void)snprintf(saving->error, sizeof saving->error,
-                   "was not written, because a signal arrived");
-    return sigisemptyset(&pending) &&
-           backup_write(saving->writer, saving->group, offset, bytes, length, saving->error);
+    return backup_write(saving->writer, saving->group, offset, bytes, length, saving->error);
 }
 
 static enum exit_status save_groups(struct cli *cli, const char *path, struct saving *saving) {
@@ -93,29 +97,23 @@ static enum exit_status save_groups(struct cli *cli, const char *path, struct sa
         return cli_admin_failed(cli, "The backup", status);
     if (status != CONCLAVE_OK ||
         !backup_finish(saving->writer, conclave_cluster(cli->handle), &summary, saving->error))
-        return stored_failed(path, "", SALVAGE_FAILED, saving->error);
-    print_summary(path, &summary);
+        return write_failed(path, saving->error);
+    if (!backup_is_standard_output(path)) print_summary(path, &summary);
     return EXIT_DONE;
 }
 
 static int run_save(struct cli *cli, struct args *args) {
     struct saving saving = {.shown_ms = loop_now_ms()};
     struct words words;
-    sigset_t before;
     int ends = cli_read(cli, args, NULL, &words);
     if (ends >= 0) return ends;
     cli->group = NULL; // a backup always has all groups
     enum exit_status status = cli_open(cli);
     if (status != EXIT_DONE) return (int)status;
-    (void)sigemptyset(&saving.ending);
-    (void)sigaddset(&saving.ending, SIGINT);
-    (void)sigaddset(&saving.ending, SIGTERM);
-    (void)sigprocmask(SIG_BLOCK, &saving.ending, &before);
     saving.writer = backup_create(words.word[0], saving.error);
     status = saving.writer ? save_groups(cli, words.word[0], &saving)
-                           : stored_failed(words.word[0], "", SALVAGE_FAILED, saving.error);
+                           : write_failed(words.word[0], saving.error);
     if (saving.writer) backup_close(saving.writer);
-    (void)sigprocmask(SIG_SETMASK, &before, NULL);
     return (int)status;
 }
 
@@ -123,12 +121,15 @@ const struct verb verb_snapshot_save = {
     .name = "snapshot save",
     .words = "FILE",
     .summary = "save a backup of the running cluster",
-    .help = "The backup has everything that was confirmed before the command began. Each group is "
-            "copied as it was at one "
-            "moment. The cluster serves its clients meanwhile. FILE is replaced only when the new "
-            "backup is complete and "
-            "has been checked. Only its owner can read it.",
-    .example = "  $ conclave snapshot save monday.backup\n",
+    .help =
+        "The backup has everything that was confirmed before the command began. Each group is "
+        "copied as it was at one "
+        "moment. The cluster serves its clients meanwhile. FILE is replaced only when the new "
+        "backup is complete and "
+        "has been checked. Only its owner can read it. FILE can also be a pipe, or - for standard "
+        "output. Then that gets nothing but the backup.",
+    .example = "  $ conclave snapshot save monday.backup\n"
+               "  $ conclave snapshot save - | gzip > monday.backup.gz\n",
     .exits = 1u << EXIT_UNREACHABLE | 1u << EXIT_REFUSED,
     .run = run_save,
     .names = NAMES_FILES,
@@ -143,7 +144,7 @@ static int run_inspect(struct cli *cli, struct args *args) {
     int ends = cli_read(cli, args, NULL, &words);
     if (ends >= 0) return ends;
     enum salvage_result result = backup_inspect(words.word[0], &summary, error);
-    if (result != SALVAGE_DONE) return (int)stored_failed(words.word[0], "", result, error);
+    if (result != SALVAGE_DONE) return (int)read_failed(words.word[0], result, error);
     print_summary(words.word[0], &summary);
     return EXIT_DONE;
 }
@@ -153,7 +154,8 @@ const struct verb verb_snapshot_inspect = {
     .words = "FILE",
     .summary = "check a backup, and show what it contains",
     .help =
-        "Checks all checksums and loads the whole state, as a restore would. No cluster is needed.",
+        "Checks all checksums and loads the whole state, as a restore would. No cluster is needed. "
+        "FILE can also be a pipe, or - for standard input.",
     .example = "  $ conclave snapshot inspect monday.backup -w table\n",
     .exits = 1u << EXIT_ABSENT | 1u << EXIT_DAMAGED,
     .run = run_inspect,
@@ -219,7 +221,7 @@ static int run_restore(struct cli *cli, struct args *args) {
                                    .drop_leases = restore.drop_leases};
     for (uint32_t i = 0; i < node->node_count; i++) target.nodes[i] = node->nodes[i].id;
     enum salvage_result result = backup_restore(words.word[0], &target, &restored, error);
-    if (result != SALVAGE_DONE) return (int)stored_failed(words.word[0], "", result, error);
+    if (result != SALVAGE_DONE) return (int)read_failed(words.word[0], result, error);
     print_summary(words.word[0], &restored);
     if (output_manner.format != OUTPUT_JSON) print_next(&config);
     return EXIT_DONE;
@@ -243,7 +245,7 @@ const struct verb verb_snapshot_restore = {
             "other nodes start with empty directories. Nodes, addresses and the cluster id may "
             "differ from the old ones, but "
             "the number of groups may not. New tokens and revisions are far above the old ones, so "
-            "fencing still works.",
+            "fencing still works. FILE can also be a pipe, or - for standard input.",
     .example = "  $ conclave snapshot restore monday.backup --config /etc/conclave/node.ini\n",
     .exits = 1u << EXIT_REFUSED | 1u << EXIT_ABSENT | 1u << EXIT_DAMAGED,
     .run = run_restore,

@@ -1,95 +1,174 @@
-// Writes and reads backup files. See backup_file.h.
+// Reads and checks backup files. See backup_file.h.
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
-#include <limits.h>
+#include <poll.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
 #include <isa-l/crc64.h>
 
 #include "backup_format.h"
+#include "backup_output.h"
 
-static uint64_t header_crc(const struct backup_header *header) {
+uint64_t backup_header_crc(const struct backup_header *header) {
     return crc64_ecma_refl(0, (const uint8_t *)header, offsetof(struct backup_header, crc));
 }
 
-static uint64_t stream_offset(const struct backup_header *header, uint32_t group) {
+uint64_t backup_stream_offset(const struct backup_header *header, uint32_t group) {
     uint64_t offset = sizeof *header;
     for (uint32_t i = 0; i < group; i++) offset += header->streams[i].bytes;
     return offset;
 }
 
-// ---------------------------------------------------------------- reading
+// ---------------------------------------------------------------- checking
 
-// NULL: the file is good.
-static const char *find_fault(const struct backup_reader *reader) {
-    const struct backup_header *header = reader->header;
-    if (reader->bytes < sizeof header->magic ||
+// Both return NULL if all is good. `bytes`: how many the file has.
+static const char *find_header_fault(const struct backup_header *header, uint64_t bytes) {
+    if (bytes < sizeof header->magic ||
         memcmp(header->magic, BACKUP_MAGIC, sizeof header->magic) != 0)
         return "is not a backup of Conclave. If it is compressed or was copied as text, use the "
                "original";
-    if (reader->bytes < sizeof *header) return "is incomplete: copy it again";
+    if (bytes < sizeof *header) return "is incomplete: copy it again";
     if (header->version > BACKUP_VERSION)
         return "was written by a later release: use the 'conclave' of that release";
-    if (header->crc != header_crc(header) || header->groups == 0 ||
+    if (header->crc != backup_header_crc(header) || header->groups == 0 ||
         header->groups > SALVAGE_GROUPS_MAX)
         return "has a damaged header: use another copy";
-    for (uint32_t i = 0; i < header->groups; i++) {
-        uint64_t offset = stream_offset(header, i), bytes = header->streams[i].bytes;
+    return NULL;
+}
+
+static const char *find_fault(const struct backup_reader *reader) {
+    const struct backup_header *header = reader->header;
+    const char *fault = find_header_fault(header, reader->bytes);
+    for (uint32_t i = 0; fault == NULL && i < header->groups; i++) {
+        uint64_t offset = backup_stream_offset(header, i), bytes = header->streams[i].bytes;
         if (bytes == 0 || bytes > reader->bytes - offset) return "is incomplete: copy it again";
         if (crc64_ecma_refl(0, (const uint8_t *)header + offset, bytes) != header->streams[i].crc)
             return "is damaged (wrong checksum): use another copy";
     }
-    return NULL;
+    return fault;
+}
+
+// ---------------------------------------------------------------- reading
+
+static enum salvage_result refuse(enum salvage_result result, const char *why, char *error) {
+    snprintf(error, SALVAGE_ERROR, "%s", why);
+    return result;
+}
+
+static enum salvage_result cannot_read(char *error) {
+    enum salvage_result result = errno == ENOENT ? SALVAGE_ABSENT : SALVAGE_FAILED;
+    snprintf(error, SALVAGE_ERROR, "cannot be read: %s", strerror(errno));
+    return result;
+}
+
+enum salvage_result backup_map_file(struct backup_reader *reader, int fd,
+                                    char error[SALVAGE_ERROR]) {
+    struct stat info;
+    if (fstat(fd, &info) != 0) return cannot_read(error);
+    if (info.st_size == 0)
+        return refuse(SALVAGE_DAMAGED, "is empty: check the command that has written it", error);
+    void *memory = mmap(NULL, (size_t)info.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
+    if (memory == MAP_FAILED) return refuse(SALVAGE_FAILED, "does not fit into memory", error);
+    *reader = (struct backup_reader){memory, (uint64_t)info.st_size};
+    const char *fault = find_fault(reader);
+    if (fault == NULL) return SALVAGE_DONE;
+    backup_unmap(reader);
+    return refuse(SALVAGE_DAMAGED, fault, error);
+}
+
+// Copies so many bytes, or fewer if the stream ends.
+static bool copy_stream(int from, int to, uint64_t bytes) {
+    uint8_t buffer[STORE_SNAPSHOT_BYTES];
+    while (bytes > 0) {
+        ssize_t got = read(from, buffer, bytes < sizeof buffer ? bytes : sizeof buffer);
+        if (got == 0) break;
+        if (got > 0 && backup_write_all(to, buffer, (size_t)got))
+            bytes -= (uint64_t)got;
+        else if (errno == EAGAIN)
+            (void)poll(&(struct pollfd){.fd = from, .events = POLLIN}, 1, -1);
+        else if (errno != EINTR)
+            return false;
+    }
+    return true;
+}
+
+// Reads no further than the header says, because a stream that is no backup may never end.
+static enum salvage_result map_stream(struct backup_reader *reader, int fd, char *error) {
+    struct backup_header header;
+    int copy = memfd_create("backup", MFD_CLOEXEC);
+    if (copy < 0) return cannot_read(error);
+    ssize_t got =
+        copy_stream(fd, copy, sizeof header) ? pread(copy, &header, sizeof header, 0) : -1;
+    bool copied = got >= 0;
+    if (copied && find_header_fault(&header, (uint64_t)got) == NULL)
+        copied =
+            copy_stream(fd, copy, backup_stream_offset(&header, header.groups) - sizeof header);
+    enum salvage_result result = copied ? backup_map_file(reader, copy, error) : cannot_read(error);
+    close(copy);
+    return result;
+}
+
+static enum salvage_result map_input(struct backup_reader *reader, int fd, char *error) {
+    struct stat info;
+    if (fstat(fd, &info) != 0) return cannot_read(error);
+    if (S_ISDIR(info.st_mode))
+        return refuse(SALVAGE_DAMAGED, "is a directory: name the file of the backup", error);
+    if (isatty(fd))
+        return refuse(SALVAGE_FAILED, "is a terminal: take the backup from a file or a pipe",
+                      error);
+    bool whole_file = S_ISREG(info.st_mode) && lseek(fd, 0, SEEK_CUR) == 0;
+    return (whole_file ? backup_map_file : map_stream)(reader, fd, error);
 }
 
 enum salvage_result backup_map(struct backup_reader *reader, const char *path,
                                char error[SALVAGE_ERROR]) {
-    struct stat info;
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    if (fd < 0 || fstat(fd, &info) != 0) {
-        bool absent = errno == ENOENT;
-        snprintf(error, SALVAGE_ERROR, "cannot be read: %s", strerror(errno));
-        if (fd >= 0) close(fd);
-        return absent ? SALVAGE_ABSENT : SALVAGE_FAILED;
-    }
-    bool plain = S_ISREG(info.st_mode) && info.st_size > 0;
-    void *memory =
-        plain ? mmap(NULL, (size_t)info.st_size, PROT_READ, MAP_PRIVATE, fd, 0) : MAP_FAILED;
-    *reader = (struct backup_reader){memory, (uint64_t)info.st_size};
+    if (strcmp(path, BACKUP_STANDARD) == 0) return map_input(reader, STDIN_FILENO, error);
+    int fd = open(path, O_RDONLY | O_NOCTTY | O_CLOEXEC);
+    if (fd < 0) return cannot_read(error);
+    enum salvage_result result = map_input(reader, fd, error);
     close(fd);
-    if (memory == MAP_FAILED) {
-        snprintf(error, SALVAGE_ERROR, "%s",
-                 plain ? "does not fit into memory" : "is empty, or is not a regular file");
-        return plain ? SALVAGE_FAILED : SALVAGE_DAMAGED;
-    }
-    const char *fault = find_fault(reader);
-    if (fault == NULL) return SALVAGE_DONE;
-    snprintf(error, SALVAGE_ERROR, "%s", fault);
-    backup_unmap(reader);
-    return SALVAGE_DAMAGED;
+    return result;
 }
 
 void backup_unmap(struct backup_reader *reader) {
     munmap((void *)(uintptr_t)reader->header, reader->bytes);
 }
 
+// ---------------------------------------------------------------- loading
+
+bool backup_load_stream(const uint8_t *stream, uint64_t bytes, struct salvage_state *state,
+                        char error[SALVAGE_ERROR]) {
+    char why[SALVAGE_ERROR];
+    memset(state, 0, sizeof *state);
+    if (salvage_load_stream(state, stream, bytes, why)) return true;
+    snprintf(error, SALVAGE_ERROR, "cannot be loaded: %.360s", why);
+    return false;
+}
+
 bool backup_load(const struct backup_reader *reader, uint32_t group, struct salvage_state *state,
                  char error[SALVAGE_ERROR]) {
     const struct backup_header *header = reader->header;
-    char why[SALVAGE_ERROR];
-    memset(state, 0, sizeof *state);
-    if (salvage_load_stream(state, (const uint8_t *)header + stream_offset(header, group),
-                            header->streams[group].bytes, why))
-        return true;
-    snprintf(error, SALVAGE_ERROR, "cannot be loaded: %.360s", why);
-    return false;
+    return backup_load_stream((const uint8_t *)header + backup_stream_offset(header, group),
+                              header->streams[group].bytes, state, error);
+}
+
+bool backup_describe(const struct backup_reader *reader, struct backup_summary *summary,
+                     char error[SALVAGE_ERROR]) {
+    const struct backup_header *header = reader->header;
+    bool loaded = true;
+    *summary =
+        (struct backup_summary){header->cluster, header->taken_s, reader->bytes, header->groups};
+    for (uint32_t i = 0; i < summary->groups && loaded; i++) {
+        struct salvage_state state;
+        loaded = backup_load(reader, i, &state, error);
+        if (loaded) salvage_describe(&state, &summary->group[i]);
+        salvage_unload(&state);
+    }
+    return loaded;
 }
 
 enum salvage_result backup_inspect(const char *path, struct backup_summary *summary,
@@ -97,101 +176,7 @@ enum salvage_result backup_inspect(const char *path, struct backup_summary *summ
     struct backup_reader reader;
     enum salvage_result result = backup_map(&reader, path, error);
     if (result != SALVAGE_DONE) return result;
-    *summary = (struct backup_summary){reader.header->cluster, reader.header->taken_s, reader.bytes,
-                                       reader.header->groups};
-    for (uint32_t i = 0; i < summary->groups && result == SALVAGE_DONE; i++) {
-        struct salvage_state state;
-        if (backup_load(&reader, i, &state, error))
-            salvage_describe(&state, &summary->group[i]);
-        else
-            result = SALVAGE_FAILED;
-        salvage_unload(&state);
-    }
+    if (!backup_describe(&reader, summary, error)) result = SALVAGE_FAILED;
     backup_unmap(&reader);
     return result;
-}
-
-// ---------------------------------------------------------------- writing
-
-struct backup_writer {
-    int fd;
-    const char *path;
-    char temporary[PATH_MAX]; // "": it has been renamed
-    struct backup_header header;
-};
-
-static bool cannot_write(char *error) {
-    snprintf(error, SALVAGE_ERROR, "cannot be written: %s", strerror(errno));
-    return false;
-}
-
-struct backup_writer *backup_create(const char *path, char error[SALVAGE_ERROR]) {
-    struct stat info;
-    if (stat(path, &info) == 0 && !S_ISREG(info.st_mode)) {
-        snprintf(error, SALVAGE_ERROR, "is not a regular file: give the backup a name of its own");
-        return NULL;
-    }
-    struct backup_writer *writer = calloc(1, sizeof *writer);
-    if (writer != NULL) {
-        snprintf(writer->temporary, sizeof writer->temporary, "%s.part-XXXXXX", path);
-        writer->fd = mkostemp(writer->temporary, O_CLOEXEC);
-        writer->path = path;
-        writer->header.taken_s = time(NULL);
-        if (writer->fd >= 0) return writer;
-    }
-    (void)cannot_write(error);
-    free(writer);
-    return NULL;
-}
-
-static bool write_at(int fd, uint64_t offset, const void *bytes, size_t length) {
-    for (size_t done = 0; done < length;) {
-        ssize_t wrote =
-            pwrite(fd, (const uint8_t *)bytes + done, length - done, (off_t)(offset + done));
-        if (wrote <= 0) return false;
-        done += (size_t)wrote;
-    }
-    return true;
-}
-
-bool backup_write(struct backup_writer *writer, uint32_t group, uint64_t offset, const void *bytes,
-                  size_t length, char error[SALVAGE_ERROR]) {
-    struct backup_header *header = &writer->header;
-    header->groups = group + 1;
-    header->streams[group].bytes = offset + length;
-    header->streams[group].crc =
-        crc64_ecma_refl(offset == 0 ? 0 : header->streams[group].crc, bytes, length);
-    return write_at(writer->fd, stream_offset(header, group) + offset, bytes, length) ||
-           cannot_write(error);
-}
-
-static bool sync_directory_of(char *path) {
-    int fd = open(dirname(path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    bool synced = fd >= 0 && (fsync(fd) == 0 || errno == EINVAL);
-    if (fd >= 0) close(fd);
-    return synced;
-}
-
-bool backup_finish(struct backup_writer *writer, uint64_t cluster, struct backup_summary *summary,
-                   char error[SALVAGE_ERROR]) {
-    struct backup_header *header = &writer->header;
-    memcpy(header->magic, BACKUP_MAGIC, sizeof header->magic);
-    header->version = BACKUP_VERSION;
-    header->cluster = cluster;
-    header->crc = header_crc(header);
-    if (!write_at(writer->fd, 0, header, sizeof *header) ||
-        ftruncate(writer->fd, (off_t)stream_offset(header, header->groups)) != 0 ||
-        fsync(writer->fd) != 0)
-        return cannot_write(error);
-    if (backup_inspect(writer->temporary, summary, error) != SALVAGE_DONE) return false;
-    if (rename(writer->temporary, writer->path) != 0) return cannot_write(error);
-    bool synced = sync_directory_of(writer->temporary) || cannot_write(error);
-    writer->temporary[0] = 0;
-    return synced;
-}
-
-void backup_close(struct backup_writer *writer) {
-    close(writer->fd);
-    if (writer->temporary[0] != 0) unlink(writer->temporary);
-    free(writer);
 }

@@ -9,6 +9,9 @@
 
 #include "salvage.h"
 
+#define BACKUP_STANDARD "-"                       // as a path: standard input or output
+bool backup_is_standard_output(const char *path); // also by another name, such as /dev/stdout
+
 struct backup_summary {
     uint64_t cluster;
     int64_t taken_s; // seconds since 1970
@@ -18,6 +21,7 @@ struct backup_summary {
 };
 
 // The file gets its name only when it is complete, durable and checked. An older one stays until then.
+// A pipe or a device gets its first byte only then.
 struct backup_writer;
 struct backup_writer *backup_create(const char *path, char error[SALVAGE_ERROR]);
 // Writes the groups in order, each from offset 0. A group may begin again.
@@ -25,7 +29,7 @@ bool backup_write(struct backup_writer *writer, uint32_t group, uint64_t offset,
                   size_t length, char error[SALVAGE_ERROR]);
 bool backup_finish(struct backup_writer *writer, uint64_t cluster, struct backup_summary *summary,
                    char error[SALVAGE_ERROR]);
-void backup_close(struct backup_writer *writer); // always. Removes an unfinished file
+void backup_close(struct backup_writer *writer); // always
 
 // Checks the whole file, and loads each group.
 enum salvage_result backup_inspect(const char *path, struct backup_summary *summary,

@@ -1,0 +1,111 @@
+// Writes backup files. See backup_file.h.
+//
+// The leader's snapshot has several parts, with old versions of objects and with events for watches. So
+// each group is loaded when it has arrived, and goes into the backup as one whole snapshot without events.
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <time.h>
+#include <unistd.h>
+
+#include <isa-l/crc64.h>
+
+#include "backup_format.h"
+#include "backup_output.h"
+
+struct backup_writer {
+    struct backup_output output;
+    int file;                // the backup, with header.groups complete groups
+    int received;            // the leader's snapshot of the next group
+    uint64_t received_bytes; // 0: none has arrived
+    struct backup_header header;
+};
+
+struct backup_writer *backup_create(const char *path, char error[SALVAGE_ERROR]) {
+    struct backup_writer *writer = calloc(1, sizeof *writer);
+    if (writer == NULL) (void)backup_cannot_write(error);
+    if (writer == NULL || !backup_output_open(&writer->output, path, error)) {
+        free(writer);
+        return NULL;
+    }
+    writer->header.taken_s = time(NULL);
+    writer->file = backup_output_scratch(&writer->output, error);
+    writer->received = backup_output_scratch(&writer->output, error);
+    if (writer->file >= 0 && writer->received >= 0) return writer;
+    backup_close(writer);
+    return NULL;
+}
+
+void backup_close(struct backup_writer *writer) {
+    if (writer->file >= 0) close(writer->file);
+    if (writer->received >= 0) close(writer->received);
+    backup_output_close(&writer->output);
+    free(writer);
+}
+
+static bool write_at(int fd, uint64_t offset, const void *bytes, size_t length, char *error) {
+    return (lseek(fd, (off_t)offset, SEEK_SET) >= 0 && backup_write_all(fd, bytes, length)) ||
+           backup_cannot_write(error);
+}
+
+static bool load_received(const struct backup_writer *writer, struct salvage_state *state,
+                          char *error) {
+    void *stream = mmap(NULL, writer->received_bytes, PROT_READ, MAP_PRIVATE, writer->received, 0);
+    if (stream == MAP_FAILED) return backup_cannot_write(error);
+    bool loaded = backup_load_stream(stream, writer->received_bytes, state, error);
+    munmap(stream, writer->received_bytes);
+    return loaded && (ftruncate(writer->received, 0) == 0 || backup_cannot_write(error));
+}
+
+static bool append_state(struct backup_writer *writer, struct machine *machine, char *error) {
+    struct backup_header *header = &writer->header;
+    struct backup_stream *stream = &header->streams[header->groups];
+    uint64_t offset = backup_stream_offset(header, header->groups++);
+    _Alignas(8) uint8_t slice[STORE_SNAPSHOT_BYTES];
+    bool written = true;
+    machine_set_journal(machine, NULL);
+    machine_snapshot_begin(machine, NULL);
+    for (uint32_t bytes;
+         written && (bytes = machine_snapshot_read(machine, slice, sizeof slice));) {
+        written = write_at(writer->file, offset + stream->bytes, slice, bytes, error);
+        stream->crc = crc64_ecma_refl(stream->crc, slice, bytes);
+        stream->bytes += bytes;
+    }
+    machine_snapshot_end(machine);
+    return written;
+}
+
+static bool finish_group(struct backup_writer *writer, char *error) {
+    struct salvage_state state = {0};
+    bool done = load_received(writer, &state, error) && append_state(writer, state.machine, error);
+    salvage_unload(&state);
+    writer->received_bytes = 0;
+    return done;
+}
+
+bool backup_write(struct backup_writer *writer, uint32_t group, uint64_t offset, const void *bytes,
+                  size_t length, char error[SALVAGE_ERROR]) {
+    if (group > writer->header.groups && !finish_group(writer, error)) return false;
+    writer->received_bytes = offset + length;
+    return write_at(writer->received, offset, bytes, length, error);
+}
+
+bool backup_finish(struct backup_writer *writer, uint64_t cluster, struct backup_summary *summary,
+                   char error[SALVAGE_ERROR]) {
+    struct backup_header *header = &writer->header;
+    struct backup_reader reader;
+    if (!finish_group(writer, error)) return false;
+    memcpy(header->magic, BACKUP_MAGIC, sizeof header->magic);
+    header->version = BACKUP_VERSION;
+    header->cluster = cluster;
+    header->crc = backup_header_crc(header);
+    if (!write_at(writer->file, 0, header, sizeof *header, error) ||
+        backup_map_file(&reader, writer->file, error) != SALVAGE_DONE)
+        return false;
+    bool done =
+        backup_describe(&reader, summary, error) &&
+        backup_output_deliver(&writer->output, writer->file, reader.header, reader.bytes, error);
+    backup_unmap(&reader);
+    return done;
+}
