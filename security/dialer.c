@@ -18,9 +18,9 @@
 
 const char *dialer_counter_name(uint32_t counter) {
     static const char *const names[DIALER_COUNTERS] = {
-        "link_opens",        "link_channels",      "link_resets",
-        "link_refusals",     "link_drop_waiting",  "link_drop_foreign",
-        "link_drop_unknown", "link_drop_replayed", "link_drop_forged"};
+        "link_opens",        "link_channels",     "link_resets",       "link_refusals",
+        "link_drop_waiting", "link_drop_foreign", "link_drop_unknown", "link_drop_replayed",
+        "link_drop_forged",  "link_other_node"};
     return names[counter];
 }
 
@@ -30,21 +30,22 @@ static void count(struct dialer *dialer, enum dialer_counter counter) {
 
 // ---------------------------------------------------------------- links
 
-static inline struct link *find_link(struct dialer *dialer, uint64_t address) {
+static inline struct link *find_link(struct dialer *dialer, struct dialer_peer peer) {
     for (uint32_t i = 0; i < dialer->link_count; i++)
-        if (dialer->addresses[i] == address) return &dialer->links[i];
+        if (dialer->peers[i].address == peer.address && dialer->peers[i].node == peer.node)
+            return &dialer->links[i];
     return NULL;
 }
 
-static uint64_t address_of(const struct dialer *dialer, const struct link *link) {
-    return dialer->addresses[link - dialer->links];
+static struct dialer_peer peer_of(const struct dialer *dialer, const struct link *link) {
+    return dialer->peers[link - dialer->links];
 }
 
-static struct link *add_link(struct dialer *dialer, uint64_t address) {
+static struct link *add_link(struct dialer *dialer, struct dialer_peer peer) {
     uint32_t at = dialer->link_count < DIALER_LINKS ? dialer->link_count++ : 0;
     for (uint32_t i = 0; i < dialer->link_count; i++)
         if (dialer->links[i].used_ns < dialer->links[at].used_ns) at = i;
-    dialer->addresses[at] = address;
+    dialer->peers[at] = peer;
     return memset(&dialer->links[at], 0, offsetof(struct link, channels));
 }
 
@@ -71,7 +72,7 @@ static void send_open(struct dialer *dialer, struct link *link, uint64_t now_ns)
     if (link->pause_ns > PAUSE_NS_MAX) link->pause_ns = PAUSE_NS_MAX;
     link->next_open_ns = now_ns + link->pause_ns;
     count(dialer, DIALER_COUNT_OPENS);
-    dialer->send(dialer->context, address_of(dialer, link), open, sizeof *open);
+    dialer->send(dialer->context, peer_of(dialer, link).address, open, sizeof *open);
 }
 
 void dialer_set_pass(struct dialer *dialer, uint64_t now_ns, const struct pass *pass) {
@@ -104,7 +105,8 @@ static void keep_copy(struct link *link, uint64_t now_ns, const void *frame, uin
     memcpy(link->held[0].frame, frame, length);
 }
 
-// A sealed frame does not name its cluster and group, so the node could not refuse it.
+// A sealed frame does not name its cluster and group, so the node could not refuse it. If only the
+// OPEN went astray, the next channel is the right one.
 static inline bool seal_for(struct dialer *dialer, struct link *link, const void *frame,
                             uint32_t length, void *sealed) {
     const struct wire_frame *plain = frame;
@@ -112,6 +114,7 @@ static inline bool seal_for(struct dialer *dialer, struct link *link, const void
     if (plain->cluster != 0 &&
         (plain->cluster != channel->cluster || plain->group != channel->group)) {
         count(dialer, DIALER_COUNT_DROP_FOREIGN);
+        link->doubted = true;
         return false;
     }
     channel_seal(channel, dialer->cipher, SEALED_INWARD, frame, length, sealed);
@@ -124,8 +127,8 @@ static inline bool is_worn(const struct link *link, uint64_t now_ns, uint32_t ti
            (channel->sent | channel->highest) >= times * CHANNEL_FRAMES;
 }
 
-enum dialer_way dialer_seal(struct dialer *dialer, uint64_t now_ns, uint64_t to, const void *frame,
-                            uint32_t length, void *sealed) {
+enum dialer_way dialer_seal(struct dialer *dialer, uint64_t now_ns, struct dialer_peer to,
+                            const void *frame, uint32_t length, void *sealed) {
     struct link *link = find_link(dialer, to);
     if (link == NULL) link = add_link(dialer, to);
     bool was_idle = now_ns - link->used_ns >= IDLE_NS;
@@ -153,7 +156,7 @@ static void send_held(struct dialer *dialer, struct link *link, uint64_t now_ns)
         if (now_ns - link->held[i % DIALER_HELD].since_ns > HELD_NS)
             count(dialer, DIALER_COUNT_DROP_WAITING);
         else if (seal_for(dialer, link, frame, length, frame))
-            dialer->send(dialer->context, address_of(dialer, link), frame, length);
+            dialer->send(dialer->context, peer_of(dialer, link).address, frame, length);
     }
 }
 
@@ -166,6 +169,11 @@ static void on_accept(struct dialer *dialer, struct link *link, uint64_t now_ns,
     if (!cipher_equal(proof, accept->proof) ||
         (dialer->pass.cluster != 0 && accept->cluster != dialer->pass.cluster)) {
         count(dialer, DIALER_COUNT_DROP_FORGED);
+        return;
+    }
+    uint16_t meant = peer_of(dialer, link).node;
+    if (meant != 0 && accept->node != meant) {
+        count(dialer, DIALER_COUNT_OTHER_NODE);
         return;
     }
     stop_sending(link);
@@ -217,42 +225,64 @@ static void on_reset(struct dialer *dialer, struct link *link, uint64_t now_ns,
     send_open(dialer, link, now_ns);
 }
 
+static inline bool is_expected(const struct link *link, const struct sealed_head *head) {
+    switch (head->kind) {
+    case SEALED_OUTWARD:
+        return head->id == link->id[0] || head->id == link->id[1];
+    case SEALED_ACCEPT:
+    case SEALED_REFUSE:
+        return head->id == link->open.head.id;
+    case SEALED_RESET:
+        return link->id[link->newest] != 0 && head->id == link->channels[link->newest].peer_id;
+    default:
+        return false;
+    }
+}
+
+// An address has several links while a node that it had before is still a member.
+static inline struct link *find_expecting(struct dialer *dialer, uint64_t from, const void *data,
+                                          uint32_t length) {
+    const struct sealed_head *head = data;
+    if (sealed_kind_of(data, length) == 0 || head->id == 0) return NULL;
+    for (uint32_t i = 0; i < dialer->link_count; i++)
+        if (dialer->peers[i].address == from && is_expected(&dialer->links[i], head))
+            return &dialer->links[i];
+    return NULL;
+}
+
 bool dialer_receive(struct dialer *dialer, uint64_t now_ns, uint64_t from, void *data,
                     uint32_t length) {
     const struct sealed_head *head = data;
-    struct link *link =
-        sealed_kind_of(data, length) != 0 && head->id != 0 ? find_link(dialer, from) : NULL;
-    enum sealed_kind kind = link != NULL ? head->kind : 0;
-    if (kind == SEALED_OUTWARD && (head->id == link->id[0] || head->id == link->id[1]))
+    struct link *link = find_expecting(dialer, from, data, length);
+    if (link == NULL) {
+        count(dialer, DIALER_COUNT_DROP_UNKNOWN);
+    } else if (head->kind == SEALED_OUTWARD) {
         return on_frame(dialer, &link->channels[head->id == link->id[1]], data, length);
-    if (kind == SEALED_ACCEPT && head->id == link->open.head.id) {
+    } else if (head->kind == SEALED_ACCEPT) {
         on_accept(dialer, link, now_ns, data);
-    } else if (kind == SEALED_REFUSE && head->id == link->open.head.id) {
-        count(dialer, DIALER_COUNT_REFUSALS);
-        dialer->refused = true;
-    } else if (kind == SEALED_RESET && link->id[link->newest] != 0 &&
-               head->id == link->channels[link->newest].peer_id) {
+    } else if (head->kind == SEALED_RESET) {
         on_reset(dialer, link, now_ns, data);
     } else {
-        count(dialer, DIALER_COUNT_DROP_UNKNOWN);
+        count(dialer, DIALER_COUNT_REFUSALS);
+        dialer->refused = true;
     }
     return false;
 }
 
-void dialer_note_node(struct dialer *dialer, uint64_t address, uint64_t incarnation) {
-    struct link *link = find_link(dialer, address);
+void dialer_note_node(struct dialer *dialer, struct dialer_peer peer, uint64_t incarnation) {
+    struct link *link = find_link(dialer, peer);
     if (link == NULL || link->incarnation == incarnation) return;
     stop_sending(link);
     link->next_open_ns = link->pause_ns = 0;
 }
 
-void dialer_note_sealed_only(struct dialer *dialer, uint64_t address) {
-    struct link *link = find_link(dialer, address);
+void dialer_note_sealed_only(struct dialer *dialer, struct dialer_peer peer) {
+    struct link *link = find_link(dialer, peer);
     if (link != NULL) link->next_open_ns = link->pause_ns = 0;
 }
 
-void dialer_note_plain(struct dialer *dialer, uint64_t now_ns, uint64_t address) {
-    struct link *link = find_link(dialer, address);
+void dialer_note_plain(struct dialer *dialer, uint64_t now_ns, struct dialer_peer peer) {
+    struct link *link = find_link(dialer, peer);
     if (link != NULL && now_ns - link->opened_ns > SETTLE_NS) stop_sending(link);
 }
 
@@ -264,7 +294,7 @@ void dialer_close_channels(struct dialer *dialer) {
         if (link->id[link->newest] == 0) continue;
         channel_seal(&link->channels[link->newest], dialer->cipher, SEALED_CLOSE, &frame,
                      sizeof frame, &frame);
-        dialer->send(dialer->context, address_of(dialer, link), &frame, sizeof frame);
+        dialer->send(dialer->context, peer_of(dialer, link).address, &frame, sizeof frame);
     }
 }
 

@@ -1,5 +1,8 @@
 // The side that opens channels: a client to the nodes, and each node to the other nodes. It has one link
-// for each address, and opens its channel when the first frame is sent.
+// for each peer, and opens its channel when the first frame is sent.
+//
+// Any node can accept an OPEN, and somebody on the path decides which one gets it. So the dialer checks who
+// has accepted it. Otherwise a vote for one candidate could count for another.
 //
 // A dialer has no timers. Whoever waits for an answer sends the frame again, and that repeats the OPEN.
 // Nothing here allocates or calls the system.
@@ -9,7 +12,7 @@
 #include "channel.h"
 #include "ticket.h"
 
-#define DIALER_LINKS 48u // with more addresses, the one that was not used for longest is forgotten
+#define DIALER_LINKS 48u // with more peers, the one that was not used for longest is forgotten
 #define DIALER_HELD  4u  // frames that wait for a link's channel
 
 enum dialer_counter {
@@ -22,9 +25,16 @@ enum dialer_counter {
     DIALER_COUNT_DROP_UNKNOWN, // datagrams for no link or channel
     DIALER_COUNT_DROP_REPLAYED,
     DIALER_COUNT_DROP_FORGED,
+    DIALER_COUNT_OTHER_NODE, // ACCEPTs of another node than the one that was meant
     DIALER_COUNTERS
 };
 const char *dialer_counter_name(uint32_t counter);
+
+struct dialer_peer {
+    uint64_t address;
+    uint16_t
+        node; // 0: any. A client can use every node, and each frame tells it which one has answered
+};
 
 struct link {
     uint64_t id[2];  // own ids of the channels. 0: none
@@ -59,7 +69,7 @@ struct dialer { // the caller zeroes it, and sets the first fields
     struct pass pass;
     _Atomic uint64_t counters[DIALER_COUNTERS];
     uint32_t link_count;
-    uint64_t addresses[DIALER_LINKS];
+    struct dialer_peer peers[DIALER_LINKS];
     struct link links[DIALER_LINKS];
 };
 
@@ -72,18 +82,18 @@ enum dialer_way {
     DIALER_TAKEN,  // send nothing: the frame waits for a channel, or was dropped
 };
 // `sealed` may be `frame`.
-enum dialer_way dialer_seal(struct dialer *dialer, uint64_t now_ns, uint64_t to, const void *frame,
-                            uint32_t length, void *sealed);
+enum dialer_way dialer_seal(struct dialer *dialer, uint64_t now_ns, struct dialer_peer to,
+                            const void *frame, uint32_t length, void *sealed);
 // Takes any datagram. True: `data` now is a frame, see channel_unseal().
 bool dialer_receive(struct dialer *dialer, uint64_t now_ns, uint64_t from, void *data,
                     uint32_t length);
 
-// The node at this address has proved that it runs in this incarnation.
-void dialer_note_node(struct dialer *dialer, uint64_t address, uint64_t incarnation);
+// This node has proved that it runs in this incarnation.
+void dialer_note_node(struct dialer *dialer, struct dialer_peer peer, uint64_t incarnation);
 // With `accepts_open`: it has sent an unsealed frame, so it may have lost its keys.
-void dialer_note_plain(struct dialer *dialer, uint64_t now_ns, uint64_t address);
+void dialer_note_plain(struct dialer *dialer, uint64_t now_ns, struct dialer_peer peer);
 // The opposite: it has refused an unsealed frame, so an OPEN is worth a try at once.
-void dialer_note_sealed_only(struct dialer *dialer, uint64_t address);
+void dialer_note_sealed_only(struct dialer *dialer, struct dialer_peer peer);
 
 void dialer_close_channels(struct dialer *dialer); // tells the nodes
 void dialer_forget_links(struct dialer *dialer);   // and wipes their keys

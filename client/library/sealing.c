@@ -66,8 +66,8 @@ void sealing_send(struct sealing *sealing, uint64_t now_ns,
     struct engine_datagram out = *datagram;
     sealing->now_ns = now_ns;
     if (now_ns >= sealing->renew_ns || sealing->dialer.refused) seek_ticket(sealing, out.endpoint);
-    enum dialer_way way =
-        dialer_seal(&sealing->dialer, now_ns, out.endpoint, out.bytes, out.length, sealing->frame);
+    enum dialer_way way = dialer_seal(&sealing->dialer, now_ns, (struct dialer_peer){out.endpoint},
+                                      out.bytes, out.length, sealing->frame);
     if (way == DIALER_SEALED) out.bytes = sealing->frame;
     if (sealing->broke_train) out.joins = false;
     sealing->broke_train = way == DIALER_TAKEN;
@@ -103,7 +103,7 @@ static bool take_plain(struct sealing *sealing, const struct engine_datagram *da
     if (reply == NULL || reply->head.type != WIRE_REPLY || reply->status != WIRE_UNAUTHENTICATED)
         return true;
     if (!sealing->failure[0]) sealing->next_attempt_ns = 0;
-    dialer_note_sealed_only(&sealing->dialer, datagram->endpoint);
+    dialer_note_sealed_only(&sealing->dialer, (struct dialer_peer){datagram->endpoint});
     return false;
 }
 

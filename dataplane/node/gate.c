@@ -126,7 +126,8 @@ static enum gate_verdict open_frame(struct gate *gate, uint64_t now_ns, struct p
         acceptor_on_frame(&gate->acceptor, now_ns, packet->endpoint, packet->data, packet->length);
     if (one == NULL) return GATE_DONE;
     if (one->channel.source != 0) {
-        dialer_note_node(&gate->dialer, packet->endpoint, one->incarnation);
+        dialer_note_node(&gate->dialer, (struct dialer_peer){packet->endpoint, one->channel.source},
+                         one->incarnation);
         return GATE_OPENED;
     }
     packet->endpoint =
@@ -173,12 +174,12 @@ enum gate_verdict gate_receive(struct gate *gate, uint64_t now_ns, struct packet
 }
 
 bool gate_admits_plain(struct gate *gate, uint64_t now_ns, const struct packet *packet) {
-    bool from_node = ((const struct wire_frame *)packet->data)->source != 0;
+    uint16_t node = ((const struct wire_frame *)packet->data)->source;
     count(gate, gate->accepts_open ? GATE_COUNT_UNSEALED : GATE_COUNT_DROP_UNSEALED);
     if (!gate->accepts_open)
-        note_refusal(gate, from_node ? NODE_REFUSED_NODE : NODE_REFUSED_CLIENT, packet->endpoint);
-    else if (from_node)
-        dialer_note_plain(&gate->dialer, now_ns, packet->endpoint);
+        note_refusal(gate, node != 0 ? NODE_REFUSED_NODE : NODE_REFUSED_CLIENT, packet->endpoint);
+    else if (node != 0)
+        dialer_note_plain(&gate->dialer, now_ns, (struct dialer_peer){packet->endpoint, node});
     return gate->accepts_open;
 }
 
@@ -209,9 +210,10 @@ bool gate_seal(struct gate *gate, uint64_t now_ns, struct packet *packet) {
                                          packet->data, packet->length);
         return packet->endpoint != 0;
     }
-    if (!packet->to_node) return gate->accepts_open;
-    return dialer_seal(&gate->dialer, now_ns, packet->endpoint, packet->data, packet->length,
-                       packet->data) != DIALER_TAKEN;
+    if (packet->to_node == 0) return gate->accepts_open;
+    struct dialer_peer to = {packet->endpoint, packet->to_node};
+    return dialer_seal(&gate->dialer, now_ns, to, packet->data, packet->length, packet->data) !=
+           DIALER_TAKEN;
 }
 
 // ---------------------------------------------------------------- for other threads

@@ -124,10 +124,9 @@ static void ask_for_entries(struct stage_consensus *stage, uint64_t last, bool p
     struct consensus_mend *mend = &stage->mend;
     if (stage->peers.count == 0) return;
     mend->turn = (mend->turn + !progress) % stage->peers.count;
-    uint64_t endpoint = consensus_route_to(stage, stage->peers.list[mend->turn].id);
-    if (endpoint == 0) return;
+    struct consensus_route route = consensus_route_to(stage, stage->peers.list[mend->turn].id);
     consensus_flush(stage); // the message gets its own frame
-    struct wire_mend *out = consensus_new_message(stage, endpoint, WIRE_MEND, 0, sizeof *out);
+    struct wire_mend *out = consensus_node_message(stage, route, WIRE_MEND, 0, sizeof *out);
     if (out == NULL) return; // the next step asks again
     out->first = last + 1;
     out->prev_term = raft_term_at(stage->raft, last);
@@ -164,7 +163,7 @@ uint32_t consensus_mend(struct stage_consensus *stage) {
 // ---------------------------------------------------------------- answering
 
 static void answer_with_entries(struct stage_consensus *stage, const struct wire_mend *in,
-                                uint64_t endpoint) {
+                                struct consensus_route back) {
     const struct raft *raft = stage->raft;
     uint32_t bytes = 0, count = 0;
     if (in->birth != stage->birth || in->first < raft_first(raft) ||
@@ -179,10 +178,10 @@ static void answer_with_entries(struct stage_consensus *stage, const struct wire
         bytes += more;
     }
     if (stage->peers.have_table)
-        endpoint |= ENDPOINT_NARROW; // without a leader, nobody probes the path
-    consensus_flush(stage);          // the message gets its own frame
-    struct wire_mend *out = consensus_new_message(stage, endpoint, WIRE_MEND, WIRE_MEND_ANSWER,
-                                                  (uint32_t)sizeof *out + bytes);
+        back.endpoint |= ENDPOINT_NARROW; // without a leader, nobody probes the path
+    consensus_flush(stage);               // the message gets its own frame
+    struct wire_mend *out = consensus_node_message(stage, back, WIRE_MEND, WIRE_MEND_ANSWER,
+                                                   (uint32_t)sizeof *out + bytes);
     if (out == NULL) return; // the other node asks again
     out->first = in->first;
     out->prev_term = in->prev_term;
@@ -196,12 +195,12 @@ static void answer_with_entries(struct stage_consensus *stage, const struct wire
 }
 
 void consensus_on_mend(struct stage_consensus *stage, const struct wire_mend *in,
-                       uint64_t endpoint) {
+                       struct consensus_route back) {
     const struct consensus_mend *mend = &stage->mend;
     uint32_t offset = 0;
     uint64_t index = in->first, prev_term = in->prev_term;
     if ((in->head.flags & WIRE_MEND_ANSWER) == 0) {
-        answer_with_entries(stage, in, endpoint);
+        answer_with_entries(stage, in, back);
         return;
     }
     // Ignore answers that are not for this tail.

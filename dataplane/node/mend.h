@@ -2,6 +2,7 @@
 #ifndef CONCLAVE_NODE_MEND_H
 #define CONCLAVE_NODE_MEND_H
 
+#include "peers.h"
 #include "store.h"
 #include "wire.h"
 
@@ -24,6 +25,6 @@ size_t consensus_mend_bytes(const struct stage_consensus *stage);
 bool consensus_mend_begin(struct stage_consensus *stage, struct store *store, void *memory);
 uint32_t consensus_mend(struct stage_consensus *stage); // only while mend.next is not NULL
 void consensus_on_mend(struct stage_consensus *stage, const struct wire_mend *in,
-                       uint64_t endpoint);
+                       struct consensus_route back);
 
 #endif

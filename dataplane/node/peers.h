@@ -17,6 +17,7 @@ static_assert(PEERS_MAX <= ENDPOINT_RELAY >> ENDPOINT_RELAY_SHIFT,
 struct consensus_peer {
     uint16_t id;
     bool moved;        // it has changed its address, and the table does not have the new one yet
+    bool knows_target; // its release accepts frames that name it
     uint64_t endpoint; // in use. 0: none is known
     uint64_t heard_ns; // from there. 0: never
     uint64_t recorded; // in the table. 0: none
@@ -41,6 +42,14 @@ struct consensus_peer {
     struct { // paths.c: at the last look
         uint64_t received, last, probed_ns;
     } seen;
+};
+
+// Where a message goes. An address may lead to another node than the one that is meant, and a vote or
+// an acknowledgement must count for no other.
+struct consensus_route {
+    uint64_t endpoint; // 0: none is known
+    uint16_t node;     // 0: a client
+    bool named; // in the frame. A sealed frame does not need that: its channel ends at the node
 };
 
 struct consensus_peers {
@@ -80,9 +89,9 @@ static inline struct consensus_peer *peers_find(const struct consensus_peers *pe
         if (peers->list[i].id == id) return (struct consensus_peer *)(uintptr_t)&peers->list[i];
     return NULL;
 }
-// The endpoint to send to.
-static inline uint64_t peer_route(const struct consensus_peer *peer) {
-    return peer->endpoint | (peer->path.narrow ? ENDPOINT_NARROW : 0);
+static inline struct consensus_route peer_route(const struct consensus_peer *peer) {
+    return (struct consensus_route){peer->endpoint | (peer->path.narrow ? ENDPOINT_NARROW : 0),
+                                    peer->id, peer->knows_target};
 }
 
 // Visits the other members of a table.

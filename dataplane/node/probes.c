@@ -3,8 +3,10 @@
 
 #define AGAIN_NS (1000ull * 1000 * 1000) // a narrow path may become wide again
 
-static void send_probe(struct stage_consensus *stage, uint64_t endpoint, bool is_long) {
-    struct wire_writer *writer = consensus_own_frame(stage, endpoint);
+static void send_probe(struct stage_consensus *stage, const struct consensus_peer *peer,
+                       bool is_long) {
+    struct consensus_route whole = {peer->endpoint, peer->id, peer->knows_target};
+    struct wire_writer *writer = consensus_own_frame(stage, whole);
     if (writer != NULL) path_write_probe(writer, is_long);
     consensus_flush(stage);
     consensus_count(stage, CONSENSUS_COUNT_PROBES, 1);
@@ -29,7 +31,7 @@ void consensus_probe_paths(struct stage_consensus *stage) {
         if (!due || peer->endpoint == 0 || endpoint_is_narrow(peer->endpoint)) continue;
         peer->seen.probed_ns = stage->now_ns;
         consensus_count(stage, CONSENSUS_COUNT_PATHS_NARROW, path_begin_round(&peer->path));
-        send_probe(stage, peer->endpoint, true);
-        send_probe(stage, peer->endpoint, false);
+        send_probe(stage, peer, true);
+        send_probe(stage, peer, false);
     }
 }

@@ -101,7 +101,7 @@ static bool is_for_raft(struct stage_consensus *stage, struct consensus_peer *pe
     case WIRE_SNAPSHOT:
         return peer->roll.heard_ns != 0 || consensus_admit_unheard_leader(stage, peer);
     case WIRE_MEND:
-        consensus_on_mend(stage, (const struct wire_mend *)head, peer->endpoint);
+        consensus_on_mend(stage, (const struct wire_mend *)head, peer_route(peer));
         return false;
     case WIRE_MEMBERS:
         consensus_on_members(stage, (const struct wire_members_message *)head);
@@ -266,6 +266,16 @@ static void handle_relayed_requests(struct stage_consensus *stage, struct packet
     }
 }
 
+// A node may be set back to an older release. It then says so with a HELLO, except for the first release,
+// which cannot run in a cluster with a birth id.
+static void note_release(const struct stage_consensus *stage, struct consensus_peer *peer,
+                         const struct wire_frame *frame, const struct wire_head *first) {
+    if (first->type == WIRE_HELLO)
+        peer->knows_target = ((const struct wire_hello *)first)->level >= MACHINE_LEVEL_7;
+    else if (stage->birth == 0 && frame->target == 0)
+        peer->knows_target = false;
+}
+
 // HELLO is handled for every sender, even for one with a wrong address or birth id, because it shows
 // what is wrong with other nodes.
 static void handle_node_frame(struct stage_consensus *stage, struct packet *packet) {
@@ -274,6 +284,7 @@ static void handle_node_frame(struct stage_consensus *stage, struct packet *pack
     const struct wire_head *head = wire_next(packet->data, &offset);
     if (head == NULL) return;
     struct consensus_peer *peer = admit_sender(stage, packet, head);
+    if (peer != NULL) note_release(stage, peer, frame, head);
     if (head->type == WIRE_HELLO) {
         consensus_on_hello(stage, (const struct wire_hello *)head, frame->source, packet->endpoint,
                            peer);

@@ -87,14 +87,15 @@ uint32_t consensus_common_level(const struct stage_consensus *stage) {
 
 // ---------------------------------------------------------------- asking and answering
 
-static void send_hello(struct stage_consensus *stage, uint16_t node, uint64_t endpoint,
-                       uint32_t flags, uint64_t nonce, bool misplaced) {
+static void send_hello(struct stage_consensus *stage, struct consensus_route route, uint32_t flags,
+                       uint64_t nonce, bool misplaced) {
     const struct consensus_roll_call *roll = &stage->roll_call;
-    struct raft_log_end newest = roll_call_own_newest(stage), known = witness_newest(stage, node);
+    struct raft_log_end newest = roll_call_own_newest(stage),
+                        known = witness_newest(stage, route.node);
     consensus_flush(stage); // the message gets its own frame
     if (stage->founder) flags |= WIRE_HELLO_FOUNDER;
     struct wire_hello *hello =
-        consensus_new_message(stage, endpoint, WIRE_HELLO, flags, sizeof *hello);
+        consensus_node_message(stage, route, WIRE_HELLO, flags, sizeof *hello);
     if (hello == NULL) return; // the question will be repeated
     hello->nonce = nonce;
     hello->disk = roll->disk_id;
@@ -119,18 +120,19 @@ static void send_question(struct stage_consensus *stage, struct consensus_peer *
     uint64_t endpoints[PEER_ENDPOINTS_MAX];
     uint32_t count = consensus_peer_endpoints(stage, peer, endpoints);
     if (count > 1 && !consensus_peer_is_silent(stage, peer)) count = 1;
-    peer->roll.nonce = consensus_random(stage);
+    peer->roll.nonce = consensus_random(stage) << 16 | peer->id;
     peer->roll.asked_ns = stage->now_ns;
     for (uint32_t i = 0; i < count; i++)
-        send_hello(stage, peer->id, endpoints[i], 0, peer->roll.nonce, false);
+        send_hello(stage, (struct consensus_route){endpoints[i], peer->id}, 0, peer->roll.nonce,
+                   false);
 }
 
-static void send_members(struct stage_consensus *stage, uint64_t endpoint) {
+static void send_members(struct stage_consensus *stage, struct consensus_route route) {
     struct raft_log_end newest = roll_call_own_newest(stage);
     // A node that has lost entries may also have lost tables.
     if (raft_below_floor(stage->raft) || consensus_restoring(stage)) return;
-    struct wire_members_message *message = consensus_new_message(
-        stage, endpoint, WIRE_MEMBERS,
+    struct wire_members_message *message = consensus_node_message(
+        stage, route, WIRE_MEMBERS,
         raft_members_committed(stage->raft) ? WIRE_MEMBERS_COMMITTED : 0, sizeof *message);
     if (message == NULL) return;
     message->last_term = newest.term;
@@ -144,11 +146,12 @@ static void answer_question(struct stage_consensus *stage, const struct wire_hel
                             uint16_t source, uint64_t endpoint, bool admitted) {
     const struct wire_members *table = raft_members(stage->raft);
     bool member = members_find(table, source) != NULL;
-    send_hello(stage, source, endpoint, WIRE_HELLO_ANSWER, hello->nonce, member && !admitted);
+    struct consensus_route back = {endpoint, source, hello->level >= MACHINE_LEVEL_7};
+    send_hello(stage, back, WIRE_HELLO_ANSWER, hello->nonce, member && !admitted);
     // A moved disk also has to know up to which entry its table is the newest.
     if (table->version != 0 &&
         (!member || hello->members != roll_call_hash(table) || hello->state == WIRE_DISK_MOVED))
-        send_members(stage, endpoint);
+        send_members(stage, back);
 }
 
 void consensus_on_members(struct stage_consensus *stage,
@@ -184,6 +187,12 @@ static void check_for_loss(struct stage_consensus *stage, const struct wire_hell
     (void)consensus_add_event(stage, RAFT_EVENT_OUTDATED);
 }
 
+// Such a question is still answered: that shows its sender who has this address now.
+static bool asks_another_node(const struct stage_consensus *stage, const struct wire_hello *hello) {
+    return !(hello->head.flags & WIRE_HELLO_ANSWER) && hello->level >= MACHINE_LEVEL_7 &&
+           (uint16_t)hello->nonce != stage->options.id;
+}
+
 void consensus_on_hello(struct stage_consensus *stage, const struct wire_hello *hello,
                         uint16_t source, uint64_t endpoint, struct consensus_peer *peer) {
     consensus_count(stage, CONSENSUS_COUNT_HELLOS, 1);
@@ -198,7 +207,7 @@ void consensus_on_hello(struct stage_consensus *stage, const struct wire_hello *
         peer->roll.said = *hello; // only for the operator, see stage_consensus_health()
         peer->roll.heard_ns = 0;
     }
-    if (foreign || peer == NULL) return;
+    if (foreign || peer == NULL || asks_another_node(stage, hello)) return;
     check_for_loss(stage, hello);
     // The node has data now, so its earlier answer must not allow a first start.
     if (roll_call_own_disk(stage) != WIRE_DISK_WHOLE && hello->last_index > 0 &&

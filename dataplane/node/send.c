@@ -1,4 +1,4 @@
-// Sending. Messages for the same endpoint share a frame, until it is full or the round sends all
+// Sending. Messages for the same receiver share a frame, until it is full or the round sends all
 // frames.
 #include <string.h>
 
@@ -21,7 +21,7 @@ static void close_frame(struct stage_consensus *stage, struct consensus_frame *f
 }
 
 __attribute__((always_inline)) static inline struct consensus_frame *
-open_frame(struct stage_consensus *stage, uint64_t endpoint, uint16_t type) {
+open_frame(struct stage_consensus *stage, struct consensus_route route) {
     struct consensus_outbox *outbox = &stage->outbox;
     struct packet *packet = packet_take(&outbox->packets);
     if (packet == NULL) return NULL;
@@ -32,27 +32,32 @@ open_frame(struct stage_consensus *stage, uint64_t endpoint, uint16_t type) {
         frame = &outbox->frames[outbox->next_closed++ % OUTBOX_FRAMES];
         close_frame(stage, frame);
     }
-    packet->endpoint = endpoint;
+    packet->endpoint = route.endpoint;
+    packet->to_node = route.node;
     frame->packet = packet;
     outbox->open++;
     wire_begin(&frame->writer, packet->data, WIRE_FRAME_MAX, stage->options.cluster,
                stage->options.group, stage->options.id);
-    bool to_node = type < WIRE_PADDING;
-    if (to_node) ((struct wire_frame *)packet->data)->counter = stage->birth;
+    if (route.node != 0) ((struct wire_frame *)packet->data)->counter = stage->birth;
+    if (route.named) ((struct wire_frame *)packet->data)->target = route.node;
     return frame;
 }
 
-void *consensus_new_message(struct stage_consensus *stage, uint64_t endpoint, uint16_t type,
-                            uint32_t flags, uint32_t length) {
+__attribute__((always_inline)) static inline void *add_message(struct stage_consensus *stage,
+                                                               struct consensus_route route,
+                                                               uint16_t type, uint32_t flags,
+                                                               uint32_t length) {
     for (uint32_t i = 0; i < OUTBOX_FRAMES; i++) {
         struct consensus_frame *frame = &stage->outbox.frames[i];
-        if (frame->packet == NULL || frame->packet->endpoint != endpoint) continue;
+        if (frame->packet == NULL || frame->packet->endpoint != route.endpoint ||
+            (route.node != 0 && frame->packet->to_node != route.node))
+            continue;
         void *message = wire_add(&frame->writer, type, flags, length);
         if (message != NULL) return message;
         wire_fill(&frame->writer);
         close_frame(stage, frame);
     }
-    struct consensus_frame *frame = open_frame(stage, endpoint, type);
+    struct consensus_frame *frame = open_frame(stage, route);
     if (frame == NULL) {
         consensus_count(stage, CONSENSUS_COUNT_DROP_TX_FULL, 1);
         return NULL;
@@ -60,20 +65,32 @@ void *consensus_new_message(struct stage_consensus *stage, uint64_t endpoint, ui
     return wire_add(&frame->writer, type, flags, length);
 }
 
+void *consensus_new_message(struct stage_consensus *stage, uint64_t endpoint, uint16_t type,
+                            uint32_t flags, uint32_t length) {
+    return add_message(stage, (struct consensus_route){endpoint}, type, flags, length);
+}
+
+void *consensus_node_message(struct stage_consensus *stage, struct consensus_route route,
+                             uint16_t type, uint32_t flags, uint32_t length) {
+    if (route.endpoint == 0) return NULL; // its name does not resolve
+    return add_message(stage, route, type, flags, length);
+}
+
 void consensus_flush(struct stage_consensus *stage) {
     for (uint32_t i = 0; stage->outbox.open > 0; i++) close_frame(stage, &stage->outbox.frames[i]);
 }
 
-struct wire_writer *consensus_own_frame(struct stage_consensus *stage, uint64_t endpoint) {
+struct wire_writer *consensus_own_frame(struct stage_consensus *stage,
+                                        struct consensus_route route) {
     consensus_flush(stage);
-    struct consensus_frame *frame = open_frame(stage, endpoint, WIRE_PROBE);
+    struct consensus_frame *frame = open_frame(stage, route);
     consensus_count(stage, CONSENSUS_COUNT_DROP_TX_FULL, frame == NULL);
     return frame != NULL ? &frame->writer : NULL;
 }
 
-uint64_t consensus_route_to(const struct stage_consensus *stage, uint16_t node) {
+struct consensus_route consensus_route_to(const struct stage_consensus *stage, uint16_t node) {
     const struct consensus_peer *peer = peers_find(&stage->peers, node);
-    return peer != NULL && peer->endpoint != 0 ? peer_route(peer) : 0;
+    return peer != NULL && peer->endpoint != 0 ? peer_route(peer) : (struct consensus_route){0};
 }
 
 struct packet *consensus_packet_for(struct stage_consensus *stage, uint64_t endpoint) {
@@ -142,13 +159,13 @@ void consensus_write_entries(const struct raft *raft, void *at, uint64_t first, 
     }
 }
 
-static void send_append(struct stage_consensus *stage, uint64_t endpoint,
+static void send_append(struct stage_consensus *stage, struct consensus_route route,
                         const struct raft_message *m) {
     uint64_t first = m->append.prev_index + 1;
     uint32_t length = sizeof(struct wire_append);
     for (uint32_t i = 0; i < m->append.count; i++)
         length += consensus_entry_bytes(raft_entry_at(stage->raft, first + i).length);
-    struct wire_append *out = consensus_new_message(stage, endpoint, WIRE_APPEND, m->flags, length);
+    struct wire_append *out = consensus_node_message(stage, route, WIRE_APPEND, m->flags, length);
     if (out == NULL) return;
     out->term = m->term;
     out->prev_index = m->append.prev_index;
@@ -161,12 +178,11 @@ static void send_append(struct stage_consensus *stage, uint64_t endpoint,
 }
 
 static void send_raft_message(struct stage_consensus *stage, const struct raft_message *m) {
-    uint64_t endpoint = consensus_route_to(stage, m->peer);
-    if (endpoint == 0) return; // its name does not resolve
+    struct consensus_route route = consensus_route_to(stage, m->peer);
     switch (m->type) {
     case WIRE_VOTE: {
         struct wire_vote *out =
-            consensus_new_message(stage, endpoint, m->type, m->flags, sizeof *out);
+            consensus_node_message(stage, route, m->type, m->flags, sizeof *out);
         if (out == NULL) return;
         out->term = m->term;
         out->last_index = m->vote.last_index;
@@ -175,16 +191,16 @@ static void send_raft_message(struct stage_consensus *stage, const struct raft_m
     }
     case WIRE_VOTE_REPLY: {
         struct wire_vote_reply *out =
-            consensus_new_message(stage, endpoint, m->type, m->flags, sizeof *out);
+            consensus_node_message(stage, route, m->type, m->flags, sizeof *out);
         if (out != NULL) out->term = m->term;
         return;
     }
     case WIRE_APPEND:
-        send_append(stage, endpoint, m);
+        send_append(stage, route, m);
         return;
     case WIRE_APPEND_REPLY: {
         struct wire_append_reply *out =
-            consensus_new_message(stage, endpoint, m->type, m->flags, sizeof *out);
+            consensus_node_message(stage, route, m->type, m->flags, sizeof *out);
         if (out == NULL) return;
         out->term = m->term;
         out->match = m->append_reply.match;

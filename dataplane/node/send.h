@@ -3,6 +3,7 @@
 #define CONCLAVE_NODE_SEND_H
 
 #include "machine/machine.h"
+#include "peers.h"
 #include "raft/raft.h"
 #include "rings.h"
 #include "wire.h"
@@ -26,10 +27,13 @@ struct consensus_outbox {
 
 struct stage_consensus;
 
-// Adds a message of `length` bytes to the frame for this endpoint, and fills in its head. The
+// Adds a message of `length` bytes to the frame for this client, and fills in its head. The
 // caller writes the rest. NULL: there is no packet left.
 void *consensus_new_message(struct stage_consensus *stage, uint64_t endpoint, uint16_t type,
                             uint32_t flags, uint32_t length);
+// The same for another node. Also NULL if the route has no endpoint.
+void *consensus_node_message(struct stage_consensus *stage, struct consensus_route route,
+                             uint16_t type, uint32_t flags, uint32_t length);
 void consensus_send_reply(struct stage_consensus *stage, uint64_t endpoint,
                           const struct machine_reply *from, uint64_t index, const void *value,
                           uint32_t bytes);
@@ -40,8 +44,9 @@ void consensus_send_raft_messages(struct stage_consensus *stage);
 // Closes all frames and hands them to the port stage.
 void consensus_flush(struct stage_consensus *stage);
 // Sends all frames, and begins an empty one for another node. NULL: there is no packet left.
-struct wire_writer *consensus_own_frame(struct stage_consensus *stage, uint64_t endpoint);
-uint64_t consensus_route_to(const struct stage_consensus *stage, uint16_t node); // 0: no address
+struct wire_writer *consensus_own_frame(struct stage_consensus *stage,
+                                        struct consensus_route route);
+struct consensus_route consensus_route_to(const struct stage_consensus *stage, uint16_t node);
 // The packet of the frame that is being filled for this endpoint. NULL: there is none.
 struct packet *consensus_packet_for(struct stage_consensus *stage, uint64_t endpoint);
 

@@ -80,7 +80,7 @@ static uint32_t send_chunk(struct stage_consensus *stage, uint64_t offset) {
     const struct snapshot_sender *s = &stage->snapshots.sender;
     uint64_t in_block = offset - s->block->snapshot.offset;
     uint32_t bytes = (uint32_t)earlier(s->block->bytes - in_block, CHUNK_BYTES);
-    struct wire_snapshot *out = consensus_new_message(
+    struct wire_snapshot *out = consensus_node_message(
         stage, consensus_route_to(stage, s->peer), WIRE_SNAPSHOT, 0, (uint32_t)sizeof *out + bytes);
     if (out == NULL) return 0;
     out->term = raft_term(stage->raft);

@@ -21,12 +21,6 @@ static void note_time(struct stage_port *stage, void *const *packets, uint32_t c
         atomic_store_explicit(&((struct packet *)packets[i])->ticks, ticks, memory_order_relaxed);
 }
 
-// Requests and replies travel between nodes only if they are relayed, with the client's endpoint.
-static bool is_for_node(const struct packet *packet) {
-    const struct wire_frame *frame = (const struct wire_frame *)packet->data;
-    return ((const struct wire_head *)(frame + 1))->type < WIRE_PADDING || frame->counter != 0;
-}
-
 static void transmit(struct stage_port *stage, uint64_t now_ns, struct packet *const *packets,
                      uint32_t count) {
     struct packet *sealed[PACKET_BURST];
@@ -66,8 +60,6 @@ static void send_packets(struct stage_port *stage, uint64_t now_ns, struct packe
                          uint32_t count) {
     uint64_t endpoints = 0;
     for (uint32_t i = 0; i < count; i++) endpoints |= packets[i]->endpoint;
-    for (uint32_t i = 0; stage->gate != NULL && i < count; i++)
-        packets[i]->to_node = is_for_node(packets[i]);
     if (endpoint_is_narrow(endpoints))
         send_narrow(stage, now_ns, packets, count);
     else
@@ -116,6 +108,7 @@ static uint32_t write_refusals(struct stage_port *stage, uint64_t now_ns, struct
     }
     stage->busy->length = (uint16_t)wire_finish(&writer);
     stage->busy->endpoint = packet->endpoint;
+    stage->busy->to_node = 0;
     return requests;
 }
 
@@ -134,12 +127,19 @@ static void note_stranger(struct stage_port *stage, const struct packet *packet)
     atomic_store_explicit(&stage->stranger, packet->endpoint, memory_order_release);
 }
 
+static bool check_target(struct stage_port *stage, const struct packet *packet) {
+    uint16_t target = ((const struct wire_frame *)packet->data)->target;
+    if (target == 0 || target == stage->node) return true;
+    count_frames(stage, STAGE_PORT_COUNT_MISDELIVERED, 1);
+    return false;
+}
+
 static bool check_frame(struct stage_port *stage, uint64_t now_ns, struct packet *packet,
                         bool opened) {
     enum wire_verdict verdict = wire_check_as(packet->data, packet->length, opened);
     if (verdict == WIRE_VALID)
         verdict = wire_check_place(packet->data, stage->cluster, stage->group);
-    if (verdict == WIRE_VALID) return true;
+    if (verdict == WIRE_VALID) return check_target(stage, packet);
     count_frames(stage, STAGE_PORT_COUNT_VERDICTS + verdict - 1, 1);
     if (verdict == WIRE_BAD_CLUSTER || verdict == WIRE_BAD_GROUP) note_stranger(stage, packet);
     if (verdict == WIRE_BAD_GROUP && ((const struct wire_frame *)packet->data)->source == 0)
@@ -149,8 +149,9 @@ static bool check_frame(struct stage_port *stage, uint64_t now_ns, struct packet
 
 static void answer_probe(struct stage_port *stage, uint64_t now_ns, struct packet *packet) {
     struct wire_frame *frame = (struct wire_frame *)packet->data;
-    packet->to_node = frame->source != 0;
+    packet->to_node = frame->source;
     packet->endpoint &= ~ENDPOINT_NARROW;
+    if (frame->target != 0) frame->target = frame->source;
     frame->source = stage->node;
     ((struct wire_head *)(frame + 1))->flags = WIRE_PROBE_ANSWER;
     wire_finish(&(struct wire_writer){packet->data, WIRE_FRAME_MAX, packet->length});
@@ -265,6 +266,8 @@ const char *stage_port_counter_name(uint32_t counter) {
         return "cut";
     case STAGE_PORT_COUNT_JOINED:
         return "joined";
+    case STAGE_PORT_COUNT_MISDELIVERED:
+        return "misdelivered";
     default:
         return wire_verdict_name((enum wire_verdict)(counter - STAGE_PORT_COUNT_VERDICTS + 1));
     }

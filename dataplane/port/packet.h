@@ -28,7 +28,7 @@ struct packet {
     uint16_t length;   // of data in use
     // Only for a port with several UDP ports: the one that receives or sends it, counted from 0.
     uint16_t port_offset;
-    uint16_t to_node; // for the port stage: it is not for a client
+    uint16_t to_node; // of a packet to send: the id of the node that it is for. 0: a client
     uint16_t reserved;
     _Alignas(8) uint8_t data[WIRE_FRAME_MAX];
     // When the port stage received or sent it. Only while requests are traced (node/trace.h).

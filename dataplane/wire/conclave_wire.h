@@ -43,12 +43,14 @@
 struct wire_frame {
     uint32_t magic;
     uint8_t version;
-    uint8_t flags;      // WIRE_FRAME_*
-    uint16_t length;    // bytes of the whole frame, including this header
-    uint64_t cluster;   // 0 only in a client's WIRE_OP_STATUS, which asks for the cluster's id
-    uint32_t group;     // wire_group_pack(): number of the Raft group, and number of groups
-    uint16_t source;    // node id of the sender, 0 for a client
-    uint16_t key_epoch; // always 0
+    uint8_t flags;    // WIRE_FRAME_*
+    uint16_t length;  // bytes of the whole frame, including this header
+    uint64_t cluster; // 0 only in a client's WIRE_OP_STATUS, which asks for the cluster's id
+    uint32_t group;   // wire_group_pack(): number of the Raft group, and number of groups
+    uint16_t source;  // node id of the sender, 0 for a client
+    // Node id of the receiver; other nodes drop the frame. 0: not named. Only nodes name it, and only
+    // for nodes that support feature level 7: older releases drop such frames.
+    uint16_t target;
     // Between nodes: the birth id of the sender's cluster, 0 if it has none yet. In relayed frames
     // between nodes: the client's endpoint. From and to clients: 0.
     uint64_t counter;
@@ -195,7 +197,9 @@ enum wire_disk {
 // It is always the only message of its frame. An answer is as long as its question.
 struct wire_hello {
     struct wire_head head;
-    uint64_t nonce;     // random number of the question; the answer repeats it
+    // Random number of the question; the answer repeats it. From `level` 7 on, its lowest 16 bits are
+    // the id of the node that is asked: the frame cannot name a node whose release is not known yet.
+    uint64_t nonce;
     uint64_t disk;      // id of the sender's data directory
     uint64_t birth;     // birth id of its cluster, 0: unknown
     uint64_t term;      // highest term that the sender knows

@@ -274,7 +274,7 @@ static enum wire_verdict check_header(const struct wire_frame *frame, uint32_t l
     if (frame->version != WIRE_VERSION) return WIRE_BAD_VERSION;
     if (frame->flags > (WIRE_FRAME_RELAY | WIRE_FRAME_NARROW)) return WIRE_BAD_FLAGS;
     if (frame->length != length || length > WIRE_FRAME_MAX) return WIRE_BAD_LENGTH;
-    if (frame->key_epoch != 0 || (frame->counter != 0 && frame->source == 0)) return WIRE_BAD_KEY;
+    if (frame->source == 0 && (frame->target != 0 || frame->counter != 0)) return WIRE_BAD_KEY;
     return WIRE_VALID;
 }
 

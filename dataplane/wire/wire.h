@@ -19,7 +19,7 @@ enum wire_verdict {
     WIRE_BAD_FLAGS,
     WIRE_BAD_LENGTH, // the header contains another length than the datagram has
     WIRE_BAD_CHECKSUM,
-    WIRE_BAD_KEY, // `key_epoch` is set, or a client's `counter`
+    WIRE_BAD_KEY, // a client has set `target` or `counter`
     WIRE_BAD_CLUSTER,
     WIRE_BAD_GROUP,
     WIRE_BAD_TYPE,    // unknown message type

@@ -42,10 +42,11 @@ static void make_genuine(struct acceptor *node, struct dialer *client,
     struct datagram first = parties_connect(node, client, ADDRESS, NOW_NS);
     uint64_t channel = acceptor_on_frame(node, NOW_NS, ADDRESS, first.bytes, first.length)->id;
     genuine[INWARD] = genuine[OUTWARD] = first = parties_frame(2);
-    (void)dialer_seal(client, NOW_NS, PARTIES_NODE, first.bytes, first.length,
+    (void)dialer_seal(client, NOW_NS, PARTIES_ANY_NODE, first.bytes, first.length,
                       genuine[INWARD].bytes);
     (void)acceptor_seal(node, channel, genuine[OUTWARD].bytes, first.length);
-    (void)dialer_seal(client, NOW_NS, PARTIES_NODE + 1, first.bytes, first.length, first.bytes);
+    (void)dialer_seal(client, NOW_NS, (struct dialer_peer){PARTIES_NODE + 1}, first.bytes,
+                      first.length, first.bytes);
     genuine[OPEN] = parties_sent;
     MUST(to_node(node, &genuine[OPEN]));
     genuine[ACCEPT] = parties_sent;

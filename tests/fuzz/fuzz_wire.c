@@ -113,7 +113,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         frame->version = WIRE_VERSION;
         frame->flags = 0;
         frame->length = (uint16_t)length;
-        frame->key_epoch = 0;
+        if (frame->source == 0) frame->target = 0;
         frame->counter = 0;
         seal(frame, length);
         check(copy, length);

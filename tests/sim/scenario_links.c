@@ -1,4 +1,4 @@
-// Scenarios of links that are partly cut, and of reads.
+// Scenarios of links that are partly cut or lead to the wrong node, and of reads.
 #include "scenarios.h"
 
 // Node 3 has asked for votes several times without being heard, and then missed entries. Its term is higher
@@ -57,6 +57,73 @@ void play_quorumless_leader(struct scenario *s) {
     scenario_run(s, 1000);
     MUST(s, scenario_leader(s) > 1, "a leader that hears nobody keeps the others from electing");
     caller_acquire(c, "a");
+    scenario_settle(s);
+}
+
+// What node 1 sends to node 2 arrives at node 3, and the other way round.
+static void swap_destinations(struct scenario *s) {
+    sim_net_detour(s->sim->net, scenario_machine(s, 1)->endpoint, scenario_machine(s, 2)->endpoint,
+                   scenario_machine(s, 3)->endpoint, DISGUISE_ANSWERS);
+}
+
+static bool is_candidate(struct scenario *s, uint16_t id) {
+    return raft_role(scenario_raft(s, id)) == WIRE_ROLE_CANDIDATE;
+}
+
+static void cut_between_2_and_3(struct scenario *s) {
+    scenario_cut(s, 2, 3);
+    scenario_cut(s, 3, 2);
+}
+
+// Nodes 2 and 3 are candidates in the same term. Node 1 votes for node 2, but the vote arrives at node 3.
+// Then node 2 asks again, and gets the vote too.
+void play_vote_misdelivered(struct scenario *s) {
+    scenario_three(s);
+    cut_between_2_and_3(s);
+    scenario_rule(s, (struct scenario_rule){.type = WIRE_APPEND, .action = DROP});
+    scenario_rule(s, (struct scenario_rule){.from = 1, .type = WIRE_VOTE, .action = DROP});
+    scenario_rule(
+        s, (struct scenario_rule){.from = 3, .type = WIRE_VOTE, .what = REAL_VOTE, .action = DROP});
+    scenario_rule(
+        s, (struct scenario_rule){.from = 2, .type = WIRE_VOTE, .what = REAL_VOTE, .action = DROP});
+    AWAIT(s, 1000, is_candidate(s, 2) && is_candidate(s, 3));
+    uint64_t term = raft_term(scenario_raft(s, 2));
+    GIVEN(s, raft_term(scenario_raft(s, 3)) == term);
+    s->rule_count--;
+    swap_destinations(s);
+    AWAIT(s, 50, raft_term(scenario_raft(s, 1)) == term);
+    scenario_run(s, 5);
+    scenario_heal(s);
+    cut_between_2_and_3(s);
+    AWAIT(s, 50, scenario_leads(s, 2));
+    GIVEN(s, raft_term(scenario_raft(s, 2)) == term);
+    GIVEN(s,
+          scenario_counter(s, 3, "misdelivered") + scenario_counter(s, 1, "link_other_node") > 0);
+    scenario_settle(s);
+}
+
+// The same in a secure cluster. Node 3 does not know the channel and says so. Node 1 opens another one, and
+// node 3 accepts it.
+void play_channel_misdelivered(struct scenario *s) {
+    s->sim->seal = sim_seal_create(s->sim);
+    s->sim->stranger = sim_stranger_create(s->sim);
+    play_vote_misdelivered(s);
+}
+
+// Node 3 lags. Node 1 asks node 2 for the state of its disk, and says how much node 2 has acknowledged.
+void play_question_misdelivered(struct scenario *s) {
+    struct caller *c = scenario_cluster(s, 3, LARGE_LOGS, 1);
+    scenario_rule(s, (struct scenario_rule){
+                         .to = 3, .type = WIRE_APPEND, .what = WITH_ENTRIES, .action = DROP});
+    caller_acquire(c, "a");
+    scenario_run(s, 1500); // until a tick has recorded it
+    scenario_rule(s, (struct scenario_rule){.type = WIRE_APPEND, .action = DROP});
+    scenario_rule(s, (struct scenario_rule){.type = WIRE_VOTE, .action = DROP});
+    swap_destinations(s);
+    uint64_t hellos = scenario_counter(s, 3, "hellos");
+    scenario_run(s, 1000);
+    GIVEN(s, scenario_counter(s, 3, "hellos") > hellos);
+    MUST(s, scenario_counter(s, 3, "old_copies") == 0, "node 3 takes its disk for an old copy");
     scenario_settle(s);
 }
 

@@ -45,6 +45,16 @@ bool sim_net_is_cut(const struct sim_net *net, uint64_t a, uint64_t b);
 void sim_net_heal(struct sim_net *net);
 void sim_net_move(struct sim_net *net, uint64_t from, uint64_t to); // the port gets another address
 void sim_net_narrow(struct sim_net *net, uint64_t endpoint);        // its link drops long datagrams
+// Until sim_net_heal(), datagrams of `sender` for `a` arrive at `b`, and those for `b` at `a`. `disguised`
+// says which datagrams of these two to the sender seem to come from the other one.
+enum sim_disguise {
+    DISGUISE_NOTHING,
+    DISGUISE_ANSWERS,
+    DISGUISE_ALL,
+    DISGUISES
+}; // answers to openers
+void sim_net_detour(struct sim_net *net, uint64_t sender, uint64_t a, uint64_t b,
+                    enum sim_disguise disguised);
 // For clients. In a sealed life it seals the frame, and sim_net_receive() opens frames.
 void sim_net_send(struct sim_net *net, uint64_t from, uint64_t to, const void *bytes,
                   uint32_t length);
@@ -53,6 +63,9 @@ void sim_net_send(struct sim_net *net, uint64_t from, uint64_t to, const void *b
 typedef bool (*sim_net_filter)(void *context, uint64_t from, uint64_t to, const void *bytes,
                                uint32_t length);
 void sim_net_set_filter(struct sim_net *net, sim_net_filter filter, void *context);
+// Asks the filter. In a sealed life, it gets the frames of nodes before they are sealed.
+bool sim_net_passes(struct sim_net *net, uint64_t from, uint64_t to, const void *bytes,
+                    uint32_t length);
 // Delivers a kept datagram, even over a link that is cut now.
 void sim_net_inject(struct sim_net *net, uint64_t from, uint64_t to, const void *bytes,
                     uint32_t length);

@@ -111,6 +111,7 @@ const struct sim_fault_kind sim_fault_kinds[SIM_FAULTS] = {
     [SIM_SECOND_GROUP] = {"second-group", "groups that follow another", SIM_PER_MACHINE, 60,
                           1000000},
     [SIM_TIGHT] = {"tight", "disks with little room", SIM_PER_MACHINE, 40, 1000000},
+    [SIM_DETOUR] = {"detour", "destinations swapped", SIM_PER_TIME, 60, 4000},
 };
 
 sim_fault_set sim_fault_bit(const char *name) {
@@ -483,6 +484,7 @@ static bool strike_disks(struct sim *sim, enum sim_fault fault) {
 
 static bool strike(struct sim *sim, enum sim_fault fault) {
     if (fault == SIM_READDRESS) return sim_readdress(sim);
+    if (fault == SIM_DETOUR) return sim_swap_destinations(sim);
     if (fault >= SIM_MEMBERS) return sim_operator_begin(sim->admin, fault);
     if (fault >= SIM_EMPTY) return strike_disks(sim, fault);
     switch (fault) {

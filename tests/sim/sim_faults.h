@@ -75,6 +75,7 @@ enum sim_fault {
     SIM_NARROW,       // for the whole life
     SIM_SECOND_GROUP, // sim_first_group.c
     SIM_TIGHT,        // from a start of the node on
+    SIM_DETOUR,       // sim_stranger.c
     SIM_FAULTS
 };
 typedef unsigned __int128 sim_fault_set;

@@ -277,8 +277,8 @@ void sim_seal_configure(struct sim_seal *seal, struct node_security *security);
 void sim_seal_started(struct node *node);
 struct dialer *sim_seal_dialer(struct sim_seal *seal, sealed_send_fn send,
                                void *context); // free() it
-void sim_seal_sent(struct sim_seal *seal, uint64_t from, const void *bytes, uint32_t length);
-uint64_t sim_seal_hash(uint64_t from, const void *bytes, uint32_t length); // before it is opened
+void sim_seal_sent(struct sim_seal *seal, const void *bytes, uint32_t length);
+uint64_t sim_seal_hash(const void *bytes, uint32_t length); // before it is opened
 void sim_seal_opened(struct sim_seal *seal, uint64_t hash);
 
 // sim_stranger.c
@@ -286,6 +286,7 @@ struct sim_stranger *sim_stranger_create(struct sim *sim); // free() it
 void sim_stranger_hears(struct sim_stranger *stranger, uint64_t from, uint64_t to,
                         const void *bytes, uint32_t length);
 void sim_stranger_step(struct sim_stranger *stranger);
+bool sim_swap_destinations(struct sim *sim); // false: not now
 
 // sim_trace.c
 void sim_print_events(const struct sim *sim);

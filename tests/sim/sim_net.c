@@ -1,6 +1,6 @@
 // A network that loses, repeats, delays, reorders and damages datagrams, and delivers old ones
-// again. Links can be cut for each pair and direction. Each destination has a heap of datagrams,
-// ordered by arrival.
+// again. Links can be cut for each pair and direction, and two destinations can be swapped. Each
+// destination has a heap of datagrams, ordered by arrival.
 #include <stdlib.h>
 #include <string.h>
 
@@ -61,6 +61,10 @@ struct sim_net {
     uint64_t order;
     uint32_t place_count;
     struct place *places[NET_PLACES_MAX];
+    struct detour {
+        uint64_t sender, a, b; // sender 0: none
+        enum sim_disguise disguised;
+    } detour;
     struct old old[NET_OLD];
 };
 
@@ -148,16 +152,27 @@ static void bring_old(struct sim_net *net, uint64_t from, uint64_t to, const voi
         deliver(net, place_of(net, again->to), again->from, again->bytes, again->length);
 }
 
+static uint64_t swapped(const struct detour *detour, uint64_t endpoint) {
+    return endpoint == detour->a ? detour->b : endpoint == detour->b ? detour->a : endpoint;
+}
+
+static bool is_disguised(const struct detour *detour, const void *bytes, uint32_t length) {
+    enum sealed_kind kind = sealed_kind_of(bytes, length);
+    bool answers = kind == SEALED_OUTWARD || kind == SEALED_ACCEPT || kind == SEALED_RESET;
+    return detour->disguised == DISGUISE_ALL || (detour->disguised == DISGUISE_ANSWERS && answers);
+}
+
 static void transmit(struct sim_net *net, uint64_t from, uint64_t to, const void *bytes,
                      uint32_t length) {
     struct sim *sim = net->sim;
     const struct place *source = place_of(net, from);
-    struct place *target = place_of(net, to);
+    struct place *target =
+        place_of(net, from == net->detour.sender ? swapped(&net->detour, to) : to);
     sim->stats.datagrams++;
     if (sim->seal == NULL) {
         sim_check_sent(sim, from, to, bytes, length);
     } else {
-        sim_seal_sent(sim->seal, from, bytes, length);
+        sim_seal_sent(sim->seal, bytes, length);
         sim_stranger_hears(sim->stranger, from, to, bytes, length);
     }
     uint64_t sum = 0; // a part of the frame's checksum represents its content
@@ -165,8 +180,10 @@ static void transmit(struct sim_net *net, uint64_t from, uint64_t to, const void
         memcpy(&sum, (const uint8_t *)bytes + offsetof(struct wire_frame, tag), sizeof sum);
     sim_fold(sim, sum ^ from, sim->now_ns ^ to);
     if (target == NULL || source == NULL) return;
-    if (net->filter != NULL && !net->filter(net->filter_context, from, to, bytes, length)) return;
-    bring_old(net, from, to, bytes, length);
+    if (sim->seal == NULL && !sim_net_passes(net, from, to, bytes, length)) return;
+    if (to == net->detour.sender && is_disguised(&net->detour, bytes, length))
+        from = swapped(&net->detour, from);
+    bring_old(net, from, target->endpoint, bytes, length);
     if (source->cut_to[number_of(net, target)] ||
         ((source->narrow || target->narrow) && length > NET_NARROW_BYTES)) {
         sim->stats.cut_off++;
@@ -192,13 +209,19 @@ void sim_net_send(struct sim_net *net, uint64_t from, uint64_t to, const void *b
     }
     if (place->dialer == NULL)
         place->dialer = sim_seal_dialer(net->sim->seal, send_for_dialer, place);
-    if (dialer_seal(place->dialer, net->sim->now_ns, to, bytes, length, sealed) == DIALER_SEALED)
+    if (dialer_seal(place->dialer, net->sim->now_ns, (struct dialer_peer){to}, bytes, length,
+                    sealed) == DIALER_SEALED)
         transmit(net, from, to, sealed, length);
 }
 
 void sim_net_set_filter(struct sim_net *net, sim_net_filter filter, void *context) {
     net->filter = filter;
     net->filter_context = context;
+}
+
+bool sim_net_passes(struct sim_net *net, uint64_t from, uint64_t to, const void *bytes,
+                    uint32_t length) {
+    return net->filter == NULL || net->filter(net->filter_context, from, to, bytes, length);
 }
 
 void sim_net_inject(struct sim_net *net, uint64_t from, uint64_t to, const void *bytes,
@@ -221,7 +244,7 @@ uint32_t sim_net_receive(struct sim_net *net, uint64_t to, uint64_t *from, void 
     struct place *place = place_of(net, to);
     if (net->sim->seal == NULL) return receive(place, from, bytes, capacity);
     for (uint32_t length; (length = receive(place, from, bytes, capacity)) > 0;) {
-        uint64_t hash = sim_seal_hash(*from, bytes, length);
+        uint64_t hash = sim_seal_hash(bytes, length);
         if (place->dialer == NULL ||
             !dialer_receive(place->dialer, net->sim->now_ns, *from, bytes, length))
             continue;
@@ -320,7 +343,13 @@ void sim_net_narrow(struct sim_net *net, uint64_t endpoint) {
     place_of(net, endpoint)->narrow = true;
 }
 
+void sim_net_detour(struct sim_net *net, uint64_t sender, uint64_t a, uint64_t b,
+                    enum sim_disguise disguised) {
+    net->detour = (struct detour){sender, a, b, disguised};
+}
+
 void sim_net_heal(struct sim_net *net) {
+    net->detour = (struct detour){0};
     for (uint32_t i = 0; i < net->place_count; i++)
         memset(net->places[i]->cut_to, 0, sizeof net->places[i]->cut_to);
 }

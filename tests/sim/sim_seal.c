@@ -2,7 +2,7 @@
 // administrator's ticket and a dialer. Handshakes need threads and real randomness, so they are left out.
 //
 // Rules: a party opens only frames that a party with keys has sent, unchanged, and each at most once. A
-// node sends nothing unsealed but refusals.
+// node opens another node's frame only if it was meant for it. A node sends nothing unsealed but refusals.
 #include <stdlib.h>
 #include <string.h>
 
@@ -73,11 +73,18 @@ struct dialer *sim_seal_dialer(struct sim_seal *seal, sealed_send_fn send, void 
 
 // ---------------------------------------------------------------- rules
 
-uint64_t sim_seal_hash(uint64_t from, const void *bytes, uint32_t length) {
+uint64_t sim_seal_hash(const void *bytes, uint32_t length) {
     uint64_t tag = 0;
     if (length >= sizeof(struct sealed_frame))
         memcpy(&tag, (const uint8_t *)bytes + offsetof(struct sealed_frame, tag), sizeof tag);
-    return (tag ^ from << 2 ^ (uint64_t)wire_crc32c(length, bytes, length) << 32) << 2 | 2;
+    return (tag ^ (uint64_t)wire_crc32c(length, bytes, length) << 32) << 2 | 2;
+}
+
+// The same set also has what each node meant to tell which other one. The frame is not sealed.
+static uint64_t hash_of_intent(const void *frame, uint16_t receiver) {
+    const struct wire_frame *head = frame;
+    uint64_t sum = wire_crc32c(head->length, head + 1, head->length - (uint32_t)sizeof *head);
+    return (sum << 32 | (uint64_t)head->source << 16 | receiver) * 0x9e3779b97f4a7c15ull << 2 | 2;
 }
 
 static uint64_t *place_of(const struct sim_seal *seal, uint64_t hash) {
@@ -107,12 +114,12 @@ static void check_refusals(struct sim *sim, const void *bytes, uint32_t length) 
     }
 }
 
-void sim_seal_sent(struct sim_seal *seal, uint64_t from, const void *bytes, uint32_t length) {
+void sim_seal_sent(struct sim_seal *seal, const void *bytes, uint32_t length) {
     enum sealed_kind kind = sealed_kind_of(bytes, length);
     if (kind == 0) check_refusals(seal->sim, bytes, length);
     if (kind != SEALED_INWARD && kind != SEALED_OUTWARD) return;
     if (++seal->count > seal->mask / 2) grow(seal);
-    uint64_t hash = sim_seal_hash(from, bytes, length), *place = place_of(seal, hash);
+    uint64_t hash = sim_seal_hash(bytes, length), *place = place_of(seal, hash);
     if (*place != 0) sim_broken(seal->sim, "the same sealed frame is sent twice");
     *place = hash;
 }
@@ -125,6 +132,19 @@ void sim_seal_opened(struct sim_seal *seal, uint64_t hash) {
     seal->sim->stats.opened++;
 }
 
+static void note_intent(struct sim_seal *seal, const struct packet *packet) {
+    if (++seal->count > seal->mask / 2) grow(seal);
+    uint64_t hash = hash_of_intent(packet->data, packet->to_node);
+    *place_of(seal, hash) = hash;
+}
+
+static void check_intent(struct sim_seal *seal, uint16_t receiver, const struct packet *packet) {
+    uint16_t source = ((const struct wire_frame *)packet->data)->source;
+    if (source != 0 && *place_of(seal, hash_of_intent(packet->data, receiver)) == 0)
+        sim_broken(seal->sim, "node %u opens a frame that node %u has meant for another", receiver,
+                   source);
+}
+
 // ---------------------------------------------------------------- between a node and its gate
 
 // NOLINTBEGIN(bugprone-reserved-identifier)
@@ -133,17 +153,23 @@ __typeof__(gate_receive) __real_gate_receive, __wrap_gate_receive;
 __typeof__(gate_admits_plain) __real_gate_admits_plain, __wrap_gate_admits_plain;
 
 bool __wrap_gate_seal(struct gate *gate, uint64_t now_ns, struct packet *packet) {
-    if (packet->to_node || endpoint_is_channel(packet->endpoint))
+    if (packet->to_node != 0 || endpoint_is_channel(packet->endpoint))
         sim_check_sent(current->sim, gate->port->endpoint, gate_address_of(gate, packet->endpoint),
                        packet->data, packet->length);
+    if (!sim_net_passes(current->sim->net, gate->port->endpoint, packet->endpoint, packet->data,
+                        packet->length))
+        return false;
+    if (packet->to_node != 0) note_intent(current, packet);
     return __real_gate_seal(gate, now_ns, packet);
 }
 
 enum gate_verdict __wrap_gate_receive(struct gate *gate, uint64_t now_ns, struct packet *packet,
                                       struct account **account) {
-    uint64_t hash = sim_seal_hash(packet->endpoint, packet->data, packet->length);
+    uint64_t hash = sim_seal_hash(packet->data, packet->length);
     enum gate_verdict verdict = __real_gate_receive(gate, now_ns, packet, account);
-    if (verdict == GATE_OPENED) sim_seal_opened(current, hash);
+    if (verdict != GATE_OPENED) return verdict;
+    sim_seal_opened(current, hash);
+    check_intent(current, gate->acceptor.options.node, packet);
     return verdict;
 }
 

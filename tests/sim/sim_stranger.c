@@ -3,6 +3,8 @@
 // cut short, changed, and to the wrong party. The rules of sim_seal.c and all others must hold anyway.
 //
 // Rule: it gets no reply that is longer than its datagram, and no more replies than it has sent.
+//
+// As a fault, it also swaps destinations. That happens in open lives too, where it stands for an accident.
 #include <stdlib.h>
 #include <string.h>
 
@@ -177,4 +179,27 @@ void sim_stranger_step(struct sim_stranger *stranger) {
                        own ? wire_endpoint_pack(STRANGER_IP, (uint16_t)out.length) : out.from,
                        out.to, out.bytes, out.length);
     }
+}
+
+// ---------------------------------------------------------------- on the path
+
+// The sender is a node or a client. For the rules of progress, its links to the two nodes are cut.
+bool sim_swap_destinations(struct sim *sim) {
+    const struct sim_machine *node = some_machine(sim), *a = some_machine(sim),
+                             *b = some_machine(sim);
+    while (sim->node_count > 2 && (a == node || b == node || a == b)) a = b, b = some_machine(sim);
+    uint64_t client = sim_draw(sim, 4) == 0 ? sim_workload_endpoint(sim->workload, 0) : 0;
+    if (sim->faults.cut_until_ns != 0 || sim->node_count <= 2) return false;
+    uint64_t longest_ms = sim_draw(sim, 4) == 0 ? 1500 : 150;
+    uint64_t until_ns = sim->faults.cut_until_ns = sim->now_ns + sim_draw(sim, longest_ms * SIM_MS);
+    enum sim_disguise disguised = (enum sim_disguise)sim_draw(sim, DISGUISES);
+    sim_net_detour(sim->net, client != 0 ? client : node->endpoint, a->endpoint, b->endpoint,
+                   disguised);
+    sim_trace(sim, "nodes %u and %u get each other's datagrams from node %u (0: a client)", a->id,
+              b->id, client != 0 ? 0 : node->id);
+    for (uint32_t i = 0, sender = (uint32_t)(node - sim->machines);
+         client == 0 && i < sim->node_count; i++)
+        if (&sim->machines[i] == a || &sim->machines[i] == b)
+            sim->liveness.cut_ns[sender][i] = sim->liveness.cut_ns[i][sender] = until_ns;
+    return true;
 }

@@ -72,7 +72,7 @@ struct datagram parties_frame(uint64_t number) {
 struct datagram parties_connect(struct acceptor *node, struct dialer *client, uint64_t address,
                                 uint64_t now_ns) {
     struct datagram step = parties_frame(1);
-    (void)dialer_seal(client, now_ns, PARTIES_NODE, step.bytes, step.length, step.bytes);
+    (void)dialer_seal(client, now_ns, PARTIES_ANY_NODE, step.bytes, step.length, step.bytes);
     step = parties_sent;
     (void)acceptor_on_open(node, now_ns, address, (const struct sealed_open *)step.bytes);
     step = parties_sent;

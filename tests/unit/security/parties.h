@@ -8,6 +8,7 @@
 
 #define PARTIES_CLUSTER  7u
 #define PARTIES_NODE     0x100u // its address
+#define PARTIES_ANY_NODE ((struct dialer_peer){PARTIES_NODE})
 #define PARTIES_CHANNELS 32u
 #define PARTIES_WALL_S   1000u
 

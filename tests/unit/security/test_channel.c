@@ -41,7 +41,7 @@ static struct accepted *arrive(struct datagram frame) {
 static struct datagram seal(uint64_t now_ns, uint64_t number) {
     struct datagram frame = parties_frame(number);
     assert_int_equal(
-        dialer_seal(client, now_ns, PARTIES_NODE, frame.bytes, frame.length, frame.bytes),
+        dialer_seal(client, now_ns, PARTIES_ANY_NODE, frame.bytes, frame.length, frame.bytes),
         DIALER_SEALED);
     return frame;
 }
@@ -106,7 +106,7 @@ static void a_client_cannot_pass_for_a_node(void **state) {
     assert_non_null(arrive(parties_connect(node, client, ADDRESS, NOW)));
     struct datagram frame = parties_frame(2);
     ((struct wire_frame *)frame.bytes)->source = 2;
-    (void)dialer_seal(client, NOW, PARTIES_NODE, frame.bytes, frame.length, frame.bytes);
+    (void)dialer_seal(client, NOW, PARTIES_ANY_NODE, frame.bytes, frame.length, frame.bytes);
     assert_non_null(acceptor_on_frame(node, NOW, ADDRESS, frame.bytes, frame.length));
     assert_int_equal(((struct wire_frame *)frame.bytes)->source, 0);
 }
@@ -147,7 +147,7 @@ static void the_window_takes_each_frame_once(void **state) {
 
 static void a_replayed_open_gives_other_keys(void **state) {
     struct datagram open = parties_frame(1);
-    (void)dialer_seal(client, NOW, PARTIES_NODE, open.bytes, open.length, open.bytes);
+    (void)dialer_seal(client, NOW, PARTIES_ANY_NODE, open.bytes, open.length, open.bytes);
     open = parties_sent;
     assert_true(acceptor_on_open(node, NOW, ADDRESS, (void *)open.bytes));
     struct datagram accept = parties_sent;
@@ -165,7 +165,7 @@ static void a_replayed_open_gives_other_keys(void **state) {
 static void assert_answer(struct acceptor *other, enum sealed_kind kind) {
     struct datagram frame = parties_frame(1);
     dialer_forget_links(client);
-    (void)dialer_seal(client, NOW, PARTIES_NODE, frame.bytes, frame.length, frame.bytes);
+    (void)dialer_seal(client, NOW, PARTIES_ANY_NODE, frame.bytes, frame.length, frame.bytes);
     frame = parties_sent;
     (void)acceptor_on_open(other, NOW, ADDRESS, (void *)frame.bytes);
     assert_int_equal(last_kind(), kind);
@@ -184,6 +184,44 @@ static void a_ticket_is_for_all_nodes_of_its_cluster_and_for_its_time(void **sta
     assert_answer(later, SEALED_REFUSE);
     client->pass.secret[0] ^= 1; // an overheard ticket gets no answer
     assert_answer(parties_node(&parties_secrets, PARTIES_CLUSTER, 2), SEALED_OPEN);
+}
+
+// Passes the last OPEN to this node, and its answer back, whichever address the OPEN was for.
+static void answer_open(struct acceptor *by, uint64_t now_ns) {
+    struct datagram step = parties_sent;
+    assert_int_equal(last_kind(), SEALED_OPEN);
+    assert_true(acceptor_on_open(by, now_ns, ADDRESS, (void *)step.bytes));
+    step = parties_sent;
+    (void)dialer_receive(client, now_ns, PARTIES_NODE, step.bytes, step.length);
+}
+
+static enum dialer_way send_to(uint16_t id, uint64_t now_ns) {
+    struct datagram frame = parties_frame(1);
+    return dialer_seal(client, now_ns, (struct dialer_peer){PARTIES_NODE, id}, frame.bytes,
+                       frame.length, frame.bytes);
+}
+
+static void a_channel_ends_at_the_node_that_was_meant(void **state) {
+    assert_int_equal(send_to(2, NOW), DIALER_TAKEN);
+    answer_open(node, NOW);
+    assert_int_equal(client->counters[DIALER_COUNT_OTHER_NODE], 1);
+    assert_int_equal(last_kind(), SEALED_ACCEPT); // and no frame after it
+    assert_int_equal(send_to(1, NOW), DIALER_TAKEN);
+    answer_open(node, NOW);
+    assert_non_null(arrive(parties_sent));
+    assert_int_equal(send_to(1, NOW), DIALER_SEALED);
+    assert_int_equal(send_to(2, NOW), DIALER_TAKEN); // at the same address
+}
+
+static void a_channel_to_another_group_is_replaced(void **state) {
+    struct acceptor *other = parties_node(&parties_secrets, PARTIES_CLUSTER, 2);
+    other->options.group = wire_group_pack(1, 2);
+    assert_int_equal(send_to(0, NOW), DIALER_TAKEN);
+    answer_open(other, NOW);
+    assert_int_equal(send_to(0, NOW + SECOND_NS), DIALER_TAKEN);
+    answer_open(node, NOW + SECOND_NS);
+    assert_non_null(arrive(seal(NOW + SECOND_NS, 2)));
+    free(other);
 }
 
 static void a_channel_ends_with_its_ticket(void **state) {
@@ -231,7 +269,7 @@ static void a_restarted_follower_names_the_leader(void **state) {
     client->follows_leader = true;
     struct datagram step = parties_frame(2);
     ((struct wire_request *)(step.bytes + sizeof(struct wire_frame)))->op = WIRE_OP_LEASE_LIST;
-    (void)dialer_seal(client, 2 * NOW, PARTIES_NODE, step.bytes, step.length, step.bytes);
+    (void)dialer_seal(client, 2 * NOW, PARTIES_ANY_NODE, step.bytes, step.length, step.bytes);
     assert_null(arrive_at(2 * NOW, ADDRESS, step));
     step = parties_sent;
     (void)dialer_receive(client, 2 * NOW, PARTIES_NODE, step.bytes, step.length);
@@ -272,6 +310,8 @@ int main(void) {
         TEST(the_window_takes_each_frame_once),
         TEST(a_replayed_open_gives_other_keys),
         TEST(a_ticket_is_for_all_nodes_of_its_cluster_and_for_its_time),
+        TEST(a_channel_ends_at_the_node_that_was_meant),
+        TEST(a_channel_to_another_group_is_replaced),
         TEST(a_channel_ends_with_its_ticket),
         TEST(keys_change_after_an_hour_and_overlap),
         TEST(a_restarted_node_costs_one_round_trip),

@@ -156,7 +156,7 @@ static void every_type_comes_back_as_it_was(void **state) {
     assert_null(wire_next(buffer.bytes, &offset));
     const struct wire_frame *frame = (const void *)buffer.bytes;
     assert_true(frame->cluster == CLUSTER && frame->group == GROUP && frame->source == 7);
-    assert_true(frame->counter == 0 && frame->key_epoch == 0 && frame->flags == 0);
+    assert_true(frame->counter == 0 && frame->target == 0 && frame->flags == 0);
 }
 
 static void every_flipped_bit_is_refused(void **state) {
@@ -266,9 +266,13 @@ static void headers_are_refused_by_name(void **state) {
     frame->length = (uint16_t)(length + 8);
     assert_int_equal(sealed_verdict(&buffer, length), WIRE_BAD_LENGTH);
     frame->length = (uint16_t)length;
-    frame->key_epoch = 1;
+    uint16_t source = frame->source;
+    frame->target = 1;
+    assert_int_equal(sealed_verdict(&buffer, length), WIRE_VALID);
+    frame->source = 0;
     assert_int_equal(sealed_verdict(&buffer, length), WIRE_BAD_KEY);
-    frame->key_epoch = 0;
+    frame->source = source;
+    frame->target = 0;
     frame->counter = 1; // a node's birth id
     assert_int_equal(sealed_verdict(&buffer, length), WIRE_VALID);
     frame->counter = 0;
