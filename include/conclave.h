@@ -190,7 +190,8 @@ struct conclave_options {
     uint32_t watches;    // most watches open at once; default 64
     void (*on_notice)(void *context, enum conclave_notice notice, uint64_t value);
     // Runs when this handle loses a lock or a leadership although the lease is still alive:
-    // CONCLAVE_FORCED (by an operator) or CONCLAVE_PREEMPTED (by a candidate with higher priority).
+    // CONCLAVE_FORCED (by an operator, or because another handle has released it with its token) or
+    // CONCLAVE_PREEMPTED (by a candidate with higher priority).
     // The handle then no longer counts it as held. Leaders usually hear of it at once. Holders of a
     // lock, and leaders that missed the message, hear of it when the lease is next renewed. It runs
     // only for leases that this handle keeps alive.

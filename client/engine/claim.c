@@ -380,7 +380,8 @@ bool claim_event(struct engine *engine, const struct wire_event *event) {
             .blocking = event->status == WIRE_OK ? 0 : claim->blocking,
             .index = event->index,
         };
-        switch (event->status) {
+        if (result.status == WIRE_NOT_HOLDER) result.status = WIRE_FORCED; // as in grant_event()
+        switch (result.status) {
         case WIRE_OK:
             claim_granted(engine, claim, &result);
             break;

@@ -2,8 +2,9 @@
 // engine_held_token(). It lists only grants under leases that it renews, because only of these it
 // knows how long they live. The cluster has the final say: a protected resource decides by token.
 //
-// The cluster can take away a grant whose lease is alive: an operator releases it by force, or a
-// candidate with a higher priority takes over. An event reports this at once, but it may be lost.
+// The cluster can take away a grant whose lease is alive: an operator releases it by force, another
+// client releases it with its token, or a candidate with a higher priority takes over. An event
+// reports this at once, but it may be lost.
 // So the replies to keepalives contain a count of such losses. When it has risen, all grants of the
 // lease are suspect, and the engine asks the cluster for each of them.
 #include "engine_internal.h"
@@ -86,7 +87,8 @@ static void report_taken(struct engine *engine, struct engine_grant *grant, uint
 }
 
 bool grant_event(struct engine *engine, const struct wire_event *event) {
-    if (event->status != WIRE_PREEMPTED && event->status != WIRE_FORCED) return false;
+    uint16_t reason = event->status == WIRE_NOT_HOLDER ? WIRE_FORCED : event->status;
+    if (reason != WIRE_PREEMPTED && reason != WIRE_FORCED) return false;
     // The reply that reports this grant may still be on its way.
     lease_note_taken(engine, event->lease, event->index);
     bool found = false;
@@ -95,7 +97,7 @@ bool grant_event(struct engine *engine, const struct wire_event *event) {
         found = true;
         suspect_grant(engine, grant);
         if (grant->one_of_several) continue; // the event does not say which lock it means
-        report_taken(engine, grant, event->status);
+        report_taken(engine, grant, reason);
         return true;
     }
     return found;

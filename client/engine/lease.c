@@ -117,11 +117,13 @@ bool lease_grant_is_suspect(const struct engine *engine, uint64_t id, uint64_t t
 
 // ---------------------------------------------------------------- renewing
 
-// The reply to a keepalive contains the cluster's count of grants that it took from this lease.
+// The reply to a keepalive contains the cluster's count of grants that it took from this lease, and
+// of those that another session released. That may also be a session of this engine.
 static void compare_taken(struct engine *engine, struct engine_lease *lease,
                           const struct engine_result *keepalive) {
-    if (keepalive->taken <= lease->taken) return; // no new ones, or a late reply
-    lease->taken = keepalive->taken;
+    if (keepalive->taken <= lease->taken && keepalive->detail == lease->released) return;
+    if (keepalive->taken > lease->taken) lease->taken = keepalive->taken; // else: a late reply
+    lease->released = keepalive->detail;
     lease_note_taken(engine, lease->id, keepalive->index);
     grant_suspect_lease(engine, lease->id);
 }

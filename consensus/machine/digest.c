@@ -21,6 +21,7 @@ static uint64_t lease_digest(const struct machine *m, const struct lease *lease)
     uint64_t facts[] = {lease->id,          lease->deadline_ns, lease->renewals, lease->ttl_ms,
                         lease->claim_count, lease->key_count,   lease->taken,    lease->delay_ms};
     uint64_t digest = hash_bytes(TABLE_LEASE + ((uint64_t)lease->owner << 32), facts, sizeof facts);
+    digest += lease->released;
     uint8_t note[WIRE_NOTE_MAX];
     text_copy(m, lease->note, note, lease->note_length);
     return lease->note != 0 ? hash_bytes(digest, note, lease->note_length) : digest;

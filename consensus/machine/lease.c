@@ -74,6 +74,7 @@ void lease_keepalive(struct machine *m, const struct wire_request *request,
     lease_renew(m, lease);
     reply->ttl_ms = lease->ttl_ms;
     reply->taken = lease->taken;
+    reply->detail = lease->released;
     if (request->value_length > 0) set_note(m, lease, request);
 }
 

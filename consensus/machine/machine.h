@@ -54,7 +54,7 @@ struct machine; // opaque
 #define MACHINE_LEVEL_MEMBERS 4u // from here on, the log has tables of members
 #define MACHINE_LEVEL_NOTES   5u // from here on, leases can have notes
 #define MACHINE_LEVEL_ACCESS                                                                       \
-    6u // from here on, there are roles and identities, and requests have stamps
+    6u                     // from here on, there are roles and identities, and requests have stamps
 #define MACHINE_LEVEL_7 7u // several corrections, which docs/operating/upgrading.md lists
 
 enum machine_fault {
@@ -74,7 +74,8 @@ struct machine_reply {
     uint16_t status; // enum wire_status_code
     uint16_t detail; // enum wire_table with WIRE_FULL
     bool duplicate;  // a retry: the reply comes from the session's cache, and nothing was executed
-    bool foreign;    // LEASE_REVOKE: the lease was another identity's
+    bool foreign;    // LEASE_REVOKE, RELEASE: the lease was another identity's
+    bool by_token;   // RELEASE: it came from another session than the grant, and named no lease
     // If the client now waits or leads, the machine may later send a notice about its claim. The
     // slot is a number below limits.claims, so the caller can use it as the index of a table of
     // client addresses. It differs between nodes. Without such a claim it is UINT32_MAX.

@@ -68,7 +68,8 @@ static_assert(sizeof(struct session) == 48 + 40 * WIRE_SESSION_WINDOW, "no paddi
 struct lease {
     uint64_t id; // number of the entry that granted it
     uint64_t deadline_ns;
-    uint64_t renewals;
+    uint64_t renewals : 48;
+    uint64_t released : 16; // how many of its grants another session has released. Wraps around
     uint32_t ttl_ms;
     uint32_t claims; // list of its claims, newest first
     uint32_t claim_count;

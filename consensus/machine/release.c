@@ -42,6 +42,33 @@ static bool deny_foreign_holder(const struct machine *m, const struct wire_reque
     return foreign;
 }
 
+// The holder of this claim may not be the client that releases it. The holder must then learn of the
+// release, or it would work beside the next one.
+//
+// A client can have several sessions, so another session is no proof. The lease only counts the
+// release, and the holder checks its grants when a renewal shows another count. But libconclave names
+// the lease of each grant that it keeps. Without the lease, the holder also gets a notice.
+//
+// Older clients ignore this count and this notice, unlike those of a forced release. That is
+// intended: an older `conclave elect` would kill a command that has resigned itself.
+__attribute__((noinline)) static void release_from_other_session(struct machine *m,
+                                                                 const struct wire_request *request,
+                                                                 uint32_t holder,
+                                                                 struct machine_reply *reply) {
+    struct lease *lease = lease_edit(m, claim_at(m, holder)->lease);
+    bool tells = m->cluster.level >= MACHINE_LEVEL_7;
+    reply->foreign = access_is_foreign(m->owner, lease->owner);
+    reply->by_token = request->lease == 0;
+    if (tells && reply->foreign) {
+        lock_take_away(m, holder, WIRE_WHAT_FORCED);
+        return;
+    }
+    lock_write_event(m, holder, WIRE_WHAT_RELEASED);
+    if (tells) lease->released++;
+    if (tells && reply->by_token) claim_notify(m, holder, WIRE_NOT_HOLDER);
+    lock_drop_holder(m, holder);
+}
+
 void lock_release(struct machine *m, const struct wire_request *request,
                   struct machine_reply *reply) {
     uint32_t slot = lock_find(m, request->mode, request + 1, request->name_length), holder;
@@ -52,8 +79,12 @@ void lock_release(struct machine *m, const struct wire_request *request,
         return;
     }
     if (deny_foreign_holder(m, request, holder, reply)) return;
-    lock_write_event(m, holder, WIRE_WHAT_RELEASED);
-    lock_drop_holder(m, holder);
+    if (request->session == claim_at(m, holder)->session) {
+        lock_write_event(m, holder, WIRE_WHAT_RELEASED);
+        lock_drop_holder(m, holder);
+    } else {
+        release_from_other_session(m, request, holder, reply);
+    }
     lock_settle(m, slot);
 }
 

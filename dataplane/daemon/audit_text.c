@@ -101,29 +101,30 @@ static void say_denial(struct line *line, const struct node_audit *record) {
                                                     : ": the cluster does not have this identity");
 }
 
-static void say_forced(struct line *line, const struct node_audit *record) {
+static void say_taken(struct line *line, const struct node_audit *record) {
     const struct wire_request *request = &record->request;
-    say(line,
-        "%s %s was force-released: %s %" PRIu64 ", requested by session %" PRIu64
-        ", index %" PRIu64,
+    say(line, "%s %s was %s: %s %" PRIu64 ", requested by session %" PRIu64 ", index %" PRIu64,
         request->mode == WIRE_SPACE_ELECTION ? "election" : "lock",
-        quote(line, record->text, request->name_length), request->token != 0 ? "token" : "holders",
+        quote(line, record->text, request->name_length),
+        request->op == WIRE_OP_RELEASE ? "released by another client" : "force-released",
+        request->token != 0 ? "token" : "holders",
         request->token != 0 ? request->token : record->holders, request->session, record->index);
 }
 
 void audit_text(const struct node_audit *record, char *text, size_t bytes) {
     struct line line = {text, bytes};
     uint16_t op = record->denial == 0 ? record->request.op : 0;
+    bool takes = op == WIRE_OP_FORCE_RELEASE || op == WIRE_OP_RELEASE;
     text[0] = 0;
-    if (op == WIRE_OP_FORCE_RELEASE && record->who.name_length == 0) { // as in an open cluster
-        say_forced(&line, record);
+    if (takes && record->who.name_length == 0) { // as in an open cluster
+        say_taken(&line, record);
         return;
     }
     say(&line, "audit: ");
     say_who(&line, record);
     if (op == 0) say_denial(&line, record);
-    if (op == WIRE_OP_FORCE_RELEASE) say(&line, ": ");
-    if (op == WIRE_OP_FORCE_RELEASE) say_forced(&line, record);
+    if (takes) say(&line, ": ");
+    if (takes) say_taken(&line, record);
     if (op == WIRE_OP_ACCESS_CHANGE) say_access(&line, record);
     if (op == WIRE_OP_MEMBER_CHANGE) say_members(&line, record);
     if (op == WIRE_OP_LEASE_REVOKE)

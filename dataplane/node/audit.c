@@ -11,9 +11,11 @@
 #include "gate.h"
 #include "stage_consensus.h"
 
-// Any identity can cause denials. They get ten records a second, and half of the ring.
-#define DENIAL_NS       (100ull * 1000 * 1000)
-#define DENIAL_BURST_NS (20 * DENIAL_NS)
+// Any identity can cause denials and releases by token. So they get only one record for each of
+// these times, apart from bursts, and only half of the ring.
+#define DENIAL_NS  (100ull * 1000 * 1000)
+#define RELEASE_NS (1000ull * 1000 * 1000)
+#define BURST      20u
 
 static void name_caller(const struct stage_consensus *stage, uint32_t stamp, struct identity *who) {
     const struct node_security *security = &stage->options.security;
@@ -49,6 +51,16 @@ static struct node_audit *begin_record(struct stage_consensus *stage, uint64_t e
     return record;
 }
 
+// The records so far have used up the time until *used_ns, and this one takes `each_ns` more.
+static struct node_audit *begin_rationed(struct stage_consensus *stage, uint64_t endpoint,
+                                         const struct wire_request *request, uint64_t *used_ns,
+                                         uint64_t each_ns) {
+    bool due = *used_ns < stage->now_ns + BURST * each_ns;
+    struct node_audit *record = begin_record(stage, endpoint, request, due ? AUDIT_KEPT / 2 : 0);
+    if (record != NULL) *used_ns = (*used_ns > stage->now_ns ? *used_ns : stage->now_ns) + each_ns;
+    return record;
+}
+
 static void end_record(struct stage_consensus *stage) {
     atomic_fetch_add_explicit(&stage->audit.written, 1, memory_order_release);
 }
@@ -56,12 +68,10 @@ static void end_record(struct stage_consensus *stage) {
 void consensus_audit_denial(struct stage_consensus *stage, uint64_t endpoint,
                             const struct wire_request *request, uint16_t denial,
                             const struct packet_sender *sender) {
-    uint64_t *used_ns = &stage->audit.denials_ns;
-    bool due = *used_ns < stage->now_ns + DENIAL_BURST_NS;
-    struct node_audit *record = begin_record(stage, endpoint, request, due ? AUDIT_KEPT / 2 : 0);
+    struct node_audit *record =
+        begin_rationed(stage, endpoint, request, &stage->audit.denials_ns, DENIAL_NS);
     consensus_count(stage, CONSENSUS_COUNT_DENIED, 1);
     if (record == NULL) return;
-    *used_ns = (*used_ns > stage->now_ns ? *used_ns : stage->now_ns) + DENIAL_NS;
     record->denial = denial;
     if (sender != NULL) {
         record->who.name_length = sender->name_length;
@@ -80,8 +90,12 @@ void consensus_audit(struct stage_consensus *stage, uint64_t index, uint64_t end
                     reply->status == WIRE_FULL && reply->detail >= WIRE_TABLE_QUOTA);
     if (reply->status != WIRE_OK || (forces && reply->total == 0)) return;
     consensus_count(stage, CONSENSUS_COUNT_FORCED, forces);
+    consensus_count(stage, CONSENSUS_COUNT_FOREIGN_RELEASES, reply->op == WIRE_OP_RELEASE);
+    if (index <= stage->audit.old_until) return;
     struct node_audit *record =
-        index > stage->audit.old_until ? begin_record(stage, endpoint, request, AUDIT_KEPT) : NULL;
+        reply->by_token && !reply->foreign
+            ? begin_rationed(stage, endpoint, request, &stage->audit.releases_ns, RELEASE_NS)
+            : begin_record(stage, endpoint, request, AUDIT_KEPT);
     if (record == NULL) return;
     record->index = index;
     record->holders = reply->total;

@@ -16,7 +16,8 @@ struct consensus_audit {
     _Atomic uint32_t written, taken; // rise endlessly. Each is written by one thread only
     uint64_t old_until; // entries up to this index were written before the node started
     bool leader_heard;
-    uint64_t denials_ns; // the denials that were recorded have used up the time until then
+    uint64_t denials_ns;  // the denials that were recorded have used up the time until then
+    uint64_t releases_ns; // the same for releases by token
     struct node_audit records[AUDIT_KEPT];
 };
 
@@ -30,7 +31,7 @@ static inline void audit_note_commit(struct consensus_audit *audit, uint64_t com
 }
 static inline bool audit_may_concern(const struct machine_reply *reply) {
     return reply->status >= WIRE_FULL || reply->op == WIRE_OP_FORCE_RELEASE ||
-           reply->op == WIRE_OP_ACCESS_CHANGE || reply->foreign;
+           reply->op == WIRE_OP_ACCESS_CHANGE || reply->foreign || reply->by_token;
 }
 // In these three, `endpoint` is the client's, or 0. The first is for applied entries that may concern the audit.
 void consensus_audit(struct stage_consensus *stage, uint64_t index, uint64_t endpoint,

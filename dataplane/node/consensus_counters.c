@@ -38,6 +38,7 @@ const char *consensus_counter_name(uint32_t counter) {
         [CONSENSUS_COUNT_BUSY_WATCHES] = "busy_watches",
         [CONSENSUS_COUNT_FORCED] = "forced_releases",
         [CONSENSUS_COUNT_FORCED_UNTOLD] = "forced_releases_untold",
+        [CONSENSUS_COUNT_FOREIGN_RELEASES] = "foreign_releases",
         [CONSENSUS_COUNT_SEEKERS_FORGOTTEN] = "seekers_forgotten",
         [CONSENSUS_COUNT_TRACES] = "traces",
         [CONSENSUS_COUNT_TRACES_LOST] = "traces_lost",

@@ -36,6 +36,7 @@ enum consensus_counter {
     CONSENSUS_COUNT_BUSY_WATCHES,      // too many watches were waiting
     CONSENSUS_COUNT_FORCED,            // releases that an operator forced
     CONSENSUS_COUNT_FORCED_UNTOLD, // those missing in the node's log: there were too many at once
+    CONSENSUS_COUNT_FOREIGN_RELEASES, // by another identity, or by another session with only the token
     CONSENSUS_COUNT_SEEKERS_FORGOTTEN, // clients that missed a leader, replaced by newer ones
     CONSENSUS_COUNT_TRACES,            // finished ones
     CONSENSUS_COUNT_TRACES_LOST,       // refused, cut from the log, or without a reply for a second

@@ -216,7 +216,9 @@ struct wire_reply { // followed by `value_length` bytes, then zero padding to 8
     uint16_t op;
     uint16_t status; // enum wire_status_code
     uint16_t value_length;
-    uint16_t detail; // WIRE_FULL: enum wire_table; MEMBER_CHANGE: enum wire_refusal; else 0
+    // WIRE_FULL: enum wire_table; MEMBER_CHANGE: enum wire_refusal; LEASE_KEEPALIVE: how many of the
+    // lease's grants were released from another session than their own, modulo 2^16; else 0
+    uint16_t detail;
     WIRE_REPLY_NUMBERS;
     uint64_t index; // number of the last log entry that was applied
 };
@@ -251,7 +253,8 @@ enum wire_table {
 // Notifies a client that the state of its claim has changed. The node sends it once, to the address
 // of the last request for this claim. It may be lost, so clients also ask with WIRE_OP_CLAIM. A
 // waiter gets WIRE_OK (granted), WIRE_WAIT_TIMEOUT, WIRE_CANCELLED, WIRE_FORCED, WIRE_LEASE_EXPIRED
-// or WIRE_NO_LEASE (revoked). A holder gets WIRE_PREEMPTED or WIRE_FORCED.
+// or WIRE_NO_LEASE (revoked). A holder gets WIRE_PREEMPTED, WIRE_FORCED, or WIRE_NOT_HOLDER (another
+// client has released the grant with its token).
 struct wire_event {
     struct wire_head head;
     uint64_t session;

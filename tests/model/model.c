@@ -127,7 +127,8 @@ static struct model_answer renew_lease(struct model *m, const struct history_req
     struct model_lease *lease = model_lease(m, r->lease);
     extend(m, lease);
     lease->renewals++;
-    return (struct model_answer){.taken = lease->taken, .ttl_ms = lease->ttl_ms};
+    return (struct model_answer){
+        .taken = lease->taken, .released = lease->released, .ttl_ms = lease->ttl_ms};
 }
 
 static struct model_answer renew_leases(struct model *m, const struct history_request *r) {

@@ -33,7 +33,8 @@ struct model_text {
 
 struct model_answer {
     uint16_t status;
-    bool repeated; // the session's stored answer: nothing was executed
+    uint16_t released; // LEASE_KEEPALIVE
+    bool repeated;     // the session's stored answer: nothing was executed
     WIRE_REPLY_NUMBERS;
     struct model_text value;
     uint32_t first_result, result_count; // TXN
@@ -65,7 +66,8 @@ struct model_session {
 
 struct model_lease {
     uint64_t id, ttl_ms, delay_ms, deadline_ns, renewals;
-    uint64_t taken; // grants under it that were forced or preempted
+    uint64_t taken;    // grants under it that were forced or preempted
+    uint16_t released; // those that another session than their own released
 };
 
 struct model_key {

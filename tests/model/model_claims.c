@@ -380,6 +380,10 @@ struct model_answer model_release(struct model *m, const struct history_request 
         at = i;
     }
     if (found != 1) return model_refusal(found == 0 ? WIRE_NOT_HOLDER : WIRE_MISMATCH);
+    if (m->level >= 7 && r->session != m->claims[at].session) { // perhaps not the holder
+        model_lease(m, m->claims[at].lease)->released++;
+        if (r->lease == 0) notify(m, &m->claims[at], WIRE_NOT_HOLDER);
+    }
     report_claim(m, &m->claims[at], WIRE_WHAT_RELEASED);
     end_claim(m, at);
     grant_next(m, r->name);

@@ -185,6 +185,11 @@ void fake_force(struct fake_cluster *fake, const char *name) {
     apply_for_other(fake, (struct wire_request){.op = WIRE_OP_FORCE_RELEASE}, name, NULL);
 }
 
+void fake_release(struct fake_cluster *fake, const char *name, uint64_t token, uint64_t lease) {
+    struct wire_request release = {.op = WIRE_OP_RELEASE, .token = token, .lease = lease};
+    apply_for_other(fake, release, name, NULL);
+}
+
 void fake_revoke(struct fake_cluster *fake, uint64_t lease) {
     apply_for_other(fake, (struct wire_request){.op = WIRE_OP_LEASE_REVOKE, .lease = lease}, NULL,
                     NULL);

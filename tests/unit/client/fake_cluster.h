@@ -77,6 +77,7 @@ uint32_t fake_claims(const struct fake_cluster *fake, const char *name); // its 
 
 // ---- what others do
 void fake_force(struct fake_cluster *fake, const char *name); // releases a lock by force
+void fake_release(struct fake_cluster *fake, const char *name, uint64_t token, uint64_t lease);
 void fake_revoke(struct fake_cluster *fake, uint64_t lease);
 void fake_put(struct fake_cluster *fake, const char *name);
 void fake_put_both(struct fake_cluster *fake, const char *a, const char *b); // in one entry

@@ -284,6 +284,39 @@ static void the_next_renewal_replaces_a_lost_event(void **state) {
     harness_close(h);
 }
 
+static void a_release_by_another_client_is_reported(void **state) {
+    struct taken taken;
+    struct harness *h = open_with(21, &taken);
+    uint64_t lease = harness_keep(h, 3000), rival = harness_keep(h, 60000);
+    uint64_t kept = hold(h, shared("y", lease));
+    struct engine_acquire_options exclusive = shared("x", rival);
+    exclusive.mode = WIRE_MODE_EXCLUSIVE;
+    uint64_t first = hold(h, exclusive);
+    struct outcome wait;
+    start(h, shared("x", lease), &wait);
+    harness_run(h, 10 * MS);
+    assert_int_equal(give(h, "x", first, 0), WIRE_OK);
+    assert_true(harness_until(h, &wait.told, SECOND));
+    fake_release(&h->fake, "x", wait.result.token, 0);
+    assert_true(harness_until(h, &taken.told, 5 * MS)); // by an event
+    assert_int_equal(taken.reason, WIRE_FORCED);
+    for (int named = 0; named < 2; named++) { // by the next renewal
+        harness_run(h, 3 * SECOND);
+        taken.told = 0;
+        uint64_t token = hold(h, shared("x", lease));
+        fake_release(&h->fake, "x", token, named ? lease : 0);
+        assert_true(harness_until(h, &taken.told, 1100 * MS));
+        assert_int_equal(taken.token, token);
+        assert_int_equal(held(h, "x"), 0);
+    }
+    uint64_t checks = h->fake.by_op[WIRE_OP_CLAIM];
+    harness_run(h, 10 * SECOND);
+    assert_in_range(h->fake.by_op[WIRE_OP_CLAIM], checks, checks + 1); // not at every renewal
+    assert_int_equal(taken.told, 1);
+    assert_int_equal(held(h, "y"), kept);
+    harness_close(h);
+}
+
 static bool swallow_answer; // the reply to the acquisition
 static void swallow(struct fake_cluster *fake, uint32_t node, const struct wire_request *request,
                     struct wire_reply *reply) {
@@ -440,6 +473,7 @@ int main(void) {
         cmocka_unit_test(a_wait_that_was_never_sent_is_cancelled_without_a_request),
         cmocka_unit_test(the_cluster_agrees_with_the_outcome_of_a_cancelled_wait),
         cmocka_unit_test(a_forced_release_is_reported_at_once),
+        cmocka_unit_test(a_release_by_another_client_is_reported),
         cmocka_unit_test(the_next_renewal_replaces_a_lost_event),
         cmocka_unit_test(a_grant_taken_before_it_was_reported_is_soon_dropped),
         cmocka_unit_test(a_grant_known_only_by_its_token_can_be_checked),

@@ -15,7 +15,8 @@ static void on_notice(void *context, const struct machine_notice *notice) {
     uint64_t *slot = &lab->slots[notice->claim_slot];
     if (*slot != 0) assert_int_equal(*slot, notice->claim);
     *slot = 0;
-    bool holder = notice->status == WIRE_PREEMPTED || notice->status == WIRE_FORCED;
+    bool holder = notice->status == WIRE_PREEMPTED || notice->status == WIRE_FORCED ||
+                  notice->status == WIRE_NOT_HOLDER;
     if (notice->status == WIRE_OK) assert_int_equal(notice->token, lab->index);
     if (holder) assert_true(notice->token != 0);
     assert_true(holder || notice->status == WIRE_OK || notice->status == WIRE_WAIT_TIMEOUT ||
@@ -161,7 +162,7 @@ static struct machine_reply apply_checked(struct lab *lab, uint8_t type, const v
     if (reply.status == WIRE_FULL)
         assert_true(reply.detail >= WIRE_TABLE_SESSION &&
                     reply.detail < WIRE_TABLE_QUOTA + WIRE_QUOTAS);
-    else
+    else if (reply.op != WIRE_OP_LEASE_KEEPALIVE || reply.status != WIRE_OK)
         assert_int_equal(reply.detail != 0, reply.status == WIRE_DENIED);
     if (type == RAFT_ENTRY_NOOP) {
         assert_int_equal(reply.claim_slot, UINT32_MAX);

@@ -257,6 +257,13 @@ static void leases_and_sessions_belong_to_their_identity(void **state) {
     assert_true(revoke(lab, &admin, lease).foreign);
 }
 
+static void a_release_by_another_identity_counts_as_forced(void **state) {
+    uint64_t lease = grant(lab, &bob, 5000), token = must_hold(lab, &bob, "team-b/x", lease);
+    assert_true(release(lab, &admin, "team-b/x", token).foreign);
+    assert_int_equal(notice_of(lab, token)->status, WIRE_FORCED);
+    assert_int_equal(keepalive(lab, &bob, lease).taken, 1);
+}
+
 static void what_an_open_cluster_has_granted_stays_usable(void **state) {
     struct client old = client_open(lab);
     uint64_t lease = grant(lab, &old, 5000);
@@ -392,6 +399,7 @@ int main(void) {
         TEST(no_part_of_a_transaction_is_left_out),
         TEST(lists_leave_out_what_may_not_be_read),
         TEST(leases_and_sessions_belong_to_their_identity),
+        TEST(a_release_by_another_identity_counts_as_forced),
         TEST(what_an_open_cluster_has_granted_stays_usable),
         TEST(changes_count_from_their_entry_on),
         TEST(a_number_is_reused_without_its_rights),

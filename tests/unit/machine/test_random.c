@@ -174,6 +174,7 @@ static void judge_entry(struct life *l, const struct record *record,
     if (record->type == RAFT_ENTRY_COMMAND && !wire_op_is_internal(entry->asked.op))
         judge_reply(l, &entry->asked, reply, reply->value, reply->value_length, &must);
     assert_int_equal(reply->duplicate, must.repeated);
+    if (reply->status == WIRE_OK) assert_int_equal(reply->detail, must.released);
     if (full && !reply->duplicate)
         judge_full(l, record, txn * entry->asked.list.count, reply, &must);
     judge_notices(l);

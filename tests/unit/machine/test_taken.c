@@ -180,6 +180,48 @@ static void force_takes_all_holders_or_those_of_a_token(void **state) {
     }
 }
 
+// ---------------------------------------------------------------- released by others
+
+static void a_release_by_another_client_is_told(void **state) {
+    struct party *s = *state;
+    lab_raise(s->lab, 0);
+    struct client other = client_open(s->lab);
+    uint64_t token = must_hold(s->lab, &s->client, "x", s->lease[0]);
+    assert_false(release(s->lab, &s->client, "x", token).by_token);
+    assert_int_equal(s->lab->notice_count, 0);
+    assert_int_equal(keepalive(s->lab, &s->client, s->lease[0]).detail, 0);
+
+    token = must_hold(s->lab, &s->client, "x", s->lease[0]);
+    assert_true(release(s->lab, &other, "x", token).by_token);
+    assert_told(s, token, WIRE_NOT_HOLDER);
+    assert_int_equal(keepalive(s->lab, &s->client, s->lease[0]).detail, 1);
+
+    // With the lease, it may be the holder in another of its sessions.
+    token = must_hold(s->lab, &s->client, "x", s->lease[0]);
+    struct ask under = {.op = WIRE_OP_RELEASE, .name = "x", .token = token, .lease = s->lease[0]};
+    assert_false(client_do(s->lab, &other, under).by_token);
+    assert_int_equal(s->lab->notice_count, 0);
+    struct machine_reply renewal = keepalive(s->lab, &s->client, s->lease[0]);
+    assert_int_equal(renewal.detail, 2);
+    assert_int_equal(renewal.taken, 0); // older clients look at this one
+
+    struct stream stream = stream_of(s->lab);
+    struct lab *restored = lab_restored(&limits, &stream);
+    assert_int_equal(keepalive(restored, &s->client, s->lease[0]).detail, 2);
+    stream_free(&stream);
+    lab_close(restored);
+}
+
+static void below_level_7_such_a_release_is_only_logged(void **state) {
+    struct party *s = *state;
+    lab_raise_to(s->lab, MACHINE_LEVEL_7 - 1, 0);
+    struct client other = client_open(s->lab);
+    uint64_t token = must_hold(s->lab, &s->client, "x", s->lease[0]);
+    assert_true(release(s->lab, &other, "x", token).by_token);
+    assert_int_equal(s->lab->notice_count, 0);
+    assert_int_equal(keepalive(s->lab, &s->client, s->lease[0]).detail, 0);
+}
+
 // ---------------------------------------------------------------- lock-delay
 
 static uint64_t grant_delayed(struct party *s, uint64_t ttl_ms) {
@@ -503,6 +545,8 @@ int main(void) {
         WITH(each_of_several_tokens_is_checked),
         WITH(force_ends_the_holder_and_tells_it),
         WITH(force_takes_all_holders_or_those_of_a_token),
+        WITH(a_release_by_another_client_is_told),
+        WITH(below_level_7_such_a_release_is_only_logged),
         WITH(a_lost_lock_is_kept_from_others_for_its_delay),
         WITH(what_is_given_back_has_no_delay),
         WITH(a_delay_ends_by_force_and_at_its_time_only),

@@ -242,6 +242,29 @@ static void a_forced_release_is_told(void **state) {
     assert_int_equal(one_counter("node.forced_releases"), 2);
 }
 
+// Any client can cause these records, so they must leave room for the others.
+static void releases_by_other_clients_are_logged_up_to_a_rate(void **state) {
+    (void)state;
+    one_lead(&term);
+    uint64_t holder = open_session(5), other = open_session(6), logged = 0;
+    struct wire_request ask = {
+        .op = WIRE_OP_LEASE_GRANT, .session = holder, .sequence = 1, .amount = 60000};
+    ask = (struct wire_request){
+        .op = WIRE_OP_LOCK_ACQUIRE, .session = holder, .lease = do_request(&ask, NULL)};
+    for (uint64_t i = 0; i < 40; i++) {
+        one_forget();
+        ask.sequence = 2 + i;
+        struct wire_request release = {.op = WIRE_OP_RELEASE, .session = other, .sequence = 1 + i};
+        release.token = do_request(&ask, "a");
+        do_request(&release, "a");
+        for (struct node_audit record; node_next_audit(one_node(), &record); logged++)
+            assert_int_equal(record.request.token, release.token);
+    }
+    assert_in_range(logged, 20, 22);
+    assert_int_equal(one_counter("node.foreign_releases"), 40);
+    assert_int_equal(one_counter("node.audit_untold"), 40 - logged);
+}
+
 static void only_a_leader_tells_waiters(void **state) {
     (void)state;
     one_lead(&term);
@@ -469,6 +492,7 @@ int main(void) {
         THREE(an_entry_of_another_term_answers_nobody),
         THREE(what_the_cluster_does_not_know_yet_is_refused),
         THREE(a_forced_release_is_told),
+        THREE(releases_by_other_clients_are_logged_up_to_a_rate),
         THREE(only_a_leader_tells_waiters),
         THREE(a_read_waits_for_a_majority),
         THREE(a_lease_is_not_read_as_expired_before_that_is_committed),
