@@ -6,7 +6,7 @@ client_args = cc.get_supported_arguments('-mstringop-strategy=libcall')
 conclave_engine = static_library('conclave_engine',
   'engine/engine.c', 'engine/request.c', 'engine/send.c', 'engine/reply.c', 'engine/receive.c',
   'engine/session.c', 'engine/route.c', 'engine/seek.c', 'engine/round_trip.c', 'engine/lease.c',
-  'engine/claim.c', 'engine/acquire_all.c', 'engine/grant.c', 'engine/watch.c', 'engine/call.c',
+  'engine/claim.c', 'engine/orphan.c', 'engine/acquire_all.c', 'engine/grant.c', 'engine/watch.c', 'engine/call.c',
   'engine/admit.c', 'engine/retry.c', 'engine/timers.c', 'engine/train.c', 'engine/members.c', 'engine/paths.c',
   include_directories: [inc_public, inc_wire], c_args: client_args)
 # For the simulator and the tests: the engine without the library.

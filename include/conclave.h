@@ -489,14 +489,20 @@ uint64_t conclave_lease_remaining_ms(const conclave_t *handle, uint64_t lease);
 // hold only one permit of a semaphore: for two permits, use two leases. A shared lock can't be
 // upgraded to an exclusive one, because two clients that try would wait for each other. The attempt
 // returns CONCLAVE_MISMATCH: release the lock first.
+//
+// If an acquire of any kind, or a campaign, ends with CONCLAVE_UNKNOWN, you don't hold the name, but
+// the cluster may have granted it. The handle settles this as soon as it reaches the cluster again: it
+// voids the request, gives up its place in the queue, and releases its grant. It never releases a grant
+// that it has reported to you. You can keep the lease and acquire again at once: the new request is
+// sent after the settling, so its answer is final. Use the same handle for that. If handles that share
+// a lease acquire the same name at the same time, one may release what the other has just got. After
+// conclave_close() nothing is settled any more, so close the lease first.
 
 // Acquires a lock exclusively. wait_ms 0: don't wait; CONCLAVE_WAIT_FOREVER: wait while the lease
 // lives. CONCLAVE_OK, _WOULD_BLOCK (wait_ms is 0 and the lock is held), _WAIT_TIMEOUT, _MISMATCH,
 // _CANCELLED, _FORCED (an operator ended the wait), _NO_LEASE, _LEASE_EXPIRED, _FULL, _TIMEOUT,
-// _UNKNOWN: the lock may be granted now or later. Acquire again until you hold it, or close the lease
-// to give it up. A refusal settles nothing, because the first request may still be on its way. The
-// call itself returns CONCLAVE_BUSY while this handle is already acquiring the same name under the
-// same lease.
+// _UNKNOWN (see above). The call itself returns CONCLAVE_BUSY while this handle is already acquiring
+// the same name under the same lease.
 enum conclave_status conclave_lock_acquire_start(conclave_t *handle, const char *name,
                                                  uint64_t lease, uint64_t wait_ms,
                                                  conclave_done_fn done, void *context);

@@ -70,8 +70,9 @@ static void admit_reads(struct engine *engine, const struct list *queue) {
 // Returns the number of changes that found no room in a session.
 static inline uint32_t admit_changes(struct engine *engine, const struct list *queue) {
     EACH(engine_request, request, queue, queue) {
-        struct engine_request *release =
-            request_acquires(request) ? grant_find_release(engine, request) : NULL;
+        bool acquires = request_acquires(request);
+        if (acquires && engine->orphans.first && orphan_blocks(engine, request)) continue;
+        struct engine_request *release = acquires ? grant_find_release(engine, request) : NULL;
         if (release) {
             list_append(&release->blocked, &request->queue);
         } else if (!session_admit(engine, request, queue == &engine->waiting.renewals)) {
@@ -85,6 +86,7 @@ static inline uint32_t admit_changes(struct engine *engine, const struct list *q
 
 void admit_requests(struct engine *engine) {
     struct engine_waiting *waiting = &engine->waiting;
+    if (engine->due_orphans.first) orphan_start_steps(engine);
     if (engine->sessions->id == 0) {
         session_open_first(engine, waiting->renewals.first || waiting->urgent.first ||
                                        waiting->changes.first);

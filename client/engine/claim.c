@@ -17,7 +17,8 @@
 // after a change of leader, after a repeated request, and at the end of the wait.
 //
 // Only the cluster can end a claim. Until it has confirmed a cancellation, it may grant the claim,
-// and a grant that the caller does not know of would be held until its lease ends.
+// and a grant that the caller does not know of would be held until its lease ends. So a claim
+// that ends without the cluster's word becomes an orphan (orphan.c).
 #include "engine_internal.h"
 
 static uint16_t claim_op(const struct engine_claim *claim) {
@@ -76,11 +77,25 @@ void claim_granted(struct engine *engine, struct engine_claim *claim,
     claim_finish(engine, claim, answer);
 }
 
+// Can the cluster still have the claim, or get it, after this answer?
+static bool may_remain(const struct engine_claim *claim, uint16_t status) {
+    bool not_executed =
+        status == WIRE_DENIED || status == WIRE_UNAUTHENTICATED || status == WIRE_FULL;
+    return status == WIRE_UNKNOWN || (claim->id != 0 && not_executed);
+}
+
+// For a queued claim about which the cluster has been silent for too long.
+static void give_up(struct engine *engine, struct engine_claim *claim) {
+    orphan_create(engine, claim, &(struct engine_result){.status = WIRE_UNKNOWN});
+    claim_fail(engine, claim, WIRE_UNKNOWN);
+}
+
 void claim_refused(struct engine *engine, struct engine_claim *claim,
                    const struct engine_result *answer) {
     // If the lease has ended, the caller must hear of that first.
     bool ended = answer->status == WIRE_NO_LEASE || answer->status == WIRE_LEASE_EXPIRED;
     if (ended && lease_ended(engine, claim->lease, answer->status)) return;
+    if (may_remain(claim, answer->status)) orphan_create(engine, claim, answer);
     claim_finish(engine, claim, answer);
 }
 
@@ -181,7 +196,7 @@ static void on_cancelled(void *context, const struct engine_result *result) {
     } else if (result->status == WIRE_OK) {
         claim_fail(engine, claim, WIRE_CANCELLED);
     } else if (result->status == ENGINE_TIMEOUT) { // it may still be in the queue
-        claim_fail(engine, claim, WIRE_UNKNOWN);
+        give_up(engine, claim);
     } else {
         claim_refused(engine, claim, result);
     }
@@ -214,7 +229,7 @@ static void on_answered(void *context, const struct engine_result *result) {
 
 // ---------------------------------------------------------------- starting
 
-static bool claim_wants(const struct engine_claim *claim, const struct engine_name *name) {
+bool claim_wants(const struct engine_claim *claim, const struct engine_name *name) {
     if (!claim->lock_count) return name_equal(&claim->name, name);
     struct wanted_lock lock;
     for (uint32_t at = 0; wanted_next(claim->wanted, claim->wanted_length, &at, &lock);) {
@@ -259,6 +274,7 @@ struct engine_claim *claim_new(struct engine *engine, const struct engine_name *
     claim->state = CLAIM_REQUESTED;
     claim->lock_count = name ? 0 : (uint8_t)locks;
     claim->lease = lease;
+    claim->known_revision = engine->newest;
     claim->engine = engine;
     if (name) name_set(&claim->name, name->space, name->text, name->length);
     list_append(name_bucket(engine, name, lease), &claim->by_name);
@@ -340,6 +356,7 @@ uint16_t engine_acquire(struct engine *engine, uint64_t now_ns,
     struct engine_claim *claim = claim_new(engine, &name, 1, options->lease);
     if (!claim) return ENGINE_LIMIT;
     claim->mode = options->mode;
+    claim->permits = options->permits;
     claim->wait_ends_ns =
         options->wait_ms == WIRE_WAIT_FOREVER ? NEVER : engine->now_ns + options->wait_ms * MS_NS;
     claim->deadline_ns = time_add(claim->wait_ends_ns, engine->options.timeout_ns);
@@ -373,6 +390,7 @@ bool claim_event(struct engine *engine, const struct wire_event *event) {
     EACH(engine_claim, claim, hash_bucket(&engine->claims_by_id, event->claim), by_id) {
         if (!claim_is_queued(claim) || claim->id != event->claim) continue;
         if (claim->lease != event->lease || claim->session != event->session) continue;
+        if (event->index > engine->newest) engine->newest = event->index;
         struct engine_result result = {
             .status = event->status,
             .session = event->session,
@@ -482,7 +500,7 @@ void claim_tick(struct engine *engine, struct timer *timer) {
     } else if (claim->state == CLAIM_WATCHING) {
         acquire_all_tick(engine, claim);
     } else if (claim_is_queued(claim) && claim_is_due(claim, claim->deadline_ns)) {
-        claim_fail(engine, claim, WIRE_UNKNOWN);
+        give_up(engine, claim);
     } else if (claim->state == CLAIM_QUEUED && claim_is_due(claim, claim->poll_ns)) {
         poll_or_hold(engine, claim);
     }

@@ -27,14 +27,19 @@ static struct timers take_timers(struct layout *layout, uint32_t objects) {
     return (struct timers){.heap = take_array(layout, objects + 1, sizeof(struct timer_entry))};
 }
 
+static uint32_t orphans_max(const struct engine_options *options) {
+    return options->operations + ORPHANS_SPARE;
+}
+
 // Places all tables in the memory behind the engine. Returns the blocks for values.
 static uint8_t *place_tables(struct engine *engine, struct layout *layout) {
     const struct engine_options *options = &engine->options;
     uint32_t sessions = 1 + options->more_sessions;
-    // One for each operation of the caller, lease, watch, session and check of a grant. Three more
-    // ask for the leader, the members and the cluster's id.
+    uint32_t orphans = orphans_max(options);
+    // One for each operation of the caller or orphan, lease, watch, session and check of a grant.
+    // Three more ask for the leader, the members and the cluster's id.
     engine->request_count =
-        options->operations + options->leases + options->watches + sessions + GRANT_CHECKS_MAX + 3;
+        orphans + options->leases + options->watches + sessions + GRANT_CHECKS_MAX + 3;
     (void)take_array(layout, 1, sizeof *engine);
     engine->sessions = take_array(layout, sessions, sizeof *engine->sessions);
     engine->requests = take_array(layout, engine->request_count, sizeof *engine->requests);
@@ -47,6 +52,7 @@ static uint8_t *place_tables(struct engine *engine, struct layout *layout) {
     engine->claims_by_lease = take_hash_table(layout, options->operations);
     engine->claims_by_id = take_hash_table(layout, options->operations);
     engine->claim_timers = take_timers(layout, options->operations);
+    engine->orphan_slots = take_array(layout, orphans, sizeof *engine->orphan_slots);
     engine->grants = take_array(layout, options->locks, sizeof *engine->grants);
     engine->grants_by_name = take_hash_table(layout, options->locks);
     engine->grants_by_lease = take_hash_table(layout, options->leases);
@@ -56,15 +62,17 @@ static uint8_t *place_tables(struct engine *engine, struct layout *layout) {
     engine->lost = take_array(layout, options->leases, LOST_PER_LEASE * sizeof *engine->lost);
     engine->watches = take_array(layout, options->watches, sizeof *engine->watches);
     engine->watch_timers = take_timers(layout, options->watches);
-    return take_array(layout, options->operations, WIRE_VALUE_MAX);
+    return take_array(layout, orphans, WIRE_VALUE_MAX);
 }
 
 static void list_free_slots(struct engine *engine, uint8_t *blocks) {
     const struct engine_options *options = &engine->options;
     for (uint32_t i = engine->request_count; i-- > 0;)
         list_append(&engine->free_requests, &engine->requests[i].queue);
-    for (uint32_t i = options->operations; i-- > 0;) {
+    for (uint32_t i = options->operations; i-- > 0;)
         list_append(&engine->free_claims, &engine->claims[i].by_name);
+    for (uint32_t i = orphans_max(options); i-- > 0;) {
+        list_append(&engine->free_orphans, &engine->orphan_slots[i].link);
         engine_free_block(engine, blocks + (size_t)i * WIRE_VALUE_MAX);
     }
     for (uint32_t i = options->locks; i-- > 0;)
@@ -119,6 +127,7 @@ struct engine *engine_create(void *memory, const struct engine_options *options,
 void engine_close(struct engine *engine) {
     engine->closed = true;
     lease_close_all(engine);
+    orphan_drop_all(engine);
     claim_close_all(engine);
     watch_end_all(engine, ENGINE_CLOSED);
     request_close_all(engine);
@@ -140,7 +149,7 @@ uint64_t engine_backoff(struct engine *engine, uint64_t first_ns, uint64_t max_n
 
 void *engine_take_block(struct engine *engine) {
     void *block = engine->block;
-    assert(block); // there is one for each operation of the caller
+    assert(block); // there is one for each operation of the caller or orphan
     memcpy(&engine->block, block, sizeof engine->block);
     return block;
 }
@@ -345,6 +354,9 @@ const char *engine_counter_name(uint32_t counter) {
         [ENGINE_COUNT_PROBES] = "probes",
         [ENGINE_COUNT_PATHS_NARROW] = "paths_narrow",
         [ENGINE_COUNT_NOTES_REFUSED] = "notes_refused",
+        [ENGINE_COUNT_ORPHANS] = "orphans",
+        [ENGINE_COUNT_ORPHANS_GRANTED] = "orphans_granted",
+        [ENGINE_COUNT_ORPHANS_REFUSED] = "orphans_refused",
     };
     static_assert(sizeof names / sizeof *names == ENGINE_COUNTERS, "every counter has a name");
     return counter < ENGINE_COUNTERS ? names[counter] : NULL;

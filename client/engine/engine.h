@@ -82,7 +82,8 @@ struct engine_result {
     uint8_t mode; // of the request
     uint8_t name_length;
     uint64_t session;
-    uint64_t lease; // for operations on leases and locks
+    uint64_t sequence; // only with WIRE_UNKNOWN
+    uint64_t lease;    // for operations on leases and locks
     WIRE_REPLY_NUMBERS;
     uint64_t index;
     uint64_t first_sent_ns; // 0: never sent
@@ -344,6 +345,10 @@ enum engine_counter {
     ENGINE_COUNT_PROBES,
     ENGINE_COUNT_PATHS_NARROW,
     ENGINE_COUNT_NOTES_REFUSED, // by a cluster that is too old for them
+    // In conclave_client_counter(), the counters of sealing come before these.
+    ENGINE_COUNT_ORPHANS,         // acquires that ended without a final answer (orphan.c)
+    ENGINE_COUNT_ORPHANS_GRANTED, // ... and had been granted, so the engine released them
+    ENGINE_COUNT_ORPHANS_REFUSED, // ... that the engine was not allowed to settle
     ENGINE_COUNTERS
 };
 uint64_t engine_counter(const struct engine *engine, enum engine_counter counter);

@@ -20,6 +20,7 @@
 //   objects    lease.c        leases that the engine renews
 //              claim.c        locks and leaderships that the caller waits for
 //              acquire_all.c  the same for several locks at once
+//              orphan.c       the same after the caller has given up without an answer
 //              grant.c        locks and leaderships that the caller holds
 //              watch.c        watches
 //              call.c         which requests are valid
@@ -222,6 +223,12 @@ void train_test_unanswered(struct engine *engine, const struct engine_request *t
 
 // ---- reply.c
 void request_reply(struct engine *engine, uint32_t from, const struct wire_reply *reply);
+// Does this status refuse the client itself, whatever it asks for?
+static inline bool reply_refuses_client(uint16_t status, uint16_t detail) {
+    return status == WIRE_UNAUTHENTICATED ||
+           (status == WIRE_DENIED &&
+            (detail == WIRE_DENIED_IDENTITY || detail == WIRE_DENIED_REVOKED));
+}
 
 // ---- round_trip.c
 void round_trip_measure(struct engine *engine, const struct engine_request *answered);
@@ -280,6 +287,12 @@ void session_open_more(struct engine *engine, uint32_t changes); // enough for s
 // Opens the request in a session. False: no window has room.
 bool session_admit(struct engine *engine, struct engine_request *request, bool only_first);
 void session_leave(struct engine *engine, struct engine_request *request); // it has a session
+struct engine_session *session_with_id(const struct engine *engine, uint64_t id); // NULL: none
+// Opens the request with a sequence number that moves the window past `sequence`. That is possible
+// once no open request would fall out of the window, too.
+bool session_can_pass(const struct engine_session *session, uint64_t sequence);
+void session_pass(struct engine *engine, struct engine_session *session, uint64_t sequence,
+                  struct engine_request *request);
 // The cluster no longer knows the session of this request.
 void session_lost(struct engine *engine, struct engine_request *refused);
 // The cluster knows a sequence number that this engine has not used.
@@ -326,6 +339,7 @@ static inline bool claim_is_due(struct engine_claim *claim, uint64_t time_ns) {
     return timer_is_due(&claim->engine->claim_timers, &claim->timer, time_ns,
                         claim->engine->now_ns);
 }
+bool claim_wants(const struct engine_claim *claim, const struct engine_name *name);
 struct engine_claim *claim_for(const struct engine *engine, const struct engine_name *name,
                                uint64_t lease);
 void claim_tick(struct engine *engine, struct timer *timer);
@@ -345,6 +359,15 @@ struct wanted_lock { // one of several locks
 // Reads the lock at *at and moves *at behind it. False: there are no more.
 bool wanted_next(const void *list, uint32_t length, uint32_t *at, struct wanted_lock *lock);
 void acquire_all_tick(struct engine *engine, struct engine_claim *claim);
+
+// ---- orphan.c
+// The claim is about to end with this result, but not at the cluster. Takes its list of locks.
+void orphan_create(struct engine *engine, struct engine_claim *claim,
+                   const struct engine_result *end);
+// True: the request has to wait for an orphan, and is in its queue now.
+bool orphan_blocks(struct engine *engine, struct engine_request *acquire);
+void orphan_start_steps(struct engine *engine);
+void orphan_drop_all(struct engine *engine);
 
 // ---- grant.c
 struct engine_grant *grant_find(const struct engine *engine, const struct engine_name *name,

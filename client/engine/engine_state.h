@@ -103,6 +103,7 @@ struct engine_request {
     bool awaiting;    // nothing has come back since it was last sent
     bool window_full; // has waited for the session's window, and was counted
     bool tests_train;
+    bool settles; // belongs to an orphan
     uint32_t attempts;
     uint32_t redirects;
     uint32_t endpoint; // the node that must answer; ROUTE_MAX: the leader
@@ -202,13 +203,15 @@ struct engine_claim {
     uint8_t lock_count;    // several locks: how many, in `wanted`. 0: one, in `name`
     uint8_t blocking;      // several locks: position of the last one that another client held
     uint16_t wanted_length;
+    uint16_t permits;
     void *wanted;                   // struct wire_wanted[], in a block
     struct engine_request *request; // NULL while CLAIM_QUEUED
     uint64_t lease;
-    uint64_t session;      // of the request
-    uint64_t id;           // as the cluster calls this claim
-    uint64_t wait_ends_ns; // when the cluster should have ended the wait; may be NEVER
-    uint64_t deadline_ns;  // when the engine no longer expects an answer; may be NEVER
+    uint64_t session;        // of the request
+    uint64_t id;             // as the cluster calls this claim
+    uint64_t known_revision; // the newest one that the engine knew before the request
+    uint64_t wait_ends_ns;   // when the cluster should have ended the wait; may be NEVER
+    uint64_t deadline_ns;    // when the engine no longer expects an answer; may be NEVER
     uint64_t poll_ns;
     uint64_t poll_interval_ns;
     struct timer timer;
@@ -220,6 +223,41 @@ struct engine_claim {
     void *context;
     struct engine *engine;
     struct engine_name name;
+};
+
+// So many orphans don't count as operations of the caller: all that the first session can leave
+// behind while the cluster is silent.
+#define ORPHANS_SPARE WIRE_SESSION_WINDOW
+
+enum orphan_step { // orphan.c
+    ORPHAN_FENCE,
+    ORPHAN_QUEUE,
+    ORPHAN_HOLDERS,
+    ORPHAN_TRY, // from here on a refusal means that the lease has no such claim
+    ORPHAN_CANCEL,
+    ORPHAN_RELEASE,
+};
+
+struct engine_orphan { // a claim that the cluster may have, although its acquire has ended
+    uint8_t step;      // enum orphan_step
+    uint8_t mode;      // these four as in engine_claim
+    uint16_t permits;
+    uint16_t wanted_length;
+    void *wanted;
+    bool unlisted;           // the cluster has not listed all waiters or holders
+    uint32_t released_bytes; // of `wanted`
+    uint64_t lease;
+    uint64_t session, sequence;     // of the request
+    uint64_t before;                // a grant with a token up to this one is older than the request
+    uint64_t claim;                 // its id; 0: not known
+    uint64_t token;                 // ORPHAN_RELEASE
+    uint64_t next_ns;               // the step does not start before this time
+    struct engine_request *request; // NULL while it is in engine.due_orphans
+    struct list blocked;            // the requests that acquire one of its names again
+    struct link link;               // in engine.orphans or engine.free_orphans
+    struct link due;
+    struct engine *engine;
+    struct engine_name name; // several locks: one of them
 };
 
 // When the engine suspects that grants were taken away, it asks the cluster for this many at once.
@@ -334,7 +372,7 @@ struct engine {
     struct engine_more_sessions more_sessions;
     uint64_t nonces;        // drawn so far
     uint64_t read_sequence; // of the next request without a session
-    uint64_t newest;        // the newest revision that any reply has named
+    uint64_t newest;        // the newest revision that any reply or event has named
 
     struct engine_endpoint endpoints[ROUTE_MAX];
     uint32_t endpoint_count;
@@ -384,6 +422,11 @@ struct engine {
     uint32_t claims_of_several;
     struct list held_polls; // QUEUED claims that wait for their turn to poll
     uint64_t poll_round_ns; // when the next ones get it
+
+    struct engine_orphan *orphan_slots;
+    struct list free_orphans;
+    struct list orphans;
+    struct list due_orphans; // their next step has not started
 
     struct engine_grant *grants;
     struct list free_grants;

@@ -69,10 +69,8 @@ static bool note_refusal(struct engine *engine, const struct wire_reply *reply) 
 // A refusal of the client itself does not come from its session, so an earlier copy may have been executed.
 static bool may_have_happened(const struct engine_request *request,
                               const struct wire_reply *reply) {
-    bool of_client = reply->status == WIRE_UNAUTHENTICATED ||
-                     (reply->status == WIRE_DENIED && (reply->detail == WIRE_DENIED_IDENTITY ||
-                                                       reply->detail == WIRE_DENIED_REVOKED));
-    return of_client && request->wire.session != 0 && request->attempts > request->redirects + 1;
+    return reply_refuses_client(reply->status, reply->detail) && request->wire.session != 0 &&
+           request->attempts > request->redirects + 1;
 }
 
 static void prefetch(const void *object, size_t bytes) {
@@ -94,7 +92,7 @@ static void prefetch_next(const struct engine *engine, const struct engine_reque
     __builtin_prefetch(next[2]->by_name.list);
     __builtin_prefetch(next[2]->by_sequence.list);
     __builtin_prefetch(next[2]->session);
-    if (request_acquires(next[0])) { // its context is a claim
+    if (request_acquires(next[0]) && !next[0]->settles) { // its context is a claim
         const struct engine_claim *claim = next[0]->context;
         __builtin_prefetch(claim->by_name.list);
         __builtin_prefetch(claim->context);

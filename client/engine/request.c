@@ -109,6 +109,7 @@ void request_fail(struct engine *engine, struct engine_request *request, uint16_
     struct engine_result result;
     request_describe(request, &result);
     result.status = status;
+    result.sequence = request->wire.sequence;
     if (status == WIRE_UNKNOWN) engine_count(engine, ENGINE_COUNT_UNKNOWN);
     if (status == ENGINE_TIMEOUT) engine_count(engine, ENGINE_COUNT_TIMEOUTS);
     request_finish(engine, request, &result);

@@ -27,7 +27,7 @@
 // engine renews its leases only in the first one.
 #include "engine_internal.h"
 
-#define REFUSED_PAUSE_NS (1000ull * MS_NS) // after a further session could not be opened
+#define REFUSED_PAUSE_NS (1000ull * MS_NS) // after a session could not be opened
 #define SKIP_LENGTHS     20u // each is twice the one before. 64 bits last for centuries
 
 // ---------------------------------------------------------------- opening
@@ -37,6 +37,12 @@ static void fail_waiting(struct engine *engine, const struct engine_result *reas
     for (uint32_t i = 0; i < engine->request_count; i++) {
         struct engine_request *request = &engine->requests[i];
         if (request->state != REQUEST_WAITING || !request_needs_session(request)) continue;
+        if (request->wire.op == WIRE_OP_RELEASE && request->deadline_ns == NEVER) {
+            // Nobody waits for it, so nobody would release the lock again.
+            request_sleep(engine, request,
+                          engine->now_ns + engine_jitter(engine, REFUSED_PAUSE_NS));
+            continue;
+        }
         struct engine_result result;
         request_describe(request, &result);
         result.status = reason->status;
@@ -134,19 +140,49 @@ static void skip_sequences(struct engine *engine, struct engine_session *session
                          (random >> 32) % WIRE_SESSION_WINDOW;
 }
 
-bool session_admit(struct engine *engine, struct engine_request *request, bool only_first) {
-    struct engine_session *session = engine->sessions;
-    if (!window_has_room(engine, session))
-        session = only_first ? NULL : find_further_session(engine);
-    if (!session) return false;
-    if (request->wire.op == WIRE_OP_LEASE_KEEPALIVE) skip_sequences(engine, session);
+static inline void enter_session(struct engine *engine, struct engine_session *session,
+                                 struct engine_request *request) {
     request->session = session;
     request_open(engine, request, session->id, ++session->sequence);
     list_append(&session->requests, &request->in_session);
     session->used_ns = engine->now_ns;
     engine->open_changes++;
     if (!window_has_room(engine, session)) list_remove(&session->link);
+}
+
+bool session_admit(struct engine *engine, struct engine_request *request, bool only_first) {
+    struct engine_session *session = engine->sessions;
+    if (!window_has_room(engine, session))
+        session = only_first ? NULL : find_further_session(engine);
+    if (!session) return false;
+    if (request->wire.op == WIRE_OP_LEASE_KEEPALIVE) skip_sequences(engine, session);
+    enter_session(engine, session, request);
     return true;
+}
+
+struct engine_session *session_with_id(const struct engine *engine, uint64_t id) {
+    for (uint32_t i = 0; i <= engine->options.more_sessions; i++) {
+        if (engine->sessions[i].id == id) return &engine->sessions[i];
+    }
+    return NULL;
+}
+
+static uint64_t sequence_past(const struct engine_session *session, uint64_t sequence) {
+    uint64_t least = sequence + WIRE_SESSION_WINDOW;
+    return session->sequence < least ? least : session->sequence + 1;
+}
+
+bool session_can_pass(const struct engine_session *session, uint64_t sequence) {
+    const struct engine_request *oldest =
+        OBJECT_OF(session->requests.first, engine_request, in_session);
+    return !oldest ||
+           sequence_past(session, sequence) - oldest->wire.sequence < WIRE_SESSION_WINDOW;
+}
+
+void session_pass(struct engine *engine, struct engine_session *session, uint64_t sequence,
+                  struct engine_request *request) {
+    session->sequence = sequence_past(session, sequence) - 1;
+    enter_session(engine, session, request);
 }
 
 void session_leave(struct engine *engine, struct engine_request *request) {
@@ -208,6 +244,7 @@ void session_lost(struct engine *engine, struct engine_request *refused) {
 // ---------------------------------------------------------------- copies of this process
 
 static void abandon_all_sessions(struct engine *engine) {
+    orphan_drop_all(engine); // the other copy may know of their grants
     for (uint32_t i = 0; i <= engine->options.more_sessions; i++)
         abandon_session(engine, &engine->sessions[i]);
 }
@@ -248,9 +285,11 @@ void engine_forked(struct engine *engine, uint64_t now_ns, uint64_t seed) {
 
 // The cluster does not execute requests that arrive after their session was closed. So while a
 // change has no reply, the session must stay open until it ends by itself. Keepalives don't matter:
-// a caller that closes the handle no longer needs its leases.
+// a caller that closes the handle no longer needs its leases. The requests of orphans should not
+// be executed later, when the next handle may have acquired their names.
 static bool any_change_is_open(const struct engine_session *session) {
     EACH(engine_request, request, &session->requests, in_session) {
+        if (request->settles) continue;
         if (request->attempts > 0 && request->wire.op != WIRE_OP_LEASE_KEEPALIVE) return true;
     }
     return false;

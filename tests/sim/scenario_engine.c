@@ -6,8 +6,9 @@
 #include "engine.h"
 #include "scenarios.h"
 
-#define ADDRESS   0x0a000201u
-#define KEPT_MOST 16u
+#define ADDRESS    0x0a000201u
+#define KEPT_MOST  16u
+#define TIMEOUT_MS 2000u
 
 struct program {
     struct scenario *scenario;
@@ -24,7 +25,7 @@ static void open_program(struct program *e, struct scenario *s) {
     struct engine_options options = {.endpoint_count = s->sim->node_count,
                                      .seed = 1,
                                      .nonce = 1,
-                                     .timeout_ns = 2000 * SIM_MS,
+                                     .timeout_ns = TIMEOUT_MS * SIM_MS,
                                      .operations = 8,
                                      .leases = 2,
                                      .locks = 4,
@@ -123,6 +124,55 @@ void play_release_overtaken(struct scenario *s) {
     MUST(s, believed == held && held > token,
          "a client that gave token %lu back believes to hold with token %lu; the cluster says %lu",
          (unsigned long)token, (unsigned long)believed, (unsigned long)held);
+    free(e.engine);
+    scenario_settle(s);
+}
+
+// Holds back all copies of an acquire until it ends as unknown.
+static void delay_acquire(struct program *e, const char *name, uint64_t lease) {
+    uint32_t results = e->results;
+    e->keeps = WIRE_OP_LOCK_ACQUIRE;
+    (void)engine_lock_acquire(e->engine, e->scenario->sim->now_ns, name, (uint32_t)strlen(name),
+                              lease, 0, answered, e);
+    run_program(e, TIMEOUT_MS - 1);
+    e->keeps = WIRE_OP_CANCEL; // the engine's next request
+    run_program(e, 2);
+    GIVEN(e->scenario, e->results == results + 1 && e->result.status == WIRE_UNKNOWN);
+}
+
+// An acquire is delayed for so long that it ends as unknown, and its owner keeps the lease. The
+// request arrives either before the engine reaches the cluster again, or after a later try was refused.
+void play_late_grant(struct scenario *s) {
+    struct program e;
+    scenario_begin(s, 3, LARGE_LOGS);
+    scenario_elect(s, 1);
+    scenario_run(s, 50);
+    struct caller *other = caller_join(s, 60000);
+    open_program(&e, s);
+    struct engine_lease_options keep = {.ttl_ms = 60000};
+    GIVEN(s, engine_lease_keep(e.engine, s->sim->now_ns, &keep, answered, &e) == WIRE_OK);
+    run_program(&e, 50);
+    GIVEN(s, e.results == 1 && e.result.status == WIRE_OK);
+    uint64_t lease = e.result.lease;
+
+    delay_acquire(&e, "early", lease);
+    deliver_kept(&e);
+    run_program(&e, 2000);
+    MUST(s, caller_holder(other, "early") == 0, "a lock stays held after its acquire has ended");
+    GIVEN(s, engine_counter(e.engine, ENGINE_COUNT_ORPHANS_GRANTED) == 1);
+
+    uint64_t token = caller_acquire(other, "late");
+    delay_acquire(&e, "late", lease);
+    e.keeps = 0;
+    (void)engine_lock_acquire(e.engine, s->sim->now_ns, "late", 4, lease, 0, answered, &e);
+    run_program(&e, 500);
+    GIVEN(s, e.results == 4 && e.result.status == WIRE_WOULD_BLOCK);
+    struct ask release = {.op = WIRE_OP_RELEASE, .name = "late", .token = token};
+    GIVEN(s, caller_call(other, &release)->status == WIRE_OK);
+    deliver_kept(&e);
+    run_program(&e, 500);
+    MUST(s, caller_holder(other, "late") == 0, "a delayed acquire got a lock after a refused try");
+    GIVEN(s, engine_lease_remaining_ns(e.engine, s->sim->now_ns, lease) > 0);
     free(e.engine);
     scenario_settle(s);
 }

@@ -95,3 +95,43 @@ void belief_note(struct client *client) {
         note(client, target);
     }
 }
+
+// ---------------------------------------------------------------- grants that it does not know of
+
+#define HIDDEN_LOOK_NS (20 * SIM_MS)
+// Longer than any TTL: a client that still has its lease has reached the cluster meanwhile.
+#define HIDDEN_MAX_NS ((CLIENT_TTL_MAX_MS + 500) * SIM_MS)
+
+// The oldest grant under the client's leases that none of its tasks has to do with. Token 0: none.
+static struct wire_claim find_hidden(struct client *client, const struct machine *machine,
+                                     uint32_t *name) {
+    struct wire_claim holders[SIM_HOLDERS_MAX], oldest = {0};
+    for (uint32_t target = 0; target < SIM_TARGETS; target++) {
+        if (client_uses(client, target)) continue;
+        for (uint32_t i = 0, count = sim_holders(machine, target, holders); i < count; i++) {
+            if (client_lease(client, holders[i].lease) == NULL) continue;
+            if (oldest.token != 0 && oldest.token < holders[i].token) continue;
+            oldest = holders[i];
+            *name = target;
+        }
+    }
+    return oldest;
+}
+
+void belief_check_hidden(struct client *client) {
+    struct sim *sim = client->sim;
+    if (client->workload->healed_ns == 0 || sim->now_ns < client->hidden.look_ns) return;
+    client->hidden.look_ns = sim->now_ns + HIDDEN_LOOK_NS;
+    const struct sim_machine *leader = sim_leader(sim);
+    if (leader == NULL) return;
+    uint32_t name = 0;
+    struct wire_claim grant = find_hidden(client, node_machine(leader->node), &name);
+    if (grant.token != client->hidden.token) client->hidden.since_ns = sim->now_ns;
+    client->hidden.token = grant.token;
+    if (grant.token == 0)
+        client->hidden.was_absent = true;
+    else if (sim->now_ns - client->hidden.since_ns > HIDDEN_MAX_NS)
+        sim_broken(sim, "lease %lu of client %u holds %s with token %lu without its knowledge",
+                   (unsigned long)grant.lease, client->number, client_target(name)->name,
+                   (unsigned long)grant.token);
+}

@@ -7,6 +7,7 @@
 //   - no two clients believe at the same moment that they alone hold the same lock, and tokens rise
 //     from one holder to the next (sim_belief.c);
 //   - a grant still exists when it is released under a living lease;
+//   - after healing, no lease holds a lock for long that its client does not know of;
 //   - at the end, the cluster agrees with what each client believes.
 // The checkers judge everything else from the history (recorder.h, check.h).
 #include <stdio.h>
@@ -57,6 +58,7 @@ static void on_leased(void *context, const struct engine_result *result) {
         return;
     }
     lease->id = result->lease;
+    lease->shunned = NULL;
     for (uint32_t i = 0; i < lease->client->task_count; i++) {
         struct task *task = &lease->client->tasks[i];
         if (task->lease != lease) continue;
@@ -214,6 +216,7 @@ static void step_client(struct client *client) {
     belief_note(client); // record grants before they are released
     act(client);
     belief_note(client);
+    belief_check_hidden(client);
     struct engine_datagram datagram;
     while (engine_send(client->engine, client_clock(client), &datagram)) {
         recorder_sent(&sim->recorder, number, sim->now_ns, datagram.bytes);
@@ -327,8 +330,10 @@ void sim_workload_describe(const struct sim_workload *workload) {
 }
 
 bool sim_workload_progressed(const struct sim_workload *workload, uint64_t since_ns) {
-    for (uint32_t i = 0; i < workload->client_count; i++)
-        if (workload->clients[i].completed_from_ns < since_ns) return false;
+    for (uint32_t i = 0; i < workload->client_count; i++) {
+        const struct client *client = &workload->clients[i];
+        if (client->completed_from_ns < since_ns || !client->hidden.was_absent) return false;
+    }
     return true;
 }
 

@@ -31,10 +31,11 @@ struct call {
 
 struct lease {
     struct client *client;
-    uint64_t id;      // 0: none
-    uint64_t lost;    // the previous one, which the engine still remembers; 0: none
-    bool leasing;     // requested
-    uint64_t next_ns; // when to request the next one
+    uint64_t id;                  // 0: none
+    uint64_t lost;                // the previous one, which the engine still remembers; 0: none
+    bool leasing;                 // requested
+    uint64_t next_ns;             // when to request the next one
+    const struct target *shunned; // not requested again under this lease; or NULL
 };
 
 struct target { // a name for which clients compete
@@ -56,7 +57,6 @@ struct task { // one lock at a time, or several together
     uint64_t token;
     bool doubled;         // its release was sent twice
     bool again;           // requests the same again at once
-    bool unsure;          // it does not know whether it got it last time
     uint64_t next_ns;     // when it acts again
     uint64_t begun_ns;    // of the open operation
     uint64_t cancel_ns;   // when it stops waiting; 0: never
@@ -99,6 +99,11 @@ struct client {
     } old[CLIENT_OLD]; // what it held earlier
     uint32_t old_count;
     struct belief beliefs[SIM_TARGETS];
+    struct {                      // a grant that it does not know of (sim_belief.c)
+        uint64_t token, since_ns; // 0: none
+        uint64_t look_ns;         // when to look again
+        bool was_absent;          // at some time after healing
+    } hidden;
     uint64_t versions[CLIENT_KEYS]; // of keys, as last reported
     uint64_t writes;
     uint64_t index; // newest index that it was told
@@ -128,6 +133,11 @@ bool client_in_doubt(const struct client *client);              // its beliefs d
 const struct target *client_target(uint32_t number);
 // The task that holds this name; NULL: none.
 struct task *client_holds(struct client *client, uint32_t target);
+bool client_uses(const struct client *client, uint32_t target); // acquires, holds or releases it
+// The holders of the name, according to this node. Returns their number.
+#define SIM_HOLDERS_MAX (WIRE_ANSWER_MAX / sizeof(struct wire_claim))
+uint32_t sim_holders(const struct machine *machine, uint32_t target,
+                     struct wire_claim holders[SIM_HOLDERS_MAX]);
 // Does this token hold the name, according to this node?
 bool sim_token_holds(const struct machine *machine, uint32_t target, uint64_t token);
 
@@ -143,6 +153,7 @@ void task_on_taken(void *client, uint8_t space, const char *name, uint32_t lengt
 uint64_t belief_of(struct client *client, uint32_t target); // token; 0: none
 void belief_note(struct client *client);                    // whenever it may have changed
 void belief_end(struct client *client, uint32_t target);
+void belief_check_hidden(struct client *client); // after healing: does it hold more than it knows?
 // Could another client have taken it while its lease is alive?
 bool belief_is_contested(const struct client *client, uint32_t target);
 

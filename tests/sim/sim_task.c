@@ -3,8 +3,8 @@
 //
 // Some clients are impatient: they do not wait for the answer to a release, for the end of a
 // cancelled wait or for the end of a lease, but request the same again at once. A client that does
-// not know whether it got the lock may ask again instead of ending its lease. conclave.h allows all
-// of this.
+// not know whether it got the lock asks again, ends its lease, or keeps the lease and leaves the lock
+// to the engine. conclave.h allows all of this.
 #include <stdlib.h>
 #include <string.h>
 
@@ -84,7 +84,6 @@ static void on_granted(struct task *task, uint64_t token) {
     uint32_t length = sim_workload_name(task->name, name);
     sim->stats.grants++;
     task->token = token;
-    task->unsure = false;
     task->doubled = false;
     finished(task, STAGE_HOLDING, 300 * SIM_MS);
     remember(client, task, task->name);
@@ -98,19 +97,18 @@ static void on_granted(struct task *task, uint64_t token) {
 }
 
 // A cancelled wait has ended, and its task does something else now. Release a grant that was faster
-// than the cancel. If one still comes, it ends with its lease.
+// than the cancel.
 static void on_unwanted(const struct call *call, const struct engine_result *result) {
     struct client *client = call->task->client;
     struct lease *lease = client_lease(client, result->lease);
-    if (lease == NULL || (result->status != WIRE_OK && result->status != WIRE_UNKNOWN)) return;
+    if (lease == NULL || result->status != WIRE_OK) return;
     const struct target *target = &targets[call->name];
     struct engine_release_options grant = {.space = target->space,
                                            .name = target->name,
                                            .name_length = (uint32_t)strlen(target->name),
                                            .token = result->token,
                                            .lease = lease->id};
-    if (result->status == WIRE_UNKNOWN ||
-        engine_release(client->engine, client_clock(client), &grant, NULL, NULL) != WIRE_OK)
+    if (engine_release(client->engine, client_clock(client), &grant, NULL, NULL) != WIRE_OK)
         client_give_up_lease(lease);
 }
 
@@ -119,6 +117,25 @@ static void ask_again(struct task *task) {
     task->stage = STAGE_FREE;
     task->again = true;
     task->next_ns = task->client->sim->now_ns;
+}
+
+static void on_unknown(struct task *task) {
+    struct sim *sim = task->client->sim;
+    sim->stats.unknown++;
+    sim_trace(sim, "client %u does not know whether it got %s", task->client->number,
+              targets[task->name].name);
+    switch (sim_draw(sim, 4)) {
+    case 0:
+        client_give_up_lease(task->lease);
+        return;
+    case 1:
+        ask_again(task);
+        return;
+    default: // a later request for the name would bring a hidden grant to light
+        task->lease->shunned = &targets[task->name];
+        task->stage = STAGE_FREE;
+        task_rest(task, 50 * SIM_MS);
+    }
 }
 
 static void on_acquired(void *context, const struct engine_result *result) {
@@ -135,26 +152,15 @@ static void on_acquired(void *context, const struct engine_result *result) {
         return;
     case WIRE_WOULD_BLOCK:
     case WIRE_WAIT_TIMEOUT:
-        task->unsure = false;
         sim->stats.refused++;
         sim_trace(sim, "client %u does not get %s", task->client->number, targets[task->name].name);
         finished(task, STAGE_FREE, 50 * SIM_MS);
         return;
     case WIRE_UNKNOWN:
-        sim->stats.unknown++;
-        sim_trace(sim, "client %u does not know whether it got %s", task->client->number,
-                  targets[task->name].name);
-        // We may have got it. End the lease to be sure that we have not, or ask again to learn it.
-        task->unsure = task->more_count == 0 && sim_strikes(sim, SIM_IMPATIENT);
-        if (task->unsure)
-            ask_again(task);
-        else
-            client_give_up_lease(task->lease);
+        on_unknown(task);
         return;
-    default: // this says nothing about earlier requests
-        if (task->unsure && result->status != WIRE_CANCELLED) client_give_up_lease(task->lease);
-        task->unsure = false;
-        if (task->stage == STAGE_ACQUIRING) finished(task, STAGE_FREE, 50 * SIM_MS);
+    default:
+        finished(task, STAGE_FREE, 50 * SIM_MS);
         return;
     }
 }
@@ -224,8 +230,7 @@ void task_on_taken(void *context, uint8_t space, const char *name, uint32_t leng
 
 // ---------------------------------------------------------------- what it asks for
 
-// Does another task of this client use the name?
-static bool is_busy(const struct client *client, uint32_t name) {
+bool client_uses(const struct client *client, uint32_t name) {
     for (uint32_t i = 0; i < client->task_count; i++) {
         const struct task *task = &client->tasks[i];
         if (task->stage < STAGE_ACQUIRING) continue;
@@ -234,6 +239,10 @@ static bool is_busy(const struct client *client, uint32_t name) {
             if (task->more[k] == name) return true;
     }
     return false;
+}
+
+static bool may_ask_for(const struct task *task, uint32_t name) {
+    return !client_uses(task->client, name) && task->lease->shunned != &targets[name];
 }
 
 // How the task wants to use the name. Some tasks use it in another way than the other clients, and
@@ -280,7 +289,7 @@ static uint16_t take_several(struct task *task, uint64_t wait_ms, struct call *c
     task->mode = WIRE_MODE_EXCLUSIVE;
     for (uint32_t i = 0; i < CLIENT_AT_ONCE; i++) {
         uint32_t name = i == 0 ? task->name : (task->name + i) % SIM_NAMES;
-        if (i > 0 && (is_busy(client, name) || sim_draw(client->sim, 4) == 0)) continue;
+        if (i > 0 && (!may_ask_for(task, name) || sim_draw(client->sim, 4) == 0)) continue;
         struct wire_wanted one = {.name_length = (uint8_t)strlen(targets[name].name)};
         memcpy(&wanted[length], &one, sizeof one);
         memcpy(&wanted[length + sizeof one], targets[name].name, one.name_length);
@@ -296,7 +305,8 @@ void task_take(struct task *task) {
     struct sim *sim = client->sim;
     if (!task->again) choose(task);
     task->more_count = 0;
-    if (is_busy(client, task->name)) {
+    if (!may_ask_for(task, task->name)) {
+        task->again &= task->lease->shunned != &targets[task->name];
         task_rest(task, 20 * SIM_MS);
         return;
     }
@@ -375,16 +385,21 @@ void task_give_up(struct task *task) {
     ask_again(task);
 }
 
-bool sim_token_holds(const struct machine *machine, uint32_t target, uint64_t token) {
+uint32_t sim_holders(const struct machine *machine, uint32_t target,
+                     struct wire_claim holders[SIM_HOLDERS_MAX]) {
     struct {
         struct wire_request request;
         char name[16];
     } query = {.request = {.op = WIRE_OP_HOLDERS, .mode = targets[target].space}};
     query.request.name_length = (uint8_t)sim_workload_name(target, query.name);
     struct machine_reply reply;
-    struct wire_claim claims[WIRE_ANSWER_MAX / sizeof(struct wire_claim)];
-    uint32_t bytes = machine_query(machine, machine_time(machine), &query.request, &reply, claims);
-    for (uint32_t i = 0; i < bytes / sizeof claims[0]; i++)
-        if (claims[i].token == token) return true;
+    uint32_t bytes = machine_query(machine, machine_time(machine), &query.request, &reply, holders);
+    return bytes / (uint32_t)sizeof *holders;
+}
+
+bool sim_token_holds(const struct machine *machine, uint32_t target, uint64_t token) {
+    struct wire_claim holders[SIM_HOLDERS_MAX];
+    for (uint32_t i = 0, count = sim_holders(machine, target, holders); i < count; i++)
+        if (holders[i].token == token) return true;
     return false;
 }

@@ -3,7 +3,7 @@ client_harness = static_library('client_harness', 'fake_cluster.c', 'fake_watch.
   '../../../dataplane/node/watch_past.c',
   include_directories: [inc_public, include_directories('../../../dataplane/node')],
   dependencies: [engine_dep, machine_dep])
-foreach name : ['engine', 'seek', 'locks', 'holding', 'several', 'watch', 'groups', 'session', 'many', 'timers']
+foreach name : ['engine', 'seek', 'locks', 'holding', 'orphans', 'several', 'watch', 'groups', 'session', 'many', 'timers']
   test('client_' + name,
     executable('test_client_' + name, 'test_' + name + '.c', link_with: client_harness,
       include_directories: include_directories('../../../dataplane/node'),

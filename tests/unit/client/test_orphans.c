@@ -1,0 +1,405 @@
+// Acquires that end as WIRE_UNKNOWN: the engine ends what the cluster has made of them.
+#include <setjmp.h>
+#include <stdarg.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "harness.h"
+#include "wire.h"
+
+#define TIMEOUT SECOND
+#define TTL_MS  3600000u
+#define CROWD   40u // more holders or waiters than one answer lists
+
+static struct harness *open_harness(uint32_t operations) {
+    struct engine_options options = harness_options();
+    options.timeout_ns = TIMEOUT;
+    options.operations = operations;
+    options.locks = 64;
+    return harness_open_with(1, &options);
+}
+
+static struct engine_acquire_options lock(const char *name, uint64_t lease, uint64_t wait_ms) {
+    return (struct engine_acquire_options){
+        .name = name, .name_length = (uint32_t)strlen(name), .lease = lease, .wait_ms = wait_ms};
+}
+
+static struct engine_result finish(struct harness *h, uint16_t started, struct outcome *outcome) {
+    assert_int_equal(started, WIRE_OK);
+    assert_true(harness_until(h, &outcome->told, 10 * SECOND));
+    return outcome->result;
+}
+
+static struct engine_result acquire(struct harness *h, struct engine_acquire_options want) {
+    struct outcome outcome = {0};
+    return finish(h, engine_acquire(h->engine, h->now_ns, &want, outcome_done, &outcome), &outcome);
+}
+
+static struct engine_result acquire_a_and_b(struct harness *h, uint64_t lease, uint64_t wait_ms) {
+    const struct wire_wanted head = {.name_length = 1};
+    uint8_t list[2 * (sizeof head + 1)];
+    for (size_t i = 0; i < 2; i++) {
+        memcpy(list + i * (sizeof head + 1), &head, sizeof head);
+        list[i * (sizeof head + 1) + sizeof head] = (uint8_t)('a' + i);
+    }
+    struct outcome outcome = {0};
+    uint16_t started = engine_acquire_all(h->engine, h->now_ns, list, sizeof list, lease, wait_ms,
+                                          outcome_done, &outcome);
+    return finish(h, started, &outcome);
+}
+
+static uint64_t hold(struct harness *h, struct engine_acquire_options want) {
+    struct engine_result result = acquire(h, want);
+    assert_int_equal(result.status, WIRE_OK);
+    return result.token;
+}
+
+static uint16_t release(struct harness *h, const char *name, uint64_t token) {
+    struct outcome outcome = {0};
+    uint16_t started = engine_lock_release(h->engine, h->now_ns, name, (uint32_t)strlen(name),
+                                           token, outcome_done, &outcome);
+    return finish(h, started, &outcome).status;
+}
+
+static void cut_all(struct harness *h, bool cut) {
+    for (uint32_t i = 0; i < FAKE_NODES; i++) h->cut[i] = cut;
+}
+
+// The cluster executes the request, but no reply arrives.
+static void acquire_unheard(struct harness *h, struct engine_acquire_options want) {
+    h->deaf = true;
+    assert_int_equal(acquire(h, want).status, WIRE_UNKNOWN);
+    h->deaf = false;
+}
+
+// A request that the test sends to the leader by itself: a delayed one, or that of another handle.
+static struct {
+    struct wire_request request;
+    char name[WIRE_NAME_MAX + WIRE_VALUE_MAX];
+} copy;
+
+static void copy_acquires(struct harness *h, uint32_t node, const struct wire_request *request) {
+    if (request->op == WIRE_OP_LOCK_ACQUIRE || request->op == WIRE_OP_CAMPAIGN)
+        memcpy(&copy, request, request->head.length);
+}
+
+static void deliver_copy(struct harness *h) {
+    _Alignas(8) uint8_t frame[WIRE_FRAME_MAX];
+    struct wire_writer writer;
+    uint32_t length = copy.request.head.length;
+    wire_begin(&writer, frame, sizeof frame, FAKE_CLUSTER, 0, 0);
+    memcpy(wire_add(&writer, WIRE_REQUEST, 0, length), &copy, length);
+    fake_receive(&h->fake, h->now_ns, h->fake.leader, CLIENT_ADDRESS, frame, wire_finish(&writer));
+}
+
+// The request does not arrive, but deliver_copy() can make up for that.
+static void acquire_delayed(struct harness *h, struct engine_acquire_options want) {
+    cut_all(h, true);
+    h->watch = copy_acquires;
+    assert_int_equal(acquire(h, want).status, WIRE_UNKNOWN);
+    h->watch = NULL;
+    cut_all(h, false);
+}
+
+static uint64_t counted(const struct harness *h, enum engine_counter counter) {
+    return engine_counter(h->engine, counter);
+}
+
+static void a_grant_without_a_reply_is_released(void **state) {
+    for (uint32_t kind = 0; kind < 2 * (WIRE_MODES + 1); kind++) {
+        struct harness *h = open_harness(1);
+        h->fake.first_release = kind % 2;
+        struct engine_acquire_options want = lock("a", harness_keep(h, TTL_MS), 0);
+        if (kind / 2 < WIRE_MODES) want.mode = (uint8_t)(kind / 2);
+        if (kind / 2 == WIRE_MODES) want.space = WIRE_SPACE_ELECTION;
+        if (want.mode == WIRE_MODE_PERMIT) want.permits = 1;
+        acquire_unheard(h, want);
+        harness_run(h, 3 * SECOND);
+        assert_int_equal(counted(h, ENGINE_COUNT_ORPHANS_GRANTED), 1);
+        want.lease = harness_must_grant(h);
+        if (want.mode == WIRE_MODE_SHARED) want.mode = WIRE_MODE_EXCLUSIVE;
+        (void)hold(h, want);
+        harness_close(h);
+    }
+}
+
+static void all_of_several_locks_are_released(void **state) {
+    struct harness *h = open_harness(1);
+    uint64_t lease = harness_must_grant(h);
+    h->deaf = true;
+    assert_int_equal(acquire_a_and_b(h, lease, 0).status, WIRE_UNKNOWN);
+    assert_int_not_equal(fake_holder(&h->fake, "b"), 0);
+    h->deaf = false;
+    harness_run(h, 3 * SECOND);
+    assert_int_equal(fake_claims(&h->fake, "a") + fake_claims(&h->fake, "b"), 0);
+    harness_close(h);
+}
+
+static void a_place_in_the_queue_is_given_up(void **state) {
+    struct harness *h = open_harness(8);
+    (void)hold(h, lock("a", harness_keep(h, TTL_MS), 0));
+    acquire_unheard(h, lock("a", harness_keep(h, TTL_MS), WIRE_WAIT_FOREVER));
+    assert_int_equal(fake_claims(&h->fake, "a"), 2);
+    harness_run(h, 3 * SECOND);
+    assert_int_equal(fake_claims(&h->fake, "a"), 1);
+    harness_close(h);
+}
+
+// The engine knows that the claim is queued. Then it hears nothing more, neither of the grant nor of
+// its cancellation.
+static void a_wait_that_is_granted_unheard_is_released(void **state) {
+    for (int cancels = 0; cancels < 2; cancels++) {
+        struct harness *h = open_harness(8);
+        uint64_t other = harness_keep(h, TTL_MS), lease = harness_keep(h, TTL_MS);
+        (void)hold(h, lock("a", other, 0));
+        struct outcome wait = {0};
+        uint16_t started =
+            engine_lock_acquire(h->engine, h->now_ns, "a", 1, lease,
+                                cancels ? WIRE_WAIT_FOREVER : 100, outcome_done, &wait);
+        harness_run(h, 10 * MS);
+        cut_all(h, true);
+        fake_revoke(&h->fake, other);
+        if (cancels) (void)engine_cancel(h->engine, h->now_ns, WIRE_SPACE_LOCK, "a", 1, lease);
+        assert_int_equal(finish(h, started, &wait).status, WIRE_UNKNOWN);
+        assert_int_not_equal(fake_holder(&h->fake, "a"), 0);
+        cut_all(h, false);
+        harness_run(h, 3 * SECOND);
+        assert_int_equal(fake_holder(&h->fake, "a"), 0);
+        harness_close(h);
+    }
+}
+
+static void a_delayed_request_is_void_after_a_refused_try(void **state) {
+    struct harness *h = open_harness(8);
+    uint64_t token = hold(h, lock("a", harness_keep(h, TTL_MS), 0));
+    struct engine_acquire_options want = lock("a", harness_keep(h, TTL_MS), 0);
+    acquire_delayed(h, want);
+    assert_int_equal(acquire(h, want).status, WIRE_WOULD_BLOCK);
+    assert_int_equal(release(h, "a", token), WIRE_OK);
+    deliver_copy(h);
+    assert_int_equal(fake_holder(&h->fake, "a"), 0);
+    harness_close(h);
+}
+
+static void a_campaign_that_did_not_arrive_replaces_no_leader(void **state) {
+    struct harness *h = open_harness(8);
+    struct engine_acquire_options want = lock("e", harness_keep(h, TTL_MS), 0);
+    want.space = WIRE_SPACE_ELECTION;
+    want.mode = WIRE_POLICY_PREEMPT;
+    (void)hold(h, want);
+    want.lease = harness_keep(h, TTL_MS);
+    want.priority = 9;
+    acquire_delayed(h, want);
+    harness_run(h, 3 * SECOND);
+    deliver_copy(h);
+    assert_int_equal(h->fake.by_op[WIRE_OP_CAMPAIGN], 1);
+    harness_close(h);
+}
+
+// The program acquires again at every moment of the settling.
+static void a_lock_that_is_acquired_again_stays_held(void **state) {
+    for (uint64_t after_ms = 0; after_ms < 2 * 24; after_ms++) {
+        struct harness *h = open_harness(1);
+        bool several = after_ms % 2;
+        uint64_t lease = harness_must_grant(h);
+        h->deaf = true;
+        struct engine_result result =
+            several ? acquire_a_and_b(h, lease, 100) : acquire(h, lock("a", lease, 100));
+        assert_int_equal(result.status, WIRE_UNKNOWN);
+        h->deaf = false;
+        harness_run(h, after_ms / 2 * MS);
+        result = several ? acquire_a_and_b(h, lease, 100) : acquire(h, lock("a", lease, 100));
+        assert_int_equal(result.status, WIRE_OK);
+        harness_run(h, SECOND);
+        assert_int_equal(fake_holder(&h->fake, "a"), result.token);
+        assert_int_equal(fake_holder(&h->fake, "b"), several ? result.token : 0);
+        harness_close(h);
+    }
+}
+
+// The engine does not list grants under a lease that the program renews by itself.
+static void a_grant_from_before_the_request_stays_held(void **state) {
+    for (int by_event = 0; by_event < 2; by_event++) {
+        struct harness *h = open_harness(8);
+        uint64_t other = harness_must_grant(h), lease = harness_must_grant(h);
+        if (by_event) (void)hold(h, lock("a", other, 0));
+        struct outcome wait = {0};
+        uint16_t started =
+            engine_lock_acquire(h->engine, h->now_ns, "a", 1, lease, 1000, outcome_done, &wait);
+        harness_run(h, 10 * MS);
+        fake_revoke(&h->fake, other);
+        uint64_t token = finish(h, started, &wait).token;
+        acquire_unheard(h, lock("a", lease, 0));
+        harness_run(h, 3 * SECOND);
+        assert_int_not_equal(token, 0);
+        assert_int_equal(fake_holder(&h->fake, "a"), token);
+        harness_close(h);
+    }
+}
+
+static void a_grant_that_another_handle_has_found_stays_held(void **state) {
+    for (int arrived = 0; arrived < 2; arrived++) {
+        struct harness *h = open_harness(8);
+        acquire_delayed(h, lock("a", harness_must_grant(h), 0));
+        if (arrived) deliver_copy(h);
+        copy.request.session = h->fake.session;
+        copy.request.sequence = ++h->fake.sequence;
+        deliver_copy(h);
+        harness_run(h, 3 * SECOND);
+        assert_int_not_equal(fake_holder(&h->fake, "a"), 0);
+        harness_close(h);
+    }
+}
+
+static void a_claim_is_found_in_a_crowd(void **state) {
+    for (int waits = 0; waits < 2; waits++) {
+        struct harness *h = open_harness(64);
+        struct engine_acquire_options want = lock("a", 0, WIRE_WAIT_FOREVER);
+        want.mode = waits ? WIRE_MODE_EXCLUSIVE : WIRE_MODE_SHARED;
+        uint64_t leases[CROWD + 1];
+        for (uint32_t i = 0; i <= CROWD; i++) leases[i] = harness_must_grant(h);
+        // New holders are listed first, and new waiters last.
+        want.lease = leases[CROWD];
+        if (!waits) acquire_delayed(h, want);
+        if (!waits) deliver_copy(h);
+        for (uint32_t i = 0; i < CROWD; i++) {
+            if (waits) {
+                want.lease = leases[i];
+                assert_int_equal(engine_acquire(h->engine, h->now_ns, &want, NULL, NULL), WIRE_OK);
+                harness_run(h, 5 * MS);
+                continue;
+            }
+            copy.request.lease = leases[i];
+            copy.request.session = h->fake.session;
+            copy.request.sequence = ++h->fake.sequence;
+            deliver_copy(h);
+        }
+        want.lease = leases[CROWD];
+        if (waits) acquire_unheard(h, want);
+        assert_int_equal(fake_claims(&h->fake, "a"), CROWD + 1);
+        harness_run(h, 3 * SECOND);
+        assert_int_equal(fake_claims(&h->fake, "a"), CROWD);
+        assert_int_equal(h->fake.by_op[WIRE_OP_LOCK_ACQUIRE], CROWD + 2); // with the try
+        harness_close(h);
+    }
+}
+
+static void a_grant_is_released_after_its_session_is_lost(void **state) {
+    struct harness *h = open_harness(8);
+    acquire_unheard(h, lock("a", harness_keep(h, TTL_MS), 0));
+    fake_close_session(&h->fake, engine_session(h->engine));
+    harness_run(h, 3 * SECOND);
+    assert_int_equal(fake_holder(&h->fake, "a"), 0);
+    harness_close(h);
+}
+
+static struct wire_reply refusal;
+static bool refuse(struct fake_cluster *fake, uint32_t node, const struct wire_request *request,
+                   struct wire_reply *reply) {
+    if (refusal.op != 0 && request->op != refusal.op) return false;
+    reply->status = refusal.status;
+    reply->detail = refusal.detail;
+    return true;
+}
+
+static void settling_outlasts_a_refusal_of_the_client(void **state) {
+    struct harness *h = open_harness(8);
+    acquire_unheard(h, lock("a", harness_keep(h, TTL_MS), 0));
+    refusal = (struct wire_reply){.status = WIRE_UNAUTHENTICATED};
+    h->fake.before = refuse;
+    uint64_t sent = h->sent;
+    harness_run(h, 10 * SECOND);
+    assert_in_range(h->sent - sent, 5, 30);
+    h->fake.before = NULL;
+    harness_run(h, 3 * SECOND);
+    assert_int_equal(fake_holder(&h->fake, "a"), 0);
+    harness_close(h);
+}
+
+static void without_permission_the_next_acquire_gets_the_refusal(void **state) {
+    struct harness *h = open_harness(8);
+    struct engine_acquire_options want = lock("a", harness_keep(h, TTL_MS), 0);
+    acquire_unheard(h, want);
+    refusal = (struct wire_reply){.status = WIRE_DENIED, .detail = WIRE_MAY_LOCK};
+    h->fake.before = refuse;
+    assert_int_equal(acquire(h, want).status, WIRE_DENIED);
+    assert_int_equal(counted(h, ENGINE_COUNT_ORPHANS_REFUSED), 1);
+    harness_close(h);
+}
+
+static void a_release_outlasts_a_full_table_of_sessions(void **state) {
+    struct harness *h = open_harness(8);
+    uint64_t token = hold(h, lock("a", harness_keep(h, TTL_MS), 0));
+    cut_all(h, true);
+    assert_int_equal(release(h, "a", token), WIRE_UNKNOWN);
+    fake_close_session(&h->fake, engine_session(h->engine));
+    refusal = (struct wire_reply){.op = WIRE_OP_SESSION_OPEN, .status = WIRE_FULL};
+    h->fake.before = refuse;
+    cut_all(h, false);
+    harness_run(h, 5 * SECOND);
+    h->fake.before = NULL;
+    harness_run(h, 3 * SECOND);
+    assert_int_equal(fake_holder(&h->fake, "a"), 0);
+    harness_close(h);
+}
+
+// More orphans than have slots of their own. Afterwards the caller has all its operations again.
+static void many_orphans_are_settled(void **state) {
+    enum { MANY = 48 };
+    struct engine_options options = harness_options();
+    options.timeout_ns = TIMEOUT;
+    options.operations = options.locks = MANY;
+    options.more_sessions = 2;
+    struct harness *h = harness_open_with(1, &options);
+    uint64_t lease = harness_keep(h, TTL_MS);
+    struct engine_call put = {.op = WIRE_OP_PUT, .name = "k", .name_length = 1};
+    for (uint32_t i = 0; i < MANY; i++) (void)engine_start(h->engine, h->now_ns, &put, NULL, NULL);
+    harness_run(h, 100 * MS); // they have opened a second session
+    for (int heard = 0; heard < 2; heard++) {
+        h->deaf = !heard;
+        for (uint32_t i = 0; i < MANY; i++) {
+            char name = (char)('0' + i);
+            assert_int_equal(
+                engine_lock_acquire(h->engine, h->now_ns, &name, 1, lease, 0, NULL, NULL), WIRE_OK);
+        }
+        harness_run(h, 2 * TIMEOUT);
+        h->deaf = false;
+        harness_run(h, 5 * SECOND);
+        assert_int_equal(counted(h, ENGINE_COUNT_ORPHANS_GRANTED), MANY);
+        assert_int_equal(machine_sizes(h->fake.machine).claims, heard ? MANY : 0);
+    }
+    assert_int_equal(counted(h, ENGINE_COUNT_STALE_SEQUENCE), 0);
+    harness_close(h);
+}
+
+static void a_child_process_leaves_orphans_to_its_parent(void **state) {
+    struct harness *h = open_harness(8);
+    acquire_unheard(h, lock("a", harness_must_grant(h), 0));
+    engine_forked(h->engine, h->now_ns, 2);
+    harness_run(h, 3 * SECOND);
+    assert_int_not_equal(fake_holder(&h->fake, "a"), 0);
+    harness_close(h);
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_grant_without_a_reply_is_released),
+        cmocka_unit_test(all_of_several_locks_are_released),
+        cmocka_unit_test(a_place_in_the_queue_is_given_up),
+        cmocka_unit_test(a_wait_that_is_granted_unheard_is_released),
+        cmocka_unit_test(a_delayed_request_is_void_after_a_refused_try),
+        cmocka_unit_test(a_campaign_that_did_not_arrive_replaces_no_leader),
+        cmocka_unit_test(a_lock_that_is_acquired_again_stays_held),
+        cmocka_unit_test(a_grant_from_before_the_request_stays_held),
+        cmocka_unit_test(a_grant_that_another_handle_has_found_stays_held),
+        cmocka_unit_test(a_claim_is_found_in_a_crowd),
+        cmocka_unit_test(a_grant_is_released_after_its_session_is_lost),
+        cmocka_unit_test(settling_outlasts_a_refusal_of_the_client),
+        cmocka_unit_test(without_permission_the_next_acquire_gets_the_refusal),
+        cmocka_unit_test(a_release_outlasts_a_full_table_of_sessions),
+        cmocka_unit_test(many_orphans_are_settled),
+        cmocka_unit_test(a_child_process_leaves_orphans_to_its_parent),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
