@@ -14,6 +14,8 @@ static uint64_t session_digest(const struct machine *m, uint32_t slot) {
         digest = hash_bytes(digest, value, cached->value_length);
         cached->value = 0;
     }
+    if (m->cluster.level >= MACHINE_LEVEL_7)
+        digest = hash_bytes(digest, session.executed, sizeof session.executed);
     return hash_bytes(digest + session.owner, &session, offsetof(struct session, owner));
 }
 

@@ -70,6 +70,7 @@ struct machine_reply {
     uint64_t session;
     uint64_t sequence;
     WIRE_REPLY_NUMBERS;
+    uint64_t number; // of the entry whose state it describes: for a retry, of the first execution
     uint16_t op;
     uint16_t status; // enum wire_status_code
     uint16_t detail; // enum wire_table with WIRE_FULL

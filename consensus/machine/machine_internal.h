@@ -62,8 +62,10 @@ struct session {
     uint64_t last_ns;
     struct cached_reply replies[WIRE_SESSION_WINDOW]; // by sequence % window
     uint64_t owner; // see WIRE_OWNER_BITS. Snapshots have it from MACHINE_LEVEL_ACCESS on
+    // Number of the entry that executed each of these commands. 0: that was before MACHINE_LEVEL_7.
+    uint64_t executed[WIRE_SESSION_WINDOW];
 };
-static_assert(sizeof(struct session) == 48 + 40 * WIRE_SESSION_WINDOW, "no padding");
+static_assert(sizeof(struct session) == 48 + 48 * WIRE_SESSION_WINDOW, "no padding");
 
 struct lease {
     uint64_t id; // number of the entry that granted it
@@ -442,9 +444,9 @@ static inline const struct principal *principal_at(const struct machine *m, uint
 }
 // The part of a table's objects that snapshots have at this level.
 static inline uint32_t stored_bytes(const struct machine *m, uint32_t table, uint32_t level) {
-    return table == TABLE_SESSION && level < MACHINE_LEVEL_ACCESS
-               ? (uint32_t)offsetof(struct session, owner)
-               : m->pools[table].item_bytes;
+    if (table != TABLE_SESSION || level >= MACHINE_LEVEL_7) return m->pools[table].item_bytes;
+    return level < MACHINE_LEVEL_ACCESS ? (uint32_t)offsetof(struct session, owner)
+                                        : (uint32_t)offsetof(struct session, executed);
 }
 
 // Functions take slots of objects, and return 0 if there is no such object. *_index() adds a

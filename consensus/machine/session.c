@@ -6,7 +6,8 @@
 // never executed. If the table of sessions is full, a new session replaces the one that has been
 // idle longest, if that is longer than any client retries.
 //
-// A retry gets the same value as the first request. The results of a transaction are stored in
+// A retry gets the same value as the first request, and the number of the entry that executed it: a
+// client may watch from there, and must not miss what has changed since. The results of a transaction are stored in
 // pieces until the cache needs their place for another reply. The value of a decision is read
 // again: it never changes, but it may have been forgotten.
 #include "machine/hash.h"
@@ -252,6 +253,7 @@ void session_run(struct machine *m, const struct wire_request *request, struct m
     struct session *session = session_touch(m, slot);
     uint64_t sequence = request->sequence;
     struct cached_reply *cached = &session->replies[sequence % WIRE_SESSION_WINDOW];
+    uint64_t *executed = &session->executed[sequence % WIRE_SESSION_WINDOW];
     // Check this before the cache: if a client skips sequence numbers, the cache still contains
     // replies from below the window.
     if (session->highest >= WIRE_SESSION_WINDOW &&
@@ -261,6 +263,8 @@ void session_run(struct machine *m, const struct wire_request *request, struct m
     }
     if (cached->sequence == sequence) {
         reply_from_cache(m, request, cached, reply);
+        if (reply->duplicate && reply->status == cached->status && *executed != 0)
+            reply->number = *executed;
         return;
     }
     free_cached_value(m, cached); // before the command is executed, which may need the pieces
@@ -275,5 +279,6 @@ void session_run(struct machine *m, const struct wire_request *request, struct m
         .detail = reply->detail,
         .command = command_mark(m),
     };
+    if (m->cluster.level >= MACHINE_LEVEL_7) *executed = m->number;
     cache_value(m, request, reply, cached);
 }

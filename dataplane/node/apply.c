@@ -120,7 +120,7 @@ uint32_t consensus_apply(struct stage_consensus *stage, bool output_waits) {
         if (audit_may_concern(&reply)) consensus_audit(stage, next, endpoint, entry.data, &reply);
         if (endpoint == 0) continue;
         consensus_remember_waiter(stage, &reply, endpoint);
-        consensus_send_reply(stage, endpoint, &reply, machine_number(stage->machine), reply.value,
+        consensus_send_reply(stage, endpoint, &reply, reply.number, reply.value,
                              reply.value_length);
         if (next == stage->trace.applying) consensus_trace_applied(stage, endpoint);
     }

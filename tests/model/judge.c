@@ -56,6 +56,12 @@ static bool judge_logged(const struct judge *j, const struct history_operation *
                               "another command (%s, session %lu, sequence %lu)",
                               o->client, history_op_name(asked->op), U(asked->sequence),
                               U(o->index), history_op_name(e->op), U(e->session), U(e->sequence));
+    if (answer->misdated)
+        return verdict_refuse(j->verdict,
+                              "client %u: %s, sequence %lu, is answered for index %lu, which only "
+                              "repeats an earlier entry",
+                              o->client, history_op_name(asked->op), U(asked->sequence),
+                              U(o->index));
     if (same_answer(j, o, answer)) return true;
     return verdict_refuse(
         j->verdict,

@@ -303,7 +303,10 @@ static struct model_answer execute_once(struct model *m, const struct history_re
         // Level 0 does not notice that another request has the same number.
         if (session->cache[at].level > 0 && !history_same_request(m->history, first, r))
             return model_refusal(WIRE_STALE_SEQUENCE);
-        return repeat(m, first, r, session->cache[at].answer);
+        struct model_answer again = repeat(m, first, r, session->cache[at].answer);
+        again.misdated =
+            session->cache[at].level >= 7 && again.status == session->cache[at].answer.status;
+        return again;
     }
     struct model_answer answer =
         m->no_room && !only_frees_or_renews(r->op) ? full(WIRE_TABLE_DISK) : apply(m, r);

@@ -35,6 +35,7 @@ struct model_answer {
     uint16_t status;
     uint16_t released; // LEASE_KEEPALIVE
     bool repeated;     // the session's stored answer: nothing was executed
+    bool misdated;     // the client must get this answer with the index of the first execution
     WIRE_REPLY_NUMBERS;
     struct model_text value;
     uint32_t first_result, result_count; // TXN

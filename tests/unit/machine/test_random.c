@@ -108,6 +108,13 @@ static struct history_operation judge_reply(struct life *l, const struct history
     o.asked.op = reply->op; // at level 0 another request may have had this number
     history_take_answer(h, &o, value, bytes);
     o.asked.op = asked->op;
+    struct model_answer first; // a retry is judged here, and not at the entry that it names
+    if (must != NULL && must->misdated) {
+        assert_true(reply->number < machine_number(l->lab->machine));
+        first = *must;
+        first.misdated = false;
+        must = &first;
+    }
     judge_operation(&l->judge, &o, must);
     assert_judged(l);
     h->part_count = parts;

@@ -53,6 +53,22 @@ static void same_nonce_twice_keeps_the_first_session_good(void **state) {
     assert_int_equal(keepalive(lab, &client, leased.token).status, WIRE_OK);
 }
 
+// A client that watches from the reply's number on must get what has changed since the first execution.
+static void a_retry_has_the_number_of_the_first_execution(void **state) {
+    struct lab *lab = *state;
+    struct client client = client_open(lab), other = client_open(lab);
+    lab_raise(lab, 0);
+    struct machine_reply first = client_do(lab, &client, ask_lease);
+    assert_int_equal(first.number, machine_number(lab->machine));
+    put(lab, &other, "config", "new");
+    struct stream stream = stream_of(lab);
+    struct lab *restarted = lab_restored(&limits, &stream);
+    assert_int_equal(client_again(lab, &client, ask_lease, 1).number, first.number);
+    assert_int_equal(client_again(restarted, &client, ask_lease, 1).number, first.number);
+    stream_free(&stream);
+    lab_close(restarted);
+}
+
 static void replies_in_the_window_are_cached(void **state) {
     struct lab *lab = *state;
     struct client client = client_open(lab);
@@ -346,6 +362,7 @@ int main(void) {
 #define WITH(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
         WITH(opening_gives_different_sessions),
         WITH(same_nonce_twice_keeps_the_first_session_good),
+        WITH(a_retry_has_the_number_of_the_first_execution),
         WITH(replies_in_the_window_are_cached),
         WITH(below_the_window_is_stale_and_not_executed),
         WITH(sequences_may_come_in_any_order),
