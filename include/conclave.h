@@ -323,6 +323,7 @@ struct conclave_health { // what a node reports about its disk and the other nod
     uint16_t repairs[CONCLAVE_NODES_MAX];   // leader only: ids of nodes that it brings up to date
     bool disk_full;                         // its disk has no room for a larger state
     const char *security;                   // "open", "both" or "sealed": the frames that it serves
+    uint32_t closed_ms; // leader only: after a restore, no lock is granted for this time
 };
 
 struct conclave_counter {

@@ -76,6 +76,7 @@ const struct verb verb_cluster_inspect = {
 // ---------------------------------------------------------------- recover
 
 struct recover {
+    uint64_t lock_delay_ms;
     const char *nodes_text;
     bool dry_run, yes;
     const char *directory;
@@ -223,7 +224,8 @@ static int run_recover(struct cli *cli, struct args *args) {
     if (!r.dry_run) {
         ends = confirm(&r);
         if (ends >= 0) return ends;
-        result = salvage_recover(r.directory, r.nodes, r.count, error);
+        const struct salvage_plan plan = {r.nodes, r.count, (uint32_t)r.lock_delay_ms};
+        result = salvage_recover(r.directory, &plan, error);
         if (result == SALVAGE_DONE) result = salvage_inspect(r.directory, &r.made, error);
         if (result != SALVAGE_DONE) return (int)report_unusable(r.directory, result, error);
     }
@@ -233,6 +235,7 @@ static int run_recover(struct cli *cli, struct args *args) {
         (void)puts("\nNothing was changed (--dry-run).");
     else
         print_next(&r);
+    if (!r.dry_run) stored_warn_of_running_clients(r.lock_delay_ms);
     return EXIT_DONE;
 }
 
@@ -241,6 +244,7 @@ static const struct option_spec options[] = {
     {0, "nodes", "ID,...", OPTION_TEXT, AT(nodes_text), 0, 0,
      "ids of the new cluster's nodes (default: the same as before). A cluster of this node alone "
      "works at once"},
+    STORED_LOCK_DELAY_OPTION(AT(lock_delay_ms)),
     {0, "dry-run", NULL, OPTION_FLAG, AT(dry_run), 0, 0,
      "only show what the directory has and what would be missing"},
     {0, "yes", NULL, OPTION_FLAG, AT(yes), 0, 0, "do not ask for confirmation"},

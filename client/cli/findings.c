@@ -138,6 +138,12 @@ static void examine_group(struct findings *findings, const struct fanout *fanout
         any |= node_answered(node);
         if (node_answered(node) && node->health.waits) tell_waiting(findings, node);
         if (node_answered(node) && node->health.disk_full) tell_disk_full(findings, node);
+        if (node_answered(node) && node->health.closed_ms != 0)
+            findings_add(
+                findings, "locks_closed",
+                "The cluster was restored with --lock-delay, and grants no lock for another "
+                "%u s. You need not do anything.",
+                (node->health.closed_ms + 999) / 1000);
         led |= node_answered(&fanout->nodes[i]) && fanout->nodes[i].node.leader != 0;
         for (uint32_t j = i + 1; j < fanout->count; j++) compare_states(findings, fanout, i, j);
     }

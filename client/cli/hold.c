@@ -126,8 +126,8 @@ static int report_refusal(struct hold *hold, enum conclave_status status) {
     const char *name = name_refused(hold);
     if (!hold->ending && status == CONCLAVE_WOULD_BLOCK && hold->token == 0) {
         output_error("would_block",
-                     "%s '%s' is free, but reserved for a client that waits for several locks. To "
-                     "wait for it, leave out --try.",
+                     "%s '%s' is free, but reserved for a client that waits for several locks, or "
+                     "closed after a restore. To wait for it, leave out --try.",
                      hold->kind, name);
     } else if (!hold->ending && status == CONCLAVE_WOULD_BLOCK) {
         output_error("would_block",

@@ -136,3 +136,12 @@ void stored_print_directory(const char *directory, const struct salvage *found) 
         print_group(&found->group[i]);
     }
 }
+
+void stored_warn_of_running_clients(uint64_t lock_delay_ms) {
+    if (lock_delay_ms != 0 || output_manner.format == OUTPUT_JSON) return;
+    (void)fflush(stdout);
+    (void)fputs(
+        "\nClients that still run may hold locks that the new cluster does not know. Before you\n"
+        "start the nodes, stop these clients, or wait for their longest TTL.\n",
+        stderr);
+}

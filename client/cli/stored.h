@@ -11,6 +11,15 @@ const char *stored_time_text(int64_t seconds, char text[STORED_TIME_BYTES]); // 
 enum exit_status stored_failed(const char *path, const char *between, enum salvage_result result,
                                const char *reason);
 
+// Of `snapshot restore` and `cluster recover`. `offset` is that of a uint64_t.
+#define STORED_LOCK_DELAY_OPTION(offset)                                                           \
+    {                                                                                              \
+        0, "lock-delay", "DURATION", OPTION_MS, offset, 0, SALVAGE_CLOSED_MS_MAX,                  \
+            "the new cluster grants no lock for this time. Give the longest TTL of the clients "   \
+            "that keep running"                                                                    \
+    }
+void stored_warn_of_running_clients(uint64_t lock_delay_ms); // unless there is such a delay
+
 void stored_print_directory(const char *directory, const struct salvage *found); // for people
 // The same as records, one for each group: all at once, or one by one. stored_add_group() returns the cell "newest".
 void stored_records(struct records *records, const char *directory, const struct salvage *found);

@@ -146,6 +146,7 @@ static void take_health(struct conclave_health *to, const struct wire_health *fr
     *to = (struct conclave_health){.birth = from->birth,
                                    .disk = from->disk,
                                    .level = from->level,
+                                   .closed_ms = from->closed_ms,
                                    .waits = wait_name(from->wait)};
     memcpy(to->waits_for, from->on, sizeof to->waits_for);
     memcpy(to->repairs, from->lost, sizeof to->repairs);

@@ -45,7 +45,8 @@ static bool same_kind(const struct lock *lock, const struct claim_request *reque
     return lock->limit == request->limit && lock->policy == request->policy;
 }
 
-// The token of a holder. 0: the lock is free, but reserved for a client that waits for several.
+// The token of a holder. 0: the lock is free, but reserved for a client that waits for several,
+// or closed.
 static uint64_t blocking_token(const struct machine *m, uint32_t slot) {
     uint32_t holder = lock_at(m, slot)->first_holder;
     return holder != 0 ? claim_at(m, holder)->token : 0;
@@ -85,16 +86,35 @@ static void repeat_request(struct machine *m, const struct claim_request *reques
 // ended is not replaced: candidates wait until its lock-delay is over.
 static bool preempts_leader(const struct machine *m, const struct lock *lock,
                             const struct claim_request *request) {
-    if (lock->policy != WIRE_POLICY_PREEMPT) return false;
+    if (lock->policy != WIRE_POLICY_PREEMPT || lock->holders == 0 || locks_are_closed(m))
+        return false;
     const struct claim *leader = claim_at(m, lock->first_holder);
     return leader->lease != 0 && leader->priority < request->priority;
+}
+
+// `slot` is 0 if the name has no holder and no waiter.
+static void wait_or_refuse(struct machine *m, const struct claim_request *request, uint32_t slot,
+                           struct machine_reply *reply) {
+    if (request->wait_ms == 0) {
+        reply->status = WIRE_WOULD_BLOCK;
+        reply->token = slot != 0 ? blocking_token(m, slot) : 0;
+        return;
+    }
+    if (!has_room_for_one(m, request, slot == 0, reply)) return;
+    uint32_t claim = claim_create(m, request, slot != 0 ? slot : lock_create(m, request));
+    claim_enqueue(m, claim);
+    claim_index_if_needed(m, claim);
+    claim_set_wait(m, claim, request->wait_ms);
+    claim_reply(m, claim, reply);
 }
 
 static void request_claim(struct machine *m, const struct claim_request *request,
                           struct machine_reply *reply) {
     uint32_t slot = lock_find_requested(m, request), claim;
     if (slot == 0) {
-        if (has_room_for_one(m, request, true, reply))
+        if (locks_are_closed(m))
+            wait_or_refuse(m, request, 0, reply);
+        else if (has_room_for_one(m, request, true, reply))
             grant_now(m, request, lock_create(m, request), reply);
         return;
     }
@@ -109,15 +129,8 @@ static void request_claim(struct machine *m, const struct claim_request *request
         if (!has_room_for_one(m, request, false, reply)) return;
         lock_take_away(m, lock->first_holder, WIRE_WHAT_PREEMPTED);
         grant_now(m, request, slot, reply);
-    } else if (request->wait_ms == 0) {
-        reply->status = WIRE_WOULD_BLOCK;
-        reply->token = blocking_token(m, slot);
-    } else if (has_room_for_one(m, request, false, reply)) {
-        claim = claim_create(m, request, slot);
-        claim_enqueue(m, claim);
-        claim_index_if_needed(m, claim);
-        claim_set_wait(m, claim, request->wait_ms);
-        claim_reply(m, claim, reply);
+    } else {
+        wait_or_refuse(m, request, slot, reply);
     }
 }
 
@@ -187,7 +200,10 @@ static uint64_t token_of_all(const struct machine *m, const struct claim_request
 
 static bool is_blocked(const struct machine *m, const struct claim_request *request, uint32_t slot,
                        struct machine_reply *reply) {
-    if (slot == 0) return false;
+    if (slot == 0) {
+        if (locks_are_closed(m)) reply->status = WIRE_WOULD_BLOCK;
+        return locks_are_closed(m);
+    }
     const struct lock *lock = lock_at(m, slot);
     if (!same_kind(lock, request)) {
         reply->status = WIRE_MISMATCH;

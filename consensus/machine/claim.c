@@ -46,10 +46,26 @@ uint16_t claim_wait_status(const struct machine *m, uint32_t slot) {
     return claim_at(m, slot)->until_ns <= m->head.time_ns ? WIRE_WAIT_TIMEOUT : WIRE_OK;
 }
 
+void claim_time_wait(struct machine *m, uint32_t slot) {
+    if (claim_at(m, slot)->until_ns != UINT64_MAX)
+        wheel_put(&m->wait_wheel, slot, claim_at(m, slot)->until_ns);
+    else
+        wheel_remove(&m->wait_wheel, slot);
+}
+
+// A claim that began to wait while locks were closed is also due when they open.
+static void time_opening(struct machine *m, uint32_t slot) {
+    const struct claim *claim = claim_at(m, slot);
+    if (claim->since_ns < m->closed_until_ns && claim->token == 0 && claim->place == 0 &&
+        claim->until_ns > m->closed_until_ns)
+        wheel_put(&m->wait_wheel, slot, m->closed_until_ns);
+}
+
 void claim_index(struct machine *m, uint32_t slot) {
     const struct claim *claim = claim_at(m, slot);
     index_add(&m->claims, index_hash_id(&m->claims, claim->id), slot);
     if (claim->until_ns != UINT64_MAX) wheel_put(&m->wait_wheel, slot, claim->until_ns);
+    time_opening(m, slot);
 }
 
 void claim_set_value(struct machine *m, uint32_t slot, const void *value, uint16_t length) {
@@ -110,7 +126,7 @@ void claim_destroy(struct machine *m, uint32_t slot) {
     if (claim->value != 0) text_free(m, claim->value);
     if (is_indexed(m, claim)) index_remove(&m->claims, index_hash_id(&m->claims, claim->id), slot);
     // Most claims are not in the wheel. This check avoids a cache miss in wheel_remove().
-    if (claim->until_ns != UINT64_MAX) wheel_remove(&m->wait_wheel, slot);
+    if (claim->until_ns != UINT64_MAX || claim->token == 0) wheel_remove(&m->wait_wheel, slot);
     pool_free(&m->pools[TABLE_CLAIM], slot);
 }
 
@@ -163,10 +179,8 @@ void claim_set_wait(struct machine *m, uint32_t slot, uint64_t wait_ms) {
     struct claim *claim = claim_edit(m, slot);
     bool bounded = wait_ms != WIRE_WAIT_FOREVER;
     claim->until_ns = bounded ? m->head.time_ns + wait_ms * 1000000ull : UINT64_MAX;
-    if (bounded)
-        wheel_put(&m->wait_wheel, slot, claim->until_ns);
-    else
-        wheel_remove(&m->wait_wheel, slot);
+    claim_time_wait(m, slot);
+    time_opening(m, slot);
 }
 
 void claim_reply(const struct machine *m, uint32_t slot, struct machine_reply *reply) {

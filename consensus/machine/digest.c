@@ -76,6 +76,7 @@ static uint64_t principal_digest(const struct machine *m, const struct principal
 uint64_t machine_digest(const struct machine *m) {
     uint64_t digest = hash_bytes(TABLES_FIRST, &m->head, sizeof m->head);
     if (m->cluster.level > 0) digest = hash_bytes(digest, &m->cluster, sizeof m->cluster);
+    digest += m->closed_until_ns;
     if (m->members.version > 0) digest = hash_bytes(digest, &m->members, sizeof m->members);
     for (uint32_t t = 0; t < TABLES; t++) {
         const struct pool *pool = &m->pools[t];

@@ -93,7 +93,7 @@ void lease_keepalive_many(struct machine *m, const struct wire_request *request,
     reply->renewed_more = renewed[1];
 }
 
-static void lease_end(struct machine *m, uint32_t slot, uint16_t status) {
+void lease_end(struct machine *m, uint32_t slot, uint16_t status) {
     lock_end_all_of_lease(m, slot, status);
     key_delete_all_of_lease(m, slot);
     text_free(m, lease_at(m, slot)->note);
@@ -109,12 +109,6 @@ void lease_revoke(struct machine *m, const struct wire_request *request,
     if (reply->status != WIRE_OK) return;
     reply->foreign = lease_at(m, slot)->owner != m->owner;
     lease_end(m, slot, WIRE_NO_LEASE);
-}
-
-void machine_drop_leases(struct machine *m) {
-    const struct pool *pool = &m->pools[TABLE_LEASE];
-    for (uint32_t slot = 1; slot <= pool->high; slot++)
-        if (pool_is_live(pool, slot)) lease_end(m, slot, WIRE_NO_LEASE);
 }
 
 void lease_expire(struct machine *m, const struct wire_expiry *expiries, uint32_t count) {

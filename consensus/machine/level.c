@@ -58,9 +58,7 @@ static bool no_numbers_given(const struct machine *m) {
     return m->cluster.level == 0 && m->pools[TABLE_SESSION].used == 0;
 }
 
-// Later numbers are `skip` higher. A watch from a revision before `complete_from` may have missed
-// events, so its client gets WIRE_COMPACTED.
-static void skip_numbers(struct machine *m, uint64_t skip, uint64_t complete_from) {
+void level_skip_numbers(struct machine *m, uint64_t skip, uint64_t complete_from) {
     m->cluster.first_number += skip;
     m->number += skip;
     if (m->journal != NULL)
@@ -73,21 +71,10 @@ void level_raise(struct machine *m, const struct wire_request *request) {
     memcpy(&given, request + 1, sizeof given);
     if (request->level <= cluster->level) return;
     if (no_numbers_given(m) && given.first_number != 0)
-        skip_numbers(m, given.first_number, given.first_number + 1);
+        level_skip_numbers(m, given.first_number, given.first_number + 1);
     if (cluster->birth == 0) cluster->birth = given.birth;
     cluster->level = (uint32_t)request->level;
     decision_set_limits(m);
-}
-
-void machine_rebuild_cluster(struct machine *m, uint64_t birth, uint64_t skip) {
-    struct machine_cluster *cluster = &m->cluster;
-    if (cluster->level == 0) cluster->level = 1;
-    decision_set_limits(m);
-    cluster->birth = birth;
-    memset(cluster->seen, 0, sizeof cluster->seen);
-    m->members = (struct wire_members){0};
-    cluster->room_kib = 0;
-    skip_numbers(m, skip, m->number + skip + 1);
 }
 
 bool level_refuses_growth(const struct machine *m, uint16_t op) {

@@ -12,7 +12,7 @@
 // The fencing token is the number of the entry that makes the grant. So the tokens of a name rise
 // strictly, even if the lock's record is deleted and created again. The record exists while there
 // are holders or waiters. A lock can have waiters but no holder: if the first waiter also waits for
-// other locks.
+// other locks, or while locks are closed (machine_closed_until()).
 #include "machine/machine_internal.h"
 
 uint32_t lock_search(const struct machine *m, uint64_t hash, uint8_t space, const void *name,
@@ -46,6 +46,7 @@ static void lock_destroy(struct machine *m, uint32_t slot) {
 }
 
 bool lock_admits(const struct machine *m, const struct lock *lock, uint8_t mode) {
+    if (locks_are_closed(m)) return false;
     if (lock->holders == 0) return true;
     if (lock->limit != 0) return lock->holders < lock->limit;
     return mode == WIRE_MODE_SHARED && claim_at(m, lock->first_holder)->mode == WIRE_MODE_SHARED;
@@ -154,7 +155,7 @@ static void lock_grant_waiters(struct machine *m, uint32_t slot) {
     const struct lock *lock = lock_at(m, slot);
     while (lock->first_waiter != 0 && lock_admits(m, lock, claim_at(m, lock->first_waiter)->mode))
         if (!lock_grant_first(m, lock->first_waiter)) return;
-    if (lock->holders == 0) lock_destroy(m, slot); // without holders, there are no waiters either
+    if (lock->holders == 0 && lock->first_waiter == 0) lock_destroy(m, slot);
 }
 
 void lock_settle(struct machine *m, uint32_t slot) {

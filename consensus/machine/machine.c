@@ -34,7 +34,7 @@ void machine_clear(struct machine *m) {
     m->head = (struct machine_head){0};
     m->cluster = (struct machine_cluster){0};
     m->members = (struct wire_members){0};
-    m->number = 0;
+    m->number = m->closed_until_ns = 0;
     m->fault = MACHINE_FAULT_NONE;
     m->hashes[0] = 0;
     m->hashes_from = 0;

@@ -176,10 +176,21 @@ bool machine_may_read(const struct machine *machine, uint32_t stamp, uint8_t spa
 void machine_warm(const struct machine *machine, const struct wire_request *const *requests,
                   uint32_t count);
 
-// For a cluster whose disks are mostly lost, and which an operator rebuilds from one node's state.
-// The cluster gets a new birth id. Its numbers continue `skip` higher, so that they are above all
-// numbers that the lost entries may have given to clients. It has no table of members.
-void machine_rebuild_cluster(struct machine *machine, uint64_t birth, uint64_t skip);
+// For a new cluster that an operator starts with a backup, or with one node's state. It has no table
+// of members. Each lease gets a new id and a whole TTL: it runs out, and its client cannot renew it.
+#define MACHINE_CLOSED_MS_MAX (WIRE_TTL_MS_MAX + WIRE_DELAY_MS_MAX)
+struct machine_rebuild {
+    uint64_t birth; // the new birth id
+    uint64_t
+        skip; // numbers continue so much higher, above all that the lost entries have given out
+    // Nothing is granted for this time, because clients may hold locks that the state does not have.
+    // Unless it is 0, the cluster gets MACHINE_LEVEL_7.
+    uint32_t closed_ms;
+};
+void machine_rebuild_cluster(struct machine *machine, const struct machine_rebuild *rebuild);
+// Before this cluster time, every lock, semaphore and election is refused or waited for as if it were
+// held. 0: they were never closed.
+uint64_t machine_closed_until(const struct machine *machine);
 // For the same purpose: ends all leases, with their locks and keys.
 void machine_drop_leases(struct machine *machine);
 

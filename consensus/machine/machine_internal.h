@@ -22,6 +22,7 @@
 //   access.c      what a request may do
 //   journal.c     recent changes, for watches
 //   level.c       feature level, birth id and first number of the cluster
+//   rebuild.c     a new cluster with an old state
 //   snapshot.c    writes snapshots; snapshot_plan.c chooses their content
 //   block.c       the packed objects in a snapshot
 //   restore.c     reads them; restore_check.c and restore_key.c check and index the objects
@@ -247,6 +248,7 @@ enum machine_table { // snapshots contain the tables in this order
 //   cluster   SNAPSHOT_CLUSTER, then struct machine_cluster; always from level 1 on, else never
 //   link      SNAPSHOT_LINK, then struct snapshot_link; always in the packed format, else never
 //   members   SNAPSHOT_MEMBERS, then struct wire_members; if the cluster has them
+//   closed    SNAPSHOT_CLOSED, then closed_until_ns; if that is not 0
 //   block     packed format: SNAPSHOT_BLOCK and its length, then struct snapshot_block and records
 //   object    older formats: table and slot, then the object
 //   place     SNAPSHOT_PLACE, then a journal_place: from here on, no event is missing
@@ -262,6 +264,7 @@ enum machine_table { // snapshots contain the tables in this order
 #define SNAPSHOT_LINK     0x4b4e494cu
 #define SNAPSHOT_BLOCK    0x4b434c42u
 #define SNAPSHOT_MEMBERS  0x424d454du
+#define SNAPSHOT_CLOSED   0x54554853u
 #define SNAPSHOT_FORMAT_0 5u // at level 0
 #define SNAPSHOT_FORMAT_1 6u // from level 1 on
 #define SNAPSHOT_PACKED   7u // from MACHINE_LEVEL_DELTAS on
@@ -338,6 +341,7 @@ struct snapshot_out { // the snapshot that is being written
     struct snapshot_stream_header header;
     struct machine_cluster cluster;
     struct wire_members members;
+    uint64_t closed_until_ns;
 };
 
 struct snapshot_in { // the snapshot that is being restored
@@ -368,7 +372,8 @@ struct machine {
     struct machine_limits capacity; // limits of this node, for which it has memory
     struct machine_head head;
     struct machine_cluster cluster;
-    uint64_t number; // of the last applied entry: its log index + cluster.first_number
+    uint64_t number;          // of the last applied entry: its log index + cluster.first_number
+    uint64_t closed_until_ns; // replicated: see machine_closed_until()
     enum machine_fault fault;
     struct machine_limits refused; // see machine_limits_refused()
     machine_notice_fn notice;
@@ -490,6 +495,7 @@ void lease_keepalive_many(struct machine *m, const struct wire_request *request,
 void lease_revoke(struct machine *m, const struct wire_request *request,
                   struct machine_reply *reply);
 void lease_expire(struct machine *m, const struct wire_expiry *expiries, uint32_t count);
+void lease_end(struct machine *m, uint32_t slot, uint16_t status); // its waiters get `status`
 void lease_index(struct machine *m, uint32_t slot);
 
 uint64_t label_hash(uint8_t space, const void *name, uint32_t length); // text.c
@@ -509,6 +515,9 @@ static inline uint32_t lock_find_requested(const struct machine *m,
 // The caller has checked that there is room. The same applies to claim_create().
 uint32_t lock_create(struct machine *m, const struct claim_request *request);
 void lock_index(struct machine *m, uint32_t slot);
+static inline bool locks_are_closed(const struct machine *m) {
+    return m->head.time_ns < m->closed_until_ns;
+}
 // Could a client hold the lock in this mode, together with its current holders?
 bool lock_admits(const struct machine *m, const struct lock *lock, uint8_t mode);
 // The claim of this lease on the lock. A lease has at most one.
@@ -592,6 +601,7 @@ void claim_unbind(struct machine *m, uint32_t slot); // removes it from the list
 void claim_destroy(struct machine *m, uint32_t slot);
 void claim_enqueue(struct machine *m, uint32_t slot);
 void claim_dequeue(struct machine *m, uint32_t slot);
+void claim_time_wait(struct machine *m, uint32_t slot); // in the wheel, by its until_ns
 void claim_set_wait(struct machine *m, uint32_t slot, uint64_t wait_ms);
 // Replies with the current state of the claim: OK and the token, or QUEUED and the claim's id.
 void claim_reply(const struct machine *m, uint32_t slot, struct machine_reply *reply);
@@ -811,7 +821,13 @@ enum machine_fault level_check_members(const struct machine *m, uint8_t type, co
                                        uint32_t length);
 void level_raise(struct machine *m, const struct wire_request *request);
 void level_store_acknowledged(struct machine *m, const struct wire_request *request);
+// Later numbers are `skip` higher. A watch from a revision before `complete_from` may have missed
+// events, so its client gets WIRE_COMPACTED.
+void level_skip_numbers(struct machine *m, uint64_t skip, uint64_t complete_from);
 bool level_is_valid(const struct machine_cluster *cluster); // checks a restored struct
+
+// rebuild.c
+bool restore_closed_until(struct machine *m, uint64_t until_ns); // false: it is not valid
 
 // machine.c
 // Like machine_limits_fit(), but remembers limits that do not fit.

@@ -4,6 +4,6 @@ machine_lib = static_library('conclave_machine',
   'machine.c', 'memory.c', 'level.c', 'principal.c', 'access.c', 'session.c', 'lease.c', 'claim.c', 'lock.c',
   'together.c', 'acquire.c', 'release.c', 'key.c', 'decide.c', 'txn.c', 'text.c',
   'query.c', 'read_key.c', 'snapshot.c', 'snapshot_plan.c', 'restore.c', 'restore_check.c',
-  'restore_key.c', 'block.c', 'digest.c', 'journal.c', 'room.c', 'warm.c',
+  'restore_key.c', 'block.c', 'digest.c', 'journal.c', 'room.c', 'rebuild.c', 'warm.c',
   dependencies: [containers_dep, operations_dep, machine_hash])
 machine_dep = declare_dependency(link_with: machine_lib, dependencies: [containers_dep, operations_dep])

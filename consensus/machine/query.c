@@ -182,11 +182,12 @@ static uint32_t query_leader(const struct machine *m, uint64_t time_ns,
                              const struct wire_request *request, struct machine_reply *reply,
                              void *out) {
     uint32_t slot = lock_find(m, WIRE_SPACE_ELECTION, request + 1, request->name_length);
-    if (slot == 0 || !claim_alive(m, lock_at(m, slot)->first_holder, time_ns)) {
+    uint32_t leader = slot != 0 ? lock_at(m, slot)->first_holder : 0;
+    if (leader == 0 || !claim_alive(m, leader, time_ns)) {
         reply->status = WIRE_NOT_FOUND;
         return 0;
     }
-    const struct claim *claim = claim_at(m, lock_at(m, slot)->first_holder);
+    const struct claim *claim = claim_at(m, leader);
     reply->token = claim->token;
     reply->leader_lease = lease_at(m, claim->lease)->id;
     text_copy(m, claim->value, out, claim->value_length);

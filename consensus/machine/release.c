@@ -168,8 +168,14 @@ void lock_end_all_of_lease(struct machine *m, uint32_t lease, uint16_t status) {
 
 static void expire_wait(struct machine *m, const struct wire_wait_expiry *wait, uint32_t place) {
     uint32_t slot = claim_find(m, wait->claim, place);
-    if (slot == 0 || claim_at(m, slot)->until_ns > m->head.time_ns) return;
+    if (slot == 0) return;
     uint32_t lock = claim_at(m, slot)->lock;
+    if (claim_at(m, slot)->until_ns > m->head.time_ns) {
+        if (m->closed_until_ns == 0 || locks_are_closed(m)) return;
+        claim_time_wait(m, slot); // it was due because the locks have opened
+        lock_settle(m, lock);
+        return;
+    }
     bool waits = claim_at(m, slot)->token == 0;
     if (lock_at(m, lock)->created != wait->lock || claim_lease_id(m, slot) != wait->lease) return;
     if (waits)

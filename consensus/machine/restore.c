@@ -104,6 +104,7 @@ static uint32_t unit_bytes(const struct machine *m, const struct snapshot_mark *
         return mark->slot > sizeof(struct wire_happened) && mark->slot <= JOURNAL_EVENT_MAX
                    ? bytes + mark->slot
                    : 0;
+    case SNAPSHOT_CLOSED:
     case SNAPSHOT_END:
         return bytes + (uint32_t)sizeof(uint64_t);
     default:
@@ -125,6 +126,8 @@ static bool take_unit(struct machine *m, const struct snapshot_mark *mark, uint3
         return take_link(in, (const struct snapshot_link *)(mark + 1));
     case SNAPSHOT_MEMBERS:
         return take_members(m, (const struct wire_members *)(mark + 1));
+    case SNAPSHOT_CLOSED:
+        return restore_closed_until(m, *(const uint64_t *)(mark + 1));
     case SNAPSHOT_BLOCK:
         return block_read(m, (const struct snapshot_block *)(mark + 1), mark->slot);
     case SNAPSHOT_PLACE:

@@ -112,9 +112,11 @@ static bool lock_is_valid(struct machine *m, uint32_t slot) {
     const struct lock *lock = lock_at(m, slot);
     uint32_t last;
     m->in.claims_of_locks += (uint64_t)lock->holders + lock->waiters;
-    // A lock without a holder is valid only if its first waiter also waits for other locks.
-    bool used = lock->holders > 0 || (restore_is_live(m, TABLE_CLAIM, lock->first_waiter) &&
-                                      claim_at(m, lock->first_waiter)->together != 0);
+    // A lock without a holder is valid only if its first waiter also waits for other locks,
+    // or if locks have been closed.
+    bool used = lock->holders > 0 ||
+                (restore_is_live(m, TABLE_CLAIM, lock->first_waiter) &&
+                 (claim_at(m, lock->first_waiter)->together != 0 || m->closed_until_ns != 0));
     return used && lock_kind_is_valid(lock) &&
            claim_list_is_valid(m, slot, lock->first_holder, lock->holders, true, &last) &&
            claim_list_is_valid(m, slot, lock->first_waiter, lock->waiters, false, &last) &&

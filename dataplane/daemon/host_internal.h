@@ -41,7 +41,7 @@ struct host_reported_place {
 struct host_reported {
     bool any; // whether status is valid
     struct wire_status status;
-    bool spare, disk_full;
+    bool spare, disk_full, closed;
     uint64_t damages;
     struct wire_members members;
     uint64_t compared;    // version of the members that the configuration was last compared with

@@ -288,6 +288,17 @@ static enum log_level report_limits(struct host *host, char text[HOST_REPORT_BYT
     return spare ? LEVEL_WARNING : LEVEL_INFO;
 }
 
+static enum log_level report_closed(struct host *host, char text[HOST_REPORT_BYTES]) {
+    uint32_t closed_ms = host->seen.health.closed_ms;
+    bool news = closed_ms != 0 && !host->reported.closed;
+    host->reported.closed = closed_ms != 0;
+    if (!news) return LEVEL_NONE;
+    snprintf(text, HOST_REPORT_BYTES,
+             "%s: the cluster was restored with --lock-delay, and grants no lock for another %u s",
+             host->name, (closed_ms + 999) / 1000);
+    return LEVEL_WARNING;
+}
+
 #define STRANGER_NS (60ull * 1000 * 1000 * 1000)
 
 static enum log_level report_stranger(struct host *host, char text[HOST_REPORT_BYTES]) {
@@ -353,7 +364,7 @@ enum log_level host_report_audit(struct host *host, char text[HOST_REPORT_BYTES]
 enum log_level host_report_next(struct host *host, char text[HOST_REPORT_BYTES]) {
     static enum log_level (*const reports[])(struct host *, char[HOST_REPORT_BYTES]) = {
         host_report_audit, report_wait,    report_repair,      report_limits, report_stranger,
-        report_misplaced,  report_members, report_other_nodes, report_disk,
+        report_misplaced,  report_members, report_other_nodes, report_disk,   report_closed,
     };
     enum log_level level = LEVEL_NONE;
     for (size_t i = 0; i < sizeof reports / sizeof *reports && level == LEVEL_NONE; i++)

@@ -120,6 +120,13 @@ static uint16_t find_wait(const struct stage_consensus *stage, const struct tall
                                                             : WIRE_WAIT_LEADER;
 }
 
+static uint32_t closed_ms(const struct stage_consensus *stage) {
+    if (!raft_leader_ready(stage->raft)) return 0;
+    uint64_t until_ns = machine_closed_until(stage->machine),
+             time_ns = raft_time(stage->raft, stage->now_ns);
+    return until_ns > time_ns ? (uint32_t)((until_ns - time_ns + 999999) / 1000000) : 0;
+}
+
 void stage_consensus_health(const struct stage_consensus *stage, struct wire_health *health) {
     struct tally tally = count_others(stage, false);
     uint32_t on = 0, lost = 0;
@@ -127,7 +134,8 @@ void stage_consensus_health(const struct stage_consensus *stage, struct wire_hea
                                    .disk = stage->roll_call.disk_id,
                                    .level = machine_level(stage->machine),
                                    .state = roll_call_own_disk(stage),
-                                   .wait = find_wait(stage, &tally)};
+                                   .wait = find_wait(stage, &tally),
+                                   .closed_ms = closed_ms(stage)};
     bool odd = tally.odd != 0 && health->wait == tally.disagreement;
     bool for_silent = !odd && health->wait != WIRE_WAIT_NOTHING && health->wait < WIRE_WAIT_JOIN;
     if (odd) health->on[on++] = tally.odd;

@@ -46,6 +46,7 @@ static enum salvage_result check_unused(const struct backup_target *target, uint
 struct restoring {
     const struct backup_reader *reader;
     const struct backup_target *target;
+    struct salvage_plan plan;
     uint64_t birth;
     struct backup_summary *restored;
     char *error;
@@ -77,7 +78,7 @@ static bool begin_part(const struct restoring *r, uint32_t group, struct part *p
     memcpy(owner->nodes, target->nodes, sizeof owner->nodes);
     part->disk = disk_uring_open(salvage_group_directory(target->directory, group, path), why);
     return (part->disk != NULL && salvage_open_store(&part->state, part->disk, why) &&
-            salvage_begin(&part->state, r->birth, target->nodes, target->node_count, why)) ||
+            salvage_begin(&part->state, r->birth, &r->plan, why)) ||
            cannot_restore(r, why);
 }
 
@@ -86,11 +87,11 @@ static bool finish_part(const struct restoring *r, uint32_t group, struct part *
     uint64_t number = machine_number(machine);
     char why[SALVAGE_ERROR];
     if (r->target->drop_leases) machine_drop_leases(machine);
-    machine_rebuild_cluster(machine, r->birth,
-                            backup_first_number(number, r->reader->header->taken_s, time(NULL)) -
-                                number);
+    uint64_t first = backup_first_number(number, r->reader->header->taken_s, time(NULL));
+    machine_rebuild_cluster(machine,
+                            &(struct machine_rebuild){r->birth, first - number, r->plan.closed_ms});
     salvage_describe(&part->state, &r->restored->group[group]);
-    return salvage_finish(&part->state, r->birth, why) || cannot_restore(r, why);
+    return salvage_finish(&part->state, r->birth, &r->plan, why) || cannot_restore(r, why);
 }
 
 static void end_part(struct part *part) {
@@ -125,7 +126,12 @@ enum salvage_result backup_restore(const char *path, const struct backup_target 
     for (uint32_t i = 0; i < target->groups && result == SALVAGE_DONE; i++)
         result = check_unused(target, i, error);
     if (result == SALVAGE_DONE) {
-        const struct restoring r = {&reader, target, salvage_new_birth(error), restored, error};
+        const struct restoring r = {&reader,
+                                    target,
+                                    {target->nodes, target->node_count, target->closed_ms},
+                                    salvage_new_birth(error),
+                                    restored,
+                                    error};
         if (r.birth == 0 || !restore_groups(&r)) result = SALVAGE_FAILED;
     }
     backup_unmap(&reader);

@@ -17,6 +17,7 @@
 #include "salvage_state.h"
 
 static_assert(SALVAGE_NODES_MAX == RAFT_NODES_MAX, "the limits are the same");
+static_assert(SALVAGE_CLOSED_MS_MAX == MACHINE_CLOSED_MS_MAX, "the limits are the same");
 static_assert(SALVAGE_GROUPS_MAX == WIRE_GROUPS_MAX, "the limits are the same");
 
 // ---------------------------------------------------------------- open disks
@@ -78,31 +79,30 @@ enum salvage_result salvage_inspect_on(struct disk *const *disks, uint32_t group
 }
 
 // For the groups after the first.
-static enum salvage_result rebuild_group(struct disk *disk, uint64_t birth, const uint16_t *nodes,
-                                         uint16_t count, char *error) {
+static enum salvage_result rebuild_group(struct disk *disk, uint64_t birth,
+                                         const struct salvage_plan *plan, char *error) {
     struct salvage_state state;
     enum salvage_result result = salvage_load(&state, disk, error);
     bool done = state.found.founder && state.found.birth == birth; // by an interrupted recovery
     if (result == SALVAGE_DONE && !done &&
-        (!salvage_begin(&state, birth, nodes, count, error) ||
-         !salvage_finish(&state, birth, error)))
+        (!salvage_begin(&state, birth, plan, error) || !salvage_finish(&state, birth, plan, error)))
         result = SALVAGE_FAILED;
     salvage_unload(&state);
     return result;
 }
 
 enum salvage_result salvage_recover_on(struct disk *const *disks, uint32_t groups, uint64_t birth,
-                                       const uint16_t *nodes, uint16_t count,
-                                       char error[SALVAGE_ERROR]) {
+                                       const struct salvage_plan *plan, char error[SALVAGE_ERROR]) {
     struct salvage_state first;
     enum salvage_result result = salvage_load(&first, disks[0], error);
     if (first.found.unfinished) birth = first.found.birth;
-    if (result == SALVAGE_DONE && !salvage_begin(&first, birth, nodes, count, error))
+    if (result == SALVAGE_DONE && !salvage_begin(&first, birth, plan, error))
         result = SALVAGE_FAILED;
     uint32_t at = 0;
     while (result == SALVAGE_DONE && ++at < groups)
-        result = rebuild_group(disks[at], birth, nodes, count, error);
-    if (result == SALVAGE_DONE && !salvage_finish(&first, birth, error)) result = SALVAGE_FAILED;
+        result = rebuild_group(disks[at], birth, plan, error);
+    if (result == SALVAGE_DONE && !salvage_finish(&first, birth, plan, error))
+        result = SALVAGE_FAILED;
     salvage_unload(&first);
     if (result != SALVAGE_DONE) prefix_group(at < groups ? at : 0, groups, error);
     return result;
@@ -190,14 +190,14 @@ uint64_t salvage_new_birth(char error[SALVAGE_ERROR]) {
     return 0;
 }
 
-enum salvage_result salvage_recover(const char *directory, const uint16_t *nodes, uint16_t count,
+enum salvage_result salvage_recover(const char *directory, const struct salvage_plan *plan,
                                     char error[SALVAGE_ERROR]) {
     struct disk *disks[SALVAGE_GROUPS_MAX];
     uint64_t birth = salvage_new_birth(error);
     if (birth == 0) return SALVAGE_FAILED;
     uint32_t groups = open_groups(directory, disk_uring_open, disks, error);
     if (groups == 0) return SALVAGE_FAILED;
-    enum salvage_result result = salvage_recover_on(disks, groups, birth, nodes, count, error);
+    enum salvage_result result = salvage_recover_on(disks, groups, birth, plan, error);
     close_groups(disks, groups);
     return result;
 }

@@ -5,6 +5,7 @@
 // change:
 //   birth id               new, so that nodes of the old cluster cannot join
 //   tokens and revisions   2^40 higher, above all numbers that the lost disks may have issued
+//   lease ids              new, so that clients of the old cluster learn that they have lost their leases
 //   terms                  a million higher, so that no log of the old cluster is newer
 // The other nodes start with empty directories. They follow the recovered node, which reports
 // itself as the founder (dataplane/node/roll_call.c).
@@ -16,11 +17,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define SALVAGE_NODES_MAX  9u
-#define SALVAGE_GROUPS_MAX 16u
-#define SALVAGE_SKIP       (1ull << 40)
-#define SALVAGE_TERMS      1000000u
-#define SALVAGE_ERROR      400u
+#define SALVAGE_NODES_MAX     9u
+#define SALVAGE_GROUPS_MAX    16u
+#define SALVAGE_SKIP          (1ull << 40)
+#define SALVAGE_TERMS         1000000u
+#define SALVAGE_CLOSED_MS_MAX ((24u * 60 + 1) * 60 * 1000)
+#define SALVAGE_ERROR         400u
 
 enum salvage_result {
     SALVAGE_DONE,
@@ -60,9 +62,14 @@ struct salvage {
 // Reads the whole directory and changes nothing. Every result except SALVAGE_DONE sets error.
 enum salvage_result salvage_inspect(const char *directory, struct salvage *found,
                                     char error[SALVAGE_ERROR]);
-// Starts a new cluster of these nodes from the directory. Call salvage_inspect() first: it checks
+struct salvage_plan { // of the new cluster
+    const uint16_t *nodes;
+    uint16_t node_count;
+    uint32_t closed_ms; // it grants no lock for this time. At most SALVAGE_CLOSED_MS_MAX
+};
+// Starts a new cluster from the directory. Call salvage_inspect() first: it checks
 // that the state can be loaded.
-enum salvage_result salvage_recover(const char *directory, const uint16_t *nodes, uint16_t count,
+enum salvage_result salvage_recover(const char *directory, const struct salvage_plan *plan,
                                     char error[SALVAGE_ERROR]);
 
 // The same with open disks: one for each group, in order.
@@ -70,7 +77,6 @@ struct disk;
 enum salvage_result salvage_inspect_on(struct disk *const *disks, uint32_t groups,
                                        struct salvage *found, char error[SALVAGE_ERROR]);
 enum salvage_result salvage_recover_on(struct disk *const *disks, uint32_t groups, uint64_t birth,
-                                       const uint16_t *nodes, uint16_t count,
-                                       char error[SALVAGE_ERROR]);
+                                       const struct salvage_plan *plan, char error[SALVAGE_ERROR]);
 
 #endif

@@ -272,9 +272,9 @@ static bool write_state(struct salvage_state *state, uint64_t term, char *error)
     return write_part(state, &request, have, true, error);
 }
 
-bool salvage_begin(struct salvage_state *state, uint64_t birth, const uint16_t *nodes,
-                   uint16_t count, char error[SALVAGE_ERROR]) {
-    return store_rebuild_begin(state->store, birth, nodes, count, error) == 0;
+bool salvage_begin(struct salvage_state *state, uint64_t birth, const struct salvage_plan *plan,
+                   char error[SALVAGE_ERROR]) {
+    return store_rebuild_begin(state->store, birth, plan->nodes, plan->node_count, error) == 0;
 }
 
 static uint64_t highest_term(const struct salvage_state *state) {
@@ -283,10 +283,12 @@ static uint64_t highest_term(const struct salvage_state *state) {
     return state->found.floor_term > term ? state->found.floor_term : term;
 }
 
-bool salvage_finish(struct salvage_state *state, uint64_t birth, char error[SALVAGE_ERROR]) {
+bool salvage_finish(struct salvage_state *state, uint64_t birth, const struct salvage_plan *plan,
+                    char error[SALVAGE_ERROR]) {
     uint64_t term = highest_term(state) + SALVAGE_TERMS;
     // After an interruption, this step must not run a second time.
     if (machine_birth(state->machine) != birth)
-        machine_rebuild_cluster(state->machine, birth, SALVAGE_SKIP);
+        machine_rebuild_cluster(state->machine,
+                                &(struct machine_rebuild){birth, SALVAGE_SKIP, plan->closed_ms});
     return write_state(state, term, error) && store_rebuild_end(state->store, term, error) == 0;
 }

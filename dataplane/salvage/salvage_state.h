@@ -35,9 +35,10 @@ void salvage_unload(struct salvage_state *state);
 void salvage_describe(const struct salvage_state *state,
                       struct salvage_group *group); // its machine
 // Call both, in this order. See store_rebuild_begin().
-bool salvage_begin(struct salvage_state *state, uint64_t birth, const uint16_t *nodes,
-                   uint16_t count, char error[SALVAGE_ERROR]);
-bool salvage_finish(struct salvage_state *state, uint64_t birth, char error[SALVAGE_ERROR]);
+bool salvage_begin(struct salvage_state *state, uint64_t birth, const struct salvage_plan *plan,
+                   char error[SALVAGE_ERROR]);
+bool salvage_finish(struct salvage_state *state, uint64_t birth, const struct salvage_plan *plan,
+                    char error[SALVAGE_ERROR]);
 
 // salvage.c
 #define SALVAGE_PATH_BYTES 512u

@@ -670,7 +670,7 @@ struct wire_health { // follows wire_status in the answer to STATUS; not sent by
     uint16_t wait;   // enum wire_wait
     uint16_t on[WIRE_HEALTH_NODES];   // ids of nodes that it waits for or disagrees with; 0: end
     uint16_t lost[WIRE_HEALTH_NODES]; // leader: ids of nodes that it brings up to date; 0: end
-    uint32_t reserved;
+    uint32_t closed_ms;               // leader: no lock is granted for this time, after a restore
 };
 static_assert(sizeof(struct wire_health) == 64, "health is 64 bytes");
 

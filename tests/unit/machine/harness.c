@@ -17,7 +17,7 @@ static void on_notice(void *context, const struct machine_notice *notice) {
     *slot = 0;
     bool holder = notice->status == WIRE_PREEMPTED || notice->status == WIRE_FORCED ||
                   notice->status == WIRE_NOT_HOLDER;
-    if (notice->status == WIRE_OK) assert_int_equal(notice->token, lab->index);
+    if (notice->status == WIRE_OK) assert_int_equal(notice->token, machine_number(lab->machine));
     if (holder) assert_true(notice->token != 0);
     assert_true(holder || notice->status == WIRE_OK || notice->status == WIRE_WAIT_TIMEOUT ||
                 notice->status == WIRE_CANCELLED || notice->status == WIRE_LEASE_EXPIRED ||

@@ -138,24 +138,6 @@ static void numbers_that_were_given_out_stay(void **state) {
     lab_close(lab);
 }
 
-static void a_cluster_built_anew_goes_on_higher(void **state) {
-    struct lab *lab = lab_open(&limits);
-    struct client client = client_open(lab);
-    uint64_t lease = grant(lab, &client, 60000), token = must_hold(lab, &client, "a", lease);
-    machine_rebuild_cluster(lab->machine, 77, far);
-    assert_int_equal(machine_level(lab->machine), 1); // birth ids need it
-    assert_int_equal(machine_birth(lab->machine), 77);
-    struct stream stream = stream_of(lab);
-    struct lab *other = lab_restored(&limits, &stream);
-    assert_equal_machines(lab, other);
-    assert_int_equal(release(other, &client, "a", token).status, WIRE_OK);
-    token = acquire(other, &client, "a", lease, 0).token;
-    assert_int_equal(token, far + other->index);
-    stream_free(&stream);
-    lab_close(other);
-    lab_close(lab);
-}
-
 // ---------------------------------------------------------------- what voters have
 
 static void tick_with_seen(struct lab *lab, const struct wire_seen *seen, uint32_t count) {
@@ -207,7 +189,6 @@ int main(void) {
         cmocka_unit_test(the_first_to_raise_it_gives_the_birth_id),
         cmocka_unit_test(a_new_cluster_begins_at_its_first_number),
         cmocka_unit_test(numbers_that_were_given_out_stay),
-        cmocka_unit_test(a_cluster_built_anew_goes_on_higher),
         cmocka_unit_test(ticks_tell_what_voters_have_acknowledged),
     };
     return cmocka_run_group_tests_name("machine_level", tests, NULL, NULL);

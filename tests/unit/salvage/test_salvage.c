@@ -41,7 +41,8 @@ static enum salvage_result build(struct disk *const *disks, uint32_t groups,
     prompt.submit_write = submit_write;
     prompt.poll = poll_done;
     for (uint32_t i = 0; i < groups; i++) disks[i]->ops = &prompt;
-    enum salvage_result result = salvage_recover_on(disks, groups, BIRTH, nodes, 3, error);
+    enum salvage_result result =
+        salvage_recover_on(disks, groups, BIRTH, &(struct salvage_plan){nodes, 3}, error);
     for (uint32_t i = 0; i < groups; i++) disks[i]->ops = was;
     return result;
 }
