@@ -40,6 +40,7 @@ void sim_net_destroy(struct sim_net *net);
 struct port *sim_net_port(struct sim_net *net, uint64_t endpoint, uint32_t actor);
 uint64_t sim_net_next(const struct port *port);              // next arrival; UINT64_MAX: none
 void sim_net_forget(struct sim_net *net, uint64_t endpoint); // its machine crashed
+void sim_net_clear(struct sim_net *net); // nothing that was sent so far reaches a node
 void sim_net_cut(struct sim_net *net, uint64_t a, uint64_t b, bool cut); // a to b, one way
 bool sim_net_is_cut(const struct sim_net *net, uint64_t a, uint64_t b);
 void sim_net_heal(struct sim_net *net);
@@ -118,7 +119,8 @@ bool sim_disk_remembers(const struct disk *disk);
 void sim_disk_set_back(struct disk *disk, bool in_place);
 void sim_disk_move(struct disk *disk); // copied unchanged
 void sim_disk_exchange(struct disk *a, struct disk *b);
-void sim_disk_forget(struct disk *disk);                          // drops the copy
+void sim_disk_drop_copy(struct disk *disk);
+void sim_disk_forget(struct disk *disk);                          // frees the files and the copy
 bool sim_disk_some_file(const struct disk *disk, char name[64]);  // false: there is none
 uint64_t sim_disk_file_size(struct disk *disk, const char *name); // 0: no such file
 // False: no such file.

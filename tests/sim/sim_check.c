@@ -48,8 +48,8 @@ static void check_first_start(struct sim *sim, const struct sim_machine *leader)
 void sim_check_terms(struct sim *sim, const struct sim_machine *machine) {
     const struct raft *raft = node_raft(machine->node);
     sim_logs_check(sim, machine);
-    if (raft_role(raft) != WIRE_ROLE_LEADER || raft_term(raft) >= SIM_TERMS) return;
-    uint16_t *leader = &sim->leaders[raft_term(raft)];
+    if (raft_role(raft) != WIRE_ROLE_LEADER) return;
+    uint16_t *leader = &sim->leaders[raft_term(raft) % SIM_TERMS];
     if (*leader != 0 && *leader != machine->id)
         sim_broken(sim, "nodes %u and %u both lead term %lu", *leader, machine->id,
                    (unsigned long)raft_term(raft));
@@ -152,6 +152,7 @@ void sim_check_history(struct sim *sim) {
     if (history->lost > 0) sim->stats.histories_cut++;
     for (uint32_t i = 0; i < CHECKERS; i++) {
         struct verdict verdict = {0};
+        if (sim->restored.at_ns != 0 && checkers[i].check != check_beliefs) continue;
         checkers[i].check(history, &verdict);
         if (checkers[i].check == check_replay) sim->stats.checked += verdict.checked;
         if (checkers[i].check == check_replay) sim->stats.unchecked += verdict.undecided;

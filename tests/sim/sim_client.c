@@ -308,7 +308,8 @@ void sim_workload_resolve(struct sim_workload *workload, uint32_t machine) {
 
 void sim_workload_wake(struct sim_workload *workload) {
     workload->healed_ns = workload->sim->now_ns;
-    workload->healed_index = workload->sim->stats.applied;
+    workload->healed_index = workload->sim->restored.at_ns != 0 ? workload->sim->restored.number
+                                                                : workload->sim->stats.applied;
     for (uint32_t i = 0; i < workload->client_count; i++) workload->clients[i].suspended_ns = 0;
 }
 

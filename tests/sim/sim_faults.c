@@ -111,6 +111,7 @@ const struct sim_fault_kind sim_fault_kinds[SIM_FAULTS] = {
     [SIM_SECOND_GROUP] = {"second-group", "groups that follow another", SIM_PER_MACHINE, 60,
                           1000000},
     [SIM_TIGHT] = {"tight", "disks with little room", SIM_PER_MACHINE, 40, 1000000},
+    [SIM_RESTORE] = {"restore", "clusters restored under their clients", SIM_PER_TIME, 80, 3000},
     [SIM_DETOUR] = {"detour", "destinations swapped", SIM_PER_TIME, 60, 4000},
 };
 
@@ -129,6 +130,11 @@ bool sim_strikes(struct sim *sim, enum sim_fault fault) {
 void sim_damage_done(struct sim *sim, struct sim_machine *machine) {
     if (sim->faults.rate[SIM_CRASH] > 0 && machine->crash_ns == 0 && sim_draw(sim, 2) == 0)
         machine->crash_ns = sim->now_ns + sim_draw(sim, 2) * sim_draw(sim, 300 * SIM_MS);
+}
+
+void sim_doubt_leases(struct sim *sim) {
+    if (sim->now_ns >= sim->faults.doubt_ns) sim->faults.doubt_from_ns = sim->now_ns;
+    sim->faults.doubt_ns = sim->now_ns + 2 * CLIENT_TTL_MAX_MS * SIM_MS;
 }
 
 static bool is_unlucky(const struct sim *sim, const struct sim_machine *machine) {
@@ -429,8 +435,7 @@ static bool strike_machine(struct sim *sim, struct sim_machine *machine, enum si
     case SIM_JUMP:
         machine->clock_base_ns += sim_draw(sim, 3000 * SIM_MS);
         machine->unwell_ns = machine->away_ns = sim->now_ns;
-        if (sim->now_ns >= sim->faults.doubt_ns) sim->faults.doubt_from_ns = sim->now_ns;
-        sim->faults.doubt_ns = sim->now_ns + 2 * CLIENT_TTL_MAX_MS * SIM_MS;
+        sim_doubt_leases(sim);
         sim->recorder.history->early = true;
         sim_trace(sim, "the clock of node %u jumps", machine->id);
         return true;
@@ -484,6 +489,7 @@ static bool strike_disks(struct sim *sim, enum sim_fault fault) {
 
 static bool strike(struct sim *sim, enum sim_fault fault) {
     if (fault == SIM_READDRESS) return sim_readdress(sim);
+    if (fault == SIM_RESTORE) return sim_restore(sim);
     if (fault == SIM_DETOUR) return sim_swap_destinations(sim);
     if (fault >= SIM_MEMBERS) return sim_operator_begin(sim->admin, fault);
     if (fault >= SIM_EMPTY) return strike_disks(sim, fault);
@@ -544,6 +550,7 @@ void sim_faults_step(struct sim *sim) {
     strike_by_time(sim);
     end_plot(sim);
     sim_losses_step(sim);
+    sim_restore_step(sim);
     sim_members_step(sim);
     sim_operator_step(sim->admin);
     if (sim->stranger != NULL) sim_stranger_step(sim->stranger);

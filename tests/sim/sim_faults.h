@@ -76,6 +76,7 @@ enum sim_fault {
     SIM_SECOND_GROUP, // sim_first_group.c
     SIM_TIGHT,        // from a start of the node on
     SIM_DETOUR,       // sim_stranger.c
+    SIM_RESTORE,      // sim_restore.c
     SIM_FAULTS
 };
 typedef unsigned __int128 sim_fault_set;
@@ -133,6 +134,9 @@ bool sim_strikes(struct sim *sim, enum sim_fault fault);
 bool sim_damages(struct sim *sim, const struct sim_machine *machine, enum sim_fault fault);
 // Damage was done. No node notices it before it restarts, so half of the nodes restart soon.
 void sim_damage_done(struct sim *sim, struct sim_machine *machine);
+
+// Until the leases of this moment have ended, only tokens keep clients apart.
+void sim_doubt_leases(struct sim *sim);
 
 // Power fails. False: the fault budget forbids it now.
 bool sim_crash(struct sim *sim, struct sim_machine *machine);

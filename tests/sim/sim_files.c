@@ -70,12 +70,16 @@ void sim_disk_exchange(struct disk *a, struct disk *b) {
     free(spare);
 }
 
-void sim_disk_forget(struct disk *disk) {
+void sim_disk_drop_copy(struct disk *disk) {
     struct sim_disk *d = (struct sim_disk *)disk;
-    clear(&d->on);
     if (d->copy != NULL) clear(d->copy);
     free(d->copy);
     d->copy = NULL;
+}
+
+void sim_disk_forget(struct disk *disk) {
+    sim_disk_empty(disk);
+    sim_disk_drop_copy(disk);
 }
 
 // ---------------------------------------------------------------- single files

@@ -134,6 +134,12 @@ struct sim_members {           // sim_members.c
     struct wire_members first[SIM_FIRST_TABLES];
 };
 
+struct sim_restored { // sim_restore.c
+    bool saved;       // the disk has been copied
+    uint64_t at_ns;   // 0: the cluster has not been restored
+    uint64_t number;  // the old cluster's numbers go up to here at most
+};
+
 struct sim_operator; // sim_operator.c
 struct sim_workload; // sim_client.c
 struct sim_reader;   // sim_reader.c
@@ -164,6 +170,7 @@ struct sim {
     struct sim_seal *seal; // NULL: this life is open
     struct sim_stranger *stranger;
     struct sim_members members;
+    struct sim_restored restored;
     struct recorder recorder;
     uint64_t sampled; // index of the newest sample of the state
     struct sim_faults faults;
@@ -240,6 +247,12 @@ void sim_configure(struct sim *sim, struct sim_machine *machine, struct node_opt
 void sim_install(struct sim *sim,
                  struct sim_machine *machine); // a new node, with a new id and disk
 bool sim_readdress(struct sim *sim);
+
+// sim_restore.c
+bool sim_restore(struct sim *sim); // false: not now
+// With its disk as it is now. All machines are down, and the others get empty disks.
+void sim_restore_on(struct sim *sim, struct sim_machine *founder, uint32_t closed_ms);
+void sim_restore_step(struct sim *sim);
 
 // sim_witnesses.c
 void sim_witnesses_begin(struct sim_machine *machine); // its disk has just been copied

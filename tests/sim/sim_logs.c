@@ -100,8 +100,9 @@ static void check_commits(struct sim *sim, const struct sim_machine *machine,
             struct raft_entry entry = raft_entry_at(raft, i);
             *known = now;
             logs->commit_terms[i] = raft_term(raft);
-            history_commit(sim->recorder.history, i, entry.term, entry.time_ns, entry.type,
-                           entry.data);
+            if (sim->restored.at_ns == 0)
+                history_commit(sim->recorder.history, i, entry.term, entry.time_ns, entry.type,
+                               entry.data);
             if (entry.type == RAFT_ENTRY_MEMBERS) sim_members_committed(sim, i, entry.data);
         } else if (known->term != now.term || known->hash != now.hash) {
             sim_broken(sim,

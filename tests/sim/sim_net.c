@@ -323,6 +323,12 @@ void sim_net_forget(struct sim_net *net, uint64_t endpoint) {
     empty(place_of(net, endpoint));
 }
 
+void sim_net_clear(struct sim_net *net) {
+    for (uint32_t i = 0; i < net->sim->node_count; i++)
+        sim_net_forget(net, net->sim->machines[i].endpoint);
+    memset(net->old, 0, sizeof net->old);
+}
+
 void sim_net_cut(struct sim_net *net, uint64_t a, uint64_t b, bool cut) {
     place_of(net, a)->cut_to[number_of(net, place_of(net, b))] = cut;
 }

@@ -100,7 +100,8 @@ static void on_reply(struct sim_reader *reader, const struct wire_reply *reply) 
     if (reply->op != WIRE_OP_HOLDERS || reply->value_length < sizeof(struct wire_claim)) return;
     struct wire_claim claim;
     memcpy(&claim, wire_reply_value(reply), sizeof claim);
-    if (claim.token < reader->asked[at].token)
+    // A restored cluster has old holders again.
+    if (claim.token < reader->asked[at].token && reader->asked[at].token > sim->restored.number)
         sim_broken(sim, "a read names token %lu for lock/%u, though %lu had been granted before it",
                    (unsigned long)claim.token, reader->asked[at].name,
                    (unsigned long)reader->asked[at].token);

@@ -197,13 +197,14 @@ static void on_released(void *context, const struct engine_result *result) {
         return;
     }
     // The lease was alive when the release was sent. So the grant must have existed, unless the
-    // lease expired on the way, a second release was faster, or somebody took the lock.
+    // lease expired on the way, a second release was faster, somebody took the lock, or the cluster
+    // was restored.
     sim_trace(sim, "client %u: release of token %lu answered %u", client->number,
               (unsigned long)task->token, result->status);
     bool alive =
         engine_lease_remaining_ns(client->engine, client_clock(client), task->lease->id) > 0;
-    if (alive && !task->doubled && !client_in_doubt(client) &&
-        !belief_is_contested(client, task->name))
+    if (alive && task->lease->id > sim->restored.number && !task->doubled &&
+        !client_in_doubt(client) && !belief_is_contested(client, task->name))
         sim_broken(sim, "client %u: an acknowledged grant (token %lu) was gone: status %u",
                    client->number, (unsigned long)task->token, result->status);
     given_back(task);

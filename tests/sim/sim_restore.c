@@ -1,0 +1,119 @@
+// The operator starts a new cluster with an old state, while the clients keep running. The state is a
+// copy of one disk, of any age, and the code is that of `conclave cluster recover`. A restore from a
+// backup differs only in how it reads the state.
+//
+// The log begins again, so the checkers judge the history at that moment. Afterwards the rules are
+// those that are checked while a life runs, check_beliefs.c, and one of this file: no client keeps a
+// lease of the old cluster.
+#include <string.h>
+
+#include "salvage.h"
+#include "sim_client.h"
+
+// The operator's program waits for its writes. Nothing else happens meanwhile.
+static struct {
+    struct sim *sim;
+    const struct disk_ops *ops;
+} waiting;
+
+static uint32_t poll_and_wait(struct disk *disk, struct disk_completion *done, uint32_t max) {
+    uint64_t next_ns = sim_disk_next(disk);
+    if (next_ns != UINT64_MAX && next_ns > waiting.sim->now_ns) waiting.sim->now_ns = next_ns;
+    return waiting.ops->poll(disk, done, max);
+}
+
+// Returns the highest number that the old cluster can have given out.
+static uint64_t recover(struct sim *sim, struct sim_machine *founder, uint32_t closed_ms) {
+    uint16_t nodes[SIM_NODES_MAX];
+    struct salvage_plan plan = {nodes, (uint16_t)sim->node_count, closed_ms};
+    struct disk_ops ops = *founder->disk->ops;
+    struct sim_faults faults = sim->faults;
+    struct salvage found;
+    uint64_t now_ns = sim->now_ns, birth = 1 + sim_draw(sim, UINT32_MAX);
+    char error[SALVAGE_ERROR] = "";
+    for (uint32_t i = 0; i < sim->node_count; i++) nodes[i] = sim->machines[i].id;
+    memset(sim->faults.rate, 0, sizeof sim->faults.rate);
+    waiting.sim = sim;
+    waiting.ops = founder->disk->ops;
+    ops.poll = poll_and_wait;
+    founder->disk->ops = &ops;
+    bool done = salvage_recover_on(&founder->disk, 1, birth, &plan, error) == SALVAGE_DONE &&
+                salvage_inspect_on(&founder->disk, 1, &found, error) == SALVAGE_DONE;
+    founder->disk->ops = waiting.ops;
+    sim->faults = faults;
+    sim->now_ns = now_ns;
+    if (!done)
+        sim_broken(sim, "the directory of node %u cannot be recovered: %s", founder->id, error);
+    return found.group[0].number;
+}
+
+// What the simulator knows about the log and the disks belongs to the old cluster.
+static void begin_again(struct sim *sim, struct sim_machine *founder) {
+    sim_logs_destroy(sim->logs);
+    sim->logs = sim_logs_create();
+    memset(sim->hashes, 0, sizeof sim->hashes);
+    memset(sim->leaders, 0, sizeof sim->leaders);
+    sim->liveness.commit = 0;
+    sim->members.table.version = sim->members.asked.version = 0;
+    sim->faults.plot.due_ns = 0;
+    sim_net_clear(sim->net);
+    for (struct sim_machine *m = sim->machines; m < sim->machines + sim->node_count; m++) {
+        if (m != founder) sim_disk_empty(m->disk);
+        sim_disk_drop_copy(m->disk);
+        sim_witnesses_begin(m);
+        m->lacks = true;
+        m->retired = m->set_back = m->must_tell = false;
+        m->lacks_to = m->checked = 0;
+        sim_machine_changed(sim, m);
+    }
+}
+
+void sim_restore_on(struct sim *sim, struct sim_machine *founder, uint32_t closed_ms) {
+    sim_trace(sim, "the cluster is restored on node %u, closed for %u ms", founder->id, closed_ms);
+    sim->restored.number = recover(sim, founder, closed_ms);
+    sim->restored.at_ns = sim->now_ns;
+    begin_again(sim, founder);
+}
+
+static bool is_possible(struct sim *sim, const struct sim_machine *founder) {
+    if (sim->memory || sim->group != 0 || sim->restored.at_ns != 0 || sim->faults.swapped_ns != 0 ||
+        sim->faults.rate[SIM_MEMBERS] != 0 || sim->members.asked.version != 0 || sim->answered == 0)
+        return false;
+    for (uint32_t i = 0; i < sim->node_count; i++)
+        if (sim_disk_blind(sim->machines[i].disk)) return false;
+    return founder->node != NULL && !founder->lacks && !sim_disk_faulty(founder->disk) &&
+           sim_disk_well(founder->disk) && raft_durable(node_raft(founder->node)) > 0;
+}
+
+bool sim_restore(struct sim *sim) {
+    struct sim_machine *founder = &sim->machines[sim->options.seed % sim->node_count];
+    if (!is_possible(sim, founder)) return false;
+    if (!sim->restored.saved) {
+        sim_disk_remember(founder->disk);
+        sim_witnesses_begin(founder);
+        founder->remembered = sim_voters(sim);
+        sim->restored.saved = true;
+        return false;
+    }
+    uint32_t closed_ms = sim_draw(sim, 2) == 0 ? CLIENT_TTL_MAX_MS : 0;
+    sim_check_history(sim);
+    for (uint32_t i = 0; i < sim->node_count; i++) (void)sim_crash(sim, &sim->machines[i]);
+    if (sim_draw(sim, 4) != 0) sim_disk_set_back(founder->disk, false);
+    sim_restore_on(sim, founder, closed_ms);
+    if (closed_ms == 0) sim_doubt_leases(sim);
+    return true;
+}
+
+void sim_restore_step(struct sim *sim) {
+    if (sim->restored.at_ns == 0 || sim->now_ns < sim->restored.at_ns + CLIENT_TTL_MAX_MS * SIM_MS)
+        return;
+    for (uint32_t i = 0; i < sim->workload->client_count; i++) {
+        struct client *client = &sim->workload->clients[i];
+        if (client->engine == NULL || client->doubt_ns != 0) continue; // its clock has stood still
+        for (const struct lease *l = client->leases; l < client->leases + CLIENT_LEASES; l++)
+            if (l->id <= sim->restored.number &&
+                engine_lease_remaining_ns(client->engine, client_clock(client), l->id) > 0)
+                sim_broken(sim, "client %u keeps lease %lu of the cluster before the restore",
+                           client->number, (unsigned long)l->id);
+    }
+}
