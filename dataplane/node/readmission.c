@@ -9,10 +9,11 @@
 
 struct tally { // of the other voters
     uint32_t all, silent, whole, lost, blank, with_data, founders;
-    uint64_t term;              // the highest
-    struct raft_log_end newest; // including this node's
-    uint16_t odd;               // id of a node that disagrees with this one. 0: none
-    uint16_t disagreement;      // enum wire_wait
+    uint64_t term;               // the highest
+    struct raft_log_end newest;  // including this node's
+    struct raft_log_end founder; // the end of its log
+    uint16_t odd;                // id of a node that disagrees with this one. 0: none
+    uint16_t disagreement;       // enum wire_wait
 };
 
 static bool must_answer(const struct stage_consensus *stage, const struct consensus_peer *peer) {
@@ -50,6 +51,7 @@ static void count_answer(struct tally *tally, const struct wire_hello *said) {
     tally->blank += said->state == WIRE_DISK_BLANK;
     tally->with_data += end.index > 0;
     tally->founders += (said->head.flags & WIRE_HELLO_FOUNDER) != 0;
+    if (said->head.flags & WIRE_HELLO_FOUNDER) tally->founder = end;
     if (raft_log_end_before(tally->newest, end)) tally->newest = end;
     if (said->term > tally->term) tally->term = said->term;
 }
@@ -72,6 +74,20 @@ static struct tally count_others(const struct stage_consensus *stage, bool recen
     return tally;
 }
 
+// Empty nodes that have already joined the founder. They name the end of its log as their floor, but
+// have no data yet, and so no birth id.
+static uint32_t count_joined(const struct stage_consensus *stage, struct raft_log_end founder) {
+    uint32_t joined = 0;
+    for (uint32_t i = 0; i < stage->peers.count; i++) {
+        const struct consensus_peer *peer = &stage->peers.list[i];
+        const struct wire_hello *said = &peer->roll.said;
+        joined += must_answer(stage, peer) && roll_call_is_fresh(stage, peer) && said->birth == 0 &&
+                  !(said->head.flags & WIRE_HELLO_FOUNDER) && said->last_term == founder.term &&
+                  said->last_index == founder.index;
+    }
+    return joined;
+}
+
 bool readmission_is_due(struct stage_consensus *stage, struct raft_event *readmitted) {
     uint16_t disk = roll_call_own_disk(stage);
     if ((disk != WIRE_DISK_BLANK && disk != WIRE_DISK_MOVED) || stage->members.removed ||
@@ -82,7 +98,8 @@ bool readmission_is_due(struct stage_consensus *stage, struct raft_event *readmi
          table_known = roll_call_newer_table(stage) != NULL;
     bool all_new =
         !has_data && tally.with_data == 0 && !table_known; // no node has ever had an entry
-    bool founded = tally.founders == 1 && has_data + tally.with_data == 1 && !table_known;
+    bool founded = tally.founders == 1 && !table_known &&
+                   has_data + tally.with_data == 1 + count_joined(stage, tally.founder);
     bool none_blank =
         tally.silent == 0 && tally.blank == 0; // a whole disk without entries may vote
     if (tally.lost > 0 || tally.odd != 0) return false;

@@ -1,5 +1,5 @@
 // Scenarios of machines that are put back from a snapshot. Their disks show no sign of it, so only
-// the ticks in other nodes' logs can.
+// the ticks in other nodes' logs can. And of whole clusters that are restored.
 #include "scenarios.h"
 
 #define TICKED_MS 600u // the entries from before are recorded in a tick
@@ -96,4 +96,19 @@ void play_set_back_follows_old_leader(struct scenario *s) {
     GIVEN(s, scenario_leads(s, 3));
     (void)caller_send(c, 3, &(struct ask){.op = WIRE_OP_LEASE_KEEPALIVE});
     waits_for(s, 1, c, token);
+}
+
+// After a restore, one of four empty nodes finishes its roll call first. From then on it names the
+// founder's last entry as its floor.
+void play_founder_of_five(struct scenario *s) {
+    (void)scenario_cluster(s, 5, LARGE_LOGS, 1);
+    for (uint16_t id = 1; id <= 5; id++) scenario_crash(s, id, ALL_LANDS);
+    sim_restore_on(s->sim, scenario_machine(s, 1), 0);
+    for (uint16_t id = 3; id <= 5; id++)
+        scenario_rule(s, (struct scenario_rule){.from = 1, .to = id, .action = DROP});
+    for (uint16_t id = 1; id <= 5; id++) scenario_restart(s, id);
+    AWAIT(s, 1000, !raft_recovering(scenario_raft(s, 2)));
+    scenario_run(s, 1100);
+    scenario_no_rules(s);
+    AWAIT(s, 3000, scenario_leader(s) == 1);
 }

@@ -99,7 +99,9 @@ void play_leader_set_back(struct scenario *s);
 void play_witness_restarted(struct scenario *s);
 void play_set_back_among_few_writes(struct scenario *s);
 void play_set_back_follows_old_leader(struct scenario *s);
+void play_founder_of_five(struct scenario *s);
 #define SCENARIOS_SET_BACK \
+    {"founder-of-five", "a restored cluster starts in whatever order its empty nodes hear each other", play_founder_of_five}, \
     {"leader-set-back", "another node notices that a leader's machine was put back", play_leader_set_back}, \
     {"witness-restarted", "a node that has restarted notices it too", play_witness_restarted}, \
     {"set-back-among-few-writes", "ticks record what the nodes have, however few the writes are", play_set_back_among_few_writes}, \
