@@ -77,23 +77,6 @@ void level_raise(struct machine *m, const struct wire_request *request) {
     decision_set_limits(m);
 }
 
-bool level_refuses_growth(const struct machine *m, uint16_t op) {
-    switch (op) {
-    case WIRE_OP_LEASE_KEEPALIVE:
-    case WIRE_OP_KEEPALIVE_MANY:
-    case WIRE_OP_LEASE_REVOKE:
-    case WIRE_OP_RELEASE:
-    case WIRE_OP_FORCE_RELEASE:
-    case WIRE_OP_CANCEL:
-    case WIRE_OP_DELETE:
-    case WIRE_OP_FORGET:
-    case WIRE_OP_ACCESS_CHANGE: // an operator must be able to lock out whoever has filled the disks
-        return false;
-    default:
-        return machine_state_bytes(m) / 1024 >= m->cluster.room_kib;
-    }
-}
-
 // ---------------------------------------------------------------- newest acknowledged entries
 
 static bool is_newer(const struct wire_seen *a, const struct wire_seen *b) {

@@ -210,9 +210,8 @@ static void execute_if_allowed(struct machine *m, const struct wire_request *req
     uint16_t denial = m->owner >= WIRE_OWNER_FIRST ? access_command_denial(m, request) : 0;
     if (denial != 0) {
         access_deny(reply, denial);
-    } else if (m->cluster.room_kib != 0 && level_refuses_growth(m, request->op)) {
-        reply->status = WIRE_FULL;
-        reply->detail = WIRE_TABLE_DISK;
+    } else if (m->cluster.room_kib != 0) {
+        growth_execute(m, request, reply, execute_client_command);
     } else {
         execute_client_command(m, request, reply);
     }
@@ -231,7 +230,7 @@ static void execute_command(struct machine *m, const struct wire_request *reques
     }
     switch (request->op) {
     case WIRE_OP_SESSION_OPEN:
-        session_open(m, request, reply);
+        (m->cluster.room_kib == 0 ? session_open : growth_open_session)(m, request, reply);
         return;
     case WIRE_OP_SESSION_CLOSE:
         session_close(m, request, reply);

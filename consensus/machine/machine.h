@@ -29,6 +29,9 @@
 // time. Clients do not retry for that long.
 #define MACHINE_SESSION_IDLE_NS (60ull * 1000 * 1000 * 1000)
 
+// While the disks are full, sessions may take the state this far beyond its limit (growth.c).
+#define MACHINE_SPARE_BYTES (2u << 20)
+
 // Table sizes. All nodes must use the same ones, so that a table is full on all nodes at the same
 // entry. The first NOOP in the log contains this struct and sets them, and RAISE_LIMITS can raise
 // them. A node that has allocated less than that must not run: machine_apply() sets
@@ -255,7 +258,16 @@ struct machine_merging {
     uint32_t bytes;
     uint32_t percent;
     bool postpone; // the caller is reading the stored parts, and wants to keep them
+    // A merge begins before further parts would take more than these bytes. 0: no limit.
+    uint64_t file_left;
+    // The parts of a merge take at most these bytes, not counting its last one. 0: no limit.
+    uint64_t merge_room;
 };
+// No part is larger than this, however badly its objects pack. The second function is the inverse.
+uint64_t machine_part_bytes_max(uint64_t state_bytes);
+uint64_t machine_state_bytes_max(uint64_t part_bytes);
+// Estimates the size of all objects in a snapshot from samples. Takes up to 100 us.
+uint64_t machine_packed_bytes(const struct machine *machine);
 
 // A part contains the state at the time when it begins. The machine can apply entries while the
 // caller reads it: before it changes an object, it keeps a copy. There can be only one at a time.

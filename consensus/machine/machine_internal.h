@@ -23,7 +23,9 @@
 //   journal.c     recent changes, for watches
 //   level.c       feature level, birth id and first number of the cluster
 //   rebuild.c     a new cluster with an old state
+//   growth.c      what continues while the disks are full
 //   snapshot.c    writes snapshots; snapshot_plan.c chooses their content
+//   footprint.c   how large the state and its snapshots are
 //   block.c       the packed objects in a snapshot
 //   restore.c     reads them; restore_check.c and restore_key.c check and index the objects
 //   memory.c      where the tables are in memory
@@ -270,6 +272,11 @@ enum machine_table { // snapshots contain the tables in this order
 #define SNAPSHOT_PACKED   7u // from MACHINE_LEVEL_DELTAS on
 #define SNAPSHOT_UNIT_MAX 16384u
 
+// A snapshot contains this much of the journal's newest events, so that clients can continue their
+// watches after a node has restarted. It is not more, because each snapshot writes it to disk.
+// Clients that are further behind continue at a node that did not restart.
+#define SNAPSHOT_EVENTS_BYTES (256u << 10)
+
 struct snapshot_mark {
     uint32_t what; // enum machine_table, or one of the above
     uint32_t slot; // objects: slot; events and blocks: length in bytes
@@ -470,6 +477,7 @@ void session_open(struct machine *m, const struct wire_request *request,
 void session_close(struct machine *m, const struct wire_request *request,
                    struct machine_reply *reply);
 uint64_t session_hash_stamped(const struct wire_request *request); // for entry_hash
+bool session_evict_idle(struct machine *m); // false: no session has been idle for long enough
 void session_close_all_of(struct machine *m, uint32_t owner);
 void session_index(struct machine *m, uint32_t slot);
 // Does no other session have its id or its nonce?
@@ -814,9 +822,16 @@ bool restore_check_replies(struct machine *m, uint32_t slot); // the cached repl
 // After all passes: builds the tree of names, in steps. False: it is complete.
 bool restore_sort_names(struct machine *m);
 
+// growth.c. Call these only if there is a room_kib.
+void growth_execute(struct machine *m, const struct wire_request *request,
+                    struct machine_reply *reply, session_execute_fn execute);
+void growth_open_session(struct machine *m, const struct wire_request *request,
+                         struct machine_reply *reply);
+// For a branch that adds so many keys and pieces, or frees them. It may remove an idle session.
+bool growth_allows_txn(struct machine *m, int64_t keys, int64_t pieces, uint32_t result_pieces);
+
 // level.c
 enum machine_fault level_check(const struct wire_request *request); // checks a RAISE_LEVEL
-bool level_refuses_growth(const struct machine *m, uint16_t op);    // only if there is a room_kib
 enum machine_fault level_check_members(const struct machine *m, uint8_t type, const void *data,
                                        uint32_t length);
 void level_raise(struct machine *m, const struct wire_request *request);

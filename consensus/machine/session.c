@@ -60,7 +60,7 @@ static void session_destroy(struct machine *m, uint32_t slot) {
 
 // Removes the session that has been idle longest. No two sessions have the same last index, so all
 // replicas remove the same one.
-static void evict_idle(struct machine *m) {
+bool session_evict_idle(struct machine *m) {
     uint32_t idle = 0;
     uint64_t least = UINT64_MAX;
     for (uint32_t slot = 1; slot <= m->pools[TABLE_SESSION].high; slot++) {
@@ -68,9 +68,10 @@ static void evict_idle(struct machine *m) {
         least = m->session_last[slot];
         idle = slot;
     }
-    if (idle == 0) return;
-    if (m->head.time_ns - session_at(m, idle)->last_ns >= MACHINE_SESSION_IDLE_NS)
-        session_destroy(m, idle);
+    if (idle == 0) return false;
+    bool evicts = m->head.time_ns - session_at(m, idle)->last_ns >= MACHINE_SESSION_IDLE_NS;
+    if (evicts) session_destroy(m, idle);
+    return evicts;
 }
 
 // The same among the sessions of the entry's owner, which has reached its quota.
@@ -139,7 +140,7 @@ void session_open(struct machine *m, const struct wire_request *request,
     reply->duplicate = slot != 0;
     if (slot == 0) {
         bool allowed = quota_has_session(m, request);
-        if (allowed && pool->used >= pool->limit) evict_idle(m);
+        if (allowed && pool->used >= pool->limit) (void)session_evict_idle(m);
         slot = allowed ? pool_take(pool) : 0;
         if (slot == 0) {
             reply->status = WIRE_FULL;

@@ -8,11 +8,6 @@
 // 32 KiB takes far less than 100 us, even if it finds nothing.
 #define BYTES_PER_SLOT 64u
 
-// A snapshot contains this much of the journal's newest events, so that clients can continue their
-// watches after a node has restarted. It is not more, because each snapshot writes it to disk.
-// Clients that are further behind continue at a node that did not restart.
-#define JOURNAL_BYTES (256u << 10)
-
 static uint32_t format_of(uint32_t level) {
     if (level >= MACHINE_LEVEL_DELTAS) return SNAPSHOT_PACKED;
     return level > 0 ? SNAPSHOT_FORMAT_1 : SNAPSHOT_FORMAT_0;
@@ -30,7 +25,7 @@ struct machine_part machine_snapshot_begin(struct machine *m, const struct machi
     out->header.head = m->head;
     for (uint32_t t = 0; t < TABLES_FIRST; t++) out->header.counts[t] = m->pools[t].used;
     if (m->journal != NULL) {
-        out->events_first = journal_newest(m->journal, JOURNAL_BYTES, &out->events_from);
+        out->events_first = journal_newest(m->journal, SNAPSHOT_EVENTS_BYTES, &out->events_from);
         out->events_end = m->journal->last;
         out->events_next = m->journal->next;
     }

@@ -2,7 +2,8 @@
 //
 // The weight of a part is the size of its objects and events in memory. A merge begins when the
 // parts weigh MERGE_AT times as much as a whole snapshot. So merges write 1 / (MERGE_AT - 1) bytes
-// for each byte that has changed, however large the state is.
+// for each byte that has changed, however large the state is. It begins earlier if the parts would
+// outgrow the space that the node has reserved.
 #include "machine/machine_internal.h"
 
 #define MERGE_AT        3u
@@ -10,16 +11,10 @@
 // Each part weighs at least this fraction of the state, and each step of a merge covers at least
 // as much. This limits the number of parts.
 #define SMALLEST_SHARE 128u
+#define EVERYTHING     (UINT64_MAX / 2) // as the step of a merge
 
 static uint64_t greater(uint64_t a, uint64_t b) {
     return a > b ? a : b;
-}
-
-uint64_t machine_state_bytes(const struct machine *m) {
-    uint64_t bytes = 0;
-    for (uint32_t t = 0; t < TABLES; t++)
-        bytes += (uint64_t)m->pools[t].used * stored_bytes(m, t, m->cluster.level);
-    return bytes;
 }
 
 static void begin_merge(struct snapshot_link *link) {
@@ -45,8 +40,20 @@ static bool advance_merge(struct machine *m, uint64_t bytes) {
 // attempt adds no more to it. It does begin a merge, because that reuses the space of old parts.
 static uint64_t merge_step(const struct machine *m, const struct machine_merging *rules,
                            uint64_t least) {
+    const struct snapshot_out *out = &m->out;
     if (m->unstored) return 0;
-    return greater(greater(rules->bytes, least), m->out.selected_bytes * rules->percent / 100);
+    // Each part repeats the newest events. With a small log, they outweigh the changed objects.
+    uint64_t anyway = out->selected_bytes + (out->events_end - out->events_first);
+    return greater(greater(rules->bytes, least), anyway * rules->percent / 100);
+}
+
+// A merge can't be given up, and its parts stay until it ends. So they must leave room for a last
+// part that has the whole state. A part takes at most a third more than its weight.
+static bool merge_must_end(const struct machine *m, const struct machine_merging *rules,
+                           uint64_t events) {
+    const struct snapshot_link *link = &m->out.link;
+    uint64_t weight = link->merge_weight + m->out.selected_bytes + events;
+    return link->merging && rules->merge_room != 0 && weight + weight / 3 > rules->merge_room;
 }
 
 struct machine_part snapshot_plan(struct machine *m, const struct machine_merging *rules) {
@@ -63,12 +70,14 @@ struct machine_part snapshot_plan(struct machine *m, const struct machine_mergin
     bool whole = rules == NULL || link->previous == 0 || m->cluster.level < MACHINE_LEVEL_DELTAS;
     if (whole || !rules->postpone || link->weight >= MERGE_AT_LATEST * whole_weight) {
         whole = whole || (rules->bytes > 0 && state <= changed + rules->bytes);
-        uint64_t step = whole ? UINT64_MAX / 2 : merge_step(m, rules, least);
-        bool due = m->unstored || link->weight >= MERGE_AT * whole_weight;
+        uint64_t step = whole ? EVERYTHING : merge_step(m, rules, least);
+        bool due = m->unstored || link->weight >= MERGE_AT * whole_weight ||
+                   (!whole && rules->file_left != 0 && changed + events > rules->file_left);
         part.begins_merge = whole || (!link->merging && due);
         if (part.begins_merge) begin_merge(link);
         if (link->merging) part.ends_merge = advance_merge(m, step);
     }
+    if (!whole && merge_must_end(m, rules, events)) part.ends_merge = advance_merge(m, EVERYTHING);
     uint64_t weight = greater(out->selected_bytes, least) + events;
     link->merge_weight += weight;
     link->weight = part.ends_merge ? link->merge_weight : link->weight + weight;

@@ -168,6 +168,19 @@ static uint32_t execute_step(struct machine *m, struct step *step, uint8_t *out)
     return bytes;
 }
 
+// `room` is what the planned branch leaves. Returns 0, or the table that is full.
+static uint16_t reserve_results(struct machine *m, const struct plan *plan,
+                                const struct key_room *room) {
+    uint32_t results = text_pieces(plan->bytes); // the session has to store them for retries
+    if (room->pieces < results) return WIRE_TABLE_PIECE;
+    if (m->cluster.room_kib == 0) return 0;
+    struct key_room before = key_room(m);
+    return growth_allows_txn(m, (int64_t)before.keys - room->keys,
+                             (int64_t)before.pieces - room->pieces, results)
+               ? 0
+               : WIRE_TABLE_DISK;
+}
+
 void txn_run(struct machine *m, const struct wire_request *request, struct machine_reply *reply) {
     const struct wire_txn *txn = (const struct wire_txn *)(request + 1);
     const uint8_t *at = (const uint8_t *)(txn + 1);
@@ -185,10 +198,8 @@ void txn_run(struct machine *m, const struct wire_request *request, struct machi
     read_actions(&plan, at, holds ? txn->thens : txn->elses);
     while (plan.done < plan.count && reply->status == WIRE_OK)
         reply->status = plan_step(m, &plan, &room, &reply->detail);
-    if (reply->status == WIRE_OK && room.pieces < text_pieces(plan.bytes)) {
-        reply->status = WIRE_FULL; // the session has to store the results for retries
-        reply->detail = WIRE_TABLE_PIECE;
-    }
+    if (reply->status == WIRE_OK && (reply->detail = reserve_results(m, &plan, &room)) != 0)
+        reply->status = WIRE_FULL;
     reply->blocking = plan.done;
     if (reply->status != WIRE_OK) return;
 

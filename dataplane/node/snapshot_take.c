@@ -24,6 +24,7 @@ void snapshot_take_begin(struct stage_consensus *stage) {
     struct machine_merging rules = {stage->options.merge_bytes, stage->options.merge_percent,
                                     .postpone = is_read && !stage->space.snapshot_failed};
     bool whole = s->needs_whole || s->unreadable || stage->options.memory;
+    consensus_space_plan_part(stage, &rules);
     s->job = JOB_TAKE;
     t->id =
         (struct snapshot_id){index, raft_term_at(stage->raft, index), machine_time(stage->machine)};
@@ -106,7 +107,7 @@ void snapshot_take_written(struct stage_consensus *stage, struct store_request *
     if (request->status != 0 && !t->failed) give_up(stage, request->status);
     if (request->status == 0 && request->snapshot.final) {
         machine_snapshot_stored(stage->machine);
-        stage->space.snapshot_failed = false;
+        consensus_space_part_stored(&stage->space, t->part, t->id.bytes);
         snapshot_set_newest(stage, request);
         consensus_count(stage, CONSENSUS_COUNT_SNAPSHOTS, 1);
         consensus_count(stage, CONSENSUS_COUNT_DELTAS, t->part != STORE_PART_WHOLE);

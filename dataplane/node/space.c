@@ -2,28 +2,92 @@
 #include "members.h"
 #include "stage_consensus.h"
 
-// A merge writes the whole state into one file, and what changes meanwhile. That is at most half as much
-// in all but the last part, which can have the whole state again.
+// A file has the parts from one merge to the next. With room for so many packed states, merges are
+// rare enough and can go in small steps.
 #define STATES_IN_FILE 3u
-#define HEADROOM_MIN   (4u << 20)   // or a quarter of the state
-#define EVENTS_BYTES   (320u << 10) // the newest events of watches, and headers, in each part
+// A node reserves two steps of growth, and reserves again when one is used.
+#define STEP_SHARE  8u // of the state
+#define STEP_MIN    (2u << 20)
+#define RESERVE_MIN (256u << 10) // at once
+
+// ---------------------------------------------------------------- this node's files
+
+static uint64_t greater(uint64_t a, uint64_t b) {
+    return a > b ? a : b;
+}
+
+static uint64_t grown(uint64_t state_bytes, uint32_t steps) {
+    return state_bytes + steps * greater(state_bytes / STEP_SHARE, STEP_MIN);
+}
+
+// Of each file. Clients can make the state pack worse without enlarging it, even while the disks are
+// full. So a file must also hold the state once if it does not pack at all.
+static uint64_t file_bytes(const struct consensus_space *space, uint64_t state_bytes,
+                           uint32_t steps) {
+    uint64_t packed = space->packed_bytes;
+    packed += steps * packed / STEP_SHARE;
+    uint64_t unpacked = machine_part_bytes_max(grown(state_bytes, steps) + MACHINE_SPARE_BYTES);
+    // A merge that waits for a slow reader has unusually many parts, and must still be able to end.
+    return greater(greater(STATES_IN_FILE * packed, unpacked), space->merge_bytes + packed);
+}
+
+// On a disk that is almost full, take what there is.
+static void reserve(struct consensus_space *space, struct store *store, uint64_t enough,
+                    uint64_t wanted) {
+    for (uint64_t more = wanted - space->reserved; space->reserved < enough; more /= 2) {
+        if (store_reserve(store, space->reserved + more)) {
+            space->reserved += more;
+            space->most_bytes = 0;
+        }
+        if (more < 2 * (uint64_t)RESERVE_MIN) break;
+    }
+}
+
+// A state that packs badly could grow until it fills the file, but then each part would be whole. So
+// it gets one more step at most.
+static uint32_t room_kib_when_short(struct consensus_space *space, uint64_t state_bytes) {
+    uint64_t fits = machine_state_bytes_max(space->reserved);
+    if (space->most_bytes == 0) space->most_bytes = grown(state_bytes, 1);
+    uint64_t room = earlier(fits - earlier(fits / 2, MACHINE_SPARE_BYTES), space->most_bytes);
+    return (uint32_t)greater(room / 1024, 1);
+}
 
 void stage_consensus_reserve_space(struct stage_consensus *stage, struct store *store,
                                    uint64_t state_bytes) {
     struct consensus_space *space = &stage->space;
-    uint64_t headroom = state_bytes / 4 > HEADROOM_MIN ? state_bytes / 4 : HEADROOM_MIN;
-    uint64_t enough = STATES_IN_FILE * (state_bytes + headroom / 2);
-    // On a disk that is almost full, take what there is.
-    for (uint64_t more = headroom; space->reserved < enough && more >= EVENTS_BYTES; more /= 2) {
-        uint64_t wanted = STATES_IN_FILE * (state_bytes + more);
-        if (wanted > space->reserved && store_reserve(store, wanted)) space->reserved = wanted;
-    }
-    uint64_t fits = space->reserved / STATES_IN_FILE;
-    uint32_t room_kib = fits > EVENTS_BYTES + 1024 ? (uint32_t)((fits - EVENTS_BYTES) / 1024) : 1;
-    if (space->reserved >= enough) room_kib = 0;
+    uint64_t enough = file_bytes(space, state_bytes, 1);
+    if (space->reserved < enough)
+        reserve(space, store, enough, greater(enough, file_bytes(space, state_bytes, 2)));
+    if (space->reserved >= enough) space->most_bytes = 0;
+    uint32_t room_kib = space->reserved < enough ? room_kib_when_short(space, state_bytes) : 0;
     if (atomic_exchange(&space->room_kib, room_kib) != room_kib)
         consensus_members_look_again(stage);
 }
+
+static uint64_t what_is_left(uint64_t reserved, uint64_t used) { // not 0, which means no limit
+    return reserved > used ? reserved - used : 1;
+}
+
+void consensus_space_plan_part(struct stage_consensus *stage, struct machine_merging *rules) {
+    struct consensus_space *space = &stage->space;
+    uint64_t reserved = space->reserved, room = space_room_kib(space) * 1024ull;
+    if (stage->options.memory) return;
+    space->packed_bytes = machine_packed_bytes(stage->machine);
+    if (reserved > 0) rules->file_left = what_is_left(reserved, stage->snapshots.newest.bytes);
+    if (room == 0) return;
+    uint64_t largest = greater(room + MACHINE_SPARE_BYTES, machine_state_bytes(stage->machine));
+    rules->merge_room = what_is_left(reserved, machine_part_bytes_max(largest));
+}
+
+void consensus_space_part_stored(struct consensus_space *space, enum store_part part,
+                                 uint64_t bytes) {
+    bool merging =
+        part == STORE_PART_MERGE_BEGIN || (part == STORE_PART_DELTA && space->merge_bytes > 0);
+    space->merge_bytes = merging ? space->merge_bytes + bytes : 0;
+    space->snapshot_failed = false;
+}
+
+// ---------------------------------------------------------------- the cluster's limit
 
 static uint32_t unlimited_if_0(uint32_t room_kib) {
     return room_kib != 0 ? room_kib : UINT32_MAX;

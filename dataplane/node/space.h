@@ -8,15 +8,28 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "machine/machine.h"
+#include "store.h"
+
 struct consensus_space {
-    bool proposed;             // a limit, in the last step
-    uint64_t proposed_to;      // the log has all proposed limits up to this index
-    uint64_t reserved;         // bytes in each snapshot file. Only the thread that reserves uses it
+    bool proposed;        // a limit, in the last step
+    uint64_t proposed_to; // the log has all proposed limits up to this index
+    bool snapshot_failed; // the last one, for lack of space
+    // The consensus stage writes these.
+    _Atomic uint64_t packed_bytes; // of the state, when the last part began
+    _Atomic uint64_t merge_bytes;  // of the parts of a merge that has not ended
+    // The thread that reserves writes these.
+    _Atomic uint64_t reserved; // bytes in each snapshot file
     _Atomic uint32_t room_kib; // the largest state that fits. 0: there is enough space
-    bool snapshot_failed;      // the last one, for lack of space
+    uint64_t most_bytes;       // of the state, while space is short. 0: not chosen yet
 };
 
 struct stage_consensus;
+
+// Before a part of a snapshot begins: adds the limits of the reserved space to its rules.
+void consensus_space_plan_part(struct stage_consensus *stage, struct machine_merging *rules);
+void consensus_space_part_stored(struct consensus_space *space, enum store_part part,
+                                 uint64_t bytes);
 
 // Leader: proposes the limit, or hands over to a node with more space. True: some node lacks space.
 bool consensus_limit_state(struct stage_consensus *stage);

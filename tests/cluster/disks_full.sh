@@ -4,7 +4,7 @@
 #
 #   tests/cluster/disks_full.sh BUILD udp
 # shellcheck disable=SC2034 # read by cluster_config
-CLUSTER_SEGMENT=1MiB CLUSTER_LOG=1MiB CLUSTER_IDLE=sleep
+CLUSTER_SEGMENT=1MiB CLUSTER_LOG=256KiB CLUSTER_IDLE=sleep
 . "$(dirname "$0")/lib.sh"
 [ "$(id -u)" = 0 ] || skip "needs root to mount small file systems"
 cluster_test_prepare "$@"
@@ -17,17 +17,22 @@ holder=$!
 wait_for 10 "the lock" grep -q '^[0-9]' "$CLUSTER_DIR/holder.log"
 for i in 1 2 3; do fill_disk $i; done
 
-put_values 5000 > "$CLUSTER_DIR/puts" 2>&1 || true
+seq 5000 | sed "s|.*|put value/& $(printf '%01000d' 0)|" | conclave shell > "$CLUSTER_DIR/puts" 2>&1 || true
 say "$(grep -c version= "$CLUSTER_DIR/puts") values were written, and then: $(grep -v -m1 version= "$CLUSTER_DIR/puts")"
 grep -v version= "$CLUSTER_DIR/puts" | grep -i disk > /dev/null || die "no refusal names the disk"
 [ "$(conclave status 2>&1 | grep -c 'The disk of node . is full')" = 3 ] || die "status does not name the disks"
 expect 15 conclave status --check
 grep -q 'the disk of .* is full' "$CLUSTER_DIR/node1.log" || die "the log does not name the disk"
 
-say "3,000 renewals, each with a write of its own, use the log three times"
+say "3,000 renewals, each with a write of its own, use the log several times"
 for _ in $(seq 3000); do echo "lease keepalive --once $lease"; done | conclave shell > /dev/null
 [ -n "$(conclave get value/1)" ] || die "a key cannot be read"
 conclave del value/1 > /dev/null
+conclave txn if exists value/2 'then' del value/2 > /dev/null
+say "values of the same size that cannot be packed replace the others, several times"
+for _ in 1 2 3 4; do put_values 3000 > "$CLUSTER_DIR/puts" 2>&1 || true; done
+[ "$(grep -c version= "$CLUSTER_DIR/puts")" -ge 2998 ] || die "$(grep -v -m1 version= "$CLUSTER_DIR/puts")"
+for i in 1 2 3; do [ "$(counter $i node.snapshots_failed)" = 0 ] || die "a snapshot has failed on node $i"; done
 kill $holder || die "the lock is lost: $(cat "$CLUSTER_DIR/holder.log")"
 wait $holder || true
 [ "$(holder_token job)" = 0 ] || die "the lock was not released"

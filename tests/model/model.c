@@ -113,6 +113,7 @@ static void end_lease(struct model *m, struct model_lease *lease, uint16_t statu
 }
 
 static struct model_answer grant_lease(struct model *m, const struct history_request *r) {
+    if (model_cannot_grow(m)) return full(WIRE_TABLE_DISK);
     if (m->lease_count == MODEL_LEASES) m->beyond = true;
     if (m->lease_count >= m->limits.leases || m->beyond) return full(WIRE_TABLE_LEASE);
     struct model_lease *lease = &m->leases[m->lease_count++];
@@ -308,8 +309,9 @@ static struct model_answer execute_once(struct model *m, const struct history_re
             session->cache[at].level >= 7 && again.status == session->cache[at].answer.status;
         return again;
     }
-    struct model_answer answer =
-        m->no_room && !only_frees_or_renews(r->op) ? full(WIRE_TABLE_DISK) : apply(m, r);
+    struct model_answer answer = m->no_room && m->level < 7 && !only_frees_or_renews(r->op)
+                                     ? full(WIRE_TABLE_DISK)
+                                     : apply(m, r);
     if (r->sequence > session->highest) session->highest = r->sequence;
     session->cache[at].sequence = r->sequence;
     session->cache[at].asked = r;

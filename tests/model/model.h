@@ -115,6 +115,7 @@ struct model {
     // that such a table is full, the caller sets this, and the change gets WIRE_FULL if it needs
     // room at all. Transactions: the number of the action that lacks room. MODEL_ROOM: none does.
     uint64_t full_at;
+    bool in_txn;
     uint64_t action;                           // being executed
     struct model_keys keys, decisions, before; // before a transaction
     struct {
@@ -130,6 +131,15 @@ struct model {
     char text[MODEL_TEXT]; // names and values that the service makes itself
 };
 #define MODEL_ROOM UINT64_MAX
+
+// From level 7 on, a command on full disks is refused only if it needs more memory than it frees.
+static inline bool model_cannot_grow(const struct model *m) {
+    return m->no_room && m->level >= 7;
+}
+static inline uint32_t model_pieces(uint32_t bytes) { // of a value
+    return (bytes + 59) / 60;
+}
+#define MODEL_DISK_FULL (1u << WIRE_TABLE_DISK)
 
 struct model *model_create(const struct history *history);
 void model_destroy(struct model *model);

@@ -172,6 +172,7 @@ static bool is_mismatch(const struct model *m, const struct model_claim *wanted)
 // The tables that lack room for these claims; 0: none does.
 static uint32_t full_tables(struct model *m, const struct model_claim *wants, uint32_t count) {
     uint32_t locks = 0, full = model_lacks_room(m) ? 1u << WIRE_TABLE_PIECE : 0;
+    if (model_cannot_grow(m)) return MODEL_DISK_FULL;
     for (uint32_t i = 0; i < count; i++) locks += m->locks[wants[i].name].claims == 0;
     if (m->claim_count + count > MODEL_CLAIMS) m->beyond = true;
     if (m->claim_count + count > m->limits.claims || m->beyond) full |= 1u << WIRE_TABLE_CLAIM;
@@ -421,6 +422,8 @@ struct model_answer model_proclaim(struct model *m, const struct history_request
         struct model_claim *c = &m->claims[i];
         if (!holds(c, r->name) || c->token != r->token || c->lease == 0) continue;
         if (!model_lives(m, model_lease(m, c->lease))) return model_refusal(WIRE_LEASE_EXPIRED);
+        if (model_cannot_grow(m) && model_pieces(r->value.length) > model_pieces(c->value.length))
+            return (struct model_answer){.status = WIRE_FULL, .full = MODEL_DISK_FULL};
         if (model_lacks_room(m))
             return (struct model_answer){.status = WIRE_FULL, .full = 1u << WIRE_TABLE_PIECE};
         c->value = model_text(m, r->value);

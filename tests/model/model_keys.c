@@ -36,6 +36,21 @@ static uint32_t full_tables(struct model *m, const struct model_keys *keys, bool
     return full;
 }
 
+// Is a value of this length too much for full disks? A transaction is judged as a whole.
+static bool fills_disk(const struct model *m, const struct model_key *key, uint32_t length) {
+    return model_cannot_grow(m) && !m->in_txn &&
+           (key == NULL || model_pieces(length) > model_pieces(key->value.length));
+}
+
+// As docs/operating/disks.md counts them.
+static uint64_t bytes_of_keys(const struct model_keys *keys) {
+    uint64_t bytes = 0;
+    for (const struct model_key *key = keys->key; key < keys->key + keys->count; key++)
+        bytes += 96 + 64 * (model_pieces(key->value.length) +
+                            model_pieces(key->name.length > 38 ? key->name.length - 38 : 0));
+    return bytes;
+}
+
 static struct model_answer refuse_full(uint32_t full) {
     return (struct model_answer){.status = WIRE_FULL, .full = full};
 }
@@ -87,6 +102,7 @@ static struct model_answer put_key(struct model *m, const struct put *p) {
     if (p->mode == WIRE_PUT_REPLACE && key == NULL) return model_refusal(WIRE_NOT_FOUND);
     if (p->mode == WIRE_PUT_CREATE && key != NULL) return conflict(key);
     if (p->version != 0 && (key == NULL || key->version != p->version)) return conflict(key);
+    if (fills_disk(m, key, p->value.length)) return refuse_full(MODEL_DISK_FULL);
     uint32_t full = full_tables(m, &m->keys, key == NULL);
     if (full != 0) return refuse_full(full);
     if (key == NULL) key = add_key(m, &m->keys, p->name);
@@ -123,6 +139,7 @@ static bool read_number(struct model_text text, int64_t *number) {
 static struct model_answer set_number(struct model *m, struct model_text name, int64_t number) {
     struct model_key *key = model_key(&m->keys, name);
     char digits[24];
+    if (fills_disk(m, key, 1)) return refuse_full(MODEL_DISK_FULL); // a number takes one piece
     uint32_t full = full_tables(m, &m->keys, key == NULL);
     if (full != 0) return refuse_full(full);
     if (key == NULL) key = add_key(m, &m->keys, name);
@@ -148,6 +165,7 @@ struct model_answer model_decide(struct model *m, const struct history_request *
     struct model_key *decision = model_key(&m->decisions, name);
     bool decides = decision == NULL;
     if (decides) {
+        if (model_cannot_grow(m)) return refuse_full(MODEL_DISK_FULL);
         uint32_t full = full_tables(m, &m->decisions, true);
         if (full != 0) return refuse_full(full | 1u << WIRE_TABLE_DECISION);
         decision = add_key(m, &m->decisions, name);
@@ -286,7 +304,9 @@ struct model_answer model_txn(struct model *m, const struct history_request *r) 
     for (; part < end; part++) {
         if (part->more == answer.succeeded) continue; // of the other branch
         m->action = answer.result_count;
+        m->in_txn = true;
         struct model_answer one = act(m, part, &room);
+        m->in_txn = false;
         // To read or delete a key that does not exist is no failure, nor is a value too long to
         // tell.
         bool may_miss = part->what == WIRE_OP_DELETE && one.status == WIRE_NOT_FOUND;
@@ -303,6 +323,9 @@ struct model_answer model_txn(struct model *m, const struct history_request *r) 
     m->action = answer.result_count; // the results need room too
     if (failed.status == WIRE_OK && model_lacks_room(m))
         failed = refuse_full(1u << WIRE_TABLE_PIECE);
+    if (failed.status == WIRE_OK && model_cannot_grow(m) &&
+        bytes_of_keys(&m->keys) > bytes_of_keys(&m->before))
+        failed = refuse_full(MODEL_DISK_FULL);
     if (failed.status == WIRE_OK) return answer;
     copy_keys(&m->keys, &m->before);
     m->event_count = events;

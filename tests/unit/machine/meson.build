@@ -4,7 +4,7 @@ machine_harness = static_library('machine_harness', 'harness.c', 'streams.c',
 foreach name, more : {
   'session': [], 'lease': [], 'lease_room': [], 'expiry': [], 'lock': [], 'share': [], 'election': [], 'taken': [],
   'queue': [], 'key': [], 'decide': [], 'txn': [], 'snapshot': [], 'restore': [], 'history': [],
-  'parts': [], 'entry': [], 'level': [], 'rebuild': [], 'together': [], 'note': [], 'access': [], 'validate': [], 'random': model_dep,
+  'parts': [], 'growth': [], 'entry': [], 'level': [], 'rebuild': [], 'together': [], 'note': [], 'access': [], 'validate': [], 'random': model_dep,
 }
   test('machine_' + name,
     executable('test_machine_' + name, 'test_' + name + '.c',

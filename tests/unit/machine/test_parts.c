@@ -114,6 +114,73 @@ static void attempts_on_a_full_disk_do_not_grow(void **state) {
     assert_restores();
 }
 
+// With a small log, each part has far more events than changed objects.
+static void events_do_not_make_a_merge_long(void **state) {
+    uint64_t bytes = 0;
+    lab_raise(lab, 0);
+    machine_set_journal(lab->machine, &lab->journal);
+    write_keys(KEYS);
+    do {
+        write_keys(1);
+        uint32_t part = store_part(lab);
+        if (bytes > 0 || parts.current.begins_merge) bytes += part;
+    } while (!parts.current.ends_merge);
+    assert_true(bytes < machine_part_bytes_max(machine_state_bytes(lab->machine)));
+}
+
+static void a_merge_begins_before_the_file_is_full(void **state) {
+    lab_raise(lab, 0);
+    rules.file_left = 10000;
+    write_keys(10);
+    store_part(lab);
+    assert_false(parts.current.begins_merge);
+    write_keys(100);
+    store_part(lab);
+    assert_true(parts.current.begins_merge);
+    assert_restores();
+}
+
+// Even a reader can't keep it going.
+static void a_merge_leaves_room_for_its_end(void **state) {
+    uint64_t bytes = 0;
+    lab_raise(lab, 0);
+    rules.file_left = 1;
+    rules.merge_room = 30000;
+    do {
+        assert_true(bytes <= rules.merge_room);
+        write_keys(20);
+        bytes += store_part(lab);
+        rules.postpone = true;
+    } while (!parts.current.ends_merge);
+    assert_false(parts.current.begins_merge);
+    assert_restores();
+}
+
+static void assert_sizes_are_known(void) {
+    struct stream whole = stream_of(lab);
+    uint64_t state = machine_state_bytes(lab->machine), extra = machine_part_bytes_max(0);
+    assert_in_range(machine_packed_bytes(lab->machine), whole.length * 4 / 5, whole.length * 5 / 4);
+    assert_true(whole.length <= machine_part_bytes_max(state) - extra);
+    assert_in_range(machine_state_bytes_max(machine_part_bytes_max(state)), state - 1, state);
+    stream_free(&whole);
+}
+
+static void sizes_are_known_however_values_pack(void **state) {
+    uint32_t value[30], random = 1;
+    char name[16];
+    lab_raise(lab, 0);
+    assert_sizes_are_known();
+    assert_true(machine_packed_bytes(lab->machine) < machine_state_bytes(lab->machine) / 5);
+    for (uint32_t i = 0; i < KEYS; i++) {
+        for (uint32_t word = 0; word < 30; word++) value[word] = random = random * 1664525 + 12345;
+        sprintf(name, "k/%u", i);
+        struct ask ask = {
+            .op = WIRE_OP_PUT, .name = name, .value = value, .value_length = sizeof value};
+        assert_int_equal(client_do(lab, &client, ask).status, WIRE_OK);
+    }
+    assert_sizes_are_known();
+}
+
 // Only values change, so the numbers of objects do not show that the middle part is missing.
 static void a_missing_part_is_noticed(void **state) {
     uint32_t first = parts.stored;
@@ -171,6 +238,10 @@ int main(void) {
         TEST(merges_keep_it_short_across_restarts),
         TEST(a_merge_waits_for_a_reader_but_not_forever),
         TEST(attempts_on_a_full_disk_do_not_grow),
+        TEST(events_do_not_make_a_merge_long),
+        TEST(a_merge_begins_before_the_file_is_full),
+        TEST(a_merge_leaves_room_for_its_end),
+        TEST(sizes_are_known_however_values_pack),
         TEST(a_missing_part_is_noticed),
         TEST(every_flipped_byte_of_a_part_is_noticed),
         cmocka_unit_test(packing_keeps_the_bytes_that_differ),

@@ -830,6 +830,9 @@ static void live_once(uint64_t seed, struct happened *all) {
     uint32_t raised_at = seed / 5 % 3 == 0 ? STEPS : seed / 5 % 3 == 1 ? 0 : STEPS / 2;
     for (uint32_t i = 0; i < STEPS; i++) {
         if (i == raised_at) raise_level(l);
+        if (i > raised_at && i % 400 >= 340 && i % 20 == 0) // the disks are full for a while
+            settle(l, lab_apply(l->lab,
+                                &(struct ask){.op = WIRE_OP_LIMIT_STATE, .amount = i % 400 < 380}));
         take_step(l);
         read_some(l);
         snapshot_step(l);

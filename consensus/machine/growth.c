@@ -1,0 +1,118 @@
+// What a command may do while the disks are full and the state has reached its limit (WIRE_OP_LIMIT_STATE).
+//
+// Commands run as if all tables were full. So whatever needs no new object continues, and the code of the
+// commands knows nothing about disks.
+//
+// Sessions, and the results of transactions that they keep, are part of the state too. But a client needs
+// them to delete anything. So they may pass the limit by MACHINE_SPARE_BYTES, for which the nodes have reserved
+// space. The second half of that is only for new clients.
+#include "machine/machine_internal.h"
+
+// The state can be far beyond a limit that came late. These few sessions still get what they need.
+#define FEW_WITH_RESULTS 32u
+#define FEW_SESSIONS     512u
+static_assert(FEW_SESSIONS * sizeof(struct session) + sizeof(struct piece) * FEW_WITH_RESULTS *
+                                                          WIRE_SESSION_WINDOW *
+                                                          (WIRE_VALUE_MAX / PIECE_BYTES + 1) <=
+                  MACHINE_SPARE_BYTES,
+              "they fit into the spare room");
+
+static bool has_reached(const struct machine *m, uint64_t beyond_limit) {
+    return machine_state_bytes(m) >= (uint64_t)m->cluster.room_kib * 1024 + beyond_limit;
+}
+
+static void refuse(struct machine_reply *reply) {
+    reply->status = WIRE_FULL;
+    reply->detail = WIRE_TABLE_DISK;
+}
+
+static bool is_shared_table(uint16_t table) {
+    return table == WIRE_TABLE_SESSION || table == WIRE_TABLE_LEASE || table == WIRE_TABLE_LOCK ||
+           table == WIRE_TABLE_CLAIM || table == WIRE_TABLE_KEY || table == WIRE_TABLE_PIECE;
+}
+
+// The command must not change the limits of the pools itself.
+static void execute_with_full_tables(struct machine *m, const struct wire_request *request,
+                                     struct machine_reply *reply, session_execute_fn execute) {
+    uint32_t limits[TABLES];
+    for (uint32_t t = 0; t < TABLES; t++) {
+        limits[t] = m->pools[t].limit;
+        m->pools[t].limit = m->pools[t].used;
+    }
+    execute(m, request, reply);
+    for (uint32_t t = 0; t < TABLES; t++) m->pools[t].limit = limits[t];
+    if (reply->status == WIRE_FULL && is_shared_table(reply->detail)) refuse(reply);
+}
+
+// ---------------------------------------------------------------- commands
+
+// Before level 7, only these continue.
+static bool frees_or_renews(uint16_t op) {
+    switch (op) {
+    case WIRE_OP_LEASE_KEEPALIVE:
+    case WIRE_OP_KEEPALIVE_MANY:
+    case WIRE_OP_LEASE_REVOKE:
+    case WIRE_OP_RELEASE:
+    case WIRE_OP_FORCE_RELEASE:
+    case WIRE_OP_CANCEL:
+    case WIRE_OP_DELETE:
+    case WIRE_OP_FORGET:
+    case WIRE_OP_ACCESS_CHANGE:
+        return true;
+    default:
+        return false;
+    }
+}
+
+enum verdict { EXECUTE, EXECUTE_WITH_FULL_TABLES, REFUSE };
+
+static enum verdict judge(const struct machine *m, const struct wire_request *request) {
+    if (!has_reached(m, 0)) return EXECUTE;
+    if (m->cluster.level < MACHINE_LEVEL_7) return frees_or_renews(request->op) ? EXECUTE : REFUSE;
+    switch (request->op) {
+    case WIRE_OP_ACCESS_CHANGE: // an operator must be able to lock out whoever has filled the disks
+    case WIRE_OP_TXN:           // asks growth_allows_txn() when it knows its branch
+    case WIRE_OP_FORGET:        // decisions have their own room in the pools
+        return EXECUTE;
+    case WIRE_OP_DECIDE:
+        return key_find(m, WIRE_SPACE_DECISION, request + 1, request->name_length) != 0 ? EXECUTE
+                                                                                        : REFUSE;
+    default:
+        return EXECUTE_WITH_FULL_TABLES;
+    }
+}
+
+void growth_execute(struct machine *m, const struct wire_request *request,
+                    struct machine_reply *reply, session_execute_fn execute) {
+    enum verdict verdict = judge(m, request);
+    if (verdict == EXECUTE)
+        execute(m, request, reply);
+    else if (verdict == EXECUTE_WITH_FULL_TABLES)
+        execute_with_full_tables(m, request, reply, execute);
+    else
+        refuse(reply);
+}
+
+// ---------------------------------------------------------------- the spare room
+
+// As in a full table, a new session can still replace an idle one.
+void growth_open_session(struct machine *m, const struct wire_request *request,
+                         struct machine_reply *reply) {
+    bool optional = (request->sequence & WIRE_SESSION_OPTIONAL) != 0;
+    bool spare = !has_reached(m, optional ? MACHINE_SPARE_BYTES / 2 : MACHINE_SPARE_BYTES) ||
+                 (!optional && m->pools[TABLE_SESSION].used < FEW_SESSIONS);
+    if (spare || m->cluster.level < MACHINE_LEVEL_7)
+        session_open(m, request, reply);
+    else
+        execute_with_full_tables(m, request, reply, session_open);
+}
+
+bool growth_allows_txn(struct machine *m, int64_t keys, int64_t pieces, uint32_t result_pieces) {
+    int64_t more = keys * (int64_t)sizeof(struct key) + pieces * (int64_t)sizeof(struct piece);
+    if (m->cluster.level < MACHINE_LEVEL_7 || !has_reached(m, 0)) return true;
+    if (more > 0) return false;
+    if (more + result_pieces * (int64_t)sizeof(struct piece) <= 0) return true;
+    // One session frees more than the results of one transaction take.
+    return !has_reached(m, MACHINE_SPARE_BYTES / 2) ||
+           m->pools[TABLE_SESSION].used <= FEW_WITH_RESULTS || session_evict_idle(m);
+}
