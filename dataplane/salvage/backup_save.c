@@ -58,13 +58,15 @@ static bool load_received(const struct backup_writer *writer, struct salvage_sta
     return loaded && (ftruncate(writer->received, 0) == 0 || backup_cannot_write(error));
 }
 
-static bool append_state(struct backup_writer *writer, struct machine *machine, char *error) {
+static bool append_state(struct backup_writer *writer, struct salvage_state *state, char *error) {
+    struct machine *machine = state->machine;
     struct backup_header *header = &writer->header;
     struct backup_stream *stream = &header->streams[header->groups];
     uint64_t offset = backup_stream_offset(header, header->groups++);
     _Alignas(8) uint8_t slice[STORE_SNAPSHOT_BYTES];
     bool written = true;
-    machine_set_journal(machine, NULL);
+    // Not the next revision: `restore --drop-leases` adds events to this one.
+    journal_clear(&state->journal, (struct journal_place){.revision = machine_number(machine)});
     machine_snapshot_begin(machine, NULL);
     for (uint32_t bytes;
          written && (bytes = machine_snapshot_read(machine, slice, sizeof slice));) {
@@ -78,7 +80,7 @@ static bool append_state(struct backup_writer *writer, struct machine *machine, 
 
 static bool finish_group(struct backup_writer *writer, char *error) {
     struct salvage_state state = {0};
-    bool done = load_received(writer, &state, error) && append_state(writer, state.machine, error);
+    bool done = load_received(writer, &state, error) && append_state(writer, &state, error);
     salvage_unload(&state);
     writer->received_bytes = 0;
     return done;
