@@ -43,8 +43,11 @@ static const struct conclave_member *find_member(const struct conclave_members *
 static const char *waits_for(const struct conclave_members *members,
                              const struct conclave_member *member, char text[WAITS_BYTES]) {
     const struct conclave_member *successor = find_member(members, member->successor);
-    if (member->goal == CONCLAVE_GOAL_GONE && successor && !successor->votes) {
-        (void)snprintf(text, WAITS_BYTES, "node %u to vote", successor->id);
+    bool successor_works = successor && successor->state != CONCLAVE_MEMBER_SILENT &&
+                           successor->state != CONCLAVE_MEMBER_CATCHES_UP;
+    if (member->goal == CONCLAVE_GOAL_GONE && successor && !(successor->votes && successor_works)) {
+        (void)snprintf(text, WAITS_BYTES, "node %u to %s", successor->id,
+                       successor->votes ? "work" : "vote");
         return text;
     }
     if (member->goal == CONCLAVE_GOAL_GONE) return "a working majority without it";
@@ -174,10 +177,13 @@ static const char *change_waits_for(const struct listing *listing,
                                     char text[WAITS_BYTES]) {
     for (const struct conclave_members *members = listing->group;
          members < listing->group + listing->groups; members++) {
-        const struct conclave_member *member = find_member(members, change->id),
-                                     *old = find_member(members, change->old);
+        const struct conclave_member *member = find_member(members, change->id);
         const char *waits = member ? waits_for(members, member, text) : NULL;
-        if (!waits && old) waits = waits_for(members, old, text);
+        for (uint32_t i = 0; i < members->count && !waits && change->old != 0; i++) {
+            const struct conclave_member *old = &members->list[i];
+            if (old->id == change->old || old->successor == change->id)
+                waits = waits_for(members, old, text);
+        }
         if (members->version < listing->group[0].version) return "the other groups";
         if (waits) return waits;
     }
@@ -287,7 +293,7 @@ const struct verb verb_member_add = {
     .options = add_options,
     .help = "Start the node before or after this command, with an empty data directory. Its "
             "[cluster] nodes lists the members and "
-            "the node itself. The id must be higher than that of any member that was ever removed. "
+            "the node itself. The id must be higher than that of any removed node that has run. "
             "A cluster has at most 9 voters and 15 members.",
     .example = "  $ conclave member add 4@10.0.0.4:7100\n",
     .exits = CHANGE_EXITS,
@@ -300,7 +306,7 @@ const struct verb verb_member_remove = {
     .summary = "remove a node for good",
     .options = remove_options,
     .help = "The node may be running or lost. If it leads, it hands over first. Its id cannot be "
-            "used again.",
+            "used again, unless the node has never run.",
     .example = "  $ conclave member remove 2\n",
     .exits = CHANGE_EXITS,
     .run = run_remove,
@@ -311,7 +317,9 @@ const struct verb verb_member_replace = {
     .words = "ID",
     .summary = "add a node, and remove another one when the new one votes",
     .options = replace_options,
-    .help = "If only a disk is lost, you do not need this: start the node with an empty data "
+    .help = "To correct a mistake, replace the new node: the old one then waits for the next. To "
+            "cancel, remove the new node. If only a disk is lost, you do not need this: start the "
+            "node with an empty data "
             "directory.",
     .example = "  $ conclave member replace 2 --with 5@10.0.0.5:7100\n",
     .exits = CHANGE_EXITS,

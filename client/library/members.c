@@ -13,13 +13,19 @@ static_assert(CONCLAVE_MEMBERS_MAX == WIRE_MEMBERS_MAX && CONCLAVE_VOTERS_MAX ==
                   (int)CONCLAVE_MEMBER_CATCHES_UP == (int)WIRE_PROGRESS_CATCHES_UP,
               "the same numbers");
 
+static enum conclave_status ask_for_list(conclave_t *handle, struct wire_member_list *list) {
+    struct engine_result result = handle_await(
+        handle, &(struct engine_call){.op = WIRE_OP_MEMBER_CHANGE}, list, sizeof *list);
+    if (result.status != WIRE_OK) return (enum conclave_status)result.status;
+    bool sound = result.value_length >= sizeof *list &&
+                 members_are_sound(&list->members, sizeof list->members);
+    return sound ? CONCLAVE_OK : CONCLAVE_BAD_REQUEST;
+}
+
 enum conclave_status conclave_member_list(conclave_t *handle, struct conclave_members *members) {
     struct wire_member_list list;
-    struct engine_result result = handle_await(
-        handle, &(struct engine_call){.op = WIRE_OP_MEMBER_CHANGE}, &list, sizeof list);
-    if (result.status != WIRE_OK) return (enum conclave_status)result.status;
-    if (result.value_length < sizeof list || !members_are_sound(&list.members, sizeof list.members))
-        return CONCLAVE_BAD_REQUEST;
+    enum conclave_status status = ask_for_list(handle, &list);
+    if (status != CONCLAVE_OK) return status;
     *members = (struct conclave_members){.version = list.members.version,
                                          .retired = list.members.retired,
                                          .count = list.members.count};
@@ -37,14 +43,31 @@ enum conclave_status conclave_member_list(conclave_t *handle, struct conclave_me
     return CONCLAVE_OK;
 }
 
-static void explain_refusal(const struct conclave_member_request *change, uint16_t refusal,
-                            char *error) {
+// Continues the sentence in `error` with the lowest id that a new member can have.
+static void suggest_id(conclave_t *handle, char *error) {
+    struct wire_member_list list;
+    size_t used = strlen(error), room = CONCLAVE_ERROR_BYTES - used;
+    if (ask_for_list(handle, &list) != CONCLAVE_OK) {
+        (void)snprintf(error + used, room, ": choose a higher id.");
+        return;
+    }
+    uint16_t id = members_lowest_free_id(&list.members);
+    if (id != 0)
+        (void)snprintf(error + used, room, ": the lowest id for a new node is %u.", id);
+    else
+        (void)snprintf(error + used, room,
+                       ": no id is left, so restore a backup into a cluster with lower ids.");
+}
+
+static void explain_refusal(conclave_t *handle, const struct conclave_member_request *change,
+                            uint16_t refusal, char *error) {
     static const char *const texts[] = {
         [WIRE_REFUSAL_NO_MEMBER] = "is not a member: see 'conclave member list'",
         [WIRE_REFUSAL_ID_IN_USE] =
-            "is a member already, with another address or role: choose another id",
-        [WIRE_REFUSAL_ID_RETIRED] = "cannot be added, because a new id must be higher than all ids "
-                                    "that were ever removed: choose a higher one",
+            "is a member already, with another address or role. To correct "
+            "its address, use 'conclave member move'. Otherwise choose another id",
+        [WIRE_REFUSAL_ID_RETIRED] =
+            "cannot be added, because a new id must be higher than those of all former members",
         [WIRE_REFUSAL_ADDRESS] = "cannot have this address, because another member has it, or the "
                                  "ports of its groups do not fit: choose another port",
         [WIRE_REFUSAL_MEMBERS] =
@@ -53,7 +76,8 @@ static void explain_refusal(const struct conclave_member_request *change, uint16
                                 "first, or keep the node as a learner",
         [WIRE_REFUSAL_LAST_VOTER] =
             "is the last voter, and cannot be removed: add another one first",
-        [WIRE_REFUSAL_LEAVING] = "is already leaving the cluster: see 'conclave member list'",
+        [WIRE_REFUSAL_LEAVING] = "is already leaving the cluster. To correct a replacement, "
+                                 "replace or remove the new node: see 'conclave member list'",
         [WIRE_REFUSAL_MAJORITY] = "cannot be removed, because too few of the other voters work, "
                                   "and the cluster would stop: start them or remove them first",
         [WIRE_REFUSAL_CANNOT_LEAD] =
@@ -62,9 +86,11 @@ static void explain_refusal(const struct conclave_member_request *change, uint16
     bool known = refusal < sizeof texts / sizeof *texts && texts[refusal];
     bool about_old =
         change->old != 0 && (refusal == WIRE_REFUSAL_NO_MEMBER || refusal == WIRE_REFUSAL_LEAVING);
-    (void)snprintf(error, CONCLAVE_ERROR_BYTES, "Node %u %s.",
+    bool needs_id = refusal == WIRE_REFUSAL_ID_IN_USE || refusal == WIRE_REFUSAL_ID_RETIRED;
+    (void)snprintf(error, CONCLAVE_ERROR_BYTES, "Node %u %s%s",
                    (unsigned)(about_old ? change->old : change->id),
-                   known ? texts[refusal] : "cannot be changed in this way");
+                   known ? texts[refusal] : "cannot be changed in this way", needs_id ? "" : ".");
+    if (needs_id) suggest_id(handle, error);
 }
 
 enum conclave_status conclave_member_change(conclave_t *handle,
@@ -90,6 +116,6 @@ enum conclave_status conclave_member_change(conclave_t *handle,
                                .value_length = sizeof value,
                                .version = change->version};
     struct engine_result result = handle_await(handle, &call, NULL, 0);
-    if (result.status == WIRE_MISMATCH) explain_refusal(change, result.detail, error);
+    if (result.status == WIRE_MISMATCH) explain_refusal(handle, change, result.detail, error);
     return (enum conclave_status)result.status;
 }

@@ -108,6 +108,13 @@ bool raft_members_committed(const struct raft *raft) {
     return raft->members_index <= raft->commit;
 }
 
+// The id of a member that leaves unheard can be used again. So a new node, which begins with an empty
+// disk, becomes whole only after a committed table says that it was heard.
+bool raft_member_may_recover(const struct raft *raft, const struct raft_peer *peer) {
+    return peer->votes || (raft_members_committed(raft) &&
+                           !member_is_unheard(members_find(&raft->members, peer->id)));
+}
+
 bool raft_may_change_members(const struct raft *raft) {
     return raft_leader_ready(raft) && raft_members_committed(raft) &&
            raft_can_propose(raft, 1, sizeof raft->members);

@@ -231,6 +231,7 @@ void raft_members_truncated(struct raft *raft);
 void raft_members_compact(struct raft *raft, uint64_t upto); // before these entries leave the log
 void raft_members_reset(struct raft *raft, bool unknown);    // the log has started anew
 void raft_append_members(struct raft *raft);                 // members_proposed
+bool raft_member_may_recover(const struct raft *raft, const struct raft_peer *peer);
 static inline bool raft_may_lead(const struct raft *raft) {
     return raft->votes && !raft->members_unknown && !raft->removed;
 }

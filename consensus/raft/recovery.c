@@ -145,5 +145,6 @@ void raft_help_recovery(struct raft *raft) {
 }
 
 bool raft_has_recovered(const struct raft *raft, const struct raft_peer *peer) {
-    return peer->match >= peer->recover_target && raft->commit >= peer->recover_target;
+    return peer->match >= peer->recover_target && raft->commit >= peer->recover_target &&
+           raft_member_may_recover(raft, peer);
 }

@@ -1,5 +1,5 @@
-// See member_changes.h. consensus/raft/members.c has the rules that make each step safe. This file
-// chooses steps that keep the cluster available.
+// See member_changes.h. wire/members_steps.c chooses the steps. This file tells it what the leader
+// knows, and proposes the tables.
 #include <string.h>
 
 #include "members.h"
@@ -10,20 +10,6 @@
 
 static bool works(const struct stage_consensus *stage, uint16_t id) {
     return id == stage->options.id || raft_peer_works(stage->raft, id);
-}
-
-// Would a majority work if this member began or ceased to vote? `staying`: ignore voters that leave.
-static bool majority_works_after(const struct stage_consensus *stage,
-                                 const struct wire_members *table, uint16_t changing,
-                                 bool staying) {
-    uint32_t voters = 0, working = 0;
-    for (const struct wire_member *m = table->list; m < table->list + table->count; m++) {
-        if (member_votes(m) == (m->id == changing)) continue;
-        if (staying && m->goal == WIRE_GOAL_GONE && m->successor == 0) continue;
-        voters++;
-        working += works(stage, m->id);
-    }
-    return working > voters / 2;
 }
 
 static void propose_table(struct stage_consensus *stage, const struct wire_members *table) {
@@ -91,49 +77,29 @@ static bool has_caught_up(const struct stage_consensus *stage, uint16_t id) {
     return peer != NULL && peer->round.short_enough && works(stage, id);
 }
 
-static bool promote_one(const struct stage_consensus *stage, struct wire_members *table) {
-    for (struct wire_member *m = table->list; m < table->list + table->count; m++) {
-        if (m->goal != WIRE_GOAL_VOTER || member_votes(m) || !has_caught_up(stage, m->id) ||
-            members_voters(table) == WIRE_VOTERS_MAX ||
-            !majority_works_after(stage, table, m->id, false))
-            continue;
-        m->flags |= WIRE_MEMBER_VOTES;
-        return true;
+static struct members_view view_of(const struct stage_consensus *stage,
+                                   const struct wire_members *table) {
+    struct members_view view = {.leader = stage->options.id};
+    for (uint32_t i = 0; i < table->count; i++) {
+        uint16_t id = table->list[i].id;
+        view.answer |= (uint32_t)raft_peer_answers(stage->raft, id) << i;
+        view.work |= (uint32_t)works(stage, id) << i;
+        view.caught_up |= (uint32_t)has_caught_up(stage, id) << i;
     }
-    return false;
+    return view;
 }
 
-// If there is no room for another voter, the successor only has to be ready.
-static bool may_leave(const struct stage_consensus *stage, const struct wire_members *table,
-                      const struct wire_member *member) {
-    if (member->goal != WIRE_GOAL_GONE) return false;
-    if (!member_votes(member)) return true;
-    const struct wire_member *successor = members_find(table, member->successor);
-    bool awaited =
-        successor != NULL && successor->goal == WIRE_GOAL_VOTER && !member_votes(successor) &&
-        !(members_voters(table) == WIRE_VOTERS_MAX && has_caught_up(stage, successor->id));
-    return !awaited && members_voters(table) > 1 &&
-           (member->flags & WIRE_MEMBER_FORCED ||
-            majority_works_after(stage, table, member->id, false));
-}
-
-static void hand_over_to_staying(struct stage_consensus *stage, const struct wire_members *table) {
+// `candidates`: bit i stands for table->list[i].
+static void hand_over_to_best(struct stage_consensus *stage, const struct wire_members *table,
+                              uint32_t candidates) {
     uint16_t best = 0;
-    for (const struct wire_member *m = table->list; m < table->list + table->count; m++)
-        if (member_votes(m) && m->goal == WIRE_GOAL_VOTER && works(stage, m->id) &&
-            (best == 0 || raft_match(stage->raft, m->id) > raft_match(stage->raft, best)))
-            best = m->id;
-    if (best != 0) consensus_hand_over(stage, best);
-}
-
-static void remove_one(struct stage_consensus *stage, struct wire_members *table) {
-    for (const struct wire_member *m = table->list; m < table->list + table->count; m++) {
-        if (m->id == stage->options.id || !may_leave(stage, table, m)) continue;
-        members_drop(table, m->id);
-        return;
+    for (uint32_t i = 0; i < table->count; i++) {
+        uint16_t id = table->list[i].id;
+        if (candidates >> i & 1 &&
+            (best == 0 || raft_match(stage->raft, id) > raft_match(stage->raft, best)))
+            best = id;
     }
-    if (may_leave(stage, table, members_find(table, stage->options.id)))
-        hand_over_to_staying(stage, table);
+    if (best != 0) consensus_hand_over(stage, best);
 }
 
 // ---------------------------------------------------------------- the leader's steps
@@ -152,6 +118,7 @@ static bool has_work(const struct stage_consensus *stage, const struct wire_memb
     for (const struct wire_member *m = table->list; m < table->list + table->count; m++) {
         const struct consensus_peer *peer = peers_find(&stage->peers, m->id);
         work |= m->goal == WIRE_GOAL_GONE || (m->goal == WIRE_GOAL_VOTER && !member_votes(m));
+        work |= member_is_unheard(m);
         work |= peer != NULL && peer->moved && wire_group_number(stage->options.group) == 0;
     }
     return work;
@@ -163,12 +130,15 @@ static void plan_table(struct stage_consensus *stage, struct wire_members *next)
         members->first = members->offered;
         atomic_store(&members->offered_is_full, false);
     }
-    if (next->version == 0 || wire_group_number(stage->options.group) == 0)
+    const struct members_view view = view_of(stage, next);
+    if (next->version == 0 || wire_group_number(stage->options.group) == 0) {
         record_addresses(stage, next);
-    else
+        members_note_answers(next, &view);
+    } else {
         members_follow(next, &members->first);
-    if (memcmp(next, raft_members(stage->raft), sizeof *next) == 0 && !promote_one(stage, next))
-        remove_one(stage, next);
+    }
+    if (memcmp(next, raft_members(stage->raft), sizeof *next) == 0)
+        hand_over_to_best(stage, next, members_step(next, &view));
 }
 
 void consensus_members_step(struct stage_consensus *stage) {
@@ -215,27 +185,12 @@ void consensus_answer_member_list(struct stage_consensus *stage, uint64_t endpoi
         consensus_refuse(stage, endpoint, request, table == NULL ? WIRE_BUSY : WIRE_NOT_LEADER);
         return;
     }
-    struct wire_member_list list = {.members = *table};
+    struct wire_member_list list = {.members = members_for_clients(table)};
     for (uint32_t i = 0; i < table->count; i++)
         list.progress[i] = progress_of(stage, &table->list[i]);
     const struct machine_reply reply = {.sequence = request->sequence, .op = request->op};
     consensus_send_reply(stage, endpoint, &reply, machine_number(stage->machine), &list,
                          sizeof list);
-}
-
-// What the table alone does not show. 0, or enum wire_refusal.
-static uint16_t check_situation(const struct stage_consensus *stage, uint8_t mode,
-                                const struct wire_member_change *change) {
-    const struct wire_members *table = raft_members(stage->raft);
-    const struct wire_member *member = members_find(table, change->id);
-    if (mode == WIRE_CHANGE_LEAD && !(member_votes(member) && works(stage, change->id)))
-        return WIRE_REFUSAL_CANNOT_LEAD;
-    bool begins_to_leave = mode == WIRE_CHANGE_REMOVE && member_votes(member) &&
-                           (member->goal != WIRE_GOAL_GONE || member->successor != 0);
-    if (begins_to_leave && !(change->flags & WIRE_CHANGE_FORCE) &&
-        !majority_works_after(stage, table, change->id, true))
-        return WIRE_REFUSAL_MAJORITY;
-    return 0;
 }
 
 // WIRE_OK: the table is as requested, and committed.
@@ -249,8 +204,11 @@ static uint16_t try_change(struct stage_consensus *stage, const struct wire_requ
         return WIRE_OTHER_GROUP;
     if (table->version == 0 || stage->members.proposed || !raft_may_change_members(stage->raft))
         return WIRE_BUSY;
-    *refusal = members_apply_request(&next, request, wire_group_count(stage->options.group));
-    if (*refusal == 0) *refusal = check_situation(stage, request->mode, &change);
+    const struct members_rules rules = {wire_group_count(stage->options.group),
+                                        machine_level(stage->machine) >= MACHINE_LEVEL_7};
+    const struct members_view view = view_of(stage, table);
+    *refusal = members_apply_change(&next, request->mode, &change, rules);
+    if (*refusal == 0) *refusal = members_check_change(table, &view, request->mode, &change);
     bool changes = next.version != table->version;
     if (*refusal != 0) return WIRE_MISMATCH;
     if (changes && request->version != 0 && request->version != table->version)

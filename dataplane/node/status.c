@@ -58,7 +58,7 @@ static uint32_t write_members(const struct stage_consensus *stage, struct machin
     const struct wire_members *table =
         stage->members.removed ? stage_consensus_members(stage) : raft_members(stage->raft);
     if (table->version == 0) reply->status = WIRE_NOT_FOUND;
-    memcpy(value, table, sizeof *table);
+    *(struct wire_members *)value = members_for_clients(table);
     return table->version != 0 ? sizeof *table : 0;
 }
 

@@ -247,6 +247,8 @@ enum wire_goal { // what the operator wants a member to be
 };
 #define WIRE_MEMBER_VOTES  1u // flags: it is a voter now
 #define WIRE_MEMBER_FORCED 2u // flags: it leaves even if no working majority remains
+// flags, from feature level 7 on: no leader has heard from it yet. Clients don't get this flag.
+#define WIRE_MEMBER_UNHEARD 4u
 
 struct wire_member {
     uint8_t ip[16]; // IPv6, or IPv4 as ::ffff:a.b.c.d
@@ -262,8 +264,9 @@ static_assert(sizeof(struct wire_member) == 24, "member is 24 bytes");
 struct wire_members {
     uint64_t version; // rises when goals or addresses change. 0: from a configuration file
     uint16_t count;
-    uint16_t retired; // the highest id that was removed. New members need a higher one
-    uint32_t reserved;
+    uint16_t retired;   // the highest id that was removed. New members need a higher one
+    uint16_t withdrawn; // the same for ids that were still unheard, and stay free. Clients get 0
+    uint16_t reserved;
     struct wire_member list[WIRE_MEMBERS_MAX]; // the rest is zero
 };
 static_assert(sizeof(struct wire_members) == 376, "members are 376 bytes");

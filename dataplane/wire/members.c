@@ -1,4 +1,4 @@
-// See members.h.
+// Tables of members, and the goals that operators set in them. See members.h.
 #include "members.h"
 
 #include <string.h>
@@ -37,12 +37,26 @@ bool members_have_retired(const struct wire_members *members, uint16_t id) {
     return id <= members->retired && members_find(members, id) == NULL;
 }
 
+uint16_t members_lowest_free_id(const struct wire_members *members) {
+    uint16_t id = (uint16_t)(members->retired + 1);
+    while (members_find(members, id) != NULL) id++;
+    return id;
+}
+
 void members_drop(struct wire_members *members, uint16_t id) {
     struct wire_member *member = members_edit(members, id),
                        *last = &members->list[--members->count];
+    uint16_t *highest = member_is_unheard(member) ? &members->withdrawn : &members->retired;
+    if (id > *highest) *highest = id;
     memmove(member, member + 1, (size_t)(last - member) * sizeof *member);
     *last = nobody;
-    if (id > members->retired) members->retired = id;
+}
+
+struct wire_members members_for_clients(const struct wire_members *members) {
+    struct wire_members plain = *members;
+    plain.withdrawn = 0;
+    for (uint32_t i = 0; i < plain.count; i++) plain.list[i].flags &= (uint8_t)~WIRE_MEMBER_UNHEARD;
+    return plain;
 }
 
 // ---------------------------------------------------------------- checking
@@ -50,7 +64,8 @@ void members_drop(struct wire_members *members, uint16_t id) {
 static bool member_is_sound(const struct wire_members *members, const struct wire_member *member) {
     return member->id != 0 && members_find(members, member->id) == member &&
            member->goal >= WIRE_GOAL_VOTER && member->goal <= WIRE_GOAL_GONE &&
-           member->flags <= (WIRE_MEMBER_VOTES | WIRE_MEMBER_FORCED);
+           member->flags <= (WIRE_MEMBER_FORCED | WIRE_MEMBER_UNHEARD) &&
+           !(member_votes(member) && member_is_unheard(member));
 }
 
 bool members_are_sound(const void *bytes, uint32_t length) {
@@ -105,7 +120,7 @@ static uint16_t set_address(struct wire_members *members, struct wire_member *me
 }
 
 static uint16_t add_member(struct wire_members *members, const struct wire_member_change *change,
-                           uint8_t goal, uint32_t groups) {
+                           uint8_t goal, struct members_rules rules) {
     const struct wire_member *there = members_find(members, change->id);
     if (there != NULL) {
         bool same = there->port == change->port && there->goal == goal &&
@@ -115,51 +130,65 @@ static uint16_t add_member(struct wire_members *members, const struct wire_membe
     if (change->id <= members->retired) return WIRE_REFUSAL_ID_RETIRED;
     if (members->count == WIRE_MEMBERS_MAX) return WIRE_REFUSAL_MEMBERS;
     struct wire_member *member = &members->list[members->count++];
-    *member = (struct wire_member){.id = change->id, .goal = goal};
-    return set_address(members, member, change, groups);
+    *member = (struct wire_member){
+        .id = change->id, .goal = goal, .flags = rules.marks_unheard ? WIRE_MEMBER_UNHEARD : 0};
+    return set_address(members, member, change, rules.groups);
+}
+
+// For an id that is no member: a request that it leaves has nothing left to do.
+static bool may_have_left(const struct wire_members *members, uint16_t id) {
+    return id <= members->retired || id <= members->withdrawn;
+}
+
+// The members that wait for `leaving` wait for `next` instead. If that is 0, the voters among them
+// stay. The others were never going to wait.
+static void redirect_waiting(struct wire_members *members, uint16_t leaving, uint16_t next) {
+    for (struct wire_member *old = members->list; old < members->list + members->count; old++) {
+        if (old->successor != leaving) continue;
+        if (next == 0 && member_votes(old)) old->goal = WIRE_GOAL_VOTER;
+        old->successor = next;
+    }
 }
 
 static uint16_t replace_member(struct wire_members *members,
-                               const struct wire_member_change *change, uint32_t groups) {
+                               const struct wire_member_change *change,
+                               struct members_rules rules) {
     struct wire_member *old = members_edit(members, change->old);
     const struct wire_member *successor = members_find(members, change->id);
     bool begun = successor != NULL && successor->goal != WIRE_GOAL_GONE &&
-                 (old != NULL ? old->successor == change->id : change->old <= members->retired);
-    if (begun) return add_member(members, change, successor->goal, groups);
+                 (old != NULL ? old->successor == change->id : may_have_left(members, change->old));
+    if (begun) return add_member(members, change, successor->goal, rules);
     if (old == NULL) return WIRE_REFUSAL_NO_MEMBER;
     if (old->goal == WIRE_GOAL_GONE) return WIRE_REFUSAL_LEAVING;
     if (successor != NULL) return WIRE_REFUSAL_ID_IN_USE;
     uint8_t goal = old->goal;
     old->goal = WIRE_GOAL_GONE;
     old->successor = change->id;
-    return add_member(members, change, goal, groups);
+    if (!member_votes(old)) redirect_waiting(members, old->id, change->id); // it will never vote
+    return add_member(members, change, goal, rules);
 }
 
-// Removing a successor that does not vote yet cancels the replacement.
+// Removing a successor cancels the replacement, unless the successor is being replaced itself.
 static void remove_member(struct wire_members *members, struct wire_member *member, bool forced) {
-    for (struct wire_member *old = members->list; old < members->list + members->count; old++) {
-        if (old->successor != member->id) continue;
-        if (!member_votes(member) && member->goal != WIRE_GOAL_GONE) old->goal = member->goal;
-        old->successor = 0;
-    }
+    redirect_waiting(members, member->id, member->successor);
     member->goal = WIRE_GOAL_GONE;
     member->successor = 0;
     if (forced) member->flags |= WIRE_MEMBER_FORCED;
 }
 
 static uint16_t change_member(struct wire_members *members, uint8_t mode,
-                              const struct wire_member_change *change, uint32_t groups) {
+                              const struct wire_member_change *change, struct members_rules rules) {
     struct wire_member *member = members_edit(members, change->id);
-    if (mode == WIRE_CHANGE_REPLACE) return replace_member(members, change, groups);
+    if (mode == WIRE_CHANGE_REPLACE) return replace_member(members, change, rules);
     if (mode == WIRE_CHANGE_ADD)
         return add_member(members, change,
                           change->flags & WIRE_CHANGE_LEARNER ? WIRE_GOAL_LEARNER : WIRE_GOAL_VOTER,
-                          groups);
+                          rules);
     if (member == NULL)
-        return mode == WIRE_CHANGE_REMOVE && change->id <= members->retired
+        return mode == WIRE_CHANGE_REMOVE && may_have_left(members, change->id)
                    ? 0
                    : WIRE_REFUSAL_NO_MEMBER;
-    if (mode == WIRE_CHANGE_MOVE) return set_address(members, member, change, groups);
+    if (mode == WIRE_CHANGE_MOVE) return set_address(members, member, change, rules.groups);
     if (mode == WIRE_CHANGE_REMOVE) {
         remove_member(members, member, (change->flags & WIRE_CHANGE_FORCE) != 0);
         return 0;
@@ -169,61 +198,14 @@ static uint16_t change_member(struct wire_members *members, uint8_t mode,
     return 0;
 }
 
-uint16_t members_apply_request(struct wire_members *members, const struct wire_request *request,
-                               uint32_t groups) {
-    struct wire_member_change change;
+uint16_t members_apply_change(struct wire_members *members, uint8_t mode,
+                              const struct wire_member_change *change, struct members_rules rules) {
     struct wire_members next = *members;
-    memcpy(&change, wire_request_value(request), sizeof change);
-    uint16_t refusal = change_member(&next, request->mode, &change, groups);
+    uint16_t refusal = change_member(&next, mode, change, rules);
     if (refusal != 0) return refusal;
     if (count_goal(&next, WIRE_GOAL_VOTER) == 0) return WIRE_REFUSAL_LAST_VOTER;
     if (count_goal(&next, WIRE_GOAL_VOTER) > WIRE_VOTERS_MAX) return WIRE_REFUSAL_VOTERS;
     next.version += memcmp(&next, members, sizeof next) != 0;
     *members = next;
     return 0;
-}
-
-// ---------------------------------------------------------------- several groups
-
-// A new voter of the first group that does not vote here yet. 0: there is none.
-static uint16_t voter_to_come(const struct wire_members *members,
-                              const struct wire_members *first) {
-    for (const struct wire_member *m = first->list; m < first->list + first->count; m++)
-        if (member_votes(m) && m->goal == WIRE_GOAL_VOTER &&
-            !member_votes(members_find(members, m->id)))
-            return m->id;
-    return 0;
-}
-
-// A member leaves the other groups only after it has left the first one. Until then, the operator
-// can still cancel its replacement.
-void members_follow(struct wire_members *members, const struct wire_members *first) {
-    bool complete = true;
-    if (first->version < members->version) return;
-    for (const struct wire_member *m = first->list; m < first->list + first->count; m++) {
-        struct wire_member *own = members_edit(members, m->id);
-        if (own == NULL && m->goal != WIRE_GOAL_GONE && members->count < WIRE_MEMBERS_MAX)
-            (own = &members->list[members->count++])->id = m->id;
-        complete = complete && (own != NULL || m->goal == WIRE_GOAL_GONE);
-        if (own == NULL) continue;
-        memcpy(own->ip, m->ip, sizeof own->ip);
-        own->port = m->port;
-        if (m->goal != WIRE_GOAL_GONE && own->goal != WIRE_GOAL_GONE && !member_votes(own))
-            own->goal = m->goal;
-    }
-    for (struct wire_member *own = members->list; own < members->list + members->count; own++) {
-        if (!members_have_retired(first, own->id)) continue;
-        own->goal = WIRE_GOAL_GONE;
-        own->successor = voter_to_come(members, first);
-    }
-    if (complete) members->version = first->version;
-}
-
-bool members_lag(const struct wire_members *members, const struct wire_members *first) {
-    // A member leaves the first group without a new version of its table.
-    for (uint32_t i = 0; i < members->count && first->version == members->version; i++)
-        if (members->list[i].goal != WIRE_GOAL_GONE &&
-            members_have_retired(first, members->list[i].id))
-            return true;
-    return first->version > members->version;
 }

@@ -14,6 +14,9 @@ bool member_change_is_sound(const struct wire_request *request, const uint8_t *v
 static inline bool member_votes(const struct wire_member *member) { // accepts NULL
     return member != NULL && (member->flags & WIRE_MEMBER_VOTES) != 0;
 }
+static inline bool member_is_unheard(const struct wire_member *member) { // accepts NULL
+    return member != NULL && (member->flags & WIRE_MEMBER_UNHEARD) != 0;
+}
 const struct wire_member *members_find(const struct wire_members *members, uint16_t id); // or NULL
 struct wire_member *members_edit(struct wire_members *members, uint16_t id);             // or NULL
 uint32_t members_voters(const struct wire_members *members);
@@ -21,12 +24,39 @@ uint32_t members_voters(const struct wire_members *members);
 uint32_t members_voters_changed(const struct wire_members *a, const struct wire_members *b);
 // Was this id a member, or is it too low to become one?
 bool members_have_retired(const struct wire_members *members, uint16_t id);
+uint16_t members_lowest_free_id(const struct wire_members *members); // 0: none is left
+// Retires the id, unless the member is unheard. Such a node has never been whole
+// (raft_member_may_recover()), so its packets and its disk can't count for a later one.
 void members_drop(struct wire_members *members, uint16_t id);
+// Without the parts that released clients would refuse.
+struct wire_members members_for_clients(const struct wire_members *members);
 
+struct members_rules {
+    uint32_t groups;
+    bool marks_unheard; // the feature level allows WIRE_MEMBER_UNHEARD
+};
 // Applies an operator's request (WIRE_OP_MEMBER_CHANGE) to the goals and addresses. Who votes does
 // not change. If the table already is as requested, it stays as it is. 0, or enum wire_refusal.
-uint16_t members_apply_request(struct wire_members *members, const struct wire_request *request,
-                               uint32_t groups);
+uint16_t members_apply_change(struct wire_members *members, uint8_t mode,
+                              const struct wire_member_change *change, struct members_rules rules);
+
+// ---- members_steps.c
+
+struct members_view { // what a leader knows about the members. Bit i stands for list[i]
+    uint16_t leader;
+    uint32_t answer;    // the leader hears from them
+    uint32_t work;      // they also have all their data
+    uint32_t caught_up; // learners that also keep up with the log
+};
+// Why the leader refuses a request that the table alone would allow. 0, or enum wire_refusal.
+uint16_t members_check_change(const struct wire_members *members, const struct members_view *view,
+                              uint8_t mode, const struct wire_member_change *change);
+// For the first group: takes WIRE_MEMBER_UNHEARD from the members that answer.
+void members_note_answers(struct wire_members *members, const struct members_view *view);
+// Lets one member vote or leave, if one is ready for that. Returns the voters (bit i for list[i]) to
+// which the leader can hand over, if it is its own turn to leave. Otherwise 0.
+uint32_t members_step(struct wire_members *members, const struct members_view *view);
+
 // Gives the table of a later group the goals and addresses that the first group has.
 void members_follow(struct wire_members *members, const struct wire_members *first);
 // Has the first group done something that this later group has yet to begin?

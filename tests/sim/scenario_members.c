@@ -25,6 +25,7 @@ static uint16_t ask_change(struct caller *c, uint16_t node, uint8_t mode, uint16
     uint64_t endpoint = scenario_machine(c->scenario, id)->endpoint;
     if (mode == WIRE_CHANGE_ADD && endpoint_ip(endpoint, change.ip))
         change.port = (uint16_t)endpoint;
+    sim_orders_note(c->scenario->sim, mode, &change);
     if (node == 0) return caller_call(c, &ask)->status;
     (void)caller_send(c, node, &ask);
     return WIRE_OK;
@@ -78,6 +79,54 @@ void play_removal_stops_cluster(struct scenario *s) {
     scenario_run(s, 500);
     MUST(s, members_voters(table_at(s, 1)) == 3, "a node that does not run has become a voter");
     caller_acquire(c, "a");
+}
+
+// The address is that of the machine `at`, whether it runs or not.
+static uint16_t ask_at(struct caller *c, uint8_t mode, uint16_t old, uint16_t id, uint16_t at) {
+    uint64_t endpoint = scenario_machine(c->scenario, at)->endpoint;
+    struct wire_member_change change = {.id = id, .old = old, .port = (uint16_t)endpoint};
+    const struct ask ask = {
+        .op = WIRE_OP_MEMBER_CHANGE, .mode = mode, .value = &change, .value_length = sizeof change};
+    (void)endpoint_ip(endpoint, change.ip);
+    sim_orders_note(c->scenario->sim, mode, &change);
+    return caller_call(c, &ask)->status;
+}
+
+// The operator types 44 for 4, and then names the machine that does not run.
+void play_replacement_corrected(struct scenario *s) {
+    struct caller *c = three_of_five(s);
+    const struct wire_members *table = &s->sim->members.table;
+    GIVEN(s, ask_at(c, WIRE_CHANGE_REPLACE, 2, 44, 4) == WIRE_OK);
+    GIVEN(s, ask_at(c, WIRE_CHANGE_REPLACE, 44, 5, 5) == WIRE_OK);
+    scenario_run(s, 300);
+    MUST(s, member_votes(members_find(table, 2)), "node 2 has left before any successor ran");
+    scenario_machine(s, 4)->absent = false;
+    scenario_restart(s, 4);
+    MUST(s, ask_at(c, WIRE_CHANGE_REPLACE, 5, 4, 4) == WIRE_OK,
+         "nodes that never ran have used up the id 4");
+    AWAIT(s, 2000, table->count == 3 && member_votes(members_find(table, 4)));
+    MUST(s, table->retired == 2, "the id of node 2, and no other, must be retired");
+}
+
+// Node 4 gets all data from a leader that can't commit that it has heard from it. A voter whose disk
+// stands still keeps answering, so the leader stays.
+void play_unheard_node_becomes_whole(struct scenario *s) {
+    struct caller *c = three_of_five(s);
+    scenario_crash(s, 3, ALL_LANDS);
+    GIVEN(s, ask_change(c, 0, WIRE_CHANGE_ADD, 4) == WIRE_OK);
+    scenario_machine(s, 4)->absent = false;
+    scenario_restart(s, 4);
+    AWAIT(s, 500, raft_peer_recovering(scenario_raft(s, 1), 4));
+    caller_acquire(c, "a"); // a committed entry after its loss was noticed
+    GIVEN(s, member_is_unheard(members_find(table_at(s, 1), 4)));
+    sim_disk_hold(scenario_machine(s, 2)->disk, "wal-");
+    scenario_run(s, 150);
+    GIVEN(s, member_is_unheard(members_find(&s->sim->members.table, 4)) &&
+                 raft_durable(scenario_raft(s, 4)) >= raft_commit(scenario_raft(s, 1)));
+    MUST(s, raft_recovering(scenario_raft(s, 4)),
+         "node 4 is whole, but its id could be used again");
+    sim_disk_hold(scenario_machine(s, 2)->disk, NULL);
+    AWAIT(s, 2000, member_votes(members_find(&s->sim->members.table, 4)));
 }
 
 // Nodes 1 and 2 are restored from copies that know only three voters. The lock was granted by 3, 4 and 5.

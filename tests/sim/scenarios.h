@@ -176,6 +176,8 @@ void play_lease_survives_handover(struct scenario *s);
 void play_config_kept_at_truncation(struct scenario *s);
 void play_removed_node_disrupts(struct scenario *s);
 void play_removal_stops_cluster(struct scenario *s);
+void play_replacement_corrected(struct scenario *s);
+void play_unheard_node_becomes_whole(struct scenario *s);
 void play_copies_with_old_table(struct scenario *s);
 void play_copies_with_lagging_table(struct scenario *s);
 void play_copy_takes_address(struct scenario *s);
@@ -190,6 +192,8 @@ void play_limit_of_another_leader(struct scenario *s);
     {"config-kept-at-truncation", "a table that is truncated no longer counts", play_config_kept_at_truncation}, \
     {"removed-node-disrupts", "a removed node learns it, and stops campaigning", play_removed_node_disrupts}, \
     {"removal-stops-cluster", "no change leaves the cluster without a working majority", play_removal_stops_cluster}, \
+    {"replacement-corrected", "a voter waits for the successor of its successor, and ids that never ran stay free", play_replacement_corrected}, \
+    {"unheard-node-becomes-whole", "a node is not whole while its id could be used again", play_unheard_node_becomes_whole}, \
     {"copies-with-old-table", "copied disks wait for the voters of the newest table", play_copies_with_old_table}, \
     {"copies-with-lagging-table", "copied disks do not wait for a node that only has an older table", play_copies_with_lagging_table}, \
     {"copy-takes-address", "a copied disk gets a new address only from an operator", play_copy_takes_address}, \

@@ -30,6 +30,7 @@ bool sim_first_group_commit(struct sim *sim, const struct wire_members *table) {
         if (members_lag(&members->table, &members->first[0])) return false;
         memmove(members->first, members->first + 1, --members->first_count * sizeof *table);
     }
+    sim_orders_check(sim, sim_first_table(sim), table);
     members->first[members->first_count++] = *table;
     sim_trace(sim, "first group: version %lu, %u members, and the machines %#x vote",
               (unsigned long)table->version, table->count, sim_machines_voting(sim, table));
@@ -41,26 +42,22 @@ static bool has_moved(const struct sim *sim, const struct sim_machine *machine,
     return endpoint_of_node(member->ip, member->port) != sim_first_port(sim, machine->endpoint);
 }
 
-// What the first group's leader would do for this machine. False: nothing.
-static bool take_step(const struct sim *sim, const struct sim_machine *machine,
-                      struct wire_members *table) {
-    struct wire_member *member = members_edit(table, machine->id);
-    if (member == NULL) return false;
-    const struct wire_member *successor = members_find(table, member->successor);
-    bool awaited = member_votes(member) && successor != NULL &&
-                   successor->goal == WIRE_GOAL_VOTER && !member_votes(successor);
-    bool last = member_votes(member) && members_voters(table) == 1;
-    if (member->goal == WIRE_GOAL_GONE && !awaited && !last) {
-        members_drop(table, member->id);
-    } else if (machine->node != NULL && has_moved(sim, machine, member)) {
-        (void)endpoint_ip(machine->endpoint, member->ip);
-        table->version++;
-    } else if (machine->node != NULL && member->goal == WIRE_GOAL_VOTER && !member_votes(member)) {
-        member->flags |= WIRE_MEMBER_VOTES;
-    } else {
-        return false;
+// What the first group's leader would do. Its nodes work as soon as they run, and it is none of them.
+// False: nothing.
+static bool take_step(const struct sim *sim, struct wire_members *table) {
+    const struct wire_members before = *table;
+    struct members_view view = {0};
+    for (const struct sim_machine *m = sim->machines; m < sim->machines + sim->node_count; m++) {
+        struct wire_member *member = members_edit(table, m->id);
+        if (member == NULL || m->node == NULL) continue;
+        view.answer |= 1u << (member - table->list);
+        if (has_moved(sim, m, member)) (void)endpoint_ip(m->endpoint, member->ip);
     }
-    return true;
+    view.work = view.caught_up = view.answer;
+    table->version += memcmp(table, &before, sizeof before) != 0;
+    members_note_answers(table, &view);
+    if (memcmp(table, &before, sizeof before) == 0) (void)members_step(table, &view);
+    return memcmp(table, &before, sizeof before) != 0;
 }
 
 void sim_first_group_step(struct sim *sim) {
@@ -68,7 +65,7 @@ void sim_first_group_step(struct sim *sim) {
     if (sim->group == 0 || members->table.version == 0) return;
     struct sim_machine *machine = &sim->machines[sim_draw(sim, sim->node_count)];
     struct wire_members next = *sim_first_table(sim);
-    if (members->first_count == 0 || (sim_draw(sim, 8) == 0 && take_step(sim, machine, &next)))
+    if (members->first_count == 0 || (sim_draw(sim, 32) == 0 && take_step(sim, &next)))
         (void)sim_first_group_commit(sim, &next);
     if (machine->node == NULL) return;
     uint64_t age = sim_draw(sim, 2) * sim_draw(sim, members->first_count);
@@ -81,10 +78,12 @@ void sim_first_group_step(struct sim *sim) {
 
 bool sim_first_group_is_followed(const struct sim *sim) {
     const struct wire_members *first = sim_first_table(sim), *own = &sim->members.table;
+    if (first == own) return true;
     bool same = first->count == own->count;
     for (const struct wire_member *m = first->list; m < first->list + first->count; m++) {
         const struct wire_member *twin = members_find(own, m->id);
-        same = same && twin != NULL && twin->goal == m->goal && twin->port == m->port &&
+        uint8_t goal = sim_waits_for_typo(m) ? WIRE_GOAL_VOTER : m->goal;
+        same = same && twin != NULL && twin->goal == goal && twin->port == m->port &&
                member_votes(twin) == member_votes(m) && memcmp(twin->ip, m->ip, sizeof m->ip) == 0;
     }
     return same;

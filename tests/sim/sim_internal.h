@@ -132,6 +132,10 @@ struct sim_members {           // sim_members.c
     uint32_t moves;       // of nodes to other addresses
     uint32_t first_count; // the newest tables of the first group, if this is the second one
     struct wire_members first[SIM_FIRST_TABLES];
+    struct sim_orders {
+        uint64_t removed, successors; // sets of ids: what commands have ever named
+        uint32_t spare; // successors that have come, minus voters that they have replaced
+    } orders;
 };
 
 struct sim_restored { // sim_restore.c
@@ -243,6 +247,17 @@ void sim_members_begin(struct sim *sim, uint32_t founders);
 void sim_members_committed(struct sim *sim, uint64_t index, const void *table);
 bool sim_members_settled(const struct sim *sim); // all have reached their goals
 void sim_members_step(struct sim *sim);
+// A mistyped id. No node ever has it.
+#define SIM_TYPO_LEAST 1000u
+static inline bool sim_is_typo(uint16_t id) {
+    return id >= SIM_TYPO_LEAST;
+}
+bool sim_waits_for_typo(const struct wire_member *member); // a voter that stays for that reason
+// sim_orders.c
+void sim_orders_note(struct sim *sim, uint8_t mode, const struct wire_member_change *change);
+// For two tables in a row of the group that operators change.
+void sim_orders_check(struct sim *sim, const struct wire_members *before,
+                      const struct wire_members *after);
 void sim_configure(struct sim *sim, struct sim_machine *machine, struct node_options *options);
 void sim_install(struct sim *sim,
                  struct sim_machine *machine); // a new node, with a new id and disk

@@ -4,8 +4,9 @@
 // The simulator knows the newest committed table. All later ones follow from its goals and from the
 // operator's open request. So it knows which machines may vote, and the fault budget uses that.
 //
-// Rules: two committed tables in a row differ by at most one voter, and no id is used twice. sim_logs.c
-// checks that a majority has had each committed entry.
+// Rules: two committed tables in a row differ by at most one voter, and no id of a node that was
+// whole is used twice. sim_logs.c checks that a majority has had each committed entry, and sim_orders.c
+// that the changes are those that the operator has ordered.
 #include <string.h>
 
 #include "engine.h"
@@ -71,11 +72,20 @@ void sim_members_committed(struct sim *sim, uint64_t index, const void *bytes) {
         if (members_have_retired(&members->table, table.list[i].id))
             sim_broken(sim, "the table at index %lu uses id %u again", (unsigned long)index,
                        table.list[i].id);
+    for (const struct sim_machine *m = sim->machines; m < sim->machines + sim->node_count; m++)
+        if (member_is_unheard(members_find(&table, m->id)) && sim_machine_whole(m))
+            sim_broken(sim, "node %u is whole, but its id could be used again", m->id);
+    if (sim->group == 0 && members->table.version != 0)
+        sim_orders_check(sim, &members->table, &table);
     if (table.version != members->table.version) members->asked.version = 0;
     members->table = table;
     sim->stats.voters_changed += changed;
     sim_trace(sim, "index %lu: %u members, and the machines %#x vote", (unsigned long)index,
               table.count, sim_machines_voting(sim, &table));
+}
+
+bool sim_waits_for_typo(const struct wire_member *member) {
+    return member_votes(member) && sim_is_typo(member->successor);
 }
 
 // A node that does not start can't be promoted, and keeps others from leaving.
@@ -88,9 +98,12 @@ bool sim_members_settled(const struct sim *sim) {
         if (machine->retired &&
             (member != NULL || members_find(sim_first_table(sim), machine->id) != NULL))
             return true;
-        if (member == NULL) continue;
-        settled &= member->goal == (member_votes(member) ? WIRE_GOAL_VOTER : WIRE_GOAL_LEARNER);
     }
+    for (const struct wire_member *m = table->list; m < table->list + table->count; m++)
+        settled &= sim_is_typo(m->id)
+                       ? m->goal != WIRE_GOAL_GONE
+                       : sim_waits_for_typo(m) ||
+                             m->goal == (member_votes(m) ? WIRE_GOAL_VOTER : WIRE_GOAL_LEARNER);
     return settled;
 }
 

@@ -1,4 +1,6 @@
 // The operator: changes members and takes backups through the real client engine, over the faulty network.
+// In two of three lives it is careless: it mistypes ids and addresses and corrects them, repeats old
+// commands, and has a colleague whose commands overlap with its own.
 // A backup must contain everything that was answered before it, and equal the cluster's state at its index.
 #include <stdlib.h>
 #include <string.h>
@@ -10,13 +12,23 @@
 #include "wire/members.h"
 #include "wire/operations.h"
 
+#define HISTORY       4u
+#define WRONG_NETWORK 0x0a000900u // no machine is there
+
+struct command {
+    uint8_t mode;
+    struct wire_member_change change;
+};
+
 struct sim_operator {
     struct sim *sim;
     uint64_t endpoint;
     struct engine *engine; // NULL: this life has no operator
     bool changing, saving; // a request is open
-    uint8_t mode;          // of the change in sim_members.asked
-    struct wire_member_change change;
+    bool careless, colleague_waits;
+    uint32_t given;                  // commands so far
+    struct command history[HISTORY]; // the newest ones
+    struct command open;             // the one in sim_members.asked
     struct {
         uint64_t least, revision, stream, total, offset;
         uint8_t *bytes;
@@ -33,6 +45,7 @@ struct sim_operator *sim_operator_create(struct sim *sim) {
                                      .leases = 1,
                                      .locks = 1};
     op->sim = sim;
+    op->careless = sim->options.seed % 3 != 0;
     if (rate[SIM_MEMBERS] == 0 && rate[SIM_BACKUP] == 0 && rate[SIM_READDRESS] == 0) return op;
     op->endpoint = wire_endpoint_pack(0x0a000200u, 998);
     (void)sim_net_port(sim->net, op->endpoint, SIM_ACTOR_FAULTS);
@@ -58,77 +71,160 @@ static void on_changed(void *context, const struct engine_result *result) {
     sim_trace(op->sim, "the operator gets status %u, detail %u", result->status, result->detail);
 }
 
-static bool send_change(struct sim_operator *op, uint8_t mode,
-                        const struct wire_member_change *change) {
+static bool start_command(struct sim_operator *op, const struct command *command,
+                          void (*done)(void *, const struct engine_result *)) {
     const struct engine_call call = {.op = WIRE_OP_MEMBER_CHANGE,
-                                     .mode = mode,
-                                     .value = change,
-                                     .value_length = sizeof *change,
+                                     .mode = command->mode,
+                                     .value = &command->change,
+                                     .value_length = sizeof command->change,
                                      .version = op->sim->members.table.version};
-    sim_trace(op->sim, "the operator asks for change %u of node %u (old: %u)", mode, change->id,
-              change->old);
-    return op->changing =
-               engine_start(op->engine, op->sim->now_ns, &call, on_changed, op) == WIRE_OK;
+    sim_trace(op->sim, "the operator asks for change %u of node %u (old: %u)", command->mode,
+              command->change.id, command->change.old);
+    sim_orders_note(op->sim, command->mode, &command->change);
+    return engine_start(op->engine, op->sim->now_ns, &call, done, op) == WIRE_OK;
+}
+
+static bool send_command(struct sim_operator *op, const struct command *command) {
+    return op->changing = start_command(op, command, on_changed);
+}
+
+// 0, or enum wire_refusal.
+static uint16_t apply_command(const struct sim *sim, struct wire_members *table,
+                              const struct command *command) {
+    const struct members_rules rules = {wire_group_count(sim->group), .marks_unheard = true};
+    return members_apply_change(table, command->mode, &command->change, rules);
+}
+
+static bool some_member_leaves(const struct wire_members *table) {
+    for (uint32_t i = 0; i < table->count; i++)
+        if (table->list[i].goal == WIRE_GOAL_GONE) return true;
+    return false;
 }
 
 // A request can take effect until the table has another version, however late it arrives. So there is
-// only one for each version, which the operator repeats.
-static bool ask_for(struct sim_operator *op, uint8_t mode, struct wire_member_change change,
-                    uint32_t joining) {
+// only one for each version, which the operator repeats. Members leave without a new version, so a
+// new node that is refused now may be accepted then, and the budget would not know it.
+static bool ask_for(struct sim_operator *op, struct command command, uint32_t joining) {
     struct sim_members *members = &op->sim->members;
-    struct {
-        struct wire_request request;
-        struct wire_member_change change;
-    } message = {{.mode = mode}, change};
     const struct wire_members *table = sim_first_table(op->sim);
     members->asked = *table;
-    bool changes = members_apply_request(&members->asked, &message.request,
-                                         wire_group_count(op->sim->group)) == 0 &&
-                   members->asked.version != table->version;
-    bool allowed = !changes || mode == WIRE_CHANGE_MOVE || sim_can_change(op->sim, joining);
-    if (op->sim->group != 0 && mode != WIRE_CHANGE_LEAD) {
+    bool refused = apply_command(op->sim, &members->asked, &command) != 0;
+    bool changes = members->asked.version != table->version;
+    bool allowed = changes ? command.mode == WIRE_CHANGE_MOVE || sim_can_change(op->sim, joining)
+                           : !(refused && command.change.port != 0 && some_member_leaves(table));
+    if (allowed) op->history[op->given++ % HISTORY] = command;
+    if (op->sim->group != 0 && command.mode != WIRE_CHANGE_LEAD) {
+        if (allowed) sim_orders_note(op->sim, command.mode, &command.change);
         bool done = changes && allowed && sim_first_group_commit(op->sim, &members->asked);
         members->asked.version = 0;
         return done;
     }
     if (!changes || !allowed) members->asked.version = 0;
-    op->mode = mode;
-    op->change = change;
-    return allowed && send_change(op, mode, &change);
+    op->open = command;
+    return allowed && send_command(op, &command);
 }
 
-static struct wire_member_change with_address(const struct sim_machine *machine) {
-    struct wire_member_change change = {
-        .id = machine->id, .port = (uint16_t)sim_first_port(machine->sim, machine->endpoint)};
-    (void)endpoint_ip(machine->endpoint, change.ip);
-    return change;
+static struct command with_address(uint8_t mode, const struct sim_machine *machine) {
+    struct command command = {
+        mode,
+        {.id = machine->id, .port = (uint16_t)sim_first_port(machine->sim, machine->endpoint)}};
+    (void)endpoint_ip(machine->endpoint, command.change.ip);
+    return command;
+}
+
+// ---------------------------------------------------------------- mistakes
+
+static uint16_t draw_typo(struct sim *sim) {
+    static const uint16_t typos[] = {SIM_TYPO_LEAST, SIM_TYPO_LEAST + 1, UINT16_MAX};
+    return typos[sim_draw(sim, 3)];
+}
+
+static void mistype_address(struct sim *sim, struct wire_member_change *change) {
+    uint32_t host = 1 + (uint32_t)sim_draw(sim, 8);
+    (void)endpoint_ip(wire_endpoint_pack(WRONG_NETWORK + host, change->port), change->ip);
+}
+
+static void mistype(struct sim *sim, struct wire_member_change *change) {
+    uint64_t how = sim_draw(sim, 8); // mostly not at all
+    uint16_t typo = draw_typo(sim);
+    if (how <= 1 && typo != change->old) change->id = typo;
+    if (how == 1 || how == 2) mistype_address(sim, change);
+}
+
+// A member with a mistyped id, and with this address unless that is 0. 0: there is none.
+static uint16_t find_typo(const struct wire_members *table, uint64_t endpoint) {
+    for (const struct wire_member *m = table->list; m < table->list + table->count; m++)
+        if (sim_is_typo(m->id) && m->goal != WIRE_GOAL_GONE &&
+            (endpoint == 0 || endpoint_of_node(m->ip, m->port) == endpoint))
+            return m->id;
+    return 0;
+}
+
+static void on_colleague_done(void *context, const struct engine_result *result) {
+    ((struct sim_operator *)context)->colleague_waits = false;
+    (void)result;
+}
+
+// The colleague's commands let no node vote or leave. So they fit any budget, in any order.
+static void overlap(struct sim_operator *op) {
+    struct command command = {WIRE_CHANGE_REMOVE, {.id = draw_typo(op->sim)}};
+    if (op->colleague_waits || op->sim->group != 0) return;
+    if (sim_draw(op->sim, 4) == 0) {
+        command.mode = WIRE_CHANGE_ADD;
+        command.change.port = 7100;
+        mistype_address(op->sim, &command.change);
+    }
+    op->colleague_waits = start_command(op, &command, on_colleague_done);
+}
+
+// An old command may name a node whose machine is switched off, or has another node by now.
+static bool repeat_old_command(struct sim_operator *op) {
+    struct sim *sim = op->sim;
+    struct command command = op->history[sim_draw(sim, op->given < HISTORY ? op->given : HISTORY)];
+    bool exists = sim_is_typo(command.change.id);
+    for (const struct sim_machine *m = sim->machines; m < sim->machines + sim->node_count; m++)
+        exists |= m->id == command.change.id && !m->absent;
+    bool adds = command.mode == WIRE_CHANGE_ADD || command.mode == WIRE_CHANGE_REPLACE;
+    return (exists || !adds) && command.mode != WIRE_CHANGE_MOVE && ask_for(op, command, 0);
+}
+
+// ---------------------------------------------------------------- choosing a command
+
+// `typo`: the member that this one should have been. 0: none.
+static bool draw_new_member(struct sim_operator *op, struct sim_machine *machine, uint16_t typo) {
+    struct sim *sim = op->sim;
+    const struct wire_members *table = sim_first_table(sim);
+    uint64_t dice = sim_draw(sim, 8);
+    if (members_find(&sim->members.table, machine->id) != NULL) return false; // in the second group
+    if (machine->absent) sim_install(sim, machine);
+    struct command command =
+        with_address(dice < 3 || typo != 0 ? WIRE_CHANGE_REPLACE : WIRE_CHANGE_ADD, machine);
+    if (command.mode == WIRE_CHANGE_REPLACE)
+        command.change.old = typo != 0 ? typo : table->list[sim_draw(sim, table->count)].id;
+    else if (dice == 3)
+        command.change.flags = WIRE_CHANGE_LEARNER;
+    if (op->careless) mistype(sim, &command.change);
+    return ask_for(op, command, sim_is_typo(command.change.id) ? 0 : sim_bit(sim, machine));
 }
 
 static bool draw_change(struct sim_operator *op) {
     struct sim *sim = op->sim;
     const struct wire_members *table = sim_first_table(sim);
     struct sim_machine *machine = &sim->machines[sim_draw(sim, sim->node_count)];
-    const struct wire_member *member = members_find(table, machine->id);
+    uint16_t typo = sim_draw(sim, 4) != 0 ? find_typo(table, 0) : 0;
     uint64_t dice = sim_draw(sim, 8);
-    if (member != NULL) {
-        uint8_t mode = dice < 3   ? WIRE_CHANGE_REMOVE
-                       : dice < 5 ? WIRE_CHANGE_LEAD
-                                  : WIRE_CHANGE_PROMOTE;
-        return ask_for(op, mode,
-                       (struct wire_member_change){.id = machine->id,
-                                                   .flags = dice == 0 ? WIRE_CHANGE_FORCE : 0},
-                       0);
-    }
-    if (members_find(&sim->members.table, machine->id) != NULL) return false; // in the second group
-    if (machine->absent) sim_install(sim, machine);
-    struct wire_member_change change = with_address(machine);
-    if (dice < 3) change.old = table->list[sim_draw(sim, table->count)].id;
-    if (dice == 3) change.flags = WIRE_CHANGE_LEARNER;
-    return ask_for(op, dice < 3 ? WIRE_CHANGE_REPLACE : WIRE_CHANGE_ADD, change,
-                   sim_bit(sim, machine));
+    if (op->careless && op->given > 0 && sim_draw(sim, 8) == 0) return repeat_old_command(op);
+    if (members_find(table, machine->id) == NULL) return draw_new_member(op, machine, typo);
+    struct command command = {
+        dice < 3   ? WIRE_CHANGE_REMOVE
+        : dice < 5 ? WIRE_CHANGE_LEAD
+                   : WIRE_CHANGE_PROMOTE,
+        {.id = typo != 0 ? typo : machine->id, .flags = dice == 0 ? WIRE_CHANGE_FORCE : 0}};
+    return ask_for(op, command, 0);
 }
 
-// The cluster does not believe a node without all its data that it has moved.
+// The cluster does not believe a node without all its data that it has moved, or that its address
+// was mistyped. A mistyped id may have taken the address.
 static void record_moves(struct sim_operator *op) {
     struct sim *sim = op->sim;
     for (const struct sim_machine *m = sim->machines;
@@ -137,13 +233,15 @@ static void record_moves(struct sim_operator *op) {
         if (member == NULL || m->node == NULL || sim_machine_whole(m) ||
             endpoint_of_node(member->ip, member->port) == m->endpoint)
             continue;
-        struct wire_member_change move = with_address(m);
-        if (sim->members.asked.version == 0)
-            (void)ask_for(op, WIRE_CHANGE_MOVE, move, 0);
-        else if (sim->liveness.healed_ns == 0)
-            (void)send_change(op, op->mode, &op->change);
+        uint16_t typo = find_typo(&sim->members.table, m->endpoint);
+        struct command command = typo != 0 ? (struct command){WIRE_CHANGE_REMOVE, {.id = typo}}
+                                           : with_address(WIRE_CHANGE_MOVE, m);
+        if (sim->members.asked.version == 0 && typo == 0)
+            (void)ask_for(op, command, 0);
+        else if (sim->members.asked.version != 0 && sim->liveness.healed_ns == 0)
+            (void)send_command(op, &op->open);
         else // the open request may be refused until this node is back
-            (void)send_change(op, WIRE_CHANGE_MOVE, &move);
+            (void)send_command(op, &command);
     }
 }
 
@@ -206,9 +304,11 @@ static bool begin_backup(struct sim_operator *op) {
 
 bool sim_operator_begin(struct sim_operator *op, enum sim_fault task) {
     if (task == SIM_BACKUP) return begin_backup(op);
-    if (op->changing || op->sim->members.table.version == 0) return false;
-    return op->sim->members.asked.version != 0 ? send_change(op, op->mode, &op->change)
-                                               : draw_change(op);
+    if (op->sim->members.table.version == 0) return false;
+    bool begun = !op->changing && (op->sim->members.asked.version != 0 ? send_command(op, &op->open)
+                                                                       : draw_change(op));
+    if (op->careless && sim_draw(op->sim, 8) == 0) overlap(op);
+    return begun;
 }
 
 void sim_operator_step(struct sim_operator *op) {

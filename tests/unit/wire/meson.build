@@ -3,3 +3,4 @@ test('group', executable('test_group', 'test_group.c', dependencies: [cmocka, wi
 test('hello', executable('test_hello', 'test_hello.c', dependencies: [cmocka, wire_dep]), suite: 'unit')
 test('mend', executable('test_mend', 'test_mend.c', dependencies: [cmocka, wire_dep]), suite: 'unit')
 test('wire_members', executable('test_members', 'test_members.c', dependencies: [cmocka, wire_dep]), suite: 'unit')
+test('member_orders', executable('test_member_orders', 'test_member_orders.c', dependencies: [cmocka, wire_dep]), suite: 'unit')

@@ -16,16 +16,13 @@ static struct wire_members table;
 static uint16_t ask(uint8_t mode, struct wire_member_change change) {
     bool with_address = mode == WIRE_CHANGE_ADD || mode == WIRE_CHANGE_REPLACE;
     if (with_address && change.port == 0) change.port = 10 * change.id;
-    struct {
-        struct wire_request request;
-        struct wire_member_change change;
-    } message = {{.mode = mode}, change};
+    const struct members_rules rules = {.groups = 2, .marks_unheard = true};
     struct wire_members before = table;
-    uint16_t refusal = members_apply_request(&table, &message.request, 2);
+    uint16_t refusal = members_apply_change(&table, mode, &change, rules);
     if (refusal != 0) assert_memory_equal(&before, &table, sizeof table);
     // A repetition changes nothing.
     before = table;
-    assert_int_equal(members_apply_request(&table, &message.request, 2), refusal);
+    assert_int_equal(members_apply_change(&table, mode, &change, rules), refusal);
     assert_memory_equal(&before, &table, sizeof table);
     return refusal;
 }
@@ -67,6 +64,78 @@ static void removing_the_successor_cancels_a_replacement(void **state) {
     assert_int_equal(members_find(&table, 2)->goal, WIRE_GOAL_VOTER);
 }
 
+static struct members_view all_work(uint16_t leader) {
+    return (struct members_view){leader, UINT32_MAX, UINT32_MAX, UINT32_MAX};
+}
+
+static void an_id_that_never_ran_stays_free(void **state) {
+    begin_with_voters(3);
+    assert_int_equal(ASK(ADD, .id = 65535, .port = 40), 0);
+    assert_int_equal(ASK(REMOVE, .id = 65535), 0);
+    members_drop(&table, 65535);
+    assert_int_equal(ASK(REMOVE, .id = 65535), 0); // the same request, repeated for its answer
+    assert_int_equal(members_lowest_free_id(&table), 4);
+    assert_int_equal(ASK(ADD, .id = 5), 0);
+    const struct members_view view = all_work(1);
+    members_note_answers(&table, &view);
+    assert_int_equal(ASK(ADD, .id = 6), 0);
+    members_drop(&table, 5);
+    assert_int_equal(ASK(ADD, .id = 4), WIRE_REFUSAL_ID_RETIRED);
+    assert_int_equal(members_lowest_free_id(&table), 7);
+    table.retired = 65535;
+    assert_int_equal(members_lowest_free_id(&table), 0);
+}
+
+// Released clients refuse other flags, and a number in `withdrawn`. So do released nodes.
+static void released_programs_get_tables_that_they_know(void **state) {
+    begin_with_voters(3);
+    struct wire_members old = table;
+    assert_int_equal(ASK(ADD, .id = 4), 0);
+    assert_int_equal(ASK(ADD, .id = 5), 0);
+    members_drop(&table, 5);
+    assert_true(members_are_sound(&table, sizeof table));
+    struct wire_members plain = members_for_clients(&table);
+    assert_int_equal(plain.withdrawn, 0);
+    assert_int_equal(members_find(&plain, 4)->flags, 0);
+    const struct wire_member_change add = {.id = 4, .port = 40};
+    assert_int_equal(members_apply_change(&old, WIRE_CHANGE_ADD, &add, (struct members_rules){1}),
+                     0);
+    assert_int_equal(members_find(&old, 4)->flags, 0);
+}
+
+static void a_voter_that_works_outlasts_a_successor_that_has_failed(void **state) {
+    begin_with_voters(3);
+    assert_int_equal(ASK(REPLACE, .id = 4, .old = 2), 0);
+    members_edit(&table, 4)->flags = WIRE_MEMBER_VOTES;
+    const struct members_view without_4 = {.leader = 1, .answer = 7, .work = 7};
+    assert_int_equal(members_step(&table, &without_4), 0);
+    assert_int_equal(table.count, 4);
+    assert_int_equal(ASK(REMOVE, .id = 4), 0);
+    assert_int_equal(members_step(&table, &without_4), 0);
+    assert_null(members_find(&table, 4));
+    assert_int_equal(members_find(&table, 2)->goal, WIRE_GOAL_VOTER);
+}
+
+static void a_leader_hands_over_to_a_successor_that_is_being_replaced(void **state) {
+    begin_with_voters(1);
+    assert_int_equal(ASK(REPLACE, .id = 2, .old = 1), 0);
+    members_edit(&table, 2)->flags = WIRE_MEMBER_VOTES;
+    assert_int_equal(ASK(REPLACE, .id = 3, .old = 2), 0);
+    assert_int_equal(members_step(&table, &(struct members_view){1, 3, 3}), 1u << 1);
+}
+
+static void nine_voters_make_room_for_a_successor_that_is_ready(void **state) {
+    begin_with_voters(9);
+    assert_int_equal(ASK(REPLACE, .id = 10, .old = 2), 0);
+    const struct members_view view = all_work(1);
+    (void)members_step(&table, &view);
+    assert_non_null(members_find(&table, 2));
+    members_note_answers(&table, &view);
+    for (int i = 0; i < 2; i++) (void)members_step(&table, &view);
+    assert_null(members_find(&table, 2));
+    assert_int_equal(members_voters(&table), 9);
+}
+
 // The second group may miss any number of tables. It must not remove a voter before it has the new one.
 static void a_group_that_is_late_adds_before_it_removes(void **state) {
     begin_with_voters(3);
@@ -94,6 +163,20 @@ static void later_group_lags(void **state) {
     members_follow(&second, &table);
     assert_int_equal(members_find(&second, 2)->goal, WIRE_GOAL_GONE);
     assert_false(members_lag(&second, &table));
+}
+
+// A new leader of the second group may be offered a table that its predecessor had left behind.
+static void an_older_table_brings_no_member_back(void **state) {
+    begin_with_voters(3);
+    struct wire_members second = table;
+    assert_int_equal(ASK(REPLACE, .id = 4, .old = 2), 0);
+    members_edit(&table, 4)->flags = WIRE_MEMBER_VOTES;
+    const struct wire_members older = table;
+    members_drop(&table, 2);
+    members_follow(&second, &table);
+    members_drop(&second, 2);
+    members_follow(&second, &older);
+    assert_null(members_find(&second, 2));
 }
 
 static void halves_join_in_either_order_and_only_from_one_sender(void **state) {
@@ -137,8 +220,14 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(refusals),
         cmocka_unit_test(removing_the_successor_cancels_a_replacement),
+        cmocka_unit_test(an_id_that_never_ran_stays_free),
+        cmocka_unit_test(released_programs_get_tables_that_they_know),
+        cmocka_unit_test(a_voter_that_works_outlasts_a_successor_that_has_failed),
+        cmocka_unit_test(a_leader_hands_over_to_a_successor_that_is_being_replaced),
+        cmocka_unit_test(nine_voters_make_room_for_a_successor_that_is_ready),
         cmocka_unit_test(a_group_that_is_late_adds_before_it_removes),
         cmocka_unit_test(later_group_lags),
+        cmocka_unit_test(an_older_table_brings_no_member_back),
         cmocka_unit_test(halves_join_in_either_order_and_only_from_one_sender),
         cmocka_unit_test(halves_of_different_frames_do_not_displace_each_other),
     };
