@@ -3,8 +3,9 @@
 // All files are in one directory. The caller gives them numbers from 0 to DISK_FILES_MAX - 1.
 // Offsets, lengths and buffers are multiples of 4096. Errors are -errno.
 //
-// open, size, read, write and identity block: use them only at start. Submitted operations complete
-// in any order. If a write reports its full length, it is durable (O_DIRECT with RWF_DSYNC).
+// await_writes, open, size, read, write and identity block: use them only at start. Submitted
+// operations complete in any order, even after their process has ended. If a write reports its full
+// length, it is durable (O_DIRECT with RWF_DSYNC).
 #ifndef CONCLAVE_DISK_H
 #define CONCLAVE_DISK_H
 
@@ -25,6 +26,10 @@ struct disk_completion {
 struct disk;
 
 struct disk_ops {
+    // Waits until all writes that earlier processes have submitted for `name` have ended. Call it
+    // before the file is opened as number `file`. 0, or -EINTR if the process was told to stop. May be
+    // NULL.
+    int (*await_writes)(struct disk *disk, uint32_t file, const char *name);
     // Opens `name` as number `file`. If it does not exist and bytes > 0, creates it. Fills it with
     // zeros up to `bytes`, and syncs it and the directory. *created: it did not exist. 0 or -errno.
     // If name is NULL, creates an empty temporary file, which disappears when the process ends. It

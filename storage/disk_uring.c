@@ -24,6 +24,7 @@
 #include "disk.h"
 #include "disk_identity.h"
 #include "disk_threads.h"
+#include "late_writes.h"
 #include "read_ahead.h"
 
 #define FILL_BYTES       (1024u * 1024u) // per write when a file is created
@@ -39,6 +40,7 @@ struct disk_uring {
     int fds[DISK_FILES_MAX];
     uint64_t scratch; // bit i: file i is temporary
     uint64_t ours;    // bit i: a blocking call has created or written file i
+    uint64_t awaited; // bit i: no earlier process can write to file i any more
     bool warned;      // about missing O_DIRECT
     bool ring_made;
     struct disk_threads *threads; // instead of the ring
@@ -134,6 +136,14 @@ static void stop_reading_ahead(struct disk_uring *d) {
     d->ahead = NULL;
 }
 
+static int uring_await_writes(struct disk *disk, uint32_t file, const char *name) {
+    struct disk_uring *d = (struct disk_uring *)disk;
+    if (d->awaited >> file & 1) return 0; // by now, this process may have the file open itself
+    int result = late_writes_await(d->directory_fd, d->directory, name);
+    if (result == 0) d->awaited |= 1ull << file;
+    return result;
+}
+
 static int uring_open(struct disk *disk, uint32_t file, const char *name, uint64_t bytes,
                       bool *created) {
     struct disk_uring *d = (struct disk_uring *)disk;
@@ -149,6 +159,10 @@ static int uring_open(struct disk *disk, uint32_t file, const char *name, uint64
     if (fd < 0) return -errno;
     if (*created) give_to_owner(d, fd);
     int result = fstat(fd, &info) != 0 ? -errno : 0;
+    // Threads end with their process, so they work on systems without such locks.
+    if (result == 0 && d->threads == NULL) result = late_writes_announce(fd);
+    // A process that was killed may have left data in the page cache that is not durable yet.
+    if (result == 0 && d->warned && fdatasync(fd) != 0) result = -errno;
     // The file is short if an earlier start was interrupted while it created the file.
     uint64_t have = (uint64_t)info.st_size & ~4095ull;
     if (result == 0 && have < bytes) {
@@ -365,6 +379,7 @@ static int uring_reserve(struct disk *disk, uint32_t first_file, uint64_t bytes)
 }
 
 static const struct disk_ops uring_ops = {
+    .await_writes = uring_await_writes,
     .open = uring_open,
     .size = uring_size,
     .read = uring_read,

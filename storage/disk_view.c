@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "disk.h"
+#include "late_writes.h"
 
 #define BLOCK 4096u
 
@@ -24,12 +25,19 @@ struct written {
 
 struct disk_view {
     struct disk disk; // must be first: the functions get a pointer to it
+    char directory[512];
     int directory_fd;
     int lock_fd;
     int fds[DISK_FILES_MAX]; // -1: only in memory
     int64_t sizes[DISK_FILES_MAX];
     struct written *written;
 };
+
+static int view_await_writes(struct disk *disk, uint32_t file, const char *name) {
+    const struct disk_view *d = (const struct disk_view *)disk;
+    (void)file;
+    return late_writes_await(d->directory_fd, d->directory, name);
+}
 
 static int view_open(struct disk *disk, uint32_t file, const char *name, uint64_t bytes,
                      bool *created) {
@@ -136,6 +144,7 @@ static void view_close(struct disk *disk) {
 }
 
 static const struct disk_ops view_ops = {
+    .await_writes = view_await_writes,
     .open = view_open,
     .size = view_size,
     .read = view_read,
@@ -163,6 +172,7 @@ struct disk *disk_view_open(const char *directory, char error[256]) {
     snprintf(error, 256, "not enough memory");
     if (d == NULL) return NULL;
     d->disk.ops = &view_ops;
+    snprintf(d->directory, sizeof d->directory, "%s", directory);
     d->directory_fd = d->lock_fd = -1;
     for (uint32_t i = 0; i < DISK_FILES_MAX; i++) d->fds[i] = -1;
     int refused = lock_directory(d, directory);

@@ -86,7 +86,9 @@ bool store_read_owner(struct disk *disk, struct store_owner *owner) {
     struct hard_state_block state;
     struct hard_state_extension more;
     bool created;
+    char ignored[STORE_ERROR_BYTES];
     *owner = (struct store_owner){0};
+    (void)survey_await_writes(disk, ignored); // store_open() reports it if this was interrupted
     bool known = disk->ops->open(disk, STORE_FILE_MEMBERS, "members", 0, &created) == 0 &&
                  members_read(disk, block, &members);
     if (known) {

@@ -80,7 +80,8 @@ int store_open(void *memory, const struct store_options *options, struct store *
         (uint32_t *)(store->window.bytes + STORE_WINDOW_BYTES + TABLE_BYTES);
     wal_init(store);
 
-    int result = survey_files(store, error);
+    int result = survey_await_writes(store->disk, error);
+    if (result == 0) result = survey_files(store, error);
     if (result == 0) result = hard_state_open(store, recovered, error);
     if (result == 0) result = rebuild_check(store, recovered, error);
     if (result == 0) result = survey_judge(store, recovered, error);

@@ -303,6 +303,8 @@ int log_end_settle(struct store *store, char *error);
 void log_end_landed(struct store *store, int32_t result);
 
 // survey.c
+// Blocks until no write of an earlier process can land any more. Comes before any file is read.
+int survey_await_writes(struct disk *disk, char *error);
 int survey_files(struct store *store, char *error); // blocks, and creates nothing
 // After the hard state was read: notes which files are missing, and checks the size and number of
 // the segments against the options.

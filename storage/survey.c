@@ -127,6 +127,19 @@ static int refuse_other_owner(const struct store *store, const struct owners *ow
     return -EINVAL;
 }
 
+int survey_await_writes(struct disk *disk, char *error) {
+    char name[16];
+    for (uint32_t file = 0; file < DISK_FILES_MAX && disk->ops->await_writes != NULL; file++) {
+        if (file >= STORE_SEGMENTS_MAX && file < STORE_FILE_LOG_END) continue;
+        int result = disk->ops->await_writes(disk, file, name_of(file, name));
+        if (result == 0) continue;
+        snprintf(error, STORE_ERROR_BYTES,
+                 "stopped while waiting for earlier writes to %s. Nothing was changed", name);
+        return result;
+    }
+    return 0;
+}
+
 int survey_files(struct store *store, char *error) {
     struct owners owners = {0};
     char name[16];

@@ -63,6 +63,27 @@ void play_damage_is_no_crash(struct scenario *s) {
     scenario_settle(s);
 }
 
+// The only node is killed while its disk holds back a write to the log, and starts again at once. It
+// acknowledges more grants, and restarts after the time at which the old write was going to land.
+void play_late_write_lands(struct scenario *s) {
+    struct caller *c = scenario_cluster(s, 1, LARGE_LOGS, 1);
+    struct sim_machine *machine = scenario_machine(s, 1);
+    sim_disk_hold(machine->disk, "wal-");
+    (void)caller_send(c, 1, &(struct ask){.op = WIRE_OP_LOCK_ACQUIRE, .name = "unanswered"});
+    scenario_run(s, 20);
+    GIVEN(s, sim_kill(s->sim, machine, s->sim->now_ns + 1000 * SIM_MS));
+    sim_disk_hold(machine->disk, NULL);
+    AWAIT(s, 500, scenario_leader(s) == 1);
+    uint64_t token = caller_acquire(c, "a");
+    scenario_run(s, 1100);
+    scenario_crash(s, 1, ALL_LANDS);
+    scenario_restart(s, 1);
+    MUST(s, !node_recovered(machine->node)->damaged,
+         "a write of a dead process has overwritten acknowledged entries");
+    MUST(s, caller_holder(c, "a") == token, "an acknowledged grant is gone");
+    scenario_settle(s);
+}
+
 // The disk of node 2 fails one write of the log. Nodes 1 and 2 are a majority if node 2 ignores
 // that.
 void play_fsync_failure(struct scenario *s) {

@@ -80,6 +80,10 @@ void sim_disk_destroy(struct disk *disk);
 uint64_t sim_disk_next(const struct disk *disk); // next completion; UINT64_MAX: none
 // Power fails: a random set of sectors of each write in flight survives.
 void sim_disk_crash(struct disk *disk);
+// The next crash ends only the process. Its writes in flight land at this time, or when the next process
+// waits for them.
+void sim_disk_outlive(struct disk *disk, uint64_t until_ns);
+bool sim_disk_writing(struct disk *disk); // there are such writes
 // The disk is full: snapshots cannot be written, because only they grow. Not even reserved space
 // helps, as on a file system that copies on write.
 void sim_disk_set_full(struct disk *disk, bool full);

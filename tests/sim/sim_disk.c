@@ -5,6 +5,8 @@
 // The disk can also fail. Writes fail, or land in the wrong place and leave the old data in the
 // right one. Sectors are damaged, or unreadable until they are written again. The device stops for
 // seconds. The ledger records which of this damage leaves no trace.
+//
+// If only the process is killed, its writes in flight land whole, but up to seconds later.
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -92,6 +94,31 @@ static int32_t disk_write(struct disk *disk, uint32_t file, uint64_t offset, con
     ledger_landed(&d->on.ledger, f->name, offset, buffer, bytes);
     ledger_reported(&d->on.ledger, f->name, buffer);
     return (int32_t)bytes;
+}
+
+// Lands the late writes that are due by then. `name` is their file; NULL: any.
+static void land_late_writes(struct sim_disk *d, const char *name, uint64_t until_ns) {
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < d->late_count; i++) {
+        struct late_write w = d->late[i];
+        if (w.due_ns > until_ns || (name != NULL && strcmp(w.file->name, name) != 0)) {
+            d->late[kept++] = w;
+            continue;
+        }
+        sim_trace(d->sim, "node %u: a write of a dead process lands in %s at %lu", d->machine->id,
+                  w.file->name, (unsigned long)w.offset);
+        put_bytes(d, w.file, w.offset, w.data, w.bytes);
+        ledger_landed(&d->on.ledger, w.file->name, w.offset, w.data, w.bytes);
+        free(w.data);
+    }
+    d->late_count = kept;
+}
+
+// Blocking calls take no simulated time, so whatever the caller waits for happens now.
+static int disk_await_writes(struct disk *disk, uint32_t file, const char *name) {
+    (void)file;
+    land_late_writes((struct sim_disk *)disk, name, UINT64_MAX);
+    return 0;
 }
 
 static int disk_register(struct disk *disk, void *const *buffers, const uint32_t *bytes,
@@ -236,6 +263,7 @@ static uint32_t disk_poll(struct disk *disk, struct disk_completion *completions
     struct sim_disk *d = (struct sim_disk *)disk;
     uint32_t done = 0;
     bool stalled = d->stalled_ns > d->sim->now_ns;
+    land_late_writes(d, NULL, d->sim->now_ns);
     for (uint64_t left = d->used; left != 0 && done < max; left &= left - 1) {
         uint32_t i = (uint32_t)__builtin_ctzll(left);
         struct operation *o = &d->operations[i];
@@ -269,6 +297,7 @@ static int disk_reserve(struct disk *disk, uint32_t first_file, uint64_t bytes) 
 }
 
 static const struct disk_ops ops = {
+    .await_writes = disk_await_writes,
     .open = disk_open,
     .size = disk_size,
     .read = disk_read,
@@ -401,18 +430,49 @@ bool sim_disk_blind(const struct disk *disk) {
     return ledger_blind(&((const struct sim_disk *)disk)->on.ledger);
 }
 
+static bool outlives_its_process(struct sim_disk *d, const struct operation *o) {
+    return o->write && !is_scratch(disk_file(d, o->file));
+}
+
+bool sim_disk_writing(struct disk *disk) {
+    struct sim_disk *d = (struct sim_disk *)disk;
+    for (uint64_t left = d->used; left != 0; left &= left - 1)
+        if (outlives_its_process(d, &d->operations[__builtin_ctzll(left)])) return true;
+    return false;
+}
+
+static void leave_behind(struct sim_disk *d, const struct operation *o) {
+    d->late[d->late_count++] = (struct late_write){
+        .file = disk_file(d, o->file),
+        .offset = o->offset,
+        .due_ns = d->late_ns,
+        .bytes = o->bytes,
+        .data = memcpy(malloc(o->bytes), o->buffer, o->bytes),
+    };
+}
+
+void sim_disk_outlive(struct disk *disk, uint64_t until_ns) {
+    ((struct sim_disk *)disk)->late_ns = until_ns;
+}
+
 void sim_disk_crash(struct disk *disk) {
     struct sim_disk *d = (struct sim_disk *)disk;
     d->doomed = false;
+    land_late_writes(d, NULL, UINT64_MAX);
     for (uint64_t left = d->used; left != 0; left &= left - 1) {
         struct operation *o = &d->operations[__builtin_ctzll(left)];
-        if (o->write) tear(d, o);
+        if (d->late_ns != 0 && outlives_its_process(d, o))
+            leave_behind(d, o);
+        else if (o->write)
+            tear(d, o);
         *o = (struct operation){0};
     }
-    d->used = 0;
+    d->used = d->late_ns = 0;
 }
 
 void sim_disk_destroy(struct disk *disk) {
+    struct sim_disk *d = (struct sim_disk *)disk;
+    while (d->late_count > 0) free(d->late[--d->late_count].data);
     sim_disk_forget(disk);
     free(disk);
 }

@@ -22,6 +22,13 @@ struct operation {
     uint8_t *buffer; // belongs to the disk until the end; later changes to it are written too
 };
 
+struct late_write { // of a process that was killed
+    struct sim_file *file;
+    uint64_t offset, due_ns;
+    uint32_t bytes;
+    uint8_t *data;
+};
+
 struct sim_platter {   // the data on a disk, which can move to another machine
     uint64_t identity; // of the directory, see sim_files.c
     struct sim_file files[DISK_FILES_MAX];
@@ -49,6 +56,9 @@ struct sim_disk {
     int32_t number[DISK_FILES_MAX]; // caller's file number to files[]
     uint64_t used;                  // bit i: operations[i] is in flight
     struct operation operations[DISK_QUEUE];
+    uint64_t late_ns; // see sim_disk_outlive(); 0: the next crash is a power failure
+    uint32_t late_count;
+    struct late_write late[DISK_QUEUE];
 };
 static_assert(DISK_QUEUE == 64, "one bit for each operation");
 

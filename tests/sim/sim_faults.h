@@ -140,6 +140,10 @@ void sim_doubt_leases(struct sim *sim);
 
 // Power fails. False: the fault budget forbids it now.
 bool sim_crash(struct sim *sim, struct sim_machine *machine);
+// sim_kills.c. Kills the process and starts the next one at once. The writes in flight land at `late_ns`.
+// False: there are none, or the fault budget forbids it now.
+bool sim_kill(struct sim *sim, struct sim_machine *machine, uint64_t late_ns);
+bool sim_kill_some_writer(struct sim *sim);
 // The node has stopped by itself, or does not start. Checks the reason and calls the operator.
 void sim_stopped(struct sim *sim, struct sim_machine *machine, const char *reason);
 // With durability in memory a majority must keep its log, since less than that may lose entries.
