@@ -188,6 +188,11 @@ static bool reply_was_slow(const struct engine *engine, const struct engine_resu
     return engine->measured && engine->now_ns - answer->first_sent_ns > 2 * engine->shortest_ns;
 }
 
+static bool is_no_answer(const struct engine_result *answer) {
+    return answer->status == ENGINE_TIMEOUT || answer->status == WIRE_BUSY ||
+           answer->status == WIRE_NOT_LEADER;
+}
+
 static void on_located(void *context, const struct engine_result *answer) {
     struct engine_watch *watch = context;
     ask_again(watch);
@@ -195,8 +200,9 @@ static void on_located(void *context, const struct engine_result *answer) {
         ++watch->locate_attempts < LOCATE_ATTEMPTS_MAX)
         return; // ask again, for a more exact start
     set_state(watch, WATCH_RUNNING);
-    if (answer->status == ENGINE_TIMEOUT)
-        set_state(watch, WATCH_READING); // perhaps another node leads now
+    if (answer->status == WIRE_BUSY || answer->status == WIRE_NOT_LEADER)
+        watch->ask_ns = watch->engine->now_ns + engine_jitter(watch->engine, RETRY_NS_MIN);
+    if (is_no_answer(answer)) set_state(watch, WATCH_READING); // perhaps another node leads now
     // A node of the first release refuses. Then the watch starts at the revision that was read.
     if (answer->status != WIRE_OK || answer->value_length == 0) return;
     uint64_t revision = find_start(watch, answer) + 1;

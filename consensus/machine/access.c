@@ -108,6 +108,20 @@ static uint16_t missing_for_prefix(const struct machine *m, uint32_t stamp, uint
     return WIRE_MAY_READ;
 }
 
+static uint16_t missing_for_watch(const struct machine *m, uint32_t stamp, uint8_t mode,
+                                  struct prefix name) {
+    uint8_t space = mode & (uint8_t)~WIRE_WATCH_PREFIX;
+    return mode & WIRE_WATCH_PREFIX ? missing_for_prefix(m, stamp, space, name)
+                                    : missing(m, stamp, WIRE_MAY_READ, space, name);
+}
+
+bool machine_may_watch(const struct machine *m, uint32_t stamp, uint8_t mode, const void *name,
+                       uint32_t length) {
+    return !is_limited(stamp) ||
+           (access_check_stamp(m, stamp) == 0 &&
+            missing_for_watch(m, stamp, mode, (struct prefix){name, length}) == 0);
+}
+
 // ---------------------------------------------------------------- leases
 
 bool access_may_use(const struct machine *m, uint32_t stamp, uint32_t owner) {
@@ -184,8 +198,7 @@ static uint16_t check_names(const struct machine *m, uint32_t stamp,
     case WIRE_OP_PLACES:
         return missing_for_prefix(m, stamp, space, name);
     case WIRE_OP_WATCH:
-        return request->mode & WIRE_WATCH_PREFIX ? missing_for_prefix(m, stamp, space, name)
-                                                 : missing(m, stamp, WIRE_MAY_READ, space, name);
+        return missing_for_watch(m, stamp, request->mode, name);
     case WIRE_OP_MEMBER_CHANGE:
         return missing_for_cluster(m, stamp,
                                    request->mode == WIRE_CHANGE_NOTHING ? WIRE_MAY_MONITOR : needs);

@@ -171,6 +171,11 @@ uint64_t machine_quota(const struct machine *machine, uint32_t stamp,
 uint16_t machine_denial(const struct machine *machine, const struct wire_request *request);
 bool machine_may_read(const struct machine *machine, uint32_t stamp, uint8_t space,
                       const void *name, uint32_t length);
+// Would a WIRE_OP_WATCH with this stamp, mode and name be allowed?
+bool machine_may_watch(const struct machine *machine, uint32_t stamp, uint8_t mode,
+                       const void *name, uint32_t length);
+// Has the identity got another stamp since? Each revocation does that, whichever credentials it covers.
+bool machine_stamp_is_outdated(const struct machine *machine, uint32_t stamp);
 
 // Loads the data that these requests need into the CPU's cache, for all of them at the same time.
 // Call this before you apply a burst of entries or answer a burst of reads. It does not change the

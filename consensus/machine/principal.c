@@ -194,6 +194,10 @@ struct machine_identity machine_find_identity(const struct machine *m, const cha
     return (struct machine_identity){owner_of(m, slot)->stamp, principal_at(m, slot)->before_s};
 }
 
+bool machine_stamp_is_outdated(const struct machine *m, uint32_t stamp) {
+    return access_check_stamp(m, stamp) != 0 && owner_of_stamp(m, stamp)->stamp != 0;
+}
+
 uint32_t machine_identity_name(const struct machine *m, uint32_t stamp,
                                char name[WIRE_IDENTITY_MAX]) {
     uint32_t slot = owner_of_stamp(m, stamp)->slot;

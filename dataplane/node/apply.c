@@ -117,7 +117,10 @@ uint32_t consensus_apply(struct stage_consensus *stage, bool output_waits) {
         }
         if (reply.duplicate) consensus_count(stage, CONSENSUS_COUNT_DUPLICATES, 1);
         uint64_t endpoint = consensus_proposer(&stage->proposals, next, entry.term);
-        if (audit_may_concern(&reply)) consensus_audit(stage, next, endpoint, entry.data, &reply);
+        if (audit_may_concern(&reply)) {
+            if (endpoint != 0) consensus_excuse_old_stamp(stage, entry.data, &reply);
+            consensus_audit(stage, next, endpoint, entry.data, &reply);
+        }
         if (endpoint == 0) continue;
         consensus_remember_waiter(stage, &reply, endpoint);
         consensus_send_reply(stage, endpoint, &reply, reply.number, reply.value,

@@ -63,7 +63,8 @@ bool consensus_admit_caller(struct stage_consensus *stage, uint64_t endpoint,
     if (denial == 0 && (at_any_node || op == WIRE_OP_MEMBER_CHANGE || op == WIRE_OP_BACKUP))
         denial = machine_denial(stage->machine, request);
     if (denial == 0) return true;
-    if (may_be_behind(stage)) {
+    // A follower that has stamped the request may be behind too.
+    if (may_be_behind(stage) || machine_stamp_is_outdated(stage->machine, request->head.flags)) {
         consensus_count(stage, CONSENSUS_COUNT_BUSY_ROLES, 1);
         consensus_refuse(stage, endpoint, request, WIRE_BUSY);
         return false;
@@ -76,6 +77,16 @@ bool consensus_admit_caller(struct stage_consensus *stage, uint64_t endpoint,
     consensus_audit_denial(stage, endpoint, request, denial, caller->sender);
     consensus_send_reply(stage, endpoint, &reply, 0, NULL, 0);
     return false;
+}
+
+void consensus_excuse_old_stamp(struct stage_consensus *stage, const struct wire_request *request,
+                                struct machine_reply *reply) {
+    if (reply->status != WIRE_DENIED || reply->detail != WIRE_DENIED_IDENTITY ||
+        !machine_stamp_is_outdated(stage->machine, request->head.flags))
+        return;
+    consensus_count(stage, CONSENSUS_COUNT_BUSY_ROLES, 1);
+    reply->status = WIRE_BUSY;
+    reply->detail = 0;
 }
 
 // The leader takes the frame for this node's, so it must have nothing but requests.

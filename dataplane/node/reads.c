@@ -103,6 +103,7 @@ static void answer_read(struct stage_consensus *stage, const struct consensus_re
         consensus_refuse(stage, read->endpoint, request, WIRE_BUSY);
         return;
     }
+    if (reply.status == WIRE_DENIED) consensus_excuse_old_stamp(stage, request, &reply);
     if (reply.status == WIRE_DENIED)
         consensus_audit_denial(stage, read->endpoint, request, reply.detail, NULL);
     consensus_remember_waiter(stage, &reply, read->endpoint);

@@ -86,8 +86,9 @@ static void send_watch_answer(struct stage_consensus *stage, const struct watch_
                                         .status = answer->status,
                                         .revision = answer->next.revision,
                                         .next_event = answer->next.number};
-    enum consensus_counter counter = answer->status == WIRE_COMPACTED
-                                         ? CONSENSUS_COUNT_WATCHES_COMPACTED
+    enum consensus_counter counter =
+        answer->status == WIRE_COMPACTED ? CONSENSUS_COUNT_WATCHES_COMPACTED
+        : answer->status == WIRE_BUSY    ? CONSENSUS_COUNT_BUSY_ROLES
                                          : CONSENSUS_COUNT_WATCHES_ANSWERED;
     consensus_count(stage, counter, 1);
     consensus_send_reply(stage, answer->endpoint, &reply, machine_number(stage->machine),

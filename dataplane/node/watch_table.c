@@ -419,6 +419,12 @@ static bool run_question(struct watch_table *t, uint32_t slot, uint64_t applied,
     struct watch_question *q = question_at(t, slot);
     answer->status = WIRE_OK;
     answer->bytes = 0;
+    if (q->stamp != 0 &&
+        !machine_may_watch(t->machine, q->stamp, q->mode, q->name, q->name_length)) {
+        answer->status = WIRE_BUSY;
+        answer->next = (struct journal_place){0};
+        return true;
+    }
     if (!find_place(t, q, budget)) {
         struct journal_place floor = journal_floor(t->journal);
         answer->status = WIRE_COMPACTED;

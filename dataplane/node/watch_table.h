@@ -17,6 +17,9 @@
 // The history is a ring, so it can lose events that a question has not looked at. A snapshot from
 // the leader replaces the whole history. In both cases, the question continues from its place if
 // the history still goes back that far. If not, the answer is WIRE_COMPACTED.
+//
+// While a question waits, its stamp can become invalid, or lose the permission. It would then pass over all
+// events. So its answer is WIRE_BUSY, without a place. The client asks again, and is stamped anew or denied.
 #ifndef CONCLAVE_WATCH_TABLE_H
 #define CONCLAVE_WATCH_TABLE_H
 
@@ -77,7 +80,7 @@ struct watch_table {
 struct watch_answer {
     uint64_t endpoint;
     uint64_t sequence;
-    uint16_t status;           // WIRE_OK or WIRE_COMPACTED
+    uint16_t status;           // WIRE_OK, WIRE_COMPACTED or WIRE_BUSY
     uint16_t bytes;            // of the value
     struct journal_place next; // where the client asks from next
     _Alignas(8) uint8_t value[WIRE_ANSWER_MAX];

@@ -96,6 +96,7 @@ void scenario_begin(struct scenario *s, uint32_t nodes, enum scenario_logs logs)
 // The machines after the founders are absent.
 void scenario_begin_with_spares(struct scenario *s, uint32_t founders, uint32_t nodes,
                                 enum scenario_logs logs);
+void scenario_seal(struct scenario *s); // before it begins. Rules can then only drop datagrams
 void scenario_end(struct scenario *s);
 // Three nodes, of which node 1 leads.
 void scenario_three(struct scenario *s);

@@ -105,8 +105,7 @@ void play_vote_misdelivered(struct scenario *s) {
 // The same in a secure cluster. Node 3 does not know the channel and says so. Node 1 opens another one, and
 // node 3 accepts it.
 void play_channel_misdelivered(struct scenario *s) {
-    s->sim->seal = sim_seal_create(s->sim);
-    s->sim->stranger = sim_stranger_create(s->sim);
+    scenario_seal(s);
     play_vote_misdelivered(s);
 }
 

@@ -199,6 +199,11 @@ void scenario_begin(struct scenario *s, uint32_t nodes, enum scenario_logs logs)
     scenario_begin_with_spares(s, nodes, nodes, logs);
 }
 
+void scenario_seal(struct scenario *s) {
+    s->sim->seal = sim_seal_create(s->sim);
+    s->sim->stranger = sim_stranger_create(s->sim);
+}
+
 void scenario_end(struct scenario *s) {
     scenario_forget_kept(s);
     for (uint32_t i = 0; i < s->caller_count; i++) free(s->callers[i]);

@@ -43,6 +43,13 @@ void play_question_misdelivered(struct scenario *s);
     {"read-before-own-commit", "a new leader's reads wait until it knows what was committed", play_read_before_own_commit}, \
     {"read-context-reused", "only replies to later messages confirm a read", play_read_context_reused}
 
+// scenario_access.c
+void play_old_stamp_hides_events(struct scenario *s);
+void play_old_stamp_is_denied(struct scenario *s);
+#define SCENARIOS_ACCESS \
+    {"old-stamp-hides-events", "a watch never passes over an event because its stamp or its role has changed", play_old_stamp_hides_events}, \
+    {"old-stamp-is-denied", "a revocation fails no request of credentials that it does not cover", play_old_stamp_is_denied}
+
 // scenario_snapshot.c
 void play_snapshot_conflict(struct scenario *s);
 void play_older_snapshot(struct scenario *s);

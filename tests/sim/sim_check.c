@@ -59,7 +59,8 @@ void sim_check_terms(struct sim *sim, const struct sim_machine *machine) {
 
 static bool executed(const struct wire_reply *reply) {
     return wire_op_is_logged(reply->op) && !reply_is_refusal(reply) &&
-           reply->status != WIRE_BAD_REQUEST && reply->status != WIRE_TOO_LARGE;
+           reply->status != WIRE_BAD_REQUEST && reply->status != WIRE_TOO_LARGE &&
+           (reply->status != WIRE_DENIED || reply->index != 0);
 }
 
 static void check_promise(struct sim *sim, struct sim_machine *machine,

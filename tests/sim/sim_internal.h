@@ -302,6 +302,7 @@ struct dialer;
 struct sim_seal *sim_seal_create(struct sim *sim);
 void sim_seal_destroy(struct sim_seal *seal);
 void sim_seal_configure(struct sim_seal *seal, struct node_security *security);
+void sim_seal_name_clients(struct sim_seal *seal, const char *name); // those that begin from now on
 void sim_seal_started(struct node *node);
 struct dialer *sim_seal_dialer(struct sim_seal *seal, sealed_send_fn send,
                                void *context); // free() it

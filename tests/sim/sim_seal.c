@@ -21,7 +21,8 @@ struct sim_seal {
     struct cipher *cipher;
     struct cipher_random random;
     uint32_t count, mask;
-    uint64_t *sent; // a set of hashes. The lowest bit says that the frame was opened
+    uint64_t *sent;           // a set of hashes. The lowest bit says that the frame was opened
+    struct identity identity; // of new clients
     struct ticket_keys keys;
 };
 
@@ -34,6 +35,7 @@ struct sim_seal *sim_seal_create(struct sim *sim) {
         sim_broken(sim, "%s", error);
     current = aligned_alloc(_Alignof(struct sim_seal), sizeof *current);
     *current = (struct sim_seal){sim, cipher, .mask = 4095, .sent = calloc(4096, sizeof(uint64_t))};
+    current->identity = client;
     memcpy(current->random.seed, &sim->options.seed, sizeof sim->options.seed);
     ticket_keys_derive(&current->keys, cipher, &secrets, SIM_CLUSTER);
     return current;
@@ -51,6 +53,11 @@ void sim_seal_configure(struct sim_seal *seal, struct node_security *security) {
     cipher_draw(&seal->random, security->seed, sizeof security->seed);
 }
 
+void sim_seal_name_clients(struct sim_seal *seal, const char *name) {
+    seal->identity.name_length = (uint8_t)strlen(name);
+    memcpy(seal->identity.name, name, seal->identity.name_length);
+}
+
 void sim_seal_started(struct node *node) {
     node_set_wall_clock(node, WALL_S);
 }
@@ -64,9 +71,10 @@ struct dialer *sim_seal_dialer(struct sim_seal *seal, sealed_send_fn send, void 
     dialer->send = send;
     dialer->context = context;
     cipher_draw(&seal->random, dialer->random.seed, sizeof dialer->random.seed);
-    ticket_issue(&seal->keys, seal->cipher, &seal->random,
-                 (struct ticket){.expires_s = WALL_S + HANDSHAKE_TICKET_S, .identity = client},
-                 &pass);
+    ticket_issue(
+        &seal->keys, seal->cipher, &seal->random,
+        (struct ticket){.expires_s = WALL_S + HANDSHAKE_TICKET_S, .identity = seal->identity},
+        &pass);
     dialer_set_pass(dialer, 0, &pass);
     return dialer;
 }

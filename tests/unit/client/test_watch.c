@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "harness.h"
+#include "wire.h"
 
 #define SEEN_MAX 1024u
 
@@ -180,6 +181,36 @@ static void what_others_do_after_the_call_is_told(void **state) {
         assert_complete(h, &seen, from, "x");
         harness_close(h);
     }
+}
+
+// The refusal arrives before the fake cluster's reply.
+static void refuse_first_question(struct harness *h, uint32_t node,
+                                  const struct wire_request *request) {
+    _Alignas(8) uint8_t frame[WIRE_FRAME_MAX];
+    struct wire_writer writer;
+    if (request->op != WIRE_OP_WATCH) return;
+    wire_begin(&writer, frame, sizeof frame, FAKE_CLUSTER, 0, (uint16_t)(node + 1));
+    struct wire_reply *reply = wire_add(&writer, WIRE_REPLY, 0, sizeof *reply);
+    reply->sequence = request->sequence;
+    reply->op = WIRE_OP_WATCH;
+    reply->status = WIRE_BUSY;
+    harness_inject(h, h->fake.endpoints[node], frame, wire_finish(&writer));
+    h->watch = NULL;
+}
+
+static void a_busy_node_does_not_make_a_watch_start_later(void **state) {
+    struct harness *h = harness_open(13);
+    struct seen seen;
+    harness_run(h, 300 * MS);
+    h->watch = refuse_first_question;
+    watch(h, "x", false, 0, &seen);
+    h->now_ns += 100 * MS;
+    fake_tick(&h->fake, h->now_ns);
+    fake_put(&h->fake, "x");
+    harness_run(h, 2 * SECOND);
+    assert_null(h->watch);
+    assert_int_equal(seen.count, 1);
+    harness_close(h);
 }
 
 // Nodes of the first release don't know past revisions. The watch then starts with the first reply.
@@ -386,6 +417,7 @@ int main(void) {
         cmocka_unit_test(a_watch_reports_the_next_change_of_its_own_client),
         cmocka_unit_test(no_change_is_missed_between_a_read_and_the_watch),
         cmocka_unit_test(what_others_do_after_the_call_is_told),
+        cmocka_unit_test(a_busy_node_does_not_make_a_watch_start_later),
         cmocka_unit_test(with_nodes_of_the_first_release_a_watch_starts_later),
         cmocka_unit_test(a_node_that_is_cut_off_hides_nothing),
         cmocka_unit_test(a_dead_node_delays_events_by_one_question),
