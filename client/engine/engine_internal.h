@@ -246,7 +246,8 @@ bool route_is_worth_trying(const struct engine *engine, uint32_t endpoint);
 uint32_t route_after(const struct engine *engine,
                      uint32_t endpoint); // the next one that is worth it
 void route_silence(struct engine *engine, uint32_t endpoint, uint64_t since_ns);
-void route_not_leader(struct engine *engine, uint32_t endpoint, uint64_t hint);
+// Returns the longest time that the request should wait before its next attempt.
+uint64_t route_not_leader(struct engine *engine, uint32_t endpoint, uint64_t hint);
 void route_leader_answered(struct engine *engine, uint32_t endpoint);
 // Sends requests to the node that a hint names, unless it is `from`, the node that gave the hint
 // (ROUTE_MAX: any node is accepted). False: the hint is of no use.
@@ -263,6 +264,8 @@ void paths_suspect(struct engine *engine,
                    uint32_t endpoint); // probes it, unless that was just done
 // Asks a follower to pass requests on, if the leader that it names has been silent for long.
 bool paths_relay(struct engine *engine, uint32_t follower, uint64_t hint);
+// The time until a relay to this leader can begin. 0: it has just begun. Otherwise very long.
+uint64_t paths_until_relay_ns(const struct engine *engine, uint64_t hint);
 bool paths_send(struct engine *engine,
                 struct engine_datagram *datagram); // a probe or a second half
 static inline bool paths_have_work(const struct engine *engine) {

@@ -106,8 +106,9 @@ struct engine_request {
     bool settles; // belongs to an orphan
     uint32_t attempts;
     uint32_t redirects;
-    uint32_t endpoint; // the node that must answer; ROUTE_MAX: the leader
-    uint32_t target;   // the node to which it was last sent
+    uint32_t redirected_at; // its attempts at the last redirection
+    uint32_t endpoint;      // the node that must answer; ROUTE_MAX: the leader
+    uint32_t target;        // the node to which it was last sent
     struct timer timer;
     uint64_t order;    // rises with each request that is started
     uint64_t young_ns; // it is in engine.young_requests until this time

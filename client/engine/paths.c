@@ -27,12 +27,23 @@ void paths_suspect(struct engine *engine, uint32_t endpoint) {
     engine_wake_at(engine, engine->now_ns);
 }
 
-bool paths_relay(struct engine *engine, uint32_t follower, uint64_t hint) {
+// From when on a follower may pass requests on to the leader that it names. NEVER: it is not silent.
+static uint64_t unreachable_from_ns(const struct engine *engine, uint64_t hint) {
     uint32_t leader = hint != 0 ? route_find(engine, hint) : ROUTE_MAX;
-    if (!engine->members.supported || leader == ROUTE_MAX || leader == follower) return false;
+    if (!engine->members.supported || leader == ROUTE_MAX) return NEVER;
     const struct engine_endpoint *endpoint = &engine->endpoints[leader];
-    if (endpoint->silent < ROUTE_SILENT || engine->now_ns - endpoint->heard_ns < UNREACHABLE_NS)
-        return false;
+    return endpoint->silent >= ROUTE_SILENT ? endpoint->heard_ns + UNREACHABLE_NS : NEVER;
+}
+
+uint64_t paths_until_relay_ns(const struct engine *engine, uint64_t hint) {
+    if (engine->paths.relay_until_ns == engine->now_ns + RELAY_NS) return 0;
+    uint64_t from_ns = unreachable_from_ns(engine, hint);
+    return from_ns > engine->now_ns ? from_ns - engine->now_ns : NEVER;
+}
+
+bool paths_relay(struct engine *engine, uint32_t follower, uint64_t hint) {
+    uint32_t leader = route_find(engine, hint);
+    if (leader == follower || engine->now_ns < unreachable_from_ns(engine, hint)) return false;
     if (paths_relay_at(engine, follower)) return true;
     engine->paths.relay = follower;
     engine->paths.relay_until_ns = engine->now_ns + RELAY_NS;

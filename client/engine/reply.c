@@ -22,12 +22,13 @@ static struct engine_request *find_open(struct engine *engine, uint32_t from,
 
 static void on_not_leader(struct engine *engine, struct engine_request *request, uint32_t from,
                           uint64_t hint) {
-    route_not_leader(engine, from, hint);
+    uint64_t longest_ns = route_not_leader(engine, from, hint);
+    request->redirected_at = request->attempts;
     uint32_t times = request->redirects++;
     uint64_t pause_ns = 0;
     if (times >= REDIRECTS_AT_ONCE)
         pause_ns = engine_backoff(engine, REDIRECT_NS, REDIRECT_NS_MAX, times - REDIRECTS_AT_ONCE);
-    retry_refused(engine, request, pause_ns);
+    retry_refused(engine, request, pause_ns < longest_ns ? pause_ns : longest_ns);
 }
 
 static void on_busy(struct engine *engine, struct engine_request *request) {

@@ -64,7 +64,7 @@ void request_start_again(struct engine *engine, struct engine_request *request, 
     request->state = REQUEST_WAITING;
     request->wire.session = 0;
     request->awaiting = false;
-    request->attempts = 0;
+    request->attempts = request->redirected_at = 0;
     request_sleep(engine, request, engine->now_ns + pause_ns);
 }
 

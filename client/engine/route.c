@@ -118,14 +118,16 @@ void route_silence(struct engine *engine, uint32_t index, uint64_t since_ns) {
     if (!keep && engine->leader == index) try_next_node(engine);
 }
 
-void route_not_leader(struct engine *engine, uint32_t endpoint, uint64_t hint) {
+uint64_t route_not_leader(struct engine *engine, uint32_t endpoint, uint64_t hint) {
     engine_count(engine, ENGINE_COUNT_NOT_LEADER);
     if (hint == 0) engine->trouble = TROUBLE_NO_LEADER;
     if (hint == 0 && engine->leaderless_ns == 0) engine->leaderless_ns = engine->now_ns;
     if (hint != 0) engine->leaderless_ns = 0;
-    if (engine->leader != endpoint) return; // the reply to another request has changed it already
-    if (!route_follow(engine, endpoint, hint) && !paths_relay(engine, endpoint, hint))
+    // The reply to another request may have changed the node already.
+    if (engine->leader == endpoint && !route_follow(engine, endpoint, hint) &&
+        !paths_relay(engine, endpoint, hint))
         try_next_node(engine);
+    return paths_until_relay_ns(engine, hint);
 }
 
 void route_leader_answered(struct engine *engine, uint32_t endpoint) {

@@ -7,7 +7,12 @@
 // at most this many bytes are left.
 #define PADDING_MAX 256u
 
-// When a request that is sent now, after so many earlier attempts, is sent again.
+// Attempts that were redirected say nothing about the next node, and reply.c spaces them.
+static uint32_t vain_attempts(const struct engine_request *request) {
+    return request->attempts - request->redirected_at;
+}
+
+// When a request that is sent now, after so many attempts in vain, is sent again.
 static uint64_t retry_time_ns(struct engine *engine, uint32_t attempts) {
     return engine->now_ns +
            engine_backoff(engine, round_trip_patience_ns(engine), RETRY_NS_MAX, attempts);
@@ -72,8 +77,10 @@ static void write_queue(struct engine *engine, struct wire_writer *writer, const
     uint32_t attempts = UINT32_MAX;
     uint64_t retry_ns = NEVER;
     EACH(engine_request, request, queue, queue) {
-        if (request->attempts != attempts) retry_ns = retry_time_ns(engine, request->attempts);
-        attempts = request->attempts;
+        if (vain_attempts(request) != attempts) {
+            attempts = vain_attempts(request);
+            retry_ns = retry_time_ns(engine, attempts);
+        }
         if (write_request(engine, writer, request, target, retry_ns)) continue;
         if (wire_room(writer) <= PADDING_MAX) wire_fill(writer);
         return;

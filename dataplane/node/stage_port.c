@@ -77,13 +77,35 @@ uint32_t stage_port_send(struct stage_port *stage, uint64_t now_ns) {
     return sent;
 }
 
-// Replies to the requests in a client's frame with this status, and returns their number. With an account,
-// only to those that the gate does not allow, and they are then removed from the frame. A reply is never
-// longer than its request.
+// Whether a request goes on although others of its frame may get BUSY. A follower has checked the rate
+// of the requests that it has stamped.
+static bool is_spared(struct stage_port *stage, uint64_t now_ns, const struct wire_request *request,
+                      struct account *account) {
+    uint32_t packets = stage->pool.free_count;
+    if (packets < STAGE_RX_RESERVE / 2) return false;
+    if (account == NULL) return request->head.flags != 0 && wire_op_is_vital(request->op);
+    return gate_allows_request(stage->gate, account, now_ns, request->op,
+                               packets < STAGE_RX_RESERVE);
+}
+
+// Replies to relayed requests return through their follower (relay.h).
+static void address_refusals(struct packet *refusals, const struct packet *asked) {
+    const struct wire_frame *in = (const struct wire_frame *)asked->data;
+    struct wire_frame *out = (struct wire_frame *)refusals->data;
+    refusals->endpoint = asked->endpoint;
+    refusals->to_node = in->source;
+    if (in->source == 0) return;
+    refusals->endpoint |= ENDPOINT_NARROW;
+    out->flags = WIRE_FRAME_RELAY;
+    out->target = in->target != 0 ? in->source : 0;
+    out->counter = in->counter;
+}
+
+// Replies to the requests of a frame with this status, removes them from it, and returns their number.
+// With BUSY, some may be spared. A reply is never longer than its request.
 static uint32_t write_refusals(struct stage_port *stage, uint64_t now_ns, struct packet *packet,
                                uint16_t status, struct account *account) {
     const struct wire_frame *frame = (const struct wire_frame *)packet->data;
-    bool scarce = stage->pool.free_count < STAGE_RX_RESERVE;
     struct wire_writer writer;
     uint32_t offset = 0, requests = 0;
     // A client ignores frames of other groups than its own, even if that is wrong. One without credentials
@@ -94,8 +116,7 @@ static uint32_t write_refusals(struct stage_port *stage, uint64_t now_ns, struct
         struct wire_request *request =
             (struct wire_request *)(packet->data + offset - head->length);
         if (head->type != WIRE_REQUEST ||
-            (account != NULL &&
-             gate_allows_request(stage->gate, account, now_ns, request->op, scarce)))
+            (status == WIRE_BUSY && is_spared(stage, now_ns, request, account)))
             continue;
         requests++;
         struct wire_reply *reply = wire_add(&writer, WIRE_REPLY, 0, sizeof *reply);
@@ -106,9 +127,8 @@ static uint32_t write_refusals(struct stage_port *stage, uint64_t now_ns, struct
         request->head.type = WIRE_PADDING;
         memset(&request->session, 0, head->length - sizeof *head);
     }
+    address_refusals(stage->busy, packet);
     stage->busy->length = (uint16_t)wire_finish(&writer);
-    stage->busy->endpoint = packet->endpoint;
-    stage->busy->to_node = 0;
     return requests;
 }
 
@@ -190,14 +210,19 @@ static bool pass_gate(struct stage_port *stage, uint64_t now_ns, struct packet *
     return false;
 }
 
-// True: some of the identity's requests are left in the frame.
+static bool has_requests(const struct packet *packet) {
+    uint32_t offset = 0;
+    const struct wire_head *first = wire_next(packet->data, &offset);
+    return first != NULL && first->type == WIRE_REQUEST;
+}
+
+// True: some requests are left in the frame.
 static bool limit_requests(struct stage_port *stage, uint64_t now_ns, struct packet *packet,
                            struct account *account) {
-    uint32_t refused = refuse_requests(stage, now_ns, packet, WIRE_BUSY, account), offset = 0;
+    uint32_t refused = refuse_requests(stage, now_ns, packet, WIRE_BUSY, account);
     if (stage->pool.free_count < STAGE_RX_RESERVE)
         count_frames(stage, STAGE_PORT_COUNT_RX_SHED_CLIENT, refused);
-    const struct wire_head *left = wire_next(packet->data, &offset);
-    return left != NULL && left->type == WIRE_REQUEST;
+    return has_requests(packet);
 }
 
 // True: the packet goes to consensus. False: it stays in this stage.
@@ -215,13 +240,8 @@ static bool admit_frame(struct stage_port *stage, uint64_t now_ns, struct packet
     count_frames(stage, STAGE_PORT_COUNT_FRAMES, 1);
     if (stage->pool.free_count >= STAGE_RX_RESERVE && (account == NULL || !gate_limits(account)))
         return true;
-    if (account != NULL && stage->pool.free_count >= STAGE_RX_RESERVE / 2)
+    if (frame->source == 0 || (frame->flags & WIRE_FRAME_RELAY && has_requests(packet)))
         return limit_requests(stage, now_ns, packet, account);
-    if (frame->source == 0) {
-        count_frames(stage, STAGE_PORT_COUNT_RX_SHED_CLIENT,
-                     refuse_requests(stage, now_ns, packet, WIRE_BUSY, NULL));
-        return false;
-    }
     if (stage->pool.free_count > 0) return true;
     count_frames(stage, STAGE_PORT_COUNT_RX_SHED_PEER, 1);
     return false;

@@ -3,7 +3,7 @@
 // and cuts and joins the frames of narrow paths (path.h). With [security], frames pass its gate (gate.h).
 //
 // Load is shed only here. When consensus falls behind, frames of other nodes take precedence, and
-// requests of clients get the reply BUSY. Sealed renewals and releases come between the two.
+// requests of clients get the reply BUSY, also if a follower has passed them on. Sealed renewals and releases come between the two.
 #ifndef CONCLAVE_STAGE_PORT_H
 #define CONCLAVE_STAGE_PORT_H
 

@@ -92,6 +92,45 @@ static void answered(void *context, const struct engine_result *result) {
     e->results++;
 }
 
+// ---------------------------------------------------------------- paths
+
+// Returns how long a write takes.
+static uint32_t write_ms(struct program *e) {
+    const struct engine_call put = {.op = WIRE_OP_PUT, .name = "k", .name_length = 1};
+    uint32_t results = e->results, ms = 0;
+    (void)engine_start(e->engine, e->scenario->sim->now_ns, &put, answered, e);
+    for (; e->results == results; ms++) run_program(e, 1);
+    return ms;
+}
+
+// Five nodes. The client loses its path to the leader, and then also to one and to two followers.
+void play_relay_begins_late(struct scenario *s) {
+    struct program e;
+    scenario_begin(s, 5, LARGE_LOGS);
+    scenario_elect(s, 1);
+    scenario_run(s, 50);
+    open_program(&e, s);
+    for (uint32_t lost = 1; lost <= 3; lost++) {
+        (void)write_ms(&e);
+        for (uint32_t i = 0; i < lost; i++)
+            sim_net_cut(s->sim->net, e.endpoint, s->sim->machines[i == 0 ? 0 : 5 - i].endpoint,
+                        true);
+        uint32_t ms = write_ms(&e);
+        MUST(s, e.result.status == WIRE_OK && ms <= 450,
+             "a write through a follower takes %u ms, with %u nodes out of reach", ms, lost);
+        scenario_heal(s);
+        for (uint32_t i = 0; i < 25; i++) { // until it writes directly again
+            run_program(&e, 100);
+            (void)write_ms(&e);
+        }
+    }
+    GIVEN(s, engine_counter(e.engine, ENGINE_COUNT_RELAYS) >= 3);
+    free(e.engine);
+    scenario_settle(s);
+}
+
+// ---------------------------------------------------------------- locks
+
 // The release is on its way, and its owner acquires the lock again under the same lease.
 void play_release_overtaken(struct scenario *s) {
     struct program e;

@@ -169,7 +169,9 @@ void play_limits_of_long_ago(struct scenario *s);
 // scenario_engine.c
 void play_release_overtaken(struct scenario *s);
 void play_late_grant(struct scenario *s);
+void play_relay_begins_late(struct scenario *s);
 #define SCENARIOS_ENGINE \
+    {"relay-begins-late", "a follower passes requests on soon after 300 ms, with any number of nodes", play_relay_begins_late}, \
     {"late-grant", "a lock does not stay held after its acquire has ended as unknown", play_late_grant}, \
     {"release-overtaken", "a client that acquires a lock while it releases it gets a new grant", play_release_overtaken}
 

@@ -1,5 +1,5 @@
-// The port stage gets frames of clients that send requests to the wrong group. It must reply,
-// because a silent node looks like a dead one. It must not pass these frames on to consensus.
+// The port stage gets requests for the wrong group, or more than it has packets for. It must reply,
+// because a silent node looks like a dead one. It must not pass these requests on to consensus.
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -11,8 +11,9 @@
 
 #include "stage_port.h"
 
-#define CLUSTER 7u
-#define CLIENT  wire_endpoint_pack(0x0a000009, 999)
+#define CLUSTER        7u
+#define CLIENT         wire_endpoint_pack(0x0a000009, 999)
+#define RELAYED_CLIENT wire_endpoint_pack(0x0a00000a, 999)
 
 static struct {
     struct stage_port stage;
@@ -71,6 +72,7 @@ static int end(void **state) {
 }
 
 // The port stage receives a frame of this sender, with two requests for this group.
+// Between nodes they are relayed, and the second one is a renewal with a stamp.
 static void arrive(uint16_t source, uint32_t group) {
     struct wire_writer writer;
     wire_begin(&writer, f.in.data, WIRE_FRAME_MAX, CLUSTER, group, source);
@@ -79,6 +81,13 @@ static void arrive(uint16_t source, uint32_t group) {
         request->op = WIRE_OP_LEASE_GRANT;
         request->session = 5;
         request->sequence = 10 + i;
+        if (source == 0 || i == 0) continue;
+        request->op = WIRE_OP_LEASE_KEEPALIVE;
+        request->head.flags = WIRE_OWNER_FIRST;
+    }
+    if (source != 0) {
+        ((struct wire_frame *)f.in.data)->flags = WIRE_FRAME_RELAY;
+        ((struct wire_frame *)f.in.data)->counter = RELAYED_CLIENT;
     }
     f.in.length = (uint16_t)wire_finish(&writer);
     f.in.endpoint = CLIENT;
@@ -121,6 +130,38 @@ nodes_are_not_answered(void **state) { // otherwise, two nodes could reply to ea
     assert_int_equal(rte_ring_count(f.stage.to_consensus), 0);
 }
 
+static void leave_packets(uint32_t count) {
+    while (f.stage.pool.free_count > count) (void)packet_take(&f.stage.pool);
+}
+
+static void assert_relayed_busy(uint32_t replies) {
+    const struct wire_frame *frame = (const struct wire_frame *)f.out.data;
+    uint32_t offset = 0;
+    assert_int_equal(wire_check_for(frame, f.out.length, CLUSTER, f.stage.group), WIRE_VALID);
+    assert_true(frame->flags == WIRE_FRAME_RELAY && frame->counter == RELAYED_CLIENT);
+    assert_true(f.out.to_node == 2 && f.out.endpoint == CLIENT);
+    for (uint32_t k = 0; k < replies; k++) {
+        const struct wire_reply *reply = (const void *)wire_next(frame, &offset);
+        assert_non_null(reply);
+        assert_true(reply->status == WIRE_BUSY && reply->sequence == 10 + k);
+    }
+    assert_null(wire_next(frame, &offset));
+}
+
+static void relayed_requests_are_shed_like_those_of_clients(void **state) {
+    arrive(2, f.stage.group);
+    assert_int_equal(f.sent, 0);
+    leave_packets(STAGE_RX_RESERVE);
+    arrive(2, f.stage.group);
+    assert_relayed_busy(1); // the renewal goes on
+    assert_int_equal(rte_ring_count(f.stage.to_consensus), 2);
+    leave_packets(STAGE_RX_RESERVE / 2);
+    arrive(2, f.stage.group);
+    assert_relayed_busy(2);
+    assert_int_equal(rte_ring_count(f.stage.to_consensus), 2);
+    assert_int_equal(f.stage.counters[STAGE_PORT_COUNT_RX_SHED_CLIENT], 3);
+}
+
 // The gate proves only the sender of each half.
 static void halves_cannot_name_another_sender(void **state) {
     static struct stage_narrow narrow;
@@ -147,6 +188,8 @@ int main(void) {
         cmocka_unit_test_setup_teardown(its_own_group_goes_on, begin, end),
         cmocka_unit_test_setup_teardown(another_division_is_refused_by_name, begin, end),
         cmocka_unit_test_setup_teardown(nodes_are_not_answered, begin, end),
+        cmocka_unit_test_setup_teardown(relayed_requests_are_shed_like_those_of_clients, begin,
+                                        end),
         cmocka_unit_test_setup_teardown(halves_cannot_name_another_sender, begin, end),
     };
     return cmocka_run_group_tests_name("stage_port", tests, NULL, NULL);
