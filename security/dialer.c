@@ -15,6 +15,8 @@
 #define IDLE_NS      (10 * MS_NS)
 // Unsealed frames may still be on their way for this long after a channel was opened.
 #define SETTLE_NS (1000 * MS_NS)
+// A refusal of an unsealed frame can be forged, and the cluster may be opened again. So it counts only this long.
+#define SEALED_ONLY_NS (1000 * MS_NS)
 
 const char *dialer_counter_name(uint32_t counter) {
     static const char *const names[DIALER_COUNTERS] = {
@@ -98,9 +100,10 @@ static void hold(struct dialer *dialer, struct link *link, uint64_t now_ns, cons
 }
 
 // The node may have restarted during a pause. The first frame after it is then sent again: some requests are
-// otherwise repeated only after seconds.
+// otherwise repeated only after seconds. The same goes for an unsealed frame that the node refuses.
 static void keep_copy(struct link *link, uint64_t now_ns, const void *frame, uint32_t length) {
     link->has_copy = true;
+    link->copy_was_plain = link->id[link->newest] == 0;
     link->held[0].since_ns = now_ns;
     memcpy(link->held[0].frame, frame, length);
 }
@@ -127,6 +130,11 @@ static inline bool is_worn(const struct link *link, uint64_t now_ns, uint32_t ti
            (channel->sent | channel->highest) >= times * CHANNEL_FRAMES;
 }
 
+static bool sends_plain(const struct dialer *dialer, uint64_t now_ns) {
+    return dialer->accepts_open &&
+           (now_ns >= dialer->sealed_until_ns || !dialer->has_pass || dialer->refused);
+}
+
 enum dialer_way dialer_seal(struct dialer *dialer, uint64_t now_ns, struct dialer_peer to,
                             const void *frame, uint32_t length, void *sealed) {
     struct link *link = find_link(dialer, to);
@@ -137,11 +145,10 @@ enum dialer_way dialer_seal(struct dialer *dialer, uint64_t now_ns, struct diale
         if (link->id[link->newest] != 0 && is_worn(link, now_ns, 2)) stop_sending(link);
         send_open(dialer, link, now_ns);
     }
-    if (link->id[link->newest] != 0) {
-        if (was_idle && link->held_count == 0) keep_copy(link, now_ns, frame, length);
+    if (was_idle && link->held_count == 0) keep_copy(link, now_ns, frame, length);
+    if (link->id[link->newest] != 0)
         return seal_for(dialer, link, frame, length, sealed) ? DIALER_SEALED : DIALER_TAKEN;
-    }
-    if (dialer->accepts_open) return DIALER_PLAIN;
+    if (sends_plain(dialer, now_ns)) return DIALER_PLAIN;
     hold(dialer, link, now_ns, frame, length);
     return DIALER_TAKEN;
 }
@@ -149,7 +156,7 @@ enum dialer_way dialer_seal(struct dialer *dialer, uint64_t now_ns, struct diale
 static void send_held(struct dialer *dialer, struct link *link, uint64_t now_ns) {
     uint32_t end = link->held_count;
     link->held_count = 0;
-    link->has_copy = false;
+    link->has_copy &= end == 0 && link->copy_was_plain; // its refusal comes after the ACCEPT
     for (uint32_t i = end > DIALER_HELD ? end - DIALER_HELD : 0; i < end; i++) {
         void *frame = link->held[i % DIALER_HELD].frame;
         uint32_t length = ((const struct wire_frame *)frame)->length;
@@ -276,9 +283,17 @@ void dialer_note_node(struct dialer *dialer, struct dialer_peer peer, uint64_t i
     link->next_open_ns = link->pause_ns = 0;
 }
 
-void dialer_note_sealed_only(struct dialer *dialer, struct dialer_peer peer) {
+void dialer_note_sealed_only(struct dialer *dialer, uint64_t now_ns, struct dialer_peer peer) {
     struct link *link = find_link(dialer, peer);
-    if (link != NULL) link->next_open_ns = link->pause_ns = 0;
+    if (link == NULL) return;
+    dialer->sealed_until_ns = now_ns + SEALED_ONLY_NS;
+    link->next_open_ns = link->pause_ns = 0;
+    if (!link->has_copy || !link->copy_was_plain || link->held_count > 0) return;
+    link->held_count = 1;
+    if (link->id[link->newest] != 0)
+        send_held(dialer, link, now_ns);
+    else
+        send_open(dialer, link, now_ns);
 }
 
 void dialer_note_plain(struct dialer *dialer, uint64_t now_ns, struct dialer_peer peer) {

@@ -46,6 +46,7 @@ struct link {
     struct sealed_open open; // that waits for its answer. head.id 0: none
     uint32_t held_count;
     bool has_copy; // of a frame that was sent, in held[0]
+    bool copy_was_plain;
     struct channel channels[2];
     struct {
         uint64_t since_ns;
@@ -64,6 +65,7 @@ struct dialer { // the caller zeroes it, and sets the first fields
 
     // After DIALER_COUNT_RESETS has risen. Not 0: the last frame is lost, and should go to this endpoint.
     uint64_t leader;
+    uint64_t sealed_until_ns; // a node has lately refused an unsealed frame
     bool has_pass;
     bool refused; // a node has refused the pass. For the caller, who clears it
     struct pass pass;
@@ -92,8 +94,9 @@ bool dialer_receive(struct dialer *dialer, uint64_t now_ns, uint64_t from, void 
 void dialer_note_node(struct dialer *dialer, struct dialer_peer peer, uint64_t incarnation);
 // With `accepts_open`: it has sent an unsealed frame, so it may have lost its keys.
 void dialer_note_plain(struct dialer *dialer, uint64_t now_ns, struct dialer_peer peer);
-// The opposite: it has refused an unsealed frame, so an OPEN is worth a try at once.
-void dialer_note_sealed_only(struct dialer *dialer, struct dialer_peer peer);
+// The opposite: it has refused an unsealed frame. That frame is sent again as soon as there is a channel, and
+// for a while frames wait for their channels.
+void dialer_note_sealed_only(struct dialer *dialer, uint64_t now_ns, struct dialer_peer peer);
 
 void dialer_close_channels(struct dialer *dialer); // tells the nodes
 void dialer_forget_links(struct dialer *dialer);   // and wipes their keys

@@ -103,7 +103,10 @@ static bool take_plain(struct sealing *sealing, const struct engine_datagram *da
     if (reply == NULL || reply->head.type != WIRE_REPLY || reply->status != WIRE_UNAUTHENTICATED)
         return true;
     if (!sealing->failure[0]) sealing->next_attempt_ns = 0;
-    dialer_note_sealed_only(&sealing->dialer, (struct dialer_peer){datagram->endpoint});
+    if (!sealing->failure[0] && !sealing->dialer.has_pass)
+        handshake_pursue(&sealing->handshake, sealing->now_ns, datagram->endpoint);
+    dialer_note_sealed_only(&sealing->dialer, sealing->now_ns,
+                            (struct dialer_peer){datagram->endpoint});
     return false;
 }
 

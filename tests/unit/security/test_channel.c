@@ -224,6 +224,25 @@ static void a_channel_to_another_group_is_replaced(void **state) {
     free(other);
 }
 
+// The refusal may arrive before the ticket, before the ACCEPT, or after it.
+static void a_refused_plain_frame_is_sent_again_sealed(void **state) {
+    const struct pass pass = client->pass;
+    client->accepts_open = true;
+    for (uint32_t order = 0; order < 3; order++) {
+        uint64_t now_ns = (1 + order) * NOW;
+        dialer_forget_links(client);
+        client->has_pass = order != 0;
+        assert_int_equal(send_to(0, now_ns), DIALER_PLAIN);
+        if (order == 2) answer_open(node, now_ns);
+        dialer_note_sealed_only(client, now_ns, PARTIES_ANY_NODE);
+        if (order == 0) dialer_set_pass(client, now_ns, &pass);
+        if (order != 2) answer_open(node, now_ns);
+        assert_int_equal(last_kind(), SEALED_INWARD);
+        assert_non_null(arrive_at(now_ns, ADDRESS, parties_sent));
+        assert_int_equal(send_to(2, now_ns), DIALER_TAKEN); // other nodes would refuse too
+    }
+}
+
 static void a_channel_ends_with_its_ticket(void **state) {
     free(client);
     client = parties_client(node, "alice", 10, 1);
@@ -312,6 +331,7 @@ int main(void) {
         TEST(a_ticket_is_for_all_nodes_of_its_cluster_and_for_its_time),
         TEST(a_channel_ends_at_the_node_that_was_meant),
         TEST(a_channel_to_another_group_is_replaced),
+        TEST(a_refused_plain_frame_is_sent_again_sealed),
         TEST(a_channel_ends_with_its_ticket),
         TEST(keys_change_after_an_hour_and_overlap),
         TEST(a_restarted_node_costs_one_round_trip),
