@@ -14,6 +14,9 @@
 #include "descendants.h"
 #include "loop.h"
 
+// A dead node delays a watch by about a second. This is longer than a minority of them can take.
+#define LOST_MS 6000u
+
 struct watch {
     bool prefix, lock, election, decision;
     uint64_t from, count;
@@ -25,6 +28,8 @@ struct watch {
     uint64_t seen;
     int failed; // exit status of the last command that failed
     bool over;
+    uint64_t trouble_ms; // since then the handle has a problem. 0: it has none
+    bool lost;           // the user was told of it
     enum conclave_status reason;
     uint64_t oldest; // oldest revision that is available, with CONCLAVE_COMPACTED
     uint64_t newest; // newest revision that was delivered
@@ -124,11 +129,32 @@ static bool is_of_one_group(const struct watch *watch) {
     return false;
 }
 
+// Without a word, a watch that has lost its cluster would look like one without events. Returns when
+// to look again.
+static uint64_t tell_of_contact(struct watch *watch) {
+    const char *problem = conclave_problem(watch->cli->handle);
+    if (!problem) {
+        if (watch->lost) output_error("connected", "The cluster answers again.");
+        watch->lost = false;
+        watch->trouble_ms = 0;
+        return UINT64_MAX;
+    }
+    if (watch->lost) return UINT64_MAX;
+    if (watch->trouble_ms == 0) watch->trouble_ms = loop_now_ms();
+    if (loop_now_ms() < watch->trouble_ms + LOST_MS) return watch->trouble_ms + LOST_MS;
+    output_error("waiting",
+                 "The watch has lost contact with the cluster, and keeps trying. %s If all nodes "
+                 "have new addresses, start it again with these.",
+                 problem);
+    watch->lost = true;
+    return UINT64_MAX;
+}
+
 // Waits until a signal arrives, --count is reached, or the watch ends. Returns the exit status, or
 // -1 if the watch has ended.
 static int wait_for_events(struct watch *watch) {
     while (!watch->over) {
-        int came = loop_wait(&watch->loop, UINT64_MAX);
+        int came = loop_wait(&watch->loop, tell_of_contact(watch));
         if (!is_of_one_group(watch)) return EXIT_REFUSED;
         int passed_on = run_waiting(watch); // a signal that the command got too
         if (passed_on || (came && came != SIGCHLD)) return EXIT_DONE;

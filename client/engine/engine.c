@@ -180,6 +180,7 @@ void engine_tick(struct engine *engine, uint64_t now_ns) {
     if (engine->held_polls.first) claim_poll_held(engine);
     fire_timers(engine, &engine->watch_timers, watch_tick);
     seek_tick(engine);
+    if (engine->open_watches | engine->lease_timers.count) members_tick(engine);
     while (request_young_ns(engine) <= engine->now_ns) request_start_timer(engine);
     fire_timers(engine, &engine->request_timers, request_tick);
     if (engine->finished.first) request_report_finished(engine);

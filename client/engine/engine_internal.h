@@ -258,6 +258,7 @@ void members_begin(struct engine *engine);
 void members_note_status(struct engine *engine, const struct wire_status *status, uint32_t bytes);
 void members_suspect(struct engine *engine);                // they may have changed
 void members_ask(struct engine *engine, uint32_t endpoint); // when it is due
+void members_tick(struct engine *engine);
 
 // ---- paths.c
 void paths_suspect(struct engine *engine,

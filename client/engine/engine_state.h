@@ -49,6 +49,7 @@ struct engine_members { // members.c
     bool supported;     // the cluster has a table of members, and its nodes know probes and relays
     uint64_t version;   // of the table that the endpoints are marked by. 0: none
     uint64_t asked_ns, ask_ns;      // last and next
+    uint32_t endpoint;              // that was asked last
     struct engine_request *request; // or NULL
 };
 
@@ -445,6 +446,7 @@ struct engine {
     uint32_t lost_next; // the slot for the next one
 
     struct engine_watch *watches;
+    uint32_t open_watches;
     struct list starting_watches; // READING or LOCATING
     struct timers watch_timers;
 

@@ -2,14 +2,27 @@
 // anything, the engine asks one of them for the table now and then, and sooner after trouble. (Nodes can't
 // announce changes: released clients drop frames with new fields.) The engine never forgets a configured
 // endpoint: the nodes may know each other by addresses that this client can't reach.
+//
+// A client with a watch or a lease may hear nothing for long, and all nodes can move meanwhile. So it also asks
+// by the clock. A member that has just become silent may be moving, and the next one may follow soon.
 #include "members.h"
 
 #include "engine_internal.h"
 
-#define ASK_NS           (2000ull * MS_NS)
+#define ASK_NS           (1000ull * MS_NS)
 #define ASK_SOON_NS      (200ull * MS_NS)
 #define ASK_OLDER_NS     (10000ull * MS_NS) // a cluster without a table may have been upgraded
+#define MOVING_NS        (5000ull * MS_NS)  // a member that has been silent for longer is just down
 #define LEVEL_WITH_TABLE 4u
+
+static bool member_may_be_moving(const struct engine *engine) {
+    for (uint32_t i = 0; i < engine->endpoint_count; i++) {
+        const struct engine_endpoint *one = &engine->endpoints[i];
+        if (one->member && one->silent > 0 && engine->now_ns - one->heard_ns < MOVING_NS)
+            return true;
+    }
+    return false;
+}
 
 static void on_members(void *context, const struct engine_result *result) {
     struct engine *engine = context;
@@ -18,8 +31,8 @@ static void on_members(void *context, const struct engine_result *result) {
         return;
     const struct wire_members *table = result->value;
     engine->members.supported = true;
-    engine->members.ask_ns = engine->members.asked_ns +
-                             (table->version != engine->members.version ? ASK_SOON_NS : ASK_NS);
+    bool changes = table->version != engine->members.version || member_may_be_moving(engine);
+    engine->members.ask_ns = engine->members.asked_ns + (changes ? ASK_SOON_NS : ASK_NS);
     engine->members.version = table->version;
     for (uint32_t i = 0; i < engine->endpoint_count; i++) engine->endpoints[i].member = false;
     for (const struct wire_member *member = table->list; member < table->list + table->count;
@@ -46,10 +59,20 @@ void members_note_status(struct engine *engine, const struct wire_status *status
     if (status->nodes > engine->options.endpoint_count) members_suspect(engine);
 }
 
+// A handle that was given the cluster's id has not asked for a status, and knows nothing before its first question.
+static bool may_have_table(const struct engine *engine) {
+    return engine->members.supported ||
+           (engine->options.cluster != 0 && engine->members.asked_ns == 0);
+}
+
+// If no node answers, there is nobody to ask sooner.
 void members_suspect(struct engine *engine) {
     struct engine_members *members = &engine->members;
     uint64_t soon_ns = members->asked_ns != 0 ? members->asked_ns + ASK_SOON_NS : 0;
-    if (members->supported && soon_ns < members->ask_ns) members->ask_ns = soon_ns;
+    if (may_have_table(engine) && soon_ns < members->ask_ns && !engine_misses_nodes(engine)) {
+        members->ask_ns = soon_ns;
+        engine_wake_at(engine, soon_ns);
+    }
 }
 
 void members_ask(struct engine *engine, uint32_t endpoint) {
@@ -57,10 +80,28 @@ void members_ask(struct engine *engine, uint32_t endpoint) {
     if (engine->closed) return;
     if (members->request) request_cancel(engine, members->request);
     members->asked_ns = engine->now_ns;
+    members->endpoint = endpoint;
     members->ask_ns = engine->now_ns + (members->supported ? ASK_NS : ASK_OLDER_NS);
     struct engine_call call = {
         .op = WIRE_OP_MEMBERS, .endpoint = endpoint, .timeout_ns = RETRY_NS_MAX};
     members->request = request_create(engine, &call, false, on_members, engine);
+}
+
+// The leader has the newest table, and its channel is open anyway. Otherwise the others have their turns, those
+// that answer first.
+static uint32_t node_to_ask(const struct engine *engine) {
+    if (engine->endpoints[engine->leader].silent == 0) return engine->leader;
+    uint32_t next = route_after(engine, engine->members.endpoint);
+    for (uint32_t i = 0, at = next; i < engine->endpoint_count; i++, at = route_after(engine, at))
+        if (engine->endpoints[at].silent == 0) return at;
+    return next;
+}
+
+void members_tick(struct engine *engine) {
+    if (may_have_table(engine) && engine_is_due(engine, engine->members.ask_ns)) {
+        members_ask(engine, node_to_ask(engine));
+        engine_wake_at(engine, engine->members.ask_ns);
+    }
 }
 
 // ---------------------------------------------------------------- names

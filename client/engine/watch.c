@@ -73,6 +73,7 @@ static void ask_next_node(struct engine *engine, struct engine_watch *watch) {
 }
 
 static void free_watch(struct engine_watch *watch) {
+    watch->engine->open_watches--;
     set_state(watch, WATCH_FREE);
     timer_stop(&watch->engine->watch_timers, &watch->timer);
 }
@@ -127,6 +128,8 @@ static void on_events(void *context, const struct engine_result *answer) {
     switch (answer->status) {
     case WIRE_OK:
         watch->compacted = 0;
+        if (engine->trouble == TROUBLE_BUSY && !engine->for_leader.first)
+            engine->trouble = TROUBLE_NONE;
         if (!report_events(engine, watch, answer)) return;
         move_watch_to(watch, answer->revision, answer->next_event);
         if (answer->value_length == 0) ask_next_node(engine, watch);
@@ -259,6 +262,7 @@ uint16_t engine_watch_open(struct engine *engine, uint64_t now_ns,
     memset(watch, 0, offsetof(struct engine_watch, name));
     name_set(&watch->name, options->space, options->name, options->name_length);
     watch->engine = engine;
+    engine->open_watches++;
     set_state(watch, options->from ? WATCH_RUNNING : WATCH_READING);
     watch->prefix = options->prefix;
     watch->endpoint = (uint32_t)(engine_random(engine) % engine->endpoint_count);

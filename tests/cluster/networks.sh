@@ -89,4 +89,11 @@ works published
 [ ! -e "$CLUSTER_DIR/ran" ] || die "the waiter got the lock too early"
 kill $holder
 wait_for 15 "the waiter to get the lock" test -e "$CLUSTER_DIR/ran"
+
+say "the watch says when it has lost the cluster"
+said() { [ "$(tail -n 1 "$CLUSTER_DIR/watch.out" | grep -c "$1")" = 1 ]; }
+cluster_stop 1 2 3
+wait_for 30 "the watch to say that it has lost the cluster" said 'lost contact'
+cluster_start 1 2 3
+wait_for 30 "the watch to say that the cluster is back" said 'answers again'
 cluster_test_end

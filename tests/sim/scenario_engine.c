@@ -92,7 +92,7 @@ static void answered(void *context, const struct engine_result *result) {
     e->results++;
 }
 
-// ---------------------------------------------------------------- paths
+// ---------------------------------------------------------------- paths and addresses
 
 // Returns how long a write takes.
 static uint32_t write_ms(struct program *e) {
@@ -126,6 +126,48 @@ void play_relay_begins_late(struct scenario *s) {
     }
     GIVEN(s, engine_counter(e.engine, ENGINE_COUNT_RELAYS) >= 3);
     free(e.engine);
+    scenario_settle(s);
+}
+
+static void on_event(void *context, const struct wire_happened *event) {
+    ((struct program *)context)->results++;
+}
+
+static void move_node(struct program *e, uint16_t id, uint32_t pause_ms) {
+    struct scenario *s = e->scenario;
+    struct sim_machine *machine = scenario_machine(s, id);
+    scenario_crash(s, id, ALL_LANDS);
+    sim_net_move(s->sim->net, machine->endpoint, machine->endpoint + 1);
+    machine->resolves_to = ++machine->endpoint;
+    machine->listed_count = 0;
+    scenario_restart(s, id);
+    run_program(e, pause_ms);
+}
+
+// All nodes move, one after the other, while a client that knows only their first addresses is idle. It has
+// a watch, or a lease that needs no renewal meanwhile. The rounds differ in the phase of its questions.
+void play_idle_client_loses_cluster(struct scenario *s) {
+    const struct ask put = {.op = WIRE_OP_PUT, .name = "k"};
+    struct caller *writer = scenario_cluster(s, 3, LARGE_LOGS, 1);
+    for (uint32_t round = 0; round < 8; round++) {
+        struct program e;
+        struct engine_watch_options watch = {
+            .space = WIRE_SPACE_KEY, .prefix = true, .on_event = on_event, .context = &e};
+        struct engine_lease_options keep = {.ttl_ms = 60000};
+        uint64_t id;
+        open_program(&e, s);
+        GIVEN(s, (round % 4 == 3
+                      ? engine_lease_keep(e.engine, s->sim->now_ns, &keep, answered, &e)
+                      : engine_watch_open(e.engine, s->sim->now_ns, &watch, &id)) == WIRE_OK);
+        run_program(&e, 100 + 330 * round);
+        for (uint32_t i = 0; i < 3; i++) move_node(&e, (uint16_t)(1 + (round + i) % 3), 800);
+        GIVEN(s, caller_call(writer, &put)->status == WIRE_OK);
+        if (round % 4 == 3) (void)write_ms(&e);
+        for (uint32_t i = 0; i < 60 && e.results == 0; i++) run_program(&e, 100);
+        MUST(s, e.results > 0 && e.result.status == WIRE_OK,
+             "in round %u, an idle client does not find the nodes again", round);
+        free(e.engine);
+    }
     scenario_settle(s);
 }
 
