@@ -235,7 +235,7 @@ const struct verb verb_check_token = {
 
 // ---------------------------------------------------------------- release
 
-// A program that holds a lock is not told about an ordinary release, and would continue to work.
+// A program that holds the lock is still working, and older ones are not told about a release.
 static bool is_detached(const struct claims *claims, const struct cell *holder) {
     const struct cell *program = &holder[HOLDER_PROGRAM];
     if (!program->present || strcmp(program->text, HOLD_DETACHED) == 0) return true;

@@ -92,6 +92,18 @@ static void move_children(struct processes *all, struct processes *found, long p
     }
 }
 
+bool descendants_include(long id) {
+    struct process self, process;
+    char name[24];
+    if (!read_process("self", &self) || self.id != getpid()) return id > 0;
+    for (; id > 0; id = process.parent) {
+        (void)snprintf(name, sizeof name, "%ld", id);
+        if (!read_process(name, &process)) return false;
+        if (process.parent == self.id) return true;
+    }
+    return false;
+}
+
 // ---------------------------------------------------------------- signals
 
 // With a /proc of another namespace, the id means nothing to kill(), but the directory works.

@@ -19,6 +19,8 @@ enum descendants_reach {
 // Parents get the signal before their children. `job` may be NULL for REACH_ALL. False: /proc is not
 // available.
 bool descendants_signal(int number, enum descendants_reach reach, const struct job *job);
+// Is this process one of them? If /proc cannot tell, every process of our PID namespace counts.
+bool descendants_include(long id);
 // Kills and reaps all of them. False: some have not ended within about two seconds, because they
 // belong to another user or hang in the kernel.
 bool descendants_kill(void);

@@ -163,7 +163,12 @@ static const char *loss_text(enum conclave_status reason) {
         return "The lease could not be renewed in time: check that the nodes run and can be "
                "reached, or use a longer --ttl.";
     case CONCLAVE_FORCED:
-        return "It was released by force.";
+        return "It was released by force, or by another client with its token.";
+    case CONCLAVE_STALE_TOKEN:
+        return "Its token is no longer valid: the cluster was restored from a backup or set up "
+               "again, or another client has taken it away.";
+    case CONCLAVE_TIMEOUT:
+        return "The nodes belong to another cluster now.";
     case CONCLAVE_PREEMPTED:
         return "A candidate with a higher priority leads now.";
     case CONCLAVE_NO_LEASE:
@@ -175,8 +180,8 @@ static const char *loss_text(enum conclave_status reason) {
 }
 
 int hold_report_loss(struct hold *hold, const char *then, enum conclave_status reason) {
-    // In these cases the lease is still valid, and may hold more.
-    if (reason == CONCLAVE_FORCED || reason == CONCLAVE_PREEMPTED)
+    // In these cases the lease can still be valid, and may hold more.
+    if (reason == CONCLAVE_FORCED || reason == CONCLAVE_PREEMPTED || reason == CONCLAVE_STALE_TOKEN)
         (void)hold_close_lease(hold, GIVE_UP_MS);
     output_error("lost", "%s was lost %s. %s", hold->what, then, loss_text(reason));
     return hold_exit(hold, EXIT_LOST);
@@ -214,7 +219,7 @@ static int hold_until_signal(struct hold *hold) {
         return hold_exit(hold, EXIT_SYSTEM);
     }
     while (!hold->lost && !hold->ending) {
-        int came = loop_wait(&hold->loop, UINT64_MAX);
+        int came = hold_wait(hold, UINT64_MAX);
         if (came != SIGCHLD) hold->ending = came;
     }
     if (hold->lost)
@@ -245,6 +250,7 @@ static int get_and_hold(struct hold *hold) {
         return hold_exit(hold, EXIT_SYSTEM);
     enum conclave_status status = hold_acquire(hold);
     if (status != CONCLAVE_OK || hold->ending) return report_refusal(hold, status);
+    hold_watch_begin(hold);
     return hold->command  ? hold_run_command(hold)
            : hold->detach ? detach(hold)
                           : hold_until_signal(hold);

@@ -23,6 +23,14 @@
 
 #define HOLD_DETACHED "(detached)" // the program that others see for a holder with --detach
 
+struct held_name { // see hold_watch.c
+    struct hold *hold;
+    const char *name;
+    uint64_t from;   // the revision at which the next watch begins; 0: a check must come first
+    uint64_t due_ms; // of that watch or check; UINT64_MAX: none is due
+    uint64_t checked_ms, pause_ms;
+};
+
 struct hold { // first in the struct of a verb that uses HOLD_OPTIONS
     // From the command line.
     uint64_t ttl_ms;
@@ -62,6 +70,8 @@ struct hold { // first in the struct of a verb that uses HOLD_OPTIONS
     uint64_t lease; // 0: none
     uint64_t token;
     uint64_t deadline_ms; // the lease is valid until then, according to the last renewal
+    struct held_name held[CONCLAVE_ALL_MAX];
+    bool resigns; // the command itself gives up the leadership
     bool lost;
     enum conclave_status lost_reason;
     int ending; // the signal that ends this program

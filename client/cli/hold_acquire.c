@@ -8,8 +8,8 @@
 #define ANSWER_MS    1000u // a cluster that works gets this long to answer, even with a shorter --wait
 
 void hold_note_loss(struct hold *hold, enum conclave_status reason) {
+    if (!hold->lost) hold->lost_reason = reason;
     hold->lost = true;
-    hold->lost_reason = reason;
 }
 
 static void on_lost(void *context, uint64_t lease, enum conclave_status reason) {
@@ -17,7 +17,7 @@ static void on_lost(void *context, uint64_t lease, enum conclave_status reason) 
 }
 
 static void on_taken(void *context, const char *name, uint64_t token, enum conclave_status reason) {
-    hold_note_loss(context, reason);
+    hold_note_release(context, reason);
 }
 
 struct conclave_lease_options hold_lease_options(struct hold *hold) {

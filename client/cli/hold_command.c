@@ -12,12 +12,10 @@
 #include "descendants.h"
 #include "guard.h"
 #include "hold_internal.h"
+#include "resignation.h"
 
 // Processes that end together with the command, as after Ctrl-C, get this long before conclave returns.
 #define STRAGGLERS_MS 30u
-
-// Most commands are shorter than this, and need no watch.
-#define WATCH_AFTER_MS 100u
 
 struct run {
     pid_t command; // 0: it has ended
@@ -77,29 +75,6 @@ static bool any_left(struct run *run) {
     return ended == 0 || errno != ECHILD;
 }
 
-static void on_event(void *context, const struct conclave_event *event) {
-    struct hold *hold = context;
-    enum conclave_status reason = event->what == CONCLAVE_WAS_FORCED      ? CONCLAVE_FORCED
-                                  : event->what == CONCLAVE_WAS_PREEMPTED ? CONCLAVE_PREEMPTED
-                                  : event->what == CONCLAVE_ENDED         ? CONCLAVE_NO_LEASE
-                                                                          : CONCLAVE_OK;
-    if (reason == CONCLAVE_OK || event->lease != hold->lease || hold->lost) return;
-    hold_note_loss(hold, reason);
-}
-
-// An operator can take the lock or revoke the lease at any time. Without a watch, or after it has ended,
-// the guard learns of that only with the next renewal.
-static void watch_names(struct hold *hold) {
-    for (int i = 0; i < hold->name_count; i++) {
-        struct conclave_watch watch = {.space = hold->space,
-                                       .name = hold->names[i],
-                                       .from = hold->token,
-                                       .on_event = on_event,
-                                       .context = hold};
-        (void)conclave_watch_open(hold->cli->handle, &watch, NULL);
-    }
-}
-
 static void stay_behind(struct hold *hold, struct run *run) {
     hold->process = getpid(); // so that `conclave holders` shows a process that exists
     struct conclave_lease_options described = hold_lease_options(hold);
@@ -116,18 +91,14 @@ static void stay_behind(struct hold *hold, struct run *run) {
 
 // Returns when all processes have ended, or when they must be stopped.
 static void supervise(struct hold *hold, struct run *run) {
-    uint64_t return_ms = UINT64_MAX, watch_ms = loop_now_ms() + WATCH_AFTER_MS;
+    uint64_t return_ms = UINT64_MAX;
     while (any_left(run) && !hold->lost && !hold->ending) {
         if (!run->command && !guard_can_stay()) return;
         if (!run->command && return_ms == UINT64_MAX) return_ms = loop_now_ms() + STRAGGLERS_MS;
         if (!run->stays && loop_now_ms() >= return_ms) stay_behind(hold, run);
-        if (loop_now_ms() >= watch_ms) {
-            watch_names(hold);
-            watch_ms = UINT64_MAX;
-        }
         note_deadline(hold);
-        int came =
-            loop_wait(&hold->loop, run->stays || watch_ms < return_ms ? watch_ms : return_ms);
+        int came = hold_wait(hold, run->stays ? UINT64_MAX : return_ms);
+        if (hold->loop.other.revents) hold->resigns |= resignation_take(hold->loop.other.fd);
         if (came == SIGKILL)
             hold->ending = came;
         else if (came && came != SIGCHLD)
@@ -157,9 +128,15 @@ int hold_run_command(struct hold *hold) {
     if (conclave_lease_remaining_ms(hold->cli->handle, hold->lease) == 0 || hold->lost)
         return hold_report_loss(hold, "before the command could start",
                                 hold->lost ? hold->lost_reason : CONCLAVE_UNKNOWN);
+    int listener = hold->space == CONCLAVE_SPACE_ELECTION
+                       ? resignation_listen(hold->names[0], hold->token)
+                       : -1;
+    hold->loop.other = (struct pollfd){.fd = listener, .events = POLLIN};
     int error = guard_start_command(hold->command, &run.command);
     if (error) run = (struct run){.exit_status = command_refuse(hold->command[0], error)};
     supervise(hold, &run);
+    if (listener >= 0) (void)close(listener);
+    hold->loop.other.fd = -1;
     bool stopped = stop_all(hold, &run);
     // Without a loss, processes that cannot be killed keep the lock.
     while (!stopped && !hold->lost) {

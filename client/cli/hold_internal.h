@@ -1,5 +1,6 @@
 // What the files behind hold.h share: hold.c (options, releasing, and the forms without a command),
-// hold_acquire.c (waiting for the cluster and the names), hold_command.c (the guard's work).
+// hold_acquire.c (waiting for the cluster and the names), hold_watch.c (noticing that they are gone),
+// hold_command.c (the guard's work).
 #ifndef CONCLAVE_CLI_HOLD_INTERNAL_H
 #define CONCLAVE_CLI_HOLD_INTERNAL_H
 
@@ -10,8 +11,14 @@
 enum exit_status hold_open_handle(struct hold *hold);
 struct conclave_lease_options hold_lease_options(struct hold *hold);
 void hold_note_loss(struct hold *hold, enum conclave_status reason);
+// The same, if the command's own resignation could be the cause.
+void hold_note_release(struct hold *hold, enum conclave_status reason);
 // Opens a lease and gets the names. Afterwards, check hold->ending too.
 enum conclave_status hold_acquire(struct hold *hold);
+// Call this when the names are held. From then on, wait with hold_wait(), which is like loop_wait()
+// and keeps the names watched.
+void hold_watch_begin(struct hold *hold);
+int hold_wait(struct hold *hold, uint64_t until_ms);
 // Returns the exit status.
 int hold_run_command(struct hold *hold);
 // Releases everything, and waits at most patience_ms for the confirmation.

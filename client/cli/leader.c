@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "answer.h"
+#include "resignation.h"
 
 // ---------------------------------------------------------------- leader
 
@@ -126,6 +127,7 @@ static int run_resign(struct cli *cli, struct args *args) {
     uint64_t token;
     int ends = begin_leader_verb(cli, args, &words, &token);
     if (ends >= 0) return ends;
+    resignation_announce(words.word[0], token);
     return end_leader_verb(cli, words.word[0], conclave_resign(cli->handle, words.word[0], token));
 }
 
@@ -134,9 +136,10 @@ const struct verb verb_resign = {
     .words = "NAME",
     .summary = "stop leading; the next candidate takes over",
     .options = options,
-    .help = "For the leader's own scripts. A command under conclave elect resigns when it ends. To "
-            "end the leadership of another client, use conclave force-release --election, which "
-            "also notifies that client.",
+    .help =
+        "A command under conclave elect resigns when it ends. If it runs conclave resign before, "
+        "it keeps running. If any other process resigns for it, it is killed, as after "
+        "conclave force-release --election, and the nodes log that.",
     .example = "  $ conclave resign db --token 1207\n",
     .exits = 1u << EXIT_LOST,
     .run = run_resign,

@@ -34,8 +34,9 @@ bool loop_begin(struct loop *loop, conclave_t *handle) {
 }
 
 bool loop_begin_with(struct loop *loop, conclave_t *handle, const sigset_t *set) {
-    *loop =
-        (struct loop){.handle = handle, .signals = signalfd(-1, set, SFD_NONBLOCK | SFD_CLOEXEC)};
+    *loop = (struct loop){.handle = handle,
+                          .signals = signalfd(-1, set, SFD_NONBLOCK | SFD_CLOEXEC),
+                          .other = {.fd = -1}};
     (void)sigprocmask(SIG_BLOCK, set, &loop->before);
     if (loop->signals >= 0) return true;
     output_error("system", "Cannot create a signal descriptor: %s.", strerror(errno));
@@ -63,8 +64,10 @@ int loop_wait(struct loop *loop, uint64_t until_ms) {
     struct pollfd fds[] = {
         {.fd = loop->signals, .events = POLLIN},
         {.fd = conclave_fd(loop->handle), .events = POLLIN},
+        {.fd = loop->other.fd, .events = loop->other.events},
     };
-    (void)poll(fds, 2, poll_ms(loop, until_ms));
+    (void)poll(fds, 3, poll_ms(loop, until_ms));
+    loop->other.revents = fds[2].revents;
     conclave_process(loop->handle);
     return take_signal(loop);
 }

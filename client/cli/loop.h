@@ -6,6 +6,7 @@
 #ifndef CONCLAVE_CLI_LOOP_H
 #define CONCLAVE_CLI_LOOP_H
 
+#include <poll.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -14,10 +15,11 @@
 #include "conclave.h"
 
 struct loop {
-    conclave_t *handle; // not owned
-    int signals;        // signalfd
-    sigset_t before;    // the signal mask that a command gets
-    bool typed;         // the last signal came from the terminal, so the whole job has got it
+    conclave_t *handle;  // not owned
+    int signals;         // signalfd
+    struct pollfd other; // loop_wait() also returns for this, and sets its revents. fd -1: none
+    sigset_t before;     // the signal mask that a command gets
+    bool typed;          // the last signal came from the terminal, so the whole job has got it
     // Turns what was read into the number that the loop returns. NULL: the signal's own.
     int (*read_signal)(const struct signalfd_siginfo *info);
 };
