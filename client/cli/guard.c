@@ -1,6 +1,12 @@
-// See guard.h. The three processes talk through one real-time signal, whose value is
-//   to the reaper and the guard   the number of a signal, perhaps with TO_GROUP; 0: the parent has died
-//   to conclave                   the exit status
+// See guard.h. The three processes talk through one real-time signal. The kernel delivers it after
+// all standard signals that are pending. Its value is
+//
+//   a signal              conclave has got it                  conclave -> reaper -> guard
+//   a signal | OF_REAPER  the reaper has got it                reaper -> guard
+//   a signal | QUESTION   see relay.h                          guard -> conclave -> reaper -> guard
+//   0                     the parent has died                  reaper -> guard, or from the kernel
+//   an exit status        conclave returns, the guard stays    guard -> conclave
+//   LEAVE                 the remaining processes may run on   guard -> reaper
 #include "guard.h"
 
 #include <dirent.h>
@@ -18,19 +24,23 @@
 #include "descendants.h"
 #include "exit_status.h"
 #include "output.h"
+#include "relay.h"
 
 #define MESSAGE     SIGRTMIN
-#define TO_GROUP    0x100
+#define NUMBER      0xff
+#define OF_REAPER   0x100
+#define QUESTION    0x200
+#define LEAVE       0x400
 #define REAPER_NAME "lock-reaper"
 
 static struct {
     sigset_t passed_on; // the signals that conclave passes on
     sigset_t mask;      // that conclave was started with
-    pid_t conclave;
+    pid_t conclave, reaper;
     pid_t session;
     struct job job;
     enum { WAITING, RUNNING, STAYING } phase;
-    bool to_group; // the last signal has reached the job's process group
+    struct relay relay;
     bool has_timer;
     timer_t timer;
 } guard;
@@ -91,11 +101,17 @@ static void let_go_of_the_rest(void) {
 
 static int read_signal(const struct signalfd_siginfo *info) {
     bool message = info->ssi_signo == (uint32_t)MESSAGE;
-    guard.to_group = message && (info->ssi_int & TO_GROUP) != 0;
-    if (!message) return (int)info->ssi_signo;
-    // While the guard waits, it is in the group itself.
-    if (guard.phase == STAYING || (guard.phase == WAITING && guard.to_group)) return 0;
-    return info->ssi_int == 0 ? SIGKILL : info->ssi_int & ~TO_GROUP;
+    int value = message ? info->ssi_int : (int)info->ssi_signo, number = value & NUMBER;
+    if (value == 0) return guard.phase == STAYING ? 0 : SIGKILL;
+    if (number >= RELAY_SIGNALS) return 0; // not one of our messages
+    if (number == SIGCHLD || value & QUESTION) return number;
+    enum relay_witness witness = !message            ? RELAY_GUARD
+                                 : value & OF_REAPER ? RELAY_REAPER
+                                                     : RELAY_CONCLAVE;
+    if (guard.phase == STAYING && witness == RELAY_CONCLAVE) return 0; // it was for the command
+    if (guard.phase == WAITING) return witness == RELAY_REAPER ? 0 : number;
+    relay_note(&guard.relay, number, witness, loop_now_ms());
+    return 0;
 }
 
 bool guard_loop_begin(struct loop *loop, conclave_t *handle) {
@@ -108,8 +124,13 @@ bool guard_loop_begin(struct loop *loop, conclave_t *handle) {
 }
 
 static void leave_the_job(void) {
+    sigset_t pending;
     (void)setsid();
     guard.phase = RUNNING;
+    (void)sigpending(&pending);
+    for (int number = 1; number < RELAY_SIGNALS; number++)
+        if (sigismember(&pending, number) && sigismember(&guard.passed_on, number))
+            relay_note(&guard.relay, number, RELAY_EARLY, loop_now_ms());
 }
 
 int guard_start_command(char **words, pid_t *process) {
@@ -120,12 +141,25 @@ int guard_start_command(char **words, pid_t *process) {
     return error;
 }
 
+uint64_t guard_ask_about_signals(void) {
+    uint64_t next_ms;
+    for (int number; (number = relay_next_question(&guard.relay, loop_now_ms(), &next_ms));)
+        send_message(guard.phase == STAYING ? guard.reaper : guard.conclave, number | QUESTION);
+    return next_ms;
+}
+
+bool guard_has_signals(void) {
+    return !relay_is_idle(&guard.relay);
+}
+
 void guard_pass_on(int number, pid_t command) {
-    bool all = guard.phase == STAYING || getsid(command) != guard.session;
-    enum descendants_reach reach = all              ? REACH_ALL
-                                   : guard.to_group ? REACH_OTHER_GROUPS
-                                                    : REACH_SESSION;
-    if (!descendants_signal(number, reach, &guard.job) && command && !guard.to_group)
+    enum relay_lack lack = relay_decide(&guard.relay, number);
+    if (lack == RELAY_NOBODY) return;
+    bool all = guard.phase == STAYING || (command && getsid(command) != guard.session);
+    enum descendants_reach reach = all                          ? REACH_ALL
+                                   : lack == RELAY_OTHER_GROUPS ? REACH_OTHER_GROUPS
+                                                                : REACH_SESSION;
+    if (!descendants_signal(number, reach, &guard.job) && command && lack == RELAY_EVERYBODY)
         (void)kill(command, number);
 }
 
@@ -148,11 +182,15 @@ void guard_let_return(int exit_status) {
     send_message(guard.conclave, exit_status);
 }
 
-static _Noreturn void be_guard(pid_t reaper, int (*work)(void *context), void *context) {
+void guard_leave_processes(void) {
+    send_message(guard.reaper, LEAVE);
+}
+
+static _Noreturn void be_guard(int (*work)(void *context), void *context) {
     sigset_t set = signal_set((const int[]){SIGTSTP, SIGTTIN, SIGTTOU, SIGCONT, 0});
     (void)sigprocmask(SIG_UNBLOCK, &set, NULL); // a job that is stopped must not get the lock
     (void)prctl(PR_SET_NAME, "conclave-guard");
-    adopt_orphans(reaper);
+    adopt_orphans(guard.reaper);
     _exit(work(context));
 }
 
@@ -173,11 +211,29 @@ static void rename_process(void) {
     memcpy(program_invocation_name, REAPER_NAME, sizeof REAPER_NAME);
 }
 
-static bool take_pending(int number) {
-    sigset_t set;
-    (void)sigemptyset(&set);
-    return sigaddset(&set, number) == 0 &&
-           sigtimedwait(&set, NULL, &(struct timespec){0}) == number;
+static bool is_leave(const siginfo_t *info) {
+    return info->si_signo == MESSAGE && info->si_code == SI_QUEUE && info->si_int == LEAVE;
+}
+
+// Passes on signals and messages until the guard has ended. True: it has sent LEAVE.
+static bool serve_guard(pid_t child, int *status) {
+    sigset_t set = guard.passed_on;
+    (void)sigaddset(&set, SIGCHLD);
+    (void)sigaddset(&set, MESSAGE);
+    siginfo_t info;
+    bool leaves = false;
+    while (!reap(child, status)) {
+        int came = sigwaitinfo(&set, &info);
+        if (came <= 0 || came == SIGCHLD) continue;
+        if (is_leave(&info))
+            leaves = true;
+        else if (came == MESSAGE)
+            send_message(child, info.si_code == SI_QUEUE ? info.si_int : 0);
+        else
+            send_message(child, came | OF_REAPER);
+    }
+    while (sigtimedwait(&set, &info, &(struct timespec){0}) > 0) leaves |= is_leave(&info);
+    return leaves;
 }
 
 static _Noreturn void be_reaper(int (*work)(void *context), void *context) {
@@ -185,8 +241,9 @@ static _Noreturn void be_reaper(int (*work)(void *context), void *context) {
     (void)sigfillset(&set);
     (void)sigprocmask(SIG_BLOCK, &set, NULL);
     adopt_orphans(guard.conclave);
-    pid_t reaper = getpid(), child = fork();
-    if (child == 0) be_guard(reaper, work, context);
+    guard.reaper = getpid();
+    pid_t child = fork();
+    if (child == 0) be_guard(work, context);
     if (child < 0) {
         output_error("system", "Cannot start a process: %s.", strerror(errno));
         _exit(EXIT_SYSTEM);
@@ -194,14 +251,8 @@ static _Noreturn void be_reaper(int (*work)(void *context), void *context) {
     rename_process();
     close_inherited();
     let_go_of_the_rest();
-    set = signal_set((const int[]){SIGCHLD, MESSAGE, 0});
     int status;
-    for (siginfo_t info; !reap(child, &status);) {
-        if (sigwaitinfo(&set, &info) != MESSAGE) continue;
-        int number = info.si_code == SI_QUEUE ? info.si_int : 0;
-        send_message(child, number | (take_pending(number) ? TO_GROUP : 0));
-    }
-    (void)descendants_kill();
+    if (!serve_guard(child, &status)) (void)descendants_kill();
     if (WIFSIGNALED(status)) (void)raise(SIGKILL);
     _exit(WEXITSTATUS(status));
 }
@@ -216,7 +267,8 @@ static void die_of_interrupt(void) {
     (void)sigprocmask(SIG_UNBLOCK, &set, NULL);
 }
 
-static int wait_for_command(pid_t reaper, const sigset_t *set) {
+static int wait_for_command(pid_t reaper, const sigset_t *set, guard_stays_fn stays,
+                            void *context) {
     bool typed = false, interrupted = false;
     int exit_status, status;
     for (siginfo_t info;;) {
@@ -225,8 +277,14 @@ static int wait_for_command(pid_t reaper, const sigset_t *set) {
             exit_status = WIFSIGNALED(status) ? GUARD_KILLED : WEXITSTATUS(status);
             break;
         }
-        if (came == MESSAGE && info.si_code == SI_QUEUE) {
+        bool message = came == MESSAGE && info.si_code == SI_QUEUE;
+        if (message && info.si_int & QUESTION) {
+            send_message(reaper, info.si_int);
+        } else if (message) {
             exit_status = info.si_int;
+            (void)signal(SIGPIPE,
+                         SIG_IGN); // a message that nobody reads must not change the status
+            stays(context, info.si_pid);
             break;
         }
         if (came > 0 && sigismember(&guard.passed_on, came)) send_message(reaper, came);
@@ -237,7 +295,7 @@ static int wait_for_command(pid_t reaper, const sigset_t *set) {
     return exit_status;
 }
 
-int guard_run(int (*work)(void *context), void *context) {
+int guard_run(int (*work)(void *context), guard_stays_fn stays, void *context) {
     guard.passed_on =
         loop_signals((const int[]){SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2, 0});
     guard.conclave = getpid();
@@ -249,7 +307,7 @@ int guard_run(int (*work)(void *context), void *context) {
     (void)fflush(stdout);
     pid_t reaper = fork();
     if (reaper == 0) be_reaper(work, context);
-    if (reaper > 0) return wait_for_command(reaper, &set);
+    if (reaper > 0) return wait_for_command(reaper, &set, stays, context);
     output_error("system", "Cannot start a process: %s.", strerror(errno));
     return EXIT_SYSTEM;
 }

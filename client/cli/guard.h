@@ -14,8 +14,7 @@
 //                          that `pkill conclave` does not match it
 //   the guard is stopped   a timer continues it with SIGCONT when the lease is about to be lost
 //
-// Signals for conclave go through the reaper. If it has got the same signal, the whole process group
-// has, and CMD must not get it twice.
+// CMD gets each signal once, even if the sender has signalled several of these processes (relay.h).
 #ifndef CONCLAVE_CLI_GUARD_H
 #define CONCLAVE_CLI_GUARD_H
 
@@ -30,7 +29,9 @@
 // Calls `work` in the guard, and returns its result, or the status given to guard_let_return(). After
 // Ctrl-C it does not return, but ends this process with SIGINT, so that a calling script ends too.
 // GUARD_KILLED: the guard or the reaper was killed, and everything else is stopped.
-int guard_run(int (*work)(void *context), void *context);
+// If the guard stays, `stays` runs in this process first. Unlike the guard, it may block.
+typedef void (*guard_stays_fn)(void *context, pid_t guard);
+int guard_run(int (*work)(void *context), guard_stays_fn stays, void *context);
 
 // ---- only in the guard
 
@@ -38,7 +39,11 @@ int guard_run(int (*work)(void *context), void *context);
 bool guard_loop_begin(struct loop *loop, conclave_t *handle);
 // As command_start(). The guard then closes the descriptors that it has inherited, except for stderr.
 int guard_start_command(char **words, pid_t *process);
-// Sends the signal that the loop has just returned to the processes that should get it.
+// Call this before each wait while the command runs, or the loop returns no signals for it. Returns
+// the time at which to call it again, or UINT64_MAX.
+uint64_t guard_ask_about_signals(void);
+bool guard_has_signals(void); // has a signal arrived that the loop has yet to return?
+// Sends the signal that the loop has just returned to the processes that have not got it.
 void guard_pass_on(int number, pid_t command);
 // Makes sure that the guard runs at this time (loop_now_ms), even if it is stopped.
 void guard_wake_at(uint64_t time_ms);
@@ -47,5 +52,7 @@ void guard_wake_at(uint64_t time_ms);
 bool guard_can_stay(void);
 // conclave returns with this status now. Later errors of the guard go to syslog.
 void guard_let_return(int exit_status);
+// The processes that still run are not killed when the guard ends.
+void guard_leave_processes(void);
 
 #endif

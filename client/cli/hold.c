@@ -16,7 +16,8 @@ const char hold_help[] =
     "CONCLAVE_LEASE and CONCLAVE_ENDPOINTS.\n"
     "\n"
     "conclave returns when CMD ends. If CMD has left processes running, a guard process keeps the "
-    "lock or leadership until the last of them has ended. The terminal, Ctrl-C and Ctrl-Z work as "
+    "lock or leadership until the last of them has ended, unless you give --close. The terminal, "
+    "Ctrl-C and Ctrl-Z work as "
     "with flock(1): a stopped job keeps its lock. conclave passes SIGINT, SIGTERM, SIGHUP, "
     "SIGQUIT, SIGUSR1 and SIGUSR2 on to CMD and its processes. If conclave is killed, they are "
     "killed too.\n"
@@ -49,6 +50,10 @@ static bool options_fit(struct hold *hold) {
     if (hold->detach && hold->command) {
         output_error("usage", "--detach and a command cannot be combined: run the command in a "
                               "later step, or leave out --detach.");
+        return false;
+    }
+    if (hold->closes && !hold->command) {
+        output_error("usage", "--close needs a command: add -- CMD, or leave out --close.");
         return false;
     }
     if (hold->note && strlen(hold->note) > CONCLAVE_NOTE_MAX) {
@@ -214,7 +219,9 @@ static bool print_held(const struct hold *hold) {
 }
 
 static int hold_until_signal(struct hold *hold) {
-    if (!print_held(hold)) { // a program that waits for the token would wait forever
+    hold->ending = loop_await_output(&hold->loop, STDOUT_FILENO, &hold->lost);
+    // A program that waits for the token would wait forever.
+    if (!hold->lost && !hold->ending && !print_held(hold)) {
         (void)hold_close_lease(hold, hold->ttl_ms);
         return hold_exit(hold, EXIT_SYSTEM);
     }
@@ -234,6 +241,9 @@ static int hold_until_signal(struct hold *hold) {
 
 // Nobody renews the lease afterwards, so it gets its whole TTL once more.
 static int detach(struct hold *hold) {
+    hold->ending = loop_await_output(&hold->loop, STDOUT_FILENO, &hold->lost);
+    if (hold->ending) return report_refusal(hold, CONCLAVE_CLOSED);
+    if (hold->lost) return hold_report_loss(hold, "before its token was read", hold->lost_reason);
     hold->closing = (struct outcome){0};
     enum conclave_status started = conclave_lease_keepalive_start(hold->cli->handle, hold->lease,
                                                                   outcome_told, &hold->closing);
@@ -276,13 +286,22 @@ static void name_it(struct hold *hold) {
     }
 }
 
+static void tell_of_staying(void *context, pid_t guard) {
+    const struct hold *hold = context;
+    output_error("held",
+                 "%s stays held, because the command has left processes running. To end them: kill "
+                 "%d. If they do not need it, run the command with --close.",
+                 hold->what, (int)guard);
+}
+
 int hold_run(struct hold *hold) {
     name_it(hold);
     hold->process = hold->detach ? getppid() : getpid();
     hold->began_ms = loop_now_ms();
     if (hold->wait_ms != 0 && hold->wait_ms != CONCLAVE_WAIT_FOREVER)
         network_await_names(cli_endpoints(hold->cli), hold->began_ms + hold->wait_ms);
-    int exit_status = hold->command ? guard_run(open_and_hold, hold) : open_and_hold(hold);
+    int exit_status =
+        hold->command ? guard_run(open_and_hold, tell_of_staying, hold) : open_and_hold(hold);
     if (exit_status != GUARD_KILLED) return exit_status;
     output_error(
         "lost",

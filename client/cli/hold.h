@@ -41,6 +41,7 @@ struct hold { // first in the struct of a verb that uses HOLD_OPTIONS
     uint64_t exit_base;
     const char *note;
     bool detach;
+    bool closes;
     char **command; // NULL: none
 
     // From the verb.
@@ -88,6 +89,9 @@ struct hold { // first in the struct of a verb that uses HOLD_OPTIONS
     {0, "detach", NULL, OPTION_FLAG, HOLD_AT(detach), 0, 0,                                        \
      "print the token and exit. Nothing renews the lease: it is held until conclave release (for " \
      "elections: resign), or until the TTL is over"},                                              \
+    {0, "close", NULL, OPTION_FLAG, HOLD_AT(closes), 0, 0,                                         \
+     "release it when CMD ends, even if CMD has left processes running, such as ssh-agent. They "  \
+     "then run on without it"},                                                                    \
     {0, "try", NULL, OPTION_FLAG, HOLD_AT(tries), 0, 0,                                            \
      "exit at once if it is not free"},                                                            \
     {0, "wait", "DURATION", OPTION_MS, HOLD_AT(wait_ms), 1, CONCLAVE_TTL_MS_MAX,                   \

@@ -66,10 +66,11 @@ static enum conclave_status acquire_names(struct hold *hold, uint64_t end_ms) {
     enum conclave_status status =
         outcome_wait(&hold->getting, &hold->loop, started, note_ms, &hold->ending);
     if (started == CONCLAVE_OK && !hold->getting.told && !hold->ending) {
-        output_error(
-            "queued",
-            "%s is not free yet. To see the holder: conclave %s '%s'. To stop waiting: Ctrl-C.",
-            hold->what, hold->looker, hold->names[0]);
+        if (loop_can_write(STDERR_FILENO))
+            output_error(
+                "queued",
+                "%s is not free yet. To see the holder: conclave %s '%s'. To stop waiting: Ctrl-C.",
+                hold->what, hold->looker, hold->names[0]);
         status = outcome_wait(&hold->getting, &hold->loop, started, UINT64_MAX, &hold->ending);
     }
     hold->token = hold->getting.result.token;

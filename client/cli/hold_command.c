@@ -1,7 +1,6 @@
 // The work of the guard (guard.h): runs the command, and holds the names until all its processes have
 // ended. If they are lost before, it stops these processes.
 #include <errno.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,6 +15,10 @@
 
 // Processes that end together with the command, as after Ctrl-C, get this long before conclave returns.
 #define STRAGGLERS_MS 30u
+
+// Processes that SIGKILL has not ended by then belong to another user, or hang in the kernel.
+#define KILLING_MS        2000u
+#define KILL_PAUSE_MS_MAX 1000u
 
 struct run {
     pid_t command; // 0: it has ended
@@ -79,46 +82,65 @@ static void stay_behind(struct hold *hold, struct run *run) {
     hold->process = getpid(); // so that `conclave holders` shows a process that exists
     struct conclave_lease_options described = hold_lease_options(hold);
     (void)conclave_lease_describe_start(hold->cli->handle, hold->lease, &described, NULL, NULL);
-    struct pollfd terminal = {.fd = STDERR_FILENO, .events = POLLOUT};
-    if (isatty(STDERR_FILENO) && poll(&terminal, 1, 0) == 1) // not after Ctrl-S: that would block
-        output_error(
-            "held",
-            "%s stays held, because the command has left processes running. To end them: kill %d",
-            hold->what, (int)hold->process);
     guard_let_return(run->exit_status);
     run->stays = true;
 }
 
-// Returns when all processes have ended, or when they must be stopped.
-static void supervise(struct hold *hold, struct run *run) {
+// Returns when all processes have ended, or when they must be stopped. True: with --close, the
+// command has ended, and the others may run on.
+static bool supervise(struct hold *hold, struct run *run) {
     uint64_t return_ms = UINT64_MAX;
     while (any_left(run) && !hold->lost && !hold->ending) {
-        if (!run->command && !guard_can_stay()) return;
-        if (!run->command && return_ms == UINT64_MAX) return_ms = loop_now_ms() + STRAGGLERS_MS;
-        if (!run->stays && loop_now_ms() >= return_ms) stay_behind(hold, run);
+        // A signal that is under way may end the remaining processes.
+        bool returns = !run->command && !run->stays && !guard_has_signals();
+        if (returns && (hold->closes || !guard_can_stay())) return hold->closes;
+        if (!returns) return_ms = UINT64_MAX;
+        if (returns && return_ms == UINT64_MAX) return_ms = loop_now_ms() + STRAGGLERS_MS;
+        if (loop_now_ms() >= return_ms) stay_behind(hold, run);
         note_deadline(hold);
-        int came = hold_wait(hold, run->stays ? UINT64_MAX : return_ms);
+        uint64_t ask_ms = guard_ask_about_signals();
+        int came = hold_wait(hold, ask_ms < return_ms ? ask_ms : return_ms);
         if (hold->loop.other.revents) hold->resigns |= resignation_take(hold->loop.other.fd);
         if (came == SIGKILL)
             hold->ending = came;
         else if (came && came != SIGCHLD)
             guard_pass_on(came, run->command);
     }
+    return false;
 }
 
-// False: some processes still run.
-static bool stop_all(struct hold *hold, struct run *run) {
-    uint64_t kill_ms = hold->lost ? kill_time_ms(hold) : 0;
-    if (loop_now_ms() < kill_ms) {
-        guard_wake_at(kill_ms);
-        if (!descendants_signal(SIGTERM, REACH_ALL, NULL) && run->command)
-            (void)kill(run->command, SIGTERM);
-        while (any_left(run) && loop_now_ms() < kill_ms &&
-               loop_wait(&hold->loop, kill_ms) != SIGKILL)
-            continue;
+// Gives the processes the time that is left after a loss.
+static void terminate_all(struct hold *hold, struct run *run) {
+    uint64_t kill_ms = kill_time_ms(hold);
+    if (loop_now_ms() >= kill_ms) return;
+    guard_wake_at(kill_ms);
+    if (!descendants_signal(SIGTERM, REACH_ALL, NULL) && run->command)
+        (void)kill(run->command, SIGTERM);
+    while (any_left(run) && loop_now_ms() < kill_ms && loop_wait(&hold->loop, kill_ms) != SIGKILL)
+        continue;
+}
+
+// A process can start another one between being found and being killed, so this repeats. Processes
+// that cannot be killed keep the names held, and the lease is renewed all the time. False: the
+// names are lost, and some processes still run.
+static bool kill_all(struct hold *hold, struct run *run) {
+    uint64_t hopeless_ms = loop_now_ms() + KILLING_MS, pause_ms = 1;
+    for (bool told = false; any_left(run);) {
+        if (run->command) (void)kill(run->command, SIGKILL);
+        (void)descendants_signal(SIGKILL, REACH_ALL, NULL);
+        bool hopeless = loop_now_ms() >= hopeless_ms;
+        if (hopeless && hold->lost) return false;
+        if (hopeless && !told && loop_can_write(STDERR_FILENO))
+            output_error("held",
+                         "%s stays held, because some of the command's processes cannot be "
+                         "killed. They are below process %d: stop them.",
+                         hold->what, (int)getpid());
+        told |= hopeless;
+        note_deadline(hold);
+        (void)hold_wait(hold, loop_now_ms() + pause_ms);
+        pause_ms = 2 * pause_ms < KILL_PAUSE_MS_MAX ? 2 * pause_ms : KILL_PAUSE_MS_MAX;
     }
-    if (run->command) (void)kill(run->command, SIGKILL);
-    return descendants_kill();
+    return true;
 }
 
 int hold_run_command(struct hold *hold) {
@@ -134,15 +156,12 @@ int hold_run_command(struct hold *hold) {
     hold->loop.other = (struct pollfd){.fd = listener, .events = POLLIN};
     int error = guard_start_command(hold->command, &run.command);
     if (error) run = (struct run){.exit_status = command_refuse(hold->command[0], error)};
-    supervise(hold, &run);
+    bool leaves = supervise(hold, &run);
     if (listener >= 0) (void)close(listener);
     hold->loop.other.fd = -1;
-    bool stopped = stop_all(hold, &run);
-    // Without a loss, processes that cannot be killed keep the lock.
-    while (!stopped && !hold->lost) {
-        (void)loop_wait(&hold->loop, UINT64_MAX);
-        stopped = !any_left(&run);
-    }
+    if (leaves) guard_leave_processes();
+    if (hold->lost) terminate_all(hold, &run);
+    bool stopped = leaves || kill_all(hold, &run);
     if (hold->lost)
         return hold_report_loss(hold,
                                 stopped ? "while the command ran, so the command was stopped"

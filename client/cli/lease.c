@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "answer.h"
 #include "loop.h"
@@ -112,7 +113,8 @@ static int keep_lease(struct lease *lease, struct loop *loop, struct outcome *ad
     enum conclave_status status = outcome_wait(adopting, loop, started, UINT64_MAX, &ending);
     if (ending) return EXIT_SIGNAL_BASE + ending;
     if (status != CONCLAVE_OK) return report_failure(lease, status);
-    print_lease(lease, &adopting->result.ttl_ms, NULL);
+    if (loop_await_output(loop, STDOUT_FILENO, &lease->lost)) return EXIT_DONE;
+    if (!lease->lost) print_lease(lease, &adopting->result.ttl_ms, NULL);
     while (!lease->lost) {
         int came = loop_wait(loop, UINT64_MAX);
         if (came && came != SIGCHLD) return EXIT_DONE;

@@ -72,6 +72,21 @@ int loop_wait(struct loop *loop, uint64_t until_ms) {
     return take_signal(loop);
 }
 
+bool loop_can_write(int fd) {
+    return poll(&(struct pollfd){.fd = fd, .events = POLLOUT}, 1, 0) == 1;
+}
+
+int loop_await_output(struct loop *loop, int fd, const bool *over) {
+    int came = 0;
+    loop->other = (struct pollfd){.fd = fd, .events = POLLOUT};
+    while (!came && !*over && !loop_can_write(fd)) {
+        came = loop_wait(loop, UINT64_MAX);
+        if (came == SIGCHLD) came = 0;
+    }
+    loop->other.fd = -1;
+    return came;
+}
+
 int loop_signal(struct loop *loop) {
     struct pollfd signals = {.fd = loop->signals, .events = POLLIN};
     (void)poll(&signals, 1, -1);

@@ -37,6 +37,12 @@ sigset_t loop_signals(const int *numbers);
 // number of the signal, or 0. Can return early.
 int loop_wait(struct loop *loop, uint64_t until_ms);
 
+// A write to a full pipe, or to a terminal after Ctrl-S, would block, and no lease would be renewed.
+// Does this descriptor take a few lines now?
+bool loop_can_write(int fd);
+// Runs the loop until it does, until *over is true, or until a signal. Returns the signal, or 0.
+int loop_await_output(struct loop *loop, int fd, const bool *over);
+
 // Waits only for a signal, without contact to the cluster. Returns its number.
 int loop_signal(struct loop *loop);
 

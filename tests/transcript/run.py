@@ -9,6 +9,7 @@ A transcript looks like a session in a terminal. The beginning of a line says wh
     needs a cluster starts `conclave dev` on free ports of loopback and sets CONCLAVE_ENDPOINTS
     needs a terminal  starts a shell with job control in a terminal that echoes nothing
     needs namespaces  skips the transcript if this user may not create PID namespaces
+    needs root      skips the transcript for other users, or if root may not change its user and capabilities
     > text          is typed into that terminal, ^C and ^Z as control characters; continues when the
                     expected output has arrived
     $ command       is run by sh in an empty directory; `conclave` is the program under test
@@ -218,7 +219,7 @@ class Transcript:
                     steps.append((number, "prose", line, []))
                 elif line[:2] in ("$ ", "? ", "> "):
                     steps.append((number, line[0], line[2:], []))
-                elif line in ("needs a cluster", "needs a terminal", "needs namespaces"):
+                elif line in ("needs a cluster", "needs a terminal", "needs namespaces", "needs root"):
                     steps.append((number, "needs", line, []))
                 elif steps and steps[-1][1] in "$>":
                     steps[-1][3].append(line)
@@ -360,6 +361,10 @@ class Transcript:
                     self.cluster()
                 elif kind == "needs" and text == "needs namespaces":
                     if subprocess.run(["unshare", "-Urpf", "--mount-proc", "true"], check=False).returncode != 0:
+                        sys.exit(77)
+                elif kind == "needs" and text == "needs root":
+                    probe = ["setpriv", "--bounding-set", "-kill", "--reuid", "64002", "true"]
+                    if subprocess.run(probe, check=False).returncode != 0:
                         sys.exit(77)
                 elif kind == "needs":
                     self.background["terminal"] = Terminal(self.work_dir, self.env)

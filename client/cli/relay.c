@@ -1,0 +1,37 @@
+// See relay.h.
+#include "relay.h"
+
+void relay_note(struct relay *relay, int number, enum relay_witness witness, uint64_t now_ms) {
+    if (relay->signals[number].witnesses == 0)
+        relay->signals[number].ask_ms = now_ms + RELAY_WAIT_MS;
+    relay->signals[number].witnesses |= witness;
+}
+
+bool relay_is_idle(const struct relay *relay) {
+    for (int number = 1; number < RELAY_SIGNALS; number++)
+        if (relay->signals[number].witnesses != 0) return false;
+    return true;
+}
+
+int relay_next_question(struct relay *relay, uint64_t now_ms, uint64_t *next_ms) {
+    int first = 0;
+    *next_ms = UINT64_MAX;
+    for (int number = 1; number < RELAY_SIGNALS; number++) {
+        if (relay->signals[number].witnesses == 0 || relay->signals[number].ask_ms >= *next_ms)
+            continue;
+        first = number;
+        *next_ms = relay->signals[number].ask_ms;
+    }
+    if (*next_ms > now_ms) return 0;
+    relay->signals[first].ask_ms = UINT64_MAX;
+    return first;
+}
+
+enum relay_lack relay_decide(struct relay *relay, int number) {
+    unsigned witnesses = relay->signals[number].witnesses;
+    relay->signals[number].witnesses = 0;
+    if (witnesses == 0) return RELAY_NOBODY;
+    if (witnesses & RELAY_EARLY || !(witnesses & RELAY_REAPER)) return RELAY_EVERYBODY;
+    if (witnesses == (RELAY_CONCLAVE | RELAY_REAPER)) return RELAY_OTHER_GROUPS;
+    return RELAY_NOBODY; // it was sent to every process, or to the reaper alone
+}

@@ -1,0 +1,45 @@
+// Decides which of the command's processes must still get a signal, so that each gets it once.
+//
+// A signal can be sent to conclave alone, to the job's process group, or to every process, as by
+// `systemctl stop`. The three processes of guard.h tell these cases apart: the reaper is in the
+// group, and the guard is not. A sender may signal them one after the other, so the decision waits
+// for a moment. Then the guard sends a question through the other two. They report their pending
+// signals before they pass it on, so a process that was slow or stopped cannot falsify the decision.
+#ifndef CONCLAVE_CLI_RELAY_H
+#define CONCLAVE_CLI_RELAY_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#define RELAY_WAIT_MS 100u
+#define RELAY_SIGNALS 32 // the standard ones
+
+enum relay_witness {
+    RELAY_CONCLAVE = 1,
+    RELAY_REAPER = 2,
+    RELAY_GUARD = 4,
+    RELAY_EARLY = 8, // the guard, before the command existed
+};
+
+struct relay { // starts as zeros
+    struct {
+        unsigned witnesses; // 0: this signal is not under way
+        uint64_t ask_ms;    // UINT64_MAX: the question has been sent
+    } signals[RELAY_SIGNALS];
+};
+
+void relay_note(struct relay *relay, int number, enum relay_witness witness, uint64_t now_ms);
+bool relay_is_idle(const struct relay *relay);
+// The signal for which the question must be sent now, or 0. Then *next_ms is the time of the next
+// question, or UINT64_MAX.
+int relay_next_question(struct relay *relay, uint64_t now_ms, uint64_t *next_ms);
+
+enum relay_lack { // which processes have not got the signal
+    RELAY_NOBODY,
+    RELAY_OTHER_GROUPS, // those outside the job's process group
+    RELAY_EVERYBODY,
+};
+// Call this when the question has come back. It forgets the signal.
+enum relay_lack relay_decide(struct relay *relay, int number);
+
+#endif
