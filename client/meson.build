@@ -69,7 +69,7 @@ cli_text_sources = files('cli/values.c', 'cli/suggest.c', 'cli/lexer.c', 'cli/tx
 cli_sources = cli_text_sources + files('cli/main.c', 'cli/cli.c', 'cli/exit_status.c', 'cli/verbs.c', 'cli/help.c',
   'cli/complete.c', 'cli/shell.c', 'cli/worker.c', 'cli/input.c', 'cli/change.c', 'cli/loop.c', 'cli/command.c',
   'cli/descendants.c', 'cli/guard.c', 'cli/hold.c', 'cli/hold_acquire.c', 'cli/hold_command.c', 'cli/fanout.c',
-  'cli/hold_watch.c', 'cli/resignation.c', 'cli/relay.c',
+  'cli/hold_watch.c', 'cli/resignation.c', 'cli/relay.c', 'cli/addresses.c',
   'cli/answer.c', 'cli/network.c', 'cli/lock.c', 'cli/elect.c', 'cli/claims.c', 'cli/holder.c', 'cli/places.c',
   'cli/leader.c', 'cli/put.c', 'cli/get.c', 'cli/listing.c', 'cli/decide.c', 'cli/txn.c', 'cli/watch.c', 'cli/lease.c',
   'cli/status.c', 'cli/findings.c', 'cli/health.c', 'cli/counters.c', 'cli/trace.c', 'cli/member.c',
@@ -85,7 +85,7 @@ else
 endif
 if server or (not meson.is_subproject() and cli_deps[0].found() and cli_deps[1].found())
   conclave_cli = executable('conclave', cli_sources,
-    c_args: '-DCONCLAVE_VERSION="' + meson.project_version() + '"', dependencies: cli_deps, install: true)
+    c_args: '-DCONCLAVE_VERSION="' + meson.project_version() + '"', dependencies: [cli_deps, names_dep], install: true)
   install_data('../scripts/completion.bash', rename: 'conclave',
     install_dir: get_option('datadir') / 'bash-completion/completions')
 endif

@@ -5,31 +5,33 @@
 #include <stdlib.h>
 #include <string.h>
 
-static enum exit_status open_one(struct cli *cli, const char *endpoint, uint32_t group,
-                                 struct fanout_node *node) {
+#include "addresses.h"
+
+static enum exit_status open_one(struct cli *cli, const struct address_choice *choice,
+                                 uint32_t group, struct fanout_node *node) {
     struct conclave_options options = {
-        .endpoints = endpoint,
+        .endpoints = address_chosen(choice),
         .group = group,
         .timeout_ms = cli_timeout_ms(cli, FANOUT_TIMEOUT_MS),
         .operations = 1,
         .leases = 1,
         .locks = 1,
     };
-    node->endpoint = strdup(endpoint);
+    node->endpoint = strdup(choice->given);
     if (!node->endpoint) output_no_memory();
+    node->status = CONCLAVE_TIMEOUT;
+    if (choice->silent) return EXIT_DONE;
     // The whole list has been checked, so a bad endpoint is a name that does not resolve at the moment.
     enum exit_status opened = network_open(&cli->network, &options, &node->handle);
-    node->status = CONCLAVE_TIMEOUT;
     return opened == EXIT_USAGE ? EXIT_DONE : opened;
 }
 
-static enum exit_status open_all(struct cli *cli, struct fanout *fanout) {
+static enum exit_status open_all(struct cli *cli, const struct address_choice *choices,
+                                 uint32_t count, struct fanout *fanout) {
     enum exit_status exit_status = EXIT_DONE;
-    uint32_t count = conclave_endpoint_count(cli->handle);
     for (uint32_t i = 0; i < count && exit_status == EXIT_DONE; i++) {
         fanout->count++;
-        exit_status =
-            open_one(cli, conclave_endpoint_name(cli->handle, i), fanout->group, &fanout->nodes[i]);
+        exit_status = open_one(cli, &choices[i], fanout->group, &fanout->nodes[i]);
     }
     return exit_status;
 }
@@ -69,10 +71,12 @@ enum exit_status fanout_ask(struct cli *cli, struct fanouts *fanouts,
     uint32_t first = 0, groups = 1;
     enum exit_status exit_status = cli_open(cli); // also checks the list of endpoints
     if (exit_status == EXIT_DONE && !cli_take_group(cli, &first)) exit_status = EXIT_USAGE;
+    struct address_choice choices[CONCLAVE_ENDPOINTS_MAX];
+    uint32_t count = exit_status == EXIT_DONE ? addresses_of_endpoints(cli, choices) : 0;
     while (exit_status == EXIT_DONE && fanouts->count < groups) {
         struct fanout *fanout = &fanouts->list[fanouts->count];
         fanout->group = first + fanouts->count++;
-        exit_status = open_all(cli, fanout);
+        exit_status = open_all(cli, choices, count, fanout);
         if (exit_status != EXIT_DONE) break;
         for (uint32_t i = 0; i < fanout->count; i++)
             if (fanout->nodes[i].handle) start(&fanout->nodes[i]);

@@ -11,7 +11,7 @@
 
 struct fanout_node {
     char *endpoint;     // as given
-    conclave_t *handle; // NULL: its name does not resolve
+    conclave_t *handle; // NULL: its name does not resolve, or its several addresses are all silent
     bool open;          // still waiting for an answer; the caller clears it
     enum conclave_status status;
     struct conclave_node node;

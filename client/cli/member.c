@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "addresses.h"
 #include "cli.h"
 #include "conclave/admin.h"
 #include "loop.h"
@@ -158,7 +159,11 @@ static enum exit_status send_change(struct cli *cli, struct conclave_member_requ
         status = conclave_member_list(cli->handle, &members);
         if (status != CONCLAVE_OK) return cli_admin_failed(cli, "The change of members", status);
         change->version = members.version;
-        status = conclave_member_change(cli->handle, change, error);
+        struct conclave_member_request sent = *change;
+        struct address_choice choice = {0};
+        if (change->address) choice = address_for_member(cli, change->address, &members);
+        sent.address = address_chosen(&choice);
+        status = conclave_member_change(cli->handle, &sent, error);
     }
     if (status == CONCLAVE_OK) return EXIT_DONE;
     if (status == CONCLAVE_TIMEOUT || status == CONCLAVE_BUSY) {

@@ -12,3 +12,6 @@ test('transcript_manual', transcript_runner, args: [conclave_cli, files('../../d
 # The daemon by itself.
 test('transcript_conclaved', transcript_runner, args: [conclaved, files('conclaved.txt')],
   depends: conclave_cli, suite: 'transcript', timeout: 60)
+# Host names with several addresses.
+test('transcript_dual_stack', find_program('dual_stack.sh'), args: [conclave_cli, conclaved],
+  suite: 'transcript', timeout: 60)
