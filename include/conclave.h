@@ -84,7 +84,8 @@
 // you pass. It allocates all memory in conclave_open() and frees it in conclave_close(). Only the TLS
 // handshake with a secure cluster allocates in between.
 //
-// Units. Names that end in _ms are milliseconds of CLOCK_BOOTTIME, which includes suspended time.
+// Units. Names that end in _ms are milliseconds of CLOCK_MONOTONIC_RAW, which no time daemon slews,
+// plus the time in which the machine was suspended.
 //
 // Errors. Every call reports an enum conclave_status. Two values matter most: CONCLAVE_UNKNOWN
 // means that the change may have happened, or may still happen. CONCLAVE_TIMEOUT means that nothing
@@ -247,7 +248,8 @@ uint64_t conclave_client_counter(const conclave_t *handle, uint32_t index);
 // The socket, for poll(2) and similar calls. Don't read from it or write to it. It is valid until
 // the handle is closed.
 int conclave_fd(const conclave_t *handle);
-// Milliseconds until conclave_process() must run even if no packet arrives. 0: now; -1: never.
+// Milliseconds until conclave_process() must run even if no packet arrives. 0: now; -1: never. It is
+// shorter than necessary, and at most 1000, because poll(2) follows a clock that may be slewed or stopped.
 int conclave_timeout_ms(const conclave_t *handle);
 // Receives packets, retries requests, renews leases and calls callbacks. Never waits. Don't call it
 // from a callback.

@@ -16,8 +16,8 @@ MODULES: dict[str, tuple[str, str]] = {
     "include": ("conclave.h", "include/conclave"),
     "include/conclave": ("access.h admin.h dpdk.h election.h groups.h holders.h keys.h recipes.h trace.h watch.h",
                          "include"),
-    "dataplane/wire": ("address.h conclave_wire.h conclave_ops.h conclave_random.h members.h operations.h path.h "
-                       "wire.h", ""),
+    "dataplane/wire": ("address.h clocks.h conclave_wire.h conclave_ops.h conclave_random.h members.h operations.h "
+                       "path.h wire.h", ""),
     "dataplane/names": ("names.h", "dataplane/wire"),
     "security": ("acceptor.h authority.h dialer.h handshake.h", "dataplane/wire"),
     "consensus/containers": ("carve.h index.h pack.h pool.h tree.h wheel.h", "dataplane/wire"),
@@ -33,7 +33,7 @@ MODULES: dict[str, tuple[str, str]] = {
     "client/engine": ("engine.h", f"{PUBLIC} dataplane/wire"),
     "client/library": ("handle.h sized.h transport.h", f"{PUBLIC} dataplane/wire dataplane/names client/engine "
                                                        "security"),
-    "client/dpdk": ("", f"{PUBLIC} dataplane/port client/library"),
+    "client/dpdk": ("", f"{PUBLIC} dataplane/wire dataplane/port client/library"),
     "client/recipes": ("", f"{PUBLIC} client/library"),
     "client/cli": ("", f"{PUBLIC} dataplane/daemon dataplane/salvage dataplane/wire storage security"),
 }

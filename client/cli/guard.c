@@ -163,12 +163,15 @@ void guard_pass_on(int number, pid_t command) {
         (void)kill(command, number);
 }
 
-void guard_wake_at(uint64_t time_ms) {
+void guard_wake_at(uint64_t time_ms, uint64_t latest_ms) {
     struct sigevent event = {.sigev_notify = SIGEV_SIGNAL, .sigev_signo = SIGCONT};
     if (!guard.has_timer) guard.has_timer = timer_create(CLOCK_BOOTTIME, &event, &guard.timer) == 0;
-    struct itimerspec time = {
-        .it_value = {(time_t)(time_ms / 1000), (long)(time_ms % 1000) * 1000000}};
-    if (guard.has_timer) (void)timer_settime(guard.timer, TIMER_ABSTIME, &time, NULL);
+    uint64_t now_ms = loop_now_ms(), ms = time_ms > now_ms ? time_ms - now_ms : 0;
+    uint64_t safe_ms = loop_safe_wait_ms(latest_ms);
+    if (ms > safe_ms) ms = safe_ms;
+    // A time of 0 would stop the timer.
+    struct itimerspec time = {.it_value = {(time_t)(ms / 1000), (long)(ms % 1000) * 1000000 + 1}};
+    if (guard.has_timer) (void)timer_settime(guard.timer, 0, &time, NULL);
 }
 
 bool guard_can_stay(void) {

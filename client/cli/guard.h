@@ -45,8 +45,8 @@ uint64_t guard_ask_about_signals(void);
 bool guard_has_signals(void); // has a signal arrived that the loop has yet to return?
 // Sends the signal that the loop has just returned to the processes that have not got it.
 void guard_pass_on(int number, pid_t command);
-// Makes sure that the guard runs at this time (loop_now_ms), even if it is stopped.
-void guard_wake_at(uint64_t time_ms);
+// Makes sure that the guard runs at about time_ms (loop_now_ms), and by latest_ms, even if it is stopped.
+void guard_wake_at(uint64_t time_ms, uint64_t latest_ms);
 // Can conclave return while the guard continues? Not as the first process of a container, whose end
 // kills all others.
 bool guard_can_stay(void);

@@ -49,9 +49,8 @@ static void set_environment(const struct hold *hold) {
 }
 
 // When to kill the command after a loss: shortly before the server can expire the lease, because
-// SIGKILL needs some time. 0 (now) if the lease is already gone.
+// SIGKILL needs some time.
 static uint64_t kill_time_ms(const struct hold *hold) {
-    if (hold->lost_reason != CONCLAVE_UNKNOWN) return 0;
     uint64_t reserve_ms = hold->grace_ms / 8;
     if (reserve_ms < 1) reserve_ms = 1;
     if (reserve_ms > 100) reserve_ms = 100;
@@ -63,7 +62,7 @@ static void note_deadline(struct hold *hold) {
     if (remaining_ms == 0) return;
     hold->deadline_ms = loop_now_ms() + remaining_ms;
     // Both terms were rounded down. A guard that was stopped should find the lease lost.
-    guard_wake_at(hold->deadline_ms + (hold->grace_ms > 8 ? 2 : 0));
+    guard_wake_at(hold->deadline_ms + (hold->grace_ms > 8 ? 2 : 0), kill_time_ms(hold));
 }
 
 // Reaps the processes that have ended. False: none is left.
@@ -113,11 +112,11 @@ static bool supervise(struct hold *hold, struct run *run) {
 static void terminate_all(struct hold *hold, struct run *run) {
     uint64_t kill_ms = kill_time_ms(hold);
     if (loop_now_ms() >= kill_ms) return;
-    guard_wake_at(kill_ms);
+    guard_wake_at(kill_ms, kill_ms);
     if (!descendants_signal(SIGTERM, REACH_ALL, NULL) && run->command)
         (void)kill(run->command, SIGTERM);
     while (any_left(run) && loop_now_ms() < kill_ms && loop_wait(&hold->loop, kill_ms) != SIGKILL)
-        continue;
+        guard_wake_at(kill_ms, kill_ms);
 }
 
 // A process can start another one between being found and being killed, so this repeats. Processes

@@ -5,15 +5,19 @@
 #include <limits.h>
 #include <poll.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "clocks.h"
 #include "output.h"
 
 uint64_t loop_now_ms(void) {
-    struct timespec now;
-    (void)clock_gettime(CLOCK_BOOTTIME, &now);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+    static struct client_clock clock;
+    return client_clock_ns(&clock) / 1000000;
+}
+
+uint64_t loop_safe_wait_ms(uint64_t until_ms) {
+    uint64_t now_ms = loop_now_ms(), ms = until_ms > now_ms ? until_ms - now_ms : 0;
+    return clock_safe_wait_ns((ms < INT_MAX ? ms : INT_MAX) * 1000000) / 1000000;
 }
 
 sigset_t loop_signals(const int *numbers) {
@@ -47,9 +51,7 @@ static int poll_ms(const struct loop *loop, uint64_t until_ms) {
     // A verb can wait for hours, so it polls a DPDK port only once per millisecond.
     int library_ms = conclave_fd(loop->handle) < 0 ? 1 : conclave_timeout_ms(loop->handle);
     if (until_ms == UINT64_MAX) return library_ms;
-    uint64_t now_ms = loop_now_ms();
-    uint64_t own_ms = until_ms > now_ms ? until_ms - now_ms : 0;
-    if (own_ms > INT_MAX) own_ms = INT_MAX;
+    uint64_t own_ms = loop_safe_wait_ms(until_ms);
     return library_ms >= 0 && (uint64_t)library_ms < own_ms ? library_ms : (int)own_ms;
 }
 

@@ -24,7 +24,9 @@ struct loop {
     int (*read_signal)(const struct signalfd_siginfo *info);
 };
 
-uint64_t loop_now_ms(void); // CLOCK_BOOTTIME, like libconclave
+uint64_t loop_now_ms(void); // the clock of libconclave
+// A duration for a timer of the kernel, whose clock may be slewed, that is over by this time.
+uint64_t loop_safe_wait_ms(uint64_t until_ms);
 // From now on, SIGINT, SIGTERM, SIGHUP, SIGQUIT and SIGCHLD are read from the descriptor. False: an
 // error was printed.
 bool loop_begin(struct loop *loop, conclave_t *handle);

@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "clocks.h"
 #include "dpdk_internal.h"
 #include "sized.h"
 
@@ -104,9 +104,8 @@ enum conclave_status conclave_dpdk_handles_open(conclave_dpdk_t *dpdk,
 
 uint16_t conclave_dpdk_input(conclave_dpdk_t *dpdk, struct rte_mbuf **frames, uint16_t count) {
     if (count == 0) return 0;
-    struct timespec now;
-    (void)clock_gettime(CLOCK_BOOTTIME, &now); // the clock of the handles
-    uint64_t now_ns = (uint64_t)now.tv_sec * 1000000000ull + (uint64_t)now.tv_nsec;
+    static struct client_clock clock; // it shows the same time as that of the handles
+    uint64_t now_ns = client_clock_ns(&clock);
     uint16_t others = 0;
     for (uint16_t i = 0; i < count; i++) {
         if (port_dpdk_take(dpdk->port, now_ns, frames[i], &dpdk->received[0])) {

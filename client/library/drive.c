@@ -2,9 +2,9 @@
 // in the blocking calls.
 #include <assert.h>
 #include <errno.h>
-#include <limits.h>
 #include <time.h>
 
+#include "clocks.h"
 #include "handle.h"
 
 #define MS_NS (1000ull * 1000ull)
@@ -75,17 +75,17 @@ static uint64_t due_ns(const conclave_t *handle) {
     return handle->unread || handle->batching ? 0 : engine_next_timeout(handle->engine);
 }
 
-static uint64_t ns_until(uint64_t time_ns) {
+// How long to sleep in order to be awake at this time.
+static uint64_t sleep_ns(uint64_t time_ns) {
     uint64_t now_ns = time_ns != 0 ? handle_now_ns() : 0;
-    return time_ns > now_ns ? time_ns - now_ns : 0;
+    uint64_t ns = time_ns > now_ns ? clock_safe_wait_ns(time_ns - now_ns) : 0;
+    return ns < SLEEP_NS_MAX ? ns : SLEEP_NS_MAX;
 }
 
 int conclave_timeout_ms(const conclave_t *handle) {
     uint64_t time_ns = handle->background ? UINT64_MAX : due_ns(handle);
     if (time_ns == UINT64_MAX) return -1;
-    // Rounded up: a wake-up that is too early is of no use.
-    uint64_t ms = (ns_until(time_ns) + MS_NS - 1) / MS_NS;
-    return ms < INT_MAX ? (int)ms : INT_MAX;
+    return (int)((sleep_ns(time_ns) + MS_NS - 1) / MS_NS); // rounded up, or the caller would spin
 }
 
 static void process(conclave_t *handle) {
@@ -154,8 +154,7 @@ nfds_t handle_ring_polls(const conclave_t *handle, struct pollfd polls[CONCLAVE_
 }
 
 bool handle_sleep(struct pollfd *polls, nfds_t count, uint64_t until_ns) {
-    uint64_t ns = ns_until(until_ns);
-    if (ns > SLEEP_NS_MAX) ns = SLEEP_NS_MAX;
+    uint64_t ns = sleep_ns(until_ns);
     struct timespec time = {
         .tv_sec = (time_t)(ns / 1000000000ull),
         .tv_nsec = (long)(ns % 1000000000ull),

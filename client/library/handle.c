@@ -8,20 +8,17 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/random.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "clocks.h"
 #include "wire.h"
 
 #define MS_NS           (1000ull * 1000ull)
 #define HUGE_PAGE_BYTES (2u << 20)
 
 uint64_t handle_now_ns(void) {
-    struct timespec now;
-    int failed = clock_gettime(CLOCK_BOOTTIME, &now);
-    assert(!failed); // every supported Linux has this clock
-    (void)failed;
-    return (uint64_t)now.tv_sec * 1000000000ull + (uint64_t)now.tv_nsec;
+    static struct client_clock clock;
+    return client_clock_ns(&clock);
 }
 
 // ---------------------------------------------------------------- opening

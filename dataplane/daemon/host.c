@@ -10,6 +10,7 @@
 #include <sys/random.h>
 #include <time.h>
 
+#include "clocks.h"
 #include "disk.h"
 #include "host_internal.h"
 #include "members.h"
@@ -27,9 +28,7 @@
 
 uint64_t host_clock(void *context) {
     (void)context;
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
+    return node_clock_ns();
 }
 
 static bool open_udp(struct host *host, char error[256]) {

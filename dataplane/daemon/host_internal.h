@@ -66,7 +66,7 @@ struct host {
     _Alignas(64) struct activity activity; // of the consensus thread
 };
 
-uint64_t host_clock(void *context); // CLOCK_MONOTONIC; context is not used
+uint64_t host_clock(void *context); // node_clock_ns(); context is not used
 bool host_has_other_groups(const struct host *host);
 void host_publish(struct host *host, uint64_t now_ns); // on the consensus thread
 struct host_snapshot host_snapshot(const struct host *host);

@@ -12,7 +12,7 @@ config_dep = declare_dependency(link_with: config_lib, dependencies: [inih, name
 jemalloc_dep = get_option('b_sanitize') == 'none' ? dependency('jemalloc') : dependency('', required: false)
 
 topology_lib = static_library('conclave_topology', 'topology.c',
-  include_directories: inc_port, dependencies: threads)
+  include_directories: [inc_port, inc_wire], dependencies: threads)
 topology_dep = declare_dependency(link_with: topology_lib, include_directories: inc_daemon,
   dependencies: [threads, jemalloc_dep])
 

@@ -13,6 +13,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "clocks.h"
 #include "counters.h"
 
 struct lcore {
@@ -76,12 +77,6 @@ void topology_on_start(struct topology *topology, void (*fn)(void)) {
 }
 
 // ---------------------------------------------------------------- one round
-
-static uint64_t read_clock(void) {
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
-}
 
 static void remove_failed_stages(struct lcore *lcore) {
     uint32_t kept = 0;
@@ -182,7 +177,7 @@ static void finish_earlier_stages(const struct lcore *lcore, uint32_t i, uint64_
 }
 
 static void lcore_round(struct lcore *lcore) {
-    uint64_t now_ns = read_clock();
+    uint64_t now_ns = node_clock_ns();
     uint32_t work = 0;
     bool failed = false;
     record_round_time(lcore, now_ns);

@@ -8,7 +8,7 @@
 // each stage its own CPU, a laptop runs all three on one thread, and tests run them in a simulator.
 // The caller also chooses the port (network card or socket) and the disk.
 //
-// Only one thread at a time may poll a stage. `now_ns` is CLOCK_MONOTONIC or simulated time. The
+// Only one thread at a time may poll a stage. `now_ns` is node_clock_ns() or simulated time. The
 // caller reads the clock once per round.
 #ifndef CONCLAVE_NODE_H
 #define CONCLAVE_NODE_H

@@ -6,3 +6,4 @@ test('config_page', executable('test_config_page', 'test_config_page.c', depende
   args: meson.project_source_root() / 'docs' / 'configuration.md', suite: 'unit')
 test('activity', executable('test_activity', 'test_activity.c', include_directories: inc_daemon,
   dependencies: cmocka), suite: 'unit')
+test('clock', executable('test_clock', 'test_clock.c', dependencies: [topology_dep, cmocka]), suite: 'unit')

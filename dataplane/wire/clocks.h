@@ -1,0 +1,62 @@
+// The clocks of nodes and clients. Leases need clocks whose rates differ by at most 1/1000
+// (docs/semantics.md). A time daemon may slew CLOCK_MONOTONIC and CLOCK_BOOTTIME by up to a tenth, so
+// both clocks here are based on CLOCK_MONOTONIC_RAW, which it can't change.
+//
+// The kernel's timers can't use that clock. Never give them one of these times, only a duration. If
+// waking late would do harm, shorten it with clock_safe_wait_ns().
+#ifndef CONCLAVE_CLOCKS_H
+#define CONCLAVE_CLOCKS_H
+
+#include <stdatomic.h>
+#include <stdint.h>
+#include <time.h>
+
+static inline uint64_t clock_read_ns(clockid_t clock) {
+    struct timespec now = {0};
+    (void)clock_gettime(clock, &now); // every supported Linux has the clocks that are used here
+    return (uint64_t)now.tv_sec * 1000000000ull + (uint64_t)now.tv_nsec;
+}
+
+// It stands still while the machine is suspended, so leases end later.
+static inline uint64_t node_clock_ns(void) {
+    return clock_read_ns(CLOCK_MONOTONIC_RAW);
+}
+
+// A client must also count the time in which its machine was suspended. That is the difference between
+// CLOCK_BOOTTIME and CLOCK_MONOTONIC, which are slewed alike. It can only have changed if the kernel has
+// updated its coarse wall clock, which is much cheaper to read.
+struct client_clock { // starts zeroed. Threads may share it
+    _Atomic uint64_t offset_ns;
+    _Atomic uint64_t measured_at; // CLOCK_REALTIME_COARSE
+};
+
+// Keeps the offset positive. In a time namespace, the difference can be negative.
+#define CLIENT_CLOCK_ORIGIN_NS (1ull << 60)
+
+// The later reading makes each measurement a little too small, so the largest one is the best.
+__attribute__((cold)) static inline void client_clock_measure(struct client_clock *clock,
+                                                              uint64_t coarse_ns) {
+    uint64_t offset_ns = CLIENT_CLOCK_ORIGIN_NS + clock_read_ns(CLOCK_BOOTTIME);
+    offset_ns -= clock_read_ns(CLOCK_MONOTONIC);
+    uint64_t known_ns = atomic_load(&clock->offset_ns);
+    while (known_ns < offset_ns &&
+           !atomic_compare_exchange_weak(&clock->offset_ns, &known_ns, offset_ns))
+        continue;
+    atomic_store(&clock->measured_at, coarse_ns);
+}
+
+static inline uint64_t client_clock_ns(struct client_clock *clock) {
+    uint64_t raw_ns = clock_read_ns(CLOCK_MONOTONIC_RAW);
+    uint64_t coarse_ns = clock_read_ns(CLOCK_REALTIME_COARSE);
+    if (coarse_ns != atomic_load(&clock->measured_at)) client_clock_measure(clock, coarse_ns);
+    return raw_ns + atomic_load(&clock->offset_ns);
+}
+
+// A duration for a timer of the kernel that is over within wait_ns, however slow its clock runs. Whoever
+// wakes early waits again for the rest. Short waits are left as they are: they are late by less than half a
+// millisecond.
+static inline uint64_t clock_safe_wait_ns(uint64_t wait_ns) {
+    return wait_ns <= 4000000 ? wait_ns : wait_ns - wait_ns / 8;
+}
+
+#endif

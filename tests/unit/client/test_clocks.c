@@ -1,0 +1,78 @@
+// A time daemon slews the clocks, or the machine is suspended. This program only pretends that: it has a
+// clock_gettime() of its own, which the library calls.
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdatomic.h>
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "live.h"
+
+#define MS_NS 1000000ull
+
+static _Atomic uint64_t slewed_ns;    // how far the time daemon has held the clocks back
+static _Atomic uint64_t suspended_ns; // how long the machine was suspended
+static _Atomic uint64_t passed_ns;    // more time in which it has run
+
+int clock_gettime(clockid_t clock, struct timespec *time) {
+    if (syscall(SYS_clock_gettime, clock, time) != 0) return -1;
+    uint64_t ns = (uint64_t)time->tv_sec * 1000 * MS_NS + (uint64_t)time->tv_nsec + passed_ns;
+    if (clock != CLOCK_MONOTONIC_RAW) ns -= slewed_ns;
+    if (clock != CLOCK_MONOTONIC_RAW && clock != CLOCK_MONOTONIC) ns += suspended_ns;
+    *time = (struct timespec){(time_t)(ns / (1000 * MS_NS)), (long)(ns % (1000 * MS_NS))};
+    return 0;
+}
+
+static conclave_t *hold_for_a_minute(const char *name) {
+    conclave_t *c = live_open();
+    ok(conclave_lock_acquire(c, name, live_lease(c, 60000), 0, NULL));
+    assert_true(conclave_lock_held(c, name, NULL));
+    return c;
+}
+
+static void a_slow_clock_does_not_prolong_a_lease(void **state) {
+    conclave_t *c = hold_for_a_minute("slewed");
+    passed_ns += 60000 * MS_NS;
+    slewed_ns += 60000 * MS_NS / 12;
+    assert_false(conclave_lock_held(c, "slewed", NULL));
+    conclave_close(c);
+}
+
+static void suspended_time_counts(void **state) {
+    conclave_t *c = hold_for_a_minute("suspended");
+    suspended_ns += 60000 * MS_NS;
+    assert_false(conclave_lock_held(c, "suspended", NULL));
+    conclave_close(c);
+}
+
+// poll() follows the slewed clock, and does not count suspended time.
+static void an_event_loop_wakes_in_time(void **state) {
+    conclave_t *c = hold_for_a_minute("long");
+    assert_in_range(conclave_timeout_ms(c), 0, 1000);
+    conclave_close(c);
+
+    c = live_open();
+    struct conclave_lease_options options = {.ttl_ms = 60000, .margin_ms = 30000};
+    uint64_t lease;
+    ok(conclave_lease_open(c, &options, &lease));
+    conclave_pump(c, 50);
+    // The renewal is due 20 s after the grant, which is 9,940 ms before the deadline.
+    passed_ns += (conclave_lease_remaining_ms(c, lease) - 9940 - 900) * MS_NS;
+    conclave_process(c);
+    assert_in_range(conclave_timeout_ms(c), 0, 900 * 9 / 10);
+    conclave_close(c);
+}
+
+int main(int argc, char **argv) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_slow_clock_does_not_prolong_a_lease),
+        cmocka_unit_test(suspended_time_counts),
+        cmocka_unit_test(an_event_loop_wakes_in_time),
+    };
+    if (argc != 2) return 2;
+    live_conclave = argv[1];
+    return cmocka_run_group_tests(tests, live_start, live_stop);
+}
