@@ -49,7 +49,7 @@ static bool take_wanted(const struct stage_consensus *stage) {
                !newest_is_useful(stage);
     uint32_t limit = stage->options.snapshot_percent;
     // A whole snapshot would end a transfer. It waits as long as this node's own log has room.
-    if (s->sender.peer != 0 && machine_level(stage->machine) < MACHINE_LEVEL_DELTAS)
+    if (s->sending != 0 && machine_level(stage->machine) < MACHINE_LEVEL_DELTAS)
         limit += (100 - limit) / 2;
     return log_used_percent(stage) >= limit && !consensus_waits_for_commit(stage);
 }
@@ -109,10 +109,10 @@ static struct raft_keep backlog_wanted(const struct stage_consensus *stage) {
     uint64_t bytes = machine_state_bytes(stage->machine) + 1;
     uint32_t large = stage->options.large_state_bytes;
     bool small = (large == 0 || bytes < large) && stage->effects.snapshot_peers == 0;
-    const struct snapshot_id *offered = s->sender.peer != 0 ? &s->sender.id : &s->newest;
-    if (s->job == JOB_TAKE && replaces_stream(s->taker.part)) offered = &s->taker.id;
+    bool replaced = s->job == JOB_TAKE && replaces_stream(s->taker.part);
     return (struct raft_keep){.bytes = small ? 0 : bytes + s->newest.bytes,
-                              .offered = offered->index};
+                              .offered =
+                                  replaced ? s->taker.id.index : snapshot_send_oldest(stage)};
 }
 
 // Removes old entries from the log. Entries that this node needs no more can stay for followers that
@@ -153,7 +153,7 @@ void consensus_snapshot_completed(struct stage_consensus *stage, struct store_re
 void consensus_keep_chunk(struct stage_consensus *stage, const struct wire_head *head,
                           uint16_t peer) {
     struct consensus_snapshots *s = &stage->snapshots;
-    if (s->message_count == PACKET_BURST) {
+    if (s->message_count == SNAPSHOT_MESSAGES_MAX) {
         consensus_count(stage, CONSENSUS_COUNT_CHUNKS_REFUSED, 1);
         return;
     }
@@ -208,8 +208,8 @@ static uint64_t job_wake_ns(const struct stage_consensus *stage) {
 }
 
 uint32_t consensus_snapshot_step(struct stage_consensus *stage, bool busy) {
-    // The sender comes first: it needs one request, and a job takes all that are free.
-    bool sends = (stage->snapshots.sender.peer | stage->effects.snapshot_peers) != 0;
+    // The senders come first: they need one request, and a job takes all that are free.
+    bool sends = (stage->snapshots.sending | stage->effects.snapshot_peers) != 0;
     uint32_t work = sends ? snapshot_send_step(stage) : 0;
     work += step_job(stage, busy);
     compact_log(stage);

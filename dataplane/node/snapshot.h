@@ -2,7 +2,7 @@
 //
 //   snapshot.c          which job may run, and which entries leave the log
 //   snapshot_take.c     writes the next part of this node's snapshot
-//   snapshot_send.c     sends the newest snapshot to a follower (thesis 5.3), with chunk_window.c
+//   snapshot_send.c     sends the newest snapshot to followers (thesis 5.3), with chunk_window.c
 //   snapshot_receive.c  receives and installs the leader's
 //   snapshot_restore.c  rebuilds the state machine from it
 //
@@ -42,15 +42,25 @@ struct snapshot_taker {
     uint8_t slice[SNAPSHOT_SLICE_BYTES];
 };
 
-struct snapshot_sender { // to one node at a time
-    uint16_t peer;       // 0: idle
-    uint32_t bit;        // raft_peer_bit(). It stays when the transfer ends
+struct snapshot_sender { // to one follower
+    uint16_t peer;
+    bool reading; // the read in flight is for this transfer
     struct snapshot_id id;
     struct chunk_window window;
-    struct store_request *block; // the stream at block->snapshot.offset
-    bool reading;                // the disk is still reading that block
-    bool stale;                  // the stream has been replaced, so this transfer must end
+    uint64_t block_offset; // of its block in the stream
+    uint32_t block_bytes;
 };
+
+struct snapshot_senders {         // the arrays are indexed by the number of raft_peer_bit()
+    struct store_request *reader; // shared, and kept while any transfer runs. NULL: none is taken
+    bool reading;                 // the wal stage has `reader`
+    uint32_t served;              // the sender that began the last read
+    struct snapshot_sender list[WIRE_MEMBERS_MAX];
+    uint8_t blocks[WIRE_MEMBERS_MAX][STORE_SNAPSHOT_BYTES];
+};
+
+// Each follower may answer a whole window of chunks in one round.
+#define SNAPSHOT_MESSAGES_MAX (WIRE_MEMBERS_MAX * WINDOW_CHUNKS)
 
 struct received_block {            // one request's share of the snapshot that is being received
     struct store_request *request; // NULL: no chunk of it has arrived
@@ -78,14 +88,15 @@ struct consensus_snapshots {
     struct snapshot_id newest; // durable: taken or received
     bool needs_whole;          // the next part can't continue the newest snapshot
     bool unreadable;           // the disk can't read the newest snapshot, so another one is needed
-    struct snapshot_sender sender;
+    uint32_t sending;          // raft_peer_bit() of the followers that are getting a snapshot
     struct snapshot_receiver receiver;
     struct snapshot_restorer restorer;
     struct {                          // of this round. They are handled after raft_step()
         const struct wire_head *head; // WIRE_SNAPSHOT or WIRE_SNAPSHOT_REPLY
         uint16_t peer;
-    } messages[PACKET_BURST];
+    } messages[SNAPSHOT_MESSAGES_MAX];
     struct snapshot_taker taker;
+    struct snapshot_senders senders;
 };
 
 struct stage_consensus;
@@ -124,7 +135,11 @@ uint64_t snapshot_send_wake_ns(const struct stage_consensus *stage);
 void snapshot_send_read(struct stage_consensus *stage, struct store_request *request);
 void snapshot_send_report(struct stage_consensus *stage, const struct wire_snapshot_reply *reply,
                           uint16_t peer);
-void snapshot_send_end(struct stage_consensus *stage);
+void snapshot_send_end(struct stage_consensus *stage); // all transfers
+// Has any follower received a part of what it is being sent?
+bool snapshot_send_has_progress(const struct stage_consensus *stage);
+// The index of the oldest snapshot that is being sent, or else of the newest one.
+uint64_t snapshot_send_oldest(const struct stage_consensus *stage);
 
 void snapshot_receive_chunk(struct stage_consensus *stage, const struct wire_snapshot *chunk,
                             uint16_t peer);

@@ -1,85 +1,145 @@
-// Sends the newest snapshot to a follower that needs entries which the leader no longer has. Parts
-// that are added meanwhile are not sent: the follower continues with the entries of the backlog.
+// Sends the newest snapshot to the followers that need entries which the leader no longer has. Parts
+// that are added meanwhile are not sent: a follower continues with the entries of the backlog.
+//
+// The transfers run side by side, each with its own window and its own copy of one block. So a slow
+// or dead follower delays no other. They share one request to the disk, which leaves the other
+// requests to this node's own snapshots.
 #include <string.h>
 
 #include "stage_consensus.h"
 
-// If another node needs a snapshot too, a transfer ends after this time without progress.
-#define TURN_NS (500ull * 1000 * 1000)
+static uint32_t lowest(uint32_t set) {
+    return (uint32_t)__builtin_ctz(set);
+}
 
-// The nodes take turns. So a node that never gets a whole snapshot does not block the others.
-static void begin_sending(struct stage_consensus *stage) {
-    struct snapshot_sender *s = &stage->snapshots.sender;
-    uint32_t in_need = stage->effects.snapshot_peers, later = in_need & -(2 * s->bit);
-    s->bit = 1u << __builtin_ctz(later != 0 ? later : in_need);
+// ---------------------------------------------------------------- beginning and end
+
+static uint32_t to_begin(const struct stage_consensus *stage) {
+    uint32_t waiting = stage->effects.snapshot_peers & ~stage->snapshots.sending;
+    return waiting != 0 && snapshot_may_send(stage) ? waiting : 0;
+}
+
+static void begin_transfers(struct stage_consensus *stage, uint32_t set) {
+    struct consensus_snapshots *snapshots = &stage->snapshots;
     EACH_MEMBER(stage, raft_members(stage->raft), member, peer) {
-        if (raft_peer_bit(stage->raft, peer->id) == s->bit) s->peer = peer->id;
+        uint32_t bit = raft_peer_bit(stage->raft, peer->id);
+        if (!(set & bit)) continue;
+        struct snapshot_sender *s = &snapshots->senders.list[lowest(bit)];
+        *s = (struct snapshot_sender){.peer = peer->id, .id = snapshots->newest};
+        window_begin(&s->window, stage->now_ns);
+        snapshots->sending |= bit;
     }
-    s->id = stage->snapshots.newest;
-    window_begin(&s->window, stage->now_ns);
+}
+
+static void end_transfers(struct stage_consensus *stage, uint32_t set) {
+    struct snapshot_senders *senders = &stage->snapshots.senders;
+    stage->snapshots.sending &= ~set;
+    if (stage->snapshots.sending != 0 || senders->reading) return;
+    consensus_return_snapshot_request(stage, senders->reader);
+    senders->reader = NULL;
 }
 
 void snapshot_send_end(struct stage_consensus *stage) {
-    struct snapshot_sender *s = &stage->snapshots.sender;
-    s->stale = true;
-    if (s->reading) return; // wait until the wal stage returns the block
-    consensus_return_snapshot_request(stage, s->block);
-    *s = (struct snapshot_sender){.bit = s->bit};
+    end_transfers(stage, UINT32_MAX);
 }
 
 // When the sender stops waiting for progress. The receiver may be dead, have no room, or lose what
 // it has received again and again.
-static uint64_t give_up_ns(const struct stage_consensus *stage) {
-    const struct snapshot_sender *s = &stage->snapshots.sender;
-    uint32_t in_need = stage->effects.snapshot_peers, own = raft_peer_bit(stage->raft, s->peer);
-    if (!(in_need & own) || s->id.index + 1 < raft_oldest(stage->raft)) return 0; // it is useless
-    return s->window.best_ns + (in_need != own ? TURN_NS : SNAPSHOT_GIVE_UP_NS);
+static uint64_t give_up_ns(const struct stage_consensus *stage, uint32_t number) {
+    const struct snapshot_sender *s = &stage->snapshots.senders.list[number];
+    bool needed =
+        stage->effects.snapshot_peers & raft_peer_bit(stage->raft, s->peer) & 1u << number;
+    if (!needed || s->id.index + 1 < raft_oldest(stage->raft)) return 0; // it is useless
+    return s->window.best_ns + SNAPSHOT_GIVE_UP_NS;
+}
+
+bool snapshot_send_has_progress(const struct stage_consensus *stage) {
+    for (uint32_t left = stage->snapshots.sending; left != 0; left &= left - 1)
+        if (stage->snapshots.senders.list[lowest(left)].window.acked > 0) return true;
+    return false;
+}
+
+uint64_t snapshot_send_oldest(const struct stage_consensus *stage) {
+    uint64_t index = stage->snapshots.newest.index;
+    for (uint32_t left = stage->snapshots.sending; left != 0; left &= left - 1)
+        index = earlier(index, stage->snapshots.senders.list[lowest(left)].id.index);
+    return index;
 }
 
 // ---------------------------------------------------------------- from the disk
 
 static bool block_covers(const struct snapshot_sender *s, uint64_t offset) {
-    return s->block != NULL && !s->reading && offset >= s->block->snapshot.offset &&
-           offset < s->block->snapshot.offset + s->block->bytes;
+    return offset >= s->block_offset && offset - s->block_offset < s->block_bytes;
 }
 
-static bool read_due(const struct stage_consensus *stage) {
-    const struct snapshot_sender *s = &stage->snapshots.sender;
-    return !block_covers(s, s->window.acked) &&
-           (s->block != NULL || consensus_has_snapshot_request(stage));
+static uint64_t block_wanted(const struct snapshot_sender *s) {
+    return s->window.acked - s->window.acked % STORE_SNAPSHOT_BYTES;
 }
 
-static void read_block(struct stage_consensus *stage) {
-    struct snapshot_sender *s = &stage->snapshots.sender;
-    if (s->block == NULL) s->block = consensus_take_snapshot_request(stage);
-    s->block->type = STORE_SNAPSHOT_READ;
-    s->block->snapshot.offset = s->window.acked - s->window.acked % STORE_SNAPSHOT_BYTES;
-    s->block->snapshot.peer = s->peer;
-    s->reading = true;
-    consensus_submit(stage, s->block);
-}
-
-void snapshot_send_read(struct stage_consensus *stage, struct store_request *request) {
-    struct snapshot_sender *s = &stage->snapshots.sender;
-    assert(s->block == request && s->reading);
-    s->reading = false;
-    // The stream may have grown since the transfer began.
-    request->bytes = (uint32_t)earlier(request->bytes, s->id.bytes - request->snapshot.offset);
-    if (request->status != 0 && !s->stale) {
-        consensus_count(stage, CONSENSUS_COUNT_SNAPSHOTS_FAILED, 1);
-        stage->snapshots.unreadable = true;
+// The senders that need another block, if one can be read now.
+static uint32_t to_read_for(const struct stage_consensus *stage) {
+    const struct snapshot_senders *senders = &stage->snapshots.senders;
+    uint32_t set = 0;
+    if (senders->reading || (senders->reader == NULL && !consensus_has_snapshot_request(stage)))
+        return 0;
+    for (uint32_t left = stage->snapshots.sending; left != 0; left &= left - 1) {
+        const struct snapshot_sender *s = &senders->list[lowest(left)];
+        if (!block_covers(s, s->window.acked)) set |= 1u << lowest(left);
     }
-    if (request->status != 0 || s->stale) snapshot_send_end(stage);
+    return set;
 }
 
-// ---------------------------------------------------------------- to the follower
+// The senders take turns, and those that need the same block get it from the same read.
+static void read_block(struct stage_consensus *stage, uint32_t waiting) {
+    struct snapshot_senders *senders = &stage->snapshots.senders;
+    uint32_t later = waiting & -(2u << senders->served);
+    senders->served = lowest(later != 0 ? later : waiting);
+    const struct snapshot_sender *first = &senders->list[senders->served];
+    for (uint32_t left = waiting; left != 0; left &= left - 1) {
+        struct snapshot_sender *s = &senders->list[lowest(left)];
+        s->reading = block_wanted(s) == block_wanted(first);
+    }
+    if (senders->reader == NULL) senders->reader = consensus_take_snapshot_request(stage);
+    senders->reader->type = STORE_SNAPSHOT_READ;
+    senders->reader->status = 0;
+    senders->reader->snapshot.offset = block_wanted(first);
+    senders->reader->snapshot.peer = first->peer;
+    senders->reading = true;
+    consensus_submit(stage, senders->reader);
+}
+
+// A transfer that began after the read does not get the block: the stream may have been replaced.
+void snapshot_send_read(struct stage_consensus *stage, struct store_request *request) {
+    struct snapshot_senders *senders = &stage->snapshots.senders;
+    uint32_t failed = 0;
+    assert(senders->reader == request && senders->reading);
+    senders->reading = false;
+    for (uint32_t left = stage->snapshots.sending; left != 0; left &= left - 1) {
+        struct snapshot_sender *s = &senders->list[lowest(left)];
+        if (!s->reading) continue;
+        s->reading = false;
+        if (request->status != 0) {
+            failed |= 1u << lowest(left);
+            continue;
+        }
+        s->block_offset = request->snapshot.offset;
+        // The stream may have grown since the transfer began.
+        s->block_bytes = (uint32_t)earlier(request->bytes, s->id.bytes - s->block_offset);
+        memcpy(senders->blocks[lowest(left)], request->data, s->block_bytes);
+    }
+    consensus_count(stage, CONSENSUS_COUNT_SNAPSHOTS_FAILED, failed != 0);
+    stage->snapshots.unreadable |= failed != 0;
+    end_transfers(stage, failed);
+}
+
+// ---------------------------------------------------------------- to a follower
 
 // Sends the chunk at this offset, from the block in memory. Returns its size. 0: there was no
 // packet left.
-static uint32_t send_chunk(struct stage_consensus *stage, uint64_t offset) {
-    const struct snapshot_sender *s = &stage->snapshots.sender;
-    uint64_t in_block = offset - s->block->snapshot.offset;
-    uint32_t bytes = (uint32_t)earlier(s->block->bytes - in_block, CHUNK_BYTES);
+static uint32_t send_chunk(struct stage_consensus *stage, uint32_t number, uint64_t offset) {
+    const struct snapshot_sender *s = &stage->snapshots.senders.list[number];
+    uint64_t in_block = offset - s->block_offset;
+    uint32_t bytes = (uint32_t)earlier(s->block_bytes - in_block, CHUNK_BYTES);
     struct wire_snapshot *out = consensus_node_message(
         stage, consensus_route_to(stage, s->peer), WIRE_SNAPSHOT, 0, (uint32_t)sizeof *out + bytes);
     if (out == NULL) return 0;
@@ -91,7 +151,7 @@ static uint32_t send_chunk(struct stage_consensus *stage, uint64_t offset) {
     out->time_ns = s->id.time_ns;
     out->context = raft_context(stage->raft);
     out->bytes = bytes;
-    memcpy(out + 1, s->block->data + in_block, bytes);
+    memcpy(out + 1, stage->snapshots.senders.blocks[number] + in_block, bytes);
     consensus_count(stage, CONSENSUS_COUNT_CHUNKS_SENT, 1);
     return bytes;
 }
@@ -100,50 +160,65 @@ static bool chunk_due(const struct snapshot_sender *s) {
     return window_is_open(&s->window) && block_covers(s, s->window.sent);
 }
 
-static void follow_window(struct stage_consensus *stage, enum window_action action) {
-    const struct snapshot_sender *s = &stage->snapshots.sender;
+static void follow_window(struct stage_consensus *stage, uint32_t number,
+                          enum window_action action) {
+    const struct snapshot_sender *s = &stage->snapshots.senders.list[number];
     if (action == WINDOW_RESEND_ONE && block_covers(s, s->window.acked))
-        (void)send_chunk(stage, s->window.acked);
+        (void)send_chunk(stage, number, s->window.acked);
     consensus_count(stage, CONSENSUS_COUNT_CHUNKS_RESENT, action != WINDOW_CONTINUE);
 }
 
 void snapshot_send_report(struct stage_consensus *stage, const struct wire_snapshot_reply *reply,
                           uint16_t peer) {
-    struct snapshot_sender *s = &stage->snapshots.sender;
-    if (peer != s->peer || s->stale || reply->last_index != s->id.index ||
+    uint32_t bit = raft_peer_bit(stage->raft, peer) & stage->snapshots.sending;
+    if (bit == 0) return;
+    struct snapshot_sender *s = &stage->snapshots.senders.list[lowest(bit)];
+    if (peer != s->peer || reply->last_index != s->id.index ||
         reply->term != raft_term(stage->raft) || reply->offset > s->id.bytes)
         return;
-    follow_window(stage, window_report(&s->window, reply->offset, stage->now_ns));
+    follow_window(stage, lowest(bit), window_report(&s->window, reply->offset, stage->now_ns));
     if (s->window.acked < s->id.bytes) return;
     struct raft_event *event = consensus_add_event(stage, RAFT_EVENT_SNAPSHOT_SENT);
     event->snapshot.peer = peer;
     event->snapshot.index = s->id.index;
-    stage->effects.snapshot_peers &= ~s->bit; // Raft learns that in its next step
+    stage->effects.snapshot_peers &= ~bit; // Raft learns that in its next step
     consensus_count(stage, CONSENSUS_COUNT_SNAPSHOTS_SENT, 1);
-    snapshot_send_end(stage);
+    end_transfers(stage, bit);
 }
 
+static uint32_t send_due_chunks(struct stage_consensus *stage, uint32_t number) {
+    struct snapshot_sender *s = &stage->snapshots.senders.list[number];
+    uint32_t sent = 0, bytes;
+    follow_window(stage, number, window_tick(&s->window, stage->now_ns));
+    for (; chunk_due(s) && (bytes = send_chunk(stage, number, s->window.sent)) != 0; sent++)
+        window_sent(&s->window, bytes, stage->now_ns);
+    return sent;
+}
+
+// ---------------------------------------------------------------- the round
+
 uint64_t snapshot_send_wake_ns(const struct stage_consensus *stage) {
-    const struct snapshot_sender *s = &stage->snapshots.sender;
-    if (s->peer == 0)
-        return stage->effects.snapshot_peers != 0 && snapshot_may_send(stage) ? 0 : UINT64_MAX;
-    if (s->reading) return UINT64_MAX;
-    if (read_due(stage) || chunk_due(s)) return 0;
-    return earlier(give_up_ns(stage), window_timeout_ns(&s->window));
+    uint64_t wake_ns = UINT64_MAX;
+    if ((stage->snapshots.sending | stage->effects.snapshot_peers) == 0) return wake_ns;
+    if (to_begin(stage) != 0 || to_read_for(stage) != 0) return 0;
+    for (uint32_t left = stage->snapshots.sending; left != 0; left &= left - 1) {
+        const struct snapshot_sender *s = &stage->snapshots.senders.list[lowest(left)];
+        if (chunk_due(s)) return 0;
+        wake_ns = earlier(wake_ns, give_up_ns(stage, lowest(left)));
+        wake_ns = earlier(wake_ns, window_timeout_ns(&s->window));
+    }
+    return wake_ns;
 }
 
 uint32_t snapshot_send_step(struct stage_consensus *stage) {
-    struct snapshot_sender *s = &stage->snapshots.sender;
-    uint32_t sent = 0, bytes;
-    if (stage->now_ns < snapshot_send_wake_ns(stage)) return 0;
-    if (s->peer == 0) begin_sending(stage);
-    if (stage->now_ns >= give_up_ns(stage)) {
-        snapshot_send_end(stage);
-        return 0;
+    uint32_t sent = 0, set = to_begin(stage);
+    if (set != 0) begin_transfers(stage, set);
+    for (uint32_t left = stage->snapshots.sending; left != 0; left &= left - 1) {
+        if (stage->now_ns >= give_up_ns(stage, lowest(left)))
+            end_transfers(stage, 1u << lowest(left));
+        else
+            sent += send_due_chunks(stage, lowest(left));
     }
-    follow_window(stage, window_tick(&s->window, stage->now_ns));
-    if (read_due(stage)) read_block(stage);
-    for (; chunk_due(s) && (bytes = send_chunk(stage, s->window.sent)) != 0; sent++)
-        window_sent(&s->window, bytes, stage->now_ns);
+    if ((set = to_read_for(stage)) != 0) read_block(stage, set);
     return sent;
 }

@@ -20,7 +20,7 @@ void snapshot_take_begin(struct stage_consensus *stage) {
     struct snapshot_taker *t = &s->taker;
     uint64_t index = machine_applied(stage->machine);
     // The end of a merge would end a transfer or a backup that is making progress.
-    bool is_read = s->sender.window.acked > 0 || consensus_backup_runs(stage);
+    bool is_read = snapshot_send_has_progress(stage) || consensus_backup_runs(stage);
     struct machine_merging rules = {stage->options.merge_bytes, stage->options.merge_percent,
                                     .postpone = is_read && !stage->space.snapshot_failed};
     bool whole = s->needs_whole || s->unreadable || stage->options.memory;

@@ -122,3 +122,25 @@ void play_token_reuse_restore(struct scenario *s) {
          (unsigned long)token, (unsigned long)next);
     scenario_settle(s);
 }
+
+// Nodes 3, 4 and 5 need a snapshot. The first two get all chunks, but their disks
+// don't finish writing them.
+void play_snapshots_in_turn(struct scenario *s) {
+    struct caller *c = scenario_cluster(s, 5, SMALL_LOGS, 1);
+    uint64_t base = raft_last(scenario_raft(s, 1));
+    for (uint16_t id = 3; id <= 4; id++) scenario_isolate(s, id);
+    compact(s, c, 1, base + 2);
+    scenario_crash(s, 5, ALL_LANDS);
+    sim_disk_empty(scenario_machine(s, 5)->disk);
+    for (uint16_t id = 3; id <= 4; id++) sim_disk_hold(scenario_machine(s, id)->disk, "snapshot");
+    scenario_heal(s);
+    scenario_run(s, 50);
+    scenario_restart(s, 5);
+    scenario_run(s, 100);
+    GIVEN(s, scenario_leads(s, 1) && scenario_counter(s, 3, "snapshots_received") == 0 &&
+                 scenario_counter(s, 4, "snapshots_received") == 0);
+    MUST(s, scenario_counter(s, 5, "snapshots_received") == 1,
+         "node 5 waits for its snapshot until other nodes have theirs");
+    for (uint16_t id = 3; id <= 4; id++) sim_disk_hold(scenario_machine(s, id)->disk, NULL);
+    scenario_settle(s);
+}

@@ -1,4 +1,4 @@
-// Three whole nodes with a state that is many times as large as their logs, on links that reorder
+// Three or five whole nodes with a state that is many times as large as their logs, on links that reorder
 // datagrams. How long does a snapshot take, and what do clients notice of it? Time is simulated.
 #include <setjmp.h>
 #include <stdarg.h>
@@ -18,7 +18,7 @@
 
 #define MS       1000000ull
 #define ROUND_NS 10000ull
-#define NODES    3u
+#define NODES    5u
 #define FLYING   1024u
 #define CLUSTER  0x7a5fu
 #define KEYS     6000u // each with a value of 1,000 random bytes
@@ -38,7 +38,7 @@ static struct {
 static struct datagram *flying;
 static uint64_t due_ns[FLYING]; // when each datagram arrives. 0: this slot is free
 static uint64_t now_ns, random_state;
-static uint32_t lost_per_million;
+static uint32_t node_count, lost_per_million;
 static bool in_memory;
 static uint32_t snapshot_rounds; // a write of a snapshot takes so many. 0: none
 
@@ -126,7 +126,7 @@ static const struct port_ops port_ops = {rx_burst, tx_burst, no_fd, no_close};
 static void boot(uint32_t number) {
     struct node_options options = {.cluster = CLUSTER,
                                    .id = (uint16_t)(number + 1),
-                                   .node_count = NODES,
+                                   .node_count = (uint16_t)node_count,
                                    .election_ns = 100 * MS,
                                    .heartbeat_ns = 20 * MS,
                                    .log_entries = 1024,
@@ -145,10 +145,10 @@ static void boot(uint32_t number) {
                                    .segment_count = 4,
                                    .snapshot_percent = 40,
                                    .seed = number + 1,
-                                   .all_new = true, // the third node starts later
+                                   .all_new = true, // some nodes start later
                                    .port = &n[number].port,
                                    .disk = n[number].disk};
-    for (uint32_t i = 0; i < NODES; i++)
+    for (uint32_t i = 0; i < node_count; i++)
         options.nodes[i] = (struct node_peer){.id = (uint16_t)(i + 1), .endpoint = endpoint(i)};
     char error[256] = "";
     n[number].node = node_open(&options, now_ns, error);
@@ -214,6 +214,7 @@ static int setup(void **state) {
     memset(due_ns, 0, sizeof due_ns);
     now_ns = 1000 * MS;
     random_state = 1;
+    node_count = 3;
     lost_per_million = snapshot_rounds = in_memory = 0;
     load = (struct load){0};
     for (uint32_t i = 0; i < NODES; i++) {
@@ -243,10 +244,9 @@ static uint64_t counter(const struct node *node, const char *name) {
     return 0;
 }
 
-// Two nodes get a state of 7 MiB.
+// A majority gets a state of 7 MiB.
 static void fill(void) {
-    boot(0);
-    boot(1);
+    for (uint32_t i = 0; i <= node_count / 2; i++) boot(i);
     run(600 * MS);
     for (uint32_t i = 0; i < CLIENTS; i++) {
         send_request(&load.clients[i]);
@@ -315,6 +315,35 @@ static void a_follower_catches_up_under_load(void **state) {
                      machine_digest(node_machine(leader())));
 }
 
+// The second one starts later, so it needs other blocks, and gets a longer stream. When the first has
+// its snapshot, the second is about as far behind as it began.
+static void followers_catch_up_side_by_side(void **state) {
+    node_count = 5;
+    fill();
+    load.value_bytes = 400;
+    load.left = UINT32_MAX;
+    uint64_t done_ns[NODES] = {0}, began_ns = now_ns;
+    boot(3);
+    run(40 * MS);
+    boot(4);
+    while (done_ns[3] == 0 || done_ns[4] == 0) {
+        run(MS);
+        assert_true(now_ns < began_ns + 1000 * MS);
+        for (uint32_t i = 3; i <= 4; i++)
+            if (done_ns[i] == 0 && counter(n[i].node, "node.snapshots_received") > 0)
+                done_ns[i] = now_ns;
+    }
+    assert_true(done_ns[4] < done_ns[3] + 65 * MS);
+    run(200 * MS);
+    load.left = 0;
+    run(100 * MS);
+    for (uint32_t i = 3; i <= 4; i++) {
+        assert_int_equal(counter(n[i].node, "node.snapshots_received"), 1);
+        assert_int_equal(machine_digest(node_machine(n[i].node)),
+                         machine_digest(node_machine(leader())));
+    }
+}
+
 static void in_memory_only_followers_cause_snapshots(void **state) {
     in_memory = true;
     a_follower_catches_up_under_load(state);
@@ -339,6 +368,7 @@ int main(void) {
         cmocka_unit_test_setup_teardown(links_that_reorder, setup, teardown),
         cmocka_unit_test_setup_teardown(links_that_lose, setup, teardown),
         cmocka_unit_test_setup_teardown(a_follower_catches_up_under_load, setup, teardown),
+        cmocka_unit_test_setup_teardown(followers_catch_up_side_by_side, setup, teardown),
         cmocka_unit_test_setup_teardown(in_memory_only_followers_cause_snapshots, setup, teardown),
         cmocka_unit_test_setup_teardown(a_slow_snapshot_slows_clients_down, setup, teardown),
     };
