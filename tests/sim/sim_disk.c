@@ -141,7 +141,7 @@ static bool submit(struct sim_disk *d, const struct operation *wanted) {
         o->due_ns += d->least_ns + (d->spread_ns ? sim_draw(d->sim, d->spread_ns) : 0);
     if (d->sim->now_ns < d->sim->slow_snapshots_ns && o->write &&
         is_snapshot(disk_file(d, o->file)))
-        o->due_ns += sim_draw(d->sim, 300 * SIM_MS);
+        o->due_ns += sim_liveness_hold_snapshot(d->sim, d->machine, sim_draw(d->sim, 300 * SIM_MS));
     d->sim->stats.writes += o->write;
     return true;
 }

@@ -120,7 +120,10 @@ struct sim_liveness {
     uint64_t worked_ns; // last time an entry was committed
     uint64_t next_ns;   // next check
     uint64_t healed_ns;
-    uint64_t progressed_ns; // every client had made progress since then
+    uint64_t progressed_ns;                   // every client had made progress since then
+    uint64_t snapshot_held_ns[SIM_NODES_MAX]; // a write of its snapshot is delayed until then
+    // By set of machines: for how long since `worked_ns` it has had such a write.
+    uint64_t excused_ns[1u << SIM_NODES_MAX];
 };
 
 #define SIM_FIRST_TABLES 16u
@@ -353,6 +356,9 @@ uint64_t sim_when(const struct sim_machine *machine, uint64_t clock_ns);
 // sim_liveness.c
 void sim_liveness_step(struct sim *sim);
 void sim_liveness_final(struct sim *sim);
+// The simulator delays a write of a snapshot by this time, which is returned.
+uint64_t sim_liveness_hold_snapshot(struct sim *sim, const struct sim_machine *machine,
+                                    uint64_t ns);
 // All its stages are polled.
 bool sim_machine_runs(const struct sim *sim, const struct sim_machine *machine);
 // It still has everything that it has acknowledged.

@@ -4,6 +4,13 @@
 // before (in recoverable lives, see the fault budget in sim_faults.c). After healing: every client
 // makes progress within CALM_ELECTIONS, and at the end all nodes are complete and at the same
 // index.
+//
+// Some lives delay each write of a snapshot by up to three election timeouts, and a snapshot needs
+// several writes in a row. Nothing can be committed while the log is full, or while a node of the
+// majority receives a snapshot, and each new leader must send its own. So the first two limits are
+// extended by the time for which such a delay has held a node of the majority, or a leader.
+#include <string.h>
+
 #include "sim_internal.h"
 
 // An election can take several rounds of up to two timeouts: restarts, a higher term of another
@@ -59,9 +66,36 @@ static bool works(struct sim *sim) {
                     raft_commit(node_raft(leader->node)) == raft_last(node_raft(leader->node)));
 }
 
+uint64_t sim_liveness_hold_snapshot(struct sim *sim, const struct sim_machine *machine,
+                                    uint64_t ns) {
+    uint64_t *until_ns = &sim->liveness.snapshot_held_ns[machine - sim->machines];
+    if (sim->now_ns + ns > *until_ns) *until_ns = sim->now_ns + ns;
+    return ns;
+}
+
+static void excuse_held_snapshots(struct sim *sim, uint64_t passed_ns) {
+    uint32_t held = 0, leaders = 0;
+    for (uint32_t i = 0; i < sim->node_count; i++) {
+        const struct node *node = sim->machines[i].node;
+        if (node == NULL || sim->now_ns >= sim->liveness.snapshot_held_ns[i]) continue;
+        held |= 1u << i;
+        leaders |= (uint32_t)(raft_role(node_raft(node)) == WIRE_ROLE_LEADER) << i;
+    }
+    for (uint32_t set = 1; held != 0 && set < 1u << sim->node_count; set++)
+        if (held & (set | leaders)) sim->liveness.excused_ns[set] += passed_ns;
+}
+
+// Has this set of machines been well for so long, without a commit? `all`: or at least up.
+static bool is_overdue(const struct sim *sim, uint32_t set, bool all, uint32_t elections) {
+    uint64_t bound_ns = elections * SIM_ELECTION_NS + sim->liveness.excused_ns[set];
+    return sim->now_ns >= sim->liveness.worked_ns + bound_ns &&
+           sim->now_ns >= well_since(sim, set, all) + bound_ns;
+}
+
 void sim_liveness_step(struct sim *sim) {
     struct sim_liveness *liveness = &sim->liveness;
     if (sim->now_ns < liveness->next_ns) return;
+    excuse_held_snapshots(sim, sim->now_ns + SIM_MS - liveness->next_ns);
     liveness->next_ns = sim->now_ns + SIM_MS;
     for (uint32_t i = 0; i < sim->node_count; i++) {
         struct sim_machine *machine = &sim->machines[i];
@@ -69,23 +103,22 @@ void sim_liveness_step(struct sim *sim) {
         if (machine->away_ns == sim->now_ns || !sim_machine_whole(machine))
             machine->unwell_ns = sim->now_ns;
     }
-    if (works(sim)) liveness->worked_ns = sim->now_ns;
+    if (works(sim)) {
+        liveness->worked_ns = sim->now_ns;
+        memset(liveness->excused_ns, 0, sizeof liveness->excused_ns);
+    }
     if (liveness->healed_ns != 0 && liveness->progressed_ns == 0 &&
         sim_workload_progressed(sim->workload, liveness->healed_ns))
         liveness->progressed_ns = sim->now_ns;
-    uint64_t bound_ns = LIVE_ELECTIONS * SIM_ELECTION_NS;
-    if (sim->now_ns < liveness->worked_ns + bound_ns) return;
+    if (sim->now_ns < liveness->worked_ns + LIVE_ELECTIONS * SIM_ELECTION_NS) return;
     for (uint32_t set = 1; set < 1u << sim->node_count; set++) {
-        if (!sim_is_majority(sim, set)) continue;
-        if (sim->now_ns < well_since(sim, set, false) + bound_ns) continue;
+        if (!sim_is_majority(sim, set) || !is_overdue(sim, set, false, LIVE_ELECTIONS)) continue;
         sim_broken(sim,
                    "nothing is committed for %u election time-outs, though a majority (%#x) "
                    "is well and linked",
                    LIVE_ELECTIONS, set);
     }
-    bound_ns = ALL_ELECTIONS * SIM_ELECTION_NS;
-    if (!sim->faults.beyond && sim->now_ns > liveness->worked_ns + bound_ns &&
-        sim->now_ns > well_since(sim, sim_voters(sim).possible, true) + bound_ns)
+    if (!sim->faults.beyond && is_overdue(sim, sim_voters(sim).possible, true, ALL_ELECTIONS))
         sim_broken(sim, "nothing is committed for %u election time-outs, though all are up",
                    ALL_ELECTIONS);
 }

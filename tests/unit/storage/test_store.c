@@ -31,6 +31,9 @@ bool sim_can_be_lost(const struct sim *s, const struct sim_machine *m) {
     return false;
 }
 void sim_damage_done(struct sim *s, struct sim_machine *m) {}
+uint64_t sim_liveness_hold_snapshot(struct sim *s, const struct sim_machine *m, uint64_t ns) {
+    return ns;
+}
 void sim_trace(struct sim *s, const char *format, ...) {}
 void sim_broken(struct sim *s, const char *format, ...) {
     abort();
