@@ -24,15 +24,8 @@ static bool was_asked(const struct fanout *fanout, const struct conclave_member 
 
 // The endpoints need not name all members, and a node may answer us but not its leader.
 static void check_members(struct findings *findings, const struct fanout *fanout,
-                          conclave_t *handle) {
-    struct conclave_members members;
-    enum conclave_status status = conclave_member_list(handle, &members);
-    if (status == CONCLAVE_TIMEOUT)
-        findings_add(findings, "no_leader",
-                     "The nodes know a leader, but it does not answer reads: check that it runs, "
-                     "and its network.");
-    if (status != CONCLAVE_OK) return; // or it runs an older release
-    for (const struct conclave_member *m = members.list; m < members.list + members.count; m++) {
+                          const struct conclave_members *members) {
+    for (const struct conclave_member *m = members->list; m < members->list + members->count; m++) {
         bool known = was_asked(fanout, m) && findings->count > 0;
         if (known || m->goal == CONCLAVE_GOAL_GONE) continue;
         if (m->state == CONCLAVE_MEMBER_SILENT)
@@ -118,13 +111,18 @@ static const char *find_value(const char *settings, const char *line, size_t key
     return NULL;
 }
 
+// `has_members`: the cluster has its own list of members. A node that follows a leader then ignores
+// the list that it read at its start, and its file may have been updated since.
 static void compare_settings(struct findings *findings, const struct fanout_node *a,
-                             const struct fanout_node *b) {
+                             const struct fanout_node *b, bool has_members) {
+    static const char nodes[] = "[cluster] nodes = ";
+    bool nodes_count = !has_members || a->node.leader == 0 || b->node.leader == 0;
     for (const char *line = a->settings, *equals; (equals = strstr(line, " = "));) {
         const char *own = equals + strlen(" = "),
                    *other = find_value(b->settings, line, (size_t)(own - line));
         size_t length = strcspn(own, "\n");
-        if (other && (strcspn(other, "\n") != length || strncmp(own, other, length) != 0))
+        bool counts = nodes_count || strncmp(line, nodes, strlen(nodes)) != 0;
+        if (counts && other && (strcspn(other, "\n") != length || strncmp(own, other, length) != 0))
             findings_add(
                 findings, "settings_differ",
                 "%.*s is %.*s on node %u, but %.*s on node %u: use the same value on all nodes.",
@@ -148,14 +146,14 @@ static const struct fanout_node *find_usual(const struct fanout *fanout) {
     return usual;
 }
 
-static void check_settings(struct findings *findings, struct fanout *fanout) {
+static void check_settings(struct findings *findings, struct fanout *fanout, bool has_members) {
     for (struct fanout_node *node = fanout->nodes; node < fanout->nodes + fanout->count; node++)
         node->open = node_answered(node) && conclave_node_settings_start(
                                                 node->handle, 0, on_settings, node) == CONCLAVE_OK;
     fanout_wait(fanout);
     const struct fanout_node *usual = find_usual(fanout);
     for (uint32_t i = 0; i < fanout->count; i++)
-        compare_settings(findings, &fanout->nodes[i], usual);
+        compare_settings(findings, &fanout->nodes[i], usual, has_members);
 }
 
 void findings_check_health(struct findings *findings, struct cli *cli, struct fanouts *fanouts) {
@@ -166,6 +164,13 @@ void findings_check_health(struct findings *findings, struct cli *cli, struct fa
     }
     findings->group = NULL;
     check_answers(findings, first);
-    check_settings(findings, first);
-    if (!findings->leaderless) check_members(findings, first, cli->handle);
+    struct conclave_members members;
+    enum conclave_status listed = // an older release has no list
+        findings->leaderless ? CONCLAVE_NOT_FOUND : conclave_member_list(cli->handle, &members);
+    check_settings(findings, first, listed == CONCLAVE_OK);
+    if (listed == CONCLAVE_OK) check_members(findings, first, &members);
+    if (listed == CONCLAVE_TIMEOUT)
+        findings_add(findings, "no_leader",
+                     "The nodes know a leader, but it does not answer reads: check that it runs, "
+                     "and its network.");
 }

@@ -62,4 +62,6 @@ cd "$CLUSTER_DIR" || exit
 [ -z "$LEDGER" ] || { kill -TERM "$LEDGER" && wait "$LEDGER" && cat witness.log; } || die "the witness: $(cat witness.log)"
 [ "$(conclave get before)" = 1 ] || die "the key is lost"
 wait_for 20 "three voters that work" members_work
+healthy() { conclave status --check -e "$(conclave member list -w json | jq -r '[.members[].address] | join(",")')" > /dev/null 2>&1; }
+[ "$2" != members ] || wait_for 20 "status --check to pass without a restart" healthy
 cluster_test_end
