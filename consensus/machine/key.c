@@ -323,10 +323,9 @@ void key_decide(struct machine *m, const struct wire_request *request,
     change.space = WIRE_SPACE_DECISION;
     key_execute(m, &change, reply);
     bool ours = reply->status == WIRE_OK;
-    if (ours) {
-        decision_count_new(m, change.slot);
-        decision_set_limits(m);
-    }
+    if (ours) decision_count_new(m, change.slot);
+    // A quota can refuse the decision after decision_reserve() has raised the limits for it.
+    if (ours || m->cluster.level >= MACHINE_LEVEL_7) decision_set_limits(m);
     if (!ours && reply->status != WIRE_CONFLICT) return;
     if (key_at(m, change.slot)->forgotten_s != 0) {
         reply->status = WIRE_COMPACTED;

@@ -350,6 +350,18 @@ static void quotas_of_keys_and_bytes(void **state) {
     OK(put(lab, &alice, "team-a/2", "two")); // shrinking is always allowed
 }
 
+// Otherwise a node that restarts from a snapshot would have less room than the others.
+static void a_refused_decision_leaves_no_room_for_keys(void **state) {
+    char name[16];
+    OK(set_identity("alice", "a", WIRE_QUOTA_BYTES, 1));
+    OVER(as(&alice, (struct ask){WIRE_OP_DECIDE, .name = "team-a/2"}), WIRE_QUOTA_BYTES);
+    for (uint32_t i = 0; i < limits.keys; i++) {
+        snprintf(name, sizeof name, "key/%u", i);
+        OK(put(lab, &admin, name, ""));
+    }
+    assert_int_equal(put(lab, &admin, "one more", "").status, WIRE_FULL);
+}
+
 // Alice has no quota while she writes, so only the counting can make the later puts fail.
 static void a_key_counts_for_its_last_writer(void **state) {
     OK(put(lab, &admin, "team-a/1", "a long value"));
@@ -405,6 +417,7 @@ int main(void) {
         TEST(a_number_is_reused_without_its_rights),
         TEST(quotas_of_leases_claims_and_sessions),
         TEST(quotas_of_keys_and_bytes),
+        TEST(a_refused_decision_leaves_no_room_for_keys),
         TEST(a_key_counts_for_its_last_writer),
         TEST(snapshots_keep_roles_owners_and_what_is_used),
     };
