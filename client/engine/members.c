@@ -13,6 +13,7 @@
 #define ASK_SOON_NS      (200ull * MS_NS)
 #define ASK_OLDER_NS     (10000ull * MS_NS) // a cluster without a table may have been upgraded
 #define MOVING_NS        (5000ull * MS_NS)  // a member that has been silent for longer is just down
+#define TRY_AGAIN_NS     (5000ull * MS_NS)
 #define LEVEL_WITH_TABLE 4u
 
 static bool member_may_be_moving(const struct engine *engine) {
@@ -87,9 +88,19 @@ void members_ask(struct engine *engine, uint32_t endpoint) {
     members->request = request_create(engine, &call, false, on_members, engine);
 }
 
+// Watches pass over silent nodes. If nobody tried these again, a watch could stay with one node that is cut off.
+static bool is_worth_another_try(const struct engine *engine, uint32_t index) {
+    const struct engine_endpoint *endpoint = &engine->endpoints[index];
+    return engine->open_watches > 0 && endpoint->silent >= ROUTE_SILENT &&
+           engine->now_ns - endpoint->silence_ns >= TRY_AGAIN_NS &&
+           route_is_worth_trying(engine, index);
+}
+
 // The leader has the newest table, and its channel is open anyway. Otherwise the others have their turns, those
 // that answer first.
 static uint32_t node_to_ask(const struct engine *engine) {
+    for (uint32_t i = 0; i < engine->endpoint_count; i++)
+        if (is_worth_another_try(engine, i)) return i;
     if (engine->endpoints[engine->leader].silent == 0) return engine->leader;
     uint32_t next = route_after(engine, engine->members.endpoint);
     for (uint32_t i = 0, at = next; i < engine->endpoint_count; i++, at = route_after(engine, at))

@@ -171,6 +171,28 @@ void play_idle_client_loses_cluster(struct scenario *s) {
     scenario_settle(s);
 }
 
+// For a while the client reaches only node 3. Later that node hears no other, but still answers the client.
+void play_watch_stays_with_one_node(struct scenario *s) {
+    struct caller *writer = scenario_cluster(s, 3, LARGE_LOGS, 1);
+    struct program e;
+    struct engine_watch_options watch = {
+        .space = WIRE_SPACE_KEY, .prefix = true, .on_event = on_event, .context = &e};
+    uint64_t id;
+    open_program(&e, s);
+    GIVEN(s, engine_watch_open(e.engine, s->sim->now_ns, &watch, &id) == WIRE_OK);
+    run_program(&e, 1500);
+    for (uint16_t node = 1; node <= 2; node++)
+        sim_net_cut(s->sim->net, e.endpoint, scenario_machine(s, node)->endpoint, true);
+    run_program(&e, 8000);
+    scenario_heal(s);
+    scenario_isolate(s, 3);
+    GIVEN(s, caller_call(writer, &(struct ask){.op = WIRE_OP_PUT, .name = "k"})->status == WIRE_OK);
+    for (uint32_t i = 0; i < 80 && e.results == 0; i++) run_program(&e, 100);
+    MUST(s, e.results == 1, "a node that is cut off hides an event from a watch");
+    free(e.engine);
+    scenario_settle(s);
+}
+
 // ---------------------------------------------------------------- locks
 
 // The release is on its way, and its owner acquires the lock again under the same lease.

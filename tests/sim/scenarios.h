@@ -173,7 +173,9 @@ void play_release_overtaken(struct scenario *s);
 void play_late_grant(struct scenario *s);
 void play_relay_begins_late(struct scenario *s);
 void play_idle_client_loses_cluster(struct scenario *s);
+void play_watch_stays_with_one_node(struct scenario *s);
 #define SCENARIOS_ENGINE \
+    {"watch-stays-with-one-node", "a watch returns to nodes that were silent", play_watch_stays_with_one_node}, \
     {"idle-client-loses-cluster", "a client with a watch or a lease follows nodes that move one after the other", play_idle_client_loses_cluster}, \
     {"relay-begins-late", "a follower passes requests on soon after 300 ms, with any number of nodes", play_relay_begins_late}, \
     {"late-grant", "a lock does not stay held after its acquire has ended as unknown", play_late_grant}, \

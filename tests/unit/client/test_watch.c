@@ -100,6 +100,7 @@ static void all_events_arrive_once_and_in_order(void **state) {
             if (i % 50 == 0) h->fake.leader = (uint32_t)(harness_random(h) % FAKE_NODES);
         }
         memset(h->cut, 0, sizeof h->cut);
+        h->loss = 0; // each lost question costs a second
         harness_run(h, 10 * SECOND);
         assert_complete(h, &all, from, "");
         assert_complete(h, &some, from, "a/");
