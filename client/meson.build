@@ -27,7 +27,7 @@ conclave_whole = static_library('conclave_whole',
     include_directories('library', 'recipes', '../dataplane/names')],
   link_whole: [conclave_engine, conclave_names, conclave_wire, conclave_operations]
     + (openssl.found() ? [conclave_security] : []), dependencies: threads,
-  c_args: client_args)
+  c_args: client_args + '-fno-exceptions') # or a cancelled thread would end its turn twice
 libconclave_shared = shared_library('conclave', link_whole: conclave_whole,
   dependencies: threads, version: meson.project_version(), soversion: '0',
   link_args: '-Wl,--version-script=' + meson.current_source_dir() / 'conclave.map',

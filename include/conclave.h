@@ -52,7 +52,9 @@
 // With conclave_options.background, a thread of the library renews leases, retries requests and
 // calls all callbacks. Any number of your threads may use the handle at the same time, except for
 // conclave_close(). While a callback runs, the handle does nothing else, so keep callbacks short. A
-// callback can run before the call that started the operation has returned.
+// callback can run before the call that started the operation has returned. Callbacks may use
+// other handles. If two callbacks would wait for each other because of that, the call of one is executed
+// while the other waits, as if the waiting callback had made it.
 //
 // Without it, the library starts no such thread, and calls are faster. The handle works only inside
 // conclave_process(), conclave_pump() and the blocking calls. A program that calls none of these
@@ -62,6 +64,19 @@
 //
 // The result of conclave_lease_remaining_ms() is always correct, even if on_lost could not run yet.
 //
+// Signals. A signal does not end a blocking call. Its handler can call conclave_interrupt() for that, but
+// no other function of the library.
+//
+// Cancellation. Blocking calls, conclave_pump() and conclave_process() are cancellation points for
+// pthread_cancel(), and act within about 0.1 s. The handle stays usable. It gives up the acquire that the
+// thread was waiting for, and does not renew a lease that it was opening. Other operations may still
+// happen. A member that was entering a double barrier stays until its lease ends. Callbacks, backups, and
+// calls that open or close a handle are not cancelled. Don't cancel a thread that uses a DPDK port.
+//
+// Exit. A program may exit while handles are open, also from a callback, and an atexit() handler may close
+// them then. The library turns off OpenSSL's cleanup at exit, unless the program has used OpenSSL before.
+// In that case, stop your own threads from using handles without `background` before you exit.
+//
 // Processes. After fork() the child can use the handles that it inherited. With its first call a
 // handle gets a session and a socket of its own, and a new background thread if it had one. The
 // descriptor keeps its number. The parent keeps all leases and locks. In the child they are lost
@@ -69,7 +84,7 @@
 // CONCLAVE_UNKNOWN, because the parent completes them. Watches continue in both processes. So the
 // contexts of callbacks must not be on the stack of another thread, which the child does not have.
 // If another thread was using a handle without `background` during fork(), the child cannot use
-// it.
+// it. fork() waits for callbacks that run in background threads, but for a second at most.
 //
 // Structs. Those that you fill in have a field `size`, and later releases may add fields after it.
 // Set it to the size of the struct; 0 means the fields of this header. Start with zeros, which
@@ -169,8 +184,8 @@ enum conclave_notice {
     CONCLAVE_NOTICE_LEADER = 3,         // value: address << 16 | port of the new leader
 };
 
-// Zero or NULL selects the default of a field. A handle with default limits uses 420 KB of memory.
-// Each additional operation takes 2.4 KB, each lease 1.0, each lock 0.4, each watch 1.2. Under
+// Zero or NULL selects the default of a field. A handle with default limits uses 520 KB of memory.
+// Each additional operation takes 2.9 KB, each lease 1.0, each lock 0.4, each watch 1.2. Under
 // heavy load, buffers for packets take up to 300 KB more.
 struct conclave_options {
     // Required: "HOST:PORT,HOST:PORT,...", one to CONCLAVE_ENDPOINTS_MAX nodes of one cluster. A
@@ -219,8 +234,16 @@ enum conclave_status conclave_open(const struct conclave_options *options, concl
                                    char *error) CONCLAVE_SIZED_2(conclave_open);
 // Ends open operations with CONCLAVE_CLOSED and frees everything. Never waits: it only sends
 // a request to close each session. Leases that are still open expire at the cluster after
-// their TTL, and their locks with them. Don't call it from a callback. NULL is allowed.
+// their TTL, and their locks with them. NULL is allowed. Call it from a callback only through exit():
+// while a callback or a blocking call uses the handle, it ends the handle's work, but can't free it.
 void conclave_close(conclave_t *handle);
+
+// Ends the waits of blocking calls with CONCLAVE_CANCELLED: acquires, campaigns, and recipes that wait.
+// Present waits end within about 0.1 s, and later ones at once, until conclave_resume(). The handle settles
+// such an acquire like one that has ended with CONCLAVE_UNKNOWN. All other calls work as usual, so you can
+// still release locks and close leases. Any thread and any signal handler may call these two functions.
+void conclave_interrupt(conclave_t *handle); // NULL is allowed
+void conclave_resume(conclave_t *handle);
 
 // The cluster's id, as configured or learned; 0 while it is not known.
 uint64_t conclave_cluster(const conclave_t *handle);

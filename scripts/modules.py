@@ -19,7 +19,7 @@ MODULES: dict[str, tuple[str, str]] = {
     "dataplane/wire": ("address.h clocks.h conclave_wire.h conclave_ops.h conclave_random.h members.h operations.h "
                        "path.h wire.h", ""),
     "dataplane/names": ("names.h", "dataplane/wire"),
-    "security": ("acceptor.h authority.h dialer.h handshake.h", "dataplane/wire"),
+    "security": ("acceptor.h authority.h cleanup.h dialer.h handshake.h", "dataplane/wire"),
     "consensus/containers": ("carve.h index.h pack.h pool.h tree.h wheel.h", "dataplane/wire"),
     "consensus/raft": ("raft.h", "dataplane/wire"),
     "consensus/machine": ("machine.h journal.h", "dataplane/wire consensus/containers consensus/raft"),

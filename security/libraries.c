@@ -5,6 +5,8 @@
 #include <pthread.h>
 #include <stdio.h>
 
+#include "cleanup.h"
+
 struct openssl openssl;
 static const char *missing;
 
@@ -22,6 +24,8 @@ static void load(void) {
     if (library == NULL) missing = "libssl.so.3";
     for (size_t i = 0; i < sizeof all / sizeof *all && missing == NULL; i++)
         if ((*all[i].function = dlsym(library, all[i].name)) == NULL) missing = all[i].name;
+    if (missing == NULL)
+        (void)openssl.OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL); // cleanup.h
 }
 
 bool openssl_load(char error[256]) {
@@ -31,4 +35,9 @@ bool openssl_load(char error[256]) {
         snprintf(error, 256, "security needs OpenSSL 3, but %s was not found: install libssl3",
                  missing);
     return missing == NULL;
+}
+
+void openssl_before_cleanup(void (*stop)(void)) {
+    char error[256];
+    if (openssl_load(error)) (void)openssl.OPENSSL_atexit(stop);
 }

@@ -379,12 +379,27 @@ uint16_t engine_cancel(struct engine *engine, uint64_t now_ns, uint8_t space, co
     return WIRE_OK;
 }
 
-// ---------------------------------------------------------------- events
-
 static bool claim_is_queued(const struct engine_claim *claim) {
     return claim->state == CLAIM_QUEUED || claim->state == CLAIM_POLLING ||
            claim->state == CLAIM_CANCELLING;
 }
+
+void engine_give_up_claim(struct engine *engine, uint64_t now_ns, const void *context) {
+    engine_advance(engine, now_ns);
+    for (uint32_t i = 0; i < engine->options.operations; i++) {
+        struct engine_claim *claim = &engine->claims[i];
+        if (claim->state == CLAIM_FREE || claim->context != context) continue;
+        struct engine_result end = {0};
+        if (claim->state == CLAIM_REQUESTED && claim->request->attempts > 0) {
+            end.session = claim->request->wire.session;
+            end.sequence = claim->request->wire.sequence;
+        }
+        if (end.session != 0 || claim_is_queued(claim)) orphan_create(engine, claim, &end);
+        claim_fail(engine, claim, WIRE_CANCELLED);
+    }
+}
+
+// ---------------------------------------------------------------- events
 
 bool claim_event(struct engine *engine, const struct wire_event *event) {
     EACH(engine_claim, claim, hash_bucket(&engine->claims_by_id, event->claim), by_id) {
@@ -445,12 +460,12 @@ void claim_lease_closing(struct engine *engine, uint64_t lease) {
 
 void claim_fail_lease(struct engine *engine, uint64_t lease, uint16_t status) {
     const struct list *bucket = lease_bucket(engine, lease);
-    struct list failing = {0}; // the callbacks may change the bucket
+    struct list *failing = &engine->failing_claims; // the callbacks may change the bucket
     EACH(engine_claim, claim, bucket, by_lease) {
-        if (claim->lease == lease) list_append(&failing, &claim->by_lease);
+        if (claim->lease == lease) list_append(failing, &claim->by_lease);
     }
-    while (failing.first)
-        claim_fail(engine, OBJECT_OF(failing.first, engine_claim, by_lease), status);
+    while (failing->first)
+        claim_fail(engine, OBJECT_OF(failing->first, engine_claim, by_lease), status);
 }
 
 void claim_close_all(struct engine *engine) {
@@ -468,6 +483,7 @@ void claim_abandon_all(struct engine *engine) {
         claim->request = NULL;
         claim->state = CLAIM_ABANDONED;
         list_remove(&claim->held_poll);
+        list_append(&engine->new_claims, &claim->by_lease); // it may have been failing
         claim_wake_at(claim, engine->now_ns);
     }
 }

@@ -213,6 +213,9 @@ void engine_learn_cluster(struct engine *engine) {
 uint64_t engine_session(const struct engine *engine) {
     return engine->sessions->id;
 }
+bool engine_has_results(const struct engine *engine) {
+    return engine->finished.first != NULL;
+}
 uint64_t engine_leader(const struct engine *engine) {
     return engine->endpoints[engine->leader].address;
 }

@@ -14,7 +14,8 @@
 // How to drive the engine: call engine_tick(), and then engine_send() until it returns false, after
 // every start of an operation, after every datagram received, and when engine_next_timeout() has
 // come. Callbacks run inside engine_receive(), engine_tick() and engine_close(). They may start
-// operations. A function that starts an operation calls no callback.
+// operations. A function that starts an operation calls no callback. The state is consistent during a
+// callback, and none of it is on the stack: engine_forked() works even if the callback never returns.
 #ifndef CONCLAVE_CLIENT_ENGINE_H
 #define CONCLAVE_CLIENT_ENGINE_H
 
@@ -71,7 +72,10 @@ struct engine_options {
     bool sealed;            // the caller seals all datagrams
     engine_notice_fn notice;
     engine_taken_fn taken;
-    void *context; // for draw_random, notice and taken
+    // Calls the `lost` of a lease. NULL: the engine calls it directly.
+    void (*tell_lost)(void *context, conclave_lost_fn lost, void *lost_context, uint64_t lease,
+                      uint16_t reason);
+    void *context; // for these four functions
 };
 
 struct engine_result {
@@ -188,6 +192,9 @@ uint16_t engine_release(struct engine *engine, uint64_t now_ns,
 // nothing waits for this name under this lease.
 uint16_t engine_cancel(struct engine *engine, uint64_t now_ns, uint8_t space, const char *name,
                        uint32_t name_length, uint64_t lease);
+// Ends the acquire with this context at once, if there is one, and calls its `done` with WIRE_CANCELLED.
+// The engine then settles it like one that has ended as WIRE_UNKNOWN.
+void engine_give_up_claim(struct engine *engine, uint64_t now_ns, const void *context);
 // The newest token with which the caller holds the name, under a lease that is certainly alive at
 // now_ns. 0: not held.
 uint64_t engine_held_token(const struct engine *engine, uint64_t now_ns, uint8_t space,
@@ -247,6 +254,9 @@ struct engine_lease_options {
 uint16_t engine_lease_keep(struct engine *engine, uint64_t now_ns,
                            const struct engine_lease_options *options, engine_done_fn done,
                            void *context);
+// Ends the engine_lease_keep() with this context at once, if there is one, and calls its `done` with
+// WIRE_CANCELLED. If the cluster grants the lease, it expires.
+void engine_give_up_lease(struct engine *engine, const void *context);
 // Stops renewing the lease, and revokes it.
 uint16_t engine_lease_close(struct engine *engine, uint64_t now_ns, uint64_t lease,
                             engine_done_fn done, void *context);
@@ -288,6 +298,7 @@ uint32_t engine_group(const struct engine *engine);   // valid once engine_group
 void engine_learn_cluster(struct engine *engine);
 uint64_t engine_session(const struct engine *engine); // the first one; 0: none
 uint64_t engine_leader(const struct engine *engine);  // the endpoint that gets requests at present
+bool engine_has_results(const struct engine *engine); // which the next tick will report
 // A sentence that says why nothing goes forward, or which table of the cluster was full. NULL:
 // there is no problem.
 const char *engine_problem(const struct engine *engine);

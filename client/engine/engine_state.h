@@ -417,7 +417,8 @@ struct engine {
     struct list free_claims;
     struct hash_table claims_by_name; // and lease; with several locks, only by lease
     struct hash_table claims_by_lease;
-    struct list new_claims; // not yet in claims_by_lease
+    struct list new_claims;     // not yet in claims_by_lease
+    struct list failing_claims; // taken from there, because their lease has ended
     struct hash_table claims_by_id;
     struct timers claim_timers;
     uint32_t claimed; // locks that all claims want

@@ -90,7 +90,11 @@ static void lose_lease(struct engine *engine, struct engine_lease *lease, uint16
     remember_lost(engine, lost.id);
     engine_count(engine, ENGINE_COUNT_LEASES_LOST);
     grant_drop_lease(engine, lost.id);
-    if (lost.lost) lost.lost(lost.lost_context, lost.id, (enum conclave_status)reason);
+    if (lost.lost && engine->options.tell_lost)
+        engine->options.tell_lost(engine->options.context, lost.lost, lost.lost_context, lost.id,
+                                  reason);
+    else if (lost.lost)
+        lost.lost(lost.lost_context, lost.id, (enum conclave_status)reason);
     claim_fail_lease(engine, lost.id, WIRE_LEASE_EXPIRED);
 }
 
@@ -267,6 +271,14 @@ uint16_t engine_lease_keep(struct engine *engine, uint64_t now_ns,
     };
     set_id(engine, lease, options->lease);
     return WIRE_OK;
+}
+
+void engine_give_up_lease(struct engine *engine, const void *context) {
+    for (uint32_t i = 0; i < engine->options.leases; i++) {
+        struct engine_lease *lease = &engine->leases[i];
+        if (lease->state == LEASE_OPENING && lease->context == context)
+            request_fail(engine, lease->renewal, WIRE_CANCELLED);
+    }
 }
 
 bool engine_lease_forget(struct engine *engine, uint64_t now_ns, uint64_t id) {

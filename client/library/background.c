@@ -11,13 +11,23 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "clocks.h"
 #include "handle.h"
+
+// fork() waits this long for a moment without callbacks, so that the child does not inherit a mutex that
+// one of them has locked. A callback that takes longer may be waiting for the thread that forks.
+#define FORK_PATIENCE_NS (1000ull * 1000 * 1000)
+#define FORK_PAUSE_NS    100000
 
 struct background {
     pthread_mutex_t mutex;
     pthread_cond_t processed;
     _Atomic pthread_t user; // holds the mutex; 0: nobody
     uint32_t depth;
+    pthread_t caller; // is in a callback, so the lock is reserved for it; 0: nobody
+    atomic_bool lent; // that callback waits for another one
+    uint32_t waiters; // threads that wait for `processed`
+    bool forking;     // before_fork() has taken the mutex
     conclave_t *ring;
     pthread_t thread;
     bool running, stopping;
@@ -28,18 +38,38 @@ struct background {
 
 static pthread_mutex_t all_mutex = PTHREAD_MUTEX_INITIALIZER;
 static struct background *all;
+static pthread_key_t driven; // what the present thread drives; NULL in the program's threads
+static int setup_error;
 
 // ---------------------------------------------------------------- the lock
+
+static bool is_reserved(const struct background *background) {
+    return background->caller != 0 && background->caller != pthread_self();
+}
+
+// With the mutex. If callbacks wait for each other in a circle, the last one to arrive finds the lock lent.
+static void wait_for_callback(struct background *background) {
+    POSTPONE_CANCEL();
+    struct background *own = pthread_getspecific(driven);
+    if (own) atomic_store(&own->lent, true);
+    background->waiters++;
+    while (is_reserved(background) && !(own && atomic_load(&background->lent)))
+        (void)pthread_cond_wait(&background->processed, &background->mutex);
+    background->waiters--;
+    if (own) atomic_store(&own->lent, false);
+}
 
 void background_lock(struct background *background) {
     if (atomic_load(&background->user) != pthread_self()) {
         (void)pthread_mutex_lock(&background->mutex);
+        if (is_reserved(background)) wait_for_callback(background);
         atomic_store(&background->user, pthread_self());
     }
     background->depth++;
 }
 
 static void wake_thread(struct background *background) {
+    POSTPONE_CANCEL();
     background->sleeps_until_ns = 0;
     (void)eventfd_write(background->wake_fd, 1);
 }
@@ -57,20 +87,66 @@ void background_unlock(struct background *background) {
     (void)pthread_mutex_unlock(&background->mutex);
 }
 
-void background_wait(struct background *background, uint64_t wait_ns) {
-    const uint64_t second_ns = 1000000000ull;
-    struct timespec end;
-    (void)clock_gettime(CLOCK_MONOTONIC, &end);
-    uint64_t ns = (uint64_t)end.tv_nsec + (wait_ns < second_ns ? wait_ns : second_ns);
-    end.tv_sec += (time_t)(ns / second_ns);
-    end.tv_nsec = (long)(ns % second_ns);
+void background_unlock_all(struct background *background) {
+    background->depth = 1;
+    background_unlock(background);
+}
+
+// Before the mutex is unlocked in the middle of a call. Returns the depth.
+static uint32_t step_out(struct background *background) {
     uint32_t depth = background->depth;
-    wake_if_needed(background);
     background->depth = 0;
-    atomic_store(&background->user, 0);
-    (void)pthread_cond_timedwait(&background->processed, &background->mutex, &end);
-    atomic_store(&background->user, pthread_self());
+    atomic_store_explicit(&background->user, 0, memory_order_relaxed);
+    return depth;
+}
+
+static void step_in(struct background *background, uint32_t depth) {
+    atomic_store_explicit(&background->user, pthread_self(), memory_order_relaxed);
     background->depth = depth;
+}
+
+void background_wait(struct background *background, uint64_t wait_ns) {
+    POSTPONE_CANCEL();
+    const uint64_t second_ns = 1000000000ull;
+    uint64_t end_ns = clock_read_ns(CLOCK_MONOTONIC) + (wait_ns < second_ns ? wait_ns : second_ns);
+    struct timespec end = {(time_t)(end_ns / second_ns), (long)(end_ns % second_ns)};
+    wake_if_needed(background);
+    uint32_t depth = step_out(background);
+    background->waiters++;
+    (void)pthread_cond_timedwait(&background->processed, &background->mutex, &end);
+    background->waiters--;
+    if (is_reserved(background)) wait_for_callback(background);
+    step_in(background, depth);
+}
+
+uint32_t background_begin_callback(struct background *background) {
+    background->caller = pthread_self();
+    uint32_t depth = step_out(background);
+    (void)pthread_mutex_unlock(&background->mutex);
+    return depth;
+}
+
+void background_end_callback(struct background *background, uint32_t depth) {
+    (void)pthread_mutex_lock(&background->mutex);
+    background->caller = 0;
+    step_in(background, depth);
+    // The ring's own thread does this at the end of its round.
+    if (background->thread != pthread_self()) (void)pthread_cond_broadcast(&background->processed);
+}
+
+// Takes the mutex, whoever the lock is reserved for. False: this thread has it already, because a signal
+// handler has interrupted one of its calls.
+static bool take_mutex(struct background *background) {
+    return atomic_load(&background->user) != pthread_self() &&
+           pthread_mutex_lock(&background->mutex) == 0;
+}
+
+void background_pass_all(void) {
+    (void)pthread_mutex_lock(&all_mutex);
+    for (struct background *each = all; each; each = each->next) {
+        if (take_mutex(each)) (void)pthread_mutex_unlock(&each->mutex);
+    }
+    (void)pthread_mutex_unlock(&all_mutex);
 }
 
 static void init_lock(struct background *background) {
@@ -86,13 +162,15 @@ static void init_lock(struct background *background) {
 
 static void *drive(void *context) {
     struct background *background = context;
-    struct pollfd polls[CONCLAVE_GROUPS_MAX + 1] = {{.fd = background->wake_fd, .events = POLLIN}};
+    struct pollfd polls[CONCLAVE_GROUPS_MAX + 1];
+    (void)pthread_setspecific(driven, background);
     (void)pthread_setname_np(pthread_self(), "conclave");
     background_lock(background);
     while (!background->stopping) {
         background->sleeps_until_ns = 0;
         handle_process_ring(background->ring);
         (void)pthread_cond_broadcast(&background->processed);
+        polls[0] = (struct pollfd){.fd = background->wake_fd, .events = POLLIN};
         nfds_t count = 1 + handle_ring_polls(background->ring, polls + 1);
         uint64_t due_ns = background->sleeps_until_ns = handle_ring_due_ns(background->ring);
         background_unlock(background);
@@ -107,9 +185,9 @@ static void *drive(void *context) {
 
 // The thread blocks all signals, so that they go to the program's own threads.
 bool background_revive(struct background *background) {
-    if (background->running) return true;
     if (background->wake_fd < 0) background->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (background->wake_fd < 0) return false;
+    if (background->running) return true;
     sigset_t everything, before;
     (void)sigfillset(&everything);
     (void)pthread_sigmask(SIG_SETMASK, &everything, &before);
@@ -121,34 +199,67 @@ bool background_revive(struct background *background) {
 
 // ---------------------------------------------------------------- fork()
 
-static void before_fork(void) {
+static void take_all_mutexes(void) {
     (void)pthread_mutex_lock(&all_mutex);
-    for (struct background *each = all; each; each = each->next) background_lock(each);
+    for (struct background *each = all; each; each = each->next) each->forking = take_mutex(each);
 }
 
-static void after_fork_in_parent(void) {
-    for (struct background *each = all; each; each = each->next) background_unlock(each);
-    (void)pthread_mutex_unlock(&all_mutex);
-}
-
-// The old condition still counts the parent's threads as waiting.
-static void after_fork_in_child(void) {
+static void release_all_mutexes(void) {
     for (struct background *each = all; each; each = each->next) {
-        if (each->wake_fd >= 0) (void)close(each->wake_fd);
-        each->wake_fd = -1;
-        each->running = false;
-        each->sleeps_until_ns = 0;
-        conclave_t *handle = each->ring;
-        do handle_drop_blocking(handle);
-        while ((handle = handle->next) != each->ring);
-        background_unlock(each);
-        if (each->depth == 0) init_lock(each);
+        if (each->forking) (void)pthread_mutex_unlock(&each->mutex);
     }
     (void)pthread_mutex_unlock(&all_mutex);
 }
 
-static void watch_forks(void) {
-    (void)pthread_atfork(before_fork, after_fork_in_parent, after_fork_in_child);
+static bool fork_should_wait(bool in_callback) {
+    for (struct background *each = all; each; each = each->next) {
+        if (is_reserved(each) && !(in_callback && atomic_load(&each->lent))) return true;
+    }
+    return false;
+}
+
+static void before_fork(void) {
+    POSTPONE_CANCEL();
+    struct background *own = pthread_getspecific(driven);
+    uint64_t end_ns = handle_now_ns() + FORK_PATIENCE_NS;
+    if (own) atomic_store(&own->lent, true);
+    take_all_mutexes();
+    while (fork_should_wait(own != NULL) && handle_now_ns() < end_ns) {
+        release_all_mutexes();
+        (void)nanosleep(&(struct timespec){.tv_nsec = FORK_PAUSE_NS}, NULL);
+        take_all_mutexes();
+    }
+    if (own) atomic_store(&own->lent, false);
+}
+
+// The child has only the thread that has called fork().
+static void forget_other_threads(struct background *background) {
+    if (background->wake_fd >= 0) (void)close(background->wake_fd);
+    background->wake_fd = -1;
+    background->running &= background->thread == pthread_self();
+    background->sleeps_until_ns = 0;
+    background->waiters = 0;
+    atomic_store(&background->lent, false);
+    conclave_t *handle = background->ring;
+    do {
+        handle_drop_blocking(handle, 0);
+        if (is_reserved(background)) handle->calling_back = false;
+    } while ((handle = handle->next) != background->ring);
+    if (is_reserved(background)) background->caller = 0;
+    // The old condition still counts the parent's threads as waiting.
+    if (background->forking) init_lock(background);
+}
+
+static void after_fork_in_child(void) {
+    POSTPONE_CANCEL();
+    release_all_mutexes();
+    for (struct background *each = all; each; each = each->next) forget_other_threads(each);
+}
+
+static void set_up(void) {
+    setup_error = pthread_key_create(&driven, NULL);
+    if (setup_error == 0)
+        setup_error = pthread_atfork(before_fork, release_all_mutexes, after_fork_in_child);
 }
 
 // ---------------------------------------------------------------- starting and stopping
@@ -163,8 +274,9 @@ static void assign(conclave_t *ring, struct background *background) {
 
 enum conclave_status background_start(conclave_t *ring, char *error) {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
-    (void)pthread_once(&once, watch_forks);
-    struct background *background = calloc(1, sizeof *background);
+    (void)pthread_once(&once, set_up);
+    errno = setup_error;
+    struct background *background = setup_error ? NULL : calloc(1, sizeof *background);
     if (background) {
         background->ring = ring;
         background->wake_fd = -1;
@@ -184,11 +296,21 @@ enum conclave_status background_start(conclave_t *ring, char *error) {
     return CONCLAVE_SYSTEM;
 }
 
-void background_stop(struct background *background) {
-    background_lock(background);
-    background->stopping = true;
-    if (background->running) wake_thread(background);
-    background_unlock(background);
+// With the mutex. Must the caller of conclave_close() leave the handles as they are? A callback never
+// waits for another one here, because that one may be in exit(), too.
+static bool is_in_use(const struct background *background) {
+    return background->waiters > 0 || background->caller == pthread_self() ||
+           (background->caller != 0 && pthread_getspecific(driven));
+}
+
+bool background_stop(struct background *background) {
+    if (!take_mutex(background)) return false;
+    bool in_use = is_in_use(background);
+    if (!in_use && is_reserved(background)) wait_for_callback(background);
+    background->stopping = !in_use;
+    if (background->running && !in_use) wake_thread(background);
+    (void)pthread_mutex_unlock(&background->mutex);
+    if (in_use) return false;
     if (background->running) (void)pthread_join(background->thread, NULL);
     (void)pthread_mutex_lock(&all_mutex);
     struct background **link = &all;
@@ -200,4 +322,5 @@ void background_stop(struct background *background) {
     (void)pthread_cond_destroy(&background->processed);
     (void)pthread_mutex_destroy(&background->mutex);
     free(background);
+    return true;
 }

@@ -2,8 +2,16 @@
 // threads use them.
 //
 // The thread holds the lock while it processes, and sleeps without it. Other threads hold it for each
-// call. Blocking calls give it up while they wait for the next round. fork() takes all these locks, so
-// a child gets its handles in a consistent state.
+// call. Blocking calls give it up while they wait for the next round.
+//
+// The program's callbacks can do anything: use other handles, wait for a mutex, call fork() or exit(). So
+// the lock has two levels. Its mutex is held only while code of the library runs, and nobody waits for
+// anything while holding it. During a callback the mutex is free, and the lock is reserved for the
+// callback's thread. The state of the handles is consistent then, because a callback may use them. So a
+// reservation can be ignored where waiting for it could last for ever:
+//
+//   - A callback that waits for another lock *lends* its own to the callbacks of other rings.
+//   - fork() takes all mutexes, but waits only a moment for callbacks. The child does without their ends.
 #ifndef CONCLAVE_CLIENT_BACKGROUND_H
 #define CONCLAVE_CLIENT_BACKGROUND_H
 
@@ -13,16 +21,24 @@ struct background;
 
 // Sets `background` in all handles of the ring. CONCLAVE_OK, or CONCLAVE_SYSTEM with a sentence.
 enum conclave_status background_start(conclave_t *ring, char *error);
-// Waits for the thread, and clears `background` in all handles.
-void background_stop(struct background *background);
+// Waits for the thread, and clears `background` in all handles. False: the handles are in use by a call
+// or callback that may never return, so they can't be freed. The thread goes on.
+bool background_stop(struct background *background);
 
 // A thread that has the lock can take it again.
 void background_lock(struct background *background);
 // Also wakes the thread if a handle now needs it earlier.
 void background_unlock(struct background *background);
+void background_unlock_all(struct background *background); // however often this thread has taken it
 // With the lock: starts a thread if this is a child process without one. False: that failed.
 bool background_revive(struct background *background);
 // With the lock: waits until the thread has processed once more, at most wait_ns.
 void background_wait(struct background *background, uint64_t wait_ns);
+
+// With the lock, around a callback. The second takes the result of the first.
+uint32_t background_begin_callback(struct background *background);
+void background_end_callback(struct background *background, uint32_t depth);
+// Returns when every thread has left the code of the library that it runs with a lock at present.
+void background_pass_all(void);
 
 #endif

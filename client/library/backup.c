@@ -53,6 +53,12 @@ static uint16_t read_block(conclave_t *handle, struct copy *copy, uint64_t offse
     return copy->status;
 }
 
+static bool write_block(conclave_t *handle, struct conclave_backup_sink *backup, uint64_t offset,
+                        const struct copy *copy, uint32_t bytes) {
+    HANDLE_CALLBACK(handle);
+    return backup->write(backup->context, offset, copy->block, bytes);
+}
+
 static uint16_t copy_stream(conclave_t *handle, struct conclave_backup_sink *backup,
                             struct copy *copy) {
     // Any read tells a revision that contains all that was acknowledged before this call.
@@ -71,7 +77,7 @@ static uint16_t copy_stream(conclave_t *handle, struct conclave_backup_sink *bac
                              ? (uint32_t)(result.total - offset)
                              : WIRE_BACKUP_BLOCK;
         status = read_block(handle, copy, offset, bytes);
-        if (status == WIRE_OK && !backup->write(backup->context, offset, copy->block, bytes))
+        if (status == WIRE_OK && !write_block(handle, backup, offset, copy, bytes))
             status = WIRE_CANCELLED;
     }
     return status;
@@ -79,6 +85,7 @@ static uint16_t copy_stream(conclave_t *handle, struct conclave_backup_sink *bac
 
 enum conclave_status conclave_backup(conclave_t *handle, struct conclave_backup_sink *backup) {
     if (!SIZED_FITS(backup)) return CONCLAVE_BAD_REQUEST;
+    POSTPONE_CANCEL();
     HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     struct copy *copy = calloc(1, sizeof *copy);
     if (!copy) return CONCLAVE_SYSTEM;

@@ -4,8 +4,6 @@
 
 #include <string.h>
 
-#define ROUND_NS (1000ull * 1000ull * 1000ull) // longest wait for a packet; a timer ends it sooner
-
 // Copies a text with its final zero to the caller's room.
 static const void *move_to_room(struct waiter *waiter, const void *text, uint32_t length) {
     if (waiter->room_bytes < length + 1u) {
@@ -63,7 +61,14 @@ enum conclave_status waiter_wait(conclave_t *handle, struct waiter *waiter,
                                  enum conclave_status status) {
     handle->starts_blocking = false;
     if (status != CONCLAVE_OK) return status;
-    while (!waiter->done) (void)handle_round(handle, ROUND_NS);
+    for (bool interrupted = false; !waiter->done;) {
+        if (interrupted || !atomic_load(&handle->interrupted)) {
+            (void)handle_round(handle, HANDLE_ROUND_NS);
+        } else {
+            interrupted = true;
+            handle_give_up(handle, false);
+        }
+    }
     return waiter->too_small ? CONCLAVE_TOO_LARGE : waiter->result.status;
 }
 

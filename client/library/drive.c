@@ -17,6 +17,7 @@
 
 void handle_enter(conclave_t *handle) {
     if ((owner_is_here(&handle->owner) && !handle->borrowed) || handle->calling_back) return;
+    POSTPONE_CANCEL();
     if (!owner_is_here(&handle->owner)) {
         engine_forked(handle->engine, handle_now_ns(), handle_draw_random(NULL));
         names_end(handle->endpoints.lookup); // its thread is in the parent
@@ -28,8 +29,14 @@ void handle_enter(conclave_t *handle) {
                        !handle->transport->ops->unshare(handle->transport);
 }
 
+// A DPDK port makes no system calls, and can't afford the time that postponing takes.
+static bool can_be_cancelled(const conclave_t *handle) {
+    return handle->transport->fd >= 0;
+}
+
 void handle_send(conclave_t *handle) {
     if (handle->borrowed) return;
+    POSTPONE_CANCEL_IF(can_be_cancelled(handle) && !handle->calling_back);
     handle->gathered = 0;
     uint64_t now_ns = handle_now_ns();
     struct engine_datagram datagram;
@@ -53,7 +60,9 @@ static void receive_packets(conclave_t *handle, uint64_t now_ns) {
         count = handle->transport->ops->receive(handle->transport, now_ns, burst);
         handle->unread = count == TRANSPORT_BURST || handle->transport->more;
         if (count > 0 && handle->sealing)
-            count = sealing_receive(handle->sealing, now_ns, burst, count, &refused);
+            count = atomic_load(&handle_openssl_is_gone)
+                        ? 0
+                        : sealing_receive(handle->sealing, now_ns, burst, count, &refused);
         for (uint32_t i = 0; i < count; i++) {
             engine_take(handle->engine, handle_now_ns(), &burst[i]);
         }
@@ -69,6 +78,7 @@ int conclave_fd(const conclave_t *handle) {
 }
 
 static uint64_t due_ns(const conclave_t *handle) {
+    if (atomic_load(&handle->abandoned)) return handle->closed ? UINT64_MAX : 0;
     if (!owner_is_here(&handle->owner)) return 0;
     if (handle->borrowed) return handle_now_ns() + BORROWED_NS;
     if (handle->transport->fd < 0) return 0; // the transport must be polled
@@ -88,9 +98,22 @@ int conclave_timeout_ms(const conclave_t *handle) {
     return (int)((sleep_ns(time_ns) + MS_NS - 1) / MS_NS); // rounded up, or the caller would spin
 }
 
+// Ends the open operations, so that nothing is renewed, and threads that wait for them return.
+static void finish_closing(conclave_t *handle) {
+    if (handle->closed) return;
+    handle->closed = handle->calling_back = true;
+    engine_close(handle->engine);
+    handle->calling_back = false;
+}
+
 static void process(conclave_t *handle) {
     HANDLE_USE(handle);
+    POSTPONE_CANCEL_IF(can_be_cancelled(handle));
     assert(!handle->calling_back);
+    if (atomic_load(&handle->abandoned)) {
+        finish_closing(handle);
+        return;
+    }
     handle_enter(handle);
     handle->calling_back = true;
     uint64_t now_ns = handle_recent_ns(handle);
@@ -103,6 +126,8 @@ static void process(conclave_t *handle) {
 }
 
 void conclave_process(conclave_t *handle) {
+    if (!handle->background && can_be_cancelled(handle) && handle->user != pthread_self())
+        pthread_testcancel();
     if (handle->background)
         conclave_batch_end(handle);
     else
@@ -147,7 +172,8 @@ nfds_t handle_ring_polls(const conclave_t *handle, struct pollfd polls[CONCLAVE_
     nfds_t count = 0;
     const conclave_t *each = handle;
     do {
-        polls[count++] = (struct pollfd){.fd = each->transport->fd, .events = POLLIN};
+        polls[count++] =
+            (struct pollfd){.fd = each->closed ? -1 : each->transport->fd, .events = POLLIN};
         each = each->next;
     } while (each != handle);
     return count;
@@ -162,24 +188,48 @@ bool handle_sleep(struct pollfd *polls, nfds_t count, uint64_t until_ns) {
     return ppoll(polls, count, &time, NULL) >= 0 || errno != EINTR;
 }
 
+static void on_cancelled(void *context) {
+    conclave_t *handle = context;
+    handle_drop_blocking(handle, pthread_self());
+    handle_give_up(handle, true);
+    if (handle->background)
+        background_unlock_all(handle->background);
+    else
+        atomic_store_explicit(&handle->user, 0, memory_order_release);
+}
+
+// Like handle_sleep() for the whole ring; with until_ns 0 it only acts on a cancellation.
+static bool sleep_or_cancel(conclave_t *handle, uint64_t until_ns) {
+    struct pollfd polls[CONCLAVE_GROUPS_MAX];
+    volatile bool uninterrupted = true; // pthread_cleanup_push() is a setjmp()
+    pthread_cleanup_push(on_cancelled, handle);
+    if (until_ns == 0)
+        pthread_testcancel();
+    else
+        uninterrupted = handle_sleep(polls, handle_ring_polls(handle, polls), until_ns);
+    pthread_cleanup_pop(0);
+    return uninterrupted;
+}
+
+// A thread is cancelled only while its result is not known yet. Otherwise it might leave a lock behind.
 bool handle_round(conclave_t *handle, uint64_t wait_ns) {
     if (handle->background && background_revive(handle->background)) {
+        if (!engine_has_results(handle->engine)) (void)sleep_or_cancel(handle, 0);
         background_wait(handle->background, wait_ns);
         return true;
     }
     bool uninterrupted = true;
     uint64_t until_ns = handle_ring_due_ns(handle), now_ns = until_ns != 0 ? handle_now_ns() : 0;
-    if (until_ns > now_ns) {
-        struct pollfd polls[CONCLAVE_GROUPS_MAX];
-        if (until_ns - now_ns > wait_ns) until_ns = now_ns + wait_ns;
-        uninterrupted = handle_sleep(polls, handle_ring_polls(handle, polls), until_ns);
-    }
+    if (until_ns > now_ns)
+        uninterrupted =
+            sleep_or_cancel(handle, until_ns - now_ns > wait_ns ? now_ns + wait_ns : until_ns);
     handle_process_ring(handle);
     return uninterrupted;
 }
 
 void conclave_pump(conclave_t *handle, uint32_t wait_ms) {
     uint64_t end_ns = handle_now_ns() + wait_ms * MS_NS;
+    pthread_testcancel();
     if (handle->background) {
         conclave_batch_end(handle);
         while (handle_now_ns() < end_ns && handle_sleep(NULL, 0, end_ns)) continue;

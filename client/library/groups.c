@@ -68,6 +68,7 @@ static enum conclave_status open_all(conclave_handles_t *all, const struct trans
 enum conclave_status conclave_private_handles_open(const struct transport_source *source,
                                                    const struct conclave_options *options,
                                                    conclave_handles_t **handles, char *error) {
+    POSTPONE_CANCEL();
     char sink[CONCLAVE_ERROR_BYTES];
     if (!error) error = sink;
     *handles = NULL;

@@ -1,7 +1,6 @@
 // Opens and closes a handle, and tells what it knows.
 #include "handle.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,6 +9,7 @@
 #include <sys/random.h>
 #include <unistd.h>
 
+#include "cleanup.h"
 #include "clocks.h"
 #include "wire.h"
 
@@ -26,6 +26,7 @@ uint64_t handle_now_ns(void) {
 static void tell_notice(void *context, enum engine_notice notice, uint64_t value) {
     conclave_t *handle = context;
     if (handle->on_notice) {
+        HANDLE_CALLBACK(handle);
         handle->on_notice(handle->context, (enum conclave_notice)notice, value);
     }
 }
@@ -36,8 +37,15 @@ static void tell_taken(void *context, uint8_t space, const char *name, uint32_t 
     char text[CONCLAVE_NAME_MAX + 1] = {0};
     memcpy(text, name, name_length);
     if (handle->on_taken) {
+        HANDLE_CALLBACK(handle);
         handle->on_taken(handle->context, text, token, (enum conclave_status)reason);
     }
+}
+
+static void tell_lost(void *context, conclave_lost_fn lost, void *lost_context, uint64_t lease,
+                      uint16_t reason) {
+    HANDLE_CALLBACK((conclave_t *)context);
+    lost(lost_context, lease, (enum conclave_status)reason);
 }
 
 uint64_t handle_draw_random(void *context) {
@@ -75,6 +83,7 @@ static bool convert_options(conclave_t *handle, const struct conclave_options *f
         .draw_random = handle_draw_random,
         .notice = tell_notice,
         .taken = tell_taken,
+        .tell_lost = tell_lost,
         .context = handle,
     };
     // Twice as many as fit, because one late reply keeps the whole window of its session closed.
@@ -148,6 +157,17 @@ enum conclave_status handle_start_background(conclave_t *handle, char *error) {
     return CONCLAVE_BAD_REQUEST;
 }
 
+atomic_bool handle_openssl_is_gone;
+
+static void stop_sealing(void) {
+    atomic_store(&handle_openssl_is_gone, true);
+    background_pass_all();
+}
+
+static void watch_openssl(void) {
+    openssl_before_cleanup(stop_sealing);
+}
+
 static enum conclave_status use_credentials(conclave_t *handle,
                                             const struct conclave_options *options,
                                             bool *only_sealed, char *error) {
@@ -161,12 +181,21 @@ static enum conclave_status use_credentials(conclave_t *handle,
         return CONCLAVE_BAD_REQUEST;
     }
     *only_sealed = !options->accept_open && !(accept && strcasecmp(accept, "both") == 0);
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    (void)pthread_once(&once, watch_openssl);
+    if (atomic_load(&handle_openssl_is_gone)) {
+        (void)set_error(
+            error, "OpenSSL has cleaned up because the program exits: open the handle earlier.");
+        errno = ESHUTDOWN;
+        return CONCLAVE_SYSTEM;
+    }
     return sealing_open(&handle->sealing, handle->transport, path, !*only_sealed, error);
 }
 
 enum conclave_status conclave_private_open(const struct transport_source *source,
                                            const struct conclave_options *options,
                                            conclave_t **result, char *error) {
+    POSTPONE_CANCEL();
     char sink[CONCLAVE_ERROR_BYTES];
     if (!error) error = sink;
     *result = NULL;
@@ -215,23 +244,29 @@ static void close_sessions(conclave_t *handle) {
     uint64_t now_ns = handle_now_ns();
     while (engine_close_session(handle->engine, &datagram))
         handle_transmit(handle, now_ns, &datagram);
-    if (handle->sealing) sealing_leave(handle->sealing, now_ns);
+    if (handle->sealing && !atomic_load(&handle_openssl_is_gone))
+        sealing_leave(handle->sealing, now_ns);
     handle->transport->ops->flush(handle->transport, now_ns);
 }
 
+// A callback or a signal handler may call exit(), and an atexit() handler then closes a handle that is in
+// use. It stays allocated, because the interrupted call might still continue.
 void conclave_close(conclave_t *handle) {
     if (!handle) return;
-    if (handle->background) background_stop(handle->background);
-    assert(!handle->calling_back);
+    POSTPONE_CANCEL();
+    if (handle->background ? !background_stop(handle->background) : handle_calls_back(handle)) {
+        atomic_store(&handle->abandoned, true);
+        return;
+    }
     conclave_t *before = handle;
     while (before->next != handle) before = before->next;
     before->next = handle->next;
-    if (handle->engine) {
+    if (handle->engine && !handle->closed) {
         close_sessions(handle);
         handle->calling_back = true;
         engine_close(handle->engine);
     }
-    if (handle->sealing) sealing_close(handle->sealing);
+    if (handle->sealing && !atomic_load(&handle_openssl_is_gone)) sealing_close(handle->sealing);
     if (handle->transport) handle->transport->ops->close(handle->transport);
     names_end(handle->endpoints.lookup);
     owner_end(&handle->owner);

@@ -6,6 +6,7 @@
 #include <pthread.h>
 
 #include "background.h"
+#include "cancel.h"
 #include "endpoints.h"
 #include "engine.h"
 #include "owner.h"
@@ -24,12 +25,13 @@ struct handle_call { // an operation of the caller, until its callback
     struct handle_call *next_free;
     conclave_done_fn done;
     void *context;
-    bool blocking; // see conclave.starts_blocking
+    pthread_t waiter; // the thread whose blocking call waits for it; 0: none
 };
 
 struct handle_watch {
-    bool blocking; // see conclave.starts_blocking
-    uint64_t id;   // as the engine calls it; 0: this slot is free
+    conclave_t *handle;
+    pthread_t waiter; // as in handle_call
+    uint64_t id;      // as the engine calls it; 0: this slot is free
     void (*on_event)(void *context, const struct conclave_event *event);
     void (*on_end)(void *context, enum conclave_status status, uint64_t revision);
     void *context;
@@ -44,10 +46,14 @@ struct conclave {
     struct background *background; // NULL: the program drives the handle
     _Atomic pthread_t user;        // without `background`: the thread that is in a call; 0: none
     atomic_bool contested;         // a second thread has been refused
-    struct owner owner;            // the process that uses this handle
-    bool borrowed;     // the transport still belongs to the parent process: don't use it
-    bool calling_back; // inside conclave_process(), which sends at its end
-    bool batching;     // after conclave_batch_begin()
+    atomic_bool interrupted;       // conclave_interrupt()
+    // conclave_close() could not free the handle, because it was in use. The next round ends its work.
+    atomic_bool abandoned;
+    bool closed;
+    struct owner owner; // the process that uses this handle
+    bool borrowed;      // the transport still belongs to the parent process: don't use it
+    bool calling_back;  // inside conclave_process(), which sends at its end
+    bool batching;      // after conclave_batch_begin()
     // A blocking call is starting its operation or watch, so the context is on its thread's stack.
     bool starts_blocking;
     bool refused;      // a handshake has failed before the first ticket
@@ -100,6 +106,22 @@ static inline void handle_end_turn(const struct handle_turn *turn) {
         .background = (handle)->background};                                                       \
     if (turn.background) background_lock(turn.background)
 
+// ---- callbacks: the library calls code of the program only in a block with HANDLE_CALLBACK()
+struct handle_callback {
+    struct background *background;
+    uint32_t depth;
+};
+static inline void handle_end_callback(const struct handle_callback *callback) {
+    if (callback->background) background_end_callback(callback->background, callback->depth);
+}
+#define HANDLE_CALLBACK(handle)                                                                    \
+    __attribute__((cleanup(handle_end_callback))) struct handle_callback callback = {              \
+        .background = (handle)->background};                                                       \
+    if (callback.background) callback.depth = background_begin_callback(callback.background)
+
+// The program exits, and OpenSSL has cleaned up. Handles with credentials are silent from then on.
+__attribute__((visibility("hidden"))) extern atomic_bool handle_openssl_is_gone;
+
 uint64_t handle_now_ns(void);
 // For timers. It may be some microseconds old, and is cheaper: reading the clock waits for all earlier
 // accesses to memory. Replies, and questions whether a lock is held, need handle_now_ns().
@@ -114,10 +136,10 @@ static inline uint64_t handle_recent_ns(conclave_t *handle) {
 // The caller flushes the transport.
 static inline void handle_transmit(conclave_t *handle, uint64_t now_ns,
                                    const struct engine_datagram *datagram) {
-    if (handle->sealing)
-        sealing_send(handle->sealing, now_ns, datagram);
-    else
+    if (!handle->sealing)
         handle->transport->ops->send(handle->transport, now_ns, datagram);
+    else if (!atomic_load(&handle_openssl_is_gone))
+        sealing_send(handle->sealing, now_ns, datagram);
 }
 // A random number that a copy of this process does not get, too.
 uint64_t handle_draw_random(void *context);
@@ -135,8 +157,11 @@ void handle_join(conclave_t *handle, conclave_t *other);
 // Is a callback of this handle running, or of another one in its ring?
 bool handle_calls_back(const conclave_t *handle);
 // Waits for a packet or a timer of any handle in the ring, at most wait_ns, and processes all of
-// them. False: a signal interrupted the wait.
+// them. False: a signal interrupted the wait. It does not return if the thread is cancelled: then it drops
+// the thread's blocking calls, and ends its turn.
 bool handle_round(conclave_t *handle, uint64_t wait_ns);
+// Blocking calls notice conclave_interrupt() and pthread_cancel() after this time at the latest.
+#define HANDLE_ROUND_NS (100ull * 1000 * 1000)
 // The steps of such a round. A time of 0 means at once, and UINT64_MAX never.
 uint64_t handle_ring_due_ns(const conclave_t *handle);
 nfds_t handle_ring_polls(const conclave_t *handle, struct pollfd polls[CONCLAVE_GROUPS_MAX]);
@@ -152,6 +177,7 @@ struct handle_target { // what the engine calls at the end of the operation
 bool handle_take_call(conclave_t *handle, conclave_done_fn done, void *context,
                       struct handle_target *target);
 static inline void handle_free_call(struct handle_call *call) {
+    call->waiter = 0;
     call->next_free = call->handle->free_calls;
     call->handle->free_calls = call;
 }
@@ -165,8 +191,11 @@ enum conclave_status handle_start(conclave_t *handle, const struct engine_call *
 // Runs one request, and waits for its result. Copies at most `room` bytes of its value.
 struct engine_result handle_await(conclave_t *handle, const struct engine_call *call, void *value,
                                   size_t room);
-// In a child process: the threads that were in blocking calls do not exist, and their stacks get reused.
-void handle_drop_blocking(conclave_t *handle);
+// The thread does not return to its blocking call, and its stack gets reused. 0: all threads.
+void handle_drop_blocking(conclave_t *handle, pthread_t thread);
+// Ends the acquire that this thread waits for, if any, with CONCLAVE_CANCELLED. With leases_too, also a
+// lease that it is opening.
+void handle_give_up(conclave_t *handle, bool leases_too);
 bool handle_take_name(const char *name, uint32_t *length); // false: its length is invalid
 
 // ---- holders.c

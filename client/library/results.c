@@ -473,5 +473,10 @@ void handle_tell(void *context, const struct engine_result *from) {
     } else {
         take_refusal(&result, from);
     }
+    if (call.waiter) { // the library's own function
+        call.done(call.context, &result);
+        return;
+    }
+    HANDLE_CALLBACK(call.handle);
     call.done(call.context, &result);
 }

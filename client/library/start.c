@@ -1,5 +1,6 @@
 // What all asynchronous calls share: they reserve a slot for the caller's callback, start the
 // operation in the engine, and send its packet. results.c passes the result to the callback.
+#include <assert.h>
 #include <string.h>
 
 #include "handle.h"
@@ -14,7 +15,7 @@ bool handle_take_call(conclave_t *handle, conclave_done_fn done, void *context,
     handle->free_calls = call->next_free;
     call->done = done;
     call->context = context;
-    call->blocking = handle->starts_blocking;
+    if (handle->starts_blocking) call->waiter = pthread_self();
     *target = (struct handle_target){.done = handle_tell, .call = call};
     return true;
 }
@@ -42,19 +43,42 @@ enum conclave_status handle_start(conclave_t *handle, const struct engine_call *
 
 static void ignore_result(void *context, const struct conclave_result *result) {}
 
-void handle_drop_blocking(conclave_t *handle) {
+static bool is_waiter(pthread_t waiter, pthread_t thread) {
+    return waiter != 0 && (thread == 0 || waiter == thread);
+}
+
+void handle_drop_blocking(conclave_t *handle, pthread_t thread) {
     for (struct handle_call *call = handle->calls; call < handle->calls + handle->call_count;
          call++) {
-        if (!call->blocking) continue;
+        if (!is_waiter(call->waiter, thread)) continue;
         call->done = ignore_result;
         call->context = NULL;
     }
     for (struct handle_watch *watch = handle->watches;
          watch < handle->watches + handle->watch_count; watch++) {
-        if (!watch->blocking || watch->id == 0) continue;
+        if (!is_waiter(watch->waiter, thread) || watch->id == 0) continue;
         (void)engine_watch_close(handle->engine, watch->id);
         watch->id = 0;
     }
+}
+
+void handle_give_up(conclave_t *handle, bool leases_too) {
+    for (struct handle_call *call = handle->calls; call < handle->calls + handle->call_count;
+         call++) {
+        if (call->waiter != pthread_self()) continue;
+        engine_give_up_claim(handle->engine, handle_now_ns(), call);
+        if (leases_too) engine_give_up_lease(handle->engine, call);
+    }
+    handle_flush(handle);
+}
+
+void conclave_interrupt(conclave_t *handle) {
+    static_assert(ATOMIC_BOOL_LOCK_FREE == 2, "for signal handlers");
+    if (handle) atomic_store(&handle->interrupted, true);
+}
+
+void conclave_resume(conclave_t *handle) {
+    atomic_store(&handle->interrupted, false);
 }
 
 struct awaited {
@@ -82,11 +106,11 @@ struct engine_result handle_await(conclave_t *handle, const struct engine_call *
     struct handle_target target;
     if (!handle_take_call(handle, ignore_result, &awaited, &target))
         return (struct engine_result){.status = ENGINE_LIMIT};
-    target.call->blocking = true;
+    target.call->waiter = pthread_self();
     uint16_t status = engine_start(handle->engine, handle_now_ns(), call, on_awaited, target.call);
     if (handle_started(handle, &target, status) != CONCLAVE_OK)
         return (struct engine_result){.status = status};
-    while (!awaited.done) (void)handle_round(handle, UINT32_MAX);
+    while (!awaited.done) (void)handle_round(handle, HANDLE_ROUND_NS);
     return awaited.result;
 }
 

@@ -57,12 +57,15 @@ static void tell_event(void *context, const struct wire_happened *from) {
         .version = versioned ? from->token : 0,
         .lease = from->lease,
     };
-    watch->on_event(watch->context, &event);
+    struct handle_watch copy = *watch;
+    HANDLE_CALLBACK(copy.handle);
+    copy.on_event(copy.context, &event);
 }
 
 static void tell_end(void *context, uint16_t status, uint64_t revision) {
     struct handle_watch watch = *(struct handle_watch *)context;
     ((struct handle_watch *)context)->id = 0;
+    HANDLE_CALLBACK(watch.handle);
     if (watch.on_end) watch.on_end(watch.context, (enum conclave_status)status, revision);
 }
 
@@ -95,7 +98,8 @@ enum conclave_status conclave_watch_open(conclave_t *handle, const struct concla
     uint64_t opened = 0;
     uint16_t status = engine_watch_open(handle->engine, handle_now_ns(), &look, &opened);
     if (status != WIRE_OK) return (enum conclave_status)status;
-    *slot = (struct handle_watch){.blocking = handle->starts_blocking,
+    *slot = (struct handle_watch){.handle = handle,
+                                  .waiter = handle->starts_blocking ? pthread_self() : 0,
                                   .id = opened,
                                   .on_event = watch->on_event,
                                   .on_end = watch->on_end,

@@ -3,7 +3,10 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "cleanup.h"
 #include "sealing.h"
+
+void openssl_before_cleanup(void (*stop)(void)) {}
 
 enum conclave_status sealing_open(struct sealing **result, struct transport *transport,
                                   const char *credentials, bool accepts_open,

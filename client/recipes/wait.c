@@ -26,15 +26,18 @@ static void on_end(void *context, enum conclave_status status, uint64_t revision
                          .reason = status == CONCLAVE_COMPACTED ? CONCLAVE_OK : status};
 }
 
-// False: the time is over. Meanwhile this also drives the handles of the other groups, because
-// their leases would be lost otherwise.
-static bool wait_for_change(conclave_t *handle, const struct changes *changes, uint64_t end_ns) {
-    while (!changes->any) {
+// CONCLAVE_QUEUED: something has changed. Meanwhile this also drives the handles of the other groups,
+// because their leases would be lost otherwise.
+static enum conclave_status wait_for_change(conclave_t *handle, const struct changes *changes,
+                                            uint64_t end_ns) {
+    while (!atomic_load(&handle->interrupted)) {
+        if (changes->any) return CONCLAVE_QUEUED;
         uint64_t now_ns = handle_now_ns();
-        if (now_ns >= end_ns) return false;
-        (void)handle_round(handle, end_ns - now_ns < 1000 * MS_NS ? end_ns - now_ns : 1000 * MS_NS);
+        if (now_ns >= end_ns) return CONCLAVE_WAIT_TIMEOUT;
+        (void)handle_round(handle,
+                           end_ns - now_ns < HANDLE_ROUND_NS ? end_ns - now_ns : HANDLE_ROUND_NS);
     }
-    return true;
+    return CONCLAVE_CANCELLED;
 }
 
 enum conclave_status recipe_wait(conclave_t *handle, const char *name, bool prefix,
@@ -66,8 +69,7 @@ enum conclave_status recipe_wait(conclave_t *handle, const char *name, bool pref
         }
         changes = (struct changes){0};
         status = check(handle, context);
-        if (status == CONCLAVE_QUEUED && !wait_for_change(handle, &changes, end_ns))
-            status = CONCLAVE_WAIT_TIMEOUT;
+        if (status == CONCLAVE_QUEUED) status = wait_for_change(handle, &changes, end_ns);
     } while (status == CONCLAVE_QUEUED);
     if (!changes.watch_ended) (void)conclave_watch_close(handle, watch);
     return status;

@@ -40,6 +40,9 @@ endforeach
 test('client_threads', executable('test_client_threads', 'test_threads.c', 'live.c',
     dependencies: [client_dep, cmocka, threads]),
   suite: ['unit', 'threads'], timeout: 60, args: conclave_cli)
+test('client_program', executable('test_client_program', 'test_program.c', 'live.c',
+    dependencies: [client_dep, cmocka, threads]),
+  suite: ['unit', 'threads'], timeout: 120, args: conclave_cli)
 test('client_dpdk', executable('test_client_dpdk', 'test_dpdk.c', 'live.c', '../port/ring_devices.c',
     include_directories: include_directories('../port'),
     dependencies: [client_dpdk_dep, cmocka, threads, cc.find_library('rte_net_ring')]),

@@ -373,6 +373,28 @@ static void many_orphans_are_settled(void **state) {
     harness_close(h);
 }
 
+// The caller stops waiting at every moment of the exchange, as a cancelled thread does.
+static void what_the_caller_gives_up_is_not_kept(void **state) {
+    for (uint64_t after_us = 0; after_us <= 1500; after_us += 500) {
+        struct harness *h = open_harness(8);
+        struct outcome locked = {0}, opened = {0};
+        struct engine_lease_options keep = {.ttl_ms = 100};
+        uint64_t lease = harness_keep(h, TTL_MS);
+        (void)engine_lock_acquire(h->engine, h->now_ns, "a", 1, lease, 0, outcome_done, &locked);
+        (void)engine_lease_keep(h->engine, h->now_ns, &keep, outcome_done, &opened);
+        harness_run(h, after_us * 1000);
+        engine_give_up_claim(h->engine, h->now_ns, &locked);
+        engine_give_up_lease(h->engine, &opened);
+        assert_int_equal(locked.result.status, WIRE_CANCELLED);
+        assert_int_equal(opened.result.status, WIRE_CANCELLED);
+        harness_run(h, SECOND);
+        assert_int_equal(counted(h, ENGINE_COUNT_ORPHANS_GRANTED), after_us > 0);
+        assert_int_equal(fake_holder(&h->fake, "a"), 0);
+        assert_int_equal(machine_sizes(h->fake.machine).leases, 1);
+        harness_close(h);
+    }
+}
+
 static void a_child_process_leaves_orphans_to_its_parent(void **state) {
     struct harness *h = open_harness(8);
     acquire_unheard(h, lock("a", harness_must_grant(h), 0));
@@ -399,6 +421,7 @@ int main(void) {
         cmocka_unit_test(without_permission_the_next_acquire_gets_the_refusal),
         cmocka_unit_test(a_release_outlasts_a_full_table_of_sessions),
         cmocka_unit_test(many_orphans_are_settled),
+        cmocka_unit_test(what_the_caller_gives_up_is_not_kept),
         cmocka_unit_test(a_child_process_leaves_orphans_to_its_parent),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

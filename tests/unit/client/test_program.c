@@ -1,0 +1,447 @@
+// What the program around the library does: fork(), exit(), signals and pthread_cancel(). Each case runs in
+// a process of its own, because a failure may be a crash or a deadlock.
+#include <dlfcn.h>
+#include <pthread.h>
+#include <setjmp.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "live.h"
+
+#define PATIENCE_S 20
+#define OWN_STATUS 5
+#define TTL_MS     60000
+
+#define CHECK(condition)                                                                           \
+    do {                                                                                           \
+        if (condition) break;                                                                      \
+        (void)fprintf(stderr, "line %d: %s\n", __LINE__, #condition);                              \
+        _exit(1);                                                                                  \
+    } while (0)
+#define UNTIL(condition)                                                                           \
+    while (!(condition)) usleep(1000)
+
+#if defined(__SANITIZE_THREAD__) || defined(__SANITIZE_ADDRESS__)
+#define SKIP_IF_SANITIZED() skip() // their own locks and stacks do not survive this
+#else
+#define SKIP_IF_SANITIZED() (void)0
+#endif
+
+static bool background;
+static conclave_t *handles[2];
+
+static int status_of(pid_t process) {
+    int status = 0;
+    if (waitpid(process, &status, 0) != process) return -1;
+    return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+}
+
+// A deadlock ends with SIGALRM, also in a child of a thread that blocks signals.
+static pid_t fork_with_alarm(void) {
+    pid_t process = fork();
+    if (process != 0) return process;
+    sigset_t none;
+    (void)sigemptyset(&none);
+    (void)pthread_sigmask(SIG_SETMASK, &none, NULL);
+    (void)signal(SIGSEGV, SIG_DFL);
+    (void)alarm(PATIENCE_S);
+    return 0;
+}
+
+static int run(void (*program)(void), bool with_background) {
+    (void)fflush(NULL);
+    background = with_background;
+    pid_t process = fork_with_alarm();
+    if (process != 0) return status_of(process);
+    program();
+    _exit(0);
+}
+
+static conclave_t *open_handle(void) {
+    struct conclave_options options = {.endpoints = live_endpoints(), .background = background};
+    conclave_t *handle;
+    CHECK(conclave_open(&options, &handle, NULL) == CONCLAVE_OK);
+    return handle;
+}
+
+static uint64_t open_lease(conclave_t *handle, conclave_lost_fn on_lost) {
+    struct conclave_lease_options options = {.ttl_ms = TTL_MS, .on_lost = on_lost};
+    uint64_t lease;
+    CHECK(conclave_lease_open(handle, &options, &lease) == CONCLAVE_OK);
+    return lease;
+}
+
+static uint64_t waiters_for(conclave_t *handle, const char *name) {
+    uint64_t count;
+    CHECK(conclave_lock_queue(handle, name, 0, NULL, 0, NULL, &count) == CONCLAVE_OK);
+    return count;
+}
+
+// ---------------------------------------------------------------- callbacks and fork()
+
+static atomic_int entered, finished;
+static atomic_bool forking;
+
+// Runs the callback in the threads of both handles. Its context is the other handle.
+static void call_back_in_both(conclave_done_fn callback) {
+    for (int i = 0; i < 2; i++) handles[i] = open_handle();
+    for (int i = 0; i < 2; i++)
+        CHECK(conclave_get_start(handles[i], "k", callback, handles[1 - i]) == CONCLAVE_OK);
+}
+
+static void meet(void) {
+    entered++;
+    UNTIL(entered == 2);
+}
+
+static void count_finished(void *context, const struct conclave_result *result) {
+    finished += result->status == CONCLAVE_OK;
+}
+
+static void use_the_other(void *other, const struct conclave_result *result) {
+    meet();
+    CHECK(conclave_put_start(other, "k", "", 0, NULL, count_finished, NULL) == CONCLAVE_OK);
+}
+
+static void crosswise_program(void) {
+    call_back_in_both(use_the_other);
+    UNTIL(finished == 2);
+    for (int i = 0; i < 2; i++) conclave_close(handles[i]);
+}
+
+static void callbacks_use_each_others_handle(void **state) {
+    assert_int_equal(run(crosswise_program, true), 0);
+}
+
+static void must_work_in_a_child(conclave_t *handle) {
+    pid_t child = fork_with_alarm();
+    if (child == 0) {
+        CHECK(conclave_put(handle, "child", "", 0, NULL, NULL, NULL) == CONCLAVE_OK);
+        _exit(0);
+    }
+    CHECK(status_of(child) == 0);
+}
+
+static pthread_mutex_t programs_mutex = PTHREAD_MUTEX_INITIALIZER;
+
+static void use_the_other_during_fork(void *other, const struct conclave_result *result) {
+    pthread_mutex_lock(&programs_mutex);
+    entered++;
+    UNTIL(forking);
+    usleep(20000);
+    CHECK(conclave_put_start(other, "k", "", 0, NULL, count_finished, NULL) == CONCLAVE_OK);
+    pthread_mutex_unlock(&programs_mutex);
+}
+
+static void forking_program(void) {
+    for (int i = 0; i < 2; i++) handles[i] = open_handle();
+    for (int i = 0; i < 2; i++) { // in both orders of the locks
+        forking = false;
+        CHECK(conclave_get_start(handles[i], "k", use_the_other_during_fork, handles[1 - i]) == 0);
+        UNTIL(entered == i + 1);
+        forking = true;
+        pid_t child = fork_with_alarm();
+        if (child == 0) _exit(pthread_mutex_trylock(&programs_mutex)); // the callback has ended
+        CHECK(status_of(child) == 0);
+        UNTIL(finished == i + 1);
+    }
+}
+
+static void fork_waits_for_a_callback_that_uses_another_handle(void **state) {
+    SKIP_IF_SANITIZED();
+    assert_int_equal(run(forking_program, true), 0);
+}
+
+static void fork_in_callback(void *other, const struct conclave_result *result) {
+    meet();
+    must_work_in_a_child(other);
+    finished++;
+}
+
+static void two_forks_program(void) {
+    call_back_in_both(fork_in_callback);
+    UNTIL(finished == 2);
+}
+
+static void two_callbacks_fork(void **state) {
+    SKIP_IF_SANITIZED();
+    assert_int_equal(run(two_forks_program, true), 0);
+}
+
+static void wait_for_the_program(void *context, const struct conclave_result *result) {
+    entered++;
+    pthread_mutex_lock(&programs_mutex);
+    pthread_mutex_unlock(&programs_mutex);
+}
+
+static void fork_with_mutex_program(void) {
+    conclave_t *handle = open_handle();
+    pthread_mutex_lock(&programs_mutex);
+    CHECK(conclave_get_start(handle, "k", wait_for_the_program, NULL) == CONCLAVE_OK);
+    UNTIL(entered == 1);
+    must_work_in_a_child(handle);
+    pthread_mutex_unlock(&programs_mutex);
+    conclave_close(handle);
+}
+
+static void fork_does_without_a_callback_that_waits_for_it(void **state) {
+    SKIP_IF_SANITIZED();
+    assert_int_equal(run(fork_with_mutex_program, true), 0);
+}
+
+static void be_slow(void *context, const struct conclave_result *result) {
+    entered++;
+    usleep(50000);
+    finished++;
+}
+
+static void slow_callback_program(void) {
+    conclave_t *handle = open_handle();
+    CHECK(conclave_get_start(handle, "k", be_slow, NULL) == CONCLAVE_OK);
+    UNTIL(entered == 1);
+    CHECK(!conclave_lock_held(handle, "k", NULL) && finished == 1);
+    conclave_close(handle);
+}
+
+static void a_call_waits_for_a_running_callback(void **state) {
+    assert_int_equal(run(slow_callback_program, true), 0);
+}
+
+// ---------------------------------------------------------------- exit()
+
+static void close_handles(void) {
+    for (int i = 0; i < 2; i++) conclave_close(handles[i]);
+}
+
+static void exit_on_lost(void *context, uint64_t lease, enum conclave_status reason) {
+    exit(OWN_STATUS);
+}
+
+static void lost_program(void) {
+    handles[0] = open_handle();
+    CHECK(atexit(close_handles) == 0);
+    uint64_t lease = open_lease(handles[0], exit_on_lost);
+    CHECK(conclave_lease_revoke(handles[0], lease) == CONCLAVE_OK);
+    (void)conclave_lock_acquire(handles[0], "lost", lease, 0, NULL);
+}
+
+static void exit_in_on_lost_keeps_its_status(void **state) {
+    assert_int_equal(run(lost_program, false), OWN_STATUS);
+    assert_int_equal(run(lost_program, true), OWN_STATUS);
+}
+
+static void exit_or_stall(void *other, const struct conclave_result *result) {
+    meet();
+    if (other == handles[0]) exit(OWN_STATUS);
+    for (;;) pause();
+}
+
+static void stalled_program(void) {
+    CHECK(atexit(close_handles) == 0);
+    call_back_in_both(exit_or_stall);
+    for (;;) pause();
+}
+
+static void exit_in_a_callback_waits_for_no_other_callback(void **state) {
+    assert_int_equal(run(stalled_program, true), OWN_STATUS);
+}
+
+// The process of the test has taken this lock, so others wait for it.
+static const char *taken;
+static conclave_t *take(const char *name) {
+    conclave_t *handle = live_open();
+    ok(conclave_lock_acquire(handle, taken = name, live_lease(handle, TTL_MS), 0, NULL));
+    return handle;
+}
+
+static void *signal_the_waiter(void *thread) {
+    conclave_t *own = open_handle();
+    UNTIL(waiters_for(own, taken) == 1);
+    conclave_close(own);
+    pthread_kill((pthread_t)thread, SIGUSR1);
+    return NULL;
+}
+
+static enum conclave_status wait_until_signal(uint64_t lease, void (*handler)(int)) {
+    pthread_t thread;
+    (void)signal(SIGUSR1, handler);
+    CHECK(pthread_create(&thread, NULL, signal_the_waiter, (void *)pthread_self()) == 0);
+    CHECK(pthread_detach(thread) == 0);
+    return conclave_lock_acquire(handles[0], taken, lease, CONCLAVE_WAIT_FOREVER, NULL);
+}
+
+static void exit_on_signal(int number) {
+    exit(OWN_STATUS); // NOLINT: not allowed, but common
+}
+
+static void signalled_program(void) {
+    handles[0] = open_handle();
+    CHECK(atexit(close_handles) == 0);
+    (void)wait_until_signal(open_lease(handles[0], NULL), exit_on_signal);
+}
+
+static void exit_in_a_signal_handler_keeps_its_status(void **state) {
+    SKIP_IF_SANITIZED();
+    for (int i = 0; i < 2; i++) {
+        conclave_t *holder = take(i ? "exit/background" : "exit");
+        assert_int_equal(run(signalled_program, i), OWN_STATUS);
+        conclave_close(holder);
+    }
+}
+
+static char directory[] = "/tmp/conclave-test-XXXXXX";
+static bool program_uses_openssl;
+
+static bool openssl_works(void) {
+    void *library = dlopen("libcrypto.so.3", RTLD_NOW);
+    int (*init)(uint64_t, const void *) = library ? dlsym(library, "OPENSSL_init_crypto") : NULL;
+    return init && init(2, NULL); // OPENSSL_INIT_LOAD_CRYPTO_STRINGS
+}
+
+// The cluster is open, so it ignores the handshake.
+static void use_handle_at_exit(void) {
+    CHECK(openssl_works() == !program_uses_openssl);
+    CHECK(conclave_put(handles[0], "k", "", 0, NULL, NULL, NULL) == CONCLAVE_TIMEOUT);
+    const char *problem = conclave_problem(handles[0]);
+    CHECK((problem && strstr(problem, "handshake")) == !program_uses_openssl);
+    conclave_close(handles[0]);
+}
+
+static void secure_program(void) {
+    char path[100];
+    (void)snprintf(path, sizeof path, "%s/cluster/admin/admin.pem", directory);
+    struct conclave_options options = {.endpoints = live_endpoints(),
+                                       .background = background,
+                                       .credentials = path,
+                                       .timeout_ms = 100};
+    CHECK(atexit(use_handle_at_exit) == 0);
+    CHECK(!program_uses_openssl || openssl_works());
+    CHECK(conclave_open(&options, &handles[0], NULL) == CONCLAVE_OK);
+    exit(OWN_STATUS);
+}
+
+static void openssl_is_not_used_after_its_cleanup(void **state) {
+    char command[4200], *conclave = realpath(live_conclave, NULL);
+    assert_non_null(mkdtemp(directory));
+    (void)snprintf(command, sizeof command,
+                   "cd %s && '%s' cluster new --nodes 1@127.0.0.1:1 > /dev/null", directory,
+                   conclave);
+    free(conclave);
+    assert_int_equal(system(command), 0);
+    int statuses[4];
+    for (int i = 0; i < 4; i++) {
+        program_uses_openssl = i / 2;
+        statuses[i] = run(secure_program, i % 2);
+    }
+    (void)snprintf(command, sizeof command, "rm -r %s", directory);
+    assert_int_equal(system(command), 0);
+    for (int i = 0; i < 4; i++) assert_int_equal(statuses[i], OWN_STATUS);
+}
+
+// ---------------------------------------------------------------- ending a wait
+
+static void must_leave_the_queue(conclave_t *handle) {
+    UNTIL(waiters_for(handle, taken) == 0);
+}
+
+static void interrupt(int number) {
+    conclave_interrupt(handles[0]);
+}
+
+static void interrupted_program(void) {
+    conclave_t *handle = handles[0] = open_handle();
+    uint64_t lease = open_lease(handle, NULL);
+    CHECK(wait_until_signal(lease, interrupt) == CONCLAVE_CANCELLED);
+    must_leave_the_queue(handle);
+    CHECK(conclave_lock_acquire(handle, taken, lease, TTL_MS, NULL) == CONCLAVE_CANCELLED);
+    CHECK(conclave_barrier_set(handle, taken, lease) == CONCLAVE_OK);
+    CHECK(conclave_barrier_wait(handle, taken, CONCLAVE_WAIT_FOREVER) == CONCLAVE_CANCELLED);
+    conclave_resume(handle);
+    CHECK(conclave_lock_acquire(handle, taken, lease, 10, NULL) == CONCLAVE_WAIT_TIMEOUT);
+    conclave_close(handle);
+}
+
+static void a_signal_handler_ends_a_wait(void **state) {
+    for (int i = 0; i < 2; i++) {
+        conclave_t *holder = take(i ? "interrupt/background" : "interrupt");
+        assert_int_equal(run(interrupted_program, i), 0);
+        conclave_close(holder);
+    }
+}
+
+static void *wait_for_lock(void *lease) {
+    (void)conclave_lock_acquire(handles[0], taken, (uintptr_t)lease, CONCLAVE_WAIT_FOREVER, NULL);
+    return NULL;
+}
+
+static void *wait_at_barrier(void *unused) {
+    (void)conclave_barrier_wait(handles[0], taken, CONCLAVE_WAIT_FOREVER);
+    return NULL;
+}
+
+static void *keep_writing(void *unused) {
+    for (;;) (void)conclave_put(handles[0], "k", "", 0, NULL, NULL, NULL);
+    return NULL;
+}
+
+static void cancel(pthread_t thread) {
+    void *result;
+    CHECK(pthread_cancel(thread) == 0 && pthread_join(thread, &result) == 0);
+    CHECK(result == PTHREAD_CANCELED);
+}
+
+static void cancelled_program(void) {
+    conclave_t *handle = handles[0] = open_handle(), *other = open_handle();
+    uint64_t lease = open_lease(handle, NULL);
+    pthread_t thread;
+    CHECK(pthread_create(&thread, NULL, wait_for_lock, (void *)(uintptr_t)lease) == 0);
+    UNTIL(waiters_for(other, taken) == 1);
+    cancel(thread);
+    must_leave_the_queue(handle);
+    CHECK(conclave_barrier_set(handle, taken, lease) == CONCLAVE_OK);
+    for (unsigned i = 0; i < 100; i++) { // more often than the handle has operations
+        CHECK(pthread_create(&thread, NULL, i < 3 ? wait_at_barrier : keep_writing, NULL) == 0);
+        usleep(i < 3 ? 20000 : 10 * i);
+        cancel(thread);
+        CHECK(conclave_lease_keepalive(handle, lease, NULL) == CONCLAVE_OK);
+    }
+    CHECK(conclave_lease_close(handle, lease) == CONCLAVE_OK); // lifts the barrier
+    conclave_close(handle);
+    conclave_close(other);
+}
+
+static void a_cancelled_thread_leaves_the_handle_usable(void **state) {
+    SKIP_IF_SANITIZED();
+    for (int i = 0; i < 2; i++) {
+        conclave_t *holder = take(i ? "cancel/background" : "cancel");
+        assert_int_equal(run(cancelled_program, i), 0);
+        conclave_close(holder);
+    }
+}
+
+int main(int argc, char **argv) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(callbacks_use_each_others_handle),
+        cmocka_unit_test(fork_waits_for_a_callback_that_uses_another_handle),
+        cmocka_unit_test(two_callbacks_fork),
+        cmocka_unit_test(fork_does_without_a_callback_that_waits_for_it),
+        cmocka_unit_test(a_call_waits_for_a_running_callback),
+        cmocka_unit_test(exit_in_on_lost_keeps_its_status),
+        cmocka_unit_test(exit_in_a_callback_waits_for_no_other_callback),
+        cmocka_unit_test(exit_in_a_signal_handler_keeps_its_status),
+        cmocka_unit_test(openssl_is_not_used_after_its_cleanup),
+        cmocka_unit_test(a_signal_handler_ends_a_wait),
+        cmocka_unit_test(a_cancelled_thread_leaves_the_handle_usable),
+    };
+    if (argc != 2) return 2;
+    live_conclave = argv[1];
+    return cmocka_run_group_tests(tests, live_start, live_stop);
+}
