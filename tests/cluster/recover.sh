@@ -8,15 +8,14 @@ cluster_test_begin "$@"
 
 keys_there() { [ "$(conclave get key --prefix --keys-only | wc -l)" = 50 ]; }
 
-say "writing keys and a decision; a client holds a lock until the end of the test"
+say "writing keys and a decision; a client holds a lock, and keeps running"
 for i in $(seq 50); do conclave put "key$i" "value $i" > /dev/null; done
 conclave decide who me > /dev/null
-conclave lock held --ttl 60s -- sleep 600 > "$CLUSTER_DIR/holder.log" 2>&1 &
+conclave lock held --ttl 10s -- sleep 600 > "$CLUSTER_DIR/holder.log" 2>&1 &
 holder=$!
 is_held() { [ "$(holder_token held)" != 0 ]; }
 wait_for 10 "the lock" is_held
 token=$(conclave lock other -- sh -c 'echo $CONCLAVE_TOKEN')
-old=$(holder_token held)
 wait_for 10 "all nodes to have the same log" logs_are_equal
 kept=$(a_follower)
 lost=$(seq 3 | grep -v "^$kept$")
@@ -47,15 +46,10 @@ now=$(conclave lock other -- sh -c 'echo $CONCLAVE_TOKEN')
 [ "$now" -gt $((token + (1 << 40))) ] || die "token $now is not far above $token"
 states_equal
 
-if kill -0 "$holder" 2> /dev/null; then
-    [ "$(holder_token held)" = "$old" ] || die "the holder still runs, but another client has the lock"
-    say "the client still holds its lock"
-    kill "$holder"
-else
-    cat "$CLUSTER_DIR/holder.log"
-    grep -q lost "$CLUSTER_DIR/holder.log" || die "the holder has stopped without reporting that its lock is lost"
-fi
-wait "$holder" || true
+say "the old holder loses its lock, and the next one gets it only afterwards"
+conclave lock held --wait 30s -- grep -q lost "$CLUSTER_DIR/holder.log" ||
+    die "the lock was not granted again, or its old holder had not stopped: $(cat "$CLUSTER_DIR/holder.log")"
+wait "$holder" && die "the old holder has ended with status 0"
 
 node=$(head -n 1 <<< "$lost")
 say "node $node starts with its old disk, and must not join the new cluster"
@@ -74,9 +68,12 @@ states_equal
 
 say "node $kept continues alone"
 cluster_stop 1 2 3
-expect 0 "$BIN/client/conclave" cluster recover "$data" --yes --nodes "$kept" -w json
+expect 0 "$BIN/client/conclave" cluster recover "$data" --yes --nodes "$kept" --lock-delay 1h -w json
 sed -i -E "s/^nodes = .*($kept@[0-9.:]+).*/nodes = \1/" "$CLUSTER_DIR/node$kept.ini"
 cluster_start "$kept"
 cluster_wait_leader
 [ "$(conclave get key51)" = new ] || die "the newest key is missing"
+conclave lock other --try -- true 2> "$CLUSTER_DIR/said" && die "a lock was granted during the lock-delay"
+grep -q 'closed after a restore' "$CLUSTER_DIR/said" || die "the refusal names no cause: $(cat "$CLUSTER_DIR/said")"
+conclave status -w json | jq -e 'any(.problems[]; .kind == "locks_closed")' > /dev/null || die "status does not show the lock-delay"
 cluster_test_end
