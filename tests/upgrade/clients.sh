@@ -7,7 +7,7 @@
 . "$(dirname "$0")/lib.sh"
 released_build "$1"
 NEW=$(cd "$1" && pwd)
-source=$NEW/released/source
+source=$OLD.source
 programs=$(mktemp -d "$NEW/clients.XXXXXX")
 trap 'rm -rf "$programs"' EXIT
 

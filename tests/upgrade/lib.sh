@@ -5,8 +5,10 @@ CLUSTER_SEGMENT=4MiB CLUSTER_LOG=512KiB CLUSTER_IDLE=sleep
 . "$(dirname "${BASH_SOURCE[0]}")/../cluster/lib.sh"
 . scripts/lib.sh
 
-# Data directories, nodes and clients of this commit must always work with the current ones.
-RELEASED=d195fb6e975a
+# Data directories, nodes and clients of these commits must always work with the current ones. Each has its
+# feature level. UPGRADE_FROM chooses one.
+declare -A RELEASES=([d195fb6e975a]=0 [abd53bb4f37a]=6)
+RELEASED=${UPGRADE_FROM:-d195fb6e975a}
 
 # Sets OLD to the build directory of the released commit. Builds it the first time, without optimization, in half a
 # minute.
@@ -21,10 +23,10 @@ released_build() { # BUILD
     (
         flock 9
         [ ! -e "$OLD/ready" ] || exit 0
-        rm -rf "$home/source" "$OLD"
-        mkdir "$home/source"
-        git archive "$RELEASED" | tar x -C "$home/source"
-        meson setup "$OLD" "$home/source" -Dpeers=disabled -Doptimization=0 -Ddebug=false &&
+        rm -rf "$OLD.source" "$OLD"
+        mkdir "$OLD.source"
+        git archive "$RELEASED" | tar x -C "$OLD.source"
+        meson setup "$OLD" "$OLD.source" -Dpeers=disabled -Doptimization=0 -Ddebug=false &&
             nice ninja -C "$OLD" dataplane/conclaved client/conclave client/libconclave.so.0.1.0 bench/load \
                 tests/cluster/ledger tests/cluster/exclusion &&
             touch "$OLD/ready"
@@ -47,7 +49,7 @@ replace_node() { # NODE old|new: restarts it with the other release
     wait_for 20 "node $1 to catch up" caught_up "$1"
 }
 
-# The feature level that each node reports. Nodes of the released commit don't report it.
+# The feature level that each node reports. Nodes of level 0 don't report it.
 levels() { conclave status -w json | jq -c '[.nodes[] | .level // 0]'; }
 # put_many COUNT KEYS: writes values of 400 bytes to so many keys in turn, with the released command line.
 put_many() {
@@ -57,7 +59,7 @@ put_many() {
     [ "$(wc -l < "$CLUSTER_DIR/puts")" = "$1" ] || die "only $(wc -l < "$CLUSTER_DIR/puts") of $1 writes were acknowledged"
 }
 
-level_has_risen() { conclave status -w json | jq -e 'all(.nodes[]; (.level // 0) >= 1)' > /dev/null; }
+level_has_risen() { conclave status -w json | jq -e "all(.nodes[]; (.level // 0) > ${RELEASES[$RELEASED]})" > /dev/null; }
 
 # Runs every kind of command that changes the state.
 many_operations() { # BUILD-OF-CLIENT WORD, which is part of all names

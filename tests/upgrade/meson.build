@@ -15,3 +15,10 @@ foreach name, command : upgrade_tests
     depends: [conclaved, conclave_cli, ledger, exclusion, witness, libconclave_shared],
     suite: 'upgrade', timeout: 300, is_parallel: false)
 endforeach
+foreach name : ['opens', 'followers_first', 'leader_first']
+  command = upgrade_tests[name]
+  test('upgrade_abd53bb_' + name, find_program(command[0]),
+    args: [meson.project_build_root()] + (command.length() > 1 ? [command[1]] : []),
+    env: {'UPGRADE_FROM': 'abd53bb4f37a'}, depends: [conclaved, conclave_cli, ledger, exclusion],
+    suite: 'upgrade', timeout: 300, is_parallel: false)
+endforeach
