@@ -342,7 +342,8 @@ struct conclave_health { // what a node reports about its disk and the other nod
     uint64_t disk;       // id of the node's data directory
     uint32_t level;      // feature level of the cluster: rises when all nodes support it
     // Why the node does not vote: "first_start", "copied_disk", "needs_leader", "most_disks_lost",
-    // "other_nodes" (the nodes are configured with different lists), "other_cluster", "not_added", "removed" or "other_address". NULL: none of these.
+    // "other_nodes" (the nodes are configured with different lists), "other_cluster", "not_added", "removed",
+    // "other_address" or "damaged_entries". NULL: none of these.
     const char *waits;
     uint16_t waits_for[CONCLAVE_NODES_MAX]; // nodes it waits for or disagrees with; 0: end
     uint16_t repairs[CONCLAVE_NODES_MAX];   // leader only: ids of nodes that it brings up to date

@@ -238,9 +238,8 @@ bool wal_next_batch(struct store *store, struct wal_place *place, struct wal_bat
     return next_in_chain(store, place, header->sequence + 1, hash, header);
 }
 
-// Calls fn for the entries of the batch that was read last. False: fn returned false.
-static bool replay_batch(const struct store *store, const struct wal_batch_header *header,
-                         store_entry_fn fn, void *context) {
+bool wal_replay_batch(const struct store *store, const struct wal_batch_header *header,
+                      store_entry_fn fn, void *context) {
     uint64_t index = header->first_index;
     uint32_t at = sizeof *header;
     for (uint32_t i = 0; i < header->entries; i++, index++) {
@@ -256,19 +255,16 @@ static bool replay_batch(const struct store *store, const struct wal_batch_heade
     return true;
 }
 
-int wal_replay_chain(struct store *store, struct wal_place place, uint64_t from, uint64_t to,
-                     store_entry_fn fn, void *context) {
-    struct wal_batch_header header;
-    if (!wal_read_batch(store, place, &header)) return -EIO;
-    for (;;) {
-        if (header.sequence >= from && !replay_batch(store, &header, fn, context)) return 0;
-        if (header.sequence == to) return 0;
-        if (!wal_next_batch(store, &place, &header)) return -EIO;
-    }
-}
-
 int wal_replay(struct store *store, store_entry_fn fn, void *context) {
     const struct wal *wal = &store->wal;
+    struct wal_place place = wal->start;
+    struct wal_batch_header header;
     if (wal->replay_to == 0) return 0;
-    return wal_replay_chain(store, wal->start, wal->replay_from, wal->replay_to, fn, context);
+    if (!wal_read_batch(store, place, &header)) return -EIO;
+    for (;;) {
+        if (header.sequence >= wal->replay_from && !wal_replay_batch(store, &header, fn, context))
+            return 0;
+        if (header.sequence == wal->replay_to) return 0;
+        if (!wal_next_batch(store, &place, &header)) return -EIO;
+    }
 }

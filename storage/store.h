@@ -7,8 +7,8 @@
 //   members         this node, its cluster, and the cluster's nodes
 //   lock            locked while a node runs, so that no two nodes use the same directory
 //
-// Calls: store_open(), store_replay(), store_tail() and store_snapshot_load() block, and run at
-// start. After that, one thread owns the store, and nothing blocks. It lends requests to the store
+// Calls: store_open(), store_replay(), store_remnants() and store_snapshot_load() block, and run
+// at start. After that, one thread owns the store, and nothing blocks. It lends requests to the store
 // with store_submit() and gets them back from store_poll() with their status. Appends come back in
 // the order in which they were submitted.
 //
@@ -188,10 +188,17 @@ void store_close(struct store *store);
 // 0 or -errno.
 typedef bool (*store_entry_fn)(void *context, uint64_t index, const struct raft_entry *entry);
 int store_replay(struct store *store, store_entry_fn fn, void *context);
-// Calls fn for the entries between the damage that cut the log and the floor: each index once, in
-// order. Call it before the first append, which may overwrite them. False: not all of them can be
-// read.
-bool store_tail(struct store *store, store_entry_fn fn, void *context);
+struct store_remnant {
+    uint64_t index;
+    uint64_t prev_term; // of the entry that it followed; 0: not known
+    uint64_t written;   // higher for entries that were written later
+    struct raft_entry entry;
+};
+// Calls fn for every entry after the snapshot that can be read, whether or not it belongs to the log: in
+// no particular order, and perhaps several times. Call it before the first append, which may overwrite
+// those behind damage. The data is valid during the call.
+typedef void (*store_remnant_fn)(void *context, const struct store_remnant *remnant);
+void store_remnants(struct store *store, store_remnant_fn fn, void *context);
 // Reads the newest snapshot. Returns the number of bytes, 0 at the end, or -errno (-EBADMSG: wrong
 // checksum).
 int32_t store_snapshot_load(struct store *store, uint64_t offset, void *buffer, uint32_t capacity);

@@ -4,7 +4,7 @@
 //   wal.c            appends to the log          wal_read.c       reads batches
 //   hard_state.c     term and vote               evidence.c       torn tail or damage?
 //   snapshot_file.c  snapshots                   log_end.c        how far the log has come
-//   members.c        the nodes of the cluster    tail.c           entries after the damage
+//   members.c        the nodes of the cluster    remnants.c       entries after the damage
 //   survey.c         which files there are       condition.c      what the node may rely on
 //   rebuild.c        conclave cluster recover    disk*.c          the device
 //   snapshot_open.c  finds the newest snapshot   scrub.c          looks for damage meanwhile
@@ -278,9 +278,9 @@ int wal_replay(struct store *store, store_entry_fn fn, void *context);
 // Moves from the batch that was read last, at *place, to the next one in the chain. False: there is
 // none, and *header is not valid.
 bool wal_next_batch(struct store *store, struct wal_place *place, struct wal_batch_header *header);
-// Calls fn for the entries of the batches `from` to `to` in the chain that starts at `place`.
-int wal_replay_chain(struct store *store, struct wal_place place, uint64_t from, uint64_t to,
-                     store_entry_fn fn, void *context);
+// Calls fn for the entries of the batch that was read last. False: fn returned false.
+bool wal_replay_batch(const struct store *store, const struct wal_batch_header *header,
+                      store_entry_fn fn, void *context);
 
 // evidence.c
 // Notes the valid batch that was read last, so that evidence_of_loss() need not read it again.

@@ -103,6 +103,9 @@ static void tell_waiting(struct findings *findings, const struct fanout_node *no
         {"most_disks_lost",
          "Most nodes have lost their data, so the cluster does not start by itself. Bring back the "
          "missing disks, or see conclave cluster recover --help."},
+        {"damaged_entries",
+         "Its log is damaged, and no node that runs has the missing entries. Start the nodes that "
+         "are down. If all nodes run, see conclave cluster recover --help."},
         {"other_nodes", "Its list of nodes differs from that of %s: set [cluster] nodes to the "
                         "same list on all nodes."},
         {"other_cluster", "Its data belongs to another cluster than that of %s. Both have the same "

@@ -136,6 +136,8 @@ static const char *wait_name(uint16_t wait) {
         return "removed";
     case WIRE_WAIT_ADDRESS:
         return "other_address";
+    case WIRE_WAIT_ENTRIES:
+        return "damaged_entries";
     default:
         return "needs_leader";
     }

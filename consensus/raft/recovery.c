@@ -18,12 +18,11 @@
 // whole.
 //
 // Repair. If no log is whole, nodes get the lost entries back from each other. If two logs have an
-// entry with the same index and term, they are equal up to there (3.5, Log Matching). So if another
-// log has the first entry after the damage that this node can still read, it also has the entries
-// that were damaged. With them and the readable ones after them, the log is again one that this
-// node had before. It reaches the floor, so it has every entry that was committed with this node's
-// acknowledgement (3.6.3). Entries that the damaged part had replaced are removed first. Power may
-// fail at any time: the floor stays in the hard state until the log reaches it.
+// entry with the same index and term, they are equal up to there (3.5, Log Matching). So the floor
+// identifies a whole log, which the caller can piece together from what is left on all disks. The log
+// is then again one that this node had before. It reaches the floor, so it has every entry that was
+// committed with this node's acknowledgement (3.6.3). Entries that the damaged part had replaced are
+// removed first. Power may fail at any time: the floor stays in the hard state until the log reaches it.
 #include "raft_internal.h"
 
 // ---------------------------------------------------------------- the node that has lost data

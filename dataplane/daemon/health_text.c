@@ -42,6 +42,22 @@ static void most_are_lost(bool memory, const char *why, char text[HEALTH_TEXT_BY
                  why);
 }
 
+// `silent`: the nodes that do not answer; NULL: all do.
+static void entries_are_missing(const char *silent, char text[HEALTH_TEXT_BYTES]) {
+    if (silent != NULL)
+        snprintf(
+            text, HEALTH_TEXT_BYTES,
+            "its log is damaged, and no node that runs has the missing entries. Start %s, which "
+            "may have them",
+            silent);
+    else
+        snprintf(text, HEALTH_TEXT_BYTES,
+                 "its log is damaged, and no other node can send the missing entries. If the "
+                 "cluster stays without a leader, stop all nodes and keep their directories. Then "
+                 "restore a backup, or run 'conclave cluster recover DIR' on the one with the most "
+                 "data ('conclave cluster inspect' shows what each has lost)");
+}
+
 static void explain_membership(uint16_t id, uint16_t wait, const char *on,
                                char text[HEALTH_TEXT_BYTES]) {
     if (wait == WIRE_WAIT_JOIN)
@@ -92,6 +108,9 @@ void health_text_wait(const struct node_options *options, const struct wire_heal
         break;
     case WIRE_WAIT_OPERATOR:
         most_are_lost(options->memory, why, text);
+        break;
+    case WIRE_WAIT_ENTRIES:
+        entries_are_missing(health->on[0] != 0 ? on : NULL, text);
         break;
     case WIRE_WAIT_MEMBERS:
         snprintf(

@@ -59,7 +59,8 @@ static void print_recovered(const struct store_recovered *found, FILE *out) {
         fprintf(
             out,
             "              This node may lack entries that it has acknowledged. The other nodes\n"
-            "              send them as soon as most nodes run. You need not do anything.\n");
+            "              send them as soon as most nodes run. If they cannot, this log says "
+            "so.\n");
 }
 
 void host_print_start(const struct host *host, FILE *out) {

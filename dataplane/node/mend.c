@@ -1,179 +1,254 @@
 // Repairs a log that damage on the disk has cut, if no other node has a whole log.
 //
-// An example: the logs of nodes 1 and 2 are damaged in different places, and node 3 lacks the
-// newest entries. Every entry is intact on two disks, but no node can lead. Nodes 1 and 2 do not
-// reach their floors, the newest entries that they had, and node 3 is too far behind for their
-// votes. But node 1 can still read the entries behind the damage (its tail), and another node has
-// those inside the damage.
+// An example: each of three logs is damaged in two places. Every entry is intact on some disk, but no
+// node can lead, because none reaches its floor, the newest entry that it had. So each node rebuilds
+// the log that ended with its floor, the wanted log. It uses the entries that it can still read (its
+// remnants), and asks the other nodes for the rest. They answer from their logs and their remnants.
 //
-// So a node below its floor that has no leader asks the other nodes in turn for the missing
-// entries. It names the first entry of its tail, and a node that has the same entry answers.
-// (recovery.c in consensus/raft explains why these answers can be trusted.) Then the node appends
-// the tail from memory, and can take part in elections again. If a leader appears earlier, it sends
-// all missing entries.
+// Disks also have entries that were replaced later, so each entry must be shown to belong to the
+// wanted log. That works backwards from the floor. If an entry belongs to it, so do
+//   - the entry before it in any log that has it (thesis 3.5, Log Matching), and
+//   - all earlier entries of its term, because one leader has appended all of them to one log.
+// A question names the oldest entry that is known in this way, and the gap before it. The node that
+// answers applies the same two rules. When the wanted log has been traced back to the present one, the
+// node appends it, and can take part in elections again (consensus/raft/recovery.c). If a leader
+// appears earlier, it sends all missing entries.
 //
-// The appended entries overwrite the tail on disk. If power fails meanwhile, the node still knows
-// its floor, and continues with what it has. The nodes begin one after the other. So usually one
-// node has written its whole log before the next one changes its own.
-#include <string.h>
-
+// The appended entries overwrite the remnants on disk. If power fails meanwhile, the node still knows
+// its floor, and continues with what it has. To keep the other copies for that case, the nodes write one
+// after the other.
 #include "stage_consensus.h"
 
-#define TAIL_EVENTS 64u // entries of the tail that a round appends
-// Each node has this many election timeouts to get its missing entries and win an election, before
-// the next node begins.
+#define APPEND_EVENTS 64u // entries that a round appends
+// Each node has this many election timeouts to write its log and win an election, before the next node
+// begins to write.
 #define TURN_ELECTIONS 3u
+#define STUCK_TURNS    3u // after the turn of the last node
 
 // ---------------------------------------------------------------- at start
 
-struct tail_reader {
-    struct consensus_mend *mend;
-    uint8_t *at, *end;
-    uint32_t room; // entries that still fit
-};
-
-static bool read_tail_entry(void *context, uint64_t index, const struct raft_entry *entry) {
-    struct tail_reader *reader = context;
-    uint32_t bytes = consensus_entry_bytes(entry->length);
-    if (reader->room == 0 || reader->end - reader->at < (ptrdiff_t)bytes) {
-        reader->mend->next = NULL;
-        return false;
-    }
-    if (reader->mend->next == reader->at) reader->mend->index = index;
-    consensus_write_entry(reader->at, entry);
-    reader->at += bytes;
-    reader->room--;
-    return true;
-}
-
 size_t consensus_mend_bytes(const struct stage_consensus *stage) {
     const struct node_options *o = &stage->options;
-    if (o->memory || raft_recovering(stage->raft) || !raft_below_floor(stage->raft)) return 0;
-    return o->log_bytes + (size_t)o->log_entries * sizeof(struct wire_entry);
+    uint64_t floor = raft_hard_state(stage->raft).floor_index, base = raft_first(stage->raft) - 1;
+    if (o->memory || !raft_below_floor(stage->raft) || floor <= base ||
+        floor - base > o->log_entries)
+        return 0;
+    return remnants_bytes(floor - base, o->log_bytes);
 }
 
-bool consensus_mend_begin(struct stage_consensus *stage, struct store *store, void *memory) {
+static void keep_remnant(void *context, const struct store_remnant *remnant) {
+    (void)remnants_add(context, remnant);
+}
+
+void consensus_mend_begin(struct stage_consensus *stage, struct store *store, void *memory) {
     struct consensus_mend *mend = &stage->mend;
-    struct tail_reader reader = {mend, memory, (uint8_t *)memory + consensus_mend_bytes(stage),
-                                 stage->options.log_entries};
-    uint32_t place = 0;
+    const struct raft_hard_state hard = raft_hard_state(stage->raft);
     const struct wire_members *table = raft_members(stage->raft);
+    uint64_t base = raft_first(stage->raft) - 1, election_ns = stage->options.election_ns;
+    uint32_t place = 0;
     while (place < table->count && table->list[place].id != stage->options.id) place++;
-    *mend =
-        (struct consensus_mend){.next = memory, .turn = place - 1, .end = raft_last(stage->raft)};
-    if (!store_tail(store, read_tail_entry, &reader)) mend->next = NULL;
-    mend->stop = reader.at;
-    mend->due_ns = stage->now_ns + (1 + TURN_ELECTIONS * place) * stage->options.election_ns;
-    return mend->next != NULL;
+    *mend = (struct consensus_mend){
+        .active = !stage->options.memory && raft_below_floor(stage->raft),
+        .next = hard.floor_index,
+        .next_term = hard.floor_term,
+        .end = raft_last(stage->raft),
+        .due_ns = stage->now_ns + election_ns,
+        .turn_ns = stage->now_ns + (1 + TURN_ELECTIONS * place) * election_ns,
+        .progress_ns = stage->now_ns,
+    };
+    if (memory == NULL) return;
+    remnants_create(&mend->remnants, memory, base, hard.floor_index - base,
+                    stage->options.log_bytes);
+    store_remnants(store, keep_remnant, &mend->remnants);
 }
 
-// ---------------------------------------------------------------- asking
+// ---------------------------------------------------------------- collecting
 
-static const struct wire_entry *tail_entry(const struct consensus_mend *mend) {
-    return (const struct wire_entry *)(const void *)mend->next;
+// The term of the entry before this one of the wanted log. 0: not known.
+static uint64_t term_before(const struct stage_consensus *stage,
+                            const struct store_remnant *known) {
+    const struct store_remnant *before = remnants_at(&stage->mend.remnants, known->index - 1);
+    uint64_t term = known->entry.term;
+    if (known->prev_term != 0) return known->prev_term;
+    if (before != NULL && (before->written == REMNANT_CONFIRMED || before->entry.term == term))
+        return before->entry.term;
+    return raft_term_at(stage->raft, known->index - 1) == term ? term : 0;
 }
 
-// Skips the entries of the tail that the log contains by now. False: the log has a different entry
-// at one of these places.
-static bool skip_present(struct stage_consensus *stage, uint64_t last) {
+// Follows the wanted log backwards, as far as the remnants show it. True: up to the present log.
+static bool trace_back(struct stage_consensus *stage) {
     struct consensus_mend *mend = &stage->mend;
-    for (; mend->next != mend->stop && mend->index <= last; mend->index++) {
-        const struct wire_entry *entry = tail_entry(mend);
-        if (mend->index + 1 >= raft_first(stage->raft) &&
-            raft_term_at(stage->raft, mend->index) != entry->term)
-            return false;
-        mend->joined = true;
-        mend->next += consensus_entry_bytes(entry->length);
+    while (raft_term_at(stage->raft, mend->next) != mend->next_term) {
+        const struct store_remnant *known = remnants_at(&mend->remnants, mend->next);
+        if (known == NULL || known->entry.term != mend->next_term) return false;
+        uint64_t term = term_before(stage, known);
+        if (term == 0 && mend->next > 1) return false;
+        mend->next--;
+        mend->next_term = term;
     }
     return true;
 }
 
-// Removes the last entry of the log, the one before `index`: the damaged part had replaced it.
-static void drop_last(struct stage_consensus *stage, uint64_t index, uint64_t prev_term) {
-    struct raft_event *event = consensus_add_event(stage, RAFT_EVENT_REPAIR_LOG);
-    event->repair.index = index;
-    event->repair.prev_term = prev_term;
-}
-
-static void append_entry(struct stage_consensus *stage, uint64_t index, uint64_t prev_term,
-                         const struct wire_entry *entry) {
-    struct raft_event *event = consensus_add_event(stage, RAFT_EVENT_REPAIR_LOG);
-    event->repair.index = index;
-    event->repair.prev_term = prev_term;
-    event->repair.entry = (struct raft_entry){.term = entry->term,
-                                              .time_ns = entry->time_ns,
-                                              .data = entry + 1,
-                                              .length = entry->length,
-                                              .type = entry->type};
-}
-
-static void append_tail(struct stage_consensus *stage, uint64_t prev_term) {
+// Asks all known nodes, because the damage can hide changes of the members.
+static void ask_for_gap(struct stage_consensus *stage) {
     const struct consensus_mend *mend = &stage->mend;
-    const uint8_t *at = mend->next;
-    for (uint32_t i = 0; i < TAIL_EVENTS && at != mend->stop; i++) {
-        const struct wire_entry *entry = (const struct wire_entry *)(const void *)at;
-        append_entry(stage, mend->index + i, prev_term, entry);
-        prev_term = entry->term;
-        at += consensus_entry_bytes(entry->length);
+    const struct remnants *remnants = &mend->remnants;
+    uint64_t before = mend->next - 1;
+    if (mend->next <= remnants->base) return; // the wanted log contradicts the snapshot
+    while (before > remnants->base && remnants_at(remnants, before) == NULL) before--;
+    consensus_flush(stage); // each message gets its own frame
+    for (uint32_t i = 0; i < stage->peers.count; i++) {
+        struct consensus_route route = consensus_route_to(stage, stage->peers.list[i].id);
+        struct wire_mend *out = consensus_node_message(stage, route, WIRE_MEND, 0, sizeof *out);
+        if (out == NULL) continue; // the next step asks again
+        out->first = before + 1;
+        out->prev_term = before > remnants->base ? remnants_term(remnants, before)
+                                                 : raft_term_at(stage->raft, before);
+        out->next = mend->next;
+        out->next_term = mend->next_term;
+        out->birth = stage->birth;
+        consensus_flush(stage);
+        consensus_count(stage, CONSENSUS_COUNT_MENDS_ASKED, 1);
     }
 }
 
-// Asks a node for the entries after `last`. `progress`: its last answer had some, so ask the same
-// node again. Any known node may be asked, because the damage can hide changes of the members.
-static void ask_for_entries(struct stage_consensus *stage, uint64_t last, bool progress) {
-    struct consensus_mend *mend = &stage->mend;
-    if (stage->peers.count == 0) return;
-    mend->turn = (mend->turn + !progress) % stage->peers.count;
-    struct consensus_route route = consensus_route_to(stage, stage->peers.list[mend->turn].id);
-    consensus_flush(stage); // the message gets its own frame
-    struct wire_mend *out = consensus_node_message(stage, route, WIRE_MEND, 0, sizeof *out);
-    if (out == NULL) return; // the next step asks again
-    out->first = last + 1;
-    out->prev_term = raft_term_at(stage->raft, last);
-    out->next = mend->index;
-    out->next_term = tail_entry(mend)->term;
-    out->birth = stage->birth;
-    consensus_flush(stage);
-    consensus_count(stage, CONSENSUS_COUNT_MENDS_ASKED, 1);
+// False: the answer has nothing new.
+static bool take_answer(struct remnants *remnants, const struct wire_mend *in) {
+    struct store_remnant remnant = {in->first, in->prev_term, REMNANT_CONFIRMED};
+    uint32_t offset = 0;
+    bool news = in->count == 0 && in->prev_term != 0 &&
+                remnants_term(remnants, in->first - 1) == in->prev_term;
+    if (news) remnants_remove(remnants, in->first - 1); // the damaged part had replaced it
+    for (const struct wire_entry *entry; (entry = wire_next_mended(in, &offset)) != NULL;) {
+        remnant.entry = (struct raft_entry){.term = entry->term,
+                                            .time_ns = entry->time_ns,
+                                            .data = entry + 1,
+                                            .length = entry->length,
+                                            .type = entry->type};
+        if (remnant.index <= in->next) news |= remnants_add(remnants, &remnant);
+        remnant.index++;
+        remnant.prev_term = entry->term;
+    }
+    return news;
+}
+
+// ---------------------------------------------------------------- writing
+
+// Without an entry: removes the one before `index`.
+static void repair(struct stage_consensus *stage, uint64_t index, uint64_t prev_term,
+                   const struct raft_entry *entry) {
+    struct raft_event *event = consensus_add_event(stage, RAFT_EVENT_REPAIR_LOG);
+    event->repair.index = index;
+    event->repair.prev_term = prev_term;
+    if (entry != NULL) event->repair.entry = *entry;
+}
+
+static void continue_log(struct stage_consensus *stage, uint64_t last) {
+    const struct consensus_mend *mend = &stage->mend;
+    uint64_t term = raft_term_at(stage->raft, last);
+    if (last > mend->next && remnants_term(&mend->remnants, last) != term) {
+        repair(stage, last + 1, term, NULL);
+        return;
+    }
+    for (uint64_t i = last + 1; i <= last + APPEND_EVENTS && i <= mend->remnants.last; i++) {
+        const struct raft_entry *entry = &remnants_at(&mend->remnants, i)->entry;
+        repair(stage, i, term, entry);
+        term = entry->term;
+    }
 }
 
 uint32_t consensus_mend(struct stage_consensus *stage) {
     struct consensus_mend *mend = &stage->mend;
     const struct raft *raft = stage->raft;
     uint64_t last = raft_last(raft);
-    bool progress = last != mend->end;
-    if (raft_leader(raft) != 0 || raft_recovering(raft) || !raft_below_floor(raft)) {
-        mend->next = NULL;
+    if (raft_leader(raft) != 0 || !raft_below_floor(raft)) {
+        *mend = (struct consensus_mend){0};
         return 0;
     }
-    if (!progress && stage->now_ns < mend->due_ns) return 0;
+    if (last == mend->end && stage->now_ns < mend->due_ns) return 0;
     mend->end = last;
     mend->due_ns = stage->now_ns + stage->options.heartbeat_ns;
-    if (!skip_present(stage, last))
-        drop_last(stage, last + 1, raft_term_at(raft, last));
-    else if (mend->next == mend->stop)
-        mend->next = NULL;
-    else if (mend->joined && mend->index == last + 1)
-        append_tail(stage, raft_term_at(raft, last));
-    else
-        ask_for_entries(stage, last, progress);
+    // A node that does not vote only offers its remnants to the others.
+    if (raft_recovering(raft) || mend->remnants.slots == NULL) return 0;
+    mend->joined = mend->joined || trace_back(stage);
+    if (!mend->joined)
+        ask_for_gap(stage);
+    else if (stage->now_ns >= mend->turn_ns)
+        continue_log(stage, last);
     return 1;
+}
+
+bool consensus_mend_is_stuck(const struct stage_consensus *stage) {
+    uint64_t turns = raft_members(stage->raft)->count + STUCK_TURNS;
+    return stage->mend.active && stage->now_ns - stage->mend.progress_ns >
+                                     turns * TURN_ELECTIONS * stage->options.election_ns;
 }
 
 // ---------------------------------------------------------------- answering
 
+struct offer {            // what this node has of the log that another node wants
+    uint64_t first, last; // the oldest entries without a gap; 0: there are none
+    uint64_t logged;      // up to this index they are in the log, and the rest are remnants
+    uint64_t prev_term;   // of the entry before them; 0: not known
+    uint64_t asked_term;  // of the entry before the first one that was asked for; 0: not known
+};
+
+// The wanted log has this term at this index.
+static void offer_term(struct offer *offer, const struct wire_mend *in, uint64_t index,
+                       uint64_t term) {
+    if (index + 1 == offer->first) offer->prev_term = term;
+    if (index + 1 == in->first) offer->asked_term = term;
+}
+
+static void offer_entries(struct offer *offer, const struct wire_mend *in, uint64_t first,
+                          uint64_t last, uint64_t prev_term) {
+    if (last + 1 != offer->first) offer->last = last;
+    offer->first = first;
+    offer_term(offer, in, first - 1, prev_term);
+}
+
+static struct offer find_offer(const struct stage_consensus *stage, const struct wire_mend *in) {
+    const struct raft *raft = stage->raft;
+    const struct remnants *remnants = &stage->mend.remnants;
+    struct offer offer = {0};
+    uint64_t first = in->first > raft_first(raft) ? in->first : raft_first(raft);
+    uint64_t newest = raft_last(raft) > remnants->last ? raft_last(raft) : remnants->last;
+    uint64_t term = in->next_term; // the wanted log has this term at index i or later
+    for (uint64_t i = in->next < newest ? in->next : newest; i > 0 && i + 1 >= first; i--) {
+        bool logged = raft_term_at(raft, i) == term;
+        if (!logged && remnants_term(remnants, i) != term) continue;
+        offer_term(&offer, in, i, term);
+        if (i < first) break;
+        if (logged) {
+            offer_entries(&offer, in, first, i, raft_term_at(raft, first - 1));
+            offer.logged = i;
+            break;
+        }
+        uint64_t prev_term = remnants_at(remnants, i)->prev_term;
+        offer_entries(&offer, in, i, i, prev_term);
+        if (prev_term != 0) term = prev_term;
+    }
+    return offer;
+}
+
+static struct raft_entry offered_entry(const struct stage_consensus *stage,
+                                       const struct offer *offer, uint64_t index) {
+    return index <= offer->logged ? raft_entry_at(stage->raft, index)
+                                  : remnants_at(&stage->mend.remnants, index)->entry;
+}
+
 static void answer_with_entries(struct stage_consensus *stage, const struct wire_mend *in,
                                 struct consensus_route back) {
-    const struct raft *raft = stage->raft;
+    struct offer offer = in->birth == stage->birth ? find_offer(stage, in) : (struct offer){0};
+    bool differs = offer.asked_term != 0 && offer.asked_term != in->prev_term;
     uint32_t bytes = 0, count = 0;
-    if (in->birth != stage->birth || in->first < raft_first(raft) ||
-        raft_term_at(raft, in->next) != in->next_term) {
+    if (offer.first == 0 && !differs) {
         consensus_count(stage, CONSENSUS_COUNT_MENDS_REFUSED, 1);
         return;
     }
-    bool follows = raft_term_at(raft, in->first - 1) == in->prev_term;
-    for (; follows && in->first + count <= in->next; count++) {
-        uint32_t more = consensus_entry_bytes(raft_entry_at(raft, in->first + count).length);
+    for (; !differs && offer.first + count <= offer.last; count++) {
+        uint32_t more =
+            consensus_entry_bytes(offered_entry(stage, &offer, offer.first + count).length);
         if (bytes + more > WIRE_APPEND_ENTRY_BYTES) break;
         bytes += more;
     }
@@ -183,33 +258,33 @@ static void answer_with_entries(struct stage_consensus *stage, const struct wire
     struct wire_mend *out = consensus_node_message(stage, back, WIRE_MEND, WIRE_MEND_ANSWER,
                                                    (uint32_t)sizeof *out + bytes);
     if (out == NULL) return; // the other node asks again
-    out->first = in->first;
-    out->prev_term = in->prev_term;
+    out->first = differs ? in->first : offer.first;
+    out->prev_term = differs ? in->prev_term : offer.prev_term;
     out->next = in->next;
     out->next_term = in->next_term;
     out->birth = in->birth;
     out->count = count;
-    consensus_write_entries(raft, out + 1, in->first, count);
+    uint8_t *at = (uint8_t *)(out + 1);
+    for (uint32_t i = 0; i < count; i++) {
+        struct raft_entry entry = offered_entry(stage, &offer, offer.first + i);
+        consensus_write_entry(at, &entry);
+        at += consensus_entry_bytes(entry.length);
+    }
     consensus_flush(stage);
     consensus_count(stage, CONSENSUS_COUNT_MENDS_ANSWERED, 1);
 }
 
 void consensus_on_mend(struct stage_consensus *stage, const struct wire_mend *in,
                        struct consensus_route back) {
-    const struct consensus_mend *mend = &stage->mend;
-    uint32_t offset = 0;
-    uint64_t index = in->first, prev_term = in->prev_term;
+    struct consensus_mend *mend = &stage->mend;
     if ((in->head.flags & WIRE_MEND_ANSWER) == 0) {
         answer_with_entries(stage, in, back);
         return;
     }
-    // Ignore answers that are not for this tail.
-    if (mend->next == NULL || in->next != mend->index || in->next_term != tail_entry(mend)->term ||
-        in->birth != stage->birth)
+    // Ignore answers that are not for this gap.
+    if (!mend->active || mend->joined || in->next != mend->next ||
+        in->next_term != mend->next_term || in->birth != stage->birth ||
+        !take_answer(&mend->remnants, in))
         return;
-    if (in->count == 0) drop_last(stage, index, prev_term);
-    for (const struct wire_entry *entry; (entry = wire_next_mended(in, &offset)) != NULL;) {
-        append_entry(stage, index++, prev_term, entry);
-        prev_term = entry->term;
-    }
+    mend->progress_ns = mend->due_ns = stage->now_ns;
 }

@@ -70,13 +70,6 @@ static void return_block(struct node_lender *lender, struct node_block block) {
         lender->take_back(lender, block.start);
 }
 
-void node_memory_return(struct node_memory *memory, void *block) {
-    uint32_t i = 0;
-    while (memory->blocks[i].start != block) i++;
-    return_block(memory->lender, memory->blocks[i]);
-    memory->blocks[i] = memory->blocks[--memory->count];
-}
-
 void node_memory_return_all(struct node_memory *memory) {
     while (memory->count > 0) return_block(memory->lender, memory->blocks[--memory->count]);
 }

@@ -24,7 +24,6 @@ void *node_memory_reserve(struct node_memory *memory, size_t bytes, bool huge, c
 // Provides pages for `bytes` from `start`, of which *provided have them already. This changes no
 // content, so another thread may use the memory at the same time.
 void node_memory_provide(void *start, size_t bytes, size_t *provided);
-void node_memory_return(struct node_memory *memory, void *block); // earlier than the others
 void node_memory_return_all(struct node_memory *memory);
 
 #endif

@@ -233,12 +233,11 @@ static bool recover_log(struct stage_consensus *stage, struct store *store, char
 
 // Reads the entries behind the damage that has cut the log, before new entries overwrite them. If
 // there is no memory for them, the node continues without them.
-static void recover_tail(struct stage_consensus *stage, struct store *store) {
+static void recover_remnants(struct stage_consensus *stage, struct store *store) {
     char ignored[256];
     size_t bytes = consensus_mend_bytes(stage);
     void *memory = bytes > 0 ? node_memory_take(&stage->memory, bytes, ignored) : NULL;
-    if (memory != NULL && !consensus_mend_begin(stage, store, memory))
-        node_memory_return(&stage->memory, memory);
+    consensus_mend_begin(stage, store, memory);
 }
 
 bool stage_consensus_recover(struct stage_consensus *stage, struct store *store,
@@ -255,6 +254,6 @@ bool stage_consensus_recover(struct stage_consensus *stage, struct store *store,
     consensus_members_stepped(stage);
     consensus_scrub_begin(stage);
     consensus_roll_call_begin(stage, found);
-    recover_tail(stage, store);
+    recover_remnants(stage, store);
     return true;
 }

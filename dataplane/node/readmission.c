@@ -128,7 +128,8 @@ static uint16_t find_wait(const struct stage_consensus *stage, const struct tall
     if (!raft_recovering(stage->raft))
         return leaderless && !begins && tally->silent == 0 && tally->whole < half
                    ? WIRE_WAIT_OPERATOR
-                   : WIRE_WAIT_NOTHING;
+               : consensus_mend_is_stuck(stage) ? WIRE_WAIT_ENTRIES
+                                                : WIRE_WAIT_NOTHING;
     if (!leaderless || tally->whole > half) return WIRE_WAIT_LEADER;
     if (tally->silent == 0 && (tally->with_data > 0 || tally->lost > 0 || tally->all == 0))
         return WIRE_WAIT_OPERATOR;
@@ -154,7 +155,8 @@ void stage_consensus_health(const struct stage_consensus *stage, struct wire_hea
                                    .wait = find_wait(stage, &tally),
                                    .closed_ms = closed_ms(stage)};
     bool odd = tally.odd != 0 && health->wait == tally.disagreement;
-    bool for_silent = !odd && health->wait != WIRE_WAIT_NOTHING && health->wait < WIRE_WAIT_JOIN;
+    bool for_silent = !odd && health->wait != WIRE_WAIT_NOTHING &&
+                      (health->wait < WIRE_WAIT_JOIN || health->wait == WIRE_WAIT_ENTRIES);
     if (odd) health->on[on++] = tally.odd;
     for (uint32_t i = 0; i < stage->peers.count; i++) {
         const struct consensus_peer *peer = &stage->peers.list[i];

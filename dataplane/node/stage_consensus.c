@@ -101,7 +101,7 @@ uint32_t stage_consensus_poll(struct stage_consensus *stage, uint64_t now_ns) {
     work += consensus_snapshot_step(stage, work > 0);
     if (roll_call_is_due(&stage->roll_call, &stage->effects, stage->now_ns))
         work += consensus_roll_call(stage);
-    if (stage->mend.next != NULL) work += consensus_mend(stage);
+    if (stage->mend.active) work += consensus_mend(stage);
     if (stage->effects.heartbeat) {
         consensus_probe_paths(stage);
         stage->roll_call.due_ns = 0; // a member may have fallen silent

@@ -20,6 +20,6 @@ uint64_t stage_consensus_wake_ns(const struct stage_consensus *stage) {
     wake_ns = earlier(wake_ns, consensus_watches_wake_ns(stage));
     wake_ns = earlier(wake_ns, stage->roll_call.due_ns);
     wake_ns = earlier(wake_ns, stage->scrub.due_ns);
-    if (stage->mend.next != NULL) wake_ns = earlier(wake_ns, stage->mend.due_ns);
+    if (stage->mend.active) wake_ns = earlier(wake_ns, stage->mend.due_ns);
     return earlier(wake_ns, consensus_snapshot_wake_ns(stage));
 }

@@ -659,6 +659,8 @@ enum wire_wait {
     WIRE_WAIT_JOIN = 7,        // an operator: the cluster does not have this node as a member yet
     WIRE_WAIT_REMOVED = 8,     // nothing: the cluster has removed this node
     WIRE_WAIT_ADDRESS = 9,     // an operator: other nodes expect this node at another address
+    WIRE_WAIT_ENTRIES =
+        10, // other nodes, or an operator: no node that runs has its damaged entries
 };
 
 #define WIRE_HEALTH_NODES 9u

@@ -216,11 +216,11 @@ static_assert(offsetof(struct wire_hello, members) == 72, "no padding");
 
 #define WIRE_MEND_ANSWER 1u // flags of WIRE_MEND: an answer; without it, a question
 
-// Asks other nodes for entries that damage has removed from the sender's log. The sender still has
-// the entries before `first`, and those from `next` on. A node whose log contains entry `next` with
-// the same term answers with the entries from `first` up to `next`, as many as fit, in the format
-// of WIRE_APPEND. An answer without entries means that its entry first - 1 differs from the
-// sender's. It is always the only message of its frame.
+// Asks other nodes for the entries from `first` up to `next` that damage has removed from the sender's
+// log, in which entry `next` had the term `next_term`. A node answers with the oldest of them that it has,
+// as many as fit, in the format of WIRE_APPEND. The answer's `first` may be higher than the question's, and
+// its `prev_term` is 0 if the node does not know it. An answer without entries means that entry first - 1
+// of that log has not the question's `prev_term`. It is always the only message of its frame.
 struct wire_mend {
     struct wire_head head;
     uint64_t first;

@@ -63,6 +63,36 @@ void play_damage_is_no_crash(struct scenario *s) {
     scenario_settle(s);
 }
 
+// Each log is damaged in four places, in two terms. Each of these six grants is intact on one disk only.
+void play_remnants_not_offered(struct scenario *s) {
+    struct caller *c = scenario_cluster(s, 3, LARGE_LOGS, 1);
+    char names[6][16];
+    uint64_t tokens[6];
+    for (uint32_t i = 0; i < 6; i++) {
+        snprintf(names[i], sizeof names[i], "rotting-%u", i);
+        tokens[i] = caller_acquire(c, names[i]);
+        scenario_run(s, 5); // so that all nodes write it as a batch of its own
+        if (i != 2) continue;
+        scenario_crash(s, 1, ALL_LANDS);
+        scenario_restart(s, 1);
+        AWAIT(s, 3000, scenario_leader(s) != 0);
+        scenario_run(s, 200);
+    }
+    (void)caller_acquire(c, "last");
+    scenario_run(s, 50);
+    for (uint16_t id = 1; id <= 3; id++) scenario_crash(s, id, ALL_LANDS);
+    for (uint16_t id = 1; id <= 3; id++) {
+        for (uint32_t i = 0; i < 6; i++)
+            if (i % 3 + 1 != id) rot(s, id, names[i]);
+        scenario_restart(s, id);
+        GIVEN(s, raft_below_floor(scenario_raft(s, id)));
+    }
+    AWAIT(s, 3000, scenario_leader(s) != 0);
+    for (uint32_t i = 0; i < 6; i++)
+        MUST(s, caller_holder(c, names[i]) == tokens[i], "an acknowledged grant is gone");
+    scenario_settle(s);
+}
+
 // The only node is killed while its disk holds back a write to the log, and starts again at once. It
 // acknowledges more grants, and restarts after the time at which the old write was going to land.
 void play_late_write_lands(struct scenario *s) {

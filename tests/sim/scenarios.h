@@ -70,6 +70,7 @@ void play_wal_directory_fsync(struct scenario *s);
 void play_torn_tail_boots(struct scenario *s);
 void play_damage_is_no_crash(struct scenario *s);
 void play_late_write_lands(struct scenario *s);
+void play_remnants_not_offered(struct scenario *s);
 void play_fsync_failure(struct scenario *s);
 void play_single_vote_copy(struct scenario *s);
 #define SCENARIOS_WAL \
@@ -77,6 +78,7 @@ void play_single_vote_copy(struct scenario *s);
     {"torn-tail-boots", "a node starts after a torn write, with all acknowledged entries", play_torn_tail_boots}, \
     {"damage-is-no-crash", "a node with a damaged log does not help to elect a leader without acknowledged entries", play_damage_is_no_crash}, \
     {"late-write-lands", "a node waits for the writes of its killed predecessor", play_late_write_lands}, \
+    {"remnants-not-offered", "logs with several damaged places each repair each other", play_remnants_not_offered}, \
     {"fsync-failure", "a failed write is never acknowledged", play_fsync_failure}, \
     {"single-vote-copy", "a vote survives damage to one of its two copies", play_single_vote_copy}
 

@@ -83,7 +83,8 @@ void sim_disk_crash(struct disk *disk);
 // The next crash ends only the process. Its writes in flight land at this time, or when the next process
 // waits for them.
 void sim_disk_outlive(struct disk *disk, uint64_t until_ns);
-bool sim_disk_writing(struct disk *disk); // there are such writes
+bool sim_disk_writing(struct disk *disk);        // there are such writes
+bool sim_disk_appended(const struct disk *disk); // to the log, since the last crash
 // The disk is full: snapshots cannot be written, because only they grow. Not even reserved space
 // helps, as on a file system that copies on write.
 void sim_disk_set_full(struct disk *disk, bool full);
@@ -100,6 +101,16 @@ struct sim_disk_range { // of entries
 // Damages entries outside of these ranges, and adds their range. False: there were none.
 bool sim_disk_damage_apart(struct disk *disk, bool rot, bool spare_newest,
                            struct sim_disk_range *ranges, uint32_t count);
+struct sim_batch {
+    struct sim_disk_range entries;
+    uint64_t term; // of the last entry
+    bool newest;   // of its log
+};
+typedef bool (*sim_batch_fn)(void *context, const struct sim_batch *batch);
+// Damages the batch with this entry, if `allowed` says so. False also if there is none, if some of its
+// entries were replaced, or if the damage would leave no trace.
+bool sim_disk_damage_entry(struct disk *disk, uint64_t index, bool rot, sim_batch_fn allowed,
+                           void *context);
 // The same for the newest batch of the log whose damage leaves a trace.
 bool sim_disk_damage_newest(struct disk *disk, bool rot);
 bool sim_disk_stalled(const struct disk *disk);

@@ -16,9 +16,7 @@ static struct sim_file *pick_place(struct sim_disk *d, uint64_t *offset) {
     for (uint32_t tries = 0; tries < 400; tries++) {
         struct sim_file *f = &d->on.files[sim_draw(d->sim, DISK_FILES_MAX)];
         bool small = is_small(f);
-        bool wanted = kind < 6   ? strncmp(f->name, "wal-", 4) == 0
-                      : kind < 9 ? is_snapshot(f)
-                                 : small;
+        bool wanted = kind < 6 ? is_log(f) : kind < 9 ? is_snapshot(f) : small;
         if (!wanted || f->size < STORE_BLOCK) continue;
         *offset = sim_draw(d->sim, f->size / SIM_SECTOR) * SIM_SECTOR;
         if (small) *offset -= *offset % STORE_BLOCK; // the rest of the block is padding
@@ -86,7 +84,7 @@ bool sim_disk_damage_apart(struct disk *disk, bool rot, bool spare_newest,
     spare_newest = spare_newest && ledger_newest(&d->on.ledger, false, &segment, &newest);
     for (uint32_t tries = 0; tries < 400; tries++) {
         struct sim_file *f = &d->on.files[sim_draw(d->sim, DISK_FILES_MAX)];
-        if (strncmp(f->name, "wal-", 4) != 0 || f->size < STORE_BLOCK) continue;
+        if (!is_log(f) || f->size < STORE_BLOCK) continue;
         uint64_t offset = sim_draw(d->sim, f->size / STORE_BLOCK) * STORE_BLOCK;
         bool apart = entries_at(f, offset, &ranges[count]) &&
                      !(spare_newest && offset == newest && f == disk_file(d, segment));
@@ -101,6 +99,50 @@ bool sim_disk_damage_apart(struct disk *disk, bool rot, bool spare_newest,
         }
         d->on.ledger = before;
     }
+    return false;
+}
+
+// Is the batch part of the log, with none of its entries written again since?
+static bool is_final(const struct sim_disk *d, const struct wal_batch_header *batch) {
+    struct wal_batch_header other;
+    for (const struct sim_file *f = d->on.files; f < d->on.files + DISK_FILES_MAX; f++)
+        for (uint64_t at = 0; is_log(f) && at + STORE_BLOCK <= f->size; at += STORE_BLOCK) {
+            (void)sim_file_read(f, at, &other, sizeof other);
+            bool later =
+                other.boot_count > batch->boot_count ||
+                (other.boot_count == batch->boot_count && other.sequence > batch->sequence);
+            if (other.magic == WAL_MAGIC && later &&
+                other.first_index < batch->first_index + batch->entries)
+                return false;
+        }
+    return true;
+}
+
+bool sim_disk_damage_entry(struct disk *disk, uint64_t index, bool rot, sim_batch_fn allowed,
+                           void *context) {
+    struct sim_disk *d = (struct sim_disk *)disk;
+    struct wal_batch_header header;
+    uint32_t segment;
+    uint64_t newest;
+    if (!ledger_newest(&d->on.ledger, false, &segment, &newest)) return false;
+    for (struct sim_file *f = d->on.files; f < d->on.files + DISK_FILES_MAX; f++)
+        for (uint64_t at = 0; is_log(f) && at + STORE_BLOCK <= f->size; at += STORE_BLOCK) {
+            (void)sim_file_read(f, at, &header, sizeof header);
+            if (header.magic != WAL_MAGIC || index - header.first_index >= header.entries ||
+                !is_final(d, &header))
+                continue;
+            struct sim_batch batch = {{header.first_index, header.first_index + header.entries - 1},
+                                      header.term,
+                                      at == newest && f == disk_file(d, segment)};
+            struct sim_ledger before = d->on.ledger;
+            ledger_damaged(&d->on.ledger, f->name, at, SIM_SECTOR);
+            bool struck = !ledger_blind(&d->on.ledger) && allowed(context, &batch);
+            if (struck)
+                damage_sector(d, f, at, rot);
+            else
+                d->on.ledger = before;
+            return struck;
+        }
     return false;
 }
 

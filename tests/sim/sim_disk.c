@@ -143,6 +143,7 @@ static bool submit(struct sim_disk *d, const struct operation *wanted) {
         is_snapshot(disk_file(d, o->file)))
         o->due_ns += sim_liveness_hold_snapshot(d->sim, d->machine, sim_draw(d->sim, 300 * SIM_MS));
     d->sim->stats.writes += o->write;
+    d->appended |= o->write && is_log(disk_file(d, o->file));
     return true;
 }
 
@@ -441,6 +442,10 @@ bool sim_disk_writing(struct disk *disk) {
     return false;
 }
 
+bool sim_disk_appended(const struct disk *disk) {
+    return ((const struct sim_disk *)disk)->appended;
+}
+
 static void leave_behind(struct sim_disk *d, const struct operation *o) {
     d->late[d->late_count++] = (struct late_write){
         .file = disk_file(d, o->file),
@@ -457,7 +462,7 @@ void sim_disk_outlive(struct disk *disk, uint64_t until_ns) {
 
 void sim_disk_crash(struct disk *disk) {
     struct sim_disk *d = (struct sim_disk *)disk;
-    d->doomed = false;
+    d->doomed = d->appended = false;
     land_late_writes(d, NULL, UINT64_MAX);
     for (uint64_t left = d->used; left != 0; left &= left - 1) {
         struct operation *o = &d->operations[__builtin_ctzll(left)];

@@ -49,6 +49,7 @@ struct sim_disk {
     uint64_t stalled_ns; // nothing completes until then
     bool full;
     uint64_t room;              // for each snapshot file
+    bool appended;              // a write to the log has begun since the last crash
     bool doomed;                // a durable write has failed: its node must stop
     const char *held, *failing; // for scenarios: beginnings of names; NULL: none
     struct sim_platter on;
@@ -68,6 +69,10 @@ static_assert(DISK_QUEUE == 64, "one bit for each operation");
 
 static inline bool is_scratch(const struct sim_file *f) {
     return strncmp(f->name, SCRATCH, sizeof SCRATCH - 1) == 0;
+}
+
+static inline bool is_log(const struct sim_file *f) {
+    return strncmp(f->name, "wal-", 4) == 0;
 }
 
 static inline bool is_snapshot(const struct sim_file *f) {

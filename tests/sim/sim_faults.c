@@ -32,6 +32,7 @@
 //   - If all disks are damaged or short, entries that one of them has only in a snapshot are not
 //     damaged on another: a snapshot does not bring back single entries (sim_damage_all()). And
 //     only a minority loses its newest batch, after which a node may not know how far its log went.
+//   - If every log is damaged in several places, each entry stays intact on some disk (sim_scatter.c).
 //   - With durability in memory, a majority keeps running with its log (docs/semantics.md).
 //   - The operator asks only for changes of members that keep the life within its budget. "Majority"
 //     then means a majority of every set of voters that may be in force (sim_members.c).
@@ -113,6 +114,8 @@ const struct sim_fault_kind sim_fault_kinds[SIM_FAULTS] = {
     [SIM_TIGHT] = {"tight", "disks with little room", SIM_PER_MACHINE, 40, 1000000},
     [SIM_RESTORE] = {"restore", "clusters restored under their clients", SIM_PER_TIME, 80, 3000},
     [SIM_DETOUR] = {"detour", "destinations swapped", SIM_PER_TIME, 60, 4000},
+    [SIM_LATE_WRITE] = {"late-write", "kills whose writes land late", SIM_PER_TIME, 60, 5000},
+    [SIM_SCATTER] = {"scatter", "logs all damaged in several places", SIM_PER_TIME, 30, 10000},
 };
 
 sim_fault_set sim_fault_bit(const char *name) {
@@ -233,6 +236,7 @@ static void add_counters(struct sim *sim, const struct node *node) {
 }
 
 static void power_off(struct sim *sim, struct sim_machine *machine) {
+    sim_scatter_stopped(sim, machine);
     sim_disk_crash(machine->disk);
     if (machine->node != NULL) add_counters(sim, machine->node);
     if (machine->node != NULL) node_close(machine->node);
@@ -491,6 +495,8 @@ static bool strike(struct sim *sim, enum sim_fault fault) {
     if (fault == SIM_READDRESS) return sim_readdress(sim);
     if (fault == SIM_RESTORE) return sim_restore(sim);
     if (fault == SIM_DETOUR) return sim_swap_destinations(sim);
+    if (fault == SIM_LATE_WRITE) return sim_kill_some_writer(sim);
+    if (fault == SIM_SCATTER) return sim_scatter_damage(sim);
     if (fault >= SIM_MEMBERS) return sim_operator_begin(sim->admin, fault);
     if (fault >= SIM_EMPTY) return strike_disks(sim, fault);
     switch (fault) {
@@ -572,6 +578,7 @@ void sim_faults_step(struct sim *sim) {
 
 void sim_faults_heal(struct sim *sim) {
     struct sim_faults healed = {.beyond = sim->faults.beyond,
+                                .last_copies = sim->faults.last_copies,
                                 .doubt_from_ns = sim->faults.doubt_from_ns,
                                 .doubt_ns = sim->faults.doubt_ns};
     sim_trace(sim, "everything heals");

@@ -77,6 +77,8 @@ enum sim_fault {
     SIM_TIGHT,        // from a start of the node on
     SIM_DETOUR,       // sim_stranger.c
     SIM_RESTORE,      // sim_restore.c
+    SIM_LATE_WRITE,   // sim_kills.c
+    SIM_SCATTER,      // sim_scatter.c
     SIM_FAULTS
 };
 typedef unsigned __int128 sim_fault_set;
@@ -116,7 +118,8 @@ struct sim_faults {
         struct sim_machine *damaged, *late;
         enum sim_fault fault;
     } plot;
-    uint64_t swapped_ns; // two nodes have each other's disks until then; 0: none
+    uint64_t last_copies; // some entries up to this index may be on one disk only: sim_scatter.c
+    uint64_t swapped_ns;  // two nodes have each other's disks until then; 0: none
     // A node's clock has jumped: leases prove nothing until then.
     uint64_t doubt_from_ns, doubt_ns;
 };
@@ -163,5 +166,12 @@ bool sim_damage_several(struct sim *sim, bool rot);
 bool sim_damage_all(struct sim *sim, bool rot);
 void sim_losses_step(struct sim *sim);
 void sim_losses_heal(struct sim *sim);
+// The leader, if all disks are sound, and its log is on its disk and ends where the newest log ends.
+struct sim_machine *sim_who_has_all(struct sim *sim);
+
+// sim_scatter.c
+bool sim_scatter_damage(struct sim *sim);
+void sim_scatter_stopped(struct sim *sim,
+                         const struct sim_machine *machine); // before its node is closed
 
 #endif

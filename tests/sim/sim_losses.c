@@ -207,8 +207,7 @@ bool sim_move_all(struct sim *sim) {
     return true;
 }
 
-// The leader, if its log is on its disk and ends where the newest log ends.
-static struct sim_machine *who_has_all(struct sim *sim) {
+struct sim_machine *sim_who_has_all(struct sim *sim) {
     struct sim_machine *leader = sim_leader(sim);
     if (sim->memory || sim->node_count == 1 || leader == NULL || !all_sound(sim, false))
         return NULL;
@@ -236,7 +235,7 @@ static bool damage_others(struct sim *sim, const struct sim_machine *keeper, boo
 
 // Each entry is intact on all disks but one, and the keeper has all entries.
 bool sim_damage_several(struct sim *sim, bool rot) {
-    const struct sim_machine *keeper = who_has_all(sim);
+    const struct sim_machine *keeper = sim_who_has_all(sim);
     struct sim_disk_range ranges[SIM_NODES_MAX];
     if (keeper == NULL) return false;
     stop_all(sim);
@@ -256,7 +255,7 @@ static uint64_t newest_snapshot(struct sim *sim) {
 // The keeper lacks the newest entries, and its leader knows that. So no node has everything.
 // Nothing is damaged after that index, so that each entry is still intact on a majority.
 bool sim_damage_all(struct sim *sim, bool rot) {
-    const struct sim_machine *leader = who_has_all(sim);
+    const struct sim_machine *leader = sim_who_has_all(sim);
     const struct sim_machine *keeper = &sim->machines[sim_draw(sim, sim->node_count)];
     struct sim_disk_range ranges[SIM_NODES_MAX + 2];
     if (leader == NULL || keeper == leader || !(sim_voters(sim).sure & sim_bit(sim, keeper)))

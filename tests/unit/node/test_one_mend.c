@@ -2,12 +2,16 @@
 // (dataplane/node/mend.c).
 #include "one_fixture.h"
 
-static void rot_entry_3(struct disk *disk) {
-    disk_memory_file(disk, 0, 0)[2 * 4096 + 100] ^= 0x10;
+static uint32_t rotting; // bit i: the batch in block i, counted from 1
+
+static void rot(struct disk *disk) {
+    for (uint32_t i = 1; i < 32; i++)
+        if (rotting >> i & 1) disk_memory_file(disk, 0, 0)[(i - 1) * 4096 + 100] ^= 0x10;
 }
 
-static void rot_fifth_block(struct disk *disk) {
-    disk_memory_file(disk, 0, 0)[4 * 4096 + 100] ^= 0x10;
+static void restart_with_rotten(uint32_t block, uint32_t other_block) {
+    rotting = 1u << block | 1u << other_block;
+    one_restart_after(rot);
 }
 
 // The leader of term 2 sends this entry. It gets a block of its own on the disk.
@@ -37,45 +41,72 @@ static void ask(uint64_t first, uint64_t prev_term, uint64_t next, uint64_t next
     one_run(3);
 }
 
-static void entries_go_to_who_had_the_same(void **state) {
-    follow();
-    ask(3, 1, 5, 2);
+static void expect_answer(uint64_t first, uint64_t prev_term, uint32_t count) {
     const struct wire_mend *answer = one_newest(3, WIRE_MEND);
     assert_non_null(answer);
     assert_int_equal(answer->head.flags, WIRE_MEND_ANSWER);
-    assert_int_equal(answer->first, 3);
-    assert_int_equal(answer->count, 3);
-    ask(3, 1, 5, 1); // a different entry 5
-    assert_null(one_newest(3, WIRE_MEND));
+    assert_int_equal(answer->first, first);
+    assert_int_equal(answer->prev_term, prev_term);
+    assert_int_equal(answer->count, count);
+}
+
+static void entries_go_to_who_had_the_same(void **state) {
+    follow();
+    ask(3, 1, 5, 2);
+    expect_answer(3, 1, 3);
+    ask(3, 1, 5, 1); // different entries 4 and 5, but entry 3 is of the same term
+    expect_answer(3, 1, 1);
     ask(3, 1, 7, 2);
+    expect_answer(3, 1, 4);
+    ask(3, 1, 5, 3); // nothing shows which entries came before that one
     assert_null(one_newest(3, WIRE_MEND));
     birth = 99; // another cluster. This node knows no birth id yet
     ask(3, 1, 5, 2);
     assert_null(one_newest(3, WIRE_MEND));
     birth = 0;
     ask(3, 2, 5, 2); // a different entry 2
-    answer = one_newest(3, WIRE_MEND);
-    assert_non_null(answer);
-    assert_int_equal(answer->count, 0);
-    assert_int_equal(one_counter("node.mends_answered"), 2);
-    assert_int_equal(one_counter("node.mends_refused"), 3);
+    expect_answer(3, 2, 0);
+    assert_int_equal(one_counter("node.mends_answered"), 4);
+    assert_int_equal(one_counter("node.mends_refused"), 2);
 }
 
-// The node asks node 2 for entries from this one on, and gets only this one. Term 0: node 2 says
-// that the entry before it was a different one.
-static void bring(uint64_t index, uint64_t prev_term, uint64_t of) {
+static void entries_behind_the_damage_are_offered(void **state) {
+    follow();
+    restart_with_rotten(2, 5);
+    ask(3, 1, 4, 2);
+    expect_answer(3, 0, 2);
+    ask(4, 1, 6, 2); // across its own gap
+    expect_answer(4, 1, 1);
+    ask(5, 2, 6, 2);
+    expect_answer(6, 0, 1);
+    ask(4, 2, 6, 2);
+    expect_answer(4, 2, 0);
+    ask(3, 1, 6, 3);
+    assert_null(one_newest(3, WIRE_MEND));
+}
+
+static struct wire_mend asked;
+
+static void expect_question(uint64_t first, uint64_t prev_term, uint64_t next, uint64_t next_term) {
     for (uint32_t i = 0; i < 2000 && one_newest(2, WIRE_MEND) == NULL; i++) one_wait(1);
     assert_non_null(one_newest(2, WIRE_MEND));
-    struct wire_mend asked = *(const struct wire_mend *)one_newest(2, WIRE_MEND);
-    assert_int_equal(asked.first, index);
+    assert_non_null(one_newest(3, WIRE_MEND));
+    asked = *(const struct wire_mend *)one_newest(2, WIRE_MEND);
+    assert_int_equal(asked.first, first);
     assert_int_equal(asked.prev_term, prev_term);
-    assert_int_equal(asked.next, 4);
-    assert_int_equal(asked.next_term, 2);
+    assert_int_equal(asked.next, next);
+    assert_int_equal(asked.next_term, next_term);
+}
+
+// Node 2 answers with one entry. Term 0: it says that the entry before it was a different one.
+static void bring(uint64_t index, uint64_t prev_term, uint64_t of) {
     one_forget();
     uint32_t length = sizeof asked + (of > 0 ? sizeof(struct wire_entry) + 8 : 0);
     struct wire_mend *answer = one_say(2, WIRE_MEND, WIRE_MEND_ANSWER, length);
     asked.head = answer->head;
     *answer = asked;
+    answer->first = index;
+    answer->prev_term = prev_term;
     answer->count = of > 0;
     if (of > 0) {
         struct wire_entry *entry = (struct wire_entry *)(answer + 1);
@@ -86,39 +117,89 @@ static void bring(uint64_t index, uint64_t prev_term, uint64_t of) {
     one_run(20);
 }
 
+static void expect_log(const char *terms) {
+    assert_int_equal(raft_durable(raft()), strlen(terms));
+    for (uint64_t i = 1; i <= strlen(terms); i++)
+        assert_int_equal(raft_term_at(raft(), i), terms[i - 1] - '0');
+    assert_int_equal(raft_hard_state(raft()).floor_index, 0);
+}
+
 static void a_cut_log_is_mended(void **state) {
     follow();
-    one_restart_after(rot_entry_3);
+    restart_with_rotten(3, 3);
     assert_int_equal(raft_last(raft()), 2);
     one_wait(1);
     assert_int_equal(one_counter("node.mends_asked"), 0); // there could be a leader
+    expect_question(3, 1, 4, 2);
     bring(3, 1, 1);
-    assert_int_equal(raft_last(raft()), 3);
-    bring(4, 1, 2);
-    assert_int_equal(raft_durable(raft()), 6); // the node still had the rest
-    assert_int_equal(raft_hard_state(raft()).floor_index, 0);
+    expect_log("111222"); // the node still had the rest
     one_wait(1000);
     assert_int_not_equal(one_count(2, WIRE_VOTE), 0);
     assert_int_equal(one_count(2, WIRE_MEND), 0);
 }
 
-// The damaged entry had replaced two older ones.
-static void what_was_replaced_does_not_come_back(void **state) {
+static void two_gaps_are_mended_before_anything_is_written(void **state) {
+    follow();
+    restart_with_rotten(2, 5);
+    expect_question(5, 2, 6, 2);
+    bring(5, 0, 2);
+    expect_question(2, 1, 3, 1);
+    assert_int_equal(raft_last(raft()), 1);
+    bring(2, 0, 1);
+    expect_log("111222");
+}
+
+static void the_newest_entry_is_mended(void **state) {
+    follow();
+    one_wait(50); // until log-end has it
+    restart_with_rotten(6, 6);
+    expect_question(6, 2, 6, 2);
+    bring(6, 2, 2);
+    expect_log("111222");
+}
+
+// Entries 1 to 4 are of term 1. Then those from 3 on are replaced, beginning in the fifth block.
+static void follow_with_replaced_entries(void) {
     for (uint64_t i = 1; i <= 4; i++) take(i, i > 1, 1);
-    take(3, 1, 2); // in the fifth block
+    take(3, 1, 2);
     for (uint64_t i = 4; i <= 6; i++) take(i, 2, 2);
-    one_restart_after(rot_fifth_block);
+}
+
+static void what_was_replaced_does_not_come_back(void **state) {
+    follow_with_replaced_entries();
+    restart_with_rotten(5, 5);
     assert_int_equal(raft_last(raft()), 4);
-    bring(4, 1, 0); // the node notices itself that entry 4 is wrong, but not that entry 3 is
+    expect_question(4, 1, 4, 2); // the node notices itself that entry 4 was replaced, but not 3
+    bring(4, 1, 0);
+    expect_question(3, 1, 4, 2);
+    bring(3, 0, 2);
+    expect_question(3, 1, 3, 2); // does it follow entry 2?
     bring(3, 1, 2);
-    bring(4, 2, 2);
-    assert_int_equal(raft_durable(raft()), 6);
-    assert_int_equal(raft_term_at(raft(), 3), 2);
+    expect_log("112222");
+}
+
+static void a_node_says_when_nobody_has_its_entries(void **state) {
+    struct wire_health health;
+    follow();
+    one_others_are(&(struct wire_hello){.state = WIRE_DISK_WHOLE}, false);
+    restart_with_rotten(3, 3);
+    expect_question(3, 1, 4, 2);
+    node_health(one_node(), &health);
+    assert_int_equal(health.wait, WIRE_WAIT_NOTHING);
+    for (uint32_t i = 0; i < 3000 && health.wait == WIRE_WAIT_NOTHING; i++) {
+        one_forget();
+        one_wait(10);
+        node_health(one_node(), &health);
+    }
+    assert_int_equal(health.wait, WIRE_WAIT_ENTRIES);
+    bring(3, 1, 1);
+    node_health(one_node(), &health);
+    assert_int_equal(health.wait, WIRE_WAIT_NOTHING);
 }
 
 static void a_leader_ends_it(void **state) {
     follow();
-    one_restart_after(rot_entry_3);
+    restart_with_rotten(3, 3);
     one_append(2, 2, 2, 1, 0, NULL);
     one_run(3);
     one_wait(3000);
@@ -129,8 +210,12 @@ static void a_leader_ends_it(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         THREE(entries_go_to_who_had_the_same),
+        THREE(entries_behind_the_damage_are_offered),
         THREE(a_cut_log_is_mended),
+        THREE(two_gaps_are_mended_before_anything_is_written),
+        THREE(the_newest_entry_is_mended),
         THREE(what_was_replaced_does_not_come_back),
+        THREE(a_node_says_when_nobody_has_its_entries),
         THREE(a_leader_ends_it),
     };
     return cmocka_run_group_tests_name("one_mend", tests, NULL, NULL);

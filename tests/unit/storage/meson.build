@@ -4,7 +4,7 @@ test('store', executable('test_store', 'test_store.c', '../../sim/sim_disk.c', '
     dependencies: [model_dep, node_dep, cmocka]), suite: 'unit', timeout: 60)
 # These tests decide when each write finishes.
 inc_test_disk = include_directories('../../disk')
-foreach name : ['any_damage', 'condition', 'crash', 'damage', 'log_end', 'members', 'parts', 'ring', 'tail']
+foreach name : ['any_damage', 'condition', 'crash', 'damage', 'log_end', 'members', 'parts', 'remnants', 'ring']
   test('store_' + name, executable('test_store_' + name, 'test_store_' + name + '.c', '../../disk/disk_memory.c',
       include_directories: inc_test_disk, dependencies: [storage_dep, cmocka, xxhash.partial_dependency(compile_args: true, includes: true)]), suite: 'unit', timeout: 60)
 endforeach
