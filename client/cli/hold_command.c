@@ -111,7 +111,8 @@ static bool supervise(struct hold *hold, struct run *run) {
 // Gives the processes the time that is left after a loss.
 static void terminate_all(struct hold *hold, struct run *run) {
     uint64_t kill_ms = kill_time_ms(hold);
-    if (loop_now_ms() >= kill_ms) return;
+    bool lease_lives = hold->lost_reason == CONCLAVE_UNKNOWN; // else others may have the lock
+    if (!lease_lives || loop_now_ms() >= kill_ms) return;
     guard_wake_at(kill_ms, kill_ms);
     if (!descendants_signal(SIGTERM, REACH_ALL, NULL) && run->command)
         (void)kill(run->command, SIGTERM);
