@@ -17,6 +17,8 @@
 #define DISK_QUEUE     64u // operations in flight
 // The file with this number is only written when it is created.
 #define DISK_FILE_STILL 39u
+// Only this file and the next one grow after they were opened.
+#define DISK_FILE_GROWING 37u
 
 struct disk_completion {
     uint64_t cookie;
@@ -51,7 +53,7 @@ struct disk_ops {
     uint32_t (*poll)(struct disk *disk, struct disk_completion *completions, uint32_t max);
     int (*wait_fd)(struct disk *disk); // readable when an operation has finished; -1: call poll
     // A number that changes if the files are copied or restored, but not if this node writes to
-    // them. Call it at start, when all files are open, and again after the last blocking write.
+    // them, or if only their metadata changes. Call it at start, when all files are open, and again after the last blocking write.
     // NULL or 0: not known.
     uint64_t (*identity)(struct disk *disk);
     // Allocates space for the first `bytes` of two files with consecutive numbers, and keeps their

@@ -1,11 +1,17 @@
 // The lock file records the inode number and the creation time of each file. Even an exact copy
 // differs in them. The directory may be renamed, and the node itself may create files again.
 //
-// Files that are restored in place keep their inode and creation time. But tools that restore the
-// old modification time (cp -a, tar, rsync -a) leave a newer status change time (ctime), which
-// plain writes do not. And `members` is written only once, so any newer ctime shows a change there.
-// The ctime also changes with the owner, the permissions and the links of a file. If those of the
-// lock file have changed, too, the times are ignored.
+// Files that are restored in place keep their inode and creation time. Their other metadata does not
+// tell either: after `cp -a` of an old copy, it looks like that of old files after a chown. So each file
+// has a tag (disk_tag.h), which most tools remove when they restore it. The tag of the lock file also
+// moves whenever a process starts or stops, and the record says where it is. So an old record shows
+// itself, whatever has put it back. Snapshots have no tags, because a failed write truncates a file
+// that grows. log-end shows if they are too old.
+//
+// Without tags, after an earlier release or on other file systems, the times have to do. Tools that
+// restore the old modification time leave a newer status change time (ctime), which plain writes do not.
+// And `members` is written only once, so any newer ctime shows a change there. The times are ignored if
+// there is a sign that only the metadata of the whole directory was changed.
 #include "disk_identity.h"
 
 #include <assert.h>
@@ -18,9 +24,12 @@
 #include <unistd.h>
 
 #include "disk.h"
+#include "disk_tag.h"
 
-#define RECORD_MAGIC 0x4449434cu // "LCID"
-#define MIXER        0x9e3779b97f4a7c15ull
+#define RECORD_MAGIC   0x4449434cu // "LCID"
+#define MIXER          0x9e3779b97f4a7c15ull
+#define FILE_TAG       1u         // the place in all files but the lock file
+#define RESERVED_BYTES (1u << 20) // a node reserves more than this for each snapshot file
 
 struct record { // fits a sector: devices write it completely or not at all
     uint32_t magic;
@@ -31,7 +40,7 @@ struct record { // fits a sector: devices write it completely or not at all
         uint32_t status; // hash of the ctime
     } files[DISK_FILES_MAX];
     uint32_t rights; // hash of owner, group, mode and links of the lock file
-    uint32_t reserved;
+    uint32_t tag; // its place in the lock file. 0: the files have no tags. Earlier releases keep it
 };
 static_assert(sizeof(struct record) <= 512, "one sector");
 
@@ -58,6 +67,13 @@ static bool read_record(int lock_fd, struct record *record) {
            record->magic == RECORD_MAGIC && record->sum == sum_of(record);
 }
 
+static bool write_record(int lock_fd, struct record *record) {
+    record->magic = RECORD_MAGIC;
+    record->sum = sum_of(record);
+    return pwrite(lock_fd, record, sizeof *record, 0) == (ssize_t)sizeof *record &&
+           fsync(lock_fd) == 0;
+}
+
 static bool read_status(int fd, struct statx *info) {
     return statx(fd, "", AT_EMPTY_PATH, STATX_BASIC_STATS | STATX_BTIME, info) == 0;
 }
@@ -74,34 +90,104 @@ static uint64_t new_number(void) {
     return (uint64_t)mix(ns, (uint64_t)getpid()) << 32 | mix((uint64_t)getpid(), ns);
 }
 
-uint64_t disk_identity(int lock_fd, const int *fds, uint32_t count, uint64_t ours) {
-    struct record was, now;
-    struct statx info[DISK_FILES_MAX], lock;
-    bool same = read_record(lock_fd, &was);
-    if (!same) memset(&was, 0, sizeof was);
-    now = was;
-    if (!read_status(lock_fd, &lock)) return 0;
-    now.rights = mix((uint64_t)lock.stx_uid << 32 | lock.stx_gid,
-                     (uint64_t)lock.stx_mode << 32 | lock.stx_nlink);
-    for (uint32_t i = 0; i < count; i++) {
-        if (fds[i] < 0) continue;
-        if (!read_status(fds[i], &info[i])) return 0;
-        uint64_t born = info[i].stx_mask & STATX_BTIME ? ns_of(&info[i].stx_btime) : 0;
-        now.files[i].file = mix(info[i].stx_ino, born);
-        now.files[i].status = mix(ns_of(&info[i].stx_ctime), i);
+static bool has_tag(uint32_t file) {
+    return file != DISK_FILE_GROWING && file != DISK_FILE_GROWING + 1;
+}
+
+struct look { // at the files as they are now
+    int lock_fd;
+    const int *fds;
+    struct statx info[DISK_FILES_MAX];
+    struct record record;
+};
+
+// Updates look->record, except for the number and the tag.
+static bool look_at_files(struct look *look) {
+    struct statx lock;
+    if (!read_status(look->lock_fd, &lock)) return false;
+    look->record.rights = mix((uint64_t)lock.stx_uid << 32 | lock.stx_gid,
+                              (uint64_t)lock.stx_mode << 32 | lock.stx_nlink);
+    for (uint32_t i = 0; i < DISK_FILES_MAX; i++) {
+        struct statx *info = &look->info[i];
+        if (look->fds[i] < 0) continue;
+        if (!read_status(look->fds[i], info)) return false;
+        uint64_t born = info->stx_mask & STATX_BTIME ? ns_of(&info->stx_btime) : 0;
+        look->record.files[i].file = mix(info->stx_ino, born);
+        look->record.files[i].status = mix(ns_of(&info->stx_ctime), i);
     }
-    for (uint32_t i = 0; i < count; i++) {
-        if (fds[i] < 0 || was.files[i].file == 0 || (ours >> i & 1)) continue;
-        bool touched = now.files[i].status != was.files[i].status && now.rights == was.rights;
-        if (now.files[i].file != was.files[i].file ||
-            (touched && (i == DISK_FILE_STILL || has_old_mtime(&info[i]))))
-            same = false;
-    }
-    if (!same) now.number = new_number();
-    now.magic = RECORD_MAGIC;
-    now.sum = sum_of(&now);
-    if (memcmp(&now, &was, sizeof now) != 0 &&
-        (pwrite(lock_fd, &now, sizeof now, 0) != (ssize_t)sizeof now || fsync(lock_fd) != 0))
-        return 0;
-    return now.number;
+    return true;
+}
+
+static bool is_touched(const struct look *look, const struct record *was, uint32_t file) {
+    return look->record.files[file].status != was->files[file].status;
+}
+
+// A restore would have freed the space that the node had reserved behind the end of this file.
+static bool keeps_its_space(const struct look *look, uint32_t file) {
+    const struct statx *info = &look->info[file];
+    return look->fds[file] >= 0 && info->stx_blocks * 512 >= info->stx_size + RESERVED_BYTES;
+}
+
+// Has something changed the metadata of all files, and not their content?
+static bool only_metadata_changed(const struct look *look, const struct record *was) {
+    bool swept = is_touched(look, was, DISK_FILE_STILL);
+    for (uint32_t i = DISK_FILE_GROWING; i < DISK_FILE_GROWING + 2; i++)
+        swept = swept && is_touched(look, was, i) && keeps_its_space(look, i);
+    return swept || look->record.rights != was->rights;
+}
+
+static bool is_restored(const struct look *look, const struct record *was, uint32_t file) {
+    if (look->record.files[file].file != was->files[file].file) return true;
+    if (!is_touched(look, was, file)) return false;
+    if (was->tag != 0) return has_tag(file) && !disk_tag_is_at(look->fds[file], FILE_TAG);
+    return (file == DISK_FILE_STILL || has_old_mtime(&look->info[file])) &&
+           !only_metadata_changed(look, was);
+}
+
+static bool are_in_place(const struct look *look, const struct record *was, uint64_t ours) {
+    if (was->tag != 0 && !disk_tag_is_at(look->lock_fd, was->tag)) return false;
+    for (uint32_t i = 0; i < DISK_FILES_MAX; i++)
+        if (look->fds[i] >= 0 && was->files[i].file != 0 && !(ours >> i & 1) &&
+            is_restored(look, was, i))
+            return false;
+    return true;
+}
+
+// Returns the new place of the lock file's tag, or 0. The record must not name a tag meanwhile.
+static uint32_t move_tag(int lock_fd, uint32_t from) {
+    uint32_t to = (from != 0 ? from : (uint32_t)(new_number() >> 1)) % DISK_TAG_PLACES + 1;
+    return ftruncate(lock_fd, sizeof(struct record)) == 0 && disk_tag_add(lock_fd, to) ? to : 0;
+}
+
+static bool tag_files(const int *fds) {
+    for (uint32_t i = 0; i < DISK_FILES_MAX; i++)
+        if (fds[i] >= 0 && has_tag(i) && !disk_tag_add(fds[i], FILE_TAG)) return false;
+    return true;
+}
+
+uint64_t disk_identity(int lock_fd, const int fds[DISK_FILES_MAX], uint64_t ours) {
+    struct look look = {.lock_fd = lock_fd, .fds = fds};
+    struct record was, *now = &look.record;
+    bool known = read_record(lock_fd, &was);
+    if (!known) memset(&was, 0, sizeof was);
+    *now = was;
+    if (!look_at_files(&look)) return 0;
+    if (!known || !are_in_place(&look, &was, ours)) now->number = new_number();
+    // The number must be durable before new tags hide that the files were restored.
+    now->tag = 0;
+    if (!write_record(lock_fd, now)) return 0;
+    if (tag_files(fds)) now->tag = move_tag(lock_fd, was.tag);
+    if (look_at_files(&look))
+        (void)write_record(lock_fd, now); // else the next start uses the times
+    return now->number;
+}
+
+void disk_identity_leave(int lock_fd) {
+    struct record record;
+    if (!read_record(lock_fd, &record) || !disk_tag_is_at(lock_fd, record.tag)) return;
+    uint32_t from = record.tag;
+    record.tag = 0;
+    if (from == 0 || !write_record(lock_fd, &record)) return;
+    record.tag = move_tag(lock_fd, from);
+    (void)write_record(lock_fd, &record);
 }

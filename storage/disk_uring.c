@@ -42,6 +42,7 @@ struct disk_uring {
     uint64_t ours;    // bit i: a blocking call has created or written file i
     uint64_t awaited; // bit i: no earlier process can write to file i any more
     bool warned;      // about missing O_DIRECT
+    bool identified;  // this process has recorded the identity of the files
     bool ring_made;
     struct disk_threads *threads; // instead of the ring
     struct read_ahead *ahead;     // only until the buffers are registered or the ring is made
@@ -340,10 +341,11 @@ static int uring_wait_fd(struct disk *disk) {
 }
 
 static uint64_t uring_identity(struct disk *disk) {
-    const struct disk_uring *d = (const struct disk_uring *)disk;
+    struct disk_uring *d = (struct disk_uring *)disk;
     int fds[DISK_FILES_MAX];
     for (uint32_t i = 0; i < DISK_FILES_MAX; i++) fds[i] = d->scratch >> i & 1 ? -1 : d->fds[i];
-    return disk_identity(d->lock_fd, fds, DISK_FILES_MAX, d->ours);
+    d->identified = true;
+    return disk_identity(d->lock_fd, fds, d->ours);
 }
 
 static void uring_close(struct disk *disk) {
@@ -353,6 +355,7 @@ static void uring_close(struct disk *disk) {
     if (d->ring_made) io_uring_queue_exit(&d->ring);
     for (uint32_t i = 0; i < DISK_FILES_MAX; i++)
         if (d->fds[i] >= 0) close(d->fds[i]);
+    if (d->identified) disk_identity_leave(d->lock_fd);
     if (d->lock_fd >= 0) close(d->lock_fd);
     if (d->directory_fd >= 0) close(d->directory_fd);
     free(d);

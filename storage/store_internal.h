@@ -32,7 +32,7 @@ static_assert(STORE_SEGMENTS_MAX <= 32, "sets of segments are 32-bit masks");
 // File numbers for disk.h. The segments of the log have 0 to STORE_SEGMENTS_MAX - 1.
 #define STORE_FILE_LOG_END 35u
 #define STORE_FILE_HARD    36u
-#define STORE_FILE_SNAP    37u // and 38
+#define STORE_FILE_SNAP    DISK_FILE_GROWING // and the next one
 #define STORE_FILE_MEMBERS DISK_FILE_STILL
 static_assert(STORE_FILE_MEMBERS < DISK_FILES_MAX, "file numbers");
 static_assert(STORE_SEGMENTS_MAX <= STORE_FILE_LOG_END, "file numbers");

@@ -12,6 +12,7 @@ endforeach
 test('disk_uring', executable('test_disk_uring', 'test_disk_uring.c', '../../disk/durable_names.c',
     include_directories: inc_test_disk, dependencies: [storage_dep, cmocka]), suite: 'unit', timeout: 60)
 test('disk_identity', executable('test_disk_identity', 'test_disk_identity.c',
+    link_args: '-Wl,--wrap=disk_tag_add',
     dependencies: [storage_dep, cmocka]), suite: 'unit', timeout: 60)
 test('late_writes', executable('test_late_writes', 'test_late_writes.c',
     dependencies: [storage_dep, cmocka]), suite: 'unit', timeout: 60)
