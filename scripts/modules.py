@@ -35,7 +35,7 @@ MODULES: dict[str, tuple[str, str]] = {
                                                        "security"),
     "client/dpdk": ("", f"{PUBLIC} dataplane/wire dataplane/port client/library"),
     "client/recipes": ("", f"{PUBLIC} client/library"),
-    "client/cli": ("", f"{PUBLIC} dataplane/daemon dataplane/salvage dataplane/wire storage security"),
+    "client/cli": ("", f"{PUBLIC} dataplane/daemon dataplane/names dataplane/salvage dataplane/wire storage security"),
 }
 
 

@@ -112,7 +112,10 @@ static uint64_t tick_due(const struct stage_consensus *stage) {
     bool leases = machine_sizes(stage->machine).leases > 0;
     uint64_t due_ns = last_ns + (leases ? TICK_NS : TICK_IDLE_NS);
     if (machine_applied(stage->machine) <= upkeep->ticked_index) return due_ns;
-    return earlier(due_ns, upkeep->quiet_ns + TICK_AFTER_ENTRY_NS);
+    uint64_t first = upkeep->ticked_index + 1;
+    if (first < raft_first(stage->raft))
+        return earlier(due_ns, upkeep->ticked_ns + TICK_AFTER_ENTRY_NS);
+    return earlier(due_ns, raft_entry_at(stage->raft, first).time_ns + TICK_AFTER_ENTRY_NS);
 }
 
 static void propose_tick(struct stage_consensus *stage, uint64_t time_ns) {
@@ -126,7 +129,6 @@ static void propose_tick(struct stage_consensus *stage, uint64_t time_ns) {
     request->state_hash = machine_hash(stage->machine);
     stage->upkeep.ticked_ns = time_ns;
     stage->upkeep.ticked_index = machine_applied(stage->machine) + 1; // the tick needs no tick
-    stage->upkeep.quiet_ns = time_ns;
     consensus_count(stage, CONSENSUS_COUNT_TICKS, 1);
 }
 
@@ -142,11 +144,9 @@ void consensus_upkeep(struct stage_consensus *stage) {
     }
     if (stage->upkeep.term != raft_term(stage->raft)) { // other leaders may have left work
         stage->upkeep.term = raft_term(stage->raft);
-        stage->upkeep.quiet_ns = time_ns;
+        stage->upkeep.ticked_index = raft_commit(stage->raft) - 1; // a tick follows its first entry
         consensus_members_look_again(stage);
     }
-    if (machine_applied(stage->machine) <= stage->upkeep.ticked_index)
-        stage->upkeep.quiet_ns = time_ns;
     if (tick_due(stage) <= time_ns) propose_tick(stage, time_ns);
     if (stage->now_ns >= members_due_ns(&stage->members)) consensus_members_step(stage);
 }

@@ -11,7 +11,6 @@ struct consensus_upkeep {
     uint64_t term;         // of the last upkeep
     uint64_t ticked_ns;    // cluster time of the last tick proposed
     uint64_t ticked_index; // entries up to here need no further tick
-    uint64_t quiet_ns;     // cluster time at which no later entry had been applied yet
     uint64_t raised_ns;    // when this leader last proposed a higher feature level. 0: never
     bool level_is_newest;  // the cluster's feature level is the highest that this release knows
 };
