@@ -66,13 +66,13 @@ bool raft_peer_recovering(const struct raft *raft, uint16_t node) {
     const struct raft_peer *peer = find_follower(raft, node);
     return peer != NULL && peer->recovering;
 }
-bool raft_peer_answers(const struct raft *raft, uint16_t node) {
+bool raft_peer_answers(const struct raft *raft, uint16_t node, uint64_t now_ns) {
     const struct raft_peer *peer = find_follower(raft, node);
     return peer != NULL && peer->context_acked != 0 &&
-           raft->now_ns - peer->heard_ns <= raft->options.election_ns;
+           now_ns - peer->heard_ns <= raft->options.election_ns;
 }
-bool raft_peer_works(const struct raft *raft, uint16_t node) {
-    return raft_peer_answers(raft, node) && !raft_peer_recovering(raft, node);
+bool raft_peer_works(const struct raft *raft, uint16_t node, uint64_t now_ns) {
+    return raft_peer_answers(raft, node, now_ns) && !raft_peer_recovering(raft, node);
 }
 uint32_t raft_peer_bit(const struct raft *raft, uint16_t node) {
     const struct raft_peer *peer = find_peer(raft, node);

@@ -371,8 +371,8 @@ bool raft_may_change_members(const struct raft *raft);
 // The bit of another member in raft_effects. It stays the same while it is a member. 0: it is none.
 uint32_t raft_peer_bit(const struct raft *raft, uint16_t node);
 // Leader: has this member answered within an election timeout? It works if it has also lost no data.
-bool raft_peer_answers(const struct raft *raft, uint16_t node);
-bool raft_peer_works(const struct raft *raft, uint16_t node);
+bool raft_peer_answers(const struct raft *raft, uint16_t node, uint64_t now_ns);
+bool raft_peer_works(const struct raft *raft, uint16_t node, uint64_t now_ns);
 
 bool raft_recovering(const struct raft *raft);
 // Was the log cut because of damage, and does it not reach the floor again yet?

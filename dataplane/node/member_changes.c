@@ -9,7 +9,7 @@
 #define TRANSFER_PAUSE_ELECTIONS 3u
 
 static bool works(const struct stage_consensus *stage, uint16_t id) {
-    return id == stage->options.id || raft_peer_works(stage->raft, id);
+    return id == stage->options.id || raft_peer_works(stage->raft, id, stage->now_ns);
 }
 
 static void propose_table(struct stage_consensus *stage, const struct wire_members *table) {
@@ -53,7 +53,8 @@ static void record_addresses(const struct stage_consensus *stage, struct wire_me
         const struct consensus_peer *peer = peers_find(&stage->peers, member->id);
         if (peer == NULL && (first || !stage->members.own_is_recorded))
             record_address(stage, member, stage->peers.own);
-        if (peer != NULL && (first || (peer->moved && raft_peer_answers(stage->raft, peer->id))))
+        if (peer != NULL &&
+            (first || (peer->moved && raft_peer_answers(stage->raft, peer->id, stage->now_ns))))
             record_address(stage, member, peer->endpoint);
     }
     table->version += first || memcmp(table, raft_members(stage->raft), sizeof *table) != 0;
@@ -82,7 +83,7 @@ static struct members_view view_of(const struct stage_consensus *stage,
     struct members_view view = {.leader = stage->options.id};
     for (uint32_t i = 0; i < table->count; i++) {
         uint16_t id = table->list[i].id;
-        view.answer |= (uint32_t)raft_peer_answers(stage->raft, id) << i;
+        view.answer |= (uint32_t)raft_peer_answers(stage->raft, id, stage->now_ns) << i;
         view.work |= (uint32_t)works(stage, id) << i;
         view.caught_up |= (uint32_t)has_caught_up(stage, id) << i;
     }
@@ -167,15 +168,15 @@ static struct wire_progress progress_of(const struct stage_consensus *stage,
     const struct raft *raft = stage->raft;
     if (member->id == stage->options.id)
         return (struct wire_progress){.state = WIRE_PROGRESS_LEADS};
-    bool lags = !raft_peer_works(raft, member->id) ||
+    bool lags = !raft_peer_works(raft, member->id, stage->now_ns) ||
                 (!member_votes(member) && member->goal == WIRE_GOAL_VOTER &&
                  !has_caught_up(stage, member->id));
     uint64_t received = earlier(raft_received(raft, member->id), raft_commit(raft));
     return (struct wire_progress){
         .behind = (uint32_t)earlier(raft_commit(raft) - received, UINT32_MAX),
-        .state = !raft_peer_answers(raft, member->id) ? WIRE_PROGRESS_SILENT
-                 : lags                               ? WIRE_PROGRESS_CATCHES_UP
-                                                      : WIRE_PROGRESS_WORKS};
+        .state = !raft_peer_answers(raft, member->id, stage->now_ns) ? WIRE_PROGRESS_SILENT
+                 : lags                                              ? WIRE_PROGRESS_CATCHES_UP
+                                                                     : WIRE_PROGRESS_WORKS};
 }
 
 void consensus_answer_member_list(struct stage_consensus *stage, uint64_t endpoint,

@@ -97,7 +97,7 @@ static uint32_t unlimited_if_0(uint32_t room_kib) {
 static uint32_t voters_with_room(const struct stage_consensus *stage, uint32_t room_kib) {
     uint32_t count = unlimited_if_0(space_room_kib(&stage->space)) >= room_kib;
     EACH_MEMBER(stage, raft_members(stage->raft), member, peer) {
-        count += member_votes(member) && raft_peer_works(stage->raft, peer->id) &&
+        count += member_votes(member) && raft_peer_works(stage->raft, peer->id, stage->now_ns) &&
                  unlimited_if_0(peer->reported.room_kib) >= room_kib;
     }
     return count;
@@ -122,7 +122,7 @@ bool consensus_limit_state(struct stage_consensus *stage) {
     EACH_MEMBER(stage, table, member, peer) {
         uint32_t room_kib = unlimited_if_0(peer->reported.room_kib);
         lacking |= room_kib != UINT32_MAX;
-        if (!member_votes(member) || !raft_peer_works(stage->raft, peer->id) ||
+        if (!member_votes(member) || !raft_peer_works(stage->raft, peer->id, stage->now_ns) ||
             voters_with_room(stage, room_kib) <= half)
             continue;
         if (room_kib == UINT32_MAX) roomy = peer->id;
