@@ -114,6 +114,14 @@ static void land_late_writes(struct sim_disk *d, const char *name, uint64_t unti
     d->late_count = kept;
 }
 
+// Other nodes can usually repair what such a write destroys, so a life would seldom show it otherwise.
+static void check_late_writes(const struct sim_disk *d) {
+    for (uint32_t i = 0; i < d->late_count && d->sim->faults.rate[SIM_LATE_WRITE] > 0; i++)
+        if (d->appended && is_log(d->late[i].file))
+            sim_broken(d->sim, "node %u writes its log while a dead process still does",
+                       d->machine->id);
+}
+
 // Blocking calls take no simulated time, so whatever the caller waits for happens now.
 static int disk_await_writes(struct disk *disk, uint32_t file, const char *name) {
     (void)file;
@@ -264,6 +272,7 @@ static uint32_t disk_poll(struct disk *disk, struct disk_completion *completions
     struct sim_disk *d = (struct sim_disk *)disk;
     uint32_t done = 0;
     bool stalled = d->stalled_ns > d->sim->now_ns;
+    check_late_writes(d);
     land_late_writes(d, NULL, d->sim->now_ns);
     for (uint64_t left = d->used; left != 0 && done < max; left &= left - 1) {
         uint32_t i = (uint32_t)__builtin_ctzll(left);
