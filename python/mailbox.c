@@ -2,19 +2,26 @@
 // Python thread takes it. So the library's thread never waits for the interpreter, and renews leases even
 // while Python is busy.
 //
-// A message is a list of records. The context of each callback is a number that Python has chosen.
+// A message is a list of records. The first one is an Answer of _native.py, and begins with the context: a
+// number that Python has chosen. The others are the items of the result's list.
 #include "mailbox.h"
 
+#include <assert.h>
 #include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
-#define MESSAGE_BYTES (CONCLAVE_ROOM_BYTES + (CONCLAVE_LIST_MAX + 1) * sizeof(struct record))
+#define NUMBERS_MAX 16
+#define MODE_BYTES  32 // a claim's mode, and the zeros between the texts of its holder
+#define MESSAGE_BYTES                                                                              \
+    (CONCLAVE_ROOM_BYTES +                                                                         \
+     (CONCLAVE_LIST_MAX + 1) *                                                                     \
+         (sizeof(struct record) + NUMBERS_MAX * sizeof(uint64_t) + MODE_BYTES))
 
-struct record { // followed by name and value. _native.py has the same layout
-    uint64_t context, token, lease, revision, version;
-    int64_t sum;
-    uint16_t status, what, name_length, value_length;
+struct record { // followed by its numbers, name and value. _native.py has the same layout
+    uint16_t numbers, name_length, value_length;
 };
 struct message {
     struct message *next;
@@ -29,19 +36,46 @@ struct draft {
 static struct mailbox {
     pthread_mutex_t mutex;
     pthread_cond_t filled;
+    pthread_mutex_t closing; // held while handles are read or taken away
     struct message *first, *last;
-} mailbox = {PTHREAD_MUTEX_INITIALIZER, PTHREAD_COND_INITIALIZER};
+} mailbox;
 
-static void add_record(struct draft *draft, struct record record, const char *name,
-                       const void *value, uint32_t value_length) {
-    char *at = draft->bytes + draft->length + sizeof record;
-    record.name_length = name ? (uint16_t)strlen(name) : 0;
-    record.value_length = value ? (uint16_t)value_length : 0;
-    memcpy(at - sizeof record, &record, sizeof record);
-    if (name) memcpy(at, name, record.name_length);
-    if (value) memcpy(at + record.name_length, value, value_length);
-    draft->length += sizeof record + record.name_length + record.value_length;
+// A child process forgets the messages of its parent.
+static void begin_empty(void) {
+    pthread_condattr_t monotonic;
+    mailbox =
+        (struct mailbox){.mutex = PTHREAD_MUTEX_INITIALIZER, .closing = PTHREAD_MUTEX_INITIALIZER};
+    pthread_condattr_init(&monotonic);
+    pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
+    pthread_cond_init(&mailbox.filled, &monotonic);
+    pthread_condattr_destroy(&monotonic);
 }
+
+__attribute__((constructor)) static void begin(void) {
+    begin_empty();
+    pthread_atfork(NULL, NULL, begin_empty);
+}
+
+// ---------------------------------------------------------------- writing messages
+
+static void add_bytes(struct draft *draft, const void *bytes, size_t length) {
+    assert(length <= sizeof draft->bytes - draft->length);
+    if (length) memcpy(draft->bytes + draft->length, bytes, length);
+    draft->length += length;
+}
+
+static void add_record(struct draft *draft, const char *name, const void *value,
+                       size_t value_length, const uint64_t *numbers, size_t count) {
+    struct record record = {(uint16_t)count, name ? (uint16_t)strlen(name) : 0,
+                            value ? (uint16_t)value_length : 0};
+    add_bytes(draft, &record, sizeof record);
+    add_bytes(draft, numbers, count * sizeof *numbers);
+    add_bytes(draft, name, record.name_length);
+    add_bytes(draft, value, record.value_length);
+}
+#define ADD(draft, name, value, value_length, ...)                                                 \
+    add_record(draft, name, value, value_length, (const uint64_t[]){__VA_ARGS__},                  \
+               sizeof(const uint64_t[]){__VA_ARGS__} / sizeof(uint64_t))
 
 static void post(const struct draft *draft) {
     struct message *message = malloc(sizeof *message + draft->length);
@@ -54,69 +88,132 @@ static void post(const struct draft *draft) {
     pthread_mutex_unlock(&mailbox.mutex);
     pthread_cond_signal(&mailbox.filled);
 }
+#define POST(...)                                                                                  \
+    do {                                                                                           \
+        struct draft draft;                                                                        \
+        draft.length = 0;                                                                          \
+        ADD(&draft, __VA_ARGS__);                                                                  \
+        post(&draft);                                                                              \
+    } while (0)
 
-static void post_one(struct record record, const char *name, const void *value,
-                     uint32_t value_length) {
-    struct draft draft;
-    draft.length = 0;
-    add_record(&draft, record, name, value, value_length);
-    post(&draft);
+static void add_place(struct draft *draft, const char *name, const struct conclave_claim *claim,
+                      const struct conclave_holder *holder) {
+    char texts[CONCLAVE_ROOM_BYTES + MODE_BYTES];
+    int length = snprintf(texts, sizeof texts, "%s%c%s%c%s%c%s%c%s", claim->mode, 0, holder->host,
+                          0, holder->user, 0, holder->program, 0, holder->note);
+    ADD(draft, name, texts, (size_t)length, claim->claim, claim->token, claim->lease,
+        claim->since_ms, claim->permits, claim->priority, holder->process);
+}
+
+static void add_item(struct draft *draft, const struct conclave_result *result, uint32_t i) {
+    if (result->keys) {
+        const struct conclave_key *key = &result->keys[i];
+        ADD(draft, key->name, key->value, key->value_length, key->version, key->modified,
+            key->lease, key->created);
+    } else if (result->results) {
+        const struct conclave_txn_result *action = &result->results[i];
+        ADD(draft, NULL, action->value, action->value_length, action->status, action->version,
+            action->revision, (uint64_t)action->sum);
+    } else if (result->leases) {
+        const struct conclave_lease *lease = &result->leases[i];
+        ADD(draft, NULL, NULL, 0, lease->lease, lease->remaining_ms, lease->ttl_ms, lease->delay_ms,
+            lease->claims, lease->keys);
+    } else if (result->claims) {
+        add_place(draft, NULL, &result->claims[i], &(struct conclave_holder){"", "", "", ""});
+    } else if (result->places) {
+        const struct conclave_place *place = &result->places[i];
+        add_place(draft, place->name, &place->claim, &place->holder);
+    }
 }
 
 void conclave_mailbox_done(void *context, const struct conclave_result *result) {
     struct draft draft;
     draft.length = 0;
-    add_record(&draft,
-               (struct record){(uintptr_t)context, result->token, result->lease, result->revision,
-                               result->version, result->sum, (uint16_t)result->status},
-               result->name, result->value, result->value_length);
-    for (const struct conclave_key *key = result->keys; key && key < result->keys + result->listed;
-         key++)
-        add_record(&draft,
-                   (struct record){
-                       .lease = key->lease, .revision = key->modified, .version = key->version},
-                   key->name, key->value, key->value_length);
+    ADD(&draft, result->name, result->value, result->value_length, (uintptr_t)context,
+        result->status, result->revision, result->token, result->lease, result->version,
+        result->ours || result->succeeded, result->index, result->count, result->next,
+        (uint64_t)result->sum, result->ttl_ms, result->remaining_ms, result->renewed[0],
+        result->renewed[1]);
+    for (uint32_t i = 0; i < result->listed; i++) add_item(&draft, result, i);
+    if (result->holder)
+        add_place(&draft, NULL, &(struct conclave_claim){.mode = ""}, result->holder);
     post(&draft);
 }
 
 void conclave_mailbox_event(void *context, const struct conclave_event *event) {
-    post_one((struct record){(uintptr_t)context, event->token, event->lease, event->revision,
-                             event->version, .what = (uint16_t)event->what},
-             event->name, event->value, event->value_length);
+    POST(event->name, event->value, event->value_length, (uintptr_t)context, CONCLAVE_OK,
+         event->revision, event->token, event->lease, event->version, event->what);
 }
 
 void conclave_mailbox_end(void *context, enum conclave_status status, uint64_t revision) {
-    post_one((struct record){(uintptr_t)context, .revision = revision, .status = (uint16_t)status},
-             NULL, NULL, 0);
+    POST(NULL, NULL, 0, (uintptr_t)context, status, revision);
 }
 
 void conclave_mailbox_lost(void *context, uint64_t lease, enum conclave_status reason) {
-    post_one((struct record){(uintptr_t)context, .lease = lease, .status = (uint16_t)reason}, NULL,
-             NULL, 0);
+    POST(NULL, NULL, 0, (uintptr_t)context, reason);
 }
 
 void conclave_mailbox_taken(void *context, const char *name, uint64_t token,
                             enum conclave_status reason) {
-    post_one((struct record){(uintptr_t)context, .token = token, .status = (uint16_t)reason}, name,
-             NULL, 0);
+    POST(name, NULL, 0, (uintptr_t)context, reason, 0, token);
 }
+
+void conclave_mailbox_post(uint64_t context, const void *unused) {
+    POST(NULL, NULL, 0, context);
+}
+
+// ---------------------------------------------------------------- reading them
 
 size_t conclave_mailbox_room(void) {
     return MESSAGE_BYTES;
 }
 
-size_t conclave_mailbox_take(void *room) {
+static void wait_for_message(int64_t wait_ms) {
+    if (wait_ms < 0) {
+        while (!mailbox.first) pthread_cond_wait(&mailbox.filled, &mailbox.mutex);
+        return;
+    }
+    struct timespec end;
+    clock_gettime(CLOCK_MONOTONIC, &end);
+    int64_t ns = end.tv_nsec + wait_ms % 1000 * 1000000;
+    end.tv_sec += wait_ms / 1000 + ns / 1000000000;
+    end.tv_nsec = ns % 1000000000;
+    while (!mailbox.first && pthread_cond_timedwait(&mailbox.filled, &mailbox.mutex, &end) == 0)
+        continue;
+}
+
+size_t conclave_mailbox_take(void *room, int64_t wait_ms) {
     pthread_mutex_lock(&mailbox.mutex);
-    while (!mailbox.first) pthread_cond_wait(&mailbox.filled, &mailbox.mutex);
+    wait_for_message(wait_ms);
     struct message *message = mailbox.first;
-    mailbox.first = message->next;
+    if (message) mailbox.first = message->next;
     pthread_mutex_unlock(&mailbox.mutex);
+    if (!message) return 0;
     size_t length = message->length;
     memcpy(room, message->bytes, length);
     free(message);
     return length;
 }
 
-void conclave_mailbox_forked(void) {
-    mailbox = (struct mailbox){PTHREAD_MUTEX_INITIALIZER, PTHREAD_COND_INITIALIZER};
+// ---------------------------------------------------------------- for all threads
+
+uint64_t conclave_mailbox_remaining_ms(conclave_handles_t *const *handles, uint32_t group,
+                                       uint64_t lease) {
+    pthread_mutex_lock(&mailbox.closing);
+    uint64_t remaining_ms =
+        *handles ? conclave_lease_remaining_ms(conclave_handles_at(*handles, group), lease) : 0;
+    pthread_mutex_unlock(&mailbox.closing);
+    return remaining_ms;
+}
+
+void conclave_mailbox_close(conclave_handles_t **handles) {
+    pthread_mutex_lock(&mailbox.closing);
+    conclave_handles_t *open = *handles;
+    *handles = NULL;
+    pthread_mutex_unlock(&mailbox.closing);
+    conclave_handles_close(open);
+}
+
+const char *conclave_mailbox_version(void) {
+    return CONCLAVE_VERSION;
 }

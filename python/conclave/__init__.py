@@ -8,39 +8,53 @@
 A thread of the C library renews the leases, so a lock stays held while Python is busy. `Client` has
 all operations, and `conclave.aio` has the same for asyncio. Durations are seconds.
 """
-from . import aio
-from ._base import Hold, Lease
-from ._client import Client, Watch, elect, lock, watch
+from . import _native, aio, txn
+from ._client import Client, Observer, Watch, elect, lock, watch
 from ._errors import (
     Busy,
     Compacted,
     Conflict,
     Denied,
     Error,
+    Full,
     InvalidArgument,
     LockLost,
+    Mismatch,
     NotFound,
     Unavailable,
     UnknownOutcome,
 )
-from ._hold import Token
-from ._values import Event, Key, Leader, Written
+from ._grants import Lease, Token
+from ._hold import Hold
+from ._recipes import Guard
+from ._values import Claim, Decision, Event, Holder, Key, Keys, Leader, LeaseId, LeaseInfo, Written
 
+__version__ = _native.VERSION
 __all__ = [
     "Busy",
+    "Claim",
     "Client",
     "Compacted",
     "Conflict",
+    "Decision",
     "Denied",
     "Error",
     "Event",
+    "Full",
+    "Guard",
     "Hold",
+    "Holder",
     "InvalidArgument",
     "Key",
+    "Keys",
     "Leader",
     "Lease",
+    "LeaseId",
+    "LeaseInfo",
     "LockLost",
+    "Mismatch",
     "NotFound",
+    "Observer",
     "Token",
     "Unavailable",
     "UnknownOutcome",
@@ -49,5 +63,6 @@ __all__ = [
     "aio",
     "elect",
     "lock",
+    "txn",
     "watch",
 ]

@@ -1,114 +1,72 @@
-"""What the blocking client and that for asyncio have in common: locks, elections and leases.
-
-Their objects work with `with` and with `async with`.
-"""
+"""What the blocking client and that for asyncio have in common: locks, elections and leases."""
 from __future__ import annotations
 
-import asyncio
-import contextvars
 import functools
-from typing import Callable, Generic, TypeVar
+from typing import Any, Callable, Generic, Sequence, TypeVar
 
-from ._connection import Connection, run
-from ._hold import KeptLease, Leadership, LockGrant, OnLost, Token
+from ._connection import Connection, Endpoints, Path, Settings
+from ._grants import Leadership, Lease, OnLost, Terms, new_lock
 from ._values import Policy, Value
+from ._waiting import block, can_wait
 
-T = TypeVar("T")
-Lease = KeptLease
-# What this thread or task holds, innermost last. So several of them can use one Hold.
-_entered: contextvars.ContextVar[tuple[tuple[object, KeptLease], ...]] = contextvars.ContextVar("conclave", default=())
-
-
-class Hold(Generic[T]):
-    """Acquires something at the start of a block, and releases it at the end.
-
-    The end raises LockLost if it was lost meanwhile, unless the block has raised another exception.
-    """
-
-    def __init__(self, create: Callable[[], KeptLease]) -> None:
-        self._create = create
-        self._leases: list[KeptLease] = []
-
-    def _push(self, lease: KeptLease) -> None:
-        self._leases.append(lease)
-        _entered.set(_entered.get() + ((self, lease),))
-
-    def _pop(self) -> KeptLease:
-        """Fixtures and exit stacks can leave a block in another task than the one that entered it."""
-        own = [lease for hold, lease in _entered.get() if hold is self and lease in self._leases]
-        lease = (own or self._leases)[-1]
-        self._leases.remove(lease)
-        _entered.set(tuple(entry for entry in _entered.get() if entry[1] is not lease))
-        return lease
-
-    def __enter__(self) -> T:
-        lease = self._create()
-        try:
-            result: T = run(lease.begin()).result()
-        except BaseException:
-            lease.abandon()
-            raise
-        self._push(lease)
-        return result
-
-    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        run(self._pop().end(kind is not None)).result()
-
-    async def __aenter__(self) -> T:
-        lease = self._create()
-        try:
-            result: T = await asyncio.wrap_future(run(lease.begin()))
-        except BaseException:
-            lease.abandon()
-            raise
-        self._push(lease)
-        return result
-
-    async def __aexit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        await asyncio.wrap_future(run(self._pop().end(kind is not None)))
+TokenHold = TypeVar("TokenHold")
+LeaseHold = TypeVar("LeaseHold")
 
 
-class BaseClient:
-    def __init__(self, endpoints: str | None = None, *, timeout: float = 5, credentials: str | None = None) -> None:
-        """endpoints: "HOST:PORT,..."; by default CONCLAVE_ENDPOINTS, or else those of `conclave dev`.
+class BaseClient(Generic[TokenHold, LeaseHold]):
+    _new_hold: Callable[..., Any]
+
+    def __init__(
+        self,
+        endpoints: Endpoints | None = None,
+        *,
+        timeout: float = 5,
+        credentials: Path | None = None,
+        cluster: int = 0,
+        accept_open: bool = False,
+    ) -> None:
+        """endpoints: "HOST:PORT,..." or a list; by default CONCLAVE_ENDPOINTS, or else those of `conclave dev`.
 
         timeout: for one operation with its retries. Nothing is sent before the first operation.
         credentials: the file for a secure cluster; by default CONCLAVE_CREDENTIALS.
+        cluster: use only nodes with this cluster id.
+        accept_open: with credentials, also use nodes that are not secure yet.
         """
-        self._connection = Connection(endpoints, timeout, credentials)
+        self._connection = Connection(Settings.of(endpoints, timeout, credentials, cluster, bool(accept_open)))
 
     def close(self) -> None:
         """Ends all operations and watches. Locks that are still held expire after their TTL."""
-        self._connection.close()
+        if self._connection.close() and can_wait():
+            block(self._connection.closing)
 
     def lock(
         self,
-        name: str,
+        name: str | Sequence[str],
         *,
         wait: float | None = None,
         ttl: float = 5,
         shared: bool = False,
         permits: int = 0,
         delay: float = 0,
+        margin: float | None = None,
         note: str = "",
         on_lost: OnLost | None = None,
-    ) -> Hold[Token]:
-        """Holds a lock during a block. It is not re-entrant.
+    ) -> TokenHold:
+        """Holds a lock during a block, or between acquire() and release(). It is not re-entrant.
 
+        name: with a list of names, it gets all of these locks at the same moment, with one token.
         wait: None waits forever, also for the cluster; otherwise Busy is raised after this time.
         ttl: if this process dies, others get the lock after this time.
         shared, permits: hold it together with other shared holders, or as one of `permits` holders.
         delay: after a loss, keep others out for this much longer.
+        margin: without renewals, it counts as lost this long before others can get it.
         note: what `conclave locks` shows about this holder.
-        on_lost: runs on another thread if the lock is lost.
+        on_lost: runs on another thread if the lock is lost. A coroutine function runs in the event loop.
         """
-
-        def create() -> LockGrant:
-            grant = LockGrant(self._connection, name, ttl, delay, note, on_lost)
-            grant.wait, grant.shared, grant.permits = wait, shared, permits
-            return grant
-
-        return Hold(create)
+        terms = Terms(ttl, delay, margin, note, on_lost)
+        create = functools.partial(new_lock, self._connection.link, name, terms, shared, permits)
+        hold: TokenHold = self._new_hold(create, wait)
+        return hold
 
     def elect(
         self,
@@ -120,18 +78,30 @@ class BaseClient:
         policy: Policy = "fifo",
         priority: int = 0,
         delay: float = 0,
+        margin: float | None = None,
         note: str = "",
         on_lost: OnLost | None = None,
-    ) -> Hold[Token]:
+    ) -> TokenHold:
         """Leads during a block. Others read `value` with leader(). The other arguments are as for lock()."""
+        terms = Terms(ttl, delay, margin, note, on_lost)
+        create = functools.partial(Leadership, self._connection.link, name, terms, value, policy, priority)
+        hold: TokenHold = self._new_hold(create, wait)
+        return hold
 
-        def create() -> Leadership:
-            grant = Leadership(self._connection, name, ttl, delay, note, on_lost)
-            grant.wait, grant.value, grant.policy, grant.priority = wait, value, policy, priority
-            return grant
+    def lease(
+        self,
+        name: str,
+        *,
+        ttl: float = 5,
+        margin: float | None = None,
+        note: str = "",
+        on_lost: OnLost | None = None,
+        adopt: int | None = None,
+    ) -> LeaseHold:
+        """Keeps a lease during a block, for keys that end with it. `name` is one of these keys.
 
-        return Hold(create)
-
-    def lease(self, name: str, *, ttl: float = 5, on_lost: OnLost | None = None) -> Hold[Lease]:
-        """Keeps a lease during a block, for keys that end with it. `name` is one of these keys."""
-        return Hold(functools.partial(KeptLease, self._connection, name, ttl, 0, "", on_lost))
+        adopt: keep this existing lease instead of a new one. It has its own TTL.
+        """
+        terms = Terms(ttl, 0, margin, note, on_lost)
+        hold: LeaseHold = self._new_hold(functools.partial(Lease, self._connection.link, name, terms, adopt))
+        return hold

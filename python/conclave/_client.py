@@ -2,53 +2,80 @@
 from __future__ import annotations
 
 import functools
-from concurrent.futures import Future, wait
+import time
+from typing import TYPE_CHECKING, Any, Callable, Coroutine, Generic, Optional, Sequence, TypeVar
 
-from . import _hold, _keys
-from ._base import BaseClient, Hold, Lease
-from ._connection import run
-from ._events import Events
-from ._hold import OnLost, Token
-from ._values import Event, Key, Leader, Policy, Space, Value, Written
+from . import _claims, _connection, _keys, _leases, _recipes, _transactions
+from ._base import BaseClient
+from ._connection import Link
+from ._events import Events, Leaders, Stream
+from ._grants import Lease, OnLost, Token
+from ._hold import Hold
+from ._values import Event, Leader, Policy, Space, Value
+from ._waiting import block
+from ._worker import T
+
+if TYPE_CHECKING:
+    from typing_extensions import Concatenate, ParamSpec
+
+    P = ParamSpec("P")
+Self = TypeVar("Self", bound="_Iterator[Any]")
 
 
-class Watch:
-    """An iterator over changes: each one once, and in order. It ends when it is closed."""
-
-    def __init__(self, events: Events) -> None:
+class _Iterator(Generic[T]):
+    def __init__(self, events: Stream[T]) -> None:
         self._events = events
-        events.opened.result()
+        events.start(self)
+        block(events.opened)
 
-    def next(self, timeout: float | None = None) -> Event | None:
-        """The next event. None: there was none within the timeout, or the watch is closed."""
-        while isinstance(taken := self._events.take(), Future):
-            if not wait([taken], timeout).done:
-                return None
+    def _take(self, timeout: float | None) -> tuple[T] | None:
+        wait = functools.partial(self._events.wait, None if timeout is None else time.monotonic() + timeout)
+        while (taken := self._events.take()) is None and not self._events.closed and block(wait):
+            pass
         return taken
 
-    def __next__(self) -> Event:
-        if (event := self.next()) is None:
+    def __next__(self) -> T:
+        if (taken := self._take(None)) is None:
             raise StopIteration
-        return event
+        return taken[0]
 
-    def __iter__(self) -> Watch:
+    def __iter__(self: Self) -> Self:
         return self
 
     def close(self) -> None:
         self._events.close()
 
-    def __enter__(self) -> Watch:
+    def __enter__(self: Self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:
         self.close()
 
-    def __del__(self) -> None:
-        self.close()
+
+class Watch(_Iterator[Event]):
+    """An iterator over changes: each one once, and in order. It ends when it is closed."""
+
+    def next(self, timeout: float | None = None) -> Event | None:
+        """The next event. None: there was none within the timeout, or the watch is closed."""
+        return taken[0] if (taken := self._take(timeout)) else None
 
 
-class Client(BaseClient):
+class Observer(_Iterator[Optional[Leader]]):
+    """An iterator over the present leader and each later one, or its new value. None: nobody leads."""
+
+
+def _blocking(operation: Callable[Concatenate[Link, P], Coroutine[Any, Any, T]]) -> Callable[Concatenate[Client, P], T]:
+    @functools.wraps(operation)
+    def method(self: Client, /, *arguments: P.args, **options: P.kwargs) -> T:
+        return block(lambda: operation(self._connection.link(), *arguments, **options))
+
+    return method
+
+
+class Client(BaseClient[Hold[Token], Hold[Lease]]):
     """A connection to a cluster. Threads can share it, and a child process can use it after fork()."""
+
+    _new_hold = Hold
 
     def __enter__(self) -> Client:
         return self
@@ -56,41 +83,65 @@ class Client(BaseClient):
     def __exit__(self, *_: object) -> None:
         self.close()
 
-    def watch(self, name: str, *, prefix: bool = False, space: Space = "key", start: int | None = None) -> Watch:
-        """Follows the changes after this call, or those from the revision `start` on."""
-        return Watch(Events(self._connection, name, prefix, space, start))
+    def watch(
+        self, name: str, *, prefix: bool = False, space: Space = "key", start: int | None = None, present: bool = False
+    ) -> Watch:
+        """Follows the changes after this call, or those from the revision `start` on.
 
-    def get(self, name: str) -> Key | None:
-        """Reads a key. None: it does not exist."""
-        return run(_keys.get(self._connection, name)).result()
+        present: begin with an event for each key or decision that exists, in the order of their names.
+        """
+        return Watch(Events(self._connection.link, name, prefix, space, start, present))
 
-    def keys(self, prefix: str = "") -> list[Key]:
-        """Reads all keys with a prefix, sorted by name. A long list is not read atomically."""
-        return run(_keys.keys(self._connection, prefix)).result()
+    def observe(self, name: str) -> Observer:
+        """Follows the leader of an election."""
+        return Observer(Leaders(self._connection.link, name))
 
-    def put(self, name: str, value: Value, *, if_version: int | None = None, lease: Lease | None = None) -> Written:
-        """Writes a key. if_version: raise Conflict unless it has this version; 0: unless it is new."""
-        return run(_keys.put(self._connection, name, value, if_version, _hold.lease_for(lease, name))).result()
+    get = _blocking(_keys.get)
+    keys = _blocking(_keys.keys)
+    put = _blocking(_keys.put)
+    put_sequential = _blocking(_keys.put_sequential)
+    delete = _blocking(_keys.delete)
+    add = _blocking(_keys.add)
+    raise_to = _blocking(_keys.raise_to)
+    count = _blocking(_keys.count)
+    decide = _blocking(_keys.decide)
+    decided = _blocking(_keys.decided)
+    decisions = _blocking(_keys.decisions)
+    forget = _blocking(_keys.forget)
 
-    def delete(self, name: str, *, if_version: int | None = None) -> bool:
-        """Deletes a key. False: it did not exist."""
-        return run(_keys.delete(self._connection, name, if_version)).result()
+    transaction = _blocking(_transactions.transaction)
 
-    def add(self, name: str, number: int = 1) -> int:
-        """Adds to a counter, and returns the sum."""
-        return run(_keys.add(self._connection, name, number)).result()
+    holders = _blocking(_claims.holders)
+    waiters = _blocking(_claims.waiters)
+    locks = _blocking(_claims.locks)
+    elections = _blocking(_claims.elections)
+    check_token = _blocking(_claims.check_token)
+    force_release = _blocking(_claims.force_release)
+    leader = _blocking(_claims.leader)
+    proclaim = _blocking(_claims.proclaim)
 
-    def decide(self, name: str, value: Value) -> bytes:
-        """Proposes a value, and returns the decision: the first value that anybody has proposed."""
-        return run(_keys.decide(self._connection, name, value)).result()
+    grant_lease = _blocking(_leases.grant_lease)
+    renew_lease = _blocking(_leases.renew_lease)
+    renew_leases = _blocking(_leases.renew_leases)
+    revoke_lease = _blocking(_leases.revoke_lease)
+    lease_remaining = _blocking(_leases.lease_remaining)
+    lease_holder = _blocking(_leases.lease_holder)
+    leases = _blocking(_leases.leases)
 
-    def leader(self, name: str) -> Leader | None:
-        """Reads the leader of an election. None: nobody leads."""
-        return run(_keys.leader(self._connection, name)).result()
+    set_latch = _blocking(_recipes.set_latch)
+    count_down = _blocking(_recipes.count_down)
+    wait_latch = _blocking(_recipes.wait_latch)
+    set_barrier = _blocking(_recipes.set_barrier)
+    lift_barrier = _blocking(_recipes.lift_barrier)
+    wait_barrier = _blocking(_recipes.wait_barrier)
+    enter_barrier = _blocking(_recipes.enter_barrier)
+    leave_barrier = _blocking(_recipes.leave_barrier)
+    join_group = _blocking(_recipes.join_group)
+    leave_group = _blocking(_recipes.leave_group)
+    wait_group = _blocking(_recipes.wait_group)
+    take_rate = _blocking(_recipes.take_rate)
 
-    def proclaim(self, name: str, token: int, value: Value) -> None:
-        """Changes the leader's value."""
-        run(_hold.proclaim(self._connection, name, token, value)).result()
+    counters = _blocking(_connection.counters)
 
 
 @functools.lru_cache(maxsize=None)
@@ -99,19 +150,20 @@ def _default() -> Client:
 
 
 def lock(
-    name: str,
+    name: str | Sequence[str],
     *,
     wait: float | None = None,
     ttl: float = 5,
     shared: bool = False,
     permits: int = 0,
     delay: float = 0,
+    margin: float | None = None,
     note: str = "",
     on_lost: OnLost | None = None,
 ) -> Hold[Token]:
     """Client.lock() with a client for the default endpoints. It also works with `async with`."""
     return _default().lock(
-        name, wait=wait, ttl=ttl, shared=shared, permits=permits, delay=delay, note=note, on_lost=on_lost
+        name, wait=wait, ttl=ttl, shared=shared, permits=permits, delay=delay, margin=margin, note=note, on_lost=on_lost
     )
 
 
@@ -124,15 +176,27 @@ def elect(
     policy: Policy = "fifo",
     priority: int = 0,
     delay: float = 0,
+    margin: float | None = None,
     note: str = "",
     on_lost: OnLost | None = None,
 ) -> Hold[Token]:
     """Client.elect() with a client for the default endpoints. It also works with `async with`."""
     return _default().elect(
-        name, value, wait=wait, ttl=ttl, policy=policy, priority=priority, delay=delay, note=note, on_lost=on_lost
+        name,
+        value,
+        wait=wait,
+        ttl=ttl,
+        policy=policy,
+        priority=priority,
+        delay=delay,
+        margin=margin,
+        note=note,
+        on_lost=on_lost,
     )
 
 
-def watch(name: str, *, prefix: bool = False, space: Space = "key", start: int | None = None) -> Watch:
+def watch(
+    name: str, *, prefix: bool = False, space: Space = "key", start: int | None = None, present: bool = False
+) -> Watch:
     """Client.watch() with a client for the default endpoints."""
-    return _default().watch(name, prefix=prefix, space=space, start=start)
+    return _default().watch(name, prefix=prefix, space=space, start=start, present=present)

@@ -1,206 +1,333 @@
-"""The handles of one cluster, and operations as futures. The blocking client and that for asyncio share them."""
+"""The handles of one cluster, and requests that coroutines of the worker can await."""
 from __future__ import annotations
 
 import collections
 import ctypes
 import functools
 import os
-import threading
-import weakref
-from concurrent.futures import Future
-from typing import Any, Callable, Generator, TypeVar
+import time
+from typing import Any, Callable, Coroutine, Iterable, NamedTuple, Union
 
 from . import _native
-from ._errors import Denied, Error, Unavailable, UnknownOutcome, error_of
-from ._native import Message, mailbox
-from ._values import to_ms
+from ._errors import Denied, Error, InvalidArgument, Unavailable, UnknownOutcome, error_of, invalid
+from ._native import Answer
+from ._values import in_range, to_ms
+from ._worker import Pending, T, Task, start_thread, until, worker
 
-T = TypeVar("T")
-Flow = Generator["Future[Any]", Any, T]  # yields futures, and gets their results
+Endpoints = Union[str, bytes, Iterable[Union[str, bytes, tuple[str, int]]]]
+Path = Union[str, bytes, "os.PathLike[str]"]
 
-DEFAULT_ENDPOINTS = "127.0.0.1:7100,127.0.0.1:7101,127.0.0.1:7102"
+DEFAULT_ENDPOINTS = b"127.0.0.1:7100,127.0.0.1:7101,127.0.0.1:7102"
 LEASES_MAX = 1024  # each lock has its own, and needs at most two operations at a time
 IN_FLIGHT_MAX = 512  # other operations; more of them wait in a queue
+# The library ends an operation after the timeout, and knows best why. It gets this much longer to say so.
+_REPORT_S = 0.25
+_ANSWER_S = 1.0  # after the time to wait, the cluster gets this long to answer
 
 
-def new_future() -> Future[Any]:
-    future: Future[Any] = Future()
-    future.set_running_or_notify_cancel()  # a request that is on its way cannot be cancelled
-    return future
+def _encode_endpoint(endpoint: object) -> bytes:
+    if isinstance(endpoint, (tuple, list)) and len(endpoint) == 2:
+        host, port = endpoint
+        endpoint = f"[{host}]:{port}" if ":" in host and "[" not in host else f"{host}:{port}"
+    if not isinstance(endpoint, (str, bytes)):
+        raise TypeError(f'An endpoint is "HOST:PORT" or (HOST, PORT), not {endpoint!r}.')
+    return os.fsencode(endpoint)
 
 
-def run(flow: Flow[T]) -> Future[T]:
-    """Runs a flow. It continues on the thread that completes the future for which it waits."""
-    outcome = new_future()
+def _encode_endpoints(endpoints: Endpoints | None) -> bytes:
+    if endpoints is None or isinstance(endpoints, (str, bytes)):
+        return os.fsencode(endpoints or os.environ.get("CONCLAVE_ENDPOINTS") or DEFAULT_ENDPOINTS)
+    if not isinstance(endpoints, Iterable):
+        raise TypeError(f'endpoints must be "HOST:PORT,..." or a list, not {type(endpoints).__name__}.')
+    return b",".join(map(_encode_endpoint, endpoints)) or _encode_endpoints(None)
 
-    def step(done: Future[Any] | None) -> None:
-        try:
-            while done is None or done.done():
-                error = done.exception() if done else None
-                done = flow.throw(error) if error else flow.send(done.result() if done else None)
-            done.add_done_callback(step)
-        except StopIteration as stop:
-            outcome.set_result(stop.value)
-        except Exception as error:
-            outcome.set_exception(error)
 
-    step(None)
-    return outcome
+class Settings(NamedTuple):
+    endpoints: bytes
+    timeout_ms: int
+    credentials: bytes | None
+    cluster: int
+    accept_open: bool
+
+    @staticmethod
+    def of(
+        endpoints: Endpoints | None, timeout: float, credentials: Path | None, cluster: int, accept_open: bool
+    ) -> Settings:
+        nodes, path = _encode_endpoints(endpoints), None if credentials is None else os.fsencode(credentials)
+        if b"\0" in nodes + (path or b""):
+            raise invalid("endpoints and credentials cannot contain a zero byte.")
+        return Settings(nodes, to_ms("timeout", timeout, 0.001), path, in_range("cluster", cluster, 0), accept_open)
 
 
 class Connection:
-    """Opens the handles when they are first needed. Any thread may use it."""
+    """Has a link in each process that uses it, and closes it when the last user is gone."""
 
-    def __init__(self, endpoints: str | None, timeout: float, credentials: str | None) -> None:
-        self._credentials = None if credentials is None else os.fsencode(credentials)
-        self._endpoints = endpoints or os.environ.get("CONCLAVE_ENDPOINTS") or DEFAULT_ENDPOINTS
-        self._timeout_ms = to_ms("timeout", timeout, 0.001)
-        self._closed = False
-        self._begin()
-        _connections.add(self)
+    def __init__(self, settings: Settings) -> None:
+        self._settings = settings
+        self._link: Link | None = None
+        self.closed = False
 
-    def _begin(self) -> None:
-        """In a child process, this leaves the parent's handles alone."""
-        self._mutex = threading.RLock()
-        self._opening: Future[None] | None = None
+    def link(self) -> Link:
+        if self.closed:
+            raise Error("The client is closed.", "closed")
+        if self._link is None or self._link.process != worker.process:
+            self._link = Link(self._settings)
+            worker.when_collected(self, self._link.close)
+        return self._link
+
+    def close(self) -> bool:
+        """For the program's threads. Operations that were started before still start. True: await closing()."""
+        if not worker.started:
+            self.closed = True
+            return False
+        worker.post(self._close)
+        return True
+
+    def _close(self) -> None:
+        self.closed = True
+        if self._link and self._link.process == worker.process:
+            self._link.close()
+
+    async def closing(self) -> None:
+        self._close()
+
+
+class Link:
+    """The handles of all groups. It opens them when they are first needed."""
+
+    def __init__(self, settings: Settings) -> None:
+        self.process = worker.process
+        self.timeout = settings.timeout_ms / 1000
+        self.groups = 0  # 0: not open
+        self.on_taken: dict[tuple[bytes, int], set[Callable[[int], None]]] = {}  # by name and token; gets the status
+        self.on_close: set[Callable[[], None]] = set()
+        self._settings = settings
         self._handles = ctypes.c_void_p()
-        self._in_flight = 0
-        self._queued: collections.deque[Future[None]] = collections.deque()
-        self.on_taken: dict[bytes, set[Callable[[int, int], None]]] = {}  # by name; gets token and status
+        self._opening: Pending[tuple[int, str]] | None = None
         self._context = 0
+        self._closed = False
+        self._in_flight = 0
+        self._queued: collections.deque[Pending[bool]] = collections.deque()  # True: its turn. False: it has left
+        self._answered = 0.0  # when the cluster last did
 
-    def connect(self) -> Future[None]:
-        with self._mutex:
-            if self._opening is None:
-                mailbox.start()
-                self._opening = new_future()
-                threading.Thread(target=self._open, args=[self._opening], daemon=True).start()
-            return self._opening
+    # Opening and closing.
 
-    def _open(self, opening: Future[None]) -> None:
-        context = mailbox.register(functools.partial(_tell_taken, self.on_taken))
+    async def connect(self) -> float | None:
+        """Waits for at most the timeout, even if a name server is silent. Returns when it began, if it had to wait."""
+        began = None
+        if not self.groups and not self._closed:
+            began = time.monotonic()
+            opening = self._opening or self._begin_opening()
+            if not await until(opening, began + self.timeout + _REPORT_S):
+                raise Unavailable(self._cannot_connect("No node or name server has answered in time."), "timeout")
+            status, sentence = opening.result()
+            if status != 0:
+                raise error_of(status, self._cannot_connect(sentence))
+        self._check_open()
+        return began
+
+    def _cannot_connect(self, sentence: str) -> str:
+        return f"Cannot connect to {os.fsdecode(self._settings.endpoints)}. {sentence}"
+
+    def _begin_opening(self) -> Pending[tuple[int, str]]:
+        self._context = self._context or worker.register(self._tell_taken)
         options = _native.Options(
-            endpoints=self._endpoints.encode(),
-            timeout_ms=self._timeout_ms,
             operations=2 * LEASES_MAX + IN_FLIGHT_MAX,
             leases=LEASES_MAX,
-            locks=2 * LEASES_MAX,
+            locks=4 * LEASES_MAX,
             watches=1024,
             on_taken=_native.ON_TAKEN,
-            context=context,
+            context=self._context,
             background=True,
-            credentials=self._credentials,
+            **self._settings._asdict(),
         )
+        start_thread(self._open, (options,))
+        self._opening = Pending()
+        return self._opening
+
+    def _open(self, options: _native.Options) -> None:
+        """Runs on a thread of its own, because the library waits for the cluster."""
         handles, sentence = ctypes.c_void_p(), ctypes.create_string_buffer(_native.ERROR_BYTES)
         status = _native.handles_open(ctypes.byref(options), ctypes.byref(handles), sentence)
-        with self._mutex:
-            self._handles, self._context = handles, context
-            if status != 0 or self._closed:
-                self._opening = None
-                self._free()
-        if status != 0:
-            opening.set_exception(
-                error_of(status, f"Cannot connect to {self._endpoints}. {sentence.value.decode(errors='replace')}")
-            )
-        else:
-            opening.set_result(None)
+        worker.post(functools.partial(self._opened, handles, status, sentence.value.decode(errors="replace")))
 
-    def _free(self) -> None:
-        handles, self._handles = self._handles, ctypes.c_void_p()
-        _native.handles_close(handles)
-        mailbox.unregister(self._context)
+    def _opened(self, handles: ctypes.c_void_p, status: int, sentence: str) -> None:
+        if self._closed:
+            _native.handles_close(ctypes.byref(handles))
+        elif status == 0:
+            self._handles.value, self.groups = handles.value, _native.handles_count(handles)
+        self._end_opening(status, sentence)
+
+    def _end_opening(self, status: int, sentence: str) -> None:
+        opening, self._opening = self._opening, None
+        if opening:
+            opening.resolve((status, sentence))
 
     def close(self) -> None:
-        with self._mutex:
-            self._closed = True
-            self._free()
-
-    def __del__(self) -> None:
-        if getattr(self, "_handles", None):
-            self.close()
+        self._closed, self.groups = True, 0
+        _native.handles_close(ctypes.byref(self._handles))
+        worker.unregister(self._context)
+        self._end_opening(0, "")
+        for tell in list(self.on_close):
+            tell()
 
     def _check_open(self) -> None:
-        if not self._handles:
+        if not self.groups or self.process != os.getpid():
             raise Error("The client is closed.", "closed")
 
-    @property
-    def groups(self) -> int:
-        with self._mutex:
-            self._check_open()
-            return int(_native.handles_count(self._handles))
+    def _tell_taken(self, answer: Answer) -> None:
+        for tell in list(self.on_taken.get((answer.name, answer.token), ())):
+            tell(answer.status)
+
+    # Groups.
 
     def group_of(self, name: bytes) -> int:
-        return int(_native.group_of(name, self.groups))
+        self._check_open()
+        return int(_native.group_of(name, self.groups)) if self.groups > 1 else 0
+
+    def groups_of_prefix(self, prefix: bytes) -> list[int]:
+        """A part in braces decides the group of all names that begin with it."""
+        _, _, rest = prefix.partition(b"{")
+        return [self.group_of(prefix)] if rest.find(b"}") > 0 else list(range(self.groups))
+
+    def group_of_prefix(self, prefix: bytes) -> int:
+        self._check_open()
+        group, *others = self.groups_of_prefix(prefix)
+        if others:
+            raise InvalidArgument(
+                "This cluster has several groups, and this call works with only one: "
+                "begin the name or prefix with a part in braces, such as {job7}/.",
+                "other_group",
+            )
+        return group
+
+    # Calls of the library.
+
+    def remaining_ms(self, group: int, lease: int) -> int:
+        """Any thread may ask."""
+        ours = self.process == os.getpid()
+        return int(_native.lease_remaining_ms(ctypes.byref(self._handles), group, lease)) if ours else 0
 
     def call(self, function: Any, group: int, *arguments: Any) -> Any:
         """Calls the library with the handle of a group."""
-        with self._mutex:
-            self._check_open()
-            return function(_native.handles_at(self._handles, group), *arguments)
+        self._check_open()
+        return function(_native.handles_at(self._handles, group), *arguments)
 
-    def _error(self, status: int, group: int) -> Error:
-        error = error_of(status)
-        with self._mutex:
-            explained = isinstance(error, (Unavailable, UnknownOutcome, Denied)) or error.status == "full"
-            known = self._handles and explained
-            problem = self.call(_native.problem, group) if known else None
-        return error_of(status, f"{error} {problem.decode()}") if problem else error
+    def _explained(self, sentence: str, group: int) -> str:
+        problem = self.call(_native.problem, group) if self.groups else None
+        return f"{sentence} {problem.decode()}" if problem else sentence
 
-    def start(self, function: Any, group: int, *arguments: Any) -> Future[Message]:
+    def _error(self, answer: Answer, group: int) -> Error:
+        error = error_of(answer.status)
+        if isinstance(error, (Unavailable, UnknownOutcome, Denied)) or error.status == "full":
+            error = error_of(answer.status, self._explained(str(error), group))
+        error._answer = answer
+        return error
+
+    def start(self, function: Any, group: int, *arguments: Any) -> Pending[Answer]:
         """Calls a function of the library that ends in _start. Statuses other than OK become exceptions."""
-        future = new_future()
+        pending: Pending[Answer] = Pending()
 
-        def finish(status: int, message: Message) -> None:
-            mailbox.unregister(context)
-            if status != 0:
-                future.set_exception(self._error(status, group))
+        def finish(answer: Answer) -> None:
+            worker.unregister(context)
+            if answer.read_at:
+                self._answered = time.monotonic()
+            if answer.status != 0:
+                pending.fail(self._error(answer, group))
             else:
-                future.set_result(message)
+                pending.resolve(answer._replace(group=group) if group else answer)
 
-        context = mailbox.register(lambda message: finish(message[0].status, message))
-        status = self.call(function, group, *arguments, _native.ON_DONE, context)
-        if status != 0:
-            finish(status, [])
-        return future
-
-    def request(self, function: Any, name: bytes, *arguments: Any, group: int | None = None) -> Flow[Message]:
-        """One request about a name, which waits while too many others are open."""
-        yield self.connect()
-        turn = new_future()
-        with self._mutex:
-            self._in_flight += 1
-            if self._in_flight > IN_FLIGHT_MAX:
-                self._queued.append(turn)
-            else:
-                turn.set_result(None)
-        yield turn
+        context = worker.register(finish)
         try:
-            message: Message = yield self.start(
-                function, self.group_of(name) if group is None else group, name, *arguments
-            )
-            return message
-        finally:
-            self._next_turn()
+            status = self.call(function, group, *arguments, _native.ON_DONE, context)
+        except BaseException:
+            worker.unregister(context)
+            raise
+        if status != 0:
+            finish(Answer([], status=status))
+        return pending
+
+    # Requests.
+
+    async def _while_answering(self, pending: Pending[Any], began: float) -> bool:
+        """Waits for an outcome. False: the timeout is over, and the cluster has answered nothing for as long."""
+        while not pending.done:
+            deadline = max(began, self._answered) + self.timeout + _REPORT_S
+            if time.monotonic() >= deadline:
+                return False
+            await until(pending, deadline)
+        return True
+
+    async def _wait_for_turn(self, began: float) -> None:
+        turn: Pending[bool] = Pending()
+        self._queued.append(turn)
+        try:
+            if not await self._while_answering(turn, began):
+                raise Unavailable(self._explained("No answer came in time; nothing was changed.", 0), "timeout")
+        except BaseException:
+            turn.resolve(False)
+            if turn.result():
+                self._next_turn()
+            raise
 
     def _next_turn(self) -> None:
-        with self._mutex:
-            self._in_flight -= 1
-            turns = [self._queued.popleft()] if self._queued else []
-            if self._closed:  # all at once, because each of them fails without waiting
-                turns, self._queued = turns + list(self._queued), collections.deque()
-        for turn in turns:
-            turn.set_result(None)
+        while self._queued:
+            if not (turn := self._queued.popleft()).done:
+                turn.resolve(True)
+                return
+        self._in_flight -= 1
+
+    async def request(
+        self, function: Any, where: bytes | int, *arguments: Any, reads: bool = False, began: float | None = None
+    ) -> Answer:
+        """One request, for the group with this name or number. It waits while too many others are open.
+
+        began: what an earlier connect() of the same call has returned. All waits count towards the timeout.
+        """
+        began = await self.connect() or began
+        group = where if isinstance(where, int) else self.group_of(where)
+        if self._in_flight < IN_FLIGHT_MAX:
+            self._in_flight += 1
+        else:
+            began = began or time.monotonic()
+            await self._wait_for_turn(began)
+        try:
+            pending = self.start(function, group, *arguments)
+        except BaseException:
+            self._next_turn()
+            raise
+        pending.then(self._next_turn)
+        if began is None or await self._while_answering(pending, began):
+            return await pending
+        if reads:
+            raise Unavailable(self._explained("No answer came in time.", group), "timeout")
+        raise UnknownOutcome(self._explained("No answer came in time: the change may still happen.", group), "unknown")
+
+    async def read(self, function: Any, name: bytes, *arguments: Any) -> Answer:
+        return await self.request(function, name, name, *arguments, reads=True)
+
+    async def change(self, function: Any, name: bytes, *arguments: Any) -> Answer:
+        return await self.request(function, name, name, *arguments)
+
+    async def within(self, wait: float | None, work: Callable[[], Coroutine[Any, Any, T]]) -> T:
+        """Runs a coroutine that waits for `wait` seconds, and cancels it if a silent cluster keeps it longer."""
+        if wait is None:
+            return await work()
+        limit = wait + min(self.timeout + _REPORT_S, _ANSWER_S) if wait else self.timeout + _REPORT_S
+        deadline, task = time.monotonic() + limit, Task(work).start()
+        try:
+            if await until(task, deadline):
+                return task.result()
+        finally:
+            task.cancel()
+        sentence = f"The cluster has not answered within wait={wait}."
+        raise Unavailable(self._explained(sentence, 0) if self.groups else self._cannot_connect(sentence), "timeout")
 
 
-def _tell_taken(on_taken: dict[bytes, set[Callable[[int, int], None]]], message: Message) -> None:
-    for tell in list(on_taken.get(message[0].name, ())):
-        tell(message[0].token, message[0].status)
-
-
-def _forked() -> None:
-    for connection in list(_connections):
-        connection._begin()
-
-
-_connections: weakref.WeakSet[Connection] = weakref.WeakSet()
-os.register_at_fork(after_in_child=_forked)
+async def counters(link: Link) -> dict[str, int]:
+    """The counters of the library, such as requests_resent, summed over all groups."""
+    await link.connect()
+    found: dict[str, int] = {}
+    while name := _native.counter_name(index := len(found)):
+        found[name.decode()] = sum(link.call(_native.counter, group, index) for group in range(link.groups))
+    return found

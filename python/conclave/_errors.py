@@ -7,6 +7,8 @@ from . import _native
 class Error(Exception):
     """The base of all errors. `status` is the library's name for it, such as "full"."""
 
+    _answer = _native.Answer([])  # the refusal
+
     def __init__(self, message: str, status: str = "") -> None:
         super().__init__(message)
         self.status = status
@@ -17,7 +19,7 @@ class InvalidArgument(Error, ValueError):
 
 
 class Busy(Error):
-    """Another client holds the lock or leads, and the time to wait is over."""
+    """The time to wait is over: another client holds the lock or leads, or a barrier is still closed."""
 
 
 class LockLost(Error):
@@ -35,9 +37,22 @@ class UnknownOutcome(Error):
 class Conflict(Error):
     """The key exists already, or has another version. Nothing was changed."""
 
+    @property
+    def version(self) -> int:
+        """That of the key, after put() and delete(). 0: it is not known."""
+        return self._answer.version
+
 
 class NotFound(Error):
     """The key does not exist."""
+
+
+class Mismatch(Error):
+    """The name is in use with another mode, number of permits or policy, or its value is not a number."""
+
+
+class Full(Error):
+    """A table of the cluster, a quota or a limit of this client is full. Nothing was changed."""
 
 
 class Denied(Error):
@@ -49,19 +64,37 @@ class Compacted(Error):
 
 
 _NAMES: dict[type[Error], str] = {
-    InvalidArgument: "bad_request too_large",
+    InvalidArgument: "bad_request too_large other_group",
     Busy: "would_block wait_timeout",
     LockLost: "no_lease lease_expired not_holder stale_token preempted forced",
     Unavailable: "timeout not_leader busy",
     UnknownOutcome: "unknown closed stale_sequence",
     Conflict: "conflict",
     NotFound: "not_found",
+    Mismatch: "mismatch",
+    Full: "full limit",
     Compacted: "compacted",
     Denied: "denied unauthenticated",
+}
+_KINDS = {name: kind for kind, names in _NAMES.items() for name in names.split()}
+
+# Where the library's sentence speaks of handles, or of options that only C has.
+_SENTENCES = {
+    "would_block": "Another client holds it: try again later, or pass a longer `wait`.",
+    "wait_timeout": "The time to wait is over: try again, or pass a longer `wait`.",
+    "closed": "The client was closed before the answer came: the change may have happened.",
+    "limit": "This client has 1,024 locks and leases, or 1,024 watches, in one group: end some, or use another Client.",
+    "system": "The operating system has refused a call: check the limits of open files, threads and memory.",
+    "unauthenticated": "The cluster is secure, and has not accepted this client. Ask its operator for a file with "
+    "credentials, and name it in Client(credentials=...) or in the variable CONCLAVE_CREDENTIALS.",
+    "compacted": "This part of the history is no longer available: read the present state, or watch with present=True.",
 }
 
 
 def error_of(status: int, sentence: str = "") -> Error:
     name = _native.status_name(status).decode()
-    kind = next((kind for kind, names in _NAMES.items() if name in names.split()), Error)
-    return kind(sentence or _native.status_sentence(status).decode(), name)
+    return _KINDS.get(name, Error)(sentence or _SENTENCES.get(name) or _native.status_sentence(status).decode(), name)
+
+
+def invalid(sentence: str) -> InvalidArgument:
+    return InvalidArgument(sentence, "bad_request")

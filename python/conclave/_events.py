@@ -1,127 +1,233 @@
-"""The events of one watch, as a queue of futures."""
+"""Watches and observers. The worker appends to their queue, and the program takes from it."""
 from __future__ import annotations
 
 import collections
 import contextlib
 import ctypes
+import functools
 import os
-import re
-import threading
-from concurrent.futures import Future
-from typing import get_args
+from typing import Callable, Generic, Optional, get_args
 
-from . import _native
-from ._connection import Connection, Flow, new_future, run
-from ._errors import Error, InvalidArgument, error_of
-from ._native import Message, mailbox
-from ._values import Event, Space, choice, decode_text, encode_text, in_range
+from . import _keys, _native
+from ._claims import leader_of
+from ._connection import Link
+from ._errors import Compacted, Error, NotFound, Unavailable, error_of, invalid
+from ._native import Answer
+from ._values import Event, Leader, LeaseId, Space, choice, decode_text, encode_text, in_range
+from ._worker import Pending, T, Task, until, worker
 
 # With this many unread events, the watch pauses until they are read. So a slow reader needs little memory.
 UNREAD_MAX = 10000
 
 
-class Events:
-    def __init__(self, connection: Connection, name: str, prefix: bool, space: Space, start: int | None) -> None:
-        self._connection, self._name = connection, encode_text(name, least=0 if prefix else 1)
-        self._options = _native.WatchOptions(
-            space=choice("space", space, get_args(Space)),
-            name=self._name,
+class Subscription:
+    """One watch of the library. `receive` gets its events, and its end, which has a status."""
+
+    def __init__(
+        self, link: Link, space: Space, name: bytes, prefix: bool, start: int, receive: Callable[[Answer], None]
+    ) -> None:
+        self.group = link.group_of_prefix(name) if prefix else link.group_of(name)
+        self._link, self._id = link, ctypes.c_uint64()
+        self._context = worker.register(receive)
+        options = _native.WatchOptions(
+            space=get_args(Space).index(space),
+            name=name,
             prefix=prefix,
-            start=0 if start is None else in_range("start", start, 1, 2**64 - 1),
+            start=start,
             on_event=_native.ON_EVENT,
             on_end=_native.ON_END,
+            context=self._context,
         )
-        self._mutex = threading.RLock()
-        self._process = os.getpid()
-        self._unread: collections.deque[Event] = collections.deque()
-        self._changed: Future[None] | None = None
-        self._watch = ctypes.c_uint64()
-        self._group = 0
-        self._paused = self.closed = False
-        self._error: Error | None = None
-        self.opened = run(self._open())
+        if status := link.call(_native.watch_open, self.group, ctypes.byref(options), ctypes.byref(self._id)):
+            worker.unregister(self._context)
+            raise error_of(status)
 
-    def _open(self) -> Flow[None]:
-        yield self._connection.connect()
-        braces = re.match(rb"[^{]*{[^}]+}", self._name)
-        if self._options.prefix and self._connection.groups > 1 and not braces:
-            raise InvalidArgument(
-                "This cluster has several groups, and a watch follows only one: "
-                "begin the prefix with a part in braces, such as {job7}/.",
-                "other_group",
-            )
-        self._group = self._connection.group_of(self._name)
-        self._resume()
-
-    def _resume(self) -> None:
-        with self._mutex:
-            if self.closed:
-                return
-            self._paused = False
-            self._options.context = mailbox.register(self._receive)
-            status = self._connection.call(
-                _native.watch_open, self._group, ctypes.byref(self._options), ctypes.byref(self._watch)
-            )
-            if status != 0:
-                self._stop()
-                raise error_of(status)
-
-    def _stop(self) -> None:
-        mailbox.unregister(self._options.context)
+    def close(self) -> None:
+        worker.unregister(self._context)
         with contextlib.suppress(Error):
-            self._connection.call(_native.watch_close, self._group, self._watch.value)
-        self._watch.value = 0
+            self._link.call(_native.watch_close, self.group, self._id.value)
 
-    def _receive(self, message: Message) -> None:
-        record = message[0]
-        with self._mutex:
-            if record.status != 0:
-                self._error, self._watch.value = error_of(record.status), 0
-                self.closed = self._error.status == "closed"
-                self._stop()
-            elif len(self._unread) >= UNREAD_MAX and record.revision != self._unread[-1].revision:
-                self._paused, self._options.start = True, record.revision
-                self._stop()
-            else:
-                self._unread.append(
-                    Event(
-                        _native.what_name(record.what).decode(),
-                        decode_text(record.name),
-                        record.value,
-                        record.revision,
-                        record.version,
-                        record.token,
-                    )
-                )
+
+class Stream(Generic[T]):
+    def __init__(self, link: Callable[[], Link], space: Space, name: bytes, prefix: bool) -> None:
+        self.closed = False
+        self._get_link, self._space, self._name, self._prefix = link, space, name, prefix
+        self._process = os.getpid()
+        self._unread: collections.deque[T] = collections.deque()
+        self._changed: Pending[None] = Pending()
+        self._opening = Task(self._open)
+        self._opening.then(self._wake)
+        self._subscription: Subscription | None = None
+        self._group = self._newest = 0
+        self._paused_at = 0  # a revision
+        self._error: Error | None = None
+
+    # For the program's threads.
+
+    def start(self, owner: object) -> None:
+        """The stream ends when its owner is gone."""
+        worker.when_collected(owner, self._close)
+        worker.post(self._opening.start)
+
+    def take(self) -> tuple[T] | None:
+        """The next item. None: call wait(), unless the stream is closed."""
+        if self._process != os.getpid():
+            raise Error("This watch belongs to the parent process: open another one.", "closed")
+        try:
+            return None if self.closed else (self._unread.popleft(),)
+        except IndexError:
+            return None
+
+    def close(self) -> None:
+        self.closed = True
+        if self._process == os.getpid():
+            worker.post(self._close)
+
+    # For the worker.
+
+    async def opened(self) -> None:
+        await until(self._opening, None)
+        if not self.closed:
+            self._opening.result()
+
+    async def wait(self, deadline: float | None) -> bool:
+        """Waits until take() has something to return, or the stream is closed. False: the time is over."""
+        while not self._unread and not self.closed:
+            if self._opening.done:
+                self._opening.result()
+            if self._error:
+                raise self._error
+            if self._paused_at:
+                self._subscribe(self._paused_at)
+            if not await until(self._changed, deadline):
+                return False
+        return True
+
+    async def _open(self) -> None:
+        raise NotImplementedError
+
+    def _on_event(self, answer: Answer) -> None:
+        raise NotImplementedError
+
+    def _on_end(self, error: Error) -> None:
+        self._error = error
+
+    def _subscribe(self, start: int) -> None:
+        self._link = self._get_link()
+        self._subscription = Subscription(self._link, self._space, self._name, self._prefix, start, self._receive)
+        self._group, self._paused_at = self._subscription.group, 0
+        self._link.on_close.add(self._close)
+
+    def _unsubscribe(self) -> None:
+        subscription, self._subscription = self._subscription, None
+        if subscription:
+            subscription.close()
+
+    def _receive(self, answer: Answer) -> None:
+        if answer.status != 0:
+            self._unsubscribe()
+            self._on_end(error_of(answer.status))
+        elif len(self._unread) >= UNREAD_MAX and answer.revision != self._newest:
+            self._unsubscribe()
+            self._paused_at = answer.revision
+        else:
+            self._newest = answer.revision
+            self._on_event(answer._replace(group=self._group))
         self._wake()
 
     def _wake(self) -> None:
-        with self._mutex:
-            changed, self._changed = self._changed, None
-        if changed:
-            changed.set_result(None)
+        changed, self._changed = self._changed, Pending()
+        changed.resolve(None)
 
-    def take(self) -> Event | Future[None] | None:
-        """The next event; or a future, after which to ask again; or None if the watch is closed."""
-        if self._process != os.getpid():
-            raise Error("This watch belongs to the parent process: open another one.", "closed")
-        if not self.opened.done() or self.opened.exception():
-            return self.opened
-        with self._mutex:
-            if self.closed:
-                return None
-            if self._unread:
-                return self._unread.popleft()
-            if self._error:
-                raise self._error
-            if self._paused:
-                self._resume()
-            self._changed = self._changed or new_future()
-            return self._changed
+    def _close(self) -> None:
+        self.closed = True
+        self._opening.cancel()
+        self._unsubscribe()
+        if hasattr(self, "_link"):
+            self._link.on_close.discard(self._close)
+        self._wake()
 
-    def close(self) -> None:
-        if self._process == os.getpid():
-            with self._mutex:
-                self.closed = True
-                self._stop()
-            self._wake()
+
+class Events(Stream[Event]):
+    def __init__(
+        self, link: Callable[[], Link], name: str, prefix: bool, space: Space, start: int | None, present: bool
+    ) -> None:
+        choice("space", space, get_args(Space))
+        if present and (start is not None or space not in ("key", "decision")):
+            raise invalid("present=True is for keys and decisions, and without start. For a leader, use observe().")
+        self._start = 0 if start is None else in_range("start", start, 1)
+        self._present = present
+        super().__init__(link, space, encode_text(name, least=0 if prefix else 1), bool(prefix))
+
+    async def _open(self) -> None:
+        link = self._get_link()
+        await link.connect()
+        self._subscribe(await self._read_present(link) + 1 if self._present else self._start)
+
+    async def _read_present(self, link: Link) -> int:
+        """Returns the revision of the read. Keys that have changed since then are left to the watch."""
+        group = link.group_of_prefix(self._name) if self._prefix else link.group_of(self._name)
+        function, what = (_native.key_range, "put") if self._space == "key" else (_native.decisions, "decided")
+        keys = await _keys.list_group(link, function, group, self._name, b"", None if self._prefix else 1, False)
+        revision = keys.revision or 0
+        for key in keys:
+            if key.revision <= revision and (self._prefix or key.name == decode_text(self._name)):
+                event = Event(what, key.name, key.value, key.revision, key.version if what == "put" else 0, 0)
+                event.lease = key.lease
+                self._unread.append(event)
+        return revision
+
+    def _on_event(self, answer: Answer) -> None:
+        event = Event(
+            _what(answer.detail), decode_text(answer.name), answer.value, answer.revision, answer.version, answer.token
+        )
+        if answer.lease:
+            event.lease = LeaseId(answer.lease, answer.group)
+        self._unread.append(event)
+
+
+@functools.lru_cache(maxsize=None)
+def _what(number: int) -> str:
+    return decode_text(_native.what_name(number))
+
+
+class Leaders(Stream[Optional[Leader]]):
+    """Reads the leader, and watches the election from there. After a gap in the history it reads again."""
+
+    def __init__(self, link: Callable[[], Link], name: str) -> None:
+        super().__init__(link, "election", encode_text(name), False)
+        self._leader: Leader | None = None
+        self._known = False
+
+    async def _open(self) -> None:
+        while True:
+            try:
+                answer = await self._get_link().read(_native.leader, self._name)
+                leader, revision = leader_of(answer), answer.read_at
+            except NotFound as error:
+                leader, revision = None, error._answer.read_at
+            except Unavailable:
+                if self._known:
+                    continue
+                raise
+            self._subscribe(revision + 1)
+            if leader != self._leader or not self._known:
+                self._report(leader)
+            return
+
+    def _report(self, leader: Leader | None) -> None:
+        self._leader, self._known = leader, True
+        self._unread.append(leader)
+
+    def _on_event(self, answer: Answer) -> None:
+        if _what(answer.detail) in ("granted", "proclaimed"):
+            self._report(leader_of(answer))
+        elif self._leader and self._leader.token == answer.token:  # otherwise the new leader's event came first
+            self._report(None)
+
+    def _on_end(self, error: Error) -> None:
+        if isinstance(error, Compacted):
+            self._opening = Task(self._open).start()
+            self._opening.then(self._wake)
+        else:
+            super()._on_end(error)

@@ -1,229 +1,183 @@
-"""Leases, and the locks and leaderships under them, as flows (see _connection.py)."""
+"""Locks, leaderships and leases as the program uses them: `with`, `async with`, acquire() and release()."""
 from __future__ import annotations
 
-import contextlib
-import ctypes
+import contextvars
+import functools
 import os
-import sys
-import threading
-import time
-from concurrent.futures import Future
-from typing import Any, Callable, get_args
+import weakref
+from typing import TYPE_CHECKING, Any, Callable, Generic, Literal, TypeVar, overload
 
-from . import _native
-from ._connection import Connection, Flow
-from ._errors import Error, InvalidArgument, LockLost, Unavailable, UnknownOutcome, error_of
-from ._native import Message, mailbox
-from ._values import Policy, Value, choice, decode_text, encode_text, encode_value, in_range, to_ms
+from ._errors import Busy, Error, invalid
+from ._grants import Grant, Lease
+from ._waiting import block, can_wait, suspend
+from ._worker import worker
 
-OnLost = Callable[[LockLost], Any]
+T = TypeVar("T")
+
+# What this thread or task holds, innermost last. So several of them can use one Hold.
+_entered: contextvars.ContextVar[tuple[Lease, ...]] = contextvars.ContextVar("conclave_entered", default=())
+# The exit function that a `with` statement has just looked up.
+_next_exit: contextvars.ContextVar[weakref.ref[Any] | None] = contextvars.ContextVar("conclave_exit", default=None)
 
 
-class Token(int):
-    """A fencing token: a number that rises with every grant. Send it with every write."""
+class _Exit:
+    """Gives each `with` statement an exit function of its own.
 
-    _grant: Grant
+    A signal handler can raise an exception before the first line of __exit__, or after the last line of __enter__. No
+    `finally` can catch these. But the statement looks up its exit function before it enters, and drops it however
+    it ends. So the worker also ends the lease when this function is gone.
+    """
+
+    def __init__(self, function: Callable[..., Any]) -> None:
+        self._function = function
+
+    def __get__(self, hold: object, owner: object = None) -> Callable[..., Any]:
+        if hold is None:
+            return self._function
+        leave = functools.partial(self._function, hold, own=[])  # no frame refers to it, and so no traceback
+        _next_exit.set(weakref.ref(leave))
+        return leave
+
+
+class Hold(Generic[T]):
+    """Acquires something at the start of a block, and releases it at the end.
+
+    The end raises LockLost if it was lost meanwhile, unless the block has raised another exception.
+    """
+
+    def __init__(self, create: Callable[[], Lease], wait: float | None = None) -> None:
+        self._create, self._wait = create, wait
+        self._leases: dict[Lease, None] = {}
 
     @property
     def held(self) -> bool:
-        """True while the lock or leadership is certainly still ours."""
-        return self._grant.alive
+        """True while it is certainly held through this object, by any thread or task."""
+        return any(lease.alive for lease in list(self._leases))
 
-    def check(self) -> None:
-        """Raises LockLost unless it is still held."""
-        if not self.held:
-            raise self._grant.loss()
+    # Entering.
 
-    def __reduce__(self) -> tuple[type[int], tuple[int]]:
-        return int, (int(self),)  # another process gets only the number
+    def _new(self, wait: float | None) -> Lease:
+        lease = self._create()
+        if isinstance(lease, Grant):
+            lease.wait = wait
+        return lease
 
+    def _new_for_statement(self) -> Lease:
+        lease, reference = self._new(self._wait), _next_exit.get()
+        leave = reference() if reference else None
+        if leave and leave.args[0] is self and not leave.keywords["own"]:
+            leave.keywords["own"].append(lease)
+            worker.when_collected(leave, lease.end)
+        return lease
 
-class KeptLease:
-    """A lease that the library renews. It belongs to the group of `name`."""
+    def _wait_of(self, blocking: bool, timeout: float | None) -> float | None:
+        if not blocking and timeout is not None:
+            raise invalid("blocking=False does not wait: leave out timeout.")
+        return 0 if not blocking else self._wait if timeout is None else timeout
 
-    def __init__(
-        self, connection: Connection, name: str, ttl: float, delay: float, note: str, on_lost: OnLost | None
-    ) -> None:
-        self.connection, self.name = connection, encode_text(name)
-        self.number = self.group = 0
-        self._options = _native.LeaseOptions(
-            ttl_ms=to_ms("ttl", ttl, 0.01),
-            delay_ms=to_ms("delay", delay, 0, 60),
-            on_lost=_native.ON_LOST,
-            note=encode_text(note, "note", 0),
-            program=os.fsencode(os.path.basename(sys.argv[0] if sys.argv else "")) or None,
-        )
-        self._on_lost = on_lost
-        self._process = os.getpid()
-        self._lost = 0  # a status
-        self._in_use = self._ended = False
+    def _push(self, lease: Lease) -> None:
+        for ended in [other for other in list(self._leases) if other._ending]:
+            self._leases.pop(ended, None)
+        self._leases[lease] = None
+        _entered.set((*(other for other in _entered.get() if not other._ending), lease))
 
-    @property
-    def alive(self) -> bool:
-        with contextlib.suppress(Error):
-            ours = self.number != 0 and not self._lost and self._process == os.getpid()
-            return ours and self.connection.call(_native.lease_remaining_ms, self.group, self.number) > 0
-        return False
-
-    def loss(self) -> LockLost:
-        error = error_of(self._lost) if self._lost else None
-        if not isinstance(error, LockLost):
-            error = LockLost("Its lease has ended, or could not be renewed in time.", "lease_expired")
-        return LockLost(f"'{decode_text(self.name)}' was lost. {error}", error.status)
-
-    def _lose(self, status: int) -> None:
-        first, self._lost = not self._lost, status
-        if (
-            first and self._on_lost and self._in_use and not self._ended
-        ):  # on its own thread, so that it may wait for answers
-            threading.Thread(target=self._on_lost, args=[self.loss()], daemon=True).start()
-
-    def _open(self) -> Flow[None]:
-        yield self.connection.connect()
-        self._lost = 0
-        self.group = self.connection.group_of(self.name)
-        self._options.context = mailbox.register(lambda message: self._lose(message[0].status))
+    def _begin(self, lease: Lease) -> T:
         try:
-            opened = yield self.connection.start(_native.lease_open, self.group, ctypes.byref(self._options))
-            self.number = opened[0].lease
-        finally:
-            if self._ended or not self.number:
-                self._close()
+            taken: T = block(lease.begin)
+            self._push(lease)
+            return taken
+        except BaseException:
+            _end_soon(lease)
+            raise
 
-    def _close(self) -> Future[Message] | None:
-        number, self.number = self.number, 0
-        mailbox.unregister(self._options.context)
-        with contextlib.suppress(Error):  # the client is closed, so the lease expires
-            return self.connection.start(_native.lease_close, self.group, number) if number else None
-        return None
-
-    def begin(self) -> Flow[Any]:
-        yield from self._open()
-        self._in_use = True
-        return self
-
-    def abandon(self) -> None:
-        """Gives everything up without waiting, even while begin() is on its way."""
-        self._ended = True
-        self._close()
-
-    def _give_back(self) -> Flow[None]:
-        yield from ()
-
-    def end(self, failed: bool) -> Flow[None]:
-        """Raises LockLost if the work was not protected until now, unless it has `failed` anyway."""
-        if self._process != os.getpid():  # the parent process still holds it
-            return
-        protected, self._ended = self.alive, True
+    async def _begin_async(self, lease: Lease) -> T:
         try:
-            if protected:
-                yield from self._give_back()
-        except LockLost:
-            protected = False
-        except (Unavailable, UnknownOutcome):
-            pass  # then the lease expires
-        finally:
-            closing = self._close()
-        if closing and protected:
-            with contextlib.suppress(Error):
-                yield closing
-        if not protected and not failed:
-            raise self.loss()
+            taken: T = await suspend(lease.begin)
+            self._push(lease)
+            return taken
+        except BaseException:
+            _end_soon(lease)
+            raise
+
+    def __enter__(self) -> T:
+        return self._begin(self._new_for_statement())
+
+    async def __aenter__(self) -> T:
+        return await self._begin_async(self._new_for_statement())
+
+    @overload
+    def acquire(self, blocking: Literal[True] = True, timeout: None = None) -> T:
+        ...
+
+    @overload
+    def acquire(self, blocking: bool = True, timeout: float | None = None) -> T | None:
+        ...
+
+    def acquire(self, blocking: bool = True, timeout: float | None = None) -> T | None:
+        """Like the start of a block. With blocking=False or a timeout, it returns None instead of raising Busy."""
+        try:
+            return self._begin(self._new(self._wait_of(blocking, timeout)))
+        except Busy:
+            if blocking and timeout is None:
+                raise
+            return None
+
+    # Leaving.
+
+    def _pop(self, own: list[Lease] | None) -> Lease:
+        """Fixtures and exit stacks can leave a block in another task than the one that entered it."""
+        open_ones = [lease for lease in list(self._leases) if not lease._ending]
+        candidates = own or [lease for lease in _entered.get() if lease in open_ones] or open_ones
+        if not candidates:
+            raise Error("Nothing is held through this object, so nothing was released.", "not_holder")
+        lease = candidates[-1]
+        _end_soon(lease)
+        self._leases.pop(lease, None)
+        _entered.set(tuple(other for other in _entered.get() if other is not lease))
+        return lease
+
+    def __exit__(self, kind: type[BaseException] | None, *_: object, own: list[Lease] | None = None) -> None:
+        lease = self._pop(own)
+        if lease._process == os.getpid() and can_wait() and not block(lease.ended) and kind is None:
+            raise lease.loss()
+
+    async def __aexit__(self, kind: type[BaseException] | None, *_: object, own: list[Lease] | None = None) -> None:
+        lease = self._pop(own)
+        waits = lease._process == os.getpid() and can_wait() and kind is not GeneratorExit
+        if waits and not await suspend(lease.ended) and kind is None:
+            raise lease.loss()
+
+    def release(self) -> None:
+        """Like the end of a block: it raises LockLost if the work was not protected until now."""
+        Hold.__exit__(self, None)
+
+    if not TYPE_CHECKING:
+        __exit__, __aexit__ = _Exit(__exit__), _Exit(__aexit__)
 
 
-class Grant(KeptLease):
-    """A lock or a leadership, with a lease of its own."""
+class AsyncHold(Hold[T]):
+    """A Hold whose acquire() and release() are coroutines."""
 
-    token = 0
-    wait: float | None = None
+    @overload  # type: ignore[override]
+    async def acquire(self, blocking: Literal[True] = True, timeout: None = None) -> T:
+        ...
 
-    def _acquire(self, wait_ms: int) -> Future[Message]:
-        raise NotImplementedError
+    @overload
+    async def acquire(self, blocking: bool = True, timeout: float | None = None) -> T | None:
+        ...
 
-    def _on_taken(self, token: int, status: int) -> None:
-        if token == self.token:
-            self._lose(status)
+    async def acquire(self, blocking: bool = True, timeout: float | None = None) -> T | None:
+        try:
+            return await self._begin_async(self._new(self._wait_of(blocking, timeout)))
+        except Busy:
+            if blocking and timeout is None:
+                raise
+            return None
 
-    def _close(self) -> Future[Message] | None:
-        others = self.connection.on_taken.get(self.name, set())
-        others.discard(self._on_taken)
-        if not others:
-            self.connection.on_taken.pop(self.name, None)
-        return super()._close()
-
-    def begin(self) -> Flow[Token]:
-        """A waiter that cannot reach the cluster, or loses its lease, tries again until its time is over."""
-        end = None if self.wait is None else time.monotonic() + to_ms("wait", self.wait) / 1000
-        while True:
-            try:
-                yield from self._open()
-                self.connection.on_taken.setdefault(self.name, set()).add(self._on_taken)
-                wait_ms = _native.FOREVER if end is None else max(0, round((end - time.monotonic()) * 1000))
-                self.token = (yield self._acquire(wait_ms))[0].token
-                break
-            except Error as error:
-                self._close()
-                passing = error.status in ("timeout", "unknown", "lease_expired", "no_lease")
-                if self._ended or not passing or (end is not None and time.monotonic() >= end):
-                    raise
-        self._in_use = True
-        token = Token(self.token)
-        token._grant = self
-        return token
+    async def release(self) -> None:  # type: ignore[override]
+        await Hold.__aexit__(self, None)
 
 
-class LockGrant(Grant):
-    shared = False
-    permits = 0
-
-    def _acquire(self, wait_ms: int) -> Future[Message]:
-        if self.permits and self.shared:
-            raise InvalidArgument("A name is either a lock or a semaphore: use shared or permits.", "bad_request")
-        permits = [in_range("permits", self.permits, 1, 65535)] if self.permits else []
-        function = _native.take_permit if permits else _native.share if self.shared else _native.acquire
-        return self.connection.start(function, self.group, self.name, *permits, self.number, wait_ms)
-
-    def _give_back(self) -> Flow[None]:
-        yield self.connection.start(_native.release, self.group, self.name, self.token, self.number)
-
-
-class Leadership(Grant):
-    value: Value = b""
-    policy: Policy = "fifo"
-    priority = 0
-
-    def _acquire(self, wait_ms: int) -> Future[Message]:
-        if self.priority and self.policy == "fifo":
-            raise InvalidArgument('The policy "fifo" ignores priorities: use "priority" or "preempt".', "bad_request")
-        data = encode_value(self.value)
-        options = _native.CampaignOptions(
-            policy=choice("policy", self.policy, get_args(Policy)),
-            priority=in_range("priority", self.priority, 0, 2**32 - 1),
-            wait_ms=wait_ms,
-            value=data,
-            value_length=len(data),
-        )
-        return self.connection.start(_native.campaign, self.group, self.name, self.number, ctypes.byref(options))
-
-    def _give_back(self) -> Flow[None]:
-        yield self.connection.start(_native.resign, self.group, self.name, self.token)
-
-
-def proclaim(connection: Connection, name: str, token: int, value: Value) -> Flow[None]:
-    data = encode_value(value)
-    yield from connection.request(
-        _native.proclaim, encode_text(name), in_range("token", token, 1, 2**64 - 1), data, len(data)
-    )
-
-
-def lease_for(lease: KeptLease | None, name: str) -> int:
-    """The number of a lease for this key. Such a number means something else in another group."""
-    if lease is None:
-        return 0
-    if not lease.alive:
-        raise lease.loss()
-    if lease.connection.group_of(encode_text(name)) != lease.group:
-        raise InvalidArgument(
-            f"The lease belongs to another group than '{name}': open it for this name.", "other_group"
-        )
-    return lease.number
+def _end_soon(lease: Lease) -> None:
+    if lease._process == os.getpid():  # otherwise the parent process still holds it
+        worker.post(lease.end)

@@ -1,19 +1,18 @@
-"""The C library through ctypes, and the thread that delivers its messages (python/mailbox.c)."""
+"""The C library through ctypes, and the format of its messages (python/mailbox.c)."""
 from __future__ import annotations
 
 import ctypes
-import itertools
-import os
 import struct
-import threading
-import traceback
 from ctypes import c_bool, c_char_p, c_int, c_int64, c_size_t, c_uint32, c_uint64, c_void_p
 from pathlib import Path
-from typing import Any, Callable, NamedTuple
+from typing import Any, NamedTuple
 
 library = ctypes.CDLL(str(Path(__file__).with_name("_conclave.so")))
 FOREVER = 2**64 - 1
 ERROR_BYTES = 256
+ALL_MAX = 16
+KEEPALIVE_MAX = 128
+PUT_ANY, PUT_CREATE, PUT_REPLACE, PUT_SEQUENTIAL = range(4)
 
 
 class Sized(ctypes.Structure):
@@ -87,6 +86,10 @@ class WatchOptions(Sized):
     )
 
 
+class Txn(ctypes.Structure):
+    _fields_ = _fields(status=c_int, counts=c_uint32, length=c_uint32, bytes=c_uint64 * 128)
+
+
 def _function(name: str, result: Any, *arguments: Any) -> Any:
     function = library["conclave_" + name]
     function.restype, function.argtypes = result, arguments
@@ -97,11 +100,20 @@ def _start(name: str, *arguments: Any) -> Any:
     return _function(name, c_int, c_void_p, *arguments, c_void_p, c_void_p)
 
 
+def _part(name: str, *arguments: Any) -> Any:
+    return _function("txn_" + name, None, c_void_p, *arguments)
+
+
 def _callback(name: str) -> int | None:
     return ctypes.cast(library["conclave_mailbox_" + name], c_void_p).value
 
 
 ON_DONE, ON_EVENT, ON_END, ON_LOST, ON_TAKEN = map(_callback, ("done", "event", "end", "lost", "taken"))
+
+post = _function("mailbox_post", None, c_uint64, ctypes.py_object)
+take = _function("mailbox_take", c_size_t, c_void_p, c_int64)
+MESSAGE_BYTES: int = _function("mailbox_room", c_size_t)()
+VERSION: str = _function("mailbox_version", c_char_p)().decode()
 
 status_name = _function("status_name", c_char_p, c_int)
 status_sentence = _function("status_sentence", c_char_p, c_int)
@@ -109,14 +121,29 @@ what_name = _function("what_name", c_char_p, c_int)
 problem = _function("problem", c_char_p, c_void_p)
 group_of = _function("group_of", c_uint32, c_char_p, c_uint32)
 handles_open = _function("handles_open_v1", c_int, c_void_p, c_void_p, c_char_p)
-handles_close = _function("handles_close", None, c_void_p)
+handles_close = _function("mailbox_close", None, c_void_p)
 handles_count = _function("handles_count", c_uint32, c_void_p)
 handles_at = _function("handles_at", c_void_p, c_void_p, c_uint32)
-lease_remaining_ms = _function("lease_remaining_ms", c_uint64, c_void_p, c_uint64)
+lease_remaining_ms = _function("mailbox_remaining_ms", c_uint64, c_void_p, c_uint32, c_uint64)
+lease_forget = _function("lease_forget", c_int, c_void_p, c_uint64)
+counter_name = _function("client_counter_name", c_char_p, c_uint32)
+counter = _function("client_counter", c_uint64, c_void_p, c_uint32)
+guard_admit = _function("guard_admit", c_bool, c_void_p, c_uint64)
 watch_open = _function("watch_open_v1", c_int, c_void_p, c_void_p, c_void_p)
 watch_close = _function("watch_close", c_int, c_void_p, c_uint64)
 lease_open = _start("lease_open_start_v1", c_void_p)
 lease_close = _start("lease_close_start", c_uint64)
+lease_adopt = _start("lease_adopt_start_v1", c_uint64, c_void_p)
+lease_describe = _start("lease_describe_start_v1", c_uint64, c_void_p)
+lease_grant = _start("lease_grant_with_start_v1", c_void_p)
+lease_keepalive = _start("lease_keepalive_start", c_uint64)
+lease_keepalive_many = _start("lease_keepalive_many_start", c_void_p, c_uint32)
+lease_revoke = _start("lease_revoke_start", c_uint64)
+lease_ttl = _start("lease_ttl_start", c_uint64)
+lease_list = _start("lease_list_start", c_uint64)
+lease_holder = _start("lease_holder_start", c_uint64)
+places = _start("places_start", c_bool, c_char_p, c_uint64)
+acquire_all = _start("lock_acquire_all_start", c_void_p, c_uint32, c_uint64, c_uint64)
 acquire = _start("lock_acquire_start", c_char_p, c_uint64, c_uint64)
 share = _start("lock_share_start", c_char_p, c_uint64, c_uint64)
 take_permit = _start("semaphore_acquire_start", c_char_p, c_uint32, c_uint64, c_uint64)
@@ -131,74 +158,75 @@ delete = _start("delete_start", c_char_p, c_uint64)
 add = _start("add_start", c_char_p, c_int64)
 decide = _start("decide_start", c_char_p, c_char_p, c_uint32)
 key_range = _start("range_start", c_char_p, c_char_p, c_uint32, c_bool)
+raise_to = _start("raise_start", c_char_p, c_int64)
+decided = _start("decided_start", c_char_p)
+decisions = _start("decisions_start", c_char_p, c_char_p, c_uint32, c_bool)
+forget = _start("forget_start", c_char_p, c_uint64)
+txn = _start("txn_start", c_void_p)
+txn_if_version = _part("if_version", c_char_p, c_int, c_uint64)
+txn_if_revision = _part("if_revision", c_char_p, c_int, c_uint64)
+txn_if_value = _part("if_value", c_char_p, c_int, c_char_p, c_uint32)
+txn_if_lock = _part("if_lock", c_char_p, c_uint64)
+txn_if_leader = _part("if_leader", c_char_p, c_uint64)
+txn_get = _part("get", c_char_p)
+txn_put = _part("put_v1", c_char_p, c_char_p, c_uint32, c_void_p)
+txn_delete = _part("delete", c_char_p)
+txn_add = _part("add", c_char_p, c_int64)
+txn_else = _part("else")
+
+# For locks, and for elections.
+_KINDS = ("lock", "election")
+check = [_start(kind + "_check_start", c_char_p, c_uint64) for kind in _KINDS]
+force_release = [_start(kind + "_force_release_start", c_char_p, c_uint64) for kind in _KINDS]
+holders = [_start(kind + "_holders_start", c_char_p) for kind in _KINDS]
+queue = [_start(kind + "_queue_start", c_char_p, c_uint64) for kind in _KINDS]
+
+# From libc. Green threads replace the functions of `os`.
+eventfd, eventfd_read, eventfd_write = library.eventfd, library.eventfd_read, library.eventfd_write
+eventfd_write.argtypes = c_int, c_uint64
+
+Item = tuple[Any, ...]  # of a list: a name, a value, and the numbers that mailbox.c gives its kind
 
 
-class Record(NamedTuple):
-    context: int
-    token: int
-    lease: int
-    revision: int
-    version: int
-    sum: int
-    status: int
-    what: int
-    name: bytes
-    value: bytes
+class Answer(NamedTuple):
+    """A result, an event, or news about a lease."""
+
+    items: list[Item]
+    name: bytes = b""
+    value: bytes = b""
+    context: int = 0
+    status: int = 0
+    revision: int = 0
+    token: int = 0
+    lease: int = 0
+    version: int = 0
+    detail: int = 0  # of an event: what happened. Of a result: `ours` or `succeeded`
+    read_at: int = 0  # `index`
+    total: int = 0  # `count`
+    next: int = 0
+    sum: int = 0  # see signed()
+    ttl_ms: int = 0
+    remaining_ms: int = 0
+    renewed_low: int = 0
+    renewed_high: int = 0
+    group: int = 0  # set by the receiver
 
 
-Message = list[Record]
-_RECORD = struct.Struct("=5Qq4H")
+def signed(number: int) -> int:
+    return number - 2**64 if number >= 2**63 else number
 
 
-def _parse(data: bytes) -> Message:
+_RECORD = struct.Struct("=3H")
+_NUMBERS = [struct.Struct(f"={count}Q") for count in range(17)]
+
+
+def parse(data: bytes) -> Answer:
     records, at = [], 0
     while at < len(data):
-        numbers = _RECORD.unpack_from(data, at)
-        name = at + _RECORD.size
-        value = name + numbers[-2]
-        at = value + numbers[-1]
-        records.append(Record._make(numbers[:-2] + (data[name:value], data[value:at])))
-    return records
-
-
-class Mailbox:
-    """Passes each message to the function that is registered for its context, on one thread."""
-
-    def __init__(self) -> None:
-        self._contexts = itertools.count(1)
-        self._receivers: dict[int, Callable[[Message], None]] = {}
-        self._not_started = [True]
-
-    def register(self, receiver: Callable[[Message], None]) -> int:
-        context = next(self._contexts)
-        self._receivers[context] = receiver
-        return context
-
-    def unregister(self, context: int) -> None:
-        self._receivers.pop(context, None)
-
-    def start(self) -> None:
-        try:
-            self._not_started.pop()
-        except IndexError:
-            return
-        threading.Thread(target=self._deliver, name="conclave-mailbox", daemon=True).start()
-
-    def forked(self) -> None:
-        library.conclave_mailbox_forked()
-        self._receivers.clear()
-        self._not_started = [True]
-
-    def _deliver(self) -> None:
-        take = _function("mailbox_take", c_size_t, c_void_p)
-        room = ctypes.create_string_buffer(_function("mailbox_room", c_size_t)())
-        while True:
-            message = _parse(ctypes.string_at(room, take(room)))
-            try:
-                self._receivers.get(message[0].context, lambda _: None)(message)
-            except Exception:  # all other operations depend on this thread
-                traceback.print_exc()
-
-
-mailbox = Mailbox()
-os.register_at_fork(after_in_child=mailbox.forked)
+        count, name_length, value_length = _RECORD.unpack_from(data, at)
+        numbers = _NUMBERS[count].unpack_from(data, at + _RECORD.size)
+        name = at + _RECORD.size + 8 * count
+        value = name + name_length
+        at = value + value_length
+        records.append((data[name:value], data[value:at]) + numbers)
+    return Answer(records[1:], *records[0])

@@ -2,18 +2,36 @@
 from __future__ import annotations
 
 import math
+import operator
+import time
 from typing import Literal, NamedTuple, Union
 
-from ._errors import InvalidArgument
+from ._errors import InvalidArgument, invalid
 
 Value = Union[str, bytes]
 Space = Literal["lock", "election", "key", "decision"]
 Policy = Literal["fifo", "priority", "preempt"]
+NUMBER_MAX = 2**64 - 1
 _TEXT_BYTES_MAX = 255
+_VALUE_BYTES_MAX = 1024
 _DAY_S = 86400
 
 
-class Key(NamedTuple):
+class LeaseId(int):
+    """The number of a lease. It means something else in each group of a cluster, so it knows its `group`."""
+
+    group: int
+
+    def __new__(cls, number: int, group: int = 0) -> LeaseId:
+        lease = super().__new__(cls, number)
+        lease.group = group
+        return lease
+
+
+# Programs unpack Key, Leader and Event, so their further attributes are not part of the tuple.
+
+
+class _Key(NamedTuple):
     name: str
     value: bytes
     version: int
@@ -21,17 +39,39 @@ class Key(NamedTuple):
     lease: int  # 0: none
 
 
+class Key(_Key):
+    created = 0  # a revision
+
+
+class Keys(list[Key]):
+    """A list of keys. A watch with start=revision + 1 reports every change that the list lacks."""
+
+    revision: int | None = None  # None: the keys belong to several groups, which have their own revisions
+    total = 0  # keys with the prefix, whatever the limit
+
+
 class Written(NamedTuple):
     version: int
     revision: int
 
 
-class Leader(NamedTuple):
+class Decision(bytes):
+    """A value that was decided."""
+
+    revision = 0
+    ours = False  # this call has made the decision
+
+
+class _Leader(NamedTuple):
     value: bytes
     token: int
 
 
-class Event(NamedTuple):
+class Leader(_Leader):
+    lease = 0
+
+
+class _Event(NamedTuple):
     what: str  # put, deleted, ended; granted, released, forced, preempted, proclaimed; decided
     name: str
     value: bytes
@@ -40,10 +80,48 @@ class Event(NamedTuple):
     token: int  # of a lock or leader
 
 
+class Event(_Event):
+    lease = 0
+
+
+class Holder(NamedTuple):
+    """The program that has opened a lease, in its own words. Empty: it is not known."""
+
+    host: str = ""
+    user: str = ""
+    program: str = ""
+    note: str = ""
+    process: int = 0
+
+
+class Claim(NamedTuple):
+    """A holder or waiter of a lock, or a leader or candidate of an election."""
+
+    name: str
+    token: int  # 0 while it waits
+    lease: int  # 0: the lease has ended, and its delay still runs
+    mode: str  # exclusive, shared, permit; or the policy of an election
+    since: float  # for how long it has held or waited
+    permits: int
+    priority: int
+    holder: Holder
+
+
+class LeaseInfo(NamedTuple):
+    id: LeaseId
+    remaining: float
+    ttl: float
+    delay: float
+    claims: int
+    keys: int
+
+
 def encode_text(text: str, what: str = "name", least: int = 1) -> bytes:
+    if not isinstance(text, str):
+        raise TypeError(f"A {what} must be str, not {type(text).__name__}.")
     encoded = text.encode("utf-8", "surrogateescape")
     if not least <= len(encoded) <= _TEXT_BYTES_MAX or b"\0" in encoded:
-        raise InvalidArgument(f"A {what} has {least} to {_TEXT_BYTES_MAX} bytes, and no zero byte.", "bad_request")
+        raise invalid(f"A {what} has {least} to {_TEXT_BYTES_MAX} bytes, and no zero byte.")
     return encoded
 
 
@@ -52,22 +130,37 @@ def decode_text(text: bytes) -> str:
 
 
 def encode_value(value: Value) -> bytes:
-    return value.encode() if isinstance(value, str) else bytes(memoryview(value))
+    try:
+        data = value.encode() if isinstance(value, str) else bytes(memoryview(value))
+    except TypeError:
+        raise TypeError(f"A value must be str or bytes, not {type(value).__name__}.") from None
+    if len(data) > _VALUE_BYTES_MAX:
+        raise InvalidArgument(f"A value has at most {_VALUE_BYTES_MAX} bytes, not {len(data)}.", "too_large")
+    return data
 
 
-def in_range(what: str, number: int, least: int, most: int) -> int:
-    if not least <= number <= most:
-        raise InvalidArgument(f"{what} must be from {least} to {most}, not {number}.", "bad_request")
+def in_range(what: str, number: int, least: int, most: int = NUMBER_MAX) -> int:
+    if not least <= operator.index(number) <= most:
+        raise invalid(f"{what} must be from {least} to {most}, not {number}.")
     return number
+
+
+def in_int64(what: str, number: int) -> int:
+    return in_range(what, number, -(2**63), 2**63 - 1)
 
 
 def to_ms(what: str, seconds: float, least: float = 0, most: float = _DAY_S) -> int:
     if not least <= seconds <= most:
-        raise InvalidArgument(f"{what} must be from {least} to {most} seconds, not {seconds}.", "bad_request")
+        raise invalid(f"{what} must be from {least} to {most} seconds, not {seconds}.")
     return math.ceil(seconds * 1000)
+
+
+def deadline_of(what: str, seconds: float | None) -> float | None:
+    """A time of time.monotonic(). None: no limit."""
+    return None if seconds is None else time.monotonic() + to_ms(what, seconds) / 1000
 
 
 def choice(what: str, word: str, words: tuple[str, ...]) -> int:
     if word not in words:
-        raise InvalidArgument(f"{what} must be one of {', '.join(words)}, not {word!r}.", "bad_request")
+        raise invalid(f"{what} must be one of {', '.join(words)}, not {word!r}.")
     return words.index(word)

@@ -8,95 +8,140 @@ Cancelling a task gives up its locks and its place in a queue. A write that was 
 """
 from __future__ import annotations
 
-import asyncio
-from concurrent.futures import Future
+import functools
+from typing import TYPE_CHECKING, Any, Callable, Coroutine, Generic, Optional, TypeVar
 
-from . import _hold, _keys
-from ._base import BaseClient, Lease
-from ._connection import Flow, T, run
-from ._events import Events
-from ._values import Event, Key, Leader, Space, Value, Written
+from . import _claims, _connection, _keys, _leases, _recipes, _transactions
+from ._base import BaseClient
+from ._connection import Link
+from ._events import Events, Leaders, Stream
+from ._grants import Lease, Token
+from ._hold import AsyncHold
+from ._values import Event, Leader, Space
+from ._waiting import suspend
+from ._worker import T
 
-__all__ = ["Client", "Watch"]
+if TYPE_CHECKING:
+    from typing_extensions import Concatenate, ParamSpec
+
+    P = ParamSpec("P")
+Self = TypeVar("Self", bound="_Iterator[Any]")
+
+__all__ = ["AsyncHold", "Client", "Observer", "Watch"]
 
 
-async def _run(flow: Flow[T]) -> T:
-    return await asyncio.wrap_future(run(flow))
-
-
-class Watch:
-    """An iterator over changes: each one once, and in order. `async with` waits until it has begun."""
-
-    def __init__(self, events: Events) -> None:
+class _Iterator(Generic[T]):
+    def __init__(self, events: Stream[T]) -> None:
         self._events = events
+        events.start(self)
 
-    async def __anext__(self) -> Event:
-        while isinstance(taken := self._events.take(), Future):
-            await asyncio.wrap_future(taken)
-        if taken is None:
-            raise StopAsyncIteration
-        return taken
+    async def __anext__(self) -> T:
+        while (taken := self._events.take()) is None:
+            if self._events.closed:
+                raise StopAsyncIteration
+            await suspend(functools.partial(self._events.wait, None))
+        return taken[0]
 
-    def __aiter__(self) -> Watch:
+    def __aiter__(self: Self) -> Self:
         return self
 
     def close(self) -> None:
         self._events.close()
 
-    async def __aenter__(self) -> Watch:
-        await asyncio.wrap_future(self._events.opened)
+    async def __aenter__(self: Self) -> Self:
+        await suspend(self._events.opened)
         return self
 
     async def __aexit__(self, *_: object) -> None:
         self.close()
 
-    def __del__(self) -> None:
-        self.close()
+
+class Watch(_Iterator[Event]):
+    """An iterator over changes: each one once, and in order. `async with` waits until it has begun."""
 
 
-class Client(BaseClient):
+class Observer(_Iterator[Optional[Leader]]):
+    """An iterator over the present leader and each later one, or its new value. None: nobody leads."""
+
+
+def _awaiting(
+    operation: Callable[Concatenate[Link, P], Coroutine[Any, Any, T]]
+) -> Callable[Concatenate[Client, P], Coroutine[Any, Any, T]]:
+    @functools.wraps(operation)
+    async def method(self: Client, /, *arguments: P.args, **options: P.kwargs) -> T:
+        return await suspend(lambda: operation(self._connection.link(), *arguments, **options))
+
+    return method
+
+
+class Client(BaseClient[AsyncHold[Token], AsyncHold[Lease]]):
     """A connection to a cluster. Tasks can share it."""
+
+    _new_hold = AsyncHold
 
     async def __aenter__(self) -> Client:
         return self
 
     async def __aexit__(self, *_: object) -> None:
-        self.close()
+        if self._connection.close():
+            await suspend(self._connection.closing)
 
-    def watch(self, name: str, *, prefix: bool = False, space: Space = "key", start: int | None = None) -> Watch:
-        """Follows new changes, or those from the revision `start` on."""
-        return Watch(Events(self._connection, name, prefix, space, start))
+    def watch(
+        self, name: str, *, prefix: bool = False, space: Space = "key", start: int | None = None, present: bool = False
+    ) -> Watch:
+        """Follows the changes after this call, or those from the revision `start` on.
 
-    async def get(self, name: str) -> Key | None:
-        """Reads a key. None: it does not exist."""
-        return await _run(_keys.get(self._connection, name))
+        present: begin with an event for each key or decision that exists, in the order of their names.
+        """
+        return Watch(Events(self._connection.link, name, prefix, space, start, present))
 
-    async def keys(self, prefix: str = "") -> list[Key]:
-        """Reads all keys with a prefix, sorted by name. A long list is not read atomically."""
-        return await _run(_keys.keys(self._connection, prefix))
+    def observe(self, name: str) -> Observer:
+        """Follows the leader of an election."""
+        return Observer(Leaders(self._connection.link, name))
 
-    async def put(
-        self, name: str, value: Value, *, if_version: int | None = None, lease: Lease | None = None
-    ) -> Written:
-        """Writes a key. if_version: raise Conflict unless it has this version; 0: unless it is new."""
-        return await _run(_keys.put(self._connection, name, value, if_version, _hold.lease_for(lease, name)))
+    get = _awaiting(_keys.get)
+    keys = _awaiting(_keys.keys)
+    put = _awaiting(_keys.put)
+    put_sequential = _awaiting(_keys.put_sequential)
+    delete = _awaiting(_keys.delete)
+    add = _awaiting(_keys.add)
+    raise_to = _awaiting(_keys.raise_to)
+    count = _awaiting(_keys.count)
+    decide = _awaiting(_keys.decide)
+    decided = _awaiting(_keys.decided)
+    decisions = _awaiting(_keys.decisions)
+    forget = _awaiting(_keys.forget)
 
-    async def delete(self, name: str, *, if_version: int | None = None) -> bool:
-        """Deletes a key. False: it did not exist."""
-        return await _run(_keys.delete(self._connection, name, if_version))
+    transaction = _awaiting(_transactions.transaction)
 
-    async def add(self, name: str, number: int = 1) -> int:
-        """Adds to a counter, and returns the sum."""
-        return await _run(_keys.add(self._connection, name, number))
+    holders = _awaiting(_claims.holders)
+    waiters = _awaiting(_claims.waiters)
+    locks = _awaiting(_claims.locks)
+    elections = _awaiting(_claims.elections)
+    check_token = _awaiting(_claims.check_token)
+    force_release = _awaiting(_claims.force_release)
+    leader = _awaiting(_claims.leader)
+    proclaim = _awaiting(_claims.proclaim)
 
-    async def decide(self, name: str, value: Value) -> bytes:
-        """Proposes a value, and returns the decision: the first value that anybody has proposed."""
-        return await _run(_keys.decide(self._connection, name, value))
+    grant_lease = _awaiting(_leases.grant_lease)
+    renew_lease = _awaiting(_leases.renew_lease)
+    renew_leases = _awaiting(_leases.renew_leases)
+    revoke_lease = _awaiting(_leases.revoke_lease)
+    lease_remaining = _awaiting(_leases.lease_remaining)
+    lease_holder = _awaiting(_leases.lease_holder)
+    leases = _awaiting(_leases.leases)
 
-    async def leader(self, name: str) -> Leader | None:
-        """Reads the leader of an election. None: nobody leads."""
-        return await _run(_keys.leader(self._connection, name))
+    set_latch = _awaiting(_recipes.set_latch)
+    count_down = _awaiting(_recipes.count_down)
+    wait_latch = _awaiting(_recipes.wait_latch)
+    set_barrier = _awaiting(_recipes.set_barrier)
+    lift_barrier = _awaiting(_recipes.lift_barrier)
+    wait_barrier = _awaiting(_recipes.wait_barrier)
+    enter_barrier = _awaiting(_recipes.enter_barrier)
+    leave_barrier = _awaiting(_recipes.leave_barrier)
+    join_group = _awaiting(_recipes.join_group)
+    leave_group = _awaiting(_recipes.leave_group)
+    wait_group = _awaiting(_recipes.wait_group)
+    take_rate = _awaiting(_recipes.take_rate)
 
-    async def proclaim(self, name: str, token: int, value: Value) -> None:
-        """Changes the leader's value."""
-        await _run(_hold.proclaim(self._connection, name, token, value))
+    counters = _awaiting(_connection.counters)

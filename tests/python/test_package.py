@@ -1,13 +1,11 @@
-"""The Python package against a real cluster. tests/python/run.sh installs the wheel and runs this."""
+"""Locks, keys and watches against a real cluster."""
 import asyncio
 import ctypes
 import multiprocessing
 import os
 import random
-import re
 import signal
 import subprocess
-import sys
 import tempfile
 import threading
 import time
@@ -17,53 +15,7 @@ from pathlib import Path
 
 import conclave
 from conclave import _events
-
-CLI = os.environ["CONCLAVE_CLI"]
-cluster = None
-
-
-def setUpModule():
-    global cluster
-    for _ in range(20):  # the ports may be in use
-        port = random.randrange(20000, 32000)
-        cluster = subprocess.Popen(
-            [
-                "setpriv",
-                "--pdeathsig",
-                "TERM",
-                CLI,
-                "dev",
-                "--durability",
-                "memory",
-                "--groups",
-                "2",
-                "--base-port",
-                str(port),
-            ],
-            stdout=subprocess.PIPE,
-            text=True,
-        )
-        for line in cluster.stdout:
-            if "export" in line:
-                os.environ["CONCLAVE_ENDPOINTS"] = line.strip().split("=")[1]
-                return
-    raise RuntimeError("the cluster did not start")
-
-
-def tearDownModule():
-    cluster.terminate()
-    cluster.communicate()
-
-
-def cli(*words):
-    return subprocess.run([CLI, *words], capture_output=True, text=True, check=False)
-
-
-def soon(condition):
-    end = time.monotonic() + 10
-    while not condition() and time.monotonic() < end:
-        time.sleep(0.02)
-    return condition()
+from support import CLI, cli, frozen_cluster, soon
 
 
 def in_child(token):
@@ -133,14 +85,10 @@ class Locks(unittest.TestCase):
     def test_a_silent_cluster(self):
         with conclave.Client(timeout=0.3) as client:
             with self.assertRaises(conclave.LockLost), client.lock("silent", ttl=1) as token:
-                cluster.send_signal(signal.SIGSTOP)
-                os.waitpid(cluster.pid, os.WUNTRACED)
-                try:
+                with frozen_cluster():
                     self.assertRaises(conclave.UnknownOutcome, client.put, "silent", "x")
                     self.assertRaises(conclave.Unavailable, client.get, "silent")
                     self.assertTrue(soon(lambda: not token.held))
-                finally:
-                    cluster.send_signal(signal.SIGCONT)
             with client.lock("silent"):
                 pass
 
@@ -266,22 +214,3 @@ class Secure(unittest.TestCase):
             finally:
                 node.terminate()
                 node.wait()
-
-
-class Manual(unittest.TestCase):
-    def test_examples(self):
-        page = (Path(__file__).parents[2] / "docs/python.md").read_text()
-        examples = re.findall(r"```python\n(.*?)```", page, re.S)
-        self.assertEqual(len(examples), 3)
-        for example in examples:  # this cluster has two groups, so a prefix needs braces
-            done = subprocess.run(
-                [sys.executable, "-c", example.replace("config/", "{config}/")],
-                capture_output=True,
-                text=True,
-                timeout=60,
-            )
-            self.assertEqual((done.returncode, done.stderr), (0, ""))
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,0 +1,124 @@
+"""Questions about locks and elections. These coroutines become methods of the clients."""
+from __future__ import annotations
+
+from . import _native
+from ._connection import Link
+from ._errors import Compacted, InvalidArgument, LockLost, NotFound
+from ._values import Claim, Holder, Leader, LeaseId, Value, decode_text, encode_text, encode_value, in_range
+
+
+def holder_of(item: _native.Item) -> Holder:
+    _, host, user, program, note = decode_text(item[1]).split("\0")
+    return Holder(host, user, program, note, item[-1])
+
+
+def _claim(item: _native.Item, group: int) -> Claim:
+    name, texts, _, token, lease, since_ms, permits, priority, _ = item
+    mode = decode_text(texts.partition(b"\0")[0])
+    lease = lease and LeaseId(lease, group)
+    return Claim(decode_text(name), token, lease, mode, since_ms / 1000, permits, priority, holder_of(item))
+
+
+async def list_pages(link: Link, function: object, group: int, *arguments: object) -> list[_native.Item]:
+    """The items of a list that is read with `next`."""
+    items: list[_native.Item] = []
+    position = 0
+    while True:
+        try:
+            page = await link.request(function, group, *arguments, position, reads=True)
+        except Compacted:  # the leader has changed
+            if position == 0:
+                raise
+            items, position = [], 0
+            continue
+        items += page.items
+        if (position := page.next) == 0:
+            return items
+
+
+async def _places(link: Link, election: bool, prefix: bytes, groups: list[int]) -> list[Claim]:
+    found = [
+        (item, group) for group in groups for item in await list_pages(link, _native.places, group, election, prefix)
+    ]
+    found.sort(key=lambda entry: (entry[0][0], entry[0][3] == 0, entry[0][2]))  # name, holders first, arrival
+    return [_claim(item, group) for item, group in found]
+
+
+async def locks(link: Link, prefix: str = "") -> list[Claim]:
+    """Lists the holders and waiters of all locks with a prefix, sorted by name."""
+    start = encode_text(prefix, "prefix", 0)
+    await link.connect()
+    return await _places(link, False, start, link.groups_of_prefix(start))
+
+
+async def elections(link: Link, prefix: str = "") -> list[Claim]:
+    """Lists the leaders and candidates of all elections with a prefix, sorted by name."""
+    start = encode_text(prefix, "prefix", 0)
+    await link.connect()
+    return await _places(link, True, start, link.groups_of_prefix(start))
+
+
+async def _described(link: Link, name: str, item: _native.Item, group: int) -> Claim:
+    claim = _claim(item, group)._replace(name=name)
+    if not claim.lease:
+        return claim
+    try:
+        answer = await link.request(_native.lease_holder, group, claim.lease, reads=True)
+    except (LockLost, InvalidArgument):  # the lease has just ended, or the cluster runs an older release
+        return claim
+    return claim._replace(holder=holder_of(answer.items[0]))
+
+
+async def holders(link: Link, name: str, *, election: bool = False) -> list[Claim]:
+    """Lists the holders of a lock, or the leader of an election."""
+    encoded = encode_text(name)
+    answer = await link.read(_native.holders[bool(election)], encoded)
+    if answer.total > len(answer.items):
+        places = await _places(link, election, encoded, [answer.group])
+        return [claim for claim in places if claim.name == name and claim.token]
+    return [await _described(link, name, item, answer.group) for item in answer.items]
+
+
+async def waiters(link: Link, name: str, *, election: bool = False) -> list[Claim]:
+    """Lists those who wait for a lock, or the other candidates of an election, in the order of their turns."""
+    found: list[_native.Item] = []
+    while True:
+        answer = await link.read(_native.queue[bool(election)], encode_text(name), len(found))
+        found += answer.items
+        if not answer.items or len(found) >= answer.total:
+            return [await _described(link, name, item, answer.group) for item in found]
+
+
+async def check_token(link: Link, name: str, token: int, *, election: bool = False) -> bool:
+    """Asks the cluster whether this token still holds the lock, or leads."""
+    try:
+        await link.read(_native.check[bool(election)], encode_text(name), in_range("token", token, 1))
+        return True
+    except LockLost:
+        return False
+
+
+async def force_release(link: Link, name: str, token: int | None = None, *, election: bool = False) -> int:
+    """Takes a lock or leadership from the holder with this token, or from all. Returns how many have lost it."""
+    number = 0 if token is None else in_range("token", token, 1)
+    return (await link.change(_native.force_release[bool(election)], encode_text(name), number)).total
+
+
+async def leader(link: Link, name: str) -> Leader | None:
+    """Reads the leader of an election. None: nobody leads."""
+    try:
+        return leader_of(await link.read(_native.leader, encode_text(name)))
+    except NotFound:
+        return None
+
+
+def leader_of(answer: _native.Answer) -> Leader:
+    found = Leader(answer.value, answer.token)
+    found.lease = LeaseId(answer.lease, answer.group)
+    return found
+
+
+async def proclaim(link: Link, name: str, token: int, value: Value) -> None:
+    """Changes the leader's value."""
+    data = encode_value(value)
+    await link.change(_native.proclaim, encode_text(name), in_range("token", token, 1), data, len(data))

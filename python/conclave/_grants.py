@@ -1,0 +1,397 @@
+"""Leases that the library renews, and the locks and leaderships under them.
+
+Methods that are not part of the manual run on the worker, unless they say otherwise.
+"""
+from __future__ import annotations
+
+import contextlib
+import ctypes
+import functools
+import os
+import sys
+import time
+from typing import Any, Callable, NamedTuple, Sequence, Union, get_args
+
+from . import _native
+from ._connection import Link
+from ._errors import Busy, Error, InvalidArgument, LockLost, Unavailable, UnknownOutcome, error_of, invalid
+from ._native import Answer
+from ._values import LeaseId, Policy, Value, choice, deadline_of, decode_text, encode_text, encode_value
+from ._values import in_range, to_ms
+from ._waiting import Origin, block, suspend
+from ._worker import Cancelled, Pending, Task, until, worker
+
+OnLost = Callable[[LockLost], Any]
+_EXPIRED = LockLost("Its lease has ended, or could not be renewed in time.", "lease_expired")
+
+
+class Terms(NamedTuple):
+    """What locks, leaderships and leases have in common."""
+
+    ttl: float
+    delay: float = 0
+    margin: float | None = None
+    note: str = ""
+    on_lost: OnLost | None = None
+
+    def options(self) -> _native.LeaseOptions:
+        if self.on_lost is not None and not callable(self.on_lost):
+            raise TypeError(f"on_lost must be a function, not {type(self.on_lost).__name__}.")
+        return _native.LeaseOptions(
+            ttl_ms=(ttl_ms := to_ms("ttl", self.ttl, 0.01)),
+            delay_ms=to_ms("delay", self.delay, 0, 60),
+            margin_ms=0 if self.margin is None else min(to_ms("margin", self.margin, 0.001, self.ttl / 2), ttl_ms // 2),
+            on_lost=_native.ON_LOST,
+            note=encode_text(self.note, "note", 0),
+            program=os.fsencode(os.path.basename(sys.argv[0] if sys.argv else "")) or None,
+        )
+
+
+class Lease:
+    """A lease that the library renews. It belongs to the group of `name`."""
+
+    def __init__(self, link: Callable[[], Link], name: str, terms: Terms, adopt: int | None = None) -> None:
+        """Runs in the thread of the program."""
+        self.name = encode_text(name)
+        self.number = self.group = 0
+        self._get_link, self._adopted = link, adopt
+        self._options, self._on_lost = terms.options(), terms.on_lost
+        self._origin = Origin() if terms.on_lost else None
+        self._process = os.getpid()
+        self._link: Link
+        self._beginning: Task[Any] | None = None
+        self._ending: Task[bool] | None = None
+        self._over: Pending[None] = Pending()  # it is lost or given back
+        self._lost: Error | None = None
+        self._in_use = self._has_keys = self._detached = False
+
+    # For the program.
+
+    @property
+    def id(self) -> LeaseId:
+        return LeaseId(self.number, self.group)
+
+    @property
+    def remaining(self) -> float:
+        """For how long it is certainly still ours, even if no renewal succeeds. 0: it is lost or has ended."""
+        number = self.number
+        return self._link.remaining_ms(self.group, number) / 1000 if number and not self._lost else 0.0
+
+    @property
+    def alive(self) -> bool:
+        return self._ending is None and self.remaining > 0
+
+    def check(self) -> None:
+        """Raises LockLost unless it is still alive."""
+        if not self.alive:
+            raise self.loss()
+
+    def loss(self) -> LockLost:
+        error = self._lost if isinstance(self._lost, LockLost) else _EXPIRED
+        return LockLost(f"'{decode_text(self.name)}' was lost. {error}", error.status)
+
+    async def lost(self) -> LockLost | None:
+        """Waits until it is no longer ours, and returns the reason. None: the program has ended it."""
+        return await suspend(functools.partial(self._wait_for_loss, None))
+
+    def wait_lost(self, timeout: float | None = None) -> LockLost | None:
+        """lost() for threads. It also returns None after the timeout."""
+        return block(functools.partial(self._wait_for_loss, timeout))
+
+    def detach(self) -> None:
+        """The end of the block then only stops the renewals. The lease lasts until it expires or is adopted."""
+        self._detached = True
+
+    # Losses.
+
+    async def _wait_for_loss(self, timeout: float | None) -> LockLost | None:
+        if self._process != worker.process:
+            return self.loss()
+        await until(self._over, deadline_of("timeout", timeout))
+        return self.loss() if self._lost else None
+
+    def _lose(self, error: Error) -> None:
+        first, self._lost = not self._lost, self._lost or error
+        if not self._in_use:
+            return
+        self._over.resolve(None)
+        if first and self._origin and self._on_lost and self._ending is None:
+            self._origin.call(functools.partial(self._on_lost, self.loss()))
+
+    def _on_status(self, status: int) -> None:
+        self._lose(error_of(status))
+
+    def _on_close(self) -> None:
+        self._lost = self._lost or LockLost("The client is closed.", "lease_expired")
+        self._over.resolve(None)
+        self._close()
+
+    # The lease itself.
+
+    async def _open(self) -> None:
+        link = self._link = self._get_link()
+        await link.connect()
+        self._lost, self.group = None, link.group_of(self.name)
+        self._options.context = worker.register(lambda answer: self._on_status(answer.status))
+        link.on_close.add(self._on_close)
+        if self._adopted is None:
+            opening = link.start(_native.lease_open, self.group, ctypes.byref(self._options))
+        else:
+            number = lease_for(link, self._adopted, self.name)
+            opening = link.start(_native.lease_adopt, self.group, number, ctypes.byref(self._options))
+        try:
+            self.number = (await opening).lease
+        except Cancelled:
+            opening.then(functools.partial(self._close_late, opening))
+            raise
+
+    def _close_late(self, opening: Pending[Answer]) -> None:
+        with contextlib.suppress(Error):
+            self._give_up(opening.result().lease, revoke=self._adopted is None)
+
+    def _give_up(self, number: int, revoke: bool) -> Pending[Answer] | None:
+        closing = self._link.start(_native.lease_close, self.group, number) if revoke else None
+        if closing is None or closing.done:  # the library has no room for the request, so the lease must expire
+            self._link.call(_native.lease_forget, self.group, number)
+        return closing
+
+    def _close(self) -> Pending[Answer] | None:
+        number, self.number = self.number, 0
+        if self._options.context:
+            worker.unregister(self._options.context)
+            self._link.on_close.discard(self._on_close)
+        with contextlib.suppress(Error):  # the client is closed, so the lease expires
+            return self._give_up(number, revoke=not self._detached) if number else None
+        return None
+
+    # The beginning and the end.
+
+    async def _take(self) -> Any:
+        await self._open()
+        return self
+
+    async def _begin(self) -> Any:
+        try:
+            taken = await self._take()
+        except BaseException:
+            self._close()
+            raise
+        self._in_use = True
+        return taken
+
+    async def begin(self) -> Any:
+        """Returns what the block gets. Whoever calls this must make sure that end() follows."""
+        self._beginning = Task(self._begin).start()
+        return await self._beginning
+
+    async def _give_back(self) -> None:
+        pass
+
+    async def _end(self, protected: bool) -> bool:
+        if self._beginning:
+            self._beginning.cancel()
+            self._beginning = None
+        deadline = time.monotonic() + self._link.timeout if protected else None
+        try:
+            if protected and not self._detached:
+                await self._give_back()
+        except LockLost as error:
+            protected, self._lost = False, self._lost or error
+        except (Unavailable, UnknownOutcome):
+            pass  # then the lease expires
+        finally:
+            closing = self._close()
+            if not protected:
+                self._lost = self._lost or _EXPIRED
+            self._over.resolve(None)
+        if closing and protected:
+            await until(closing, deadline)
+        return protected
+
+    def end(self) -> Pending[bool]:
+        """Gives everything up, once, even during begin(). The outcome: the work was protected until now."""
+        if self._ending is None:
+            self._ending = Task(functools.partial(self._end, self.alive))
+            self._ending.start()
+        return self._ending
+
+    async def ended(self) -> bool:
+        return await self.end()
+
+
+class Grant(Lease):
+    """A lock or a leadership, with a lease of its own."""
+
+    token = 0
+    wait: float | None = None
+    election = False
+
+    def __init__(self, link: Callable[[], Link], names: Sequence[str], terms: Terms) -> None:
+        super().__init__(link, names[0], terms)
+        self.names = [encode_text(name) for name in names]
+
+    def _acquire(self, wait_ms: int) -> Pending[Answer]:
+        raise NotImplementedError
+
+    def _release(self, name: bytes) -> Pending[Answer]:
+        raise NotImplementedError
+
+    def _close(self) -> Pending[Answer] | None:
+        for key in [(name, self.token) for name in self.names if self.token]:
+            others = self._link.on_taken.get(key, set())
+            others.discard(self._on_status)
+            if not others:
+                self._link.on_taken.pop(key, None)
+        return super()._close()
+
+    async def _try_until(self, end: float | None) -> int:
+        """A waiter that cannot reach the cluster, or loses its lease, tries again until its time is over."""
+        while True:
+            try:
+                await self._open()
+                wait_ms = _native.FOREVER if end is None else max(0, round((end - time.monotonic()) * 1000))
+                self.token = (await self._acquire(wait_ms)).token
+                break
+            except Busy as error:
+                name = decode_text(self.names[min(error._answer.total, len(self.names) - 1)])
+                raise Busy(f"'{name}' is not free. {error}", error.status) from None
+            except Error as error:
+                self._close()
+                passing = error.status in ("timeout", "unknown", "lease_expired", "no_lease")
+                if not passing or (end is not None and time.monotonic() >= end):
+                    raise
+        for held in self.names:
+            self._link.on_taken.setdefault((held, self.token), set()).add(self._on_status)
+        self._in_use = True
+        return self.token
+
+    async def _take(self) -> Token:
+        trying = functools.partial(self._try_until, deadline_of("wait", self.wait))
+        token = Token(await self._get_link().within(self.wait, trying))
+        token._grant = self
+        return token
+
+    async def _give_back(self) -> None:
+        if self._has_keys and not self._options.delay_ms:
+            # The end of the lease then removes the keys and the grant in one step, so no successor finds the keys.
+            requests = [self._link.start(_native.check[self.election], self.group, n, self.token) for n in self.names]
+        else:
+            requests = [self._release(name) for name in self.names]
+        for request in requests:
+            await request
+
+
+class LockGrant(Grant):
+    shared = False
+    permits = 0
+
+    def _acquire(self, wait_ms: int) -> Pending[Answer]:
+        if len(self.names) > 1:
+            names = (ctypes.c_char_p * len(self.names))(*self.names)
+            return self._link.start(_native.acquire_all, self.group, names, len(names), self.number, wait_ms)
+        permits = [self.permits] if self.permits else []
+        function = _native.take_permit if permits else _native.share if self.shared else _native.acquire
+        return self._link.start(function, self.group, self.name, *permits, self.number, wait_ms)
+
+    def _release(self, name: bytes) -> Pending[Answer]:
+        return self._link.start(_native.release, self.group, name, self.token, self.number)
+
+
+def new_lock(link: Callable[[], Link], name: str | Sequence[str], terms: Terms, shared: bool, permits: int) -> Grant:
+    names = list(name) if isinstance(name, (list, tuple, set, frozenset)) else [name]
+    if not 1 <= len(set(names)) == len(names) <= _native.ALL_MAX:
+        raise invalid(f"A list of locks has 1 to {_native.ALL_MAX} different names.")
+    if permits and shared:
+        raise invalid("A name is either a lock or a semaphore: use shared or permits.")
+    if len(names) > 1 and (permits or shared):
+        raise invalid("Several names are locked exclusively: leave out shared and permits.")
+    grant = LockGrant(link, names, terms)
+    grant.shared, grant.permits = shared, in_range("permits", permits, 1, 65535) if permits else 0
+    return grant
+
+
+class Leadership(Grant):
+    election = True
+
+    def __init__(
+        self, link: Callable[[], Link], name: str, terms: Terms, value: Value, policy: Policy, priority: int
+    ) -> None:
+        super().__init__(link, [name], terms)
+        if priority and policy == "fifo":
+            raise invalid('The policy "fifo" ignores priorities: use "priority" or "preempt".')
+        data = encode_value(value)
+        self._campaign = _native.CampaignOptions(
+            policy=choice("policy", policy, get_args(Policy)),
+            priority=in_range("priority", priority, 0, 2**32 - 1),
+            value=data,
+            value_length=len(data),
+        )
+
+    def _acquire(self, wait_ms: int) -> Pending[Answer]:
+        self._campaign.wait_ms = wait_ms
+        return self._link.start(_native.campaign, self.group, self.name, self.number, ctypes.byref(self._campaign))
+
+    def _release(self, name: bytes) -> Pending[Answer]:
+        return self._link.start(_native.resign, self.group, name, self.token)
+
+
+class Token(int):
+    """A fencing token: a number that rises with every grant. Send it with every write."""
+
+    _grant: Grant
+
+    @property
+    def held(self) -> bool:
+        """True while the lock or leadership is certainly still ours."""
+        return self._grant.alive
+
+    @property
+    def lease(self) -> Lease:
+        """Keys under this lease end with the lock or leadership."""
+        return self._grant
+
+    def check(self) -> None:
+        """Raises LockLost unless it is still held."""
+        self._grant.check()
+
+    async def lost(self) -> LockLost | None:
+        """Waits until it is no longer held, and returns the reason. None: the program has released it."""
+        return await self._grant.lost()
+
+    def wait_lost(self, timeout: float | None = None) -> LockLost | None:
+        """lost() for threads. It also returns None after the timeout."""
+        return self._grant.wait_lost(timeout)
+
+    def __reduce__(self) -> tuple[type[int], tuple[int]]:
+        return int, (int(self),)  # another process gets only the number
+
+
+AnyLease = Union[Lease, Token, int]
+
+
+def locate_lease(link: Link, lease: AnyLease) -> tuple[int | None, int]:
+    """Its group, if that is known, and its number."""
+    kept = lease.lease if isinstance(lease, Token) else lease
+    if isinstance(kept, Lease):
+        kept.check()
+        return kept.group, kept.number
+    if isinstance(kept, LeaseId):
+        return in_range("The group of a lease", kept.group, 0, link.groups - 1), in_range("lease", kept, 1)
+    return None, in_range("lease", kept, 1)
+
+
+def lease_for(link: Link, lease: AnyLease | None, name: bytes) -> int:
+    """The number of a lease for this key. The link is connected."""
+    if lease is None:
+        return 0
+    group, number = locate_lease(link, lease)
+    if group not in (None, link.group_of(name)):
+        raise InvalidArgument(
+            f"The lease belongs to another group than '{decode_text(name)}': open it for this name, "
+            "or give both names the same part in braces, such as {job7}/lock and {job7}/state.",
+            "other_group",
+        )
+    kept = lease.lease if isinstance(lease, Token) else lease
+    if isinstance(kept, Lease):
+        kept._has_keys = True
+    return number

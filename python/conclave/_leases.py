@@ -1,0 +1,93 @@
+"""Leases by their numbers, such as those that the program renews itself. These coroutines become methods of clients."""
+from __future__ import annotations
+
+import ctypes
+from typing import Iterable
+
+from . import _native
+from ._claims import holder_of, list_pages
+from ._connection import Link
+from ._errors import InvalidArgument, LockLost
+from ._grants import AnyLease, Terms, locate_lease
+from ._native import Answer
+from ._values import Holder, LeaseId, LeaseInfo, encode_text
+
+
+def _locate(link: Link, lease: AnyLease) -> tuple[int, int]:
+    group, number = locate_lease(link, lease)
+    if group is None and link.groups > 1:
+        sentence = "This cluster has several groups, each with its own leases: pass LeaseId(number, group)."
+        raise InvalidArgument(sentence, "other_group")
+    return group or 0, number
+
+
+async def _ask(link: Link, function: object, lease: AnyLease, *arguments: object, reads: bool = False) -> Answer:
+    began = await link.connect()
+    return await link.request(function, *_locate(link, lease), *arguments, reads=reads, began=began)
+
+
+async def grant_lease(link: Link, name: str, *, ttl: float, delay: float = 0) -> LeaseId:
+    """Creates a lease that ends after `ttl` unless you renew it. `name` is one of the keys that it is for."""
+    answer = await link.request(_native.lease_grant, encode_text(name), ctypes.byref(Terms(ttl, delay).options()))
+    return LeaseId(answer.lease, answer.group)
+
+
+async def renew_lease(link: Link, lease: AnyLease, *, note: str | None = None) -> float:
+    """Renews a lease once, and returns its TTL. note: also show this program as its holder, with this note."""
+    if note is None:
+        return (await _ask(link, _native.lease_keepalive, lease)).ttl_ms / 1000
+    return (await _ask(link, _native.lease_describe, lease, ctypes.byref(Terms(1, note=note).options()))).ttl_ms / 1000
+
+
+async def renew_leases(link: Link, leases: Iterable[int]) -> list[int]:
+    """Renews many leases with few packets. Returns those that no longer exist."""
+    await link.connect()
+    groups: dict[int, list[int]] = {}
+    for lease in leases:
+        groups.setdefault(_locate(link, lease)[0], []).append(lease)
+    gone = []
+    for group, all_of_group in groups.items():
+        for first in range(0, len(all_of_group), _native.KEEPALIVE_MAX):
+            batch = all_of_group[first : first + _native.KEEPALIVE_MAX]
+            numbers = (ctypes.c_uint64 * len(batch))(*(_locate(link, lease)[1] for lease in batch))
+            answer = await link.request(_native.lease_keepalive_many, group, numbers, len(batch))
+            renewed = answer.renewed_high << 64 | answer.renewed_low
+            gone += [lease for i, lease in enumerate(batch) if not renewed >> i & 1]
+    return gone
+
+
+async def revoke_lease(link: Link, lease: AnyLease) -> bool:
+    """Ends a lease now, with its locks and keys. False: it had ended already."""
+    try:
+        await _ask(link, _native.lease_revoke, lease)
+        return True
+    except LockLost:
+        return False
+
+
+async def lease_remaining(link: Link, lease: AnyLease) -> float | None:
+    """Reads after what time the cluster will end a lease that is not renewed. None: it has ended."""
+    try:
+        return (await _ask(link, _native.lease_ttl, lease, reads=True)).remaining_ms / 1000
+    except LockLost:
+        return None
+
+
+async def lease_holder(link: Link, lease: AnyLease) -> Holder | None:
+    """Reads which program has opened a lease. None: it has ended."""
+    try:
+        return holder_of((await _ask(link, _native.lease_holder, lease, reads=True)).items[0])
+    except LockLost:
+        return None
+
+
+async def leases(link: Link) -> list[LeaseInfo]:
+    """Lists all leases of the cluster."""
+    await link.connect()
+    return [
+        LeaseInfo(LeaseId(number, group), remaining_ms / 1000, ttl_ms / 1000, delay_ms / 1000, claims, keys)
+        for group in range(link.groups)
+        for _, _, number, remaining_ms, ttl_ms, delay_ms, claims, keys in await list_pages(
+            link, _native.lease_list, group
+        )
+    ]

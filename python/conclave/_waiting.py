@@ -1,0 +1,123 @@
+"""How the program waits for the worker, and how the worker calls the program: in a thread, a green thread or a task."""
+from __future__ import annotations
+
+import asyncio
+import atexit
+import contextlib
+import functools
+import inspect
+import os
+import sys
+import threading
+from typing import Any, Awaitable, Callable
+
+from ._errors import Error, UnknownOutcome
+from ._green import current_hub
+from ._worker import Callback, T, Task, Work, allocate_lock, start_thread, worker
+
+# A caller looks up this often. It then runs the handler of a signal that went to another thread, and notices a fork.
+_LOOK_UP_S = 1.0
+_EXIT_S = 1.0
+_callback_tasks: set[asyncio.Future[Any]] = set()  # a loop has only weak references to them
+
+
+def can_wait() -> bool:
+    """False in destructors that run on the worker, or after the interpreter has stopped it."""
+    return not sys.is_finalizing() and not worker.is_current()
+
+
+def _thread_event() -> tuple[Callback, Callable[[float], object]]:
+    lock = allocate_lock()
+    lock.acquire()
+    return lock.release, functools.partial(lock.acquire, True)
+
+
+def block(work: Work[T]) -> T:
+    """Runs a coroutine on the worker. If an exception ends the wait, the coroutine is cancelled."""
+    if not can_wait():
+        raise Error("This destructor cannot wait for the cluster: use `with`, `finally` or atexit instead.", "closed")
+    hub = current_hub()
+    wake, wait = hub.event() if hub else _thread_event()
+    process, task = os.getpid(), Task(work)
+    task.then(wake)
+    try:
+        worker.post(task.start)
+        while not task.done and process == os.getpid():
+            wait(_LOOK_UP_S)
+    except BaseException:
+        if process == os.getpid():
+            worker.post(task.cancel)
+        raise
+    if process != os.getpid():
+        raise UnknownOutcome("The process has forked during this call, and the parent completes it.", "unknown")
+    return task.result()
+
+
+async def suspend(work: Work[T]) -> T:
+    """block() for asyncio."""
+    loop = asyncio.get_running_loop()
+    woken = loop.create_future()
+
+    def set_woken() -> None:
+        if not woken.done():
+            woken.set_result(None)
+
+    def wake() -> None:
+        with contextlib.suppress(RuntimeError):  # the loop is closed
+            loop.call_soon_threadsafe(set_woken)
+
+    process, task = os.getpid(), Task(work)
+    task.then(wake)
+    try:
+        worker.post(task.start)
+        await woken
+    except BaseException:
+        if process == os.getpid():
+            worker.post(task.cancel)
+        raise
+    return task.result()
+
+
+class Origin:
+    """Where the program has passed a callback. The callback runs beside that place, so it may wait for answers."""
+
+    def __init__(self) -> None:
+        self._hub = current_hub()
+        self._loop = asyncio._get_running_loop()
+
+    def call(self, callback: Callback) -> None:
+        run = functools.partial(self._run, callback)
+        if self._hub:
+            self._hub.spawn(run)
+        else:
+            start_thread(run, ())
+
+    def _run(self, callback: Callback) -> None:
+        try:
+            if inspect.isawaitable(result := callback()):
+                self._run_awaitable(result)
+        except BaseException as error:
+            threading.excepthook(threading.ExceptHookArgs([type(error), error, error.__traceback__, None]))
+
+    def _run_awaitable(self, awaitable: Awaitable[object]) -> None:
+        async def run() -> None:
+            await awaitable
+
+        def start() -> None:
+            task = asyncio.ensure_future(run())
+            _callback_tasks.add(task)
+            task.add_done_callback(_callback_tasks.discard)
+
+        if self._loop and not self._loop.is_closed():
+            self._loop.call_soon_threadsafe(start)
+        else:
+            asyncio.run(run())
+
+
+@atexit.register
+def _flush() -> None:
+    """Lets the worker send what was posted last, such as the end of a wait after Ctrl-C."""
+    if worker.started:
+        wake, wait = _thread_event()
+        worker.post(wake)
+        wait(_EXIT_S)

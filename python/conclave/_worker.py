@@ -1,0 +1,260 @@
+"""The worker: one thread that runs all operations of the package, as coroutines.
+
+Only the worker changes connections, leases and watches. The program's threads merely post messages to it and wait
+(_waiting.py), so they hold no mutex. A signal handler or a destructor can therefore interrupt them anywhere, and
+can call the package itself. Handlers never run on the worker.
+
+The worker is a thread of the system, even if gevent or eventlet have patched `threading`. So code that runs on it
+must not use that module, sleep or wait.
+"""
+from __future__ import annotations
+
+import _thread
+import collections
+import ctypes
+import functools
+import heapq
+import importlib
+import itertools
+import math
+import os
+import sys
+import time
+import traceback
+import types
+import weakref
+from typing import Any, Callable, Coroutine, Generator, Generic, TypeVar
+
+from . import _native
+from ._native import Answer
+
+T = TypeVar("T")
+Work = Callable[[], Coroutine[Any, Any, T]]
+Callback = Callable[[], object]
+
+
+def _unpatched(name: str) -> Any:
+    function = getattr(_thread, name)
+    if not isinstance(function, types.BuiltinFunctionType) and "gevent.monkey" in sys.modules:
+        function = importlib.import_module("gevent.monkey").get_original("_thread", name)
+    if not isinstance(function, types.BuiltinFunctionType) and "eventlet.patcher" in sys.modules:
+        function = getattr(importlib.import_module("eventlet.patcher").original("_thread"), name)
+    return function
+
+
+start_thread, allocate_lock, thread_id = map(_unpatched, ("start_new_thread", "allocate_lock", "get_ident"))
+
+
+class Cancelled(BaseException):
+    """Nobody waits for this coroutine any more."""
+
+
+class Pending(Generic[T]):
+    """An outcome that a coroutine of the worker can await. The first one counts. Other threads may read it."""
+
+    _value: T
+
+    def __init__(self) -> None:
+        self.done = False
+        self._error: BaseException | None = None
+        self._callbacks: dict[Callback, None] = {}
+
+    def resolve(self, value: T) -> None:
+        if not self.done:
+            self._value = value
+            self._finish()
+
+    def fail(self, error: BaseException) -> None:
+        if not self.done:
+            self._error = error
+            self._finish()
+
+    def _finish(self) -> None:
+        self.done = True
+        worker.ready.extend(self._callbacks)
+        self._callbacks.clear()
+
+    def then(self, callback: Callback) -> None:
+        if self.done:
+            worker.ready.append(callback)
+        else:
+            self._callbacks[callback] = None
+
+    def forget(self, callback: Callback) -> None:
+        self._callbacks.pop(callback, None)
+
+    def result(self) -> T:
+        if self._error is not None:
+            raise self._error
+        return self._value
+
+    def __await__(self) -> Generator[Pending[T], None, T]:
+        while not self.done:
+            yield self
+        return self.result()
+
+
+class Task(Pending[T]):
+    """A coroutine. Its result or exception is the outcome."""
+
+    def __init__(self, work: Work[T]) -> None:
+        super().__init__()
+        self._work = work
+        self._coroutine: Coroutine[Any, Any, T] | None = None
+        self._awaited: Pending[Any] | None = None
+
+    def start(self) -> Task[T]:
+        self._step()
+        return self
+
+    def cancel(self) -> None:
+        if self._awaited:
+            self._awaited.forget(self._step)
+            self._step(Cancelled())
+        else:
+            self.fail(Cancelled())
+
+    def _finish(self) -> None:
+        del self._work  # it may refer to the owner of this task, which would then wait for the garbage collector
+        super()._finish()
+
+    def _step(self, error: BaseException | None = None) -> None:
+        if self.done:
+            return
+        self._awaited = None
+        try:
+            self._coroutine = self._coroutine or self._work()
+            awaited = self._coroutine.throw(error) if error else self._coroutine.send(None)
+        except StopIteration as stop:
+            self.resolve(stop.value)
+        except BaseException as raised:
+            self.fail(raised)
+        else:
+            self._awaited = awaited
+            awaited.then(self._step)
+
+
+async def until(pending: Pending[Any], deadline: float | None) -> bool:
+    """Waits for an outcome, at most until this time of time.monotonic(). False: it is not there yet."""
+    if not pending.done:
+        either: Pending[None] = Pending()
+        wake = functools.partial(either.resolve, None)
+        timer = 0 if deadline is None else worker.start_timer(deadline, wake)
+        pending.then(wake)
+        try:
+            await either
+        finally:
+            pending.forget(wake)
+            worker.stop_timer(timer)
+    return pending.done
+
+
+class Worker:
+    def __init__(self) -> None:
+        self._numbers = itertools.count(1)  # a child process continues them, so that none is used twice
+        self._of_parents: list[object] = []
+        self._begin()
+
+    def _begin(self) -> None:
+        self.process = os.getpid()
+        self.ready: collections.deque[Callback] = collections.deque()
+        self._thread: dict[str, int] = {}
+        self._receivers: dict[int, Callable[[Answer], object]] = {}
+        self._posted: dict[int, Callback] = {}
+        self._references: dict[int, weakref.ref[Any]] = {}
+        self._timers: dict[int, Callback] = {}
+        self._deadlines: list[tuple[float, int]] = []
+
+    def forked(self) -> None:
+        """The parent's coroutines are kept, because they would clean up if they were collected."""
+        self._of_parents.append((self.ready, self._receivers, self._posted, self._timers))
+        self._begin()
+
+    # For all threads.
+
+    @property
+    def started(self) -> bool:
+        return bool(self._thread)
+
+    def is_current(self) -> bool:
+        return bool(self._thread.get("id") == thread_id())
+
+    def post(self, callback: Callback) -> None:
+        """Lets the worker call this, after all that was posted before."""
+        if sys.is_finalizing():  # the worker has stopped for good
+            return
+        if not self._thread:
+            start_thread(self._run, ())
+        context = next(self._numbers)
+        self._posted[context] = callback
+        _native.post(context, None)
+
+    def when_collected(self, thing: object, callback: Callback) -> int:
+        """Lets the worker call this when `thing` is gone. Returns a number for unregister().
+
+        No Python code runs in the thread that drops the last reference, so no signal can prevent it.
+        """
+        context = next(self._numbers)
+        self._posted[context] = callback
+        self._references[context] = weakref.ref(thing, functools.partial(_native.post, context))
+        return context
+
+    # For the worker itself.
+
+    def register(self, receiver: Callable[[Answer], object]) -> int:
+        """Returns the context for callbacks of the library whose messages go to `receiver`."""
+        context = next(self._numbers)
+        self._receivers[context] = receiver
+        return context
+
+    def unregister(self, context: int) -> None:
+        self._receivers.pop(context, None)
+        self._posted.pop(context, None)
+        self._references.pop(context, None)
+
+    def start_timer(self, deadline: float, callback: Callback) -> int:
+        timer = next(self._numbers)
+        self._timers[timer] = callback
+        heapq.heappush(self._deadlines, (deadline, timer))
+        return timer
+
+    def stop_timer(self, timer: int) -> None:
+        self._timers.pop(timer, None)
+        if len(self._deadlines) > 2 * len(self._timers) + 64:
+            self._deadlines = sorted(entry for entry in self._deadlines if entry[1] in self._timers)
+
+    def _wait_ms(self) -> int:
+        if not self._deadlines:
+            return -1
+        return math.ceil(min(max(self._deadlines[0][0] - time.monotonic(), 0), 3600) * 1000)
+
+    def _deliver(self, answer: Answer) -> None:
+        if receiver := self._receivers.get(answer.context):
+            receiver(answer)
+        elif callback := self._posted.get(answer.context):
+            self.unregister(answer.context)
+            callback()
+
+    def _turn(self, room: ctypes.Array[ctypes.c_char]) -> None:
+        while self.ready:
+            self.ready.popleft()()
+        if length := _native.take(room, self._wait_ms()):
+            self._deliver(_native.parse(ctypes.string_at(room, length)))
+        while self._deadlines and self._deadlines[0][0] <= time.monotonic():
+            if callback := self._timers.pop(heapq.heappop(self._deadlines)[1], None):
+                self.ready.append(callback)
+
+    def _run(self) -> None:
+        # Each caller that finds no worker starts one, because any of them may be interrupted. The first one stays.
+        if self._thread.setdefault("id", thread_id()) != thread_id():
+            return
+        room = ctypes.create_string_buffer(_native.MESSAGE_BYTES)
+        while True:
+            try:
+                self._turn(room)
+            except Exception:  # all other operations depend on this thread
+                traceback.print_exc()
+
+
+worker = Worker()
+os.register_at_fork(after_in_child=worker.forked)
