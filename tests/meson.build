@@ -11,4 +11,5 @@ subdir('cluster')
 subdir('upgrade')
 test('python', find_program('python/run.sh'), args: meson.project_build_root(),
   depends: [conclave_cli, python_native], suite: 'python', timeout: 180)
+test('pip', find_program('python/pip.sh'), args: meson.project_build_root(), suite: 'install', timeout: 400)
 test('install', find_program('install.sh'), args: meson.project_build_root(), suite: 'install', timeout: 400)
