@@ -22,7 +22,7 @@ conclave_whole = static_library('conclave_whole',
   'library/access.c', 'library/unsized.c', crc_plain_source,
   openssl.found() ? 'library/sealing.c' : 'library/without_openssl.c',
   'recipes/wait.c', 'recipes/guard.c', 'recipes/count.c', 'recipes/barrier.c', 'recipes/group.c',
-  'recipes/rate.c', 'recipes/observer.c',
+  'recipes/rate.c', 'recipes/observer.c', 'recipes/follower.c',
   include_directories: [inc_public, inc_wire, inc_engine, inc_security,
     include_directories('library', 'recipes', '../dataplane/names')],
   link_whole: [conclave_engine, conclave_names, conclave_wire, conclave_operations]

@@ -74,7 +74,7 @@ static int list_keys(struct cli *cli, struct get *get, const char *prefix) {
                                             .decisions = get->decisions,
                                             .names_only = get->keys_only,
                                             .limit = get->limit};
-    uint64_t count = 0;
+    uint64_t count = 0, revision = 0;
     enum conclave_status status;
     bool one_group;
     do {
@@ -83,6 +83,7 @@ static int list_keys(struct cli *cli, struct get *get, const char *prefix) {
         one_group = cli->one_group || conclave_groups(cli->handle) == 1;
         add_pages(get, &listing, one_group && output_manner.format == OUTPUT_SIMPLE);
         count += listing.total;
+        revision = listing.revision;
         listing_free(&listing);
     } while (status == CONCLAVE_OK && cli_next_group(cli));
     if (!one_group && get->records.count > 0) records_merge(&get->records, get->limit);
@@ -93,7 +94,10 @@ static int list_keys(struct cli *cli, struct get *get, const char *prefix) {
     }
     json_t *object = NULL;
     if (output_manner.format == OUTPUT_JSON) {
-        object = json_pack("{s:s, s:I}", "prefix", prefix, "count", (json_int_t)count);
+        // Each group has its own revisions.
+        object =
+            json_pack("{s:s, s:I, s:o}", "prefix", prefix, "count", (json_int_t)count, "revision",
+                      one_group ? json_integer((json_int_t)revision) : json_null());
         if (!object) output_no_memory();
     }
     cli_print(&get->records, object, get->decisions ? "decisions" : "keys");
@@ -135,7 +139,9 @@ const struct verb verb_get = {
     .summary = "read a key, or all keys with a prefix",
     .options = get_options,
     .help = "For a single key, only the value is printed, so that you can use it in $( ). -w table "
-            "and -w json also show the key's version, revision and lease.",
+            "and -w json also show the key's version, revision and lease. With --prefix, -w json "
+            "has the revision of the read: watch --from with the next revision reports every "
+            "change that the list lacks.",
     .example = "  $ conclave get config/mode\n"
                "  blue\n"
                "  $ conclave get config/ --prefix\n"

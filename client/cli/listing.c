@@ -29,7 +29,7 @@ struct reading {
     enum conclave_status status;
     struct part *readers[READERS]; // the parts that wait for a page
     uint32_t reader_count;
-    uint64_t listed, total;
+    uint64_t listed, total, revision;
 };
 
 static size_t shared_length(const char *a, const char *b) {
@@ -73,6 +73,7 @@ static enum conclave_status ask_for_page(struct part *part);
 static enum conclave_status take_page(struct part *part, const struct conclave_result *page) {
     struct reading *reading = part->reading;
     uint32_t count = count_wanted(part, page);
+    if (reading->revision == 0) reading->revision = page->index; // all others are asked for later
     reading->total = page->count;
     reading->listed += count;
     if (count == 0) return CONCLAVE_OK;
@@ -164,7 +165,8 @@ enum conclave_status listing_read(conclave_t *handle, const struct listing_optio
         while (options->limit == 0 && split_a_part(&reading)) continue;
     }
     join_parts(&first);
-    *listing = (struct listing){.pages = first.pages, .total = reading.total};
+    *listing = (struct listing){
+        .pages = first.pages, .total = reading.total, .revision = reading.revision};
     if (reading.status != CONCLAVE_OK) listing_free(listing);
     return reading.status;
 }

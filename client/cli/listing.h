@@ -22,6 +22,8 @@ struct listing_page {
 struct listing {
     struct listing_page *pages; // in the order of the names
     uint64_t total;             // keys with the prefix, according to the page that arrived last
+    uint64_t
+        revision; // of the oldest page: a watch from the next one reports all that the list lacks
 };
 
 // Waits until all pages have arrived. After an error the listing has none. CONCLAVE_SYSTEM: out of

@@ -18,7 +18,7 @@
 #define LOST_MS 6000u
 
 struct watch {
-    bool prefix, lock, election, decision;
+    bool prefix, lock, election, decision, present;
     uint64_t from, count;
     struct cli *cli;
     char **command;
@@ -174,6 +174,17 @@ static int follow_watch(struct watch *watch, const struct conclave_watch *wanted
     return exit_status;
 }
 
+static int follow_present(struct watch *watch, const struct conclave_watch *wanted) {
+    struct conclave_follower follower;
+    enum conclave_status status =
+        conclave_follower_start(watch->cli->handle, wanted->space, wanted->name, wanted->prefix,
+                                &follower, wanted->on_event, wanted->on_end, watch);
+    if (status != CONCLAVE_OK) return (int)cli_failed(watch->cli, "Cannot start the watch", status);
+    int exit_status = wait_for_events(watch);
+    if (!conclave_follower_stop(&follower)) cli_close(watch->cli); // an open read still uses it
+    return exit_status;
+}
+
 // ---------------------------------------------------------------- watch
 
 static const struct column columns[] = {
@@ -210,7 +221,7 @@ static void add_event(struct records *records, const struct conclave_event *even
 static void on_event(void *context, const struct conclave_event *event) {
     struct watch *watch = context;
     if (watch->count && watch->seen >= watch->count) return;
-    watch->newest = event->revision;
+    if (event->revision > watch->newest) watch->newest = event->revision;
     watch->seen++;
     if (watch->command) {
         add_event(&watch->waiting, event, true);
@@ -233,6 +244,8 @@ static const struct option_spec options[] = {
      "watch decisions instead of keys"},
     {0, "from", "REVISION", OPTION_NUMBER, offsetof(struct watch, from), 1, UINT64_MAX,
      "start with this revision (default: only new changes)"},
+    {0, "present", NULL, OPTION_FLAG, offsetof(struct watch, present), 0, 0,
+     "start with an event for each key or decision that exists"},
     {0, "count", "N", OPTION_NUMBER, offsetof(struct watch, count), 1, UINT64_MAX,
      "exit after N events"},
     {0},
@@ -245,6 +258,11 @@ static int begin_watch(struct watch *watch, struct args *args, struct words *wor
     if (watch->lock + watch->election + watch->decision > 1) {
         output_error("usage", "--lock, --election and --decision cannot be combined: a watch "
                               "follows one kind of name.");
+        return EXIT_USAGE;
+    }
+    if (watch->present && (watch->from || watch->lock || watch->election)) {
+        output_error("usage", "--present is for keys and decisions, and cannot be combined with "
+                              "--from. For the present leader, use conclave observe.");
         return EXIT_USAGE;
     }
     if (!words->count && !watch->prefix) {
@@ -278,7 +296,7 @@ static int run_watch(struct cli *cli, struct args *args) {
         .context = &watch,
     };
     records_begin(&watch.waiting, columns);
-    int exit_status = follow_watch(&watch, &wanted);
+    int exit_status = (watch.present ? follow_present : follow_watch)(&watch, &wanted);
     records_end(&watch.waiting);
     return exit_status >= 0 ? exit_status : ended(&watch);
 }
@@ -289,7 +307,8 @@ const struct verb verb_watch = {
     .summary = "print each change of a key when it happens",
     .options = options,
     .help = "Prints each event once and in order, until a signal. With -w json, each event is an "
-            "object on its own line.\n"
+            "object on its own line. With --present, the keys that exist come first, as put events "
+            "in the order of their names.\n"
             "\n"
             "CMD runs once for each event, one after the other. It gets the event in environment "
             "variables: CONCLAVE_EVENT (put, deleted, ended; granted, released, forced, preempted, "

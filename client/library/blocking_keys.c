@@ -77,15 +77,26 @@ enum conclave_status conclave_raise(conclave_t *handle, const char *name, int64_
     return status;
 }
 
+enum conclave_status conclave_range_with_revision(conclave_t *handle, const char *prefix,
+                                                  const char *after, bool names_only,
+                                                  struct conclave_key *keys, uint32_t max,
+                                                  void *room, size_t room_bytes, uint32_t *listed,
+                                                  uint64_t *count, uint64_t *revision) {
+    struct waiter waiter = {.list = keys, .max = max, .room = room, .room_bytes = room_bytes};
+    enum conclave_status status = WAIT_FOR(
+        handle, conclave_range_start(handle, prefix, after, max, names_only, waiter_done, &waiter));
+    if (status != CONCLAVE_OK) return status;
+    store_list(&waiter, listed, count);
+    store(revision, waiter.result.index);
+    return status;
+}
+
 enum conclave_status conclave_range(conclave_t *handle, const char *prefix, const char *after,
                                     bool names_only, struct conclave_key *keys, uint32_t max,
                                     void *room, size_t room_bytes, uint32_t *listed,
                                     uint64_t *count) {
-    struct waiter waiter = {.list = keys, .max = max, .room = room, .room_bytes = room_bytes};
-    enum conclave_status status = WAIT_FOR(
-        handle, conclave_range_start(handle, prefix, after, max, names_only, waiter_done, &waiter));
-    if (status == CONCLAVE_OK) store_list(&waiter, listed, count);
-    return status;
+    return conclave_range_with_revision(handle, prefix, after, names_only, keys, max, room,
+                                        room_bytes, listed, count, NULL);
 }
 
 // ---------------------------------------------------------------- decisions

@@ -68,7 +68,9 @@ enum conclave_status conclave_raise_start(conclave_t *handle, const char *name, 
 // the name `after` ("": with the first key) and returns at most `max` keys (0: as many as fit into
 // one packet). names_only leaves out the values, so more keys fit. Results: result.keys, .listed,
 // and .count, the number of all keys with this prefix. For the next page, pass the last name as
-// `after`, until you have .count keys or a page is empty. CONCLAVE_OK, _TIMEOUT.
+// `after`, until you have .count keys or a page is empty. Each page is read at its own revision,
+// result.index. A watch from that of the first page + 1 reports every change that the list lacks.
+// conclave_follower_start() does both for you. CONCLAVE_OK, _TIMEOUT.
 enum conclave_status conclave_range_start(conclave_t *handle, const char *prefix, const char *after,
                                           uint32_t max, bool names_only, conclave_done_fn done,
                                           void *context);
@@ -200,6 +202,12 @@ enum conclave_status conclave_range(conclave_t *handle, const char *prefix, cons
                                     bool names_only, struct conclave_key *keys, uint32_t max,
                                     void *room, size_t room_bytes, uint32_t *listed,
                                     uint64_t *count);
+// The same, and *revision receives the revision at which this page was read.
+enum conclave_status conclave_range_with_revision(conclave_t *handle, const char *prefix,
+                                                  const char *after, bool names_only,
+                                                  struct conclave_key *keys, uint32_t max,
+                                                  void *room, size_t room_bytes, uint32_t *listed,
+                                                  uint64_t *count, uint64_t *revision);
 // *decided_length: set it to the size of your buffer `decided`. The call replaces it with the
 // length of the decision. A decision that does not fit is cut off. *ours: this call decided; may be
 // NULL.

@@ -80,6 +80,39 @@ enum conclave_status conclave_watch_open(conclave_t *handle, const struct concla
 // callbacks.
 enum conclave_status conclave_watch_close(conclave_t *handle, uint64_t id);
 
+// ---------------------------------------------------------------- follower of keys
+//
+// A follower is a watch that begins with the present state. It reports each key that exists as
+// CONCLAVE_PUT, or each decision as CONCLAVE_DECIDED, in the order of their names and with the revision
+// of their last change. Then it reports every later change. A key that changes while the others are read
+// arrives with that change, so its first event can also be its deletion. It never blocks.
+
+struct conclave_follower { // your memory; keep it until the follower is stopped or has ended
+    bool reading;          // the present state is not complete yet
+    // For the library only.
+    bool prefix;
+    bool stopped;
+    enum conclave_space space;
+    conclave_t *handle;
+    void (*on_event)(void *context, const struct conclave_event *event);
+    void (*on_end)(void *context, enum conclave_status status, uint64_t revision);
+    void *context;
+    uint64_t revision;
+    uint64_t watch;
+    char name[CONCLAVE_NAME_MAX + 1];
+    char after[CONCLAVE_NAME_MAX + 1];
+};
+// The arguments mean the same as in struct conclave_watch. on_end also reports a read that has failed,
+// for example with CONCLAVE_DENIED. CONCLAVE_OK, _LIMIT, _BAD_REQUEST (also for locks and elections).
+enum conclave_status conclave_follower_start(
+    conclave_t *handle, enum conclave_space space, const char *name, bool prefix,
+    struct conclave_follower *follower,
+    void (*on_event)(void *context, const struct conclave_event *event),
+    void (*on_end)(void *context, enum conclave_status status, uint64_t revision), void *context);
+// Stops a follower: its callbacks do not run again. True: you may free its memory. False: keep the
+// memory until follower->reading is false.
+bool conclave_follower_stop(struct conclave_follower *follower);
+
 #ifdef __cplusplus
 }
 #endif

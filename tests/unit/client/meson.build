@@ -31,7 +31,7 @@ test('client_library', files('library.sh'), suite: 'unit', timeout: 60,
     meson.project_build_root() / 'meson-private'])
 
 # The library itself against three real nodes on loopback.
-foreach name : ['live', 'recipes', 'handles', 'fork', 'clocks']
+foreach name : ['live', 'recipes', 'follower', 'handles', 'fork', 'clocks']
   test('client_' + name,
     executable('test_client_' + name, 'test_' + name + '.c', 'live.c',
       dependencies: [client_dep, cmocka, threads]),

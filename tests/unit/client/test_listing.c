@@ -56,7 +56,7 @@ enum conclave_status conclave_decisions_start(conclave_t *c, const char *prefix,
 
 static void answer(conclave_t *c, const struct question *question) {
     struct conclave_key keys[CONCLAVE_LIST_MAX];
-    struct conclave_result page = {.keys = keys, .count = c->count};
+    struct conclave_result page = {.keys = keys, .count = c->count, .index = 1000 + c->answers};
     for (uint32_t i = 0; i < c->count && page.listed < c->page; i++) {
         if (strcmp(c->names[i], question->after) <= 0) continue;
         keys[page.listed++] =
@@ -108,6 +108,7 @@ static void expect_keys(uint64_t limit) {
     }
     assert_int_equal(at, limit ? limit : fake.count);
     assert_int_equal(listing.total, fake.count);
+    assert_int_equal(listing.revision, 1000); // of the first page
     listing_free(&listing);
 }
 
