@@ -79,6 +79,10 @@ static bool take(void *context, uint64_t index, const struct raft_entry *entry) 
 }
 
 // False: the directory is refused.
+static void take_remnant(void *context, const struct store_remnant *remnant) {
+    MUST(remnant->index > f.found.snapshot_index && remnant->entry.length <= RAFT_ENTRY_MAX);
+}
+
 static bool boot(void) {
     struct store_options o = options;
     char error[STORE_ERROR_BYTES] = "";
@@ -95,6 +99,7 @@ static bool boot(void) {
         MUST(f.damaged);
         return false;
     }
+    if (f.found.floor_index != 0) store_remnants(f.store, take_remnant, NULL);
     uint8_t *chunk = f.snapshot.data;
     for (uint64_t at = 0; at < f.found.snapshot_bytes; at += STORE_SNAPSHOT_BYTES)
         if (store_snapshot_load(f.store, at, chunk, STORE_SNAPSHOT_BYTES) <= 0) {

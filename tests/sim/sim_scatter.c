@@ -5,7 +5,8 @@
 //   - one copy of each entry, and where the term changes, both entries on one disk;
 //   - entries that some node has only in a snapshot;
 //   - the newest table of members, and all before it, so that the nodes know whom to ask;
-//   - the newest batch of the leader and of a majority, so that they know how far their logs went.
+//   - the newest batch of the leader and of a majority, so that they know how far their logs went. These
+//     get no unreadable sectors either: their logs may later end just before one, which could hide a batch.
 //
 // A node that writes its repaired log overwrites its remnants. If it stops at that moment, the last copy
 // of an entry may be gone, and the life is beyond its budget from then on.
@@ -21,6 +22,7 @@ struct scatter {
     uint32_t leader;      // sets of machines, like the next two
     uint32_t victim;
     uint32_t sure_of_end;
+    bool rot; // the next damage. Otherwise the sector cannot be read
     struct copies {
         uint64_t term;
         uint32_t intact;
@@ -67,7 +69,8 @@ static bool give_up(void *context, const struct sim_batch *batch) {
     struct scatter *s = context;
     uint64_t from = batch->entries.from, to = batch->entries.to;
     if (from < s->first || to > s->last || copies_of(s, to)->term != batch->term) return false;
-    if (batch->newest &&
+    bool hides_end = batch->newest || !s->rot;
+    if (hides_end &&
         (s->victim == s->leader || !sim_is_majority(s->sim, s->sure_of_end & ~s->victim)))
         return false;
     for (uint64_t i = from; i <= to + 1 && i <= s->last; i++) {
@@ -77,7 +80,7 @@ static bool give_up(void *context, const struct sim_batch *batch) {
         if (entry->term != before->term && (others & before->intact) == 0) return false;
     }
     for (uint64_t i = from; i <= to; i++) copies_of(s, i)->intact &= ~s->victim;
-    if (batch->newest) s->sure_of_end &= ~s->victim;
+    if (hides_end) s->sure_of_end &= ~s->victim;
     return true;
 }
 
@@ -98,9 +101,10 @@ static bool damage_voters(struct scatter *s) {
     for (uint64_t round = 2 + sim_draw(sim, PLACES_MAX - 1); round > 0; round--)
         for (uint32_t n = 0; n < sim->node_count; n++) {
             s->victim = 1u << n;
+            s->rot = sim_draw(sim, 6) != 0;
             if (sim_voters(sim).sure & s->victim)
                 any |= sim_disk_damage_entry(sim->machines[n].disk, from + sim_draw(sim, width),
-                                             sim_draw(sim, 4) != 0, give_up, s);
+                                             s->rot, give_up, s);
         }
     return any;
 }
