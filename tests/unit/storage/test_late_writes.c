@@ -12,11 +12,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <cmocka.h>
-#include <liburing.h>
 
 #include "disk.h"
 #include "store.h"
@@ -84,10 +84,7 @@ static void write_when_told(int fd) {
 }
 
 static bool kernel_has_io_uring(void) {
-    struct io_uring ring;
-    if (io_uring_queue_init(1, &ring, 0) != 0) return false;
-    io_uring_queue_exit(&ring);
-    return true;
+    return syscall(SYS_io_uring_setup, 1, NULL) < 0 && errno == EFAULT;
 }
 
 // The product can also see an open file through a lease, but only if it owns the file. So this checks
