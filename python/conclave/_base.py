@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import functools
+import inspect
 from typing import Any, Callable, Generic, Sequence, TypeVar
 
 from ._connection import Connection, Endpoints, Path, Settings
@@ -11,6 +12,16 @@ from ._waiting import block, can_wait
 
 TokenHold = TypeVar("TokenHold")
 LeaseHold = TypeVar("LeaseHold")
+Method = TypeVar("Method", bound=Callable[..., Any])
+
+
+def documented_as(operation: Callable[..., Any], method: Method) -> Method:
+    """Gives a method the name, description and parameters of the coroutine that it runs, with `self` for its link."""
+    signature = inspect.signature(operation)
+    own = inspect.Parameter("self", inspect.Parameter.POSITIONAL_ONLY)
+    setattr(method, "__signature__", signature.replace(parameters=[own, *list(signature.parameters.values())[1:]]))
+    functools.update_wrapper(method, operation)
+    return method
 
 
 class BaseClient(Generic[TokenHold, LeaseHold]):

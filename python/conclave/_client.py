@@ -6,7 +6,7 @@ import time
 from typing import TYPE_CHECKING, Any, Callable, Coroutine, Generic, Optional, Sequence, TypeVar
 
 from . import _claims, _connection, _keys, _leases, _recipes, _transactions
-from ._base import BaseClient
+from ._base import BaseClient, documented_as
 from ._connection import Link
 from ._events import Events, Leaders, Stream
 from ._grants import Lease, OnLost, Token
@@ -65,11 +65,10 @@ class Observer(_Iterator[Optional[Leader]]):
 
 
 def _blocking(operation: Callable[Concatenate[Link, P], Coroutine[Any, Any, T]]) -> Callable[Concatenate[Client, P], T]:
-    @functools.wraps(operation)
     def method(self: Client, /, *arguments: P.args, **options: P.kwargs) -> T:
         return block(lambda: operation(self._connection.link(), *arguments, **options))
 
-    return method
+    return documented_as(operation, method)
 
 
 class Client(BaseClient[Hold[Token], Hold[Lease]]):

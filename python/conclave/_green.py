@@ -54,7 +54,10 @@ class Hub:
         raise NotImplementedError
 
     def event(self) -> tuple[Callback, Callable[[float], object]]:
-        """A function for any thread that sets a new event, and one that waits for it for some seconds."""
+        """A function for any thread that sets a new event, and one that waits for it for some seconds.
+
+        The wait uses no Timeout: if a signal handler left one behind, it would later be raised in the program.
+        """
         raise NotImplementedError
 
 
@@ -73,7 +76,13 @@ class GeventHub(Hub):
 
         def wait(seconds: float) -> None:
             self.listen()
-            event.wait(seconds)
+            timer = self._hub.loop.timer(seconds)
+            try:
+                timer.start(event.set, update=True)
+                event.wait()
+                event.clear()
+            finally:
+                timer.close()
 
         return functools.partial(self.call, event.set), wait
 
@@ -87,14 +96,17 @@ class EventletHub(Hub):
         self._hub.remove(self._listener)
 
     def event(self) -> tuple[Callback, Callable[[float], object]]:
-        event = self._library.Event()
+        event = self._library.Semaphore(0)
 
         def wait(seconds: float) -> None:
             self.listen()
-            with self._library.Timeout(seconds, False):
-                event.wait()
+            timer = self._hub.schedule_call_global(seconds, event.release)
+            try:
+                event.acquire()
+            finally:
+                timer.cancel()
 
-        return functools.partial(self.call, event.send), wait
+        return functools.partial(self.call, event.release), wait
 
 
 def _hub_of(kind: type[Hub], library: Any, hub: Any) -> Hub:

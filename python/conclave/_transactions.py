@@ -114,9 +114,9 @@ async def fenced(link: Link, if_token: Fence, action: Action, if_version: int | 
         outcome = await transaction(link, compare, [action], [txn.get(action.name)])
     if outcome:
         return outcome.results[0]
-    version = outcome.results[0].version if outcome.results else None
+    version = outcome.results[0].version if outcome.results else 0
     # A token that holds now has also held during the transaction.
-    if version not in (None, if_version) and await transaction(link, [fence]):
+    if if_version not in (None, version) and await transaction(link, [fence]):
         if not version and (action.if_exists or action.what == "delete"):
             raise NotFound("Nothing exists under this name.", "not_found")
         conflict = Conflict(f"'{action.name}' has version {version}, so nothing was changed.", "conflict")

@@ -84,6 +84,8 @@ class Origin:
     def __init__(self) -> None:
         self._hub = current_hub()
         self._loop = asyncio._get_running_loop()
+        if self._hub:
+            self._hub.listen()
 
     def call(self, callback: Callback) -> None:
         run = functools.partial(self._run, callback)

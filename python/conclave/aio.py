@@ -12,7 +12,7 @@ import functools
 from typing import TYPE_CHECKING, Any, Callable, Coroutine, Generic, Optional, TypeVar
 
 from . import _claims, _connection, _keys, _leases, _recipes, _transactions
-from ._base import BaseClient
+from ._base import BaseClient, documented_as
 from ._connection import Link
 from ._events import Events, Leaders, Stream
 from ._grants import Lease, Token
@@ -67,11 +67,10 @@ class Observer(_Iterator[Optional[Leader]]):
 def _awaiting(
     operation: Callable[Concatenate[Link, P], Coroutine[Any, Any, T]]
 ) -> Callable[Concatenate[Client, P], Coroutine[Any, Any, T]]:
-    @functools.wraps(operation)
     async def method(self: Client, /, *arguments: P.args, **options: P.kwargs) -> T:
         return await suspend(lambda: operation(self._connection.link(), *arguments, **options))
 
-    return method
+    return documented_as(operation, method)
 
 
 class Client(BaseClient[AsyncHold[Token], AsyncHold[Lease]]):
