@@ -105,7 +105,8 @@ uint32_t consensus_persist(struct stage_consensus *stage) {
 }
 
 bool consensus_persist_due(const struct stage_consensus *stage) {
-    return hard_state_due(stage) || append_due(stage);
+    return hard_state_due(stage) || append_due(stage) ||
+           atomic_load_explicit(stage->links.wal_failed, memory_order_relaxed);
 }
 
 // ---------------------------------------------------------------- completions
