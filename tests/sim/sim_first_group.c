@@ -82,7 +82,7 @@ bool sim_first_group_is_followed(const struct sim *sim) {
     bool same = first->count == own->count;
     for (const struct wire_member *m = first->list; m < first->list + first->count; m++) {
         const struct wire_member *twin = members_find(own, m->id);
-        uint8_t goal = sim_waits_for_typo(m) ? WIRE_GOAL_VOTER : m->goal;
+        uint8_t goal = sim_waits_for_typo(first, m) ? WIRE_GOAL_VOTER : m->goal;
         same = same && twin != NULL && twin->goal == goal && twin->port == m->port &&
                member_votes(twin) == member_votes(m) && memcmp(twin->ip, m->ip, sizeof m->ip) == 0;
     }

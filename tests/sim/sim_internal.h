@@ -255,7 +255,8 @@ void sim_members_step(struct sim *sim);
 static inline bool sim_is_typo(uint16_t id) {
     return id >= SIM_TYPO_LEAST;
 }
-bool sim_waits_for_typo(const struct wire_member *member); // a voter that stays for that reason
+bool sim_waits_for_typo(const struct wire_members *table,
+                        const struct wire_member *member); // a voter that stays for that reason
 // sim_orders.c
 void sim_orders_note(struct sim *sim, uint8_t mode, const struct wire_member_change *change);
 // For two tables in a row of the group that operators change.

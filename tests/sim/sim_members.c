@@ -84,8 +84,13 @@ void sim_members_committed(struct sim *sim, uint64_t index, const void *bytes) {
               table.count, sim_machines_voting(sim, &table));
 }
 
-bool sim_waits_for_typo(const struct wire_member *member) {
-    return member_votes(member) && sim_is_typo(member->successor);
+// For its successor, or as the last voter for any other.
+bool sim_waits_for_typo(const struct wire_members *table, const struct wire_member *member) {
+    bool typo = sim_is_typo(member->successor);
+    for (const struct wire_member *m = table->list; m < table->list + table->count; m++)
+        typo |= sim_is_typo(m->id) && m->goal == WIRE_GOAL_VOTER && members_voters(table) == 1 &&
+                member->goal == WIRE_GOAL_GONE;
+    return member_votes(member) && typo;
 }
 
 // A node that does not start can't be promoted, and keeps others from leaving.
@@ -102,7 +107,7 @@ bool sim_members_settled(const struct sim *sim) {
     for (const struct wire_member *m = table->list; m < table->list + table->count; m++)
         settled &= sim_is_typo(m->id)
                        ? m->goal != WIRE_GOAL_GONE
-                       : sim_waits_for_typo(m) ||
+                       : sim_waits_for_typo(table, m) ||
                              m->goal == (member_votes(m) ? WIRE_GOAL_VOTER : WIRE_GOAL_LEARNER);
     return settled;
 }
