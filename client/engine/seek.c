@@ -20,6 +20,12 @@ static uint64_t silent_since_ns(const struct engine *engine) {
     return heard_ns > oldest->silent_ns ? heard_ns : oldest->silent_ns;
 }
 
+// The requests go to a node only because it is next in turn. There may be many such addresses, each
+// worth a whole timeout.
+static bool is_a_poor_guess(const struct engine *engine) {
+    return engine->trouble == TROUBLE_SILENT && engine->leader != engine->leader_confirmed;
+}
+
 // When to ask the next node. NEVER: there is no reason to ask.
 static uint64_t question_due_ns(const struct engine *engine) {
     uint64_t since_ns = NEVER, first_ns;
@@ -30,6 +36,7 @@ static uint64_t question_due_ns(const struct engine *engine) {
     } else {
         uint64_t trip_ns =
             engine->measured ? engine->round_trip_ns + 4 * engine->variation_ns : RETRY_NS_FIRST;
+        if (is_a_poor_guess(engine)) trip_ns = 0;
         if (engine->endpoint_count > 1) since_ns = silent_since_ns(engine);
         first_ns = time_add(since_ns, trip_ns > SEEK_NS_MIN ? trip_ns : SEEK_NS_MIN);
     }

@@ -66,6 +66,25 @@ static void a_reset_leads_to_the_named_leader(void **state) {
     harness_close(h);
 }
 
+// After a restart of a node, the engine expects slow answers. Former members must not cost that time each.
+static void the_leader_is_found_soon_among_many_dead_addresses(void **state) {
+    struct harness *h = harness_open(41);
+    struct outcome after = {.harness = h};
+    uint64_t addresses[8] = {h->fake.endpoints[2]};
+    for (uint32_t i = 1; i < 8; i++) addresses[i] = wire_endpoint_pack(0x0a090000u + i, 7100);
+    h->fake.leader = 2;
+    (void)harness_must_grant(h);
+    engine_set_addresses(h->engine, 2, addresses, 8);
+    engine_take(h->engine, h->now_ns,
+                &(struct engine_datagram){h->fake.endpoints[2], .opened = true});
+    h->cut[1] = h->cut[2] = true;
+    h->fake.leader = 0;
+    harness_grant(h, &after);
+    assert_true(harness_until(h, &after.told, 3 * SECOND));
+    assert_int_equal(after.result.status, WIRE_OK);
+    harness_close(h);
+}
+
 // The engine asks the other nodes for the leader long before it sends the request again.
 static void other_nodes_are_asked_when_the_leader_is_silent(void **state) {
     struct harness *h = harness_open(40);
@@ -210,6 +229,7 @@ int main(void) {
         cmocka_unit_test(operations_with_short_timeouts_also_find_a_working_node),
         cmocka_unit_test(a_leader_that_was_not_configured_is_accepted_from_a_hint),
         cmocka_unit_test(a_pause_of_the_client_is_no_silence_of_the_cluster),
+        cmocka_unit_test(the_leader_is_found_soon_among_many_dead_addresses),
         cmocka_unit_test(a_reset_leads_to_the_named_leader),
         cmocka_unit_test(a_missing_leader_is_reported_while_any_node_answers),
         cmocka_unit_test(without_a_leader_requests_wait_for_one),
