@@ -60,7 +60,7 @@ __attribute__((constructor)) static void begin(void) {
 
 static void add_bytes(struct draft *draft, const void *bytes, size_t length) {
     assert(length <= sizeof draft->bytes - draft->length);
-    if (length) memcpy(draft->bytes + draft->length, bytes, length);
+    if (bytes) memcpy(draft->bytes + draft->length, bytes, length);
     draft->length += length;
 }
 
