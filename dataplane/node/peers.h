@@ -24,6 +24,7 @@ struct consensus_peer {
 
     struct {                    // roll_call.c
         uint64_t nonce;         // of the newest question
+        uint64_t open_until_ns; // it may be repeated until then
         uint64_t asked_ns;      // 0: not asked yet
         uint64_t heard_ns;      // when its last valid answer arrived. 0: none yet
         struct wire_hello said; // its last answer

@@ -116,15 +116,21 @@ uint64_t consensus_random(struct stage_consensus *stage) {
 }
 
 // A silent node may have moved, so all its addresses get the question.
-static void send_question(struct stage_consensus *stage, struct consensus_peer *peer) {
+static void repeat_question(struct stage_consensus *stage, struct consensus_peer *peer) {
     uint64_t endpoints[PEER_ENDPOINTS_MAX];
     uint32_t count = consensus_peer_endpoints(stage, peer, endpoints);
     if (count > 1 && !consensus_peer_is_silent(stage, peer)) count = 1;
-    peer->roll.nonce = consensus_random(stage) << 16 | peer->id;
     peer->roll.asked_ns = stage->now_ns;
     for (uint32_t i = 0; i < count; i++)
         send_hello(stage, (struct consensus_route){endpoints[i], peer->id}, 0, peer->roll.nonce,
                    false);
+}
+
+// Answers to earlier questions no longer count.
+static void send_question(struct stage_consensus *stage, struct consensus_peer *peer) {
+    peer->roll.nonce = consensus_random(stage) << 16 | peer->id;
+    peer->roll.open_until_ns = stage->now_ns + stage->options.election_ns;
+    repeat_question(stage, peer);
 }
 
 static void send_members(struct stage_consensus *stage, struct consensus_route route) {
@@ -219,10 +225,14 @@ void consensus_on_hello(struct stage_consensus *stage, const struct wire_hello *
     stage->roll_call.due_ns = 0; // this may have been the last missing answer
 }
 
+// The round trip may be longer than a heartbeat, so a new question each time would outrun all answers.
 static bool ask_first(struct stage_consensus *stage, struct consensus_peer *peer,
                       enum consensus_counter dropped, bool at_once) {
     consensus_count(stage, dropped, 1);
-    if (stage->now_ns - peer->roll.asked_ns >= stage->options.heartbeat_ns || at_once)
+    if (stage->now_ns - peer->roll.asked_ns < stage->options.heartbeat_ns && !at_once) return false;
+    if (stage->now_ns < peer->roll.open_until_ns)
+        repeat_question(stage, peer);
+    else
         send_question(stage, peer);
     return false;
 }

@@ -161,10 +161,8 @@ static void the_level_rises_when_all_nodes_support_it(void **state) {
     one_close();
 }
 
-// If both nodes have a birth id, it must be the same. A vote counts only after a HELLO.
-static void separate_clusters_do_not_mix(void **state) {
+static void open_with_birth(void) {
     uint64_t term;
-    struct wire_hello foreign = whole;
     one_open(3);
     one_others_are(&blank, false);
     one_lead(&term);
@@ -173,6 +171,13 @@ static void separate_clusters_do_not_mix(void **state) {
         one_ack_all(term);
         one_run(5);
     }
+    assert_int_not_equal(health().birth, 0);
+}
+
+// If both nodes have a birth id, it must be the same. A vote counts only after a HELLO.
+static void separate_clusters_do_not_mix(void **state) {
+    struct wire_hello foreign = whole;
+    open_with_birth();
     foreign.birth = health().birth + 1;
     one_others_are(&foreign, false);
     one_restart();
@@ -188,6 +193,33 @@ static void separate_clusters_do_not_mix(void **state) {
     one_close();
 }
 
+// Node 2 leads, and each of its answers takes as long as three heartbeats.
+static void a_distant_leader_is_followed_after_a_restart(void **state) {
+    enum { ROUND_TRIP = 3, BEATS = 12 };
+    struct wire_hello asked[BEATS] = {0};
+    open_with_birth();
+    one_others_are(NULL, true);
+    one_restart();
+    one_forget();
+    for (uint32_t beat = 0; beat < BEATS; beat++) {
+        if (beat >= ROUND_TRIP && asked[beat - ROUND_TRIP].nonce != 0) {
+            struct wire_hello *answer = one_say(2, WIRE_HELLO, WIRE_HELLO_ANSWER, sizeof *answer);
+            answer->nonce = asked[beat - ROUND_TRIP].nonce;
+            answer->members = asked[beat - ROUND_TRIP].members;
+            answer->state = WIRE_DISK_WHOLE;
+            one_run(5);
+        }
+        one_append(2, 900, 0, 0, 0, NULL);
+        one_run(5);
+        const struct wire_hello *question = one_newest(2, WIRE_HELLO);
+        if (question != NULL) asked[beat] = *question;
+        if (beat < ROUND_TRIP) assert_null(one_newest(2, WIRE_APPEND_REPLY));
+        one_wait(20);
+    }
+    assert_int_equal(raft_leader(node_raft(one_node())), 2);
+    one_close();
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_outdated_answer_allows_no_first_start),
@@ -199,6 +231,7 @@ int main(void) {
         cmocka_unit_test(an_old_disk_is_found_out),
         cmocka_unit_test(the_level_rises_when_all_nodes_support_it),
         cmocka_unit_test(separate_clusters_do_not_mix),
+        cmocka_unit_test(a_distant_leader_is_followed_after_a_restart),
     };
     return cmocka_run_group_tests_name("one_roll", tests, NULL, NULL);
 }
