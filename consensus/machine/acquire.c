@@ -81,12 +81,14 @@ static void repeat_request(struct machine *m, const struct claim_request *reques
     claim_reply(m, claim, reply);
 }
 
-// Does this candidate replace the leader at once, because its priority is higher? Then no waiter
-// can have a higher priority than the candidate, or it would lead already. A leader whose lease has
-// ended is not replaced: candidates wait until its lock-delay is over.
+// Does this candidate replace the leader at once, because its priority is higher? It must also be
+// higher than that of all waiters: one that came while locks were closed can outrank the leader. A
+// leader whose lease has ended is not replaced: candidates wait until its lock-delay is over.
 static bool preempts_leader(const struct machine *m, const struct lock *lock,
                             const struct claim_request *request) {
     if (lock->policy != WIRE_POLICY_PREEMPT || lock->holders == 0 || locks_are_closed(m))
+        return false;
+    if (lock->first_waiter != 0 && claim_at(m, lock->first_waiter)->priority >= request->priority)
         return false;
     const struct claim *leader = claim_at(m, lock->first_holder);
     return leader->lease != 0 && leader->priority < request->priority;

@@ -178,6 +178,21 @@ static void waiters_get_closed_locks_after_a_restart(void **state) {
     waiters_get_closed_locks_when_they_open(true);
 }
 
+// The old leader's lease outlasts the delay, and the best candidate has come during the delay.
+static void no_candidate_overtakes_a_better_one_when_locks_open(void **state) {
+    struct lab *lab = lab_open(&limits);
+    struct client client = client_open(lab);
+    campaign(lab, &client, grant(lab, &client, 8000), 1, 0);
+    lab = rebuilt(lab, 5000);
+    uint64_t best = grant(lab, &client, TTL_MS), later = grant(lab, &client, TTL_MS);
+    assert_int_equal(campaign(lab, &client, best, 9, WIRE_WAIT_FOREVER).status, WIRE_QUEUED);
+    pass(lab, 5010 * MS);
+    campaign(lab, &client, later, 5, WIRE_WAIT_FOREVER);
+    pass(lab, 3010 * MS);
+    assert_int_equal(leader_lease(lab), best);
+    lab_close(lab);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(numbers_go_on_higher),
@@ -186,6 +201,7 @@ int main(void) {
         cmocka_unit_test(closed_locks_refuse_every_kind_of_try),
         cmocka_unit_test(waiters_get_closed_locks),
         cmocka_unit_test(waiters_get_closed_locks_after_a_restart),
+        cmocka_unit_test(no_candidate_overtakes_a_better_one_when_locks_open),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
