@@ -161,7 +161,8 @@ bool sim_lose(struct sim *sim, struct sim_machine *machine, enum sim_fault fault
     if (goes_back(fault) && in_place &&
         (machine->lacks || !(witnessed || others_have_all(sim, machine))))
         return false;
-    uint64_t last = machine->node != NULL ? raft_last(node_raft(machine->node)) : 0;
+    uint64_t term, last = 0; // or its floor
+    if (machine->node != NULL) raft_newest(node_raft(machine->node), &term, &last);
     if (machine->node != NULL && !sim_crash(sim, machine)) return false; // stopped for this
     if (sim->memory && !sim_can_be_lost(sim, machine)) return false;
     if (fault >= SIM_FILE_LOST && fault <= SIM_FILE_BACK) {
