@@ -104,7 +104,20 @@ bool sim_restore(struct sim *sim) {
     return true;
 }
 
+// The founder's disk keeps a snapshot of the old cluster for a while. A node that gets only this file
+// back belongs to that cluster, says so, and needs an empty disk.
+static void empty_old_disks(struct sim *sim) {
+    for (struct sim_machine *m = sim->machines; m < sim->machines + sim->node_count; m++) {
+        if (m->node == NULL || !m->set_back || !raft_recovering(node_raft(m->node))) continue;
+        const struct machine *state = node_machine(m->node);
+        if (machine_applied(state) > 0 && machine_number(state) < sim->restored.number &&
+            sim_crash(sim, m))
+            sim_disk_empty(m->disk);
+    }
+}
+
 void sim_restore_step(struct sim *sim) {
+    if (sim->restored.at_ns != 0) empty_old_disks(sim);
     if (sim->restored.at_ns == 0 || sim->now_ns < sim->restored.at_ns + CLIENT_TTL_MAX_MS * SIM_MS)
         return;
     for (uint32_t i = 0; i < sim->workload->client_count; i++) {
