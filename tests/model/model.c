@@ -6,9 +6,10 @@
 
 #define MS              1000000ull
 #define SESSION_IDLE_NS (60000 * MS) // a session idle for less is never removed to make room
-// The model does not count bytes. A single session exceeds a limit for the state below this, and no
-// history reaches one of the higher limits that nodes choose.
-#define ROOM_KIB_AMPLE 2u
+// The model does not count bytes. A single session exceeds a limit for the state below the first, and no
+// history reaches the second. In between, the model cannot tell.
+#define ROOM_KIB_SOME  2u
+#define ROOM_KIB_AMPLE 256u
 
 struct model *model_create(const struct history *history) {
     struct model *m = malloc(sizeof *m);
@@ -225,7 +226,8 @@ static struct model_answer raise_level(struct model *m, const struct history_req
 }
 
 static struct model_answer limit_state(struct model *m, const struct history_request *r) {
-    m->no_room = r->amount != 0 && r->amount < ROOM_KIB_AMPLE;
+    m->no_room = r->amount != 0 && r->amount < ROOM_KIB_SOME;
+    m->beyond |= r->amount >= ROOM_KIB_SOME && r->amount < ROOM_KIB_AMPLE;
     return (struct model_answer){0};
 }
 
