@@ -9,6 +9,7 @@ fuzz_targets = {
   'net': net_dep,
   'config': config_dep,
   'machine': machine_dep,
+  'backup': salvage_dep,
   'wal': declare_dependency(sources: '../disk/disk_memory.c', include_directories: include_directories('../disk'),
     dependencies: storage_dep),
 }

@@ -1,0 +1,41 @@
+// Any bytes as a backup file. The checksums are corrected first, so that the fuzzer gets past them. The
+// snapshots in an accepted file must lie within it; fuzz_machine.c tests what they contain.
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include <isa-l/crc64.h>
+
+#include "backup_format.h"
+#include "fuzz.h"
+
+static void correct_checksums(struct backup_header *header, const uint8_t *data, size_t size) {
+    uint64_t offset = sizeof *header;
+    for (uint32_t i = 0; i < SALVAGE_GROUPS_MAX && header->streams[i].bytes <= size - offset; i++) {
+        header->streams[i].crc = crc64_ecma_refl(0, data + offset, header->streams[i].bytes);
+        offset += header->streams[i].bytes;
+    }
+    header->crc = backup_header_crc(header);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
+    struct backup_header header;
+    struct backup_reader reader;
+    char error[SALVAGE_ERROR] = "";
+    int fd = memfd_create("backup", 0);
+    MUST(fd >= 0 && write(fd, data, size) == (ssize_t)size);
+    if (size >= sizeof header) {
+        correct_checksums(memcpy(&header, data, sizeof header), data, size);
+        MUST(pwrite(fd, &header, sizeof header, 0) == (ssize_t)sizeof header);
+    }
+    if (backup_map_file(&reader, fd, error) == SALVAGE_DONE) {
+        for (uint32_t i = 0; i < reader.header->groups; i++)
+            MUST(reader.header->streams[i].bytes <= size &&
+                 backup_stream_offset(reader.header, i + 1) <= size);
+        backup_unmap(&reader);
+    } else {
+        MUST(error[0] != 0);
+    }
+    close(fd);
+    return 0;
+}
