@@ -66,7 +66,7 @@ class Hold(Generic[T]):
         lease, reference = self._new(self._wait), _next_exit.get()
         leave = reference() if reference else None
         if leave and leave.args[0] is self and not leave.keywords["own"]:
-            leave.keywords["own"].append(lease)
+            leave.keywords["own"] += (*_entered.get(), lease)
             worker.when_collected(leave, lease.end)
         return lease
 
@@ -125,9 +125,15 @@ class Hold(Generic[T]):
     # Leaving.
 
     def _pop(self, own: list[Lease] | None) -> Lease:
-        """Fixtures and exit stacks can leave a block in another task than the one that entered it."""
+        """own: what was held when a `with` statement began, followed by its own lease."""
         open_ones = [lease for lease in list(self._leases) if not lease._ending]
-        candidates = own or [lease for lease in _entered.get() if lease in open_ones] or open_ones
+        entered = [lease for lease in _entered.get() if lease in open_ones]
+        if not own:  # fixtures and exit stacks can leave a block in another task than the one that entered it
+            candidates = entered or open_ones
+        elif own[-1] in open_ones:
+            candidates = own
+        else:  # the block has called release(), and perhaps acquire() afterwards
+            candidates = [lease for lease in entered if lease not in own] or own
         if not candidates:
             raise Error("Nothing is held through this object, so nothing was released.", "not_holder")
         lease = candidates[-1]

@@ -111,6 +111,18 @@ class Locks(WithClient):
         with other as later:
             self.assertGreater(later, token)
 
+    def test_a_block_releases_the_lock_that_it_has_acquired_again(self):
+        lock = self.client.lock("again", shared=True)
+        with lock as outer:
+            with lock:
+                lock.release()
+                again = lock.acquire()
+            self.assertEqual([outer.held, again.held], [True, False])
+            with lock:
+                lock.release()
+            self.assertTrue(outer.held)
+        self.assertEqual(self.client.holders("again"), [])
+
     def test_a_lock_outlives_its_object(self):
         for name, take in ("kept/1", "acquire"), ("kept/2", "__enter__"):
             getattr(conclave.lock(name, ttl=1), take)()
