@@ -9,7 +9,6 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "addresses.h"
 #include "cli.h"
 
 #define TURN_MS     10u    // short enough: nodes keep traces for a second
@@ -272,34 +271,13 @@ static enum exit_status show_traces(struct tracer *tracer, enum conclave_status 
     return EXIT_ABSENT;
 }
 
-// Each node is asked for its own traces, so each endpoint must be an address that works.
-static enum exit_status open_nodes(struct cli *cli) {
-    struct address_choice choices[CONCLAVE_ENDPOINTS_MAX];
-    enum exit_status opened = cli_open(cli);
-    if (opened != EXIT_DONE) return opened;
-    char *list = NULL;
-    size_t length;
-    FILE *text = open_memstream(&list, &length);
-    if (!text) output_no_memory();
-    for (uint32_t i = 0, count = addresses_of_endpoints(cli, choices); i < count; i++)
-        (void)fprintf(text, "%s%s", i ? "," : "", address_chosen(&choices[i]));
-    if (fclose(text) != 0) output_no_memory();
-    cli_close(cli);
-    const char *given = cli->endpoints;
-    cli->endpoints = list;
-    opened =
-        cli_open_with(cli, (struct conclave_options){.operations = CONCLAVE_ENDPOINTS_MAX + 4});
-    cli->endpoints = given;
-    free(list);
-    return opened;
-}
-
 static int run_trace(struct cli *cli, struct args *args) {
     struct tracer tracer = {.cli = cli, .count = 1000};
     struct words words;
     int ends = cli_read(cli, args, &tracer, &words);
     if (ends >= 0) return ends;
-    enum exit_status exit_status = open_nodes(cli);
+    enum exit_status exit_status =
+        cli_open_with(cli, (struct conclave_options){.operations = CONCLAVE_ENDPOINTS_MAX + 4});
     if (exit_status != EXIT_DONE) return (int)exit_status;
     tracer.answers = calloc(ANSWERS, sizeof *tracer.answers);
     if (!tracer.answers) output_no_memory();

@@ -27,6 +27,7 @@
 #include "conclave_ops.h"
 
 #define ENGINE_ENDPOINTS_MAX  9u    // as many as a group has voters
+#define ENGINE_ADDRESSES_MAX  4u    // of one name, for questions to its node
 #define ENGINE_OPERATIONS_MAX 4096u // these limits keep sums far from overflow
 #define ENGINE_LEASES_MAX     4096u
 #define ENGINE_LOCKS_MAX      65536u
@@ -136,6 +137,9 @@ struct engine *engine_create(void *memory, const struct engine_options *options,
 // is one whose name does not resolve: the caller drops datagrams to it.
 void engine_set_addresses(struct engine *engine, uint32_t endpoint, const uint64_t *addresses,
                           uint32_t count);
+// The same, but only questions for this endpoint's node use them.
+void engine_note_addresses(struct engine *engine, uint32_t endpoint, const uint64_t *addresses,
+                           uint32_t count);
 bool engine_misses_nodes(const struct engine *engine); // no node answers, or none knows a leader
 // Ends everything that is open with ENGINE_CLOSED. Nothing can be started afterwards.
 void engine_close(struct engine *engine);

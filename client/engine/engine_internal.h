@@ -241,6 +241,8 @@ bool route_set_cluster(struct engine *engine, uint64_t cluster, uint32_t groups)
 uint32_t route_find(const struct engine *engine, uint64_t address); // ROUTE_MAX: unknown
 void route_heard(struct engine *engine, uint32_t endpoint);
 uint32_t route_find_or_add(struct engine *engine, uint64_t address);
+// Where to ask the node of a configured endpoint, after so many attempts.
+uint32_t route_to_node(struct engine *engine, uint32_t configured, uint32_t attempts);
 // False: it has no address, or it is silent and the cluster does not have it as a member.
 bool route_is_worth_trying(const struct engine *engine, uint32_t endpoint);
 uint32_t route_after(const struct engine *engine,

@@ -31,6 +31,11 @@ struct engine_endpoint {
     uint64_t probed_ns;
 };
 
+struct engine_addresses { // of a configured endpoint's name, with the ports of the first group
+    uint32_t count;
+    uint64_t list[ENGINE_ADDRESSES_MAX];
+};
+
 #define PATH_HALVES 4u
 
 struct engine_paths {        // paths.c
@@ -104,7 +109,8 @@ struct engine_request {
     bool awaiting;    // nothing has come back since it was last sent
     bool window_full; // has waited for the session's window, and was counted
     bool tests_train;
-    bool settles; // belongs to an orphan
+    bool settles;       // belongs to an orphan
+    uint8_t configured; // the caller's question for one node: the endpoint that it has named
     uint32_t attempts;
     uint32_t redirects;
     uint32_t redirected_at; // its attempts at the last redirection
@@ -454,6 +460,7 @@ struct engine {
     uint64_t counters[ENGINE_COUNTERS];
     _Alignas(8) uint8_t frame[WIRE_FRAME_MAX];
     struct engine_paths paths;
+    struct engine_addresses addresses[ENGINE_ENDPOINTS_MAX];
 };
 
 #endif

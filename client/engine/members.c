@@ -117,10 +117,18 @@ void members_tick(struct engine *engine) {
 
 // ---------------------------------------------------------------- names
 
+void engine_note_addresses(struct engine *engine, uint32_t endpoint, const uint64_t *addresses,
+                           uint32_t count) {
+    struct engine_addresses *noted = &engine->addresses[endpoint];
+    noted->count = count < ENGINE_ADDRESSES_MAX ? count : ENGINE_ADDRESSES_MAX;
+    for (uint32_t i = 0; i < noted->count; i++) noted->list[i] = addresses[i];
+}
+
 void engine_set_addresses(struct engine *engine, uint32_t endpoint, const uint64_t *addresses,
                           uint32_t count) {
     uint32_t group = wire_group_number(engine->group), own = 0;
     assert(endpoint < engine->options.endpoint_count && count > 0);
+    engine_note_addresses(engine, endpoint, addresses, count);
     for (uint32_t i = 0; i < count; i++)
         if (addresses[i] + group == engine->endpoints[endpoint].address) own = i;
     uint64_t address = addresses[own] + group;

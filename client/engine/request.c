@@ -153,6 +153,11 @@ static void time_out_request(struct engine *engine, struct engine_request *reque
 
 // ---------------------------------------------------------------- starting
 
+static void choose_node(struct engine *engine, struct engine_request *request, uint32_t endpoint) {
+    request->configured = (uint8_t)endpoint;
+    request->endpoint = request->owned ? route_to_node(engine, endpoint, 0) : endpoint;
+}
+
 static void request_init(struct engine *engine, struct engine_request *request,
                          const struct engine_call *call, bool owned) {
     uint64_t timeout_ns = call->timeout_ns ? call->timeout_ns : engine->options.timeout_ns;
@@ -161,7 +166,8 @@ static void request_init(struct engine *engine, struct engine_request *request,
     request->state = REQUEST_WAITING;
     request->owned = owned;
     request->urgent = call->urgent;
-    request->endpoint = request_is_for_one_node(call->op) ? call->endpoint : ROUTE_MAX;
+    request->endpoint = ROUTE_MAX;
+    if (request_is_for_one_node(call->op)) choose_node(engine, request, call->endpoint);
     request->order = ++engine->order;
     request->deadline_ns = time_add(engine->now_ns, timeout_ns);
     request->wire.op = call->op;

@@ -111,6 +111,8 @@ void retry_after_reset(struct engine *engine, uint32_t endpoint, uint64_t leader
 static void repeat(struct engine *engine, struct engine_request *request) {
     if (request->awaiting) route_silence(engine, request->target, request->last_sent_ns);
     request->awaiting = false;
+    if (request->owned && request->endpoint != ROUTE_MAX)
+        request->endpoint = route_to_node(engine, request->configured, request->attempts);
     request_enqueue(&engine->to_send[request->endpoint], request);
 }
 

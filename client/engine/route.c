@@ -35,6 +35,18 @@ uint32_t route_find_or_add(struct engine *engine, uint64_t address) {
     return slot;
 }
 
+// The addresses of a name are tried in turn only until one has answered: they may belong to different nodes.
+uint32_t route_to_node(struct engine *engine, uint32_t configured, uint32_t attempts) {
+    const struct engine_addresses *addresses = &engine->addresses[configured];
+    uint32_t group = wire_group_number(engine->group);
+    if (addresses->count < 2 || engine->endpoints[configured].heard_ns != 0) return configured;
+    for (uint32_t i = 0; i < addresses->count; i++) {
+        uint32_t found = route_find(engine, addresses->list[i] + group);
+        if (found != ROUTE_MAX && engine->endpoints[found].heard_ns != 0) return found;
+    }
+    return route_find_or_add(engine, addresses->list[attempts % addresses->count] + group);
+}
+
 bool route_set_cluster(struct engine *engine, uint64_t cluster, uint32_t groups) {
     if (groups > WIRE_GROUPS_MAX) return false; // the frame makes no sense
     uint64_t hash = engine->options.name_hash;

@@ -33,22 +33,23 @@ static bool check_form(const char *name, struct host_port *parsed, char *error) 
 }
 
 // If the name does not resolve, `error` says so, and the endpoint is only the port.
-static bool resolve(const char *name, const struct host_port *parsed, uint64_t *endpoint,
-                    char *error) {
-    struct resolved found = names_resolve(parsed);
+static bool resolve(const char *name, const struct host_port *parsed, struct resolved *found,
+                    uint64_t *endpoint, char *error) {
     char advice[96];
-    *endpoint = found.count > 0 ? found.endpoints[0] : parsed->port;
-    if (found.count > 0)
+    *found = names_resolve(parsed);
+    *endpoint = found->count > 0 ? found->endpoints[0] : parsed->port;
+    if (found->count > 0)
         return *endpoint >> 16 != 0 ||
                set_error(error, "is the wildcard address", name, "use the address of a node");
-    (void)snprintf(advice, sizeof advice, "%s; check its spelling", found.why);
+    (void)snprintf(advice, sizeof advice, "%s; check its spelling", found->why);
     (void)set_error(error, "cannot be resolved", name, advice);
     return true;
 }
 
 bool endpoints_parse_one(const char *text, uint64_t *endpoint, char error[CONCLAVE_ERROR_BYTES]) {
     struct host_port parsed;
-    if (!check_form(text, &parsed, error) || !resolve(text, &parsed, endpoint, error) ||
+    struct resolved found;
+    if (!check_form(text, &parsed, error) || !resolve(text, &parsed, &found, endpoint, error) ||
         *endpoint >> 16 == 0)
         return false;
     return endpoint_is_unicast(*endpoint) ||
@@ -71,7 +72,9 @@ static bool parse_one(struct endpoints *endpoints, const char *text, size_t leng
 
     struct host_port *parsed = &endpoints->parsed[index];
     uint64_t *address = &endpoints->address[index];
-    if (!check_form(name, parsed, error) || !resolve(name, parsed, address, error)) return false;
+    if (!check_form(name, parsed, error) ||
+        !resolve(name, parsed, &endpoints->found[index], address, error))
+        return false;
     endpoints->has_names |= host_port_literal(parsed) == 0;
     endpoints->may_use_ipv6 |= endpoints->has_names || *address & ENDPOINT_IPV6;
     for (uint32_t i = 0; i < index && *address >> 16 != 0; i++) {

@@ -16,8 +16,9 @@ struct endpoints {
         address[ENGINE_ENDPOINTS_MAX]; // the first one. Only the port, if the name does not resolve
     char name[ENGINE_ENDPOINTS_MAX][ENDPOINT_NAME_BYTES];
     struct host_port parsed[ENGINE_ENDPOINTS_MAX];
-    struct names_lookup *lookup; // NULL: none is running
-    uint64_t lookup_ns;          // the next one does not begin before
+    struct resolved found[ENGINE_ENDPOINTS_MAX]; // by endpoints_parse()
+    struct names_lookup *lookup;                 // NULL: none is running
+    uint64_t lookup_ns;                          // the next one does not begin before
 };
 
 // Resolves host names, which may block. At least one endpoint must have an address. False: `error`

@@ -145,6 +145,10 @@ static enum conclave_status create_engine(conclave_t *handle, struct engine_opti
     }
     memset(handle->memory, 0, bytes);
     handle->engine = engine_create(handle->memory, options, handle_now_ns());
+    for (uint32_t i = 0; i < handle->endpoints.count; i++) {
+        const struct resolved *found = &handle->endpoints.found[i];
+        engine_note_addresses(handle->engine, i, found->endpoints, found->count);
+    }
     owner_take(&handle->owner);
     holder_find_user(handle->user_name);
     return CONCLAVE_OK;

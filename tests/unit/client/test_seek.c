@@ -85,6 +85,33 @@ static void the_leader_is_found_soon_among_many_dead_addresses(void **state) {
     harness_close(h);
 }
 
+// Returns how long the first endpoint takes to answer, or to end with this status.
+static uint64_t ask_first_node(struct harness *h, uint16_t status) {
+    struct outcome outcome = {.harness = h};
+    struct engine_call call = {.op = WIRE_OP_STATUS, .endpoint = 0};
+    uint64_t begun_ns = h->now_ns;
+    assert_int_equal(engine_start(h->engine, h->now_ns, &call, outcome_done, &outcome), WIRE_OK);
+    assert_true(harness_until(h, &outcome.told, 10 * SECOND));
+    assert_int_equal(outcome.result.status, status);
+    return outcome.when_ns - begun_ns;
+}
+
+static void a_question_for_one_node_stays_with_the_address_that_answers(void **state) {
+    struct engine_options options = harness_options();
+    uint64_t addresses[] = {wire_endpoint_pack(0x0a090001, 7100),
+                            wire_endpoint_pack(0x0a090002, 7100), options.endpoints[0],
+                            options.endpoints[1]};
+    options.endpoints[0] = addresses[0];
+    options.endpoint_count = 1;
+    struct harness *h = harness_open_with(42, &options);
+    engine_note_addresses(h->engine, 0, addresses, 4);
+    assert_true(ask_first_node(h, WIRE_OK) < SECOND);
+    assert_true(ask_first_node(h, WIRE_OK) < 8 * MS);
+    h->cut[0] = true; // the last address belongs to another node, which must not answer for it
+    (void)ask_first_node(h, ENGINE_TIMEOUT);
+    harness_close(h);
+}
+
 // The engine asks the other nodes for the leader long before it sends the request again.
 static void other_nodes_are_asked_when_the_leader_is_silent(void **state) {
     struct harness *h = harness_open(40);
@@ -230,6 +257,7 @@ int main(void) {
         cmocka_unit_test(a_leader_that_was_not_configured_is_accepted_from_a_hint),
         cmocka_unit_test(a_pause_of_the_client_is_no_silence_of_the_cluster),
         cmocka_unit_test(the_leader_is_found_soon_among_many_dead_addresses),
+        cmocka_unit_test(a_question_for_one_node_stays_with_the_address_that_answers),
         cmocka_unit_test(a_reset_leads_to_the_named_leader),
         cmocka_unit_test(a_missing_leader_is_reported_while_any_node_answers),
         cmocka_unit_test(without_a_leader_requests_wait_for_one),
