@@ -18,15 +18,19 @@
 // one of them has locked. A callback that takes longer may be waiting for the thread that forks.
 #define FORK_PATIENCE_NS (1000ull * 1000 * 1000)
 #define FORK_PAUSE_NS    100000
+#define CIRCLE_PAUSE_NS  1000000
+#define CIRCLE_MAX       64u // a longer chain of waiting callbacks counts as a circle
+#define SECOND_NS        (1000ull * 1000 * 1000)
 
 struct background {
     pthread_mutex_t mutex;
     pthread_cond_t processed;
     _Atomic pthread_t user; // holds the mutex; 0: nobody
     uint32_t depth;
-    pthread_t caller; // is in a callback, so the lock is reserved for it; 0: nobody
-    atomic_bool lent; // that callback waits for another one
-    uint32_t waiters; // threads that wait for `processed`
+    pthread_t caller;           // is in a callback, so the lock is reserved for it; 0: nobody
+    struct background *awaited; // that callback waits for this ring. Guarded by awaited_mutex
+    atomic_bool in_fork;        // that callback waits in fork()
+    uint32_t waiters; // threads that wait for `processed`, or have left in the middle of a call
     bool forking;     // before_fork() has taken the mutex
     conclave_t *ring;
     pthread_t thread;
@@ -38,6 +42,8 @@ struct background {
 
 static pthread_mutex_t all_mutex = PTHREAD_MUTEX_INITIALIZER;
 static struct background *all;
+// It is taken only with the mutex of a ring, so it is free during fork().
+static pthread_mutex_t awaited_mutex = PTHREAD_MUTEX_INITIALIZER;
 static pthread_key_t driven; // what the present thread drives; NULL in the program's threads
 static int setup_error;
 
@@ -47,16 +53,41 @@ static bool is_reserved(const struct background *background) {
     return background->caller != 0 && background->caller != pthread_self();
 }
 
-// With the mutex. If callbacks wait for each other in a circle, the last one to arrive finds the lock lent.
-static void wait_for_callback(struct background *background) {
-    POSTPONE_CANCEL();
+static void note_awaited(struct background *awaited) {
     struct background *own = pthread_getspecific(driven);
-    if (own) atomic_store(&own->lent, true);
+    if (!own) return;
+    (void)pthread_mutex_lock(&awaited_mutex);
+    own->awaited = awaited;
+    (void)pthread_mutex_unlock(&awaited_mutex);
+}
+
+// Does its callback wait for the present thread's, directly or through others? fork() waits for all.
+static bool closes_circle(const struct background *background) {
+    const struct background *own = pthread_getspecific(driven), *at = background;
+    if (!own) return false;
+    (void)pthread_mutex_lock(&awaited_mutex);
+    for (uint32_t i = 0; at && at != own && !atomic_load(&at->in_fork) && i < CIRCLE_MAX; i++)
+        at = at->awaited;
+    (void)pthread_mutex_unlock(&awaited_mutex);
+    return at != NULL;
+}
+
+// With the mutex, as is the next function.
+static void wait_for_round(struct background *background, uint64_t wait_ns) {
+    POSTPONE_CANCEL();
+    uint64_t end_ns = clock_read_ns(CLOCK_MONOTONIC) + (wait_ns < SECOND_NS ? wait_ns : SECOND_NS);
+    struct timespec end = {(time_t)(end_ns / SECOND_NS), (long)(end_ns % SECOND_NS)};
+    note_awaited(background);
     background->waiters++;
-    while (is_reserved(background) && !(own && atomic_load(&background->lent)))
-        (void)pthread_cond_wait(&background->processed, &background->mutex);
+    (void)pthread_cond_timedwait(&background->processed, &background->mutex, &end);
     background->waiters--;
-    if (own) atomic_store(&own->lent, false);
+    note_awaited(NULL);
+}
+
+// Nobody tells a callback when a circle closes, so it looks again and again.
+static void wait_for_callback(struct background *background) {
+    while (is_reserved(background) && !closes_circle(background))
+        wait_for_round(background, pthread_getspecific(driven) ? CIRCLE_PAUSE_NS : SECOND_NS);
 }
 
 void background_lock(struct background *background) {
@@ -106,17 +137,24 @@ static void step_in(struct background *background, uint32_t depth) {
 }
 
 void background_wait(struct background *background, uint64_t wait_ns) {
-    POSTPONE_CANCEL();
-    const uint64_t second_ns = 1000000000ull;
-    uint64_t end_ns = clock_read_ns(CLOCK_MONOTONIC) + (wait_ns < second_ns ? wait_ns : second_ns);
-    struct timespec end = {(time_t)(end_ns / second_ns), (long)(end_ns % second_ns)};
     wake_if_needed(background);
     uint32_t depth = step_out(background);
-    background->waiters++;
-    (void)pthread_cond_timedwait(&background->processed, &background->mutex, &end);
-    background->waiters--;
+    wait_for_round(background, wait_ns);
     if (is_reserved(background)) wait_for_callback(background);
     step_in(background, depth);
+}
+
+uint32_t background_leave(struct background *background) {
+    uint32_t depth = background->depth;
+    background->waiters++;
+    background_unlock_all(background);
+    return depth;
+}
+
+void background_return(struct background *background, uint32_t depth) {
+    background_lock(background);
+    background->depth = depth;
+    if (background->waiters > 0) background->waiters--; // a child process begins with none
 }
 
 uint32_t background_begin_callback(struct background *background) {
@@ -213,7 +251,7 @@ static void release_all_mutexes(void) {
 
 static bool fork_should_wait(bool in_callback) {
     for (struct background *each = all; each; each = each->next) {
-        if (is_reserved(each) && !(in_callback && atomic_load(&each->lent))) return true;
+        if (is_reserved(each) && !(in_callback && atomic_load(&each->in_fork))) return true;
     }
     return false;
 }
@@ -222,14 +260,14 @@ static void before_fork(void) {
     POSTPONE_CANCEL();
     struct background *own = pthread_getspecific(driven);
     uint64_t end_ns = handle_now_ns() + FORK_PATIENCE_NS;
-    if (own) atomic_store(&own->lent, true);
+    if (own) atomic_store(&own->in_fork, true);
     take_all_mutexes();
     while (fork_should_wait(own != NULL) && handle_now_ns() < end_ns) {
         release_all_mutexes();
         (void)nanosleep(&(struct timespec){.tv_nsec = FORK_PAUSE_NS}, NULL);
         take_all_mutexes();
     }
-    if (own) atomic_store(&own->lent, false);
+    if (own) atomic_store(&own->in_fork, false);
 }
 
 // The child has only the thread that has called fork().
@@ -239,7 +277,8 @@ static void forget_other_threads(struct background *background) {
     background->running &= background->thread == pthread_self();
     background->sleeps_until_ns = 0;
     background->waiters = 0;
-    atomic_store(&background->lent, false);
+    background->awaited = NULL;
+    atomic_store(&background->in_fork, false);
     conclave_t *handle = background->ring;
     do {
         handle_drop_blocking(handle, 0);

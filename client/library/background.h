@@ -10,7 +10,7 @@
 // callback's thread. The state of the handles is consistent then, because a callback may use them. So a
 // reservation can be ignored where waiting for it could last for ever:
 //
-//   - A callback that waits for another lock *lends* its own to the callbacks of other rings.
+//   - If callbacks of several rings wait for each other in a circle, one of them goes ahead.
 //   - fork() takes all mutexes, but waits only a moment for callbacks. The child does without their ends.
 #ifndef CONCLAVE_CLIENT_BACKGROUND_H
 #define CONCLAVE_CLIENT_BACKGROUND_H
@@ -34,6 +34,10 @@ void background_unlock_all(struct background *background); // however often this
 bool background_revive(struct background *background);
 // With the lock: waits until the thread has processed once more, at most wait_ns.
 void background_wait(struct background *background, uint64_t wait_ns);
+// With the lock, around code of the program that is no callback: others use the handles meanwhile. The second
+// takes the result of the first.
+uint32_t background_leave(struct background *background);
+void background_return(struct background *background, uint32_t depth);
 
 // With the lock, around a callback. The second takes the result of the first.
 uint32_t background_begin_callback(struct background *background);

@@ -55,8 +55,10 @@ static uint16_t read_block(conclave_t *handle, struct copy *copy, uint64_t offse
 
 static bool write_block(conclave_t *handle, struct conclave_backup_sink *backup, uint64_t offset,
                         const struct copy *copy, uint32_t bytes) {
-    HANDLE_CALLBACK(handle);
-    return backup->write(backup->context, offset, copy->block, bytes);
+    uint32_t depth = handle->background ? background_leave(handle->background) : 0;
+    bool written = backup->write(backup->context, offset, copy->block, bytes);
+    if (handle->background) background_return(handle->background, depth);
+    return written;
 }
 
 static uint16_t copy_stream(conclave_t *handle, struct conclave_backup_sink *backup,

@@ -106,7 +106,7 @@ static inline void handle_end_turn(const struct handle_turn *turn) {
         .background = (handle)->background};                                                       \
     if (turn.background) background_lock(turn.background)
 
-// ---- callbacks: the library calls code of the program only in a block with HANDLE_CALLBACK()
+// ---- callbacks: the library calls them only in a block with HANDLE_CALLBACK()
 struct handle_callback {
     struct background *background;
     uint32_t depth;

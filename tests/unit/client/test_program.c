@@ -14,6 +14,7 @@
 
 #include <cmocka.h>
 
+#include "conclave/admin.h"
 #include "live.h"
 
 #define PATIENCE_S 20
@@ -121,6 +122,59 @@ static void callbacks_use_each_others_handle(void **state) {
     assert_int_equal(run(crosswise_program, true), 0);
 }
 
+static void use_the_waiting_one(void *other, const struct conclave_result *result) {
+    entered++;
+    CHECK(conclave_put_start(other, "k", "", 0, NULL, count_finished, NULL) == CONCLAVE_OK);
+}
+
+static void wait_on_the_other(void *other, const struct conclave_result *result) {
+    uint64_t lease = open_lease(other, NULL);
+    CHECK(conclave_lock_acquire(other, "held", lease, CONCLAVE_WAIT_FOREVER, NULL) == CONCLAVE_OK);
+    CHECK(conclave_lease_close_start(other, lease, count_finished, NULL) == CONCLAVE_OK);
+}
+
+// A callback of `handle` waits in a blocking call of `other`, until the returned lease is closed.
+static uint64_t make_callback_wait(conclave_t *handle, conclave_t *other) {
+    uint64_t lease = open_lease(other, NULL);
+    CHECK(conclave_lock_acquire(other, "held", lease, TTL_MS, NULL) == CONCLAVE_OK);
+    CHECK(conclave_get_start(handle, "k", wait_on_the_other, other) == CONCLAVE_OK);
+    UNTIL(waiters_for(other, "held") == 1);
+    return lease;
+}
+
+static void blocking_crosswise_program(void) {
+    conclave_t *first = open_handle(), *second = open_handle();
+    uint64_t lease = make_callback_wait(first, second);
+    CHECK(conclave_get_start(second, "k", use_the_waiting_one, first) == CONCLAVE_OK);
+    UNTIL(entered == 1);
+    CHECK(conclave_lease_close(second, lease) == CONCLAVE_OK);
+    UNTIL(finished == 2);
+}
+
+static void a_callback_waits_in_a_handle_whose_callback_uses_its_own(void **state) {
+    assert_int_equal(run(blocking_crosswise_program, true), 0);
+}
+
+static void write_with_the_other(void *other, const struct conclave_result *result) {
+    entered++;
+    CHECK(conclave_put(other, "k", "", 0, NULL, NULL, NULL) == CONCLAVE_OK);
+    finished++;
+}
+
+static void chain_program(void) {
+    conclave_t *first = open_handle(), *second = open_handle(), *third = open_handle();
+    uint64_t lease = make_callback_wait(second, third);
+    CHECK(conclave_get_start(first, "k", write_with_the_other, second) == CONCLAVE_OK);
+    UNTIL(entered == 1);
+    usleep(50000);
+    CHECK(conclave_lease_close(third, lease) == CONCLAVE_OK);
+    UNTIL(finished == 2);
+}
+
+static void callbacks_that_form_no_circle_wait_for_each_other(void **state) {
+    assert_int_equal(run(chain_program, true), 0);
+}
+
 static void must_work_in_a_child(conclave_t *handle) {
     pid_t child = fork_with_alarm();
     if (child == 0) {
@@ -213,6 +267,26 @@ static void slow_callback_program(void) {
 
 static void a_call_waits_for_a_running_callback(void **state) {
     assert_int_equal(run(slow_callback_program, true), 0);
+}
+
+static bool end_during_a_callback(void *handle, uint64_t offset, const void *bytes, size_t length) {
+    if (offset > 0) return true;
+    CHECK(conclave_put(handle, "k", "", 0, NULL, NULL, NULL) == CONCLAVE_OK);
+    CHECK(conclave_get_start(handle, "k", be_slow, NULL) == CONCLAVE_OK);
+    UNTIL(entered > 0);
+    return true;
+}
+
+static void backup_program(void) {
+    conclave_t *handle = open_handle();
+    struct conclave_backup_sink sink = {.write = end_during_a_callback, .context = handle};
+    CHECK(conclave_backup(handle, &sink) == CONCLAVE_OK);
+    CHECK(conclave_put(handle, "k", "", 0, NULL, NULL, NULL) == CONCLAVE_OK && finished > 0);
+    conclave_close(handle);
+}
+
+static void a_backup_waits_for_a_callback_that_began_during_its_write(void **state) {
+    assert_int_equal(run(backup_program, true), 0);
 }
 
 // ---------------------------------------------------------------- exit()
@@ -430,10 +504,13 @@ static void a_cancelled_thread_leaves_the_handle_usable(void **state) {
 int main(int argc, char **argv) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(callbacks_use_each_others_handle),
+        cmocka_unit_test(a_callback_waits_in_a_handle_whose_callback_uses_its_own),
+        cmocka_unit_test(callbacks_that_form_no_circle_wait_for_each_other),
         cmocka_unit_test(fork_waits_for_a_callback_that_uses_another_handle),
         cmocka_unit_test(two_callbacks_fork),
         cmocka_unit_test(fork_does_without_a_callback_that_waits_for_it),
         cmocka_unit_test(a_call_waits_for_a_running_callback),
+        cmocka_unit_test(a_backup_waits_for_a_callback_that_began_during_its_write),
         cmocka_unit_test(exit_in_on_lost_keeps_its_status),
         cmocka_unit_test(exit_in_a_callback_waits_for_no_other_callback),
         cmocka_unit_test(exit_in_a_signal_handler_keeps_its_status),
