@@ -1,18 +1,39 @@
-// A rate limit. Each success takes one permit of a semaphore, under a lease that is as long as the
-// interval and that nobody renews or releases. So there are never more successes in an interval
-// than permits, whatever fails.
+#include <pthread.h>
+
 #include "conclave.h"
+
+struct permit {
+    conclave_t *handle;
+    uint64_t lease;
+};
+
+// Nobody else knows the lease, so it would be renewed for ever.
+static void on_cancelled(void *context) {
+    const struct permit *permit = context;
+    if (conclave_lease_close_start(permit->handle, permit->lease, NULL, NULL) != CONCLAVE_OK)
+        (void)conclave_lease_forget(permit->handle, permit->lease);
+}
+
+static enum conclave_status take(const struct permit *permit, const char *name, uint32_t count,
+                                 uint64_t wait_ms) {
+    enum conclave_status status =
+        conclave_semaphore_acquire(permit->handle, name, count, permit->lease, wait_ms, NULL);
+    if (status != CONCLAVE_OK) return status;
+    // The lease was renewed while this call waited for the permit. The interval begins here.
+    return conclave_lease_keepalive(permit->handle, permit->lease, NULL);
+}
 
 enum conclave_status conclave_rate_take(conclave_t *handle, const char *name, uint32_t count,
                                         uint64_t interval_ms, uint64_t wait_ms) {
     struct conclave_lease_options options = {.ttl_ms = interval_ms};
-    uint64_t lease = 0;
-    enum conclave_status status = conclave_lease_open(handle, &options, &lease);
+    struct permit permit = {.handle = handle};
+    // pthread_cleanup_push() is a setjmp().
+    volatile enum conclave_status status = conclave_lease_open(handle, &options, &permit.lease);
     if (status != CONCLAVE_OK) return status;
-    status = conclave_semaphore_acquire(handle, name, count, lease, wait_ms, NULL);
-    // The lease was renewed while this call waited for the permit. The interval begins here.
-    if (status == CONCLAVE_OK) status = conclave_lease_keepalive(handle, lease, NULL);
-    if (status == CONCLAVE_OK) return conclave_lease_forget(handle, lease);
-    (void)conclave_lease_close(handle, lease);
+    pthread_cleanup_push(on_cancelled, &permit);
+    status = take(&permit, name, count, wait_ms);
+    pthread_cleanup_pop(0);
+    if (status == CONCLAVE_OK) return conclave_lease_forget(handle, permit.lease);
+    (void)conclave_lease_close(handle, permit.lease);
     return status;
 }

@@ -501,6 +501,30 @@ static void a_cancelled_thread_leaves_the_handle_usable(void **state) {
     }
 }
 
+static void *wait_for_rate(void *unused) {
+    (void)conclave_rate_take(handles[0], taken, 1, TTL_MS, CONCLAVE_WAIT_FOREVER);
+    return NULL;
+}
+
+static void cancelled_rate_program(void) {
+    conclave_t *handle = handles[0] = open_handle(), *other = open_handle();
+    struct conclave_claim waiter;
+    pthread_t thread;
+    taken = background ? "rate/background" : "rate";
+    CHECK(conclave_rate_take(other, taken, 1, TTL_MS, 0) == CONCLAVE_OK);
+    CHECK(pthread_create(&thread, NULL, wait_for_rate, NULL) == 0);
+    UNTIL(waiters_for(other, taken) == 1);
+    CHECK(conclave_lock_queue(other, taken, 0, &waiter, 1, NULL, NULL) == CONCLAVE_OK);
+    cancel(thread);
+    CHECK(conclave_lease_remaining_ms(handle, waiter.lease) == 0);
+    must_leave_the_queue(handle);
+}
+
+static void a_cancelled_rate_limit_keeps_no_lease(void **state) {
+    SKIP_IF_SANITIZED();
+    for (int i = 0; i < 2; i++) assert_int_equal(run(cancelled_rate_program, i), 0);
+}
+
 int main(int argc, char **argv) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(callbacks_use_each_others_handle),
@@ -517,6 +541,7 @@ int main(int argc, char **argv) {
         cmocka_unit_test(openssl_is_not_used_after_its_cleanup),
         cmocka_unit_test(a_signal_handler_ends_a_wait),
         cmocka_unit_test(a_cancelled_thread_leaves_the_handle_usable),
+        cmocka_unit_test(a_cancelled_rate_limit_keeps_no_lease),
     };
     if (argc != 2) return 2;
     live_conclave = argv[1];
