@@ -133,6 +133,7 @@ bool sim_disk_remembers(const struct disk *disk);
 // back.
 void sim_disk_set_back(struct disk *disk, bool in_place);
 void sim_disk_move(struct disk *disk); // copied unchanged
+void sim_disk_copy(struct disk *to, const struct disk *from);
 void sim_disk_exchange(struct disk *a, struct disk *b);
 void sim_disk_drop_copy(struct disk *disk);
 void sim_disk_forget(struct disk *disk);                          // frees the files and the copy

@@ -57,6 +57,11 @@ void sim_disk_set_back(struct disk *disk, bool in_place) {
     if (!in_place) renumber(d);
 }
 
+void sim_disk_copy(struct disk *to, const struct disk *from) {
+    copy(&((struct sim_disk *)to)->on, &((const struct sim_disk *)from)->on);
+    sim_disk_move(to);
+}
+
 void sim_disk_move(struct disk *disk) {
     renumber((struct sim_disk *)disk);
 }

@@ -141,10 +141,10 @@ struct sim_members {           // sim_members.c
     } orders;
 };
 
-struct sim_restored { // sim_restore.c
-    bool saved;       // the disk has been copied
-    uint64_t at_ns;   // 0: the cluster has not been restored
-    uint64_t number;  // the old cluster's numbers go up to here at most
+struct sim_restored {   // sim_restore.c
+    struct disk *saved; // the backup; NULL: none yet
+    uint64_t at_ns;     // 0: the cluster has not been restored
+    uint64_t number;    // the old cluster's numbers go up to here at most
 };
 
 struct sim_operator; // sim_operator.c

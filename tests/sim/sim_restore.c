@@ -88,17 +88,15 @@ static bool is_possible(struct sim *sim, const struct sim_machine *founder) {
 bool sim_restore(struct sim *sim) {
     struct sim_machine *founder = &sim->machines[sim->options.seed % sim->node_count];
     if (!is_possible(sim, founder)) return false;
-    if (!sim->restored.saved) {
-        sim_disk_remember(founder->disk);
-        sim_witnesses_begin(founder);
-        founder->remembered = sim_voters(sim);
-        sim->restored.saved = true;
+    if (sim->restored.saved == NULL) {
+        sim->restored.saved = sim_disk_create(sim, founder);
+        sim_disk_copy(sim->restored.saved, founder->disk);
         return false;
     }
     uint32_t closed_ms = sim_draw(sim, 2) == 0 ? CLIENT_TTL_MAX_MS : 0;
     sim_check_history(sim);
     for (uint32_t i = 0; i < sim->node_count; i++) (void)sim_crash(sim, &sim->machines[i]);
-    if (sim_draw(sim, 4) != 0) sim_disk_set_back(founder->disk, false);
+    if (sim_draw(sim, 4) != 0) sim_disk_copy(founder->disk, sim->restored.saved);
     sim_restore_on(sim, founder, closed_ms);
     if (closed_ms == 0) sim_doubt_leases(sim);
     return true;

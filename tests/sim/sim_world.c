@@ -232,6 +232,7 @@ void sim_destroy(struct sim *sim) {
         if (sim->machines[i].node != NULL) node_close(sim->machines[i].node);
         if (sim->machines[i].disk != NULL) sim_disk_destroy(sim->machines[i].disk);
     }
+    if (sim->restored.saved != NULL) sim_disk_destroy(sim->restored.saved);
     if (sim->net != NULL) sim_net_destroy(sim->net);
     if (sim->seal != NULL) sim_seal_destroy(sim->seal);
     free(sim->stranger);
