@@ -52,9 +52,11 @@ static uint32_t never_set_back(const struct sim *sim) {
     return set;
 }
 
-// Nor could anybody notice that a majority has gone back in time together.
+// Nor could anybody notice that a majority has gone back in time together, or a node to the time when it
+// was the only voter.
 static bool can_go_back(const struct sim *sim, const struct sim_machine *machine) {
-    return sim_is_majority(sim, never_set_back(sim) & ~sim_bit(sim, machine)) &&
+    return (machine->remembered.sure & ~sim_bit(sim, machine)) != 0 &&
+           sim_is_majority(sim, never_set_back(sim) & ~sim_bit(sim, machine)) &&
            sim_can_lack(sim, machine);
 }
 
