@@ -94,10 +94,10 @@ static void raise_level(struct stage_consensus *stage) {
 
 // ---------------------------------------------------------------- ticks
 
-#define TICK_NS      (250ull * 1000 * 1000)       // while there are leases
-#define TICK_IDLE_NS (10ull * 1000 * 1000 * 1000) // while there are none
+#define TICK_NS      (250ull * 1000 * 1000)  // while there are leases
+#define TICK_IDLE_NS (1000ull * 1000 * 1000) // while there are none. Two reveal an old disk
 // Other entries carry time forward too, but not the rest of a tick. So a tick follows them after this
-// time. It is also the age from which a snapshot of a node's machine is noticed (witness.h).
+// time.
 #define TICK_AFTER_ENTRY_NS (250ull * 1000 * 1000)
 
 // The cluster time of the next tick.

@@ -112,3 +112,18 @@ void play_founder_of_five(struct scenario *s) {
     scenario_no_rules(s);
     AWAIT(s, 3000, scenario_leader(s) == 1);
 }
+
+// Nothing but ticks happens between the snapshot and the failure of node 3.
+void play_set_back_while_idle(struct scenario *s) {
+    scenario_three(s);
+    scenario_run(s, TICKED_MS);
+    remember(s, 2);
+    scenario_run(s, 2100);
+    scenario_isolate(s, 3);
+    struct caller *c = caller_join(s, 60000);
+    uint64_t token = caller_acquire(c, "a");
+    scenario_crash(s, 1, ALL_LANDS);
+    put_back(s, 2);
+    scenario_heal(s);
+    waits_for(s, 1, c, token);
+}

@@ -113,7 +113,9 @@ void play_witness_restarted(struct scenario *s);
 void play_set_back_among_few_writes(struct scenario *s);
 void play_set_back_follows_old_leader(struct scenario *s);
 void play_founder_of_five(struct scenario *s);
+void play_set_back_while_idle(struct scenario *s);
 #define SCENARIOS_SET_BACK \
+    {"set-back-while-idle", "in an idle cluster, a snapshot that is two seconds old is noticed", play_set_back_while_idle}, \
     {"founder-of-five", "a restored cluster starts in whatever order its empty nodes hear each other", play_founder_of_five}, \
     {"leader-set-back", "another node notices that a leader's machine was put back", play_leader_set_back}, \
     {"witness-restarted", "a node that has restarted notices it too", play_witness_restarted}, \
