@@ -21,11 +21,6 @@ static void disown_leases(struct machine *m) {
     }
 }
 
-static void close_locks(struct machine *m, uint32_t closed_ms) {
-    uint64_t until_ns = lease_deadline(m->head.time_ns, closed_ms);
-    if (until_ns > m->closed_until_ns) m->closed_until_ns = until_ns;
-}
-
 void machine_rebuild_cluster(struct machine *m, const struct machine_rebuild *rebuild) {
     struct machine_cluster *cluster = &m->cluster;
     uint32_t level = rebuild->closed_ms != 0 ? MACHINE_LEVEL_7 : 1;
@@ -39,7 +34,9 @@ void machine_rebuild_cluster(struct machine *m, const struct machine_rebuild *re
     cluster->room_kib = 0;
     level_skip_numbers(m, rebuild->skip, m->number + rebuild->skip + 1);
     disown_leases(m);
-    if (rebuild->closed_ms != 0) close_locks(m, rebuild->closed_ms);
+    // The delay of an earlier restore ends now, but its waiters are still due when the locks open.
+    if (rebuild->closed_ms != 0 || m->closed_until_ns > m->head.time_ns)
+        m->closed_until_ns = lease_deadline(m->head.time_ns, rebuild->closed_ms) + 1;
 }
 
 void machine_drop_leases(struct machine *m) {
@@ -55,5 +52,5 @@ uint64_t machine_closed_until(const struct machine *m) {
 bool restore_closed_until(struct machine *m, uint64_t until_ns) {
     m->closed_until_ns = until_ns;
     return m->cluster.level >= MACHINE_LEVEL_7 && until_ns != 0 &&
-           until_ns <= lease_deadline(m->in.header.head.time_ns, MACHINE_CLOSED_MS_MAX);
+           until_ns <= lease_deadline(m->in.header.head.time_ns, MACHINE_CLOSED_MS_MAX) + 1;
 }

@@ -193,6 +193,17 @@ static void no_candidate_overtakes_a_better_one_when_locks_open(void **state) {
     lab_close(lab);
 }
 
+static void a_second_restore_has_only_its_own_delay(void **state) {
+    struct lab *lab = rebuilt(lab_open(&limits), TTL_MS);
+    struct client client = client_open(lab);
+    queue(lab, &client, "a", grant(lab, &client, TTL_MS), WIRE_WAIT_FOREVER);
+    lab = rebuilt(lab, 0);
+    pass(lab, 10 * MS);
+    assert_true(holder_token(lab, "a") != 0);
+    assert_int_equal(acquire(lab, &client, "b", grant(lab, &client, TTL_MS), 0).status, WIRE_OK);
+    lab_close(lab);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(numbers_go_on_higher),
@@ -200,6 +211,7 @@ int main(void) {
         cmocka_unit_test(an_old_lease_keeps_its_locks_and_keys_for_a_whole_ttl),
         cmocka_unit_test(closed_locks_refuse_every_kind_of_try),
         cmocka_unit_test(waiters_get_closed_locks),
+        cmocka_unit_test(a_second_restore_has_only_its_own_delay),
         cmocka_unit_test(waiters_get_closed_locks_after_a_restart),
         cmocka_unit_test(no_candidate_overtakes_a_better_one_when_locks_open),
     };
