@@ -76,7 +76,7 @@ const struct verb verb_cluster_inspect = {
 // ---------------------------------------------------------------- recover
 
 struct recover {
-    uint64_t lock_delay_ms;
+    uint64_t lock_delay_ms, above;
     const char *nodes_text;
     bool dry_run, yes;
     const char *directory;
@@ -224,7 +224,7 @@ static int run_recover(struct cli *cli, struct args *args) {
     if (!r.dry_run) {
         ends = confirm(&r);
         if (ends >= 0) return ends;
-        const struct salvage_plan plan = {r.nodes, r.count, (uint32_t)r.lock_delay_ms};
+        const struct salvage_plan plan = {r.nodes, r.count, (uint32_t)r.lock_delay_ms, r.above};
         result = salvage_recover(r.directory, &plan, error);
         if (result == SALVAGE_DONE) result = salvage_inspect(r.directory, &r.made, error);
         if (result != SALVAGE_DONE) return (int)report_unusable(r.directory, result, error);
@@ -245,6 +245,7 @@ static const struct option_spec options[] = {
      "ids of the new cluster's nodes (default: the same as before). A cluster of this node alone "
      "works at once"},
     STORED_LOCK_DELAY_OPTION(AT(lock_delay_ms)),
+    STORED_ABOVE_OPTION(AT(above)),
     {0, "dry-run", NULL, OPTION_FLAG, AT(dry_run), 0, 0,
      "only show what the directory has and what would be missing"},
     {0, "yes", NULL, OPTION_FLAG, AT(yes), 0, 0, "do not ask for confirmation"},

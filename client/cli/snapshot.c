@@ -167,7 +167,7 @@ const struct verb verb_snapshot_inspect = {
 struct restore {
     const char *config;
     bool drop_leases;
-    uint64_t lock_delay_ms;
+    uint64_t lock_delay_ms, above;
 };
 
 // False: an error was printed.
@@ -220,7 +220,8 @@ static int run_restore(struct cli *cli, struct args *args) {
                                    .segment_bytes = node->segment_bytes,
                                    .segment_count = node->segment_count,
                                    .drop_leases = restore.drop_leases,
-                                   .closed_ms = (uint32_t)restore.lock_delay_ms};
+                                   .closed_ms = (uint32_t)restore.lock_delay_ms,
+                                   .above = restore.above};
     for (uint32_t i = 0; i < node->node_count; i++) target.nodes[i] = node->nodes[i].id;
     enum salvage_result result = backup_restore(words.word[0], &target, &restored, error);
     if (result != SALVAGE_DONE) return (int)read_failed(words.word[0], result, error);
@@ -236,6 +237,7 @@ static const struct option_spec restore_options[] = {
     {0, "drop-leases", NULL, OPTION_FLAG, offsetof(struct restore, drop_leases), 0, 0,
      "leave out all leases, with their locks, leaderships and keys"},
     STORED_LOCK_DELAY_OPTION(offsetof(struct restore, lock_delay_ms)),
+    STORED_ABOVE_OPTION(offsetof(struct restore, above)),
     {0},
 };
 

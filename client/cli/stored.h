@@ -18,6 +18,12 @@ enum exit_status stored_failed(const char *path, const char *between, enum salva
             "the new cluster grants no lock for this time. Give the longest TTL of the clients "   \
             "that keep running"                                                                    \
     }
+#define STORED_ABOVE_OPTION(offset)                                                                \
+    {                                                                                              \
+        0, "above", "TOKEN", OPTION_NUMBER, offset, 0, SALVAGE_ABOVE_MAX,                          \
+            "continue above this token or revision. Needed if the data is from before another "    \
+            "restore or recovery"                                                                  \
+    }
 void stored_warn_of_running_clients(uint64_t lock_delay_ms); // unless there is such a delay
 
 void stored_print_directory(const char *directory, const struct salvage *found); // for people

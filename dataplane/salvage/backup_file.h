@@ -43,6 +43,7 @@ struct backup_target { // the first node of the new cluster
     uint32_t groups, segment_bytes, segment_count;
     bool drop_leases;
     uint32_t closed_ms; // as in struct salvage_plan
+    uint64_t above;     // likewise
 };
 // Makes a data directory like that of salvage_recover(), and describes its state. SALVAGE_BUSY: the directory
 // is in use or has data, or the groups differ.

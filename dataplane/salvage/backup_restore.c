@@ -87,9 +87,8 @@ static bool finish_part(const struct restoring *r, uint32_t group, struct part *
     uint64_t number = machine_number(machine);
     char why[SALVAGE_ERROR];
     if (r->target->drop_leases) machine_drop_leases(machine);
-    uint64_t first = backup_first_number(number, r->reader->header->taken_s, time(NULL));
-    machine_rebuild_cluster(machine,
-                            &(struct machine_rebuild){r->birth, first - number, r->plan.closed_ms});
+    salvage_rebuild(&part->state, r->birth, &r->plan,
+                    backup_first_number(number, r->reader->header->taken_s, time(NULL)));
     salvage_describe(&part->state, &r->restored->group[group]);
     return salvage_finish(&part->state, r->birth, &r->plan, why) || cannot_restore(r, why);
 }
@@ -126,12 +125,13 @@ enum salvage_result backup_restore(const char *path, const struct backup_target 
     for (uint32_t i = 0; i < target->groups && result == SALVAGE_DONE; i++)
         result = check_unused(target, i, error);
     if (result == SALVAGE_DONE) {
-        const struct restoring r = {&reader,
-                                    target,
-                                    {target->nodes, target->node_count, target->closed_ms},
-                                    salvage_new_birth(error),
-                                    restored,
-                                    error};
+        const struct restoring r = {
+            &reader,
+            target,
+            {target->nodes, target->node_count, target->closed_ms, target->above},
+            salvage_new_birth(error),
+            restored,
+            error};
         if (r.birth == 0 || !restore_groups(&r)) result = SALVAGE_FAILED;
     }
     backup_unmap(&reader);

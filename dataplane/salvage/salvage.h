@@ -20,6 +20,7 @@
 #define SALVAGE_NODES_MAX     9u
 #define SALVAGE_GROUPS_MAX    16u
 #define SALVAGE_SKIP          (1ull << 40)
+#define SALVAGE_ABOVE_MAX     (1ull << 52)
 #define SALVAGE_TERMS         1000000u
 #define SALVAGE_CLOSED_MS_MAX ((24u * 60 + 1) * 60 * 1000)
 #define SALVAGE_ERROR         400u
@@ -66,6 +67,7 @@ struct salvage_plan { // of the new cluster
     const uint16_t *nodes;
     uint16_t node_count;
     uint32_t closed_ms; // it grants no lock for this time. At most SALVAGE_CLOSED_MS_MAX
+    uint64_t above; // its numbers are also SALVAGE_SKIP above this one. At most SALVAGE_ABOVE_MAX
 };
 // Starts a new cluster from the directory. Call salvage_inspect() first: it checks
 // that the state can be loaded.

@@ -283,12 +283,19 @@ static uint64_t highest_term(const struct salvage_state *state) {
     return state->found.floor_term > term ? state->found.floor_term : term;
 }
 
+void salvage_rebuild(struct salvage_state *state, uint64_t birth, const struct salvage_plan *plan,
+                     uint64_t first) {
+    if (first < plan->above + SALVAGE_SKIP) first = plan->above + SALVAGE_SKIP;
+    const struct machine_rebuild rebuild = {birth, first - machine_number(state->machine),
+                                            plan->closed_ms};
+    machine_rebuild_cluster(state->machine, &rebuild);
+}
+
 bool salvage_finish(struct salvage_state *state, uint64_t birth, const struct salvage_plan *plan,
                     char error[SALVAGE_ERROR]) {
     uint64_t term = highest_term(state) + SALVAGE_TERMS;
     // After an interruption, this step must not run a second time.
     if (machine_birth(state->machine) != birth)
-        machine_rebuild_cluster(state->machine,
-                                &(struct machine_rebuild){birth, SALVAGE_SKIP, plan->closed_ms});
+        salvage_rebuild(state, birth, plan, machine_number(state->machine) + SALVAGE_SKIP);
     return write_state(state, term, error) && store_rebuild_end(state->store, term, error) == 0;
 }
