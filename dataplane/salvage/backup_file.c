@@ -49,7 +49,13 @@ static const char *find_fault(const struct backup_reader *reader) {
         if (crc64_ecma_refl(0, (const uint8_t *)header + offset, bytes) != header->streams[i].crc)
             return "is damaged (wrong checksum): use another copy";
     }
-    return fault;
+    if (fault != NULL) return fault;
+    // Other bytes may follow: tapes and some archives pad a file.
+    uint64_t end = backup_stream_offset(header, header->groups);
+    bool another = reader->bytes - end >= sizeof header->magic &&
+                   memcmp((const char *)header + end, BACKUP_MAGIC, sizeof header->magic) == 0;
+    return another ? "contains several backups, because one was appended to another: separate them"
+                   : NULL;
 }
 
 // ---------------------------------------------------------------- reading
@@ -96,7 +102,8 @@ static bool copy_stream(int from, int to, uint64_t bytes) {
     return true;
 }
 
-// Reads no further than the header says, because a stream that is no backup may never end.
+// Reads only what the header announces, and the magic number of a second backup, because a stream
+// that is no backup may never end.
 static enum salvage_result map_stream(struct backup_reader *reader, int fd, char *error) {
     struct backup_header header;
     int copy = memfd_create("backup", MFD_CLOEXEC);
@@ -105,8 +112,9 @@ static enum salvage_result map_stream(struct backup_reader *reader, int fd, char
         copy_stream(fd, copy, sizeof header) ? pread(copy, &header, sizeof header, 0) : -1;
     bool copied = got >= 0;
     if (copied && find_header_fault(&header, (uint64_t)got) == NULL)
-        copied =
-            copy_stream(fd, copy, backup_stream_offset(&header, header.groups) - sizeof header);
+        copied = copy_stream(fd, copy,
+                             backup_stream_offset(&header, header.groups) - sizeof header +
+                                 sizeof header.magic);
     enum salvage_result result = copied ? backup_map_file(reader, copy, error) : cannot_read(error);
     close(copy);
     return result;
