@@ -157,12 +157,29 @@ static void continue_log(struct stage_consensus *stage, uint64_t last) {
     }
 }
 
+// The leader may be gone before it has sent everything. Then the repair begins again, with the same
+// remnants and the log as the leader has left it.
+static void leave_it_to_leader(struct stage_consensus *stage) {
+    struct consensus_mend *mend = &stage->mend;
+    const struct raft_hard_state hard = raft_hard_state(stage->raft);
+    mend->next = hard.floor_index;
+    mend->next_term = hard.floor_term;
+    mend->joined = false;
+    if (stage->now_ns < mend->due_ns) return;
+    mend->progress_ns = stage->now_ns;
+    mend->due_ns = stage->now_ns + stage->options.heartbeat_ns;
+}
+
 uint32_t consensus_mend(struct stage_consensus *stage) {
     struct consensus_mend *mend = &stage->mend;
     const struct raft *raft = stage->raft;
     uint64_t last = raft_last(raft);
-    if (raft_leader(raft) != 0 || !raft_below_floor(raft)) {
+    if (!raft_below_floor(raft)) {
         *mend = (struct consensus_mend){0};
+        return 0;
+    }
+    if (raft_leader(raft) != 0) {
+        leave_it_to_leader(stage);
         return 0;
     }
     if (last == mend->end && stage->now_ns < mend->due_ns) return 0;

@@ -197,12 +197,26 @@ static void a_node_says_when_nobody_has_its_entries(void **state) {
     assert_int_equal(health.wait, WIRE_WAIT_NOTHING);
 }
 
-static void a_leader_ends_it(void **state) {
+static void it_goes_on_if_the_leader_disappears(void **state) {
     follow();
     restart_with_rotten(3, 3);
     one_append(2, 2, 2, 1, 0, NULL);
-    one_run(3);
-    one_wait(3000);
+    one_run(10);
+    assert_int_equal(raft_leader(raft()), 2);
+    one_forget();
+    expect_question(3, 1, 4, 2);
+    bring(3, 1, 1);
+    expect_log("111222");
+}
+
+static void it_rests_while_a_leader_is_heard(void **state) {
+    follow();
+    restart_with_rotten(3, 3);
+    for (uint32_t ms = 0; ms < 3000; ms += 20) {
+        one_append(2, 2, 2, 1, 0, NULL);
+        one_run(3);
+        one_wait(20);
+    }
     assert_int_equal(one_counter("node.mends_asked"), 0);
     assert_int_equal(raft_last(raft()), 2);
 }
@@ -216,7 +230,8 @@ int main(void) {
         THREE(the_newest_entry_is_mended),
         THREE(what_was_replaced_does_not_come_back),
         THREE(a_node_says_when_nobody_has_its_entries),
-        THREE(a_leader_ends_it),
+        THREE(it_rests_while_a_leader_is_heard),
+        THREE(it_goes_on_if_the_leader_disappears),
     };
     return cmocka_run_group_tests_name("one_mend", tests, NULL, NULL);
 }
