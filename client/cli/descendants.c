@@ -92,16 +92,28 @@ static void move_children(struct processes *all, struct processes *found, long p
     }
 }
 
-bool descendants_include(long id) {
-    struct process self, process;
+static bool proc_shows_our_ids(void) {
+    struct process self;
+    return read_process("self", &self) && self.id == getpid();
+}
+
+static bool descends_from(long id, long ancestor) {
+    struct process process;
     char name[24];
-    if (!read_process("self", &self) || self.id != getpid()) return id > 0;
     for (; id > 0; id = process.parent) {
         (void)snprintf(name, sizeof name, "%ld", id);
         if (!read_process(name, &process)) return false;
-        if (process.parent == self.id) return true;
+        if (process.parent == ancestor) return true;
     }
     return false;
+}
+
+bool descendants_include(long id) {
+    return proc_shows_our_ids() ? descends_from(id, getpid()) : id > 0;
+}
+
+bool ancestors_include(long id) {
+    return id <= 1 || (proc_shows_our_ids() && descends_from(getpid(), id));
 }
 
 // ---------------------------------------------------------------- signals

@@ -21,6 +21,8 @@ enum descendants_reach {
 bool descendants_signal(int number, enum descendants_reach reach, const struct job *job);
 // Is this process one of them? If /proc cannot tell, every process of our PID namespace counts.
 bool descendants_include(long id);
+// Has this process started ours, directly or not? 0, a process outside our PID namespace, counts too.
+bool ancestors_include(long id);
 // Kills and reaps all of them. False: some have not ended within about two seconds, because they
 // belong to another user or hang in the kernel. It blocks, so a process that renews a lease must not use it.
 bool descendants_kill(void);

@@ -110,6 +110,7 @@ static int read_signal(const struct signalfd_siginfo *info) {
                                                      : RELAY_CONCLAVE;
     if (guard.phase == STAYING && witness == RELAY_CONCLAVE) return 0; // it was for the command
     if (guard.phase == WAITING) return witness == RELAY_REAPER ? 0 : number;
+    if (!message && !ancestors_include(info->ssi_pid)) witness = RELAY_STRANGER;
     relay_note(&guard.relay, number, witness, loop_now_ms());
     return 0;
 }

@@ -31,7 +31,8 @@ enum relay_lack relay_decide(struct relay *relay, int number) {
     unsigned witnesses = relay->signals[number].witnesses;
     relay->signals[number].witnesses = 0;
     if (witnesses == 0) return RELAY_NOBODY;
-    if (witnesses & RELAY_EARLY || !(witnesses & RELAY_REAPER)) return RELAY_EVERYBODY;
+    if (witnesses & (RELAY_EARLY | RELAY_STRANGER) || !(witnesses & RELAY_REAPER))
+        return RELAY_EVERYBODY;
     if (witnesses == (RELAY_CONCLAVE | RELAY_REAPER)) return RELAY_OTHER_GROUPS;
     return RELAY_NOBODY; // it was sent to every process, or to the reaper alone
 }

@@ -5,6 +5,9 @@
 // group, and the guard is not. A sender may signal them one after the other, so the decision waits
 // for a moment. Then the guard sends a question through the other two. They report their pending
 // signals before they pass it on, so a process that was slow or stopped cannot falsify the decision.
+//
+// A tool that selects processes by their program file also reaches all three, but not the command. So
+// only an ancestor, such as a service manager, is taken to have signalled every process.
 #ifndef CONCLAVE_CLI_RELAY_H
 #define CONCLAVE_CLI_RELAY_H
 
@@ -18,7 +21,8 @@ enum relay_witness {
     RELAY_CONCLAVE = 1,
     RELAY_REAPER = 2,
     RELAY_GUARD = 4,
-    RELAY_EARLY = 8, // the guard, before the command existed
+    RELAY_EARLY = 8,     // the guard, before the command existed
+    RELAY_STRANGER = 16, // the guard, from a process that has not started it
 };
 
 struct relay { // starts as zeros
