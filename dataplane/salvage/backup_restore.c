@@ -7,6 +7,7 @@
 
 #include "backup_format.h"
 #include "disk.h"
+#include "leftovers.h"
 
 // A new cluster counts from the time (conclaved.c), and each restore adds SALVAGE_SKIP. With the time in
 // the result, a second restore also continues above all that the first one has issued.
@@ -37,7 +38,8 @@ static enum salvage_result check_unused(const struct backup_target *target, uint
     disk->ops->close(disk);
     if (unused) return SALVAGE_DONE;
     snprintf(error, SALVAGE_ERROR,
-             "cannot be restored into %.200s, because it has the data of a node: move that "
+             "cannot be restored into %.200s, because it has the data of a node, or of a restore "
+             "that did not finish: move that "
              "directory aside first",
              directory);
     return SALVAGE_BUSY;
@@ -100,12 +102,22 @@ static void end_part(struct part *part) {
 
 static bool restore_groups(const struct restoring *r) {
     struct part first, other;
+    struct leftovers leftovers[SALVAGE_GROUPS_MAX];
+    char path[SALVAGE_PATH_BYTES];
+    for (uint32_t i = 0; i < r->target->groups; i++)
+        leftovers_begin(&leftovers[i], salvage_group_directory(r->target->directory, i, path));
     bool good = begin_part(r, 0, &first);
     for (uint32_t group = 1; good && group < r->target->groups; group++) {
         good = begin_part(r, group, &other) && finish_part(r, group, &other);
         end_part(&other);
     }
     good = good && finish_part(r, 0, &first);
+    // The first group comes last, because its files keep a node from starting.
+    for (uint32_t i = r->target->groups; i-- > 0;) {
+        if (!good && first.disk != NULL)
+            leftovers_remove(&leftovers[i], salvage_group_directory(r->target->directory, i, path));
+        leftovers_end(&leftovers[i]);
+    }
     end_part(&first);
     return good;
 }
