@@ -16,7 +16,7 @@ MODULES: dict[str, tuple[str, str]] = {
     "include": ("conclave.h", "include/conclave"),
     "include/conclave": ("access.h admin.h dpdk.h election.h groups.h holders.h keys.h recipes.h trace.h watch.h",
                          "include"),
-    "dataplane/wire": ("address.h clocks.h conclave_wire.h conclave_ops.h conclave_random.h members.h operations.h "
+    "dataplane/wire": ("address.h clocks.h conclave_wire.h conclave_ops.h conclave_random.h members.h operations.h standard_files.h "
                        "path.h wire.h", ""),
     "dataplane/names": ("names.h", "dataplane/wire"),
     "security": ("acceptor.h authority.h cleanup.h dialer.h handshake.h", "dataplane/wire"),

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "help.h"
+#include "standard_files.h"
 
 // With -w json, errors are JSON too, including errors in the command line itself. So look for this
 // option before reading the others.
@@ -62,6 +63,7 @@ int cli_main(struct cli *cli, int count, char **words) {
 }
 
 int main(int argc, char **argv) {
+    standard_files_reserve();
     const char *endpoints = getenv("CONCLAVE_ENDPOINTS");
     struct cli cli = {.endpoints = endpoints && *endpoints ? endpoints : NULL};
     return cli_main(&cli, argc - 1, argv + 1);

@@ -122,7 +122,8 @@ static enum salvage_result map_stream(struct backup_reader *reader, int fd, char
 
 static enum salvage_result map_input(struct backup_reader *reader, int fd, char *error) {
     struct stat info;
-    if (fstat(fd, &info) != 0) return cannot_read(error);
+    errno = EBADF; // for the placeholder of a closed standard input
+    if (fcntl(fd, F_GETFL) & O_PATH || fstat(fd, &info) != 0) return cannot_read(error);
     if (S_ISDIR(info.st_mode))
         return refuse(SALVAGE_DAMAGED, "is a directory: name the file of the backup", error);
     if (isatty(fd))
