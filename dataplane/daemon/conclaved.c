@@ -1,5 +1,6 @@
 // The server `conclaved`: one node of a cluster. main() reads the configuration, opens the node and
 // starts its threads. Then the main thread only handles signals and writes the log.
+#include <errno.h>
 #include <getopt.h>
 #include <inttypes.h>
 #include <signal.h>
@@ -10,10 +11,12 @@
 #include <systemd/sd-daemon.h>
 
 #include "addresses.h"
+#include "disk.h"
 #include "harden.h"
 #include "host_report.h"
 #include "host_security.h"
 #include "port/dpdk_eal.h"
+#include "standard_files.h"
 
 // Exit statuses. They are also in --help and docs/configuration.md.
 enum { EXIT_OK = 0, EXIT_START = 1, EXIT_USAGE = 2, EXIT_FAILED = 3 };
@@ -22,6 +25,8 @@ enum { EXIT_OK = 0, EXIT_START = 1, EXIT_USAGE = 2, EXIT_FAILED = 3 };
 // tables. 50 wake-ups a second take almost no CPU time.
 #define WATCH_NS         (20l * 1000 * 1000)
 #define ADDRESS_RETRY_NS (250l * 1000 * 1000)
+// A killed process keeps its files until the kernel has freed its memory.
+#define PREDECESSOR_WAIT_S 5l
 
 static const char help[] =
     "conclaved: runs one node of a Conclave cluster (locks and leases, replicated by Raft)\n"
@@ -184,6 +189,29 @@ static int await_address(struct config *config, const sigset_t *signals) {
     return -1;
 }
 
+static bool is_in_use(const char *directory) {
+    char ignored[256];
+    struct disk *disk = disk_view_open(directory, ignored);
+    if (disk == NULL) return errno == EBUSY;
+    disk->ops->close(disk);
+    return false;
+}
+
+// A node locks this directory before it opens its ports and the directories of its other groups.
+// Both the node and the kernel close them in reverse order, so this lock is the last to go. If it
+// stays, groups_open() reports that. False: a signal has ended the wait.
+static bool await_predecessor(const char *directory, const sigset_t *signals) {
+    const struct timespec interval = {.tv_nsec = WATCH_NS};
+    for (long i = 0; i < PREDECESSOR_WAIT_S * 1000000000 / WATCH_NS && is_in_use(directory); i++) {
+        if (i == 0)
+            log_line(LEVEL_INFO, "waiting up to %ld s for the process that uses %s to end",
+                     PREDECESSOR_WAIT_S, directory);
+        int number = sigtimedwait(signals, NULL, &interval);
+        if (number == SIGTERM || number == SIGINT) return false;
+    }
+    return true;
+}
+
 static int run_node(struct config *config) {
     // Block the signals before any thread is created (EAL creates some), so that only
     // watch_groups() gets them.
@@ -203,6 +231,7 @@ static int run_node(struct config *config) {
     log_line(LEVEL_INFO, "conclaved %s", CONCLAVE_VERSION_TEXT);
     int code = await_address(config, &signals);
     if (code >= 0) return code;
+    if (!await_predecessor(config->data_dir, &signals)) return EXIT_OK;
     struct groups groups;
     if (!groups_open(&groups, config, port_dpdk_open, error)) {
         log_line(LEVEL_ERROR, "cannot start: %s", error);
@@ -233,6 +262,7 @@ int main(int argc, char **argv) {
         {"help", no_argument, NULL, 'h'},         {NULL, 0, NULL, 0}};
     const char *path = NULL;
     bool check = false, first_start = false;
+    standard_files_reserve();
     for (int option; (option = getopt_long(argc, argv, "c:h", options, NULL)) != -1;) {
         switch (option) {
         case 'c':
