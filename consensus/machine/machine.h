@@ -300,5 +300,7 @@ bool machine_restore_write(struct machine *machine, const void *bytes, uint32_t 
 // until it returns false. Otherwise machine_restore_end() does all of that work.
 bool machine_restore_step(struct machine *machine);
 bool machine_restore_end(struct machine *machine);
+// After a failed restore: does the stream have a format or a feature level of a later release?
+bool machine_restore_is_too_new(const struct machine *machine);
 
 #endif

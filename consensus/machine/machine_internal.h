@@ -354,6 +354,7 @@ struct snapshot_out { // the snapshot that is being written
 struct snapshot_in { // the snapshot that is being restored
     bool active;
     bool bad;          // the stream is damaged
+    bool too_new;      // it is bad because this release does not know its format or level
     bool ended;        // the end of a part was the last thing read
     bool placed;       // a journal_place of this part has been read
     uint32_t expected; // the unit that must come next; 0: any content of a part

@@ -12,6 +12,10 @@ void machine_restore_begin(struct machine *m) {
     m->in = (struct snapshot_in){.active = true, .expected = SNAPSHOT_HEAD};
 }
 
+bool machine_restore_is_too_new(const struct machine *m) {
+    return m->in.too_new;
+}
+
 static bool take_header(struct machine *m, const struct snapshot_stream_header *header) {
     const struct machine_limits *agreed = &header->head.agreed;
     struct snapshot_in *in = &m->in;
@@ -19,6 +23,7 @@ static bool take_header(struct machine *m, const struct snapshot_stream_header *
     in->header = *header;
     in->expected = header->format == SNAPSHOT_FORMAT_0 ? 0 : SNAPSHOT_CLUSTER;
     in->ended = in->placed = false;
+    in->too_new = header->format > SNAPSHOT_PACKED;
     m->number = m->restored_number = header->head.applied;
     if (m->journal != NULL) journal_clear(m->journal, (struct journal_place){0});
     if (header->format < oldest_format || header->format > SNAPSHOT_PACKED ||
@@ -32,6 +37,7 @@ static bool take_header(struct machine *m, const struct snapshot_stream_header *
 
 static bool take_cluster(struct machine *m, const struct machine_cluster *cluster) {
     m->in.expected = m->in.header.format == SNAPSHOT_PACKED ? SNAPSHOT_LINK : 0;
+    m->in.too_new = cluster->level > MACHINE_LEVEL_NEWEST;
     m->cluster = *cluster;
     m->number = m->restored_number = m->in.header.head.applied + cluster->first_number;
     decision_set_max_limits(m); // until all decisions are here and their room is known

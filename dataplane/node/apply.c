@@ -44,8 +44,7 @@ static const char *fault_text(enum machine_fault fault) {
                "directory aside and keep it. Then start the node while the others run: it gets the "
                "state from them";
     case MACHINE_FAULT_LEVEL:
-        return "this release is too old for the cluster. Install the release that the other nodes "
-               "run";
+        return TOO_OLD_TEXT;
     default:
         return "a committed entry is malformed. Please report this bug";
     }

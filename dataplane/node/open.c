@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "members.h"
 #include "stage_consensus.h"
 
 // ---------------------------------------------------------------- tables
@@ -189,7 +190,8 @@ static bool recover_snapshot(struct stage_consensus *stage, const struct store_r
     if (!fits || machine_applied(stage->machine) != found->snapshot_index) {
         char limits[LIMITS_TEXT_BYTES];
         snprintf(error, 256, "this node cannot load its snapshot: %s",
-                 consensus_limits_text(stage, limits)
+                 machine_restore_is_too_new(stage->machine) ? TOO_OLD_TEXT
+                 : consensus_limits_text(stage, limits)
                      ? limits
                      : "the content is not valid. Run 'conclave doctor' on the data directory");
         return false;
@@ -207,12 +209,15 @@ static bool recover_snapshot(struct stage_consensus *stage, const struct store_r
 struct replay {
     struct raft *raft;
     uint64_t stopped_at; // index of an entry that does not fit into memory. 0: none
+    bool too_new;        // it is a table of members that this release cannot read
 };
 
 static bool replay_entry(void *context, uint64_t index, const struct raft_entry *entry) {
     struct replay *replay = context;
     if (raft_restore_entry(replay->raft, index, entry)) return true;
     replay->stopped_at = index;
+    replay->too_new =
+        entry->type == RAFT_ENTRY_MEMBERS && !members_are_sound(entry->data, entry->length);
     return false;
 }
 
@@ -223,6 +228,9 @@ static bool recover_log(struct stage_consensus *stage, struct store *store, char
         snprintf(error, 256,
                  "cannot read the log on disk: %s. Check the disk, then start this node again",
                  strerror(-result));
+    else if (replay.too_new)
+        snprintf(error, 256, "this node cannot read log entry %llu: " TOO_OLD_TEXT,
+                 (unsigned long long)replay.stopped_at);
     else if (replay.stopped_at != 0)
         snprintf(error, 256,
                  "log entry %llu does not fit into memory. If [raft] log_entries or log_size was "

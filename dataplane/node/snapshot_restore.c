@@ -13,7 +13,8 @@ void snapshot_restore_begin(struct stage_consensus *stage) {
 static void refuse_snapshot(struct stage_consensus *stage) {
     char limits[LIMITS_TEXT_BYTES];
     consensus_fail(stage, "this node cannot load the leader's snapshot: %s",
-                   consensus_limits_text(stage, limits)
+                   machine_restore_is_too_new(stage->machine) ? TOO_OLD_TEXT
+                   : consensus_limits_text(stage, limits)
                        ? limits
                        : "the content is not valid. Please report this bug");
 }

@@ -166,6 +166,8 @@ void consensus_fail(struct stage_consensus *stage, const char *format, ...)
 // After a fault or a failed restore: which limits are too small. False: they are not the reason.
 #define LIMITS_TEXT_BYTES 200u
 bool consensus_limits_text(const struct stage_consensus *stage, char text[LIMITS_TEXT_BYTES]);
+#define TOO_OLD_TEXT                                                                               \
+    "this release is too old for the cluster. Install the release that the other nodes run"
 // Adds an event for the next raft_step(). The caller fills it in.
 struct raft_event *consensus_add_event(struct stage_consensus *stage, enum raft_event_type type);
 // 0: there is no such node.

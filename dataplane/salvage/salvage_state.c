@@ -7,6 +7,9 @@
 #include <sys/mman.h>
 #include <time.h>
 
+#define TOO_OLD                                                                                    \
+    "was written by a later release, and this one is too old: use the 'conclave' of that release"
+
 static void *allocate_zeroed(size_t bytes) {
     size_t rounded = (bytes + 4095) & ~(size_t)4095;
     void *memory = aligned_alloc(4096, rounded);
@@ -133,7 +136,9 @@ static bool restore_snapshot(struct salvage_state *state, char *error) {
     snprintf(error, SALVAGE_ERROR, "its snapshot %s",
              bytes < 0
                  ? "cannot be read: check the disk, or copy the readable files to another disk"
-                 : "was written by a later release: use the 'conclave' of that release");
+             : machine_restore_is_too_new(state->machine)
+                 ? TOO_OLD
+                 : "is not valid: use another copy, and report a bug");
     return false;
 }
 
@@ -159,10 +164,11 @@ static bool load_state(struct salvage_state *state, struct reading *reading, cha
     reading->record = 0;
     int result = store_replay(state->store, apply_record, reading);
     if (result == 0 && machine_applied(state->machine) == reading->last) return true;
-    snprintf(error, SALVAGE_ERROR,
-             "its log entry %llu cannot be applied. If a later release wrote it, use the "
-             "'conclave' of that release",
-             (unsigned long long)machine_applied(state->machine) + 1);
+    snprintf(error, SALVAGE_ERROR, "its log entry %llu %s",
+             (unsigned long long)machine_applied(state->machine) + 1,
+             machine_fault(state->machine) == MACHINE_FAULT_LEVEL
+                 ? TOO_OLD
+                 : "cannot be applied: use another copy, and report a bug");
     return false;
 }
 

@@ -176,7 +176,7 @@ void one_hold_up(uint64_t ns) {
     f.held_up_ns = ns;
 }
 
-static void boot(void) {
+static bool try_boot(char error[256]) {
     struct node_options options = {.cluster = ONE_CLUSTER,
                                    .id = ONE_ID,
                                    .node_count = (uint16_t)f.nodes,
@@ -199,9 +199,13 @@ static void boot(void) {
                                    .disk = f.disk};
     for (uint32_t i = 0; i < f.nodes; i++)
         options.nodes[i] = (struct node_peer){.id = (uint16_t)(i + 1), .endpoint = one_who(i + 1)};
-    char error[256] = "";
     f.node = node_open(&options, f.now_ns, error);
-    if (f.node == NULL) fail_msg("%s", error);
+    return f.node != NULL;
+}
+
+static void boot(void) {
+    char error[256] = "";
+    if (!try_boot(error)) fail_msg("%s", error);
 }
 
 void one_open(uint32_t nodes) {
@@ -239,6 +243,17 @@ void one_replace_disk(void) {
     f.disk = disk_memory_create();
     one_forget();
     boot();
+}
+
+const char *one_restart_refused(void) {
+    static char error[256];
+    disk_memory_crash(f.disk);
+    node_close(f.node);
+    assert_false(try_boot(error));
+    disk_memory_destroy(f.disk);
+    f.disk = disk_memory_create();
+    boot();
+    return error;
 }
 
 void one_restart(void) {

@@ -24,7 +24,8 @@ void one_open_long(uint32_t nodes, uint32_t log_entries); // instead of 256
 void one_close(void);
 void one_restart(void); // after a power failure
 void one_restart_after(void (*meanwhile)(struct disk *disk));
-void one_replace_disk(void); // with an empty one, while the node is down
+const char *one_restart_refused(void); // returns why. Then the node starts with an empty disk
+void one_replace_disk(void);           // with an empty one, while the node is down
 // How the other nodes answer roll calls from now on. NULL: they don't answer. `members` 0: they
 // have the same list of nodes as this one. `keep`: one_count() and one_newest() include the node's
 // HELLO messages.

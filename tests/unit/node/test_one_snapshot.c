@@ -1,5 +1,6 @@
 // Snapshots that a node receives from its leader, or sends to a follower. The test plays the other
 // nodes.
+#include "machine/machine_internal.h"
 #include "one_fixture.h"
 
 // ---------------------------------------------------------------- a snapshot received
@@ -96,6 +97,35 @@ static void the_whole_is_acknowledged_at_once(void **state) {
     send_until(100, stream_bytes);
     one_run(10);
     assert_int_equal(how_far()->offset, stream_bytes);
+}
+
+// Only the beginning of a snapshot: this release cannot know what follows.
+static void receive_later_snapshot(uint32_t format, uint32_t level) {
+    const struct {
+        struct snapshot_mark head;
+        struct snapshot_stream_header header;
+        struct snapshot_mark next;
+        struct machine_cluster cluster;
+    } start = {{SNAPSHOT_HEAD},
+               {format, TABLES_FIRST, {.applied = 100}},
+               {SNAPSHOT_CLUSTER},
+               {.level = level, .birth = 1}};
+    memcpy(stream, &start, sizeof start);
+    stream_bytes = sizeof start;
+    one_may_fail();
+    send_chunk(100, 0, 0);
+    one_run(20);
+    assert_non_null(node_failure(one_node()));
+    assert_non_null(strstr(node_failure(one_node()), "this release is too old"));
+    assert_non_null(strstr(one_restart_refused(), "this release is too old"));
+}
+
+static void a_snapshot_of_a_later_level_needs_a_later_release(void **state) {
+    receive_later_snapshot(SNAPSHOT_PACKED, MACHINE_LEVEL_NEWEST + 1);
+}
+
+static void a_snapshot_of_a_later_format_needs_a_later_release(void **state) {
+    receive_later_snapshot(SNAPSHOT_PACKED + 1, MACHINE_LEVEL_NEWEST);
 }
 
 // The write fails that restarts the log after a received snapshot. The node must stop at once,
@@ -428,6 +458,8 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         THREE(a_snapshot_is_acknowledged_when_durable),
         THREE(the_whole_is_acknowledged_at_once),
+        THREE(a_snapshot_of_a_later_level_needs_a_later_release),
+        THREE(a_snapshot_of_a_later_format_needs_a_later_release),
         THREE(a_failed_restart_of_the_log_stops_the_node),
         THREE(watchers_hear_that_their_place_is_gone),
         THREE(a_chunk_is_answered_with_its_context),

@@ -2,6 +2,7 @@
 // is left when power goes meanwhile.
 #include <stdio.h>
 
+#include "machine/machine_internal.h"
 #include "one_fixture.h"
 #include "salvage.h"
 #include "salvage_state.h"
@@ -305,10 +306,33 @@ static void a_replaced_log_does_not_count(void **state) {
     disk_memory_destroy(disk);
 }
 
+static bool is_called_too_old(uint32_t level) {
+    const struct {
+        struct snapshot_mark head;
+        struct snapshot_stream_header header;
+        struct snapshot_mark next;
+        struct machine_cluster cluster;
+    } start = {{SNAPSHOT_HEAD},
+               {SNAPSHOT_PACKED, TABLES_FIRST},
+               {SNAPSHOT_CLUSTER},
+               {.level = level, .birth = 1}};
+    struct salvage_state loaded = {0};
+    char error[SALVAGE_ERROR];
+    assert_false(salvage_load_stream(&loaded, (const uint8_t *)&start, sizeof start, error));
+    salvage_unload(&loaded);
+    return strstr(error, "too old") != NULL;
+}
+
+static void a_later_level_is_told_from_damage(void **state) {
+    assert_true(is_called_too_old(MACHINE_LEVEL_NEWEST + 1));
+    assert_false(is_called_too_old(MACHINE_LEVEL_NEWEST));
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         THREE(all_is_there_and_numbers_go_on_higher),
         cmocka_unit_test(power_may_go_at_any_time),
+        cmocka_unit_test(a_later_level_is_told_from_damage),
         cmocka_unit_test(what_is_lost_is_told),
         cmocka_unit_test(a_replaced_log_does_not_count),
     };
