@@ -145,15 +145,14 @@ static int report_refusal(struct hold *hold, enum conclave_status status) {
                      "conclave %s '%s'.",
                      hold->kind, name, hold->settings, hold->manner, name);
     } else if (!hold->ending && status == CONCLAVE_WAIT_TIMEOUT) {
-        char wait[DURATION_BYTES];
+        char wait[DURATION_BYTES], advice[HOLD_ADVICE_BYTES];
         const char *problem = conclave_problem(hold->cli->handle);
         if (problem) {
             output_error("wait_timeout", "%s was not granted within %s. %s", hold->what,
                          duration_text(hold->wait_ms, wait), problem);
         } else {
-            output_error("wait_timeout",
-                         "%s '%s' was not granted within %s. To see the holder: conclave %s '%s'.",
-                         hold->kind, name, duration_text(hold->wait_ms, wait), hold->looker, name);
+            output_error("wait_timeout", "%s '%s' was not granted within %s. %s", hold->kind, name,
+                         duration_text(hold->wait_ms, wait), hold_advice(hold, name, advice));
         }
     } else if (!hold->ending) {
         exit_status = (int)cli_failed(hold->cli, hold->what, status);
@@ -178,7 +177,8 @@ static const char *loss_text(enum conclave_status reason) {
         return "A candidate with a higher priority leads now.";
     case CONCLAVE_NO_LEASE:
     case CONCLAVE_LEASE_EXPIRED:
-        return "Its lease was revoked, or expired while this machine was paused.";
+        return "Its lease was revoked, or expired while this machine was paused, or the cluster "
+               "was restored without it.";
     default:
         return conclave_status_sentence(reason);
     }

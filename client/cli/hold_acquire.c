@@ -1,15 +1,47 @@
 // Waits for the cluster, opens a lease, and waits for the names.
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "hold_internal.h"
 
 #define WAIT_NOTE_MS 1000u
+#define ADVICE_MS    200u
 #define ANSWER_MS    1000u // a cluster that works gets this long to answer, even with a shorter --wait
 
 void hold_note_loss(struct hold *hold, enum conclave_status reason) {
     if (!hold->lost) hold->lost_reason = reason;
     hold->lost = true;
+}
+
+static struct { // an answer may come late
+    struct outcome outcome;
+    uint32_t closed_ms;
+} asked;
+
+static void on_node_status(void *context, const struct conclave_result *result) {
+    if (!result->health || strcmp(result->node->role, "leader") != 0) return; // others don't know
+    asked.closed_ms = result->health->closed_ms;
+    outcome_told(&asked.outcome, result);
+}
+
+const char *hold_advice(struct hold *hold, const char *name, char text[HOLD_ADVICE_BYTES]) {
+    memset(&asked, 0, sizeof asked);
+    uint32_t count = 0;
+    while (conclave_node_status_start(hold->cli->handle, count, on_node_status, NULL) ==
+           CONCLAVE_OK)
+        count++;
+    if (count > 0)
+        (void)outcome_wait(&asked.outcome, &hold->loop, CONCLAVE_OK, loop_now_ms() + ADVICE_MS,
+                           &hold->ending);
+    if (asked.closed_ms != 0)
+        (void)snprintf(text, HOLD_ADVICE_BYTES,
+                       "All locks are closed after a restore, for another %u s.",
+                       (asked.closed_ms + 999) / 1000);
+    else
+        (void)snprintf(text, HOLD_ADVICE_BYTES, "To see the holder: conclave %s '%s'.",
+                       hold->looker, name);
+    return text;
 }
 
 static void on_lost(void *context, uint64_t lease, enum conclave_status reason) {
@@ -66,12 +98,15 @@ static enum conclave_status acquire_names(struct hold *hold, uint64_t end_ms) {
     enum conclave_status status =
         outcome_wait(&hold->getting, &hold->loop, started, note_ms, &hold->ending);
     if (started == CONCLAVE_OK && !hold->getting.told && !hold->ending) {
+        char advice[HOLD_ADVICE_BYTES];
+        (void)hold_advice(hold, hold->names[0], advice);
         if (loop_can_write(STDERR_FILENO))
-            output_error(
-                "queued",
-                "%s is not free yet. To see the holder: conclave %s '%s'. To stop waiting: Ctrl-C.",
-                hold->what, hold->looker, hold->names[0]);
-        status = outcome_wait(&hold->getting, &hold->loop, started, UINT64_MAX, &hold->ending);
+            output_error("queued", "%s is not free yet. %s To stop waiting: Ctrl-C.", hold->what,
+                         advice);
+        status =
+            hold->ending && !hold->getting.told
+                ? CONCLAVE_CLOSED
+                : outcome_wait(&hold->getting, &hold->loop, started, UINT64_MAX, &hold->ending);
     }
     hold->token = hold->getting.result.token;
     return status;

@@ -15,6 +15,9 @@ void hold_note_loss(struct hold *hold, enum conclave_status reason);
 void hold_note_release(struct hold *hold, enum conclave_status reason);
 // Opens a lease and gets the names. Afterwards, check hold->ending too.
 enum conclave_status hold_acquire(struct hold *hold);
+// Why the names are not free, or how to find out. Asks the nodes, so check hold->ending afterwards.
+#define HOLD_ADVICE_BYTES (96 + CONCLAVE_NAME_MAX)
+const char *hold_advice(struct hold *hold, const char *name, char text[HOLD_ADVICE_BYTES]);
 // Call this when the names are held. From then on, wait with hold_wait(), which is like loop_wait()
 // and keeps the names watched.
 void hold_watch_begin(struct hold *hold);

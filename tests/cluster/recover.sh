@@ -75,5 +75,7 @@ cluster_wait_leader
 [ "$(conclave get key51)" = new ] || die "the newest key is missing"
 conclave lock other --try -- true 2> "$CLUSTER_DIR/said" && die "a lock was granted during the lock-delay"
 grep -q 'closed after a restore' "$CLUSTER_DIR/said" || die "the refusal names no cause: $(cat "$CLUSTER_DIR/said")"
+expect 4 conclave lock other --wait 100ms -- true
+grep -q 'closed after a restore' "$CLUSTER_DIR/said" || die "the end of the wait names no cause: $(cat "$CLUSTER_DIR/said")"
 conclave status -w json | jq -e 'any(.problems[]; .kind == "locks_closed")' > /dev/null || die "status does not show the lock-delay"
 cluster_test_end
