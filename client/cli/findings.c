@@ -99,7 +99,7 @@ static void tell_waiting(struct findings *findings, const struct fanout_node *no
         {"copied_disk", "Its data directory was copied or restored. It votes again when a leader "
                         "has brought it up to date, or when all nodes run. Waiting for %s."},
         {"needs_leader", "Its disk has lost data. It votes again when a leader has brought it up "
-                         "to date, which needs most of the other nodes. No contact with %s."},
+                         "to date, which needs most of the other nodes."},
         {"most_disks_lost",
          "Most nodes have lost their data, so the cluster does not start by itself. Bring back the "
          "missing disks, or see conclave cluster recover --help."},
@@ -121,6 +121,8 @@ static void tell_waiting(struct findings *findings, const struct fanout_node *no
         if (strcmp(reasons[i].waits, node->health.waits) != 0) continue;
         (void)snprintf(why, sizeof why, reasons[i].sentence,
                        node_list_text(node->health.waits_for, ids));
+        if (strcmp(node->health.waits, "needs_leader") == 0 && node->health.waits_for[0])
+            (void)sprintf(strchr(why, 0), " No contact with %s.", ids);
         findings_add(findings, node->health.waits, "Node %u %s. %s", node->node.node,
                      node->node.recovering ? "does not vote" : "cannot lead", why);
     }

@@ -67,6 +67,15 @@ static bool lags(const struct fanout_node *node, uint64_t commit) {
            (node->node.applied < commit || node->node.leader == 0 || node->node.recovering);
 }
 
+// findings.c has said why such a node takes no part. Its network is not the reason.
+static bool is_left_out(const struct fanout_node *node) {
+    static const char *const reasons[] = {"removed", "not_added", "other_cluster", "other_nodes",
+                                          "other_address"};
+    for (size_t i = 0; node->health.waits && i < sizeof reasons / sizeof *reasons; i++)
+        if (strcmp(node->health.waits, reasons[i]) == 0) return true;
+    return false;
+}
+
 static void check_progress(struct findings *findings, struct fanout *fanout) {
     uint64_t commit = highest_commit(fanout);
     for (uint32_t waited_ms = 0, lagging = 1; lagging > 0 && waited_ms < CATCH_UP_MS;
@@ -81,6 +90,7 @@ static void check_progress(struct findings *findings, struct fanout *fanout) {
     for (uint32_t i = 0; i < fanout->count; i++) {
         const struct conclave_node *node = &fanout->nodes[i].node;
         if (!lags(&fanout->nodes[i], commit)) continue;
+        if (findings->count > 0 && is_left_out(&fanout->nodes[i])) continue;
         if (node->leader == 0)
             findings_add(findings, "no_leader",
                          "Node %u knows no leader, but others do: check its network.", node->node);

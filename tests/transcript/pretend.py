@@ -2,7 +2,9 @@
 """Fake nodes that only answer `conclave status`, with the data that they are given. They show
 contradictions that a real cluster never has.
 
-    pretend.py CLUSTER,NODE,ROLE,LEADER,TERM,APPLIED,HASH ...
+    pretend.py CLUSTER,NODE,ROLE,LEADER,TERM,APPLIED,HASH[,WAIT,SILENT] ...
+
+With WAIT (enum wire_wait) the node is recovering. SILENT is a node that it has no contact with, or 0.
 
 Prints the addresses of the nodes, one per line, and answers until it is stopped. The layouts are those
 of dataplane/wire/conclave_wire.h.
@@ -14,6 +16,7 @@ import sys
 
 ROLES = {"follower": 0, "precandidate": 1, "candidate": 2, "leader": 3}
 REQUEST, REPLY, STATUS = 32, 33, 96
+RECOVERING = 2
 
 
 def crc32c(data):
@@ -30,9 +33,11 @@ def answer(request, said):
     head, _, _, session, sequence, op = struct.unpack_from("<HHIQQH", request, 48)
     if head != REQUEST or op != STATUS:
         return None
-    cluster, node, role, leader, term, applied, state = said
-    status = struct.pack("<QHHBBHQQQQQQQQIIIIIIQ", cluster, node, leader, role, 0, 3, 0, term, applied,
-                         applied, applied, 1, 0, 60000, 0, 0, 0, 0, 0, 0, state)
+    cluster, node, role, leader, term, applied, state, *waits = said
+    status = struct.pack("<QHHBBHQQQQQQQQIIIIIIQ", cluster, node, leader, role, RECOVERING if waits else 0, 3,
+                         0, term, applied, applied, applied, 1, 0, 60000, 0, 0, 0, 0, 0, 0, state)
+    if waits:
+        status += struct.pack("<22xHH38x", *waits)
     reply = struct.pack("<HHIQQHHHHQQQ", REPLY, 56 + len(status), 0, session, sequence, STATUS, 0,
                         len(status), 0, 0, 0, 0)
     start = struct.pack("<IBBHQIHHQ", 0x4C434E43, 1, 0, 48 + len(reply) + len(status), cluster, 0, node,
