@@ -120,6 +120,11 @@ static bool take_nodes(struct recover *r) {
     if (r->count == 0)
         output_error("usage", "The directory no longer has the list of the cluster's nodes: add "
                               "it, for example --nodes 1,2,3.");
+    else if (!r->nodes_text)
+        output_error("usage",
+                     "The directory belongs to node %u, which was not a voter. Name the voters of "
+                     "the new cluster with --nodes, and include node %u.",
+                     r->found.node, r->found.node);
     else
         output_error("usage",
                      "--nodes must include node %u, because the data directory belongs to it.",

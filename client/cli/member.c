@@ -13,6 +13,7 @@
 #define SETTLE_MS   2000 // without --wait. If all nodes run, a small cluster needs much less
 #define TRIES_MAX   5    // while other changes get in between
 #define WAITS_BYTES 80
+#define WAITS_MOVE  "the node to leave its old address"
 
 struct listing { // of all groups
     uint32_t groups;
@@ -77,6 +78,7 @@ static void add_member(struct cell *cells, const struct conclave_members *member
     static const char *const states[] = {"works", "leads", "silent", "catches_up"};
     char text[WAITS_BYTES];
     const char *waits = waits_for(members, member, text);
+    if (!waits && member->at_old_address) waits = WAITS_MOVE;
     cell_number(&cells[NODE], member->id);
     if (member->address[0]) cell_text(&cells[ADDRESS], member->address);
     cell_text(&cells[ROLE], member->votes ? "voter" : "learner");
@@ -184,6 +186,8 @@ static const char *change_waits_for(const struct listing *listing,
          members < listing->group + listing->groups; members++) {
         const struct conclave_member *member = find_member(members, change->id);
         const char *waits = member ? waits_for(members, member, text) : NULL;
+        if (change->action == CONCLAVE_MEMBER_MOVE && member && member->at_old_address)
+            waits = WAITS_MOVE;
         for (uint32_t i = 0; i < members->count && !waits && change->old != 0; i++) {
             const struct conclave_member *old = &members->list[i];
             if (old->id == change->old || old->successor == change->id)

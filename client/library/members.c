@@ -14,10 +14,11 @@ static_assert(CONCLAVE_MEMBERS_MAX == WIRE_MEMBERS_MAX && CONCLAVE_VOTERS_MAX ==
               "the same numbers");
 
 static enum conclave_status ask_for_list(conclave_t *handle, struct wire_member_list *list) {
+    list->at_old_address = 0;
     struct engine_result result = handle_await(
         handle, &(struct engine_call){.op = WIRE_OP_MEMBER_CHANGE}, list, sizeof *list);
     if (result.status != WIRE_OK) return (enum conclave_status)result.status;
-    bool sound = result.value_length >= sizeof *list &&
+    bool sound = result.value_length >= offsetof(struct wire_member_list, at_old_address) &&
                  members_are_sound(&list->members, sizeof list->members);
     return sound ? CONCLAVE_OK : CONCLAVE_BAD_REQUEST;
 }
@@ -34,6 +35,7 @@ enum conclave_status conclave_member_list(conclave_t *handle, struct conclave_me
         members->list[i] = (struct conclave_member){.id = from->id,
                                                     .successor = from->successor,
                                                     .votes = member_votes(from),
+                                                    .at_old_address = list.at_old_address >> i & 1,
                                                     .goal = from->goal,
                                                     .state = list.progress[i].state,
                                                     .behind = list.progress[i].behind};
@@ -57,6 +59,26 @@ static void suggest_id(conclave_t *handle, char *error) {
     else
         (void)snprintf(error + used, room,
                        ": no id is left, so restore a backup into a cluster with lower ids.");
+}
+
+// False: the new node does not replace another member than the one in this request.
+static bool explain_other_replacement(conclave_t *handle,
+                                      const struct conclave_member_request *change, char *error) {
+    struct wire_member_list list;
+    if (change->old == 0 || ask_for_list(handle, &list) != CONCLAVE_OK) return false;
+    uint16_t replaced = 0;
+    for (uint32_t i = 0; i < list.members.count; i++) {
+        const struct wire_member *member = &list.members.list[i];
+        if (member->successor != change->id) continue;
+        if (member->id == change->old) return false;
+        replaced = member->id;
+    }
+    if (replaced == 0) return false;
+    (void)snprintf(error, CONCLAVE_ERROR_BYTES,
+                   "Node %u is already replacing node %u. To cancel that, run 'conclave member "
+                   "remove %u'. Then repeat this command, with a new id if node %u has run.",
+                   change->id, replaced, change->id, change->id);
+    return true;
 }
 
 static void explain_refusal(conclave_t *handle, const struct conclave_member_request *change,
@@ -83,6 +105,8 @@ static void explain_refusal(conclave_t *handle, const struct conclave_member_req
         [WIRE_REFUSAL_CANNOT_LEAD] =
             "cannot lead, because it is not a voter that works: see 'conclave member list'",
     };
+    if (refusal == WIRE_REFUSAL_ID_IN_USE && explain_other_replacement(handle, change, error))
+        return;
     bool known = refusal < sizeof texts / sizeof *texts && texts[refusal];
     bool about_old =
         change->old != 0 && (refusal == WIRE_REFUSAL_NO_MEMBER || refusal == WIRE_REFUSAL_LEAVING);

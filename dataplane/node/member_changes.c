@@ -179,6 +179,17 @@ static struct wire_progress progress_of(const struct stage_consensus *stage,
                                                                      : WIRE_PROGRESS_WORKS};
 }
 
+// An operator has moved the member, but it still runs where it was.
+static bool is_at_old_address(const struct stage_consensus *stage,
+                              const struct wire_member *member) {
+    uint64_t recorded = consensus_member_endpoint(stage, member);
+    const struct consensus_peer *peer = peers_find(&stage->peers, member->id);
+    if (recorded == 0) return false;
+    if (peer == NULL) return stage->members.own_is_recorded && recorded != stage->peers.own;
+    return recorded != peer->endpoint && !peer->moved &&
+           raft_peer_answers(stage->raft, peer->id, stage->now_ns);
+}
+
 void consensus_answer_member_list(struct stage_consensus *stage, uint64_t endpoint,
                                   const struct wire_request *request) {
     const struct wire_members *table = machine_members(stage->machine);
@@ -187,8 +198,10 @@ void consensus_answer_member_list(struct stage_consensus *stage, uint64_t endpoi
         return;
     }
     struct wire_member_list list = {.members = members_for_clients(table)};
-    for (uint32_t i = 0; i < table->count; i++)
+    for (uint32_t i = 0; i < table->count; i++) {
         list.progress[i] = progress_of(stage, &table->list[i]);
+        list.at_old_address |= (uint64_t)is_at_old_address(stage, &table->list[i]) << i;
+    }
     const struct machine_reply reply = {.sequence = request->sequence, .op = request->op};
     consensus_send_reply(stage, endpoint, &reply, machine_number(stage->machine), &list,
                          sizeof list);
@@ -205,15 +218,16 @@ static uint16_t try_change(struct stage_consensus *stage, const struct wire_requ
         return WIRE_OTHER_GROUP;
     if (table->version == 0 || stage->members.proposed || !raft_may_change_members(stage->raft))
         return WIRE_BUSY;
-    const struct members_rules rules = {wire_group_count(stage->options.group),
-                                        machine_level(stage->machine) >= MACHINE_LEVEL_7};
+    const struct members_rules rules = {
+        .groups = wire_group_count(stage->options.group),
+        .marks_unheard = machine_level(stage->machine) >= MACHINE_LEVEL_7,
+        .overtaken = request->version != 0 && request->version != table->version};
     const struct members_view view = view_of(stage, table);
     *refusal = members_apply_change(&next, request->mode, &change, rules);
     if (*refusal == 0) *refusal = members_check_change(table, &view, request->mode, &change);
     bool changes = next.version != table->version;
     if (*refusal != 0) return WIRE_MISMATCH;
-    if (changes && request->version != 0 && request->version != table->version)
-        return WIRE_CONFLICT;
+    if (changes && rules.overtaken) return WIRE_CONFLICT;
     if (changes)
         propose_table(stage, &next);
     else if (request->mode == WIRE_CHANGE_LEAD && change.id != stage->options.id)

@@ -520,8 +520,9 @@ struct wire_progress {
 struct wire_member_list { // the answer to MEMBER_CHANGE
     struct wire_members members;
     struct wire_progress progress[WIRE_MEMBERS_MAX];
+    uint64_t at_old_address; // bit i stands for members.list[i]. Earlier releases end before it
 };
-static_assert(sizeof(struct wire_member_list) == 496, "no padding");
+static_assert(sizeof(struct wire_member_list) == 504, "no padding");
 
 // An answer to BACKUP has at most this much of the stream, and does not cross a multiple of a block.
 #define WIRE_BACKUP_BYTES 1368u

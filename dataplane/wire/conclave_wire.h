@@ -265,7 +265,7 @@ struct wire_members {
     uint64_t version; // rises when goals or addresses change. 0: from a configuration file
     uint16_t count;
     uint16_t retired;   // the highest id that was removed. New members need a higher one
-    uint16_t withdrawn; // the same for ids that were still unheard, and stay free. Clients get 0
+    uint16_t withdrawn; // the last id that left while unheard, and so stays free. Clients get 0
     uint16_t reserved;
     struct wire_member list[WIRE_MEMBERS_MAX]; // the rest is zero
 };

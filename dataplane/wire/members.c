@@ -46,8 +46,10 @@ uint16_t members_lowest_free_id(const struct wire_members *members) {
 void members_drop(struct wire_members *members, uint16_t id) {
     struct wire_member *member = members_edit(members, id),
                        *last = &members->list[--members->count];
-    uint16_t *highest = member_is_unheard(member) ? &members->withdrawn : &members->retired;
-    if (id > *highest) *highest = id;
+    if (member_is_unheard(member))
+        members->withdrawn = id;
+    else if (id > members->retired)
+        members->retired = id;
     memmove(member, member + 1, (size_t)(last - member) * sizeof *member);
     *last = nobody;
 }
@@ -136,8 +138,12 @@ static uint16_t add_member(struct wire_members *members, const struct wire_membe
 }
 
 // For an id that is no member: a request that it leaves has nothing left to do.
-static bool may_have_left(const struct wire_members *members, uint16_t id) {
-    return id <= members->retired || id <= members->withdrawn;
+// The table names only the last unheard member that has left. Others may have gone before it while a
+// request was being repeated for its answer.
+static bool may_have_left(const struct wire_members *members, uint16_t id,
+                          struct members_rules rules) {
+    return id <= members->retired || id == members->withdrawn ||
+           (rules.overtaken && members->withdrawn != 0);
 }
 
 // The members that wait for `leaving` wait for `next` instead. If that is 0, the voters among them
@@ -155,8 +161,9 @@ static uint16_t replace_member(struct wire_members *members,
                                struct members_rules rules) {
     struct wire_member *old = members_edit(members, change->old);
     const struct wire_member *successor = members_find(members, change->id);
-    bool begun = successor != NULL && successor->goal != WIRE_GOAL_GONE &&
-                 (old != NULL ? old->successor == change->id : may_have_left(members, change->old));
+    bool begun =
+        successor != NULL && successor->goal != WIRE_GOAL_GONE &&
+        (old != NULL ? old->successor == change->id : may_have_left(members, change->old, rules));
     if (begun) return add_member(members, change, successor->goal, rules);
     if (old == NULL) return WIRE_REFUSAL_NO_MEMBER;
     if (old->goal == WIRE_GOAL_GONE) return WIRE_REFUSAL_LEAVING;
@@ -185,7 +192,7 @@ static uint16_t change_member(struct wire_members *members, uint8_t mode,
                           change->flags & WIRE_CHANGE_LEARNER ? WIRE_GOAL_LEARNER : WIRE_GOAL_VOTER,
                           rules);
     if (member == NULL)
-        return mode == WIRE_CHANGE_REMOVE && may_have_left(members, change->id)
+        return mode == WIRE_CHANGE_REMOVE && may_have_left(members, change->id, rules)
                    ? 0
                    : WIRE_REFUSAL_NO_MEMBER;
     if (mode == WIRE_CHANGE_MOVE) return set_address(members, member, change, rules.groups);

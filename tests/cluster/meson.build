@@ -27,7 +27,7 @@ foreach name, seconds : cluster_tests
 endforeach
 # Disks, networks and new clusters. These do not depend on the port.
 foreach name, seconds : {'lost_disk': 120, 'first_start': 120, 'grown': 60, 'disks_full': 180, 'scrub': 120,
-    'disk_space': 120, 'networks': 180, 'health': 180}
+    'disk_space': 120, 'networks': 180, 'health': 180, 'mistakes': 120}
   test(name, find_program(name + '.sh'), args: [meson.project_build_root(), 'udp'],
     depends: [conclaved, conclave_cli], suite: 'cluster', timeout: seconds, is_parallel: false)
 endforeach

@@ -86,6 +86,23 @@ static void an_id_that_never_ran_stays_free(void **state) {
     assert_int_equal(members_lowest_free_id(&table), 0);
 }
 
+static void a_withdrawn_id_hides_no_other_typo(void **state) {
+    begin_with_voters(3);
+    assert_int_equal(ASK(ADD, .id = 66), 0);
+    assert_int_equal(ASK(ADD, .id = 55), 0);
+    assert_int_equal(ASK(ADD, .id = 6), 0);
+    members_drop(&table, 66);
+    assert_int_equal(ASK(REMOVE, .id = 66), 0);
+    assert_int_equal(ASK(REMOVE, .id = 33), WIRE_REFUSAL_NO_MEMBER);
+    assert_int_equal(ASK(REPLACE, .id = 6, .old = 22), WIRE_REFUSAL_NO_MEMBER);
+    members_drop(&table, 55);
+    assert_int_equal(ASK(REMOVE, .id = 55), 0);
+    // The request that has removed node 66 may still wait for its answer.
+    const struct wire_member_change first = {.id = 66};
+    const struct members_rules rules = {.groups = 2, .marks_unheard = true, .overtaken = true};
+    assert_int_equal(members_apply_change(&table, WIRE_CHANGE_REMOVE, &first, rules), 0);
+}
+
 // Released clients refuse other flags, and a number in `withdrawn`. So do released nodes.
 static void released_programs_get_tables_that_they_know(void **state) {
     begin_with_voters(3);
@@ -221,6 +238,7 @@ int main(void) {
         cmocka_unit_test(refusals),
         cmocka_unit_test(removing_the_successor_cancels_a_replacement),
         cmocka_unit_test(an_id_that_never_ran_stays_free),
+        cmocka_unit_test(a_withdrawn_id_hides_no_other_typo),
         cmocka_unit_test(released_programs_get_tables_that_they_know),
         cmocka_unit_test(a_voter_that_works_outlasts_a_successor_that_has_failed),
         cmocka_unit_test(a_leader_hands_over_to_a_successor_that_is_being_replaced),
