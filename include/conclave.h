@@ -242,6 +242,8 @@ void conclave_close(conclave_t *handle);
 // Present waits end within about 0.1 s, and later ones at once, until conclave_resume(). The handle settles
 // such an acquire like one that has ended with CONCLAVE_UNKNOWN. All other calls work as usual, so you can
 // still release locks and close leases. Any thread and any signal handler may call these two functions.
+// A recipe gives the cluster another 0.1 s to answer. If it does not, entering or leaving a double barrier
+// may end with CONCLAVE_UNKNOWN instead.
 void conclave_interrupt(conclave_t *handle); // NULL is allowed
 void conclave_resume(conclave_t *handle);
 

@@ -57,18 +57,45 @@ void waiter_done(void *context, const struct conclave_result *result) {
     move_texts(waiter, listed);
 }
 
+#define CLEAN_UP_NS (100ull * 1000 * 1000)
+
+static _Thread_local struct interruptible recipe;
+
+struct interruptible interruptible_begin(const conclave_t *handle) {
+    struct interruptible before = recipe;
+    if (recipe.handle != handle) recipe = (struct interruptible){.handle = handle};
+    return before;
+}
+
+void interruptible_end(const struct interruptible *before) {
+    if (recipe.handle != before->handle) recipe = *before;
+}
+
+// For how long the present call still waits, now that it is interrupted.
+static uint64_t patience_ns(const conclave_t *handle) {
+    if (recipe.handle != handle) return HANDLE_ROUND_NS;
+    uint64_t now_ns = handle_now_ns();
+    if (recipe.end_ns == 0) recipe.end_ns = now_ns + CLEAN_UP_NS;
+    return recipe.end_ns > now_ns ? recipe.end_ns - now_ns : 0;
+}
+
+static bool wait_interrupted(conclave_t *handle, const struct waiter *waiter) {
+    handle_give_up(handle, false);
+    for (uint64_t wait_ns; !waiter->done && (wait_ns = patience_ns(handle)) != 0;)
+        (void)handle_round(handle, wait_ns);
+    if (waiter->done) return true;
+    handle_drop_blocking(handle, pthread_self());
+    handle_give_up(handle, true);
+    return false;
+}
+
 enum conclave_status waiter_wait(conclave_t *handle, struct waiter *waiter,
                                  enum conclave_status status) {
     handle->starts_blocking = false;
     if (status != CONCLAVE_OK) return status;
-    for (bool interrupted = false; !waiter->done;) {
-        if (interrupted || !atomic_load(&handle->interrupted)) {
-            (void)handle_round(handle, HANDLE_ROUND_NS);
-        } else {
-            interrupted = true;
-            handle_give_up(handle, false);
-        }
-    }
+    while (!waiter->done && !atomic_load(&handle->interrupted))
+        (void)handle_round(handle, HANDLE_ROUND_NS);
+    if (!waiter->done && !wait_interrupted(handle, waiter)) return CONCLAVE_CANCELLED;
     return waiter->too_small ? CONCLAVE_TOO_LARGE : waiter->result.status;
 }
 

@@ -16,6 +16,7 @@
 // only if NAME? is still the same key. So none of the members that it counted has left.
 #include <string.h>
 
+#include "blocking.h"
 #include "recipe.h"
 
 enum conclave_status conclave_barrier_set(conclave_t *handle, const char *name, uint64_t lease) {
@@ -158,6 +159,7 @@ static enum conclave_status create_member_key(conclave_t *handle, struct barrier
     char room[CONCLAVE_ROOM_BYTES];
     enum conclave_status status =
         conclave_put(handle, barrier->key, NULL, 0, &options, &barrier->entered, NULL);
+    if (status == CONCLAVE_CANCELLED) return CONCLAVE_UNKNOWN;
     if (status != CONCLAVE_UNKNOWN || barrier->lease == 0) return status;
     status = conclave_get(handle, barrier->key, &key, room, sizeof room);
     if (status != CONCLAVE_OK || key.lease != barrier->lease) return CONCLAVE_UNKNOWN;
@@ -194,6 +196,7 @@ enum conclave_status conclave_double_barrier_enter(conclave_t *handle, const cha
                                                    const char *member, uint32_t count,
                                                    uint64_t lease, uint64_t wait_ms,
                                                    uint64_t *round) {
+    RECIPE_INTERRUPTIBLE(handle);
     char key[CONCLAVE_NAME_MAX + 1];
     struct barrier barrier;
     if (!recipe_member(key, name, member) || count == 0) return CONCLAVE_BAD_REQUEST;
@@ -224,6 +227,7 @@ static enum conclave_status all_have_left(conclave_t *handle, void *context) {
 enum conclave_status conclave_double_barrier_leave(conclave_t *handle, const char *name,
                                                    const char *member, uint64_t round,
                                                    uint64_t wait_ms) {
+    RECIPE_INTERRUPTIBLE(handle);
     char key[CONCLAVE_NAME_MAX + 1];
     struct barrier barrier;
     struct conclave_txn txn = {0};
@@ -234,6 +238,6 @@ enum conclave_status conclave_double_barrier_leave(conclave_t *handle, const cha
     conclave_txn_if_revision(&txn, key, CONCLAVE_LESS, round);
     conclave_txn_delete(&txn, key);
     enum conclave_status status = conclave_txn_run(handle, &txn, NULL, NULL, 0, NULL, 0, NULL);
-    if (status != CONCLAVE_OK) return status;
+    if (status != CONCLAVE_OK) return status == CONCLAVE_CANCELLED ? CONCLAVE_UNKNOWN : status;
     return recipe_wait(handle, name, true, wait_ms, all_have_left, &barrier);
 }

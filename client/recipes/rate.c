@@ -1,6 +1,6 @@
 #include <pthread.h>
 
-#include "conclave.h"
+#include "blocking.h"
 
 struct permit {
     conclave_t *handle;
@@ -25,6 +25,7 @@ static enum conclave_status take(const struct permit *permit, const char *name, 
 
 enum conclave_status conclave_rate_take(conclave_t *handle, const char *name, uint32_t count,
                                         uint64_t interval_ms, uint64_t wait_ms) {
+    RECIPE_INTERRUPTIBLE(handle);
     struct conclave_lease_options options = {.ttl_ms = interval_ms};
     struct permit permit = {.handle = handle};
     // pthread_cleanup_push() is a setjmp().

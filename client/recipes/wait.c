@@ -2,7 +2,7 @@
 // missed between the two.
 #include <stdio.h>
 
-#include "handle.h"
+#include "blocking.h"
 #include "recipe.h"
 
 #define MS_NS 1000000ull
@@ -43,6 +43,7 @@ static enum conclave_status wait_for_change(conclave_t *handle, const struct cha
 enum conclave_status recipe_wait(conclave_t *handle, const char *name, bool prefix,
                                  uint64_t wait_ms, recipe_check_fn check, void *context) {
     HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
+    RECIPE_INTERRUPTIBLE(handle);
     enum conclave_status status = check(handle, context); // often it holds already
     if (status != CONCLAVE_QUEUED) return status;
     if (wait_ms == 0) return CONCLAVE_WAIT_TIMEOUT;

@@ -1,6 +1,7 @@
 // What the program around the library does: fork(), exit(), signals and pthread_cancel(). Each case runs in
 // a process of its own, because a failure may be a crash or a deadlock.
 #include <dlfcn.h>
+#include <netinet/in.h>
 #include <pthread.h>
 #include <setjmp.h>
 #include <signal.h>
@@ -451,6 +452,35 @@ static void a_signal_handler_ends_a_wait(void **state) {
     }
 }
 
+// No node listens on this socket, and no request times out before the program's alarm.
+static void silent_program(void) {
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
+    socklen_t length = sizeof address;
+    int silent = socket(AF_INET, SOCK_DGRAM, 0);
+    CHECK(bind(silent, (struct sockaddr *)&address, length) == 0);
+    CHECK(getsockname(silent, (struct sockaddr *)&address, &length) == 0);
+    char endpoint[32];
+    (void)snprintf(endpoint, sizeof endpoint, "127.0.0.1:%u", ntohs(address.sin_port));
+    struct conclave_options options = {
+        .endpoints = endpoint, .background = background, .timeout_ms = TTL_MS, .leases = 1};
+    conclave_t *handle;
+    uint64_t round, ever = CONCLAVE_WAIT_FOREVER;
+    CHECK(conclave_open(&options, &handle, NULL) == CONCLAVE_OK);
+    conclave_interrupt(handle);
+    CHECK(conclave_latch_wait(handle, "a", ever) == CONCLAVE_CANCELLED);
+    CHECK(conclave_barrier_wait(handle, "a", ever) == CONCLAVE_CANCELLED);
+    CHECK(conclave_group_wait(handle, "a", 1, ever, NULL) == CONCLAVE_CANCELLED);
+    for (int i = 0; i < 2; i++) // the first one keeps no lease
+        CHECK(conclave_rate_take(handle, "a", 1, 1000, ever) == CONCLAVE_CANCELLED);
+    CHECK(conclave_double_barrier_enter(handle, "a", "m", 2, 0, ever, &round) == CONCLAVE_UNKNOWN);
+    CHECK(conclave_double_barrier_leave(handle, "a", "m", 1, ever) == CONCLAVE_UNKNOWN);
+    conclave_close(handle);
+}
+
+static void an_interrupt_ends_recipes_while_the_cluster_is_silent(void **state) {
+    for (int i = 0; i < 2; i++) assert_int_equal(run(silent_program, i), 0);
+}
+
 static void *wait_for_lock(void *lease) {
     (void)conclave_lock_acquire(handles[0], taken, (uintptr_t)lease, CONCLAVE_WAIT_FOREVER, NULL);
     return NULL;
@@ -540,6 +570,7 @@ int main(int argc, char **argv) {
         cmocka_unit_test(exit_in_a_signal_handler_keeps_its_status),
         cmocka_unit_test(openssl_is_not_used_after_its_cleanup),
         cmocka_unit_test(a_signal_handler_ends_a_wait),
+        cmocka_unit_test(an_interrupt_ends_recipes_while_the_cluster_is_silent),
         cmocka_unit_test(a_cancelled_thread_leaves_the_handle_usable),
         cmocka_unit_test(a_cancelled_rate_limit_keeps_no_lease),
     };
