@@ -47,6 +47,12 @@ static void on_end(void *context, enum conclave_status status, uint64_t revision
 static int ended(const struct watch *watch) {
     if (watch->reason != CONCLAVE_COMPACTED)
         return (int)cli_failed(watch->cli, "The watch ended", watch->reason);
+    if (watch->present) {
+        output_error("compacted",
+                     "Some changes are no longer available, or the cluster was restored from a "
+                     "backup or set up again. Run the watch again with --present.");
+        return EXIT_COMPACTED;
+    }
     if (watch->oldest <= watch->newest) {
         output_error(
             "compacted",

@@ -64,8 +64,8 @@ static const struct {
      "The lease has expired, and everything held under it is lost: stop the work that it "
      "protected, then create a new lease and start again."},
     {CONCLAVE_NOT_HOLDER, "not_holder",
-     "This token does not hold the lock, so nothing was released: the lock was released before, or "
-     "its lease has ended."},
+     "This token does not hold the lock, or does not lead, so nothing was changed: it was given up "
+     "before, or its lease has ended."},
     {CONCLAVE_WOULD_BLOCK, "would_block",
      "Another client holds the lock: try again later, or wait for it."},
     {CONCLAVE_WAIT_TIMEOUT, "wait_timeout", "The wait timed out: try again, or wait longer."},
@@ -107,7 +107,8 @@ static const struct {
     {CONCLAVE_PREEMPTED, "preempted",
      "A candidate with a higher priority leads now: stop leading at once."},
     {CONCLAVE_FORCED, "forced",
-     "An operator forced the release: stop the work that it protected at once."},
+     "It was released by force, or by another client with its token: stop the work that it "
+     "protected at once."},
     {CONCLAVE_OTHER_GROUP, "other_group",
      "A name belongs to another group of the cluster, so nothing was changed: names that are used "
      "together need the same part in braces, for example {job7}/in and {job7}/out."},

@@ -106,7 +106,8 @@ static void say_taken(struct line *line, const struct node_audit *record) {
     say(line, "%s %s was %s: %s %" PRIu64 ", requested by session %" PRIu64 ", index %" PRIu64,
         request->mode == WIRE_SPACE_ELECTION ? "election" : "lock",
         quote(line, record->text, request->name_length),
-        request->op == WIRE_OP_RELEASE ? "released by another client" : "force-released",
+        request->op == WIRE_OP_RELEASE ? "released by token from another session"
+                                       : "force-released",
         request->token != 0 ? "token" : "holders",
         request->token != 0 ? request->token : record->holders, request->session, record->index);
 }
