@@ -29,6 +29,8 @@ struct held_name { // see hold_watch.c
     uint64_t from;   // the revision at which the next watch begins; 0: a check must come first
     uint64_t due_ms; // of that watch or check; UINT64_MAX: none is due
     uint64_t checked_ms, pause_ms;
+    int listener; // see resignation.h
+    bool resigns; // the command itself gives it up
 };
 
 struct hold { // first in the struct of a verb that uses HOLD_OPTIONS
@@ -72,7 +74,7 @@ struct hold { // first in the struct of a verb that uses HOLD_OPTIONS
     uint64_t token;
     uint64_t deadline_ms; // the lease is valid until then, according to the last renewal
     struct held_name held[CONCLAVE_ALL_MAX];
-    bool resigns; // the command itself gives up the leadership
+    bool listens; // see resignation.h
     bool lost;
     enum conclave_status lost_reason;
     int ending; // the signal that ends this program

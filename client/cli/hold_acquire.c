@@ -49,7 +49,7 @@ static void on_lost(void *context, uint64_t lease, enum conclave_status reason) 
 }
 
 static void on_taken(void *context, const char *name, uint64_t token, enum conclave_status reason) {
-    hold_note_release(context, reason);
+    hold_note_release(context, name, reason);
 }
 
 struct conclave_lease_options hold_lease_options(struct hold *hold) {

@@ -99,7 +99,7 @@ static bool supervise(struct hold *hold, struct run *run) {
         note_deadline(hold);
         uint64_t ask_ms = guard_ask_about_signals();
         int came = hold_wait(hold, ask_ms < return_ms ? ask_ms : return_ms);
-        if (hold->loop.other.revents) hold->resigns |= resignation_take(hold->loop.other.fd);
+        if (hold->loop.other.revents) resignation_take(hold);
         if (came == SIGKILL)
             hold->ending = came;
         else if (came && came != SIGCHLD)
@@ -150,15 +150,11 @@ int hold_run_command(struct hold *hold) {
     if (conclave_lease_remaining_ms(hold->cli->handle, hold->lease) == 0 || hold->lost)
         return hold_report_loss(hold, "before the command could start",
                                 hold->lost ? hold->lost_reason : CONCLAVE_UNKNOWN);
-    int listener = hold->space == CONCLAVE_SPACE_ELECTION
-                       ? resignation_listen(hold->names[0], hold->token)
-                       : -1;
-    hold->loop.other = (struct pollfd){.fd = listener, .events = POLLIN};
+    resignation_listen(hold);
     int error = guard_start_command(hold->command, &run.command);
     if (error) run = (struct run){.exit_status = command_refuse(hold->command[0], error)};
     bool leaves = supervise(hold, &run);
-    if (listener >= 0) (void)close(listener);
-    hold->loop.other.fd = -1;
+    resignation_end(hold);
     if (leaves) guard_leave_processes();
     if (hold->lost) terminate_all(hold, &run);
     bool stopped = leaves || kill_all(hold, &run);

@@ -12,7 +12,7 @@ enum exit_status hold_open_handle(struct hold *hold);
 struct conclave_lease_options hold_lease_options(struct hold *hold);
 void hold_note_loss(struct hold *hold, enum conclave_status reason);
 // The same, if the command's own resignation could be the cause.
-void hold_note_release(struct hold *hold, enum conclave_status reason);
+void hold_note_release(struct hold *hold, const char *name, enum conclave_status reason);
 // Opens a lease and gets the names. Afterwards, check hold->ending too.
 enum conclave_status hold_acquire(struct hold *hold);
 // Why the names are not free, or how to find out. Asks the nodes, so check hold->ending afterwards.

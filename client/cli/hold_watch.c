@@ -6,7 +6,10 @@
 //         +------------------- both are good: continue from the check -------+
 //
 // A watch ends when the cluster has been restored from a backup, for example.
+#include <string.h>
+
 #include "hold_internal.h"
+#include "resignation.h"
 
 // Most commands are shorter than this, and need no watch.
 #define WATCH_AFTER_MS 100u
@@ -16,8 +19,11 @@
 #define PAUSE_MS_MAX 2000u
 
 // A command that has resigned itself may run on. The library reports that like a forced release.
-void hold_note_release(struct hold *hold, enum conclave_status reason) {
-    if (!hold->resigns) hold_note_loss(hold, reason);
+void hold_note_release(struct hold *hold, const char *name, enum conclave_status reason) {
+    resignation_take(hold);
+    for (int i = 0; i < hold->name_count; i++)
+        if (hold->held[i].resigns && strcmp(hold->names[i], name) == 0) return;
+    hold_note_loss(hold, reason);
 }
 
 // Each refusal is a line in the audit log. An identity that may not read relies on its renewals.
@@ -38,9 +44,10 @@ static void check_soon(struct held_name *held, enum conclave_status why) {
 // ---------------------------------------------------------------- watching
 
 static void on_event(void *context, const struct conclave_event *event) {
-    struct hold *hold = ((struct held_name *)context)->hold;
+    const struct held_name *held = context;
+    struct hold *hold = held->hold;
     if (event->lease != hold->lease) return;
-    if (event->what == CONCLAVE_RELEASED) hold_note_release(hold, CONCLAVE_FORCED);
+    if (event->what == CONCLAVE_RELEASED) hold_note_release(hold, held->name, CONCLAVE_FORCED);
     if (event->what == CONCLAVE_WAS_FORCED) hold_note_loss(hold, CONCLAVE_FORCED);
     if (event->what == CONCLAVE_WAS_PREEMPTED) hold_note_loss(hold, CONCLAVE_PREEMPTED);
     if (event->what == CONCLAVE_ENDED) hold_note_loss(hold, CONCLAVE_NO_LEASE);
@@ -50,7 +57,7 @@ static void on_end(void *context, enum conclave_status status, uint64_t revision
     struct held_name *held = context;
     // The nodes belong to another cluster now. It answers no check, and grants the name to others.
     if (status == CONCLAVE_TIMEOUT)
-        hold_note_release(held->hold, status);
+        hold_note_release(held->hold, held->name, status);
     else
         check_soon(held, status);
 }
@@ -87,7 +94,7 @@ static void on_checked(void *context, const struct conclave_result *result) {
     if (status == CONCLAVE_OK)
         status = conclave_lease_keepalive_start(hold->cli->handle, hold->lease, on_renewed, held);
     if (status == CONCLAVE_STALE_TOKEN)
-        hold_note_release(hold, status);
+        hold_note_release(hold, held->name, status);
     else if (status != CONCLAVE_OK)
         check_soon(held, status);
 }

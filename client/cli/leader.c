@@ -3,8 +3,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "../library/announce.h"
 #include "answer.h"
-#include "resignation.h"
+
+#define GUARD_PATIENCE_MS 5000 // for a guard that is stopped
 
 // ---------------------------------------------------------------- leader
 
@@ -127,7 +129,8 @@ static int run_resign(struct cli *cli, struct args *args) {
     uint64_t token;
     int ends = begin_leader_verb(cli, args, &words, &token);
     if (ends >= 0) return ends;
-    resignation_announce(words.word[0], token);
+    // The library does this only for CONCLAVE_TOKEN, and has less patience.
+    announce_release(words.word[0], token, GUARD_PATIENCE_MS);
     return end_leader_verb(cli, words.word[0], conclave_resign(cli->handle, words.word[0], token));
 }
 

@@ -9,6 +9,7 @@
 #include <sys/random.h>
 #include <unistd.h>
 
+#include "announce.h"
 #include "cleanup.h"
 #include "clocks.h"
 #include "wire.h"
@@ -151,6 +152,7 @@ static enum conclave_status create_engine(conclave_t *handle, struct engine_opti
     }
     owner_take(&handle->owner);
     holder_find_user(handle->user_name);
+    handle->guarded_token = announce_guarded_token();
     return CONCLAVE_OK;
 }
 

@@ -67,7 +67,8 @@ struct conclave {
     struct handle_watch *watches;
     void (*on_notice)(void *context, enum conclave_notice notice, uint64_t value);
     void (*on_taken)(void *context, const char *name, uint64_t token, enum conclave_status reason);
-    void *context; // for both
+    void *context;          // for both
+    uint64_t guarded_token; // see announce.h
     struct endpoints endpoints;
     char user_name[HANDLE_USER_BYTES];
 };

@@ -2,7 +2,12 @@
 // is.
 #include <string.h>
 
+#include "announce.h"
 #include "handle.h"
+
+// The guard must see that this process is its descendant before the process ends. That takes
+// microseconds. The limit is short, because the handle renews no lease meanwhile.
+#define GUARD_PATIENCE_MS 100
 
 static enum conclave_status start_acquire(conclave_t *handle,
                                           struct engine_acquire_options *acquire, const char *name,
@@ -25,6 +30,7 @@ static enum conclave_status start_release(conclave_t *handle, uint8_t space, con
         .space = space, .name = name, .token = token, .lease = lease};
     struct handle_target target;
     if (!handle_take_name(name, &release.name_length)) return CONCLAVE_BAD_REQUEST;
+    if (token == handle->guarded_token) announce_release(name, token, GUARD_PATIENCE_MS);
     if (!handle_take_call(handle, done, context, &target)) return CONCLAVE_LIMIT;
     return handle_started(handle, &target,
                           engine_release(handle->engine, handle_recent_ns(handle), &release,

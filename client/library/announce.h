@@ -1,0 +1,20 @@
+// Tells the guard of `conclave lock` or `conclave elect` that its own command is about to give up a
+// name. The guard stops the command if anybody else does that, and the cluster cannot tell the two apart.
+//
+// For each name, the guard listens on an abstract Unix socket that is named after it and the token
+// (cli/resignation.h). The command connects to it, and waits until the guard closes the connection. The
+// kernel says which process has connected, so this also works for other users.
+#ifndef CONCLAVE_CLIENT_ANNOUNCE_H
+#define CONCLAVE_CLIENT_ANNOUNCE_H
+
+#include <stdint.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+
+socklen_t announce_address(const char *name, uint64_t token, struct sockaddr_un *address);
+// Returns at once if no guard on this machine holds this name with this token.
+void announce_release(const char *name, uint64_t token, int patience_ms);
+// The token that a guard has passed to this process. 0: none.
+uint64_t announce_guarded_token(void);
+
+#endif
