@@ -3,8 +3,10 @@ from __future__ import annotations
 
 from . import _native
 from ._connection import Link
-from ._errors import Compacted, InvalidArgument, LockLost, NotFound
-from ._values import Claim, Holder, Leader, LeaseId, Value, decode_text, encode_text, encode_value, in_range
+from ._errors import Compacted, InvalidArgument, LockLost, NotFound, UnknownOutcome
+from ._values import OMITTED, Claim, Holder, Leader, LeaseId, Omitted, Value, decode_text, encode_text, encode_value
+from ._values import given, in_range
+from ._worker import Cancelled
 
 
 def holder_of(item: _native.Item) -> Holder:
@@ -98,9 +100,9 @@ async def check_token(link: Link, name: str, token: int, *, election: bool = Fal
         return False
 
 
-async def force_release(link: Link, name: str, token: int | None = None, *, election: bool = False) -> int:
+async def force_release(link: Link, name: str, token: int | Omitted = OMITTED, *, election: bool = False) -> int:
     """Takes a lock or leadership from the holder with this token, or from all. Returns how many have lost it."""
-    number = 0 if token is None else in_range("token", token, 1)
+    number = 0 if (chosen := given("token", token)) is None else in_range("token", chosen, 1)
     return (await link.change(_native.force_release[bool(election)], encode_text(name), number)).total
 
 
@@ -122,3 +124,25 @@ async def proclaim(link: Link, name: str, token: int, value: Value) -> None:
     """Changes the leader's value."""
     data = encode_value(value)
     await link.change(_native.proclaim, encode_text(name), in_range("token", token, 1), data, len(data))
+
+
+async def _give_up(link: Link, function: object, name: str, token: int, *arguments: int) -> None:
+    encoded = encode_text(name)
+    # If this client keeps the grant itself, the library reports no loss.
+    taken = _native.Answer([], status=_native.FORCED, name=encoded, token=in_range("token", token, 1))
+    try:
+        await link.change(function, encoded, token, *arguments)
+    except (UnknownOutcome, Cancelled):  # the library goes on releasing it
+        link.tell_taken(taken)
+        raise
+    link.tell_taken(taken)
+
+
+async def resign(link: Link, name: str, token: int) -> None:
+    """Ends a leadership that another process keeps, such as that of `conclave elect` with CONCLAVE_TOKEN."""
+    await _give_up(link, _native.resign, name, token)
+
+
+async def release(link: Link, name: str, token: int) -> None:
+    """Releases a lock that another process keeps, such as that of `conclave lock` with CONCLAVE_TOKEN."""
+    await _give_up(link, _native.release, name, token, 0)

@@ -11,7 +11,7 @@ from ._connection import Link
 from ._events import Events, Leaders, Stream
 from ._grants import Lease, OnLost, Token
 from ._hold import Hold
-from ._values import Event, Leader, Policy, Space, Value
+from ._values import Event, Leader, Policy, Space, Value, in_seconds
 from ._waiting import block
 from ._worker import T
 
@@ -29,7 +29,8 @@ class _Iterator(Generic[T]):
         block(events.opened)
 
     def _take(self, timeout: float | None) -> tuple[T] | None:
-        wait = functools.partial(self._events.wait, None if timeout is None else time.monotonic() + timeout)
+        end = None if timeout is None else time.monotonic() + in_seconds("timeout", timeout)
+        wait = functools.partial(self._events.wait, end)
         while (taken := self._events.take()) is None and not self._events.closed and block(wait):
             pass
         return taken
@@ -118,6 +119,8 @@ class Client(BaseClient[Hold[Token], Hold[Lease]]):
     force_release = _blocking(_claims.force_release)
     leader = _blocking(_claims.leader)
     proclaim = _blocking(_claims.proclaim)
+    resign = _blocking(_claims.resign)
+    release = _blocking(_claims.release)
 
     grant_lease = _blocking(_leases.grant_lease)
     renew_lease = _blocking(_leases.renew_lease)

@@ -9,7 +9,7 @@ import time
 from typing import Any, Callable, Coroutine, Iterable, NamedTuple, Union
 
 from . import _native
-from ._errors import Denied, Error, InvalidArgument, Unavailable, UnknownOutcome, error_of, invalid
+from ._errors import Denied, Error, InvalidArgument, Unanswered, Unavailable, UnknownOutcome, error_of, invalid
 from ._native import Answer
 from ._values import in_range, to_ms
 from ._worker import Pending, T, Task, start_thread, until, worker
@@ -99,7 +99,8 @@ class Link:
         self.process = worker.process
         self.timeout = settings.timeout_ms / 1000
         self.groups = 0  # 0: not open
-        self.on_taken: dict[tuple[bytes, int], set[Callable[[int], None]]] = {}  # by name and token; gets the status
+        self.on_taken: dict[tuple[bytes, int], set[Callable[[Answer], None]]] = {}  # by name and token
+        self.leaving: dict[str, Pending[None]] = {}  # members that are giving up a double barrier, by their key
         self.on_close: set[Callable[[], None]] = set()
         self._settings = settings
         self._handles = ctypes.c_void_p()
@@ -130,7 +131,7 @@ class Link:
         return f"Cannot connect to {os.fsdecode(self._settings.endpoints)}. {sentence}"
 
     def _begin_opening(self) -> Pending[tuple[int, str]]:
-        self._context = self._context or worker.register(self._tell_taken)
+        self._context = self._context or worker.register(self.tell_taken)
         options = _native.Options(
             operations=2 * LEASES_MAX + IN_FLIGHT_MAX,
             leases=LEASES_MAX,
@@ -175,9 +176,9 @@ class Link:
         if not self.groups or self.process != os.getpid():
             raise Error("The client is closed.", "closed")
 
-    def _tell_taken(self, answer: Answer) -> None:
+    def tell_taken(self, answer: Answer) -> None:
         for tell in list(self.on_taken.get((answer.name, answer.token), ())):
-            tell(answer.status)
+            tell(answer)
 
     # Groups.
 
@@ -213,14 +214,21 @@ class Link:
         self._check_open()
         return function(_native.handles_at(self._handles, group), *arguments)
 
-    def _explained(self, sentence: str, group: int) -> str:
+    def explained(self, sentence: str, group: int) -> str:
         problem = self.call(_native.problem, group) if self.groups else None
         return f"{sentence} {problem.decode()}" if problem else sentence
+
+    def watch_error(self, status: int, group: int) -> Error:
+        error = error_of(status)
+        if error.status != "denied":
+            return error
+        sentence = "The watch has ended: the client's credentials were revoked, or its roles do not allow it."
+        return error_of(status, self.explained(sentence, group))
 
     def _error(self, answer: Answer, group: int) -> Error:
         error = error_of(answer.status)
         if isinstance(error, (Unavailable, UnknownOutcome, Denied)) or error.status == "full":
-            error = error_of(answer.status, self._explained(str(error), group))
+            error = error_of(answer.status, self.explained(str(error), group))
         error._answer = answer
         return error
 
@@ -263,7 +271,7 @@ class Link:
         self._queued.append(turn)
         try:
             if not await self._while_answering(turn, began):
-                raise Unavailable(self._explained("No answer came in time; nothing was changed.", 0), "timeout")
+                raise Unavailable(self.explained("No answer came in time; nothing was changed.", 0), "timeout")
         except BaseException:
             turn.resolve(False)
             if turn.result():
@@ -300,8 +308,8 @@ class Link:
         if began is None or await self._while_answering(pending, began):
             return await pending
         if reads:
-            raise Unavailable(self._explained("No answer came in time.", group), "timeout")
-        raise UnknownOutcome(self._explained("No answer came in time: the change may still happen.", group), "unknown")
+            raise Unavailable(self.explained("No answer came in time.", group), "timeout")
+        raise UnknownOutcome(self.explained("No answer came in time: the change may still happen.", group), "unknown")
 
     async def read(self, function: Any, name: bytes, *arguments: Any) -> Answer:
         return await self.request(function, name, name, *arguments, reads=True)
@@ -315,13 +323,19 @@ class Link:
             return await work()
         limit = wait + min(self.timeout + _REPORT_S, _ANSWER_S) if wait else self.timeout + _REPORT_S
         deadline, task = time.monotonic() + limit, Task(work).start()
+        sentence = f"The cluster has not answered within wait={wait}."
         try:
             if await until(task, deadline):
                 return task.result()
+        except UnknownOutcome as error:
+            if error.status != "unknown":
+                raise
+            raise Unanswered(self.explained(sentence, 0), error.status) from None
         finally:
             task.cancel()
-        sentence = f"The cluster has not answered within wait={wait}."
-        raise Unavailable(self._explained(sentence, 0) if self.groups else self._cannot_connect(sentence), "timeout")
+        if not self.groups:
+            raise Unavailable(self._cannot_connect(sentence), "timeout")
+        raise Unanswered(self.explained(sentence, 0), "timeout")
 
 
 async def counters(link: Link) -> dict[str, int]:

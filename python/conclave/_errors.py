@@ -34,6 +34,10 @@ class UnknownOutcome(Error):
     """No final answer came. The change may have happened, or may still happen."""
 
 
+class Unanswered(Unavailable, UnknownOutcome):
+    """The cluster was silent during a call with `wait`. The client withdraws what it has asked for."""
+
+
 class Conflict(Error):
     """The key exists already, or has another version. Nothing was changed."""
 

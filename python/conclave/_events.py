@@ -126,7 +126,7 @@ class Stream(Generic[T]):
     def _receive(self, answer: Answer) -> None:
         if answer.status != 0:
             self._unsubscribe()
-            self._on_end(error_of(answer.status))
+            self._on_end(self._link.watch_error(answer.status, self._group))
         elif len(self._unread) >= UNREAD_MAX and answer.revision != self._newest:
             self._unsubscribe()
             self._paused_at = answer.revision

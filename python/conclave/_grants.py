@@ -10,7 +10,7 @@ import functools
 import os
 import sys
 import time
-from typing import Any, Callable, NamedTuple, Sequence, Union, get_args
+from typing import Any, Callable, Iterator, NamedTuple, Sequence, Union, get_args
 
 from . import _native
 from ._connection import Link
@@ -63,6 +63,7 @@ class Lease:
         self._ending: Task[bool] | None = None
         self._over: Pending[None] = Pending()  # it is lost or given back
         self._lost: Error | None = None
+        self._lost_name = self.name
         self._in_use = self._has_keys = self._detached = False
 
     # For the program.
@@ -88,7 +89,7 @@ class Lease:
 
     def loss(self) -> LockLost:
         error = self._lost if isinstance(self._lost, LockLost) else _EXPIRED
-        return LockLost(f"'{decode_text(self.name)}' was lost. {error}", error.status)
+        return LockLost(f"'{decode_text(self._lost_name)}' was lost. {error}", error.status)
 
     async def lost(self) -> LockLost | None:
         """Waits until it is no longer ours, and returns the reason. None: the program has ended it."""
@@ -225,6 +226,7 @@ class Grant(Lease):
     token = 0
     wait: float | None = None
     election = False
+    _last_timer = 0
 
     def __init__(self, link: Callable[[], Link], names: Sequence[str], terms: Terms) -> None:
         super().__init__(link, names[0], terms)
@@ -236,10 +238,27 @@ class Grant(Lease):
     def _release(self, name: bytes) -> Pending[Answer]:
         raise NotImplementedError
 
+    def _on_taken(self, answer: Answer) -> None:
+        self.taken(answer.name, error_of(answer.status))
+
+    def taken(self, name: bytes, error: Error) -> None:
+        """The cluster has taken a name away. The lease must end too, or its keys would stay for ever."""
+        if self._lost or self._process != worker.process:
+            return
+        self._lost_name = name
+        self._lose(error)
+        if self._ending:
+            return
+        if len(self.names) == 1:
+            self._close()
+        else:  # the program may still work under the other names, so it gets as long to stop as if it had died
+            self._last_timer = worker.start_timer(time.monotonic() + self._options.ttl_ms / 1000, self._close)
+
     def _close(self) -> Pending[Answer] | None:
+        worker.stop_timer(self._last_timer)
         for key in [(name, self.token) for name in self.names if self.token]:
             others = self._link.on_taken.get(key, set())
-            others.discard(self._on_status)
+            others.discard(self._on_taken)
             if not others:
                 self._link.on_taken.pop(key, None)
         return super()._close()
@@ -261,7 +280,7 @@ class Grant(Lease):
                 if not passing or (end is not None and time.monotonic() >= end):
                     raise
         for held in self.names:
-            self._link.on_taken.setdefault((held, self.token), set()).add(self._on_status)
+            self._link.on_taken.setdefault((held, self.token), set()).add(self._on_taken)
         self._in_use = True
         return self.token
 
@@ -277,8 +296,12 @@ class Grant(Lease):
             requests = [self._link.start(_native.check[self.election], self.group, n, self.token) for n in self.names]
         else:
             requests = [self._release(name) for name in self.names]
-        for request in requests:
-            await request
+        for name, request in zip(self.names, requests):
+            try:
+                await request
+            except LockLost:
+                self._lost_name = self._lost_name if self._lost else name
+                raise
 
 
 class LockGrant(Grant):
@@ -367,6 +390,22 @@ class Token(int):
 
 
 AnyLease = Union[Lease, Token, int]
+
+
+def grant_of(lease: object) -> Grant | None:
+    """The lock or leadership to which a lease belongs."""
+    kept = lease.lease if isinstance(lease, Token) else lease
+    return kept if isinstance(kept, Grant) else None
+
+
+@contextlib.contextmanager
+def plain_numbers_explained(*leases: object) -> Iterator[None]:
+    try:
+        yield
+    except LockLost as error:
+        if error.status == "no_lease" and int in map(type, leases):
+            error.args = (f"{error} A token from another process is no lease: send token.lease.id along with it.",)
+        raise
 
 
 def locate_lease(link: Link, lease: AnyLease) -> tuple[int | None, int]:

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Callable, Generic, Literal, TypeVar, over
 
 from ._errors import Busy, Error, invalid
 from ._grants import Grant, Lease
+from ._values import to_ms
 from ._waiting import block, can_wait, suspend
 from ._worker import worker
 
@@ -73,6 +74,8 @@ class Hold(Generic[T]):
     def _wait_of(self, blocking: bool, timeout: float | None) -> float | None:
         if not blocking and timeout is not None:
             raise invalid("blocking=False does not wait: leave out timeout.")
+        if timeout is not None:
+            to_ms("timeout", timeout)
         return 0 if not blocking else self._wait if timeout is None else timeout
 
     def _push(self, lease: Lease) -> None:

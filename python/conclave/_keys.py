@@ -6,12 +6,12 @@ import re
 
 from . import _native, txn
 from ._connection import Link
-from ._errors import Mismatch, NotFound, invalid
-from ._grants import AnyLease, lease_for
+from ._errors import LockLost, Mismatch, NotFound, Unavailable, UnknownOutcome, invalid
+from ._grants import AnyLease, grant_of, lease_for, plain_numbers_explained
 from ._native import Answer
-from ._transactions import Fence, fenced, put_mode
+from ._transactions import Fence, check_fences, fenced, put_mode
 from ._values import Decision, Key, Keys, LeaseId, Value, Written, decode_text, encode_text, encode_value
-from ._values import in_int64, in_range
+from ._values import OMITTED, Omitted, given, in_int64, in_range
 
 
 def _key(item: _native.Item, group: int) -> Key:
@@ -35,7 +35,8 @@ async def _put(link: Link, name: str, value: Value, how: int, version: int, leas
     encoded, data = encode_text(name), encode_value(value)
     began = await link.connect()
     options = _native.PutOptions(how=how, version=version, lease=lease_for(link, lease, encoded))
-    return await link.request(_native.put, encoded, encoded, data, len(data), ctypes.byref(options), began=began)
+    with plain_numbers_explained(lease):
+        return await link.request(_native.put, encoded, encoded, data, len(data), ctypes.byref(options), began=began)
 
 
 async def put(
@@ -45,7 +46,7 @@ async def put(
     *,
     if_version: int | None = None,
     if_exists: bool | None = None,
-    if_token: Fence | None = None,
+    if_token: Fence | Omitted = OMITTED,
     lease: AnyLease | None = None,
 ) -> Written:
     """Writes a key.
@@ -53,42 +54,51 @@ async def put(
     if_version: raise Conflict unless it has this version; 0: unless it is new.
     if_exists: True raises NotFound unless it exists, and False raises Conflict if it does.
     if_token: raise LockLost unless this token still holds its lock or leads.
-    lease: delete the key when this lease ends, or the lock of this token.
+    lease: delete the key when this lease ends, or the lock of this token. A token also counts as if_token.
     """
+    fence = given("if_token", if_token)
     if if_version is not None:
         if if_exists not in (None, in_range("if_version", if_version, 0) != 0):
             raise invalid("if_version and if_exists contradict each other.")
         if_exists = None if if_version else False
-    if if_token is not None:
-        result = await fenced(
-            link, if_token, txn.put(name, value, lease=lease, if_exists=if_exists), if_version or None
-        )
+    if fence is not None or grant_of(lease):
+        action = txn.Action("put", name, value, lease=lease, if_exists=if_exists)
+        result = await fenced(link, fence, action, if_version or None)
         return Written(result.version, result.revision)
     answer = await _put(link, name, value, put_mode(if_exists), if_version or 0, lease)
     return Written(answer.version, answer.revision)
 
 
-async def put_sequential(link: Link, prefix: str, value: Value, *, lease: AnyLease | None = None) -> str:
+async def put_sequential(link: Link, prefix: str, value: Value, *, lease: AnyLease | Omitted = OMITTED) -> str:
     """Creates a key whose name ends with a rising number, so that such names sort by age. Returns the name."""
-    return decode_text((await _put(link, prefix, value, _native.PUT_SEQUENTIAL, 0, lease)).name)
+    name = decode_text((await _put(link, prefix, value, _native.PUT_SEQUENTIAL, 0, given("lease", lease))).name)
+    if grant := grant_of(lease):  # no transaction can create such a key, but it replaces nothing
+        try:
+            await check_fences(link, [grant])
+        except LockLost:
+            await delete(link, name)
+            raise
+        except (Unavailable, UnknownOutcome):
+            pass  # it exists, and a loss would end it with its lease
+    return name
 
 
-async def delete(link: Link, name: str, *, if_version: int | None = None, if_token: Fence | None = None) -> bool:
+async def delete(link: Link, name: str, *, if_version: int | None = None, if_token: Fence | Omitted = OMITTED) -> bool:
     """Deletes a key. False: it did not exist. The conditions are as for put()."""
     version = 0 if if_version is None else in_range("if_version", if_version, 1)
     try:
-        if if_token is not None:
-            return (await fenced(link, if_token, txn.delete(name), if_version)).found
+        if (fence := given("if_token", if_token)) is not None:
+            return (await fenced(link, fence, txn.delete(name), if_version)).found
         await link.change(_native.delete, encode_text(name), version)
         return True
     except NotFound:
         return False
 
 
-async def add(link: Link, name: str, number: int = 1, *, if_token: Fence | None = None) -> int:
+async def add(link: Link, name: str, number: int = 1, *, if_token: Fence | Omitted = OMITTED) -> int:
     """Adds to a counter, and returns the sum."""
-    if if_token is not None:
-        return (await fenced(link, if_token, txn.add(name, number))).sum
+    if (fence := given("if_token", if_token)) is not None:
+        return (await fenced(link, fence, txn.add(name, number))).sum
     return _native.signed((await link.change(_native.add, encode_text(name), in_int64("number", number))).sum)
 
 

@@ -11,6 +11,7 @@ library = ctypes.CDLL(str(Path(__file__).with_name("_conclave.so")))
 FOREVER = 2**64 - 1
 ERROR_BYTES = 256
 ALL_MAX = 16
+FORCED = 24  # a status
 KEEPALIVE_MAX = 128
 PUT_ANY, PUT_CREATE, PUT_REPLACE, PUT_SEQUENTIAL = range(4)
 

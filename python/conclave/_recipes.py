@@ -13,12 +13,12 @@ from typing import Awaitable, Callable
 
 from . import _keys, _native, txn
 from ._connection import Link
-from ._errors import Busy, Compacted, Conflict, Error, LockLost, NotFound, Unavailable, UnknownOutcome, error_of
+from ._errors import Busy, Compacted, Conflict, Error, LockLost, NotFound, Unavailable, UnknownOutcome
 from ._events import Subscription
 from ._grants import AnyLease, Terms, lease_for, new_lock
 from ._native import Answer
 from ._transactions import transaction
-from ._values import Value, deadline_of, encode_text, in_int64, in_range, to_ms
+from ._values import OMITTED, Omitted, Value, deadline_of, encode_text, given, in_int64, in_range, to_ms
 from ._worker import Cancelled, Pending, Task, until
 
 Condition = Callable[[], Awaitable[int]]  # 0: not yet
@@ -31,11 +31,11 @@ async def _check_until(link: Link, name: str, prefix: bool, end: float | None, c
 
     def receive(answer: Answer) -> None:
         if answer.status:
-            ended.append(error_of(answer.status))
+            ended.append(link.watch_error(answer.status, subscription.group))
         changed.resolve(None)
 
     await link.connect()
-    with contextlib.closing(Subscription(link, "key", encode_text(name), prefix, 0, receive)):
+    with contextlib.closing(Subscription(link, "key", encode_text(name), prefix, 0, receive)) as subscription:
         while not ended:
             changed = Pending()
             if found := await condition():
@@ -96,9 +96,9 @@ async def wait_latch(link: Link, name: str, *, wait: float | None = None) -> Non
 # Barriers.
 
 
-async def set_barrier(link: Link, name: str, *, lease: AnyLease | None = None) -> None:
+async def set_barrier(link: Link, name: str, *, lease: AnyLease | Omitted = OMITTED) -> None:
     """Makes wait_barrier() wait until the barrier is lifted, or the lease ends. Raises Conflict if it is set."""
-    await _keys.put(link, name, b"", if_exists=False, lease=lease)
+    await _keys.put(link, name, b"", if_exists=False, lease=given("lease", lease))
 
 
 async def lift_barrier(link: Link, name: str) -> bool:
@@ -120,7 +120,7 @@ class _DoubleBarrier:
 
     def __init__(self, link: Link, name: str, member: str, count: int = 0, lease: AnyLease | None = None) -> None:
         self.link, self.name, self.key, self.opening = link, name, _member(name, member), name + "?"
-        self.count, self.lease = count, lease
+        self.member, self.count, self.lease = member, count, lease
         self.entered = 0  # the revision of `key`
 
     async def round(self) -> int:
@@ -143,8 +143,9 @@ class _DoubleBarrier:
     async def open_round(self) -> int:
         if not await self.is_complete():
             return 0
+        lease = lease_for(self.link, self.lease, encode_text(self.opening)) or None  # a fenced write tells no revision
         try:
-            opening = (await _keys.put(self.link, self.opening, b"", if_exists=False, lease=self.lease)).revision
+            opening = (await _keys.put(self.link, self.opening, b"", if_exists=False, lease=lease)).revision
         except Conflict as error:
             opening = error._answer.revision
         if not await self.is_complete():
@@ -163,6 +164,9 @@ class _DoubleBarrier:
     async def create_key(self) -> None:
         try:
             self.entered = (await _keys.put(self.link, self.key, b"", if_exists=False, lease=self.lease)).revision
+        except Conflict as error:
+            sentence = f"The member '{self.member}' has already entered the barrier '{self.name}'"
+            raise Conflict(f"{sentence}: leave it first, or use another name.", error.status) from None
         except UnknownOutcome:  # a key under our lease must be this one
             key = await _keys.get(self.link, self.key)
             if not key or not key.lease or key.lease != lease_for(self.link, self.lease, encode_text(self.key)):
@@ -185,9 +189,19 @@ class _DoubleBarrier:
         if number := await self.give_up():
             await self.delete_key(number)
 
+    def abandon_soon(self, creating: Pending[None]) -> None:
+        def forget() -> None:
+            if self.link.leaving.get(self.key) is leaving:
+                del self.link.leaving[self.key]
+
+        leaving = self.link.leaving[self.key] = Task(functools.partial(self.abandon, creating)).start()
+        leaving.then(forget)
+
     async def enter(self, wait: float | None) -> int:
         await self.link.connect()
         self.link.group_of_prefix(encode_text(self.name))  # refuses keys in several groups before one is written
+        if earlier := self.link.leaving.get(self.key):  # a call that an exception has ended
+            await until(earlier, None)
         creating = Task(self.create_key).start()
         try:
             await creating
@@ -199,7 +213,7 @@ class _DoubleBarrier:
             key = await _keys.get(self.link, self.key)
         except (Error, Cancelled) as error:
             if not isinstance(error, Busy):
-                Task(functools.partial(self.abandon, creating)).start()
+                self.abandon_soon(creating)
             raise
         if not key or key.created != self.entered:
             raise LockLost(f"The lease of '{self.key}' has ended, so it has left the barrier.", "lease_expired")
@@ -210,13 +224,14 @@ class _DoubleBarrier:
 
 
 async def enter_barrier(
-    link: Link, name: str, member: str, count: int, *, lease: AnyLease | None, wait: float | None = None
+    link: Link, name: str, member: str, count: int, *, lease: AnyLease, wait: float | None = None
 ) -> int:
     """Waits until `count` members have entered a double barrier. Returns the round, for leave_barrier().
 
     After Busy the member has left again, and no round has begun with it. A member whose lease ends has left too.
+    With lease=0, a member that dies stays in the barrier.
     """
-    barrier = _DoubleBarrier(link, name, member, in_range("count", count, 1), lease)
+    barrier = _DoubleBarrier(link, name, member, in_range("count", count, 1), given("lease", lease) or None)
     deadline_of("wait", wait)  # refuses a wrong one before anything is written
     return await link.within(wait, functools.partial(barrier.enter, wait))
 

@@ -1,13 +1,14 @@
 """Runs transactions, and the fenced writes that are made of them."""
 from __future__ import annotations
 
+import contextlib
 import ctypes
-from typing import Iterable, Union
+from typing import Iterable, Sequence, Union
 
 from . import _native, txn
 from ._connection import Link
-from ._errors import Conflict, Full, InvalidArgument, LockLost, Mismatch, NotFound, error_of
-from ._grants import Token, lease_for
+from ._errors import Conflict, Error, Full, InvalidArgument, LockLost, Mismatch, NotFound, error_of, invalid
+from ._grants import Grant, Token, grant_of, lease_for, plain_numbers_explained
 from ._values import decode_text, encode_text, encode_value, in_int64, in_range
 from .txn import Action, Comparison, Outcome, Result
 
@@ -19,15 +20,16 @@ def put_mode(if_exists: bool | None) -> int:
     return _native.PUT_ANY if if_exists is None else _native.PUT_REPLACE if if_exists else _native.PUT_CREATE
 
 
-def _comparison(part: Fence) -> Comparison:
-    if isinstance(part, Token):
-        return (txn.leads if part._grant.election else txn.holds)(decode_text(part._grant.name), part)
+def _comparisons(part: Fence | Grant) -> list[Comparison]:
+    """A token stands for all of its names."""
+    if grant := grant_of(part):
+        return [(txn.leads if grant.election else txn.holds)(decode_text(name), grant.token) for name in grant.names]
     if not isinstance(part, Comparison):
         raise TypeError(
             f"{part!r} is no comparison. Pass the Token of a lock or an election, txn.holds(name, token) "
             "for a token that is a plain number, or a comparison such as txn.version(name) == 3."
         )
-    return part
+    return [part]
 
 
 def _add_comparison(built: object, part: Comparison) -> None:
@@ -59,19 +61,24 @@ def _add_action(link: Link, built: object, part: Action) -> None:
         (_native.txn_get if part.what == "get" else _native.txn_delete)(built, name)
 
 
-def _result(action: Action, item: _native.Item) -> Result:
+async def _result(link: Link, action: Action, item: _native.Item) -> Result:
     _, value, status, version, revision, total = item
     found = status == 0 or not isinstance(error_of(status), NotFound)
     if action.what == "add":
         return Result(action.name, found, None, 0, revision, _native.signed(total))
-    return Result(action.name, found, value if action.what == "get" and status == 0 else None, version, revision, 0)
+    if action.what != "get" or not found:
+        return Result(action.name, found, None, version, revision, 0)
+    if status == 0:
+        return Result(action.name, found, value, version, revision, 0)
+    with contextlib.suppress(Error):  # the value did not fit. The caller must still learn the outcome
+        _, value, _, modified, _, _ = (await link.read(_native.get, encode_text(action.name))).items[0]
+        if modified == revision:
+            return Result(action.name, found, value, version, revision, 0)
+    return Result(action.name, found, None, version, revision, 0, _too_large=True)
 
 
-async def transaction(
-    link: Link, compare: Iterable[Fence] = (), success: Iterable[Action] = (), failure: Iterable[Action] = ()
-) -> Outcome:
-    """Executes all of `success` if all comparisons are true, and otherwise all of `failure`. See conclave.txn."""
-    comparisons, branches = [_comparison(part) for part in compare], (list(failure), list(success))
+async def _run(link: Link, compare: Iterable[Fence | Grant], success: list[Action], failure: list[Action]) -> Outcome:
+    comparisons, branches = [each for part in compare for each in _comparisons(part)], (failure, success)
     if not (comparisons or any(branches)):
         raise InvalidArgument("The transaction is empty: pass compare, success or failure.", "bad_request")
     began = await link.connect()
@@ -85,13 +92,14 @@ async def transaction(
         _add_action(link, built, action)
     first = (comparisons or branches[True] or branches[False])[0]
     try:
-        answer = await link.request(_native.txn, encode_text(first.name), built, began=began)
+        with plain_numbers_explained(*(action.lease for action in success + failure)):
+            answer = await link.request(_native.txn, encode_text(first.name), built, began=began)
     except InvalidArgument as error:
         if error.status == "other_group":
             raise
         raise InvalidArgument(
-            "A transaction, and so a write with if_token, has at most 32 parts and about 1,000 bytes of names "
-            "and values. A list of actions can change each key only once.",
+            "A transaction, and so a write with if_token or lease=token, has at most 32 parts and about 1,000 bytes "
+            "of names and values. A list of actions can change each key only once.",
             error.status,
         ) from None
     except (Conflict, NotFound, Mismatch, Full) as error:
@@ -99,30 +107,62 @@ async def transaction(
             error.args = (f"The action at position {error._answer.total} of its list was refused. {error}",)
         raise
     succeeded = bool(answer.detail)
-    return Outcome(succeeded, list(map(_result, branches[succeeded], answer.items)), answer.revision)
+    results = [await _result(link, action, item) for action, item in zip(branches[succeeded], answer.items)]
+    return Outcome(succeeded, results, answer.revision)
 
 
-async def fenced(link: Link, if_token: Fence, action: Action, if_version: int | None = None) -> Result:
-    """Executes the action only while the token holds, and the key has this version."""
-    fence = _comparison(if_token)
-    if fence.what not in ("lock", "leader"):
+def _implied(actions: list[Action], compared: Sequence[Fence]) -> list[Grant]:
+    """The grants under whose leases these actions write, unless they are compared anyway."""
+    grants = dict.fromkeys(grant_of(action.lease) for action in actions if isinstance(action, Action))
+    return [grant for grant in grants if grant and grant not in map(grant_of, compared)]
+
+
+def _refusal(part: Fence | Grant, fence: Comparison) -> LockLost:
+    if grant := grant_of(part):
+        grant.taken(encode_text(fence.name), LockLost("The cluster has refused its token.", "stale_token"))
+    sentence = f"The token {int(fence.operand)} no longer holds '{fence.name}', so nothing was changed: stop the work."
+    return LockLost(sentence, "stale_token")
+
+
+async def check_fences(link: Link, parts: Sequence[Fence | Grant], refused: bool = False) -> None:
+    """Raises LockLost for the first name that is no longer held. refused: one of them is known to be lost."""
+    fences = [(part, fence) for part in parts for fence in _comparisons(part)]
+    for position, (part, fence) in enumerate(fences, 1):
+        if (refused and position == len(fences)) or not await _run(link, [fence], [], []):
+            raise _refusal(part, fence)
+
+
+async def transaction(
+    link: Link, compare: Iterable[Fence] = (), success: Iterable[Action] = (), failure: Iterable[Action] = ()
+) -> Outcome:
+    """Executes all of `success` if all comparisons are true, and otherwise all of `failure`. See conclave.txn."""
+    compared, first, second = list(compare), list(success), list(failure)
+    if _implied(second, []):
+        raise invalid("A token cannot fence the actions of `failure`: use lease=token only in `success`.")
+    implied = _implied(first, compared)
+    outcome = await _run(link, [*compared, *implied], first, second)
+    if not outcome and all(action.what == "get" for action in second):
+        await check_fences(link, implied)
+    return outcome
+
+
+async def fenced(link: Link, if_token: Fence | None, action: Action, if_version: int | None = None) -> Result:
+    """Executes the action only while this token and that of its lease hold, and the key has this version."""
+    tokens = [] if if_token is None else [if_token]
+    if any(fence.what not in ("lock", "leader") for token in tokens for fence in _comparisons(token)):
         raise TypeError("if_token takes a Token, txn.holds() or txn.leads(). For other comparisons, use transaction().")
+    fences: list[Fence | Grant] = [*tokens, *_implied([action], tokens)]
     if if_version is None:
-        outcome = await transaction(link, [fence], [action])
+        outcome = await _run(link, fences, [action], [])
     else:
-        compare = [fence, txn.version(action.name) == if_version]
-        outcome = await transaction(link, compare, [action], [txn.get(action.name)])
+        outcome = await _run(link, [*fences, txn.version(action.name) == if_version], [action], [txn.get(action.name)])
     if outcome:
         return outcome.results[0]
     version = outcome.results[0].version if outcome.results else 0
     # A token that holds now has also held during the transaction.
-    if if_version not in (None, version) and await transaction(link, [fence]):
-        if not version and (action.if_exists or action.what == "delete"):
-            raise NotFound("Nothing exists under this name.", "not_found")
-        conflict = Conflict(f"'{action.name}' has version {version}, so nothing was changed.", "conflict")
-        conflict._answer = _native.Answer([], version=version)
-        raise conflict
-    sentence = f"The token {int(fence.operand)} no longer holds '{fence.name}', so nothing was changed: stop the work."
-    if isinstance(if_token, Token) and if_token._grant._process == link.process and not if_token._grant._ending:
-        if_token._grant._lose(LockLost("The cluster has refused its token.", "stale_token"))
-    raise LockLost(sentence, "stale_token")
+    await check_fences(link, fences, refused=if_version in (None, version))
+    if not version and (action.if_exists or action.what == "delete"):
+        raise NotFound("Nothing exists under this name.", "not_found")
+    conflict = Conflict(f"'{action.name}' has version {version}, so nothing was changed.", "conflict")
+    conflict._answer = _native.Answer([], version=version)
+    raise conflict

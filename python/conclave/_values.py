@@ -1,20 +1,41 @@
 """Results, and the conversion of arguments. ctypes itself would cut off what does not fit."""
 from __future__ import annotations
 
+import enum
 import math
 import operator
 import time
-from typing import Literal, NamedTuple, Union
+from typing import Literal, NamedTuple, TypeVar, Union
 
 from ._errors import InvalidArgument, invalid
 
 Value = Union[str, bytes]
 Space = Literal["lock", "election", "key", "decision"]
 Policy = Literal["fifo", "priority", "preempt"]
+_T = TypeVar("_T")
 NUMBER_MAX = 2**64 - 1
 _TEXT_BYTES_MAX = 255
 _VALUE_BYTES_MAX = 1024
 _DAY_S = 86400
+
+
+class Omitted(enum.Enum):
+    """The default of arguments that take a token. None is no such default, because a failed acquire() returns it."""
+
+    OMITTED = enum.auto()
+
+    def __repr__(self) -> str:
+        return "..."
+
+
+OMITTED = Omitted.OMITTED
+
+
+def given(what: str, argument: _T | Omitted) -> _T | None:
+    """None: it was left out."""
+    if argument is None:
+        raise TypeError(f"{what} is None, so nothing was changed: check that acquire() has returned a token.")
+    return None if isinstance(argument, Omitted) else argument
 
 
 class LeaseId(int):
@@ -140,6 +161,8 @@ def encode_value(value: Value) -> bytes:
 
 
 def in_range(what: str, number: int, least: int, most: int = NUMBER_MAX) -> int:
+    if not hasattr(number, "__index__"):
+        raise TypeError(f"{what} must be int, not {type(number).__name__}.")
     if not least <= operator.index(number) <= most:
         raise invalid(f"{what} must be from {least} to {most}, not {number}.")
     return number
@@ -149,8 +172,14 @@ def in_int64(what: str, number: int) -> int:
     return in_range(what, number, -(2**63), 2**63 - 1)
 
 
+def in_seconds(what: str, seconds: float) -> float:
+    if not hasattr(seconds, "__float__"):
+        raise TypeError(f"{what} must be a number of seconds, not {type(seconds).__name__}.")
+    return seconds
+
+
 def to_ms(what: str, seconds: float, least: float = 0, most: float = _DAY_S) -> int:
-    if not least <= seconds <= most:
+    if not least <= in_seconds(what, seconds) <= most:
         raise invalid(f"{what} must be from {least} to {most} seconds, not {seconds}.")
     return math.ceil(seconds * 1000)
 

@@ -121,6 +121,8 @@ class Client(BaseClient[AsyncHold[Token], AsyncHold[Lease]]):
     force_release = _awaiting(_claims.force_release)
     leader = _awaiting(_claims.leader)
     proclaim = _awaiting(_claims.proclaim)
+    resign = _awaiting(_claims.resign)
+    release = _awaiting(_claims.release)
 
     grant_lease = _awaiting(_leases.grant_lease)
     renew_lease = _awaiting(_leases.renew_lease)

@@ -11,10 +11,11 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Generic, NamedTuple, TypeVar
+from typing import Generic, TypeVar
 
+from ._errors import Error
 from ._grants import AnyLease
-from ._values import Value
+from ._values import OMITTED, Omitted, Value, given
 
 __all__ = [
     "Action",
@@ -105,9 +106,12 @@ def get(name: str) -> Action:
     return Action("get", name)
 
 
-def put(name: str, value: Value, *, lease: AnyLease | None = None, if_exists: bool | None = None) -> Action:
-    """if_exists: True or False make the whole transaction raise NotFound or Conflict if it is otherwise."""
-    return Action("put", name, value, lease=lease, if_exists=if_exists)
+def put(name: str, value: Value, *, lease: AnyLease | Omitted = OMITTED, if_exists: bool | None = None) -> Action:
+    """if_exists: True or False make the whole transaction raise NotFound or Conflict if it is otherwise.
+
+    lease: a token is also added to the comparisons, so it is allowed only in `success`.
+    """
+    return Action("put", name, value, lease=given("lease", lease), if_exists=if_exists)
 
 
 def delete(name: str) -> Action:
@@ -118,15 +122,28 @@ def add(name: str, number: int = 1) -> Action:
     return Action("add", name, number=number)
 
 
-class Result(NamedTuple):
+@dataclass(frozen=True)
+class Result:
     """Of one action."""
 
     name: str
     found: bool  # False: get or delete found no key
-    value: bytes | None  # of get. None although it was found: the values together do not fit into the answer
+    _value: bytes | None
     version: int  # not after add
     revision: int
     sum: int  # of add
+    _too_large: bool = False
+
+    @property
+    def value(self) -> bytes | None:
+        """Of get. None: there is no such key."""
+        if self._too_large:
+            raise Error(
+                f"The transaction was executed, but the value of '{self.name}' did not fit into its answer, and could "
+                "not be read afterwards at the same revision: read fewer keys in one transaction.",
+                "too_large",
+            )
+        return self._value
 
 
 @dataclass(frozen=True)

@@ -1,16 +1,18 @@
 """Fenced writes, transactions, lists, leases and recipes."""
 import asyncio
+import datetime
 import importlib.metadata
 import os
 import pickle
+import sys
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
 import conclave
-from conclave import _keys, txn
-from support import cli, soon
+from conclave import _connection, _keys, _native, txn
+from support import cli, frozen_cluster, soon
 
 
 class WithClient(unittest.TestCase):
@@ -73,6 +75,73 @@ class Fencing(WithClient):
             self.assertEqual([next(grants), next(grants)][1].revision, [next(changes), next(changes)][1].revision)
             self.assertRaises(conclave.LockLost, c.put, "{own}/k", "", lease=token)
 
+    def test_a_token_fences_all_its_names(self):
+        c = self.client
+        for taken, kept in ("{two}/a", "{two}/b"), ("{two}/b", "{two}/a"):
+            with self.assertRaisesRegex(conclave.LockLost, taken), c.lock(["{two}/a", "{two}/b"], ttl=600) as old:
+                c.force_release(taken)
+                self.assertFalse(c.transaction([old]))
+                self.assertRaisesRegex(conclave.LockLost, taken, c.put, "{two}/k", "", if_token=old)
+                self.assertTrue(c.check_token(kept, old))
+            self.assertTrue(soon(lambda: not c.holders(kept)))
+        with self.assertRaisesRegex(conclave.LockLost, "/b"), c.lock(["{two}/a", "{two}/b"], ttl=600):
+            c.force_release("{two}/b")
+
+    def test_a_lost_grant_ends_its_lease(self):
+        c = self.client
+        token = c.elect("{gone}", ttl=600, delay=1).acquire()
+        c.put("{gone}/k", "", lease=token)
+        c.resign("{gone}", int(token))
+        self.assertRegex(str(token.wait_lost(10)), "another client")
+        self.assertTrue(soon(lambda: not c.get("{gone}/k")))
+        self.assertRaisesRegex(conclave.LockLost, "nothing was changed", c.proclaim, "{gone}", token, "")
+        token = c.lock(["{gone}/a", "{gone}/b"], ttl=2).acquire()
+        c.put("{gone}/k", "", lease=token)
+        c.force_release("{gone}/b")
+        self.assertTrue(soon(lambda: not c.get("{gone}/k") and not c.holders("{gone}/a")))
+
+    def test_a_token_as_lease_is_a_fence(self):
+        c = self.client
+        for write in (
+            lambda token: c.put("{deaf}/k", "", lease=token),
+            lambda token: c.put("{deaf}/k", "", lease=token.lease),
+            lambda token: c.put_sequential("{deaf}/", "", lease=token),
+            lambda token: c.transaction(success=[txn.put("{deaf}/k", "", lease=token)]),
+            lambda token: c.join_group("{deaf}", "k", lease=token),
+        ):
+            with mock.patch.object(_connection.Link, "tell_taken"), conclave.Client() as deaf:
+                token = deaf.lock("{deaf}", ttl=600).acquire()
+                c.force_release("{deaf}")
+                self.assertRaises(conclave.LockLost, write, token)
+                self.assertEqual(c.keys("{deaf}/"), [])
+        with c.lock("{deaf}") as token:
+            self.assertRaises(conclave.InvalidArgument, c.transaction, failure=[txn.put("{deaf}/k", "", lease=token)])
+            self.assertRaisesRegex(conclave.LockLost, "token.lease.id", c.put, "{deaf}/k", "", lease=int(token))
+
+    def test_a_failed_acquire_is_no_token(self):
+        c = self.client
+        for call in (
+            lambda: c.put("none", "", if_token=None),
+            lambda: c.delete("none", if_token=None),
+            lambda: c.add("none", if_token=None),
+            lambda: c.force_release("none", None),
+            lambda: c.put_sequential("none", "", lease=None),
+            lambda: c.set_barrier("none", lease=None),
+            lambda: c.enter_barrier("{none}", "a", 1, lease=None),
+            lambda: txn.put("none", "", lease=None),
+        ):
+            self.assertRaisesRegex(TypeError, "acquire", call)
+        self.assertEqual(c.put("none", "", lease=None).version, 1)
+
+    def test_values_that_do_not_fit_into_one_answer(self):
+        c, values = self.client, [b"x" * 700, b"y" * 700]
+        for name, value in zip("ab", values):
+            c.put("{big}/" + name, value)
+        gets = [txn.get("{big}/a"), txn.get("{big}/b")]
+        self.assertEqual([result.value for result in c.transaction([], gets).results], values)
+        outcome = c.transaction([], [*gets, txn.put("{big}/b", "new")])
+        self.assertRaisesRegex(conclave.Error, "did not fit", lambda: outcome.results[1].value)
+
     def test_transactions(self):
         c = self.client
         written = c.put("{t}/a", "1")
@@ -110,6 +179,52 @@ class Locks(WithClient):
         self.assertRaisesRegex(conclave.Error, "Nothing is held", lock.release)
         with other as later:
             self.assertGreater(later, token)
+
+    def test_a_silent_cluster_is_unavailable_to_those_who_wait(self):
+        with conclave.Client(timeout=0.5) as c:
+            soon(lambda: c.put("silence", ""))
+            calls = [
+                lambda: c.lock("silence").acquire(timeout=0.1),
+                lambda: c.lock("silence").acquire(blocking=False),
+                lambda: c.elect("silence", wait=0.1).acquire(),
+                lambda: c.take_rate("silence", 1, 1, wait=0.1),
+            ]
+            with frozen_cluster(), ThreadPoolExecutor(len(calls)) as pool:
+                errors = [each.exception() for each in list(map(pool.submit, calls))]
+        for error in errors:
+            self.assertIsInstance(error, conclave.Unavailable)
+            self.assertIsInstance(error, conclave.UnknownOutcome)
+
+    def test_errors_name_the_argument(self):
+        c = self.client
+        self.assertRaisesRegex(TypeError, "ttl", c.lock("named", ttl=datetime.timedelta(1)).acquire)
+        self.assertRaisesRegex(TypeError, "timeout", conclave.Client, timeout=None)
+        self.assertRaisesRegex(TypeError, "permits", c.lock("named", permits="2").acquire)
+        self.assertRaisesRegex(conclave.InvalidArgument, "timeout", c.lock("named").acquire, timeout=-1)
+
+    def test_a_denied_watch_says_why(self):
+        denied = next(status for status in range(256) if _native.status_name(status) == b"denied")
+        with self.client.watch("denied") as watch:
+            conclave._worker.worker.post(lambda: watch._events._receive(_native.Answer([], status=denied)))
+            self.assertRaisesRegex(conclave.Denied, "revoked", watch.next, 10)
+
+    def test_a_command_that_gives_up_its_grant_runs_on(self):
+        for words, method in (["elect", "{cmd}/b", "v"], "resign"), (["lock", "{cmd}/a", "{cmd}/b"], "release"):
+            program = f"import conclave, os; conclave.Client().{method}('{{cmd}}/b', int(os.environ['CONCLAVE_TOKEN']))"
+            done = cli(*words, "--", "sh", "-c", '"$0" -c "$1" && sleep 0.5 && echo on', sys.executable, program)
+            self.assertEqual((done.returncode, done.stdout, done.stderr), (0, "on\n", ""))
+
+    def test_giving_up_one_name_does_not_excuse_the_loss_of_another(self):
+        program = """if True:
+            import conclave, os, time
+            conclave.Client().release("{half}/a", int(os.environ["CONCLAVE_TOKEN"]))
+            time.sleep(30)"""
+        with ThreadPoolExecutor() as pool, self.client.watch("{half}/a", space="lock") as events:
+            running = pool.submit(cli, "lock", "{half}/a", "{half}/b", "--", sys.executable, "-c", program)
+            token = events.next(10).token
+            self.assertEqual(events.next(10).what, "released")
+            self.client.release("{half}/b", token)
+            self.assertEqual(running.result().returncode, 5)
 
     def test_a_block_releases_the_lock_that_it_has_acquired_again(self):
         lock = self.client.lock("again", shared=True)
@@ -279,7 +394,7 @@ class Recipes(WithClient):
                     log.append((step, number))
                     c.leave_barrier("{round}", name, number, wait=30)
 
-        self.assertRaises(conclave.Busy, c.enter_barrier, "{round}", "alone", 3, lease=None, wait=0.02)
+        self.assertRaises(conclave.Busy, c.enter_barrier, "{round}", "alone", 3, lease=0, wait=0.02)
         with ThreadPoolExecutor() as pool:
             list(pool.map(member, "abc"))
         self.assertEqual((log, len(set(log))), (sorted(log), 4))
@@ -331,8 +446,22 @@ class Asyncio(unittest.IsolatedAsyncioTestCase):
         self.client.close()
         self.assertRegex(str(await asyncio.wait_for(token.lost(), 10)), "closed")
 
+    async def test_a_cancelled_member_can_enter_again_at_once(self):
+        entering = asyncio.create_task(self.client.enter_barrier("{again}", "ann", 2, lease=0))
+        await self.client.wait_group("{again}", 1, wait=10)
+        with self.assertRaisesRegex(conclave.Conflict, "'ann'.*'{again}'"):
+            await self.client.enter_barrier("{again}", "ann", 2, lease=0)
+        for _ in range(20):
+            entering.cancel()
+            await asyncio.wait([entering])
+            with self.assertRaises(conclave.Busy):
+                await self.client.enter_barrier("{again}", "ann", 2, lease=0, wait=0)
+            entering = asyncio.create_task(self.client.enter_barrier("{again}", "ann", 2, lease=0))
+            await asyncio.sleep(0)
+        entering.cancel()
+
     async def test_a_cancelled_member_leaves_the_barrier(self):
-        entering = asyncio.create_task(self.client.enter_barrier("{left}", "ann", 2, lease=None))
+        entering = asyncio.create_task(self.client.enter_barrier("{left}", "ann", 2, lease=0))
         await self.client.wait_group("{left}", 1, wait=10)
         entering.cancel()
         await self.client.wait_barrier("{left}/ann", wait=10)
