@@ -19,20 +19,6 @@ struct waiter {
 void waiter_done(void *context, const struct conclave_result *result);
 enum conclave_status waiter_wait(conclave_t *handle, struct waiter *waiter,
                                  enum conclave_status status);
-
-// A recipe that waits begins with RECIPE_INTERRUPTIBLE(). After conclave_interrupt(), all its blocking
-// calls together get a moment more, in which a cluster that works lets it clean up. Then they return
-// CONCLAVE_CANCELLED, and their requests go on without them.
-struct interruptible {
-    const conclave_t *handle;
-    uint64_t end_ns; // 0: no interruption has been noticed
-};
-struct interruptible interruptible_begin(const conclave_t *handle); // returns what to restore
-void interruptible_end(const struct interruptible *before);
-#define RECIPE_INTERRUPTIBLE(handle)                                                               \
-    __attribute__((cleanup(interruptible_end), unused)) struct interruptible outer_recipe =        \
-        interruptible_begin(handle)
-
 // Starts a call that reports to the local variable `waiter`, and waits for it. Inside a callback
 // this is an error: the call could never finish, because the handle is not driven until the
 // callback returns.

@@ -199,6 +199,20 @@ void handle_drop_blocking(conclave_t *handle, pthread_t thread);
 void handle_give_up(conclave_t *handle, bool leases_too);
 bool handle_take_name(const char *name, uint32_t *length); // false: its length is invalid
 
+// ---- blocking.c
+// A recipe that waits begins with RECIPE_INTERRUPTIBLE(). After conclave_interrupt(), all its blocking
+// calls together get a moment more, in which a cluster that works lets it clean up. Then they return
+// CONCLAVE_CANCELLED, and their requests go on without them.
+struct interruptible {
+    const conclave_t *handle;
+    uint64_t end_ns; // 0: no interruption has been noticed
+};
+struct interruptible interruptible_begin(const conclave_t *handle); // returns what to restore
+void interruptible_end(const struct interruptible *before);
+#define RECIPE_INTERRUPTIBLE(handle)                                                               \
+    __attribute__((cleanup(interruptible_end), unused)) struct interruptible outer_recipe =        \
+        interruptible_begin(handle)
+
 // ---- holders.c
 void holder_find_user(char name[HANDLE_USER_BYTES]);
 // Writes the note of a lease that this program holds. Returns its length, or 0 if the options are wrong.

@@ -16,7 +16,7 @@
 // only if NAME? is still the same key. So none of the members that it counted has left.
 #include <string.h>
 
-#include "blocking.h"
+#include "handle.h"
 #include "recipe.h"
 
 enum conclave_status conclave_barrier_set(conclave_t *handle, const char *name, uint64_t lease) {

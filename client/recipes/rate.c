@@ -1,6 +1,6 @@
 #include <pthread.h>
 
-#include "blocking.h"
+#include "handle.h"
 
 struct permit {
     conclave_t *handle;

@@ -2,7 +2,7 @@
 // missed between the two.
 #include <stdio.h>
 
-#include "blocking.h"
+#include "handle.h"
 #include "recipe.h"
 
 #define MS_NS 1000000ull
