@@ -5,14 +5,13 @@ import enum
 import math
 import operator
 import time
-from typing import Literal, NamedTuple, TypeVar, Union
+from typing import Any, Literal, NamedTuple, Union
 
 from ._errors import InvalidArgument, invalid
 
 Value = Union[str, bytes]
 Space = Literal["lock", "election", "key", "decision"]
 Policy = Literal["fifo", "priority", "preempt"]
-_T = TypeVar("_T")
 NUMBER_MAX = 2**64 - 1
 _TEXT_BYTES_MAX = 255
 _VALUE_BYTES_MAX = 1024
@@ -31,8 +30,8 @@ class Omitted(enum.Enum):
 OMITTED = Omitted.OMITTED
 
 
-def given(what: str, argument: _T | Omitted) -> _T | None:
-    """None: it was left out."""
+def given(what: str, argument: object) -> Any:
+    """Returns the argument, or None if it was left out."""
     if argument is None:
         raise TypeError(f"{what} is None, so nothing was changed: check that acquire() has returned a token.")
     return None if isinstance(argument, Omitted) else argument
