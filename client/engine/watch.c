@@ -127,6 +127,11 @@ static void on_events(void *context, const struct engine_result *answer) {
     ask_again(watch);
     switch (answer->status) {
     case WIRE_OK:
+        // A node that is empty or cut off answers too, but it can't take the watch past the gap.
+        if (watch->compacted && answer->value_length == 0 && answer->revision <= watch->revision) {
+            on_compacted(engine, watch, 0);
+            return;
+        }
         watch->compacted = 0;
         if (engine->trouble == TROUBLE_BUSY && !engine->for_leader.first)
             engine->trouble = TROUBLE_NONE;

@@ -303,13 +303,15 @@ static void events_that_one_node_has_forgotten_come_from_another(void **state) {
 }
 
 static void a_watch_ends_when_all_nodes_have_forgotten_its_next_event(void **state) {
-    for (int dead = 0; dead < 2; dead++) {
+    enum { WORKS, DEAD, BEHIND }; // the third node
+    for (int third = WORKS; third <= BEHIND; third++) {
         struct harness *h = harness_open(9);
         struct seen seen;
         uint64_t from = fake_revision(&h->fake) + 1;
         for (uint32_t i = 0; i < 10; i++) fake_put(&h->fake, "x");
         for (uint32_t i = 0; i < FAKE_NODES; i++) h->fake.oldest[i] = from + 5 + i;
-        h->cut[2] = dead;
+        h->cut[2] = third == DEAD;
+        if (third == BEHIND) h->fake.frozen[2] = from - 1, h->fake.oldest[2] = 0;
         uint64_t id = watch(h, "x", false, from, &seen);
         assert_true(harness_until(h, &seen.ended, 5 * SECOND));
         assert_int_equal(seen.status, WIRE_COMPACTED);
