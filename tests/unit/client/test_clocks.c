@@ -58,10 +58,14 @@ static void an_event_loop_wakes_in_time(void **state) {
     struct conclave_lease_options options = {.ttl_ms = 60000, .margin_ms = 30000};
     uint64_t lease;
     ok(conclave_lease_open(c, &options, &lease));
-    conclave_pump(c, 50);
+    // The handle also asks for the members, once a second when it knows them.
+    for (int i = 0; i < 3; i++) {
+        passed_ns += 2000 * MS_NS;
+        for (int k = 0; k < 5; k++) conclave_pump(c, 10);
+    }
     // The renewal is due 20 s after the grant, which is 9,940 ms before the deadline.
     passed_ns += (conclave_lease_remaining_ms(c, lease) - 9940 - 900) * MS_NS;
-    conclave_process(c);
+    for (int k = 0; k < 3; k++) conclave_pump(c, 10);
     assert_in_range(conclave_timeout_ms(c), 0, 900 * 9 / 10);
     conclave_close(c);
 }
