@@ -1,5 +1,6 @@
 // Snapshots that a node receives from its leader, or sends to a follower. The test plays the other
 // nodes.
+#include "chunk_window.h"
 #include "machine/machine_internal.h"
 #include "one_fixture.h"
 
@@ -454,6 +455,19 @@ static void who_never_gets_on_does_not_keep_others_waiting(void **state) {
     assert_true(one_count(5, WIRE_SNAPSHOT) > 0);
 }
 
+// Otherwise its transfer would never be given up, and would hold back merges for ever.
+static void repeating_old_chunks_is_no_progress(void **state) {
+    const uint64_t second_ns = 1000 * 1000 * 1000;
+    struct chunk_window window;
+    window_begin(&window, second_ns);
+    window_report(&window, 2 * CHUNK_BYTES, 2 * second_ns);
+    assert_int_equal(window_report(&window, 0, 4 * second_ns), WINDOW_WENT_BACK);
+    window_report(&window, 2 * CHUNK_BYTES, 5 * second_ns);
+    assert_int_equal(window.best_ns, 2 * second_ns);
+    window_report(&window, 3 * CHUNK_BYTES, 6 * second_ns);
+    assert_int_equal(window.best_ns, 6 * second_ns);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         THREE(a_snapshot_is_acknowledged_when_durable),
@@ -472,6 +486,7 @@ int main(void) {
         THREE(a_replaced_snapshot_is_not_sent_on),
         THREE(a_sender_believes_what_it_is_told_again_and_again),
         THREE(a_sender_starts_over_when_told),
+        cmocka_unit_test(repeating_old_chunks_is_no_progress),
         FIVE(the_dead_do_not_keep_others_waiting),
         FIVE(who_never_gets_on_does_not_keep_others_waiting),
     };
