@@ -13,19 +13,23 @@ conclave_engine = static_library('conclave_engine',
 engine_dep = declare_dependency(link_with: conclave_engine, dependencies: wire_dep,
   include_directories: [inc_public, inc_engine])
 
+# The command line needs these functions too. In an archive that is linked after libconclave.a, they don't clash with
+# its own, which stay visible after link-time optimization.
+conclave_announce = static_library('conclave_announce', 'library/announce.c', include_directories: inc_wire)
+
 # The library, with the engine and the codec in it. Both kinds show conclave_* and nothing else.
 conclave_whole = static_library('conclave_whole',
   'library/status.c', 'library/endpoints.c', 'library/owner.c', 'library/handle.c', 'library/groups.c',
   'library/results.c', 'library/start.c', 'library/leases.c', 'library/nodes.c', 'library/locks.c', 'library/keys.c', 'library/txn.c',
   'library/watch.c', 'library/blocking.c', 'library/blocking_keys.c', 'library/transport_socket.c',
   'library/members.c', 'library/backup.c', 'library/drive.c', 'library/background.c', 'library/holders.c',
-  'library/access.c', 'library/announce.c', 'library/unsized.c', crc_plain_source,
+  'library/access.c', 'library/unsized.c', crc_plain_source,
   openssl.found() ? 'library/sealing.c' : 'library/without_openssl.c',
   'recipes/wait.c', 'recipes/guard.c', 'recipes/count.c', 'recipes/barrier.c', 'recipes/group.c',
   'recipes/rate.c', 'recipes/observer.c', 'recipes/follower.c',
   include_directories: [inc_public, inc_wire, inc_engine, inc_security,
     include_directories('library', 'recipes', '../dataplane/names')],
-  link_whole: [conclave_engine, conclave_names, conclave_wire, conclave_operations]
+  link_whole: [conclave_engine, conclave_announce, conclave_names, conclave_wire, conclave_operations]
     + (openssl.found() ? [conclave_security] : []), dependencies: threads,
   c_args: client_args + '-fno-exceptions') # or a cancelled thread would end its turn twice
 libconclave_shared = shared_library('conclave', link_whole: conclave_whole,
@@ -69,7 +73,7 @@ cli_text_sources = files('cli/values.c', 'cli/suggest.c', 'cli/lexer.c', 'cli/tx
 cli_sources = cli_text_sources + files('cli/main.c', 'cli/cli.c', 'cli/exit_status.c', 'cli/verbs.c', 'cli/help.c',
   'cli/complete.c', 'cli/shell.c', 'cli/worker.c', 'cli/input.c', 'cli/change.c', 'cli/loop.c', 'cli/command.c',
   'cli/descendants.c', 'cli/guard.c', 'cli/hold.c', 'cli/hold_acquire.c', 'cli/hold_command.c', 'cli/fanout.c',
-  'cli/hold_watch.c', 'cli/resignation.c', 'library/announce.c', 'cli/relay.c', 'cli/addresses.c',
+  'cli/hold_watch.c', 'cli/resignation.c', 'cli/relay.c', 'cli/addresses.c',
   'cli/answer.c', 'cli/network.c', 'cli/lock.c', 'cli/elect.c', 'cli/claims.c', 'cli/holder.c', 'cli/places.c',
   'cli/leader.c', 'cli/put.c', 'cli/get.c', 'cli/listing.c', 'cli/decide.c', 'cli/txn.c', 'cli/watch.c', 'cli/lease.c',
   'cli/status.c', 'cli/findings.c', 'cli/health.c', 'cli/counters.c', 'cli/trace.c', 'cli/member.c',
@@ -85,7 +89,8 @@ else
 endif
 if server or (not meson.is_subproject() and cli_deps[0].found() and cli_deps[1].found())
   conclave_cli = executable('conclave', cli_sources,
-    c_args: '-DCONCLAVE_VERSION="' + meson.project_version() + '"', dependencies: [cli_deps, names_dep], install: true)
+    c_args: '-DCONCLAVE_VERSION="' + meson.project_version() + '"', install: true,
+    dependencies: [cli_deps, names_dep, declare_dependency(link_with: conclave_announce)])
   install_data('../scripts/completion.bash', rename: 'conclave',
     install_dir: get_option('datadir') / 'bash-completion/completions')
 endif
