@@ -20,6 +20,7 @@
 
 #define LOCATE_ATTEMPTS_MAX 4u
 #define WATCH_WAIT_MS       1000u // limits the delay by a lost packet or a dead node
+#define SEARCH_WAIT_MS      100u
 
 struct engine_request *watch_ask(struct engine *engine, const struct watch_question *question,
                                  engine_done_fn done, void *context) {
@@ -125,6 +126,7 @@ static void on_events(void *context, const struct engine_result *answer) {
     struct engine_watch *watch = context;
     struct engine *engine = watch->engine;
     ask_again(watch);
+    watch->unanswered = answer->status == ENGINE_TIMEOUT;
     switch (answer->status) {
     case WIRE_OK:
         // A node that is empty or cut off answers too, but it can't take the watch past the gap.
@@ -314,6 +316,13 @@ void watch_ask_again(struct engine *engine) {
 
 // ---------------------------------------------------------------- time
 
+// More of the next nodes may be dead, and each would cost the whole wait. If all are known to be silent,
+// there is no hurry.
+static bool is_searching(const struct engine *engine, const struct engine_watch *watch) {
+    return (watch->unanswered || watch->compacted) &&
+           engine->endpoints[watch->endpoint].silent < ROUTE_SILENT;
+}
+
 static void ask_for_events(struct engine *engine, struct engine_watch *watch) {
     struct watch_question question = {
         .name = &watch->name,
@@ -321,7 +330,7 @@ static void ask_for_events(struct engine *engine, struct engine_watch *watch) {
         .endpoint = watch->endpoint,
         .revision = watch->revision,
         .number = watch->number,
-        .wait_ms = WATCH_WAIT_MS,
+        .wait_ms = is_searching(engine, watch) ? SEARCH_WAIT_MS : WATCH_WAIT_MS,
     };
     watch->request = watch_ask(engine, &question, on_events, watch);
 }

@@ -302,6 +302,23 @@ static void events_that_one_node_has_forgotten_come_from_another(void **state) {
     harness_close(h);
 }
 
+static void former_members_delay_a_watch_only_briefly(void **state) {
+    struct harness *h = harness_open(7);
+    struct seen seen;
+    uint64_t addresses[8] = {h->fake.endpoints[2]};
+    for (uint32_t i = 1; i < 8; i++) addresses[i] = wire_endpoint_pack(0x0a090000u + i, 7100);
+    (void)harness_must_grant(h);
+    engine_set_addresses(h->engine, 2, addresses, 8);
+    watch(h, "x", false, fake_revision(&h->fake) + 1, &seen);
+    for (uint32_t i = 1; i <= 3; i++) { // each time in another phase of its round
+        harness_run(h, 2500 * MS);
+        fake_put(&h->fake, "x");
+        harness_run(h, 3 * SECOND);
+        assert_int_equal(seen.count, i);
+    }
+    harness_close(h);
+}
+
 static void a_watch_ends_when_all_nodes_have_forgotten_its_next_event(void **state) {
     enum { WORKS, DEAD, BEHIND }; // the third node
     for (int third = WORKS; third <= BEHIND; third++) {
@@ -427,6 +444,7 @@ int main(void) {
         cmocka_unit_test(the_problem_ends_when_nodes_answer_again),
         cmocka_unit_test(an_idle_watch_sends_about_one_request_a_second),
         cmocka_unit_test(events_that_one_node_has_forgotten_come_from_another),
+        cmocka_unit_test(former_members_delay_a_watch_only_briefly),
         cmocka_unit_test(a_watch_ends_when_all_nodes_have_forgotten_its_next_event),
         cmocka_unit_test(a_place_that_does_not_exist_ends_the_watch),
         cmocka_unit_test(a_cluster_with_another_id_ends_the_watch),
