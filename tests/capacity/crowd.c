@@ -202,6 +202,7 @@ static void receive(struct crowd *c, uint64_t now_ns) {
             if (head->type == WIRE_EVENT) {
                 c->measures.events++;
                 c->measures.event_token = ((const struct wire_event *)head)->token;
+                c->measures.event_lease = ((const struct wire_event *)head)->lease;
             }
             if (head->type == WIRE_REPLY) take_reply(c, (const struct wire_reply *)head);
         }

@@ -35,13 +35,13 @@ typedef void (*crowd_answered_fn)(void *context, uint32_t i, const struct wire_r
 void crowd_ask_all(struct crowd *crowd, uint32_t count, crowd_ask_fn ask,
                    crowd_answered_fn answered, void *context);
 
-struct crowd_measures {          // since crowd_measure()
-    uint64_t longest_round_ns;   // of the leader's consensus stage
-    uint64_t longest_silence_ns; // between two frames from the leader to the same follower
-    uint64_t node_frames;        // between nodes
-    uint64_t client_frames;      // to clients
-    uint64_t replies, events;    // messages to clients
-    uint64_t event_token;        // of the newest event
+struct crowd_measures {                // since crowd_measure()
+    uint64_t longest_round_ns;         // of the leader's consensus stage
+    uint64_t longest_silence_ns;       // between two frames from the leader to the same follower
+    uint64_t node_frames;              // between nodes
+    uint64_t client_frames;            // to clients
+    uint64_t replies, events;          // messages to clients
+    uint64_t event_token, event_lease; // of the newest event
 };
 void crowd_measure(struct crowd *crowd); // starts again
 struct crowd_measures crowd_measures(const struct crowd *crowd);

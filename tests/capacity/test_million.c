@@ -100,7 +100,7 @@ static void a_million_leases_end_at_once(struct crowd *crowd) {
 
 struct queue {
     uint64_t leases[WAITERS + 1];
-    uint64_t token;
+    uint64_t token, lease; // of the holder
 };
 
 static void take_queued_grant(void *context, uint32_t i, const struct wire_reply *reply) {
@@ -115,14 +115,15 @@ static void ask_gate(void *context, uint32_t i, struct crowd_ask *ask) {
 }
 static void take_gate(void *context, uint32_t i, const struct wire_reply *reply) {
     struct queue *queue = context;
-    if (reply->status == WIRE_OK)
-        queue->token = reply->token;
-    else
-        assert_int_equal(reply->status, WIRE_QUEUED);
+    if (reply->status == WIRE_QUEUED) return;
+    assert_int_equal(reply->status, WIRE_OK);
+    queue->token = reply->token;
+    queue->lease = queue->leases[i];
 }
 static void ask_release(void *context, uint32_t i, struct crowd_ask *ask) {
     const struct queue *queue = context;
-    ask->request = (struct wire_request){.op = WIRE_OP_RELEASE, .token = queue->token};
+    ask->request =
+        (struct wire_request){.op = WIRE_OP_RELEASE, .lease = queue->lease, .token = queue->token};
     strcpy(ask->name, "gate");
 }
 static void take_release(void *context, uint32_t i, const struct wire_reply *reply) {
@@ -144,6 +145,7 @@ static void each_release_wakes_one_of_a_thousand(struct crowd *crowd) {
         assert_int_equal(measures.replies, 1);
         assert_true(measures.event_token > queue.token);
         queue.token = measures.event_token;
+        queue.lease = measures.event_lease;
         frames += measures.node_frames;
     }
     printf("%u waiters: each release woke one; a hand-over took 1 request, 1 reply, 1 event and "
