@@ -109,7 +109,8 @@ static enum conclave_status acquire_names(struct hold *hold, uint64_t end_ms) {
                 : outcome_wait(&hold->getting, &hold->loop, started, UINT64_MAX, &hold->ending);
     }
     hold->token = hold->getting.result.token;
-    return status;
+    // The start took the whole wait, so the request was only a try.
+    return status == CONCLAVE_WOULD_BLOCK && hold->wait_ms != 0 ? CONCLAVE_WAIT_TIMEOUT : status;
 }
 
 enum exit_status hold_open_handle(struct hold *hold) {
