@@ -60,7 +60,8 @@ void sim_witnesses_step(struct sim *sim) {
 
 uint32_t sim_witnesses(const struct sim *sim, const struct sim_machine *machine) {
     uint32_t set = 0;
-    for (uint32_t i = 0; i < sim->node_count && machine->proof.index != 0; i++)
-        set |= (uint32_t)(sim->machines[i].keeps >= machine->proof.index) << i;
+    if (machine->proof.index == 0) return 0;
+    for (const struct sim_machine *m = sim->machines; m < sim->machines + sim->node_count; m++)
+        if (m->keeps >= machine->proof.index) set |= sim_bit(sim, m);
     return set & ~sim_bit(sim, machine);
 }
