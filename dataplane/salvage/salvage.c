@@ -11,6 +11,7 @@
 #include <string.h>
 #include <sys/random.h>
 #include <sys/stat.h>
+#include <time.h>
 
 #include "disk.h"
 #include "members.h"
@@ -197,7 +198,9 @@ enum salvage_result salvage_recover(const char *directory, const struct salvage_
     if (birth == 0) return SALVAGE_FAILED;
     uint32_t groups = open_groups(directory, disk_uring_open, disks, error);
     if (groups == 0) return SALVAGE_FAILED;
-    enum salvage_result result = salvage_recover_on(disks, groups, birth, plan, error);
+    struct salvage_plan dated = *plan;
+    dated.fresh = (uint64_t)time(NULL) << 20;
+    enum salvage_result result = salvage_recover_on(disks, groups, birth, &dated, error);
     close_groups(disks, groups);
     return result;
 }

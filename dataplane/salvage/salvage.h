@@ -68,6 +68,7 @@ struct salvage_plan { // of the new cluster
     uint16_t node_count;
     uint32_t closed_ms; // it grants no lock for this time. At most SALVAGE_CLOSED_MS_MAX
     uint64_t above; // its numbers are also SALVAGE_SKIP above this one. At most SALVAGE_ABOVE_MAX
+    uint64_t fresh; // the first number of a cluster that begins now. salvage_recover() sets it
 };
 // Starts a new cluster from the directory. Call salvage_inspect() first: it checks
 // that the state can be loaded.

@@ -25,7 +25,8 @@ static uint32_t poll_and_wait(struct disk *disk, struct disk_completion *done, u
 // Returns the highest number that the old cluster can have given out.
 static uint64_t recover(struct sim *sim, struct sim_machine *founder, uint32_t closed_ms) {
     uint16_t nodes[SIM_NODES_MAX];
-    struct salvage_plan plan = {nodes, (uint16_t)sim->node_count, closed_ms};
+    struct salvage_plan plan = {nodes, (uint16_t)sim->node_count, closed_ms,
+                                .fresh = SIM_FIRST_NUMBER};
     struct disk_ops ops = *founder->disk->ops;
     struct sim_faults faults = sim->faults;
     struct salvage found;

@@ -323,6 +323,35 @@ static bool is_called_too_old(uint32_t level) {
     return strstr(error, "too old") != NULL;
 }
 
+static uint64_t rebuilt_number(struct salvage_state *loaded, uint64_t fresh) {
+    salvage_rebuild(loaded, BIRTH, &(struct salvage_plan){.fresh = fresh}, SALVAGE_SKIP);
+    uint64_t number = machine_number(loaded->machine);
+    salvage_unload(loaded);
+    return number;
+}
+
+static void a_state_without_numbers_begins_with_the_time(void **state) {
+    const uint64_t fresh = 1ull << 50;
+    struct machine_limits limits = one_limits();
+    struct salvage_state loaded;
+    char error[SALVAGE_ERROR] = "";
+    struct disk *disk = make_disk(0);
+    assert_int_equal(salvage_load(&loaded, disk, error), SALVAGE_DONE);
+    assert_true(rebuilt_number(&loaded, fresh) == SALVAGE_SKIP); // it has sessions
+    assert_int_equal(salvage_load(&loaded, disk, error), SALVAGE_DONE);
+    struct store_request request = {.type = STORE_APPEND, .data = loaded.buffer};
+    struct raft_entry noop = {
+        .term = 3, .data = &limits, .length = sizeof limits, .type = RAFT_ENTRY_NOOP};
+    store_batch_reset(&request);
+    assert_true(store_batch_add(&request, 2, &noop)); // it replaces all sessions
+    request.append.last_index = 2;
+    finish(loaded.store, disk, &request);
+    salvage_unload(&loaded);
+    assert_int_equal(salvage_load(&loaded, disk, error), SALVAGE_DONE);
+    assert_true(rebuilt_number(&loaded, fresh) == fresh + SALVAGE_SKIP);
+    disk_memory_destroy(disk);
+}
+
 static void a_later_level_is_told_from_damage(void **state) {
     assert_true(is_called_too_old(MACHINE_LEVEL_NEWEST + 1));
     assert_false(is_called_too_old(MACHINE_LEVEL_NEWEST));
@@ -333,6 +362,7 @@ int main(void) {
         THREE(all_is_there_and_numbers_go_on_higher),
         cmocka_unit_test(power_may_go_at_any_time),
         cmocka_unit_test(a_later_level_is_told_from_damage),
+        cmocka_unit_test(a_state_without_numbers_begins_with_the_time),
         cmocka_unit_test(what_is_lost_is_told),
         cmocka_unit_test(a_replaced_log_does_not_count),
     };
