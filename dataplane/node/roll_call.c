@@ -28,6 +28,7 @@
 
 #include "conclave_random.h"
 #include "members.h"
+#include "receive.h"
 #include "stage_consensus.h"
 
 #define ANSWER_FRESH_NS (1000ull * 1000 * 1000)
@@ -237,10 +238,17 @@ static bool ask_first(struct stage_consensus *stage, struct consensus_peer *peer
     return false;
 }
 
-// Without a birth id, some nodes may run the first release, which knows no HELLO.
+// The first release knows neither HELLO nor birth ids. This node's disk alone does not show that the
+// cluster has no birth id: it may be a copy from before the cluster got one.
+static bool may_be_first_release(const struct stage_consensus *stage) {
+    const struct wire_frame *frame =
+        (const struct wire_frame *)consensus_current_packet(stage)->data;
+    return stage->birth == 0 && frame->counter == 0;
+}
+
 bool consensus_admit_vote(struct stage_consensus *stage, const struct wire_vote *vote,
                           struct consensus_peer *peer) {
-    if (stage->birth == 0) return true;
+    if (may_be_first_release(stage)) return true;
     struct raft_log_end candidate = {vote->last_term, vote->last_index};
     bool lacks = raft_log_end_before(candidate, witness_newest(stage, peer->id));
     return (peer->roll.heard_ns != 0 && !lacks && !consensus_restoring(stage)) ||
@@ -250,7 +258,7 @@ bool consensus_admit_vote(struct stage_consensus *stage, const struct wire_vote 
 // A former leader's entries could hide that this node lacks something, and the two could then commit
 // others in place of the lost ones.
 bool consensus_admit_unheard_leader(struct stage_consensus *stage, struct consensus_peer *peer) {
-    return stage->birth == 0 || raft_recovering(stage->raft) ||
+    return may_be_first_release(stage) || raft_recovering(stage->raft) ||
            ask_first(stage, peer, CONSENSUS_COUNT_DROP_UNKNOWN_LEADER, false);
 }
 
@@ -274,9 +282,10 @@ static bool is_asked(const struct stage_consensus *stage, const struct consensus
                               *newer = roll_call_newer_table(stage);
     if (stage->members.removed) return false;
     if (members_find(table, peer->id) != NULL) return true;
-    return raft_leader(stage->raft) == 0 && !members_have_retired(table, peer->id) &&
-           (consensus_is_listed(stage, peer->id) ||
-            (newer != NULL && member_votes(members_find(newer, peer->id))));
+    if (raft_leader(stage->raft) != 0) return false;
+    // Its own table may have a removal that was never committed.
+    if (newer != NULL && member_votes(members_find(newer, peer->id))) return true;
+    return !members_have_retired(table, peer->id) && consensus_is_listed(stage, peer->id);
 }
 
 uint32_t consensus_roll_call(struct stage_consensus *stage) {

@@ -189,6 +189,28 @@ void play_copy_takes_address(struct scenario *s) {
          "a copy at an address that nobody has named takes part");
 }
 
+// Only node 1 has the entry that removes node 3. It returns at another address, while node 3 leads.
+void play_moved_with_lost_removal(struct scenario *s) {
+    struct caller *c = three_of_five(s);
+    struct sim_machine *machine = scenario_machine(s, 1);
+    (void)ask_change(c, 1, WIRE_CHANGE_REMOVE, 3);
+    AWAIT(s, 500, members_have_retired(table_at(s, 1), 3));
+    scenario_isolate(s, 1);
+    scenario_run(s, 5);
+    scenario_crash(s, 1, ALL_LANDS);
+    GIVEN(s, !members_have_retired(table_at(s, 2), 3));
+    scenario_heal(s);
+    scenario_elect(s, 3);
+    sim_net_move(s->sim->net, machine->endpoint, machine->endpoint + 1);
+    machine->endpoint++;
+    scenario_restart(s, 1);
+    GIVEN(s, members_have_retired(table_at(s, 1), 3) && scenario_leads(s, 3));
+    uint64_t applied = scenario_applied(s, 3);
+    scenario_run(s, 2000);
+    MUST(s, scenario_applied(s, 1) >= applied,
+         "a node does not look for a leader that its own table has removed");
+}
+
 // ---------------------------------------------------------------- leaders that fail in part
 
 // Two timeouts are promised. That holds whenever the fault begins only if no election has to be awaited.

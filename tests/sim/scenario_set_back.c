@@ -113,6 +113,26 @@ void play_founder_of_five(struct scenario *s) {
     AWAIT(s, 3000, scenario_leader(s) == 1);
 }
 
+// The snapshot is from before node 2 had any entry, so it has no birth id either.
+void play_set_back_before_birth(struct scenario *s) {
+    scenario_begin(s, 3, LARGE_LOGS);
+    scenario_rule(s, (struct scenario_rule){.to = 2, .type = WIRE_APPEND, .action = DROP});
+    scenario_elect(s, 1);
+    AWAIT(s, 1000, !raft_recovering(scenario_raft(s, 2)));
+    scenario_run(s, 20);
+    remember(s, 2);
+    scenario_no_rules(s);
+    struct caller *c = caller_join(s, 60000);
+    scenario_run(s, 2100);
+    scenario_isolate(s, 3);
+    uint64_t token = caller_acquire(c, "a");
+    scenario_crash(s, 1, ALL_LANDS);
+    scenario_rule(s, (struct scenario_rule){.to = 2, .type = WIRE_HELLO, .action = DROP});
+    put_back(s, 2);
+    scenario_heal(s);
+    waits_for(s, 1, c, token);
+}
+
 // Nothing but ticks happens between the snapshot and the failure of node 3.
 void play_set_back_while_idle(struct scenario *s) {
     scenario_three(s);

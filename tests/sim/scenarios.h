@@ -114,7 +114,9 @@ void play_set_back_among_few_writes(struct scenario *s);
 void play_set_back_follows_old_leader(struct scenario *s);
 void play_founder_of_five(struct scenario *s);
 void play_set_back_while_idle(struct scenario *s);
+void play_set_back_before_birth(struct scenario *s);
 #define SCENARIOS_SET_BACK \
+    {"set-back-before-birth", "a snapshot from before the first entry does not vote unasked", play_set_back_before_birth}, \
     {"set-back-while-idle", "in an idle cluster, a snapshot that is two seconds old is noticed", play_set_back_while_idle}, \
     {"founder-of-five", "a restored cluster starts in whatever order its empty nodes hear each other", play_founder_of_five}, \
     {"leader-set-back", "another node notices that a leader's machine was put back", play_leader_set_back}, \
@@ -207,7 +209,9 @@ void play_stalled_leader_stays(struct scenario *s);
 void play_narrow_path_after_restart(struct scenario *s);
 void play_limit_outlasts_full_disk(struct scenario *s);
 void play_limit_of_another_leader(struct scenario *s);
+void play_moved_with_lost_removal(struct scenario *s);
 #define SCENARIOS_MEMBERS \
+    {"moved-with-lost-removal", "a removal that was never committed does not hide the leader", play_moved_with_lost_removal}, \
     {"limit-outlasts-full-disk", "a limit that takes effect late is lifted", play_limit_outlasts_full_disk}, \
     {"limit-of-another-leader", "a former leader that leads again lifts a limit", play_limit_of_another_leader}, \
     {"config-kept-at-truncation", "a table that is truncated no longer counts", play_config_kept_at_truncation}, \
