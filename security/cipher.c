@@ -114,6 +114,10 @@ void cipher_destroy(struct cipher *cipher) {
     free(cipher);
 }
 
+void cipher_forget(struct cipher *cipher) {
+    free(cipher);
+}
+
 const char *cipher_name(const struct cipher *cipher) {
     return cipher->context != NULL ? "OpenSSL" : "ipsec-mb";
 }

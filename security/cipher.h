@@ -19,6 +19,7 @@ struct cipher; // for one thread at a time
 // NULL: see `error`. Call it before any other function of this file.
 struct cipher *cipher_create(enum cipher_choice choice, char error[256]);
 void cipher_destroy(struct cipher *cipher);
+void cipher_forget(struct cipher *cipher); // the same after the cleanup of OpenSSL, at exit
 const char *cipher_name(const struct cipher *cipher); // "ipsec-mb" or "OpenSSL"
 
 struct cipher_key { // fits only ciphers of the same name

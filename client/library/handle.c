@@ -272,7 +272,7 @@ void conclave_close(conclave_t *handle) {
         handle->calling_back = true;
         engine_close(handle->engine);
     }
-    if (handle->sealing && !atomic_load(&handle_openssl_is_gone)) sealing_close(handle->sealing);
+    if (handle->sealing) sealing_close(handle->sealing, atomic_load(&handle_openssl_is_gone));
     if (handle->transport) handle->transport->ops->close(handle->transport);
     names_end(handle->endpoints.lookup);
     owner_end(&handle->owner);

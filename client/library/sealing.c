@@ -160,9 +160,13 @@ void sealing_leave(struct sealing *sealing, uint64_t now_ns) {
     dialer_close_channels(&sealing->dialer);
 }
 
-void sealing_close(struct sealing *sealing) {
-    handshake_abandon(&sealing->handshake);
-    cipher_destroy(sealing->dialer.cipher);
+void sealing_close(struct sealing *sealing, bool openssl_is_gone) {
+    if (openssl_is_gone) {
+        cipher_forget(sealing->dialer.cipher);
+    } else {
+        handshake_abandon(&sealing->handshake);
+        cipher_destroy(sealing->dialer.cipher);
+    }
     free(sealing->path);
     (void)munmap(sealing, sizeof *sealing);
 }
@@ -196,7 +200,7 @@ enum conclave_status sealing_open(struct sealing **result, struct transport *tra
     (void)madvise(sealing, sizeof *sealing, MADV_NOHUGEPAGE);
     if (!(sealing->path = absolute_path(credentials)) || !draw_seed(sealing) ||
         !(sealing->dialer.cipher = cipher_create(CIPHER_FASTEST, reason))) {
-        sealing_close(sealing);
+        sealing_close(sealing, false);
         return refuse(error, reason, ENOMEM);
     }
     sealing->transport = transport;

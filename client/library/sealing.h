@@ -13,7 +13,7 @@ struct sealing;
 enum conclave_status sealing_open(struct sealing **result, struct transport *transport,
                                   const char *credentials, bool accepts_open,
                                   char error[CONCLAVE_ERROR_BYTES]);
-void sealing_close(struct sealing *sealing); // not the transport
+void sealing_close(struct sealing *sealing, bool openssl_is_gone); // not the transport
 
 // Takes the place of the transport's send(). The caller flushes the transport.
 void sealing_send(struct sealing *sealing, uint64_t now_ns, const struct engine_datagram *datagram);

@@ -22,7 +22,7 @@ const char *sealing_counter_name(uint32_t index) {
     return NULL;
 }
 
-void sealing_close(struct sealing *sealing) {}
+void sealing_close(struct sealing *sealing, bool openssl_is_gone) {}
 void sealing_send(struct sealing *sealing, uint64_t now_ns,
                   const struct engine_datagram *datagram) {}
 void sealing_leave(struct sealing *sealing, uint64_t now_ns) {}
