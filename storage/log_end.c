@@ -76,6 +76,12 @@ static void fill_mark(struct store *store, uint8_t *block, uint32_t flags) {
         .flags = flags,
         .snapshots = (uint32_t)store->snapshot.header.sequence,
     };
+    // After damage, the snapshot may be the only trace of the newest entries, and it may be lost too.
+    const struct snapshot_file_header *snapshot = &store->snapshot.header;
+    if (snapshot->index > mark.index && snapshot->term >= mark.term) {
+        mark.term = snapshot->term;
+        mark.index = snapshot->index;
+    }
     mark.crc = store_crc(&mark, sizeof mark);
     memset(block, 0, STORE_BLOCK);
     memcpy(block, &mark, sizeof mark);

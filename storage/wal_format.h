@@ -126,7 +126,7 @@ struct log_end_block {             // two copies, each in its own 4 KiB block, w
     uint64_t boot_count; // of the newest durable batch, like the next two
     uint64_t sequence;
     uint64_t hash;
-    uint64_t term; // of the last entry in that batch or before it
+    uint64_t term; // of the last entry in that batch or before it, or of a newer snapshot
     uint64_t index;
     uint64_t hard_state; // sequence of the newest durable hard state
     uint32_t flags;

@@ -187,6 +187,26 @@ static void test_a_snapshot_without_its_log_leaves_a_floor(void **state) {
     }
 }
 
+// The log is cut, which does no harm while the snapshot covers all of it. Then the snapshot goes too.
+static void test_a_snapshot_that_stood_for_a_cut_log_leaves_a_floor(void **state) {
+    (void)state;
+    hard_state(1, 0, false);
+    for (uint32_t i = 0; i < 9; i++) append(1 + i, 1, 100, 1);
+    snapshot(9, false);
+    append(10, 1, 100, 1);
+    snapshot(10, false);
+    boot();
+    rot(0, 2 * 4096 + 200);
+    rot(0, 9 * 4096 + 200);
+    boot();
+    expect(STORE_WHOLE, 0, 0);
+    memset(disk_memory_file(f.disk, 0, 0) + 9 * 4096, 0, 512);
+    rot(newest_snapshot(), 30);
+    boot();
+    assert_int_equal(f.found.snapshot_index, 9);
+    expect(STORE_WHOLE, 1, 10);
+}
+
 // All that this node has came as a snapshot, and that is gone: the log has a single RESET.
 static void test_a_log_that_stands_on_nothing(void **state) {
     (void)state;
@@ -366,6 +386,7 @@ int main(void) {
         TEST(test_a_snapshot_without_its_log_leaves_a_floor),
         TEST(test_a_log_that_stands_on_nothing),
         TEST(test_a_log_too_long_for_memory_is_dropped),
+        TEST(test_a_snapshot_that_stood_for_a_cut_log_leaves_a_floor),
         TEST(test_damage_that_a_snapshot_covers_does_no_harm),
         TEST(test_a_misplaced_batch_is_not_the_end),
         TEST(test_a_former_life_is_not_the_log),
