@@ -223,6 +223,18 @@ static bool draw_change(struct sim_operator *op) {
     return ask_for(op, command, 0);
 }
 
+// The machine that must be moved first: another member may be recorded at this one's address, because
+// a party on the path has made it appear there.
+static const struct sim_machine *first_to_move(const struct sim *sim,
+                                               const struct sim_machine *machine) {
+    for (const struct sim_machine *m = sim->machines; m < sim->machines + sim->node_count; m++) {
+        const struct wire_member *member = members_find(&sim->members.table, m->id);
+        if (member != NULL && endpoint_of_node(member->ip, member->port) == machine->endpoint)
+            return m;
+    }
+    return machine;
+}
+
 // The cluster does not believe a node without all its data that it has moved, or that its address
 // was mistyped. A mistyped id may have taken the address.
 static void record_moves(struct sim_operator *op) {
@@ -235,7 +247,7 @@ static void record_moves(struct sim_operator *op) {
             continue;
         uint16_t typo = find_typo(&sim->members.table, m->endpoint);
         struct command command = typo != 0 ? (struct command){WIRE_CHANGE_REMOVE, {.id = typo}}
-                                           : with_address(WIRE_CHANGE_MOVE, m);
+                                           : with_address(WIRE_CHANGE_MOVE, first_to_move(sim, m));
         if (sim->members.asked.version == 0 && typo == 0)
             (void)ask_for(op, command, 0);
         else if (sim->members.asked.version != 0 && sim->liveness.healed_ns == 0)
