@@ -122,6 +122,7 @@ static bool strike_file(struct sim *sim, struct sim_machine *machine, enum sim_f
         machine->must_tell = false; // an unused file may take the place of the missing one
         return other != machine && sim_disk_take_others_file(disk, other->disk, name, in_place);
     case SIM_FILE_BACK:
+        if (sim_disk_file_size(disk, name) == 0) machine->must_tell = false; // it returns
         // The first hard state makes a node blank, which needs no other file.
         if (strcmp(name, "hard-state") == 0) machine->must_tell = false;
         return sim_disk_set_back_file(disk, name, in_place);
