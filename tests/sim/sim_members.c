@@ -197,8 +197,10 @@ static void switch_off(struct sim *sim, struct sim_machine *machine) {
     const struct wire_member *member = members_find(&sim->members.table, machine->id);
     bool left = members_have_retired(sim_first_table(sim), machine->id) && member == NULL &&
                 !members_lag(&sim->members.table, sim_first_table(sim));
+    // A second group may still see a removal, although the node was added again.
+    const struct wire_member *first = members_find(sim_first_table(sim), machine->id);
     bool leaves = member != NULL && member->goal == WIRE_GOAL_GONE && member->successor == 0 &&
-                  !sim->faults.beyond;
+                  (first == NULL || first->goal == WIRE_GOAL_GONE) && !sim->faults.beyond;
     if (!(left || leaves) || machine->swapped || sim_draw(sim, left ? 200 : 50) != 0) return;
     if ((leaves && !sim_can_lack(sim, machine)) ||
         (machine->node != NULL && !sim_crash(sim, machine)))
