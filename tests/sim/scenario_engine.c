@@ -195,6 +195,15 @@ void play_watch_stays_with_one_node(struct scenario *s) {
 
 // ---------------------------------------------------------------- locks
 
+static uint64_t open_with_lease(struct program *e, struct scenario *s) {
+    open_program(e, s);
+    struct engine_lease_options keep = {.ttl_ms = 60000};
+    GIVEN(s, engine_lease_keep(e->engine, s->sim->now_ns, &keep, answered, e) == WIRE_OK);
+    run_program(e, 50);
+    GIVEN(s, e->results == 1 && e->result.status == WIRE_OK);
+    return e->result.lease;
+}
+
 // The release is on its way, and its owner acquires the lock again under the same lease.
 void play_release_overtaken(struct scenario *s) {
     struct program e;
@@ -202,12 +211,7 @@ void play_release_overtaken(struct scenario *s) {
     scenario_elect(s, 1);
     scenario_run(s, 50);
     struct caller *other = caller_join(s, 0);
-    open_program(&e, s);
-    struct engine_lease_options keep = {.ttl_ms = 60000};
-    GIVEN(s, engine_lease_keep(e.engine, s->sim->now_ns, &keep, answered, &e) == WIRE_OK);
-    run_program(&e, 50);
-    GIVEN(s, e.results == 1 && e.result.status == WIRE_OK);
-    uint64_t lease = e.result.lease;
+    uint64_t lease = open_with_lease(&e, s);
     (void)engine_lock_acquire(e.engine, s->sim->now_ns, "l", 1, lease, 0, answered, &e);
     run_program(&e, 50);
     GIVEN(s, e.results == 2 && e.result.status == WIRE_OK);
@@ -251,12 +255,7 @@ void play_late_grant(struct scenario *s) {
     scenario_elect(s, 1);
     scenario_run(s, 50);
     struct caller *other = caller_join(s, 60000);
-    open_program(&e, s);
-    struct engine_lease_options keep = {.ttl_ms = 60000};
-    GIVEN(s, engine_lease_keep(e.engine, s->sim->now_ns, &keep, answered, &e) == WIRE_OK);
-    run_program(&e, 50);
-    GIVEN(s, e.results == 1 && e.result.status == WIRE_OK);
-    uint64_t lease = e.result.lease;
+    uint64_t lease = open_with_lease(&e, s);
 
     delay_acquire(&e, "early", lease);
     deliver_kept(&e);

@@ -8,6 +8,15 @@ static void remember(struct scenario *s, uint16_t id) {
     sim_disk_remember(scenario_machine(s, id)->disk);
 }
 
+// A tick has recorded that node `id` has more than its copy.
+static struct caller *cluster_with_old_copy(struct scenario *s, uint16_t id) {
+    struct caller *c = scenario_cluster(s, 3, LARGE_LOGS, 1);
+    remember(s, id);
+    (void)caller_acquire(c, "b");
+    scenario_run(s, TICKED_MS);
+    return c;
+}
+
 static void put_back(struct scenario *s, uint16_t id) {
     scenario_crash(s, id, ALL_LANDS);
     sim_disk_set_back(scenario_machine(s, id)->disk, true);
@@ -26,10 +35,7 @@ static void waits_for(struct scenario *s, uint16_t id, struct caller *c, uint64_
 }
 
 void play_leader_set_back(struct scenario *s) {
-    struct caller *c = scenario_cluster(s, 3, LARGE_LOGS, 1);
-    remember(s, 1);
-    (void)caller_acquire(c, "b");
-    scenario_run(s, TICKED_MS);
+    struct caller *c = cluster_with_old_copy(s, 1);
     scenario_isolate(s, 3);
     uint64_t token = caller_acquire(c, "a");
     scenario_crash(s, 2, ALL_LANDS);
@@ -40,10 +46,7 @@ void play_leader_set_back(struct scenario *s) {
 
 // After its restart, node 3 does not know which of its entries are committed, and applies none.
 void play_witness_restarted(struct scenario *s) {
-    struct caller *c = scenario_cluster(s, 3, LARGE_LOGS, 1);
-    remember(s, 2);
-    (void)caller_acquire(c, "b");
-    scenario_run(s, TICKED_MS);
+    struct caller *c = cluster_with_old_copy(s, 2);
     scenario_crash(s, 3, ALL_LANDS);
     uint64_t token = caller_acquire(c, "a");
     scenario_crash(s, 1, ALL_LANDS);
@@ -72,11 +75,8 @@ void play_set_back_among_few_writes(struct scenario *s) {
 // Node 3 is suspended while it leads, and has never had a reply of node 2. When it continues, it must
 // not bring node 2 up to date before node 2 has learned what it lacks.
 void play_set_back_follows_old_leader(struct scenario *s) {
-    struct caller *c = scenario_cluster(s, 3, LARGE_LOGS, 1);
+    struct caller *c = cluster_with_old_copy(s, 2);
     struct sim_machine *old = scenario_machine(s, 3);
-    remember(s, 2);
-    (void)caller_acquire(c, "b");
-    scenario_run(s, TICKED_MS);
     scenario_crash(s, 2, ALL_LANDS);
     scenario_crash(s, 1, ALL_LANDS);
     scenario_restart(s, 1);
