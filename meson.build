@@ -51,7 +51,7 @@ if get_option('fuzz')
 endif
 
 inc_public = include_directories('include') # the public API
-inc_wire = include_directories('dataplane/wire') # shared by clients and nodes; the lowest layer
+inc_wire = include_directories('protocol/wire') # shared by clients and nodes; the lowest layer
 threads = dependency('threads')
 
 # libconclave needs only libc. Tests, examples and benchmarks need the server.
@@ -65,8 +65,8 @@ foreach name : ['libdpdk', 'liburing', 'libisal', 'libxxhash', 'inih', 'jemalloc
   endif
 endforeach
 
-subdir('dataplane/wire')
-subdir('dataplane/names')
+subdir('protocol/wire')
+subdir('protocol/names')
 subdir('security')
 if server
   subdir('consensus')
@@ -91,7 +91,7 @@ if not meson.is_subproject()
     install_subdir(folder, install_dir: doc_dir, exclude_files: ['meson.build', 'lost.txt'])
   endforeach
   foreach folder, names : {'scripts': ['conclave.service'], 'tests/mutants': ['README.md'],
-      'dataplane/wire': ['conclave_ops.h', 'operations.def']}
+      'protocol/wire': ['conclave_ops.h', 'operations.def']}
     foreach name : names
       install_data(folder / name, install_dir: doc_dir / folder)
     endforeach

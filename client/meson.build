@@ -28,7 +28,7 @@ conclave_whole = static_library('conclave_whole',
   'recipes/wait.c', 'recipes/guard.c', 'recipes/count.c', 'recipes/barrier.c', 'recipes/group.c',
   'recipes/rate.c', 'recipes/observer.c', 'recipes/follower.c',
   include_directories: [inc_public, inc_wire, inc_engine, inc_security,
-    include_directories('library', 'recipes', '../dataplane/names')],
+    include_directories('library', 'recipes', '../protocol/names')],
   link_whole: [conclave_engine, conclave_announce, conclave_names, conclave_wire, conclave_operations]
     + (openssl.found() ? [conclave_security] : []), dependencies: threads,
   c_args: client_args + '-fno-exceptions') # or a cancelled thread would end its turn twice
@@ -56,7 +56,7 @@ if server
   # libconclave-dpdk adds DPDK ports to libconclave. It is installed only as a shared library, like DPDK's drivers.
   conclave_dpdk = static_library('conclave_dpdk', 'dpdk/dpdk.c', 'dpdk/options.c', 'dpdk/channel.c',
     'dpdk/unsized.c',
-    include_directories: [inc_public, inc_port, inc_engine, include_directories('library', '../dataplane/names')])
+    include_directories: [inc_public, inc_port, inc_engine, include_directories('library', '../protocol/names')])
   client_dpdk_dep = declare_dependency(link_with: conclave_dpdk, dependencies: [client_dep, port_dpdk_dep])
   libconclave_dpdk = shared_library('conclave-dpdk', link_whole: conclave_dpdk, link_with: libconclave_shared,
     dependencies: port_dpdk_dep, version: meson.project_version(), soversion: '0',

@@ -16,26 +16,26 @@ MODULES: dict[str, tuple[str, str]] = {
     "include": ("conclave.h", "include/conclave"),
     "include/conclave": ("access.h admin.h dpdk.h election.h groups.h holders.h keys.h recipes.h trace.h watch.h",
                          "include"),
-    "dataplane/wire": ("address.h clocks.h conclave_wire.h conclave_ops.h conclave_random.h members.h operations.h standard_files.h "
+    "protocol/wire": ("address.h clocks.h conclave_wire.h conclave_ops.h conclave_random.h members.h operations.h standard_files.h "
                        "path.h wire.h", ""),
-    "dataplane/names": ("names.h", "dataplane/wire"),
-    "security": ("acceptor.h authority.h cleanup.h dialer.h handshake.h", "dataplane/wire"),
-    "consensus/containers": ("carve.h index.h pack.h pool.h tree.h wheel.h", "dataplane/wire"),
-    "consensus/raft": ("raft.h", "dataplane/wire"),
-    "consensus/machine": ("machine.h journal.h", "dataplane/wire consensus/containers consensus/raft"),
-    "storage": ("store.h disk.h", "dataplane/wire consensus/raft"),
-    "dataplane/port": ("port.h packet.h counters.h dpdk_eal.h", "dataplane/wire dataplane/names"),
-    "dataplane/node": ("node.h", "dataplane/wire dataplane/port consensus/containers consensus/raft "
+    "protocol/names": ("names.h", "protocol/wire"),
+    "security": ("acceptor.h authority.h cleanup.h dialer.h handshake.h", "protocol/wire"),
+    "consensus/containers": ("carve.h index.h pack.h pool.h tree.h wheel.h", "protocol/wire"),
+    "consensus/raft": ("raft.h", "protocol/wire"),
+    "consensus/machine": ("machine.h journal.h", "protocol/wire consensus/containers consensus/raft"),
+    "storage": ("store.h disk.h", "protocol/wire consensus/raft"),
+    "dataplane/port": ("port.h packet.h counters.h dpdk_eal.h", "protocol/wire protocol/names"),
+    "dataplane/node": ("node.h", "protocol/wire dataplane/port consensus/containers consensus/raft "
                                  "consensus/machine storage security"),
-    "dataplane/salvage": ("salvage.h backup_file.h", "dataplane/wire consensus/machine storage"),
-    "dataplane/daemon": ("config.h dev.h", "dataplane/wire dataplane/names dataplane/port dataplane/node storage "
+    "dataplane/salvage": ("salvage.h backup_file.h", "protocol/wire consensus/machine storage"),
+    "dataplane/daemon": ("config.h dev.h", "protocol/wire protocol/names dataplane/port dataplane/node storage "
                                            "security"),
-    "client/engine": ("engine.h", f"{PUBLIC} dataplane/wire"),
-    "client/library": ("handle.h sized.h transport.h", f"{PUBLIC} dataplane/wire dataplane/names client/engine "
+    "client/engine": ("engine.h", f"{PUBLIC} protocol/wire"),
+    "client/library": ("handle.h sized.h transport.h", f"{PUBLIC} protocol/wire protocol/names client/engine "
                                                        "security"),
-    "client/dpdk": ("", f"{PUBLIC} dataplane/wire dataplane/port client/library"),
+    "client/dpdk": ("", f"{PUBLIC} protocol/wire dataplane/port client/library"),
     "client/recipes": ("", f"{PUBLIC} client/library"),
-    "client/cli": ("", f"{PUBLIC} dataplane/daemon dataplane/names dataplane/salvage dataplane/wire storage security"),
+    "client/cli": ("", f"{PUBLIC} dataplane/daemon protocol/names dataplane/salvage protocol/wire storage security"),
 }
 
 

@@ -1,6 +1,6 @@
 """Sends invalid packets of every kind to each node: garbage.py HOST:PORT,... COUNT
 
-This program builds the frames of dataplane/wire/conclave_wire.h itself, so that it can make frames with a single
+This program builds the frames of protocol/wire/conclave_wire.h itself, so that it can make frames with a single
 error.
 """
 import random

@@ -7,7 +7,7 @@ contradictions that a real cluster never has.
 With WAIT (enum wire_wait) the node is recovering. SILENT is a node that it has no contact with, or 0.
 
 Prints the addresses of the nodes, one per line, and answers until it is stopped. The layouts are those
-of dataplane/wire/conclave_wire.h.
+of protocol/wire/conclave_wire.h.
 """
 import select
 import socket

@@ -16,7 +16,7 @@
 // Integrity: the first 4 bytes of `tag` contain the CRC32C of the whole frame, computed with a zeroed
 // `tag`. The other 12 bytes are zero. In a secure cluster, frames travel sealed: see security/sealed.h.
 //
-// This header only defines the layout. dataplane/wire/wire.h encodes frames and checks them.
+// This header only defines the layout. protocol/wire/wire.h encodes frames and checks them.
 #ifndef CONCLAVE_WIRE_H
 #define CONCLAVE_WIRE_H
 
