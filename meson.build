@@ -51,7 +51,7 @@ if get_option('fuzz')
 endif
 
 inc_public = include_directories('include') # the public API
-inc_wire = include_directories('protocol/wire') # shared by clients and nodes; the lowest layer
+inc_wire = include_directories('base', 'protocol/wire') # shared by clients and nodes; the lowest layers
 threads = dependency('threads')
 
 # libconclave needs only libc. Tests, examples and benchmarks need the server.

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base.h"
 #include "engine.h"
 #include "harness.h"
 #include "wire.h"
@@ -87,7 +88,7 @@ static void *setup(uint64_t batch) {
                                      .locks = 256,
                                      .watches = 64};
     struct client *c = calloc(1, sizeof *c);
-    void *memory = aligned_alloc(64, engine_bytes(&options));
+    void *memory = aligned_alloc(CACHE_LINE_BYTES, engine_bytes(&options));
     if (c == NULL || memory == NULL) {
         fprintf(stderr, "client: not enough memory\n");
         free(c);

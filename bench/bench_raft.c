@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base.h"
 #include "harness.h"
 #include "raft/raft.h"
 
@@ -89,8 +90,9 @@ static void *setup(uint64_t batch) {
                                    .seed = 1,
                                    .noop = &noop,
                                    .noop_length = sizeof noop};
-    size_t bytes = (sizeof(struct leader) + 63) & ~(size_t)63;
-    struct leader *l = aligned_alloc(64, (bytes + raft_bytes(&options) + 63) & ~(size_t)63);
+    size_t bytes = ROUND_UP(sizeof(struct leader), CACHE_LINE_BYTES);
+    struct leader *l =
+        aligned_alloc(CACHE_LINE_BYTES, ROUND_UP(bytes + raft_bytes(&options), CACHE_LINE_BYTES));
     if (l == NULL) return NULL;
     memset(l, 0, bytes);
     l->batch = (uint32_t)batch;

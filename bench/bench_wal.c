@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base.h"
 #include "disk.h"
 #include "harness.h"
 #include "store.h"
@@ -109,7 +110,7 @@ static bool open_store(struct log *log) {
         .cluster = 1, .node = 1, .segment_bytes = 4u << 20, .segment_count = 4};
     struct store_recovered found;
     options.disk = log->disk = disk_uring_open(log->directory, error);
-    size_t bytes = (store_bytes(&options) + 4095) & ~(size_t)4095;
+    size_t bytes = ROUND_UP(store_bytes(&options), 4096u);
     log->memory = aligned_alloc(4096, bytes);
     log->snapshot.data = aligned_alloc(4096, STORE_BATCH_BYTES);
     log->hard.data = aligned_alloc(4096, STORE_BLOCK);

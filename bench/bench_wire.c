@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base.h"
 #include "harness.h"
 #include "wire.h"
 
@@ -20,7 +21,7 @@ struct codec {
 
 static void fill_command(struct codec *c) {
     struct wire_request *request = (struct wire_request *)c->command;
-    c->command_length = wire_pad((uint32_t)(sizeof *request + strlen(NAME)));
+    c->command_length = PADDED((uint32_t)(sizeof *request + strlen(NAME)));
     request->head = (struct wire_head){.type = WIRE_REQUEST, .length = (uint16_t)c->command_length};
     request->op = WIRE_OP_LOCK_ACQUIRE;
     request->session = 77;
@@ -66,7 +67,7 @@ static uint32_t encode_request(struct codec *c, uint64_t sequence) {
 }
 
 static void *setup(uint64_t entries) {
-    struct codec *c = aligned_alloc(64, (sizeof *c + 63) & ~(size_t)63);
+    struct codec *c = aligned_alloc(CACHE_LINE_BYTES, ROUND_UP(sizeof *c, CACHE_LINE_BYTES));
     if (c == NULL) return NULL;
     memset(c, 0, sizeof *c);
     c->entries = (uint32_t)entries;

@@ -8,6 +8,7 @@
 
 #include <sys/mman.h>
 
+#include "base.h"
 #include "raft/raft.h"
 
 #define HISTORY_BYTES   (4u << 20) // the default of a node
@@ -126,7 +127,7 @@ static void set_principal(struct burst *b, uint8_t kind, uint8_t permissions, co
     request->mode = kind;
     request->name_length = 1;
     request->value_length = (uint16_t)(quotas + sizeof rule + rule.length);
-    uint32_t bytes = wire_pad(1u + request->value_length);
+    uint32_t bytes = PADDED(1u + request->value_length);
     uint8_t *name = memset(request + 1, 0, bytes);
     *name = 'w';
     memcpy(mempcpy(name + 1 + quotas, &rule, sizeof rule), text, rule.length);

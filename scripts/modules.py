@@ -2,7 +2,7 @@
 """Checks which headers each module includes. Exit status 1 if one breaks the rules below.
 
 A module is a folder. Others may include only its interface: the headers named here. All other
-headers are internal. Tests may include any header.
+headers are internal. Every module may use base/. Tests may include any header.
 """
 import re
 import subprocess
@@ -16,8 +16,8 @@ MODULES: dict[str, tuple[str, str]] = {
     "include": ("conclave.h", "include/conclave"),
     "include/conclave": ("access.h admin.h dpdk.h election.h groups.h holders.h keys.h recipes.h trace.h watch.h",
                          "include"),
-    "protocol/wire": ("address.h clocks.h conclave_wire.h conclave_ops.h conclave_random.h members.h operations.h standard_files.h "
-                       "path.h wire.h", ""),
+    "base": ("base.h clocks.h conclave_random.h standard_files.h", ""),
+    "protocol/wire": ("address.h conclave_wire.h conclave_ops.h members.h operations.h path.h wire.h", ""),
     "protocol/names": ("names.h", "protocol/wire"),
     "security": ("acceptor.h authority.h cleanup.h dialer.h handshake.h", "protocol/wire"),
     "consensus/containers": ("carve.h index.h pack.h pool.h tree.h wheel.h", "protocol/wire"),
@@ -57,7 +57,7 @@ def module_of(source: str, include: str, headers: list[str]) -> str | None:
 def trouble(source: str, include: str, headers: list[str]) -> str | None:
     folder = str(PurePosixPath(source).parent)
     owner = module_of(source, include, headers)
-    if owner is None or owner == folder:
+    if owner in (None, folder, "base"):
         return None
     if owner not in MODULES[folder][1].split():
         return f"{source} includes {include}, but {folder} may not use {owner}"

@@ -4,7 +4,8 @@
 #include <stdatomic.h>
 #include <string.h>
 
-#define SECOND_NS     (1000ull * 1000 * 1000)
+#include "base.h"
+
 #define COOKIE_NS     (15 * SECOND_NS) // a cookie is valid for one to two of these
 #define NODE_CHANNELS 16u              // of one node: it may know this one by several addresses
 #define ACCOUNT_TRIES 32u              // places in the table at which an account may be

@@ -5,13 +5,14 @@
 #ifndef CONCLAVE_SECURITY_CHANNEL_H
 #define CONCLAVE_SECURITY_CHANNEL_H
 
+#include "base.h"
 #include "cipher.h"
 #include "sealed.h"
 
 #define CHANNEL_WINDOW 1024u // a frame may be overtaken by fewer than this many others
 // The opener replaces a channel after this many frames or this time. The old one works for as long again.
 #define CHANNEL_FRAMES (1ull << 36)
-#define CHANNEL_NS     (3600ull * 1000 * 1000 * 1000)
+#define CHANNEL_NS     (3600 * SECOND_NS)
 
 struct channel {
     uint64_t peer_id;       // the other side's id for it

@@ -4,19 +4,19 @@
 #include <stdatomic.h>
 #include <string.h>
 
+#include "base.h"
 #include "wire.h"
 
-#define MS_NS (1000ull * 1000)
 // The least time between two OPENs for one address. It grows only if frames go out unsealed meanwhile:
 // that node may stay open for days.
 #define PAUSE_NS     (2 * MS_NS)
-#define PAUSE_NS_MAX (1000 * MS_NS)
-#define HELD_NS      (1000 * MS_NS) // an older frame is of no use any more
+#define PAUSE_NS_MAX SECOND_NS
+#define HELD_NS      SECOND_NS // an older frame is of no use any more
 #define IDLE_NS      (10 * MS_NS)
 // Unsealed frames may still be on their way for this long after a channel was opened.
-#define SETTLE_NS (1000 * MS_NS)
+#define SETTLE_NS SECOND_NS
 // A refusal of an unsealed frame can be forged, and the cluster may be opened again. So it counts only this long.
-#define SEALED_ONLY_NS (1000 * MS_NS)
+#define SEALED_ONLY_NS SECOND_NS
 
 const char *dialer_counter_name(uint32_t counter) {
     static const char *const names[DIALER_COUNTERS] = {

@@ -2,14 +2,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base.h"
 #include "handshake.h"
 #include "tls.h"
 
-#define MS_NS (1000ull * 1000)
 // A step is not repeated sooner than this, because the node needs some time for it.
 #define REPEAT_NS (20 * MS_NS)
 // A handshake begins again if its node is silent for this long. That is longer than any round trip.
-#define SILENT_NS (1000 * MS_NS)
+#define SILENT_NS SECOND_NS
 
 struct handshake_talk {
     uint64_t node;

@@ -23,6 +23,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base.h"
 #include "disk.h"
 #include "disk_tag.h"
 
@@ -51,7 +52,7 @@ static uint32_t mix(uint64_t a, uint64_t b) {
 }
 
 static uint64_t ns_of(const struct statx_timestamp *t) {
-    return (uint64_t)t->tv_sec * 1000000000ull + t->tv_nsec;
+    return (uint64_t)t->tv_sec * SECOND_NS + t->tv_nsec;
 }
 
 static uint32_t sum_of(const struct record *record) {
@@ -80,13 +81,13 @@ static bool read_status(int fd, struct statx *info) {
 
 // Was the modification time set to an earlier one?
 static bool has_old_mtime(const struct statx *info) {
-    return ns_of(&info->stx_ctime) > ns_of(&info->stx_mtime) + 1000000000ull;
+    return ns_of(&info->stx_ctime) > ns_of(&info->stx_mtime) + SECOND_NS;
 }
 
 static uint64_t new_number(void) {
     struct timespec now;
     clock_gettime(CLOCK_REALTIME, &now);
-    uint64_t ns = (uint64_t)now.tv_sec * 1000000000ull + (uint64_t)now.tv_nsec;
+    uint64_t ns = (uint64_t)now.tv_sec * SECOND_NS + (uint64_t)now.tv_nsec;
     return (uint64_t)mix(ns, (uint64_t)getpid()) << 32 | mix((uint64_t)getpid(), ns);
 }
 

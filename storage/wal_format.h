@@ -24,6 +24,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base.h"
+
 #define WAL_MAGIC   0x4c415743u // "CWAL" as it lies in memory
 #define WAL_VERSION 1
 #define WAL_RESET   1u
@@ -63,7 +65,7 @@ struct wal_record {
 static_assert(sizeof(struct wal_record) == 24, "record is 24 bytes");
 
 static inline uint32_t wal_record_bytes(const struct wal_record *record) {
-    return (uint32_t)sizeof *record + ((record->length + 7u) & ~7u);
+    return (uint32_t)sizeof *record + PADDED(record->length);
 }
 
 #define HARD_STATE_MAGIC      0x44524843u // "CHRD"

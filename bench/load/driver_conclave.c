@@ -6,12 +6,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base.h"
 #include "driver.h"
 
 #define HANDLE_PLACES 4096u // the limit of conclave_options.operations
 #define HANDLES_MAX   (DRIVER_PLACES_MAX / HANDLE_PLACES)
 #define TIMEOUT_MS    10000u
-#define MS_NS         1000000ull
 
 struct place {
     struct library *library;

@@ -7,17 +7,18 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base.h"
 #include "clocks.h"
 #include "output.h"
 
 uint64_t loop_now_ms(void) {
     static struct client_clock clock;
-    return client_clock_ns(&clock) / 1000000;
+    return client_clock_ns(&clock) / MS_NS;
 }
 
 uint64_t loop_safe_wait_ms(uint64_t until_ms) {
     uint64_t now_ms = loop_now_ms(), ms = until_ms > now_ms ? until_ms - now_ms : 0;
-    return clock_safe_wait_ns((ms < INT_MAX ? ms : INT_MAX) * 1000000) / 1000000;
+    return clock_safe_wait_ns((ms < INT_MAX ? ms : INT_MAX) * MS_NS) / MS_NS;
 }
 
 sigset_t loop_signals(const int *numbers) {

@@ -7,11 +7,9 @@
 #include <stddef.h>
 #include <string.h>
 
-#define WORD_MAX 24u // no verb or option is longer
+#include "base.h"
 
-static unsigned least(unsigned a, unsigned b) {
-    return a < b ? a : b;
-}
+#define WORD_MAX 24u // no verb or option is longer
 
 static unsigned mistakes(const char *a, const char *b) {
     size_t rows = strlen(a), columns = strlen(b);
@@ -22,10 +20,10 @@ static unsigned mistakes(const char *a, const char *b) {
     for (size_t i = 1; i <= rows; i++) {
         for (size_t j = 1; j <= columns; j++) {
             unsigned other = table[i - 1][j - 1] + (a[i - 1] != b[j - 1]);
-            unsigned missing = least(table[i - 1][j], table[i][j - 1]) + 1;
-            table[i][j] = least(other, missing);
+            unsigned missing = min_u32(table[i - 1][j], table[i][j - 1]) + 1;
+            table[i][j] = min_u32(other, missing);
             if (i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1])
-                table[i][j] = least(table[i][j], table[i - 2][j - 2] + 1);
+                table[i][j] = min_u32(table[i][j], table[i - 2][j - 2] + 1);
         }
     }
     return table[rows][columns];

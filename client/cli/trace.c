@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "base.h"
 #include "cli.h"
 
 #define TURN_MS     10u    // short enough: nodes keep traces for a second
@@ -54,7 +55,7 @@ struct tracer {
 static uint64_t now_ns(void) {
     struct timespec now;
     (void)clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
+    return (uint64_t)now.tv_sec * SECOND_NS + (uint64_t)now.tv_nsec;
 }
 
 // ---------------------------------------------------------------- own operations
@@ -159,7 +160,7 @@ static enum conclave_status collect_traces(struct tracer *tracer) {
     }
     uint64_t began_ns = now_ns(), silent_ms = cli_timeout_ms(tracer->cli, 5000);
     for (uint64_t ms = 0; ms < patience_ms && tracer->status == CONCLAVE_OK;
-         ms = (now_ns() - began_ns) / 1000000) {
+         ms = (now_ns() - began_ns) / MS_NS) {
         if (!tracer->observe_ms && tracer->leader.count >= tracer->count) break;
         if (!tracer->observe_ms && tracer->leader.count == 0 && ms > silent_ms) break;
         ask_next_node(tracer);

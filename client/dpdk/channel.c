@@ -8,11 +8,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base.h"
 #include "dpdk_internal.h"
 
 // The first datagram to a node waits this long for the node's MAC address (RFC 1122, 2.3.2.2).
 // Without that, it would always be lost, and the request would have to wait for its retry.
-#define HOLD_NS (1000ull * 1000 * 1000)
+#define HOLD_NS SECOND_NS
 
 #define FORKED                                                                                     \
     "The DPDK port belongs to the parent process: use conclave_open() in a child process."

@@ -15,7 +15,7 @@ struct layout {
 
 static void *take_array(struct layout *layout, size_t count, size_t size) {
     void *array = layout->memory ? layout->memory + layout->bytes : NULL;
-    layout->bytes += (count * size + 63u) & ~(size_t)63u;
+    layout->bytes += ROUND_UP(count * size, CACHE_LINE_BYTES);
     return array;
 }
 

@@ -2,13 +2,12 @@
 #ifndef CONCLAVE_CLIENT_ENGINE_STATE_H
 #define CONCLAVE_CLIENT_ENGINE_STATE_H
 
+#include "base.h"
 #include "engine.h"
 #include "list.h"
 #include "path.h"
 #include "timers.h"
 #include "wire.h"
-
-#define MS_NS (1000ull * 1000ull)
 
 // ---------------------------------------------------------------- nodes
 
@@ -67,33 +66,33 @@ struct engine_train { // train.c: the datagrams that the next one may join
 // ---------------------------------------------------------------- requests
 
 // The engine sends a request again after the measured round trip, and then doubles the time.
-#define RETRY_NS_FIRST (100ull * MS_NS) // before anything was measured
-#define RETRY_NS_MIN   (20ull * MS_NS)
-#define RETRY_NS_MAX   (1000ull * MS_NS)
+#define RETRY_NS_FIRST (100 * MS_NS) // before anything was measured
+#define RETRY_NS_MIN   (20 * MS_NS)
+#define RETRY_NS_MAX   SECOND_NS
 // The engine follows this many redirections at once. Later ones wait, because two nodes may name
 // each other as the leader.
 #define REDIRECTS_AT_ONCE 2u
-#define REDIRECT_NS       (10ull * MS_NS)
-#define REDIRECT_NS_MAX   (250ull * MS_NS)
+#define REDIRECT_NS       (10 * MS_NS)
+#define REDIRECT_NS_MAX   (250 * MS_NS)
 // After WIRE_BUSY the engine waits for a quarter of the time since the first attempt, within these
 // limits. So a short overload does not cause a long pause.
-#define BUSY_NS     (2ull * MS_NS)
-#define BUSY_NS_MAX (500ull * MS_NS)
+#define BUSY_NS     (2 * MS_NS)
+#define BUSY_NS_MAX (500 * MS_NS)
 // The engine polls a queued claim at these intervals, because the event that grants it may be lost.
-#define POLL_NS_FIRST (100ull * MS_NS)
-#define POLL_NS_MAX   (1000ull * MS_NS)
+#define POLL_NS_FIRST (100 * MS_NS)
+#define POLL_NS_MAX   SECOND_NS
 // Polls are due at multiples of this time, so that those of many claims share datagrams.
-#define POLL_NS_STEP (20ull * MS_NS)
+#define POLL_NS_STEP (20 * MS_NS)
 // With more claims than POLL_FEW, polls take turns: POLL_ROUND of them in each POLL_ROUND_NS.
 #define POLL_FEW      64u
 #define POLL_ROUND    32u
-#define POLL_ROUND_NS (250ull * MS_NS)
+#define POLL_ROUND_NS (250 * MS_NS)
 // engine_postpone_send() gathers at most this many changes.
 #define GATHER_MAX 64u
 // The cluster keeps a session for at least a minute after its last request (machine.h). So a
 // request that was sent once, less than half a minute ago, and got WIRE_NO_SESSION was never
 // executed.
-#define SESSION_SURE_NS (30000ull * MS_NS)
+#define SESSION_SURE_NS (30 * SECOND_NS)
 
 enum request_state {
     REQUEST_FREE = 0,

@@ -9,11 +9,11 @@
 
 #include "engine_internal.h"
 
-#define ASK_NS           (1000ull * MS_NS)
-#define ASK_SOON_NS      (200ull * MS_NS)
-#define ASK_OLDER_NS     (10000ull * MS_NS) // a cluster without a table may have been upgraded
-#define MOVING_NS        (5000ull * MS_NS)  // a member that has been silent for longer is just down
-#define TRY_AGAIN_NS     (5000ull * MS_NS)
+#define ASK_NS           SECOND_NS
+#define ASK_SOON_NS      (200 * MS_NS)
+#define ASK_OLDER_NS     (10 * SECOND_NS) // a cluster without a table may have been upgraded
+#define MOVING_NS        (5 * SECOND_NS)  // a member that has been silent for longer is just down
+#define TRY_AGAIN_NS     (5 * SECOND_NS)
 #define LEVEL_WITH_TABLE 4u
 
 static bool member_may_be_moving(const struct engine *engine) {

@@ -21,8 +21,7 @@
 //   - So is a claim that another session has requested since: handles can share a lease.
 #include "engine_internal.h"
 
-#define STEP_TIMEOUT_NS                                                                            \
-    (5000ull * MS_NS) // then the step is repeated, and frees its session's window
+#define STEP_TIMEOUT_NS (5 * SECOND_NS) // then the step is repeated, and frees its session's window
 
 static void go_to(struct engine_orphan *orphan, enum orphan_step step) {
     orphan->step = (uint8_t)step;

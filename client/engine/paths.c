@@ -9,11 +9,11 @@
 #include "engine_internal.h"
 
 #define ROUNDS         3u
-#define PROBE_AGAIN_NS (1000ull * MS_NS)
-#define WIDEN_NS       (10000ull * MS_NS) // a narrow path is probed again after this time
+#define PROBE_AGAIN_NS SECOND_NS
+#define WIDEN_NS       (10 * SECOND_NS) // a narrow path is probed again after this time
 // A leader that has died is silent too, but followers soon stop naming it.
-#define UNREACHABLE_NS (300ull * MS_NS)
-#define RELAY_NS       (1000ull * MS_NS)
+#define UNREACHABLE_NS (300 * MS_NS)
+#define RELAY_NS       SECOND_NS
 
 void paths_suspect(struct engine *engine, uint32_t endpoint) {
     struct engine_paths *paths = &engine->paths;

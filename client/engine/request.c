@@ -181,7 +181,7 @@ static void request_init(struct engine *engine, struct engine_request *request,
     if (call->name_length) memcpy(request->name, call->name, call->name_length);
     request->value = call->value;
     if (call->value_length == 0 || call->value_stays) return;
-    uint32_t offset = wire_pad(call->name_length);
+    uint32_t offset = PADDED(call->name_length);
     if (offset + call->value_length > sizeof request->name)
         request->block = engine_take_block(engine);
     void *copy = request->block ? request->block : request->name + offset;

@@ -17,8 +17,8 @@
 #define PROBES_MAX 16u
 #define RISE_EVERY 4u // so many completed requests let one more refused request go
 // Late replies postpone the repetition of unanswered requests at most by this time.
-#define POSTPONE_NS_MAX (250ull * MS_NS)
-#define CROWD_NS        (400ull * MS_NS) // for a node to open the channels of 10,000 clients
+#define POSTPONE_NS_MAX (250 * MS_NS)
+#define CROWD_NS        (400 * MS_NS) // for a node to open the channels of 10,000 clients
 
 // May this request be repeated by its own timer? It becomes a probe if necessary and possible.
 static bool take_turn(struct engine *engine, struct engine_request *request) {

@@ -6,7 +6,7 @@
 // Without a useful hint it tries the next endpoint, so in the end it asks every node.
 #include "engine_internal.h"
 
-#define ELECTION_NS_USUAL (500ull * MS_NS)
+#define ELECTION_NS_USUAL (500 * MS_NS)
 
 uint32_t route_find(const struct engine *engine, uint64_t address) {
     for (uint32_t i = 0; i < engine->endpoint_count; i++) {

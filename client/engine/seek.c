@@ -9,7 +9,7 @@
 
 // A silence of this length is worth a question. It is ten times as long as a synced write, so that
 // questions are rare while all is well, and a third of the fastest election.
-#define SEEK_NS_MIN (3ull * MS_NS)
+#define SEEK_NS_MIN (3 * MS_NS)
 
 // When the leader began to owe us an answer without saying anything. NEVER: it does not owe one.
 static uint64_t silent_since_ns(const struct engine *engine) {
@@ -94,7 +94,7 @@ void seek_tick(struct engine *engine) {
 // Nodes don't answer frames with the id of another cluster. So a cluster that was set up again with
 // a new id is silent for clients that know the old one. After this time the engine asks for the id
 // again, unless the caller has given it.
-#define MISSING_NS (3000ull * MS_NS)
+#define MISSING_NS (3 * SECOND_NS)
 
 // When the cluster counts as missing if no node is heard before.
 static uint64_t missing_at_ns(const struct engine *engine) {

@@ -27,8 +27,8 @@
 // engine renews its leases only in the first one.
 #include "engine_internal.h"
 
-#define REFUSED_PAUSE_NS (1000ull * MS_NS) // after a session could not be opened
-#define SKIP_LENGTHS     20u // each is twice the one before. 64 bits last for centuries
+#define REFUSED_PAUSE_NS SECOND_NS // after a session could not be opened
+#define SKIP_LENGTHS     20u       // each is twice the one before. 64 bits last for centuries
 
 // ---------------------------------------------------------------- opening
 

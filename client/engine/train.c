@@ -7,7 +7,7 @@
 // engine sends single datagrams for a while.
 #include "engine_internal.h"
 
-#define PAUSE_NS (2000ull * MS_NS)
+#define PAUSE_NS (2 * SECOND_NS)
 
 bool train_add(struct engine *engine, struct engine_request *first, uint32_t length, bool more) {
     struct engine_train *train = &engine->train;

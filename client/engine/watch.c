@@ -47,7 +47,7 @@ const struct wire_happened *watch_next_event(const struct engine_result *answer,
     const struct wire_happened *event = place;
     uint32_t length = (uint32_t)sizeof *event + event->name_length + event->value_length;
     if (*at + length > answer->value_length) return NULL;
-    *at += wire_pad(length);
+    *at += PADDED(length);
     return event;
 }
 

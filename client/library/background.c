@@ -11,16 +11,16 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base.h"
 #include "clocks.h"
 #include "handle.h"
 
 // fork() waits this long for a moment without callbacks, so that the child does not inherit a mutex that
 // one of them has locked. A callback that takes longer may be waiting for the thread that forks.
-#define FORK_PATIENCE_NS (1000ull * 1000 * 1000)
+#define FORK_PATIENCE_NS SECOND_NS
 #define FORK_PAUSE_NS    100000
-#define CIRCLE_PAUSE_NS  1000000
+#define CIRCLE_PAUSE_NS  MS_NS
 #define CIRCLE_MAX       64u // a longer chain of waiting callbacks counts as a circle
-#define SECOND_NS        (1000ull * 1000 * 1000)
 
 struct background {
     pthread_mutex_t mutex;

@@ -3,12 +3,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base.h"
 #include "handle.h"
 
 #define BLOCK_PIECES ((WIRE_BACKUP_BLOCK + WIRE_BACKUP_BYTES - 1) / WIRE_BACKUP_BYTES)
 // A copy begins again after a change of leader, and when the parts of a snapshot had to be merged.
 #define ATTEMPTS_MAX 8u
-#define ROUND_NS     (1000ull * 1000 * 1000)
+#define ROUND_NS     SECOND_NS
 
 struct copy {
     uint64_t stream;

@@ -4,6 +4,8 @@
 
 #include <string.h>
 
+#include "base.h"
+
 // Copies a text with its final zero to the caller's room.
 static const void *move_to_room(struct waiter *waiter, const void *text, uint32_t length) {
     if (waiter->room_bytes < length + 1u) {
@@ -57,7 +59,7 @@ void waiter_done(void *context, const struct conclave_result *result) {
     move_texts(waiter, listed);
 }
 
-#define CLEAN_UP_NS (100ull * 1000 * 1000)
+#define CLEAN_UP_NS (100 * MS_NS)
 
 static _Thread_local struct interruptible recipe;
 

@@ -4,16 +4,16 @@
 #include <errno.h>
 #include <time.h>
 
+#include "base.h"
 #include "clocks.h"
 #include "handle.h"
 
-#define MS_NS (1000ull * 1000ull)
 // Datagrams received in one round. The limit keeps a flood of them from delaying the timers.
 #define RECEIVE_MAX 256u
 // After this time, a child process that could not open a socket tries again.
-#define BORROWED_NS (20ull * MS_NS)
+#define BORROWED_NS (20 * MS_NS)
 // Sleeping does not count the time in which the machine is suspended, but leases do.
-#define SLEEP_NS_MAX (1000ull * MS_NS)
+#define SLEEP_NS_MAX SECOND_NS
 
 void handle_enter(conclave_t *handle) {
     if ((owner_is_here(&handle->owner) && !handle->borrowed) || handle->calling_back) return;
@@ -182,8 +182,8 @@ nfds_t handle_ring_polls(const conclave_t *handle, struct pollfd polls[CONCLAVE_
 bool handle_sleep(struct pollfd *polls, nfds_t count, uint64_t until_ns) {
     uint64_t ns = sleep_ns(until_ns);
     struct timespec time = {
-        .tv_sec = (time_t)(ns / 1000000000ull),
-        .tv_nsec = (long)(ns % 1000000000ull),
+        .tv_sec = (time_t)(ns / SECOND_NS),
+        .tv_nsec = (long)(ns % SECOND_NS),
     };
     return ppoll(polls, count, &time, NULL) >= 0 || errno != EINTR;
 }

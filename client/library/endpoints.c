@@ -5,8 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base.h"
+
 #define EXAMPLE         "write HOST:PORT, for example 10.0.0.1:7100"
-#define LOOKUP_AGAIN_NS (1000ull * 1000 * 1000)
+#define LOOKUP_AGAIN_NS SECOND_NS
 static_assert(ENGINE_ENDPOINTS_MAX <= NAMES_LOOKUP_MAX, "one lookup for all names");
 
 static bool set_error(char *error, const char *what, const char *name, const char *advice) {

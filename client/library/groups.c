@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base.h"
 #include "handle.h"
 #include "wire.h"
 
@@ -29,7 +30,7 @@ uint32_t conclave_group_of(const char *name, uint32_t groups) {
 // ---------------------------------------------------------------- opening
 
 static enum conclave_status wait_for_groups(conclave_t *handle, uint64_t timeout_ms, char *error) {
-    uint64_t end_ns = handle_now_ns() + timeout_ms * 1000000ull;
+    uint64_t end_ns = handle_now_ns() + timeout_ms * MS_NS;
     engine_learn_cluster(handle->engine);
     conclave_process(handle);
     for (uint64_t now_ns; conclave_groups(handle) == 0;

@@ -10,11 +10,11 @@
 #include <unistd.h>
 
 #include "announce.h"
+#include "base.h"
 #include "cleanup.h"
 #include "clocks.h"
 #include "wire.h"
 
-#define MS_NS           (1000ull * 1000ull)
 #define HUGE_PAGE_BYTES (2u << 20)
 
 uint64_t handle_now_ns(void) {

@@ -6,6 +6,7 @@
 #include <pthread.h>
 
 #include "background.h"
+#include "base.h"
 #include "cancel.h"
 #include "endpoints.h"
 #include "engine.h"
@@ -162,7 +163,7 @@ bool handle_calls_back(const conclave_t *handle);
 // the thread's blocking calls, and ends its turn.
 bool handle_round(conclave_t *handle, uint64_t wait_ns);
 // Blocking calls notice conclave_interrupt() and pthread_cancel() after this time at the latest.
-#define HANDLE_ROUND_NS (100ull * 1000 * 1000)
+#define HANDLE_ROUND_NS (100 * MS_NS)
 // The steps of such a round. A time of 0 means at once, and UINT64_MAX never.
 uint64_t handle_ring_due_ns(const conclave_t *handle);
 nfds_t handle_ring_polls(const conclave_t *handle, struct pollfd polls[CONCLAVE_GROUPS_MAX]);

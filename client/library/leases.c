@@ -1,4 +1,5 @@
 // Leases: single requests, and leases that the library renews.
+#include "base.h"
 #include "handle.h"
 
 enum conclave_status conclave_lease_grant_start(conclave_t *handle, uint64_t ttl_ms,
@@ -114,5 +115,5 @@ enum conclave_status conclave_lease_forget(conclave_t *handle, uint64_t lease) {
 uint64_t conclave_lease_remaining_ms(const conclave_t *handle, uint64_t lease) {
     HANDLE_READ(handle);
     if (!owner_is_here(&handle->owner)) return 0; // it belongs to the parent process
-    return engine_lease_remaining_ns(handle->engine, handle_now_ns(), lease) / 1000000;
+    return engine_lease_remaining_ns(handle->engine, handle_now_ns(), lease) / MS_NS;
 }

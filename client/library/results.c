@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base.h"
 #include "handle.h"
 #include "operations.h"
 #include "wire.h"
@@ -210,7 +211,7 @@ static void take_places(struct conclave_result *to, const struct engine_result *
             .claim = convert_claim(from, &place.claim),
             .holder = holder_read(note, place.note_length),
         };
-        at += wire_pad(length);
+        at += PADDED(length);
     }
 }
 
@@ -296,7 +297,7 @@ static void take_keys(struct conclave_result *to, const struct engine_result *fr
             .version = key.version,
             .lease = key.lease,
         };
-        at += wire_pad(length);
+        at += PADDED(length);
     }
 }
 
@@ -334,7 +335,7 @@ static void take_results(struct conclave_result *to, const struct engine_result 
             .value = copy_text(room, (const uint8_t *)from->value + at, result.value_length),
             .value_length = result.value_length,
         };
-        at += wire_pad(result.value_length);
+        at += PADDED(result.value_length);
     }
 }
 

@@ -10,11 +10,11 @@
 #include <sys/random.h>
 #include <unistd.h>
 
+#include "base.h"
 #include "dialer.h"
 #include "handshake.h"
 #include "wire.h"
 
-#define SECOND_NS (1000ull * 1000 * 1000)
 // Between two attempts at a handshake while frames get through without it.
 #define PATIENT_NS SECOND_NS
 

@@ -2,6 +2,7 @@
 // first mistake is remembered, and conclave_txn_start() returns it.
 #include <string.h>
 
+#include "base.h"
 #include "handle.h"
 
 static_assert(sizeof((struct conclave_txn *)0)->bytes == WIRE_VALUE_MAX, "a value");
@@ -13,7 +14,7 @@ static uint8_t *add_part(struct conclave_txn *txn, uint32_t head, uint32_t name_
     if (txn->status != CONCLAVE_OK) return NULL;
     if (txn->length == 0) txn->length = sizeof(struct wire_txn);
     uint32_t count = txn->compares + txn->thens + txn->elses;
-    uint64_t bytes = ((uint64_t)head + name_length + value_length + 7) & ~7ull;
+    uint64_t bytes = PADDED((uint64_t)head + name_length + value_length);
     if (count >= WIRE_TXN_MAX || txn->length + bytes > sizeof txn->bytes) {
         txn->status = CONCLAVE_TOO_LARGE;
         return NULL;

@@ -2,10 +2,9 @@
 // missed between the two.
 #include <stdio.h>
 
+#include "base.h"
 #include "handle.h"
 #include "recipe.h"
-
-#define MS_NS 1000000ull
 
 struct changes {
     bool any;

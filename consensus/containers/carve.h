@@ -5,8 +5,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base.h"
+
 static inline size_t carve_bytes(size_t bytes) {
-    return (bytes + 63u) & ~(size_t)63u;
+    return ROUND_UP(bytes, CACHE_LINE_BYTES);
 }
 
 // Returns the start of *memory, and advances it by carve_bytes(bytes).

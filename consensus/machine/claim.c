@@ -178,7 +178,7 @@ void claim_dequeue(struct machine *m, uint32_t slot) {
 void claim_set_wait(struct machine *m, uint32_t slot, uint64_t wait_ms) {
     struct claim *claim = claim_edit(m, slot);
     bool bounded = wait_ms != WIRE_WAIT_FOREVER;
-    claim->until_ns = bounded ? m->head.time_ns + wait_ms * 1000000ull : UINT64_MAX;
+    claim->until_ns = bounded ? m->head.time_ns + wait_ms * MS_NS : UINT64_MAX;
     claim_time_wait(m, slot);
     time_opening(m, slot);
 }

@@ -16,11 +16,7 @@
 #define GO_AT_ONCE 32u
 
 static uint32_t seconds_of(uint64_t time_ns) { // never 0, which means "not forgotten"
-    return 1 + (uint32_t)(time_ns / 1000000000u);
-}
-
-static uint32_t least(uint32_t count, uint32_t most) {
-    return count < most ? count : most;
+    return 1 + (uint32_t)(time_ns / SECOND_NS);
 }
 
 // Keys and decisions are in the same pools. The limit of a pool is the agreed limit of keys plus
@@ -30,9 +26,9 @@ void decision_set_limits(struct machine *m) {
     const struct machine_limits *agreed = &m->head.agreed;
     bool own = m->cluster.level > 0;
     m->pools[TABLE_KEY].limit =
-        agreed->keys + (own ? least(m->decisions, decisions_max(agreed->keys)) : 0);
+        agreed->keys + (own ? min_u32(m->decisions, decisions_max(agreed->keys)) : 0);
     m->pools[TABLE_PIECE].limit =
-        agreed->pieces + (own ? least(m->decided_pieces, decisions_max(agreed->pieces)) : 0);
+        agreed->pieces + (own ? min_u32(m->decided_pieces, decisions_max(agreed->pieces)) : 0);
 }
 
 void decision_set_max_limits(struct machine *m) {

@@ -20,13 +20,14 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base.h"
 #include "conclave_ops.h"
 
 // A block has room for about 50 events of locks, or for 3 of the largest events. A search reads at
 // most one block.
 #define JOURNAL_BLOCK_BYTES 4096u
 #define JOURNAL_BYTES_MIN   (16u * JOURNAL_BLOCK_BYTES)
-#define JOURNAL_EVENT_MAX   ((40u + WIRE_NAME_MAX + WIRE_VALUE_MAX + 7u) & ~7u)
+#define JOURNAL_EVENT_MAX   PADDED(40u + WIRE_NAME_MAX + WIRE_VALUE_MAX)
 
 struct journal_place {
     uint64_t revision;
@@ -69,7 +70,7 @@ uint64_t journal_seek(const struct journal *journal, struct journal_place place)
 const struct wire_happened *journal_next(const struct journal *journal, uint64_t *offset);
 
 static inline uint32_t journal_event_bytes(uint32_t name_length, uint32_t value_length) {
-    return ((uint32_t)sizeof(struct wire_happened) + name_length + value_length + 7u) & ~7u;
+    return PADDED((uint32_t)sizeof(struct wire_happened) + name_length + value_length);
 }
 
 #endif

@@ -24,7 +24,7 @@ void lease_index(struct machine *m, uint32_t slot) {
 }
 
 uint64_t lease_deadline(uint64_t time_ns, uint32_t ttl_ms) {
-    uint64_t ttl_ns = ttl_ms * 1000000ull;
+    uint64_t ttl_ns = ttl_ms * MS_NS;
     return time_ns + ttl_ns + ttl_ns / MACHINE_DRIFT_DIVISOR;
 }
 

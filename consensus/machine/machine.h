@@ -21,13 +21,14 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base.h"
 #include "conclave_ops.h"
 
 // Clock rates differ by at most 1/1000 (e in docs/semantics.md). The cluster adds this to each TTL.
 #define MACHINE_DRIFT_DIVISOR 1000u
 // If the table of sessions is full, a new session replaces one that has been idle for at least this
 // time. Clients do not retry for that long.
-#define MACHINE_SESSION_IDLE_NS (60ull * 1000 * 1000 * 1000)
+#define MACHINE_SESSION_IDLE_NS (60 * SECOND_NS)
 
 // While the disks are full, sessions may take the state this far beyond its limit (growth.c).
 #define MACHINE_SPARE_BYTES (2u << 20)
@@ -206,7 +207,7 @@ void machine_drop_leases(struct machine *machine);
 // proposes them as EXPIRE_LEASES and EXPIRE_WAITS, and sets `term`. If the proposal gets lost, the
 // same ones are returned again after MACHINE_RETRY_NS. Returns at most `max`, and does a limited
 // amount of work.
-#define MACHINE_RETRY_NS (200ull * 1000 * 1000)
+#define MACHINE_RETRY_NS (200 * MS_NS)
 uint32_t machine_due_leases(struct machine *machine, uint64_t time_ns, struct wire_expiry *out,
                             uint32_t max);
 uint32_t machine_due_waits(struct machine *machine, uint64_t time_ns, struct wire_wait_expiry *out,

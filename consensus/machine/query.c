@@ -7,7 +7,7 @@
 #define CLAIMS_LOOKED_AT 1024u
 
 static uint64_t ms_since(uint64_t time_ns, uint64_t since_ns) {
-    return time_ns > since_ns ? (time_ns - since_ns) / 1000000 : 0;
+    return time_ns > since_ns ? (time_ns - since_ns) / MS_NS : 0;
 }
 
 static struct wire_claim describe_claim(const struct machine *m, uint64_t time_ns, uint32_t slot) {
@@ -31,7 +31,7 @@ static void query_lease_ttl(const struct machine *m, uint64_t time_ns,
     if (reply->status != WIRE_OK) return;
     const struct lease *lease = lease_at(m, slot);
     reply->granted_ms = lease->ttl_ms;
-    reply->remaining_ms = (lease->deadline_ns - time_ns) / 1000000;
+    reply->remaining_ms = (lease->deadline_ns - time_ns) / MS_NS;
 }
 
 // The next page begins at a slot, and slots differ between nodes. So the number of a page also
@@ -61,7 +61,7 @@ static uint32_t query_leases(const struct machine *m, uint64_t time_ns,
         const struct lease *lease = lease_at(m, slot);
         uint64_t left_ns = lease_alive(lease, time_ns) ? lease->deadline_ns - time_ns : 0;
         out[listed++] = (struct wire_lease){.lease = lease->id,
-                                            .remaining_ms = left_ns / 1000000,
+                                            .remaining_ms = left_ns / MS_NS,
                                             .ttl_ms = lease->ttl_ms,
                                             .delay_ms = lease->delay_ms,
                                             .claims = lease->claim_count,
@@ -101,7 +101,7 @@ static uint32_t write_place(const struct machine *m, uint64_t time_ns, uint32_t 
     struct wire_place place = {.claim = describe_claim(m, time_ns, slot),
                                .name_length = label->length,
                                .note_length = lease != NULL ? lease->note_length : 0};
-    uint32_t bytes = wire_pad((uint32_t)sizeof place + place.name_length + place.note_length);
+    uint32_t bytes = PADDED((uint32_t)sizeof place + place.name_length + place.note_length);
     if (bytes > room) return 0;
     memset(out, 0, bytes);
     memcpy(out, &place, sizeof place);

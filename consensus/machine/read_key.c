@@ -1,10 +1,6 @@
 // Reads of keys: a single one, or all with a prefix, in the order of their names.
 #include "machine/machine_internal.h"
 
-static uint32_t padded(uint32_t bytes) {
-    return (bytes + 7u) & ~7u;
-}
-
 // Writes a struct wire_key with name and value, and returns its length. If there is not enough room
 // for all of it, writes nothing and returns 0.
 static uint32_t write_key(const struct machine *m, uint32_t slot, bool with_value, uint8_t *out,
@@ -12,7 +8,7 @@ static uint32_t write_key(const struct machine *m, uint32_t slot, bool with_valu
     const struct key *key = key_at(m, slot);
     uint32_t value_length = with_value ? key->value_length : 0;
     uint32_t bytes = (uint32_t)sizeof(struct wire_key) + key->label.length + value_length;
-    if (padded(bytes) > room) return 0;
+    if (PADDED(bytes) > room) return 0;
     struct wire_key told = {.created = key->created,
                             .modified = key->modified,
                             .version = key->version,
@@ -22,8 +18,8 @@ static uint32_t write_key(const struct machine *m, uint32_t slot, bool with_valu
     memcpy(out, &told, sizeof told);
     label_copy(m, &key->label, out + sizeof told);
     text_copy(m, key->value, out + sizeof told + told.name_length, value_length);
-    memset(out + bytes, 0, padded(bytes) - bytes);
-    return padded(bytes);
+    memset(out + bytes, 0, PADDED(bytes) - bytes);
+    return PADDED(bytes);
 }
 
 uint32_t key_get(const struct machine *m, const struct wire_request *request,

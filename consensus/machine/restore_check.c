@@ -13,7 +13,7 @@
 // The id of an object must be new, and nothing in it may be later than the snapshot.
 
 static bool ends_by(uint64_t until_ns, uint64_t time_ns, uint64_t most_ms) {
-    return until_ns <= time_ns || until_ns - time_ns <= most_ms * 1000000;
+    return until_ns <= time_ns || until_ns - time_ns <= most_ms * MS_NS;
 }
 
 static bool claim_is_valid(const struct machine *m, const struct claim *c) {

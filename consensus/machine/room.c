@@ -3,17 +3,13 @@
 #include "machine/machine_internal.h"
 #include "raft/raft.h"
 
-static uint32_t greater(uint32_t a, uint32_t b) {
-    return a > b ? a : b;
-}
-
 static void raise_to(struct machine_limits *room, const struct machine_limits *limits) {
-    room->sessions = greater(room->sessions, limits->sessions);
-    room->leases = greater(room->leases, limits->leases);
-    room->locks = greater(room->locks, limits->locks);
-    room->claims = greater(room->claims, limits->claims);
-    room->keys = greater(room->keys, limits->keys);
-    room->pieces = greater(room->pieces, limits->pieces);
+    room->sessions = max_u32(room->sessions, limits->sessions);
+    room->leases = max_u32(room->leases, limits->leases);
+    room->locks = max_u32(room->locks, limits->locks);
+    room->claims = max_u32(room->claims, limits->claims);
+    room->keys = max_u32(room->keys, limits->keys);
+    room->pieces = max_u32(room->pieces, limits->pieces);
 }
 
 bool machine_room_for_restore(const struct machine *m, struct machine_limits *room) {

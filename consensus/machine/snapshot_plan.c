@@ -13,10 +13,6 @@
 #define SMALLEST_SHARE 128u
 #define EVERYTHING     (UINT64_MAX / 2) // as the step of a merge
 
-static uint64_t greater(uint64_t a, uint64_t b) {
-    return a > b ? a : b;
-}
-
 static void begin_merge(struct snapshot_link *link) {
     link->merging = true;
     link->merge_table = link->merge_group = 0;
@@ -44,7 +40,7 @@ static uint64_t merge_step(const struct machine *m, const struct machine_merging
     if (m->unstored) return 0;
     // Each part repeats the newest events. With a small log, they outweigh the changed objects.
     uint64_t anyway = out->selected_bytes + (out->events_end - out->events_first);
-    return greater(greater(rules->bytes, least), anyway * rules->percent / 100);
+    return max_u64(max_u64(rules->bytes, least), anyway * rules->percent / 100);
 }
 
 // A merge can't be given up, and its parts stay until it ends. So they must leave room for a last
@@ -78,7 +74,7 @@ struct machine_part snapshot_plan(struct machine *m, const struct machine_mergin
         if (link->merging) part.ends_merge = advance_merge(m, step);
     }
     if (!whole && merge_must_end(m, rules, events)) part.ends_merge = advance_merge(m, EVERYTHING);
-    uint64_t weight = greater(out->selected_bytes, least) + events;
+    uint64_t weight = max_u64(out->selected_bytes, least) + events;
     link->merge_weight += weight;
     link->weight = part.ends_merge ? link->merge_weight : link->weight + weight;
     if (part.begins_merge && part.ends_merge) link->previous = 0;

@@ -4,10 +4,6 @@
 #include "machine/hash.h"
 #include "machine/machine_internal.h"
 
-static uint32_t least(uint32_t a, uint32_t b) {
-    return a < b ? a : b;
-}
-
 // Copies the first and the last `size` bytes. They may overlap.
 static inline void copy_ends(uint8_t *to, const uint8_t *from, size_t length, size_t size) {
     memcpy(to, from, size);
@@ -41,7 +37,8 @@ uint32_t text_store(struct machine *m, const void *bytes, uint32_t length) {
         assert(slot != 0 && "the caller has checked that there is room");
         struct piece *piece = pool_at(&m->pools[TABLE_PIECE], slot);
         *piece = (struct piece){0};
-        copy_short(piece->bytes, (const uint8_t *)bytes + done, least(length - done, PIECE_BYTES));
+        copy_short(piece->bytes, (const uint8_t *)bytes + done,
+                   min_u32(length - done, PIECE_BYTES));
         *link = slot;
         link = &piece->next;
     }
@@ -60,7 +57,8 @@ uint32_t text_replace(struct machine *m, uint32_t first, const void *bytes, uint
     uint32_t *link = &first, done = 0;
     for (; done < length && *link != 0; done += PIECE_BYTES) {
         struct piece *piece = pool_edit(&m->pools[TABLE_PIECE], *link);
-        copy_short(piece->bytes, (const uint8_t *)bytes + done, least(length - done, PIECE_BYTES));
+        copy_short(piece->bytes, (const uint8_t *)bytes + done,
+                   min_u32(length - done, PIECE_BYTES));
         link = &piece->next;
     }
     text_free(m, *link);
@@ -71,7 +69,8 @@ uint32_t text_replace(struct machine *m, uint32_t first, const void *bytes, uint
 bool text_equals(const struct machine *m, uint32_t first, const void *bytes, uint32_t length) {
     for (uint32_t done = 0; done < length; done += PIECE_BYTES) {
         const struct piece *piece = piece_at(m, first);
-        if (memcmp(piece->bytes, (const uint8_t *)bytes + done, least(length - done, PIECE_BYTES)))
+        if (memcmp(piece->bytes, (const uint8_t *)bytes + done,
+                   min_u32(length - done, PIECE_BYTES)))
             return false;
         first = piece->next;
     }
@@ -81,7 +80,7 @@ bool text_equals(const struct machine *m, uint32_t first, const void *bytes, uin
 void text_copy(const struct machine *m, uint32_t first, void *out, uint32_t length) {
     for (uint32_t done = 0; done < length; done += PIECE_BYTES) {
         const struct piece *piece = piece_at(m, first);
-        copy_short((uint8_t *)out + done, piece->bytes, least(length - done, PIECE_BYTES));
+        copy_short((uint8_t *)out + done, piece->bytes, min_u32(length - done, PIECE_BYTES));
         first = piece->next;
     }
 }

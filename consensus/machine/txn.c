@@ -72,10 +72,6 @@ static bool compare_holds(const struct machine *m, const struct wire_compare *co
 
 // ---------------------------------------------------------------- planning
 
-static uint32_t padded(uint32_t bytes) {
-    return (bytes + 7u) & ~7u;
-}
-
 // Finds out what a GET will read: the key as it is now, or as earlier actions of the branch will
 // leave it.
 static void plan_get(const struct machine *m, const struct plan *plan, struct step *step) {
@@ -94,7 +90,7 @@ static void plan_get(const struct machine *m, const struct plan *plan, struct st
     // The results of this action and of all later ones need at least a header.
     uint32_t heads = (plan->count - plan->done) * (uint32_t)sizeof(struct wire_result);
     step->status = there ? WIRE_OK : WIRE_NOT_FOUND;
-    if (plan->bytes + heads + padded(get->value_length) <= WIRE_VALUE_MAX) return;
+    if (plan->bytes + heads + PADDED(get->value_length) <= WIRE_VALUE_MAX) return;
     step->status = WIRE_TOO_LARGE;
     get->value_length = 0;
 }
@@ -115,7 +111,7 @@ static uint16_t plan_step(const struct machine *m, struct plan *plan, struct key
         *full = nothing ? 0 : key_reserve(m, &step->change, room);
         if (*full != 0) return WIRE_FULL;
     }
-    plan->bytes += (uint32_t)sizeof(struct wire_result) + padded(value_length);
+    plan->bytes += (uint32_t)sizeof(struct wire_result) + PADDED(value_length);
     plan->done++;
     return WIRE_OK;
 }
@@ -156,7 +152,7 @@ static uint32_t execute_step(struct machine *m, struct step *step, uint8_t *out)
     uint32_t bytes = sizeof result;
     if (change->op == WIRE_OP_GET) {
         result.value_length = change->value_length;
-        bytes += padded(change->value_length);
+        bytes += PADDED(change->value_length);
         memset(out, 0, bytes);
         if (step->status != WIRE_NOT_FOUND) execute_get(m, change, out + sizeof result);
     } else if (step->status == WIRE_OK) {

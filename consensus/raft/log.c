@@ -5,12 +5,8 @@
 #include <assert.h>
 #include <string.h>
 
-static uint64_t pad8(uint64_t bytes) {
-    return (bytes + 7u) & ~7ull;
-}
-
 static size_t slots_bytes(uint32_t slot_count) {
-    return (slot_count * sizeof(struct raft_log_slot) + 63u) & ~(size_t)63u;
+    return ROUND_UP(slot_count * sizeof(struct raft_log_slot), CACHE_LINE_BYTES);
 }
 
 size_t raft_log_memory(uint32_t slot_count, uint32_t byte_count) {
@@ -50,13 +46,13 @@ bool raft_log_has_room(const struct raft_log *log, uint32_t entries, uint32_t by
 
 bool raft_log_leaves(const struct raft_log *log, uint32_t length, uint32_t entries,
                      uint32_t bytes) {
-    uint64_t end = next_position(log, pad8(length)) + pad8(length);
+    uint64_t end = next_position(log, PADDED(length)) + PADDED(length);
     return log->last + 2 - log->first + entries <= log->slot_count &&
            end - log->tail + bytes <= log->byte_count;
 }
 
 bool raft_log_append(struct raft_log *log, const struct raft_entry *entry) {
-    uint64_t length = pad8(entry->length);
+    uint64_t length = PADDED(entry->length);
     uint64_t position = next_position(log, length);
     if (log->last + 1 - log->first >= log->slot_count) return false;
     if (position + length - log->tail > log->byte_count) return false;

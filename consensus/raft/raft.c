@@ -4,7 +4,7 @@
 #include <string.h>
 
 static size_t raft_struct_bytes(void) {
-    return (sizeof(struct raft) + 63u) & ~(size_t)63u;
+    return ROUND_UP(sizeof(struct raft), CACHE_LINE_BYTES);
 }
 
 size_t raft_bytes(const struct raft_options *options) {

@@ -51,6 +51,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base.h"
 #include "conclave_wire.h"
 
 #define RAFT_NODES_MAX WIRE_VOTERS_MAX
@@ -250,7 +251,7 @@ struct raft_effects {
 
 // A busy leader waits this long for another entry before it tells followers of a commit in a message
 // of its own. It is longer than a client in the same data centre needs to send its next request.
-#define RAFT_NOTICE_DELAY_NS (400ull * 1000)
+#define RAFT_NOTICE_DELAY_NS (400 * US_NS)
 
 struct raft_options {
     uint16_t id;

@@ -12,6 +12,7 @@
 
 #include <assert.h>
 
+#include "base.h"
 #include "log.h"
 #include "members.h"
 #include "raft.h"
@@ -36,7 +37,7 @@
 
 // Longer election timeouts are not needed. An election includes two synced writes, one after the
 // other. Most take less than a millisecond, but on common disks one in a thousand takes 20 ms.
-#define RAFT_ELECTION_NS_ENOUGH (100ull * 1000 * 1000)
+#define RAFT_ELECTION_NS_ENOUGH (100 * MS_NS)
 
 // The clocks of two machines run apart by at most one part in 1000 (docs/semantics.md).
 #define RAFT_CLOCK_RATES 1000u

@@ -50,7 +50,7 @@ static bool send_append(struct raft *raft, struct raft_peer *peer, uint32_t limi
     const struct raft_log *log = raft_log_with(raft, index);
     while (count < limit && index <= log->last) {
         uint32_t length = raft_log_entry(log, index).length;
-        uint32_t bytes = (uint32_t)sizeof(struct wire_entry) + ((length + 7u) & ~7u);
+        uint32_t bytes = (uint32_t)sizeof(struct wire_entry) + PADDED(length);
         if (bytes > room) break;
         room -= bytes;
         count++;

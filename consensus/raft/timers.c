@@ -6,10 +6,6 @@
 #include "conclave_random.h"
 #include "raft_internal.h"
 
-static uint64_t earlier(uint64_t a, uint64_t b) {
-    return a < b ? a : b;
-}
-
 // ---------------------------------------------------------------- election timeouts
 
 // The timeout is random (3.4), between `least_ns` and twice that. Short timeouts detect a dead
@@ -125,9 +121,9 @@ void raft_tick(struct raft *raft) {
 uint64_t raft_wake_ns(const struct raft *raft) {
     if (raft->work_left) return 0;
     if (raft->role != WIRE_ROLE_LEADER)
-        return earlier(raft->election_deadline_ns, raft->vote_resend_ns);
-    uint64_t wake_ns = earlier(raft->heartbeat_due_ns, quorum_deadline_ns(raft));
-    wake_ns = earlier(wake_ns, earlier(raft->notice_due_ns, stall_deadline_ns(raft)));
-    wake_ns = earlier(wake_ns, stall_transfer_ns(raft));
-    return earlier(wake_ns, earlier(raft->transfer_deadline_ns, raft->timeout_now_due_ns));
+        return min_u64(raft->election_deadline_ns, raft->vote_resend_ns);
+    uint64_t wake_ns = min_u64(raft->heartbeat_due_ns, quorum_deadline_ns(raft));
+    wake_ns = min_u64(wake_ns, min_u64(raft->notice_due_ns, stall_deadline_ns(raft)));
+    wake_ns = min_u64(wake_ns, stall_transfer_ns(raft));
+    return min_u64(wake_ns, min_u64(raft->transfer_deadline_ns, raft->timeout_now_due_ns));
 }

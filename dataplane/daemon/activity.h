@@ -6,12 +6,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base.h"
+
 // A node polls for this long after it was used. So it never sleeps at 500 requests a second.
-#define ACTIVITY_LINGER_NS (2ull * 1000 * 1000)
+#define ACTIVITY_LINGER_NS (2 * MS_NS)
 // Then it takes only short naps for a while. A CPU that rests longer enters a deeper idle state, or
 // its hypervisor gives it away, and waking it takes about three times as long.
-#define ACTIVITY_NAPPING_NS (1000ull * 1000 * 1000)
-#define ACTIVITY_NAP_NS     (100ull * 1000)
+#define ACTIVITY_NAPPING_NS SECOND_NS
+#define ACTIVITY_NAP_NS     (100 * US_NS)
 
 struct activity { // set heartbeat_ns, and start with zeros in the rest
     uint64_t heartbeat_ns;

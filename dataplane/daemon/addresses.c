@@ -5,9 +5,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base.h"
 #include "host_internal.h"
 
-#define LEADERLESS_NS (1000ull * 1000 * 1000)
+#define LEADERLESS_NS SECOND_NS
 #define USUAL_NS      (5 * LEADERLESS_NS)
 static_assert(RAFT_NODES_MAX <= NAMES_LOOKUP_MAX && NAMES_ADDRESSES_MAX <= NODE_ADDRESSES_MAX,
               "all results fit");

@@ -23,8 +23,8 @@ enum { EXIT_OK = 0, EXIT_START = 1, EXIT_USAGE = 2, EXIT_FAILED = 3 };
 
 // How often the main thread checks the node for failures and news, and provides memory for its
 // tables. 50 wake-ups a second take almost no CPU time.
-#define WATCH_NS         (20l * 1000 * 1000)
-#define ADDRESS_RETRY_NS (250l * 1000 * 1000)
+#define WATCH_NS         (20 * MS_NS)
+#define ADDRESS_RETRY_NS (250 * MS_NS)
 // A killed process keeps its files until the kernel has freed its memory.
 #define PREDECESSOR_WAIT_S 5l
 
@@ -202,7 +202,8 @@ static bool is_in_use(const char *directory) {
 // stays, groups_open() reports that. False: a signal has ended the wait.
 static bool await_predecessor(const char *directory, const sigset_t *signals) {
     const struct timespec interval = {.tv_nsec = WATCH_NS};
-    for (long i = 0; i < PREDECESSOR_WAIT_S * 1000000000 / WATCH_NS && is_in_use(directory); i++) {
+    for (uint64_t i = 0; i < PREDECESSOR_WAIT_S * SECOND_NS / WATCH_NS && is_in_use(directory);
+         i++) {
         if (i == 0)
             log_line(LEVEL_INFO, "waiting up to %ld s for the process that uses %s to end",
                      PREDECESSOR_WAIT_S, directory);

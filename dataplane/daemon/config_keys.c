@@ -1,21 +1,18 @@
 // The table of all keys, with their defaults and limits and the reasons for them.
 #include <string.h>
 
+#include "base.h"
 #include "config_internal.h"
 
-#define MS  (1000ull * 1000)
-#define S   (1000ull * MS)
-#define KIB 1024ull
-#define MIB (1024ull * KIB)
 #define GIB (1024ull * MIB)
 
 // With less than 10 ms, a node whose thread was preempted would seem to have failed. With more than
 // a minute, the cluster would be without a leader for too long.
-#define ELECTION_MIN (10 * MS)
-#define ELECTION_MAX (60 * S)
+#define ELECTION_MIN (10 * MS_NS)
+#define ELECTION_MAX (60 * SECOND_NS)
 // A sleeping thread wakes up once per millisecond. 20 s is a third of the longest election timeout.
-#define HEARTBEAT_MIN (1 * MS)
-#define HEARTBEAT_MAX (20 * S)
+#define HEARTBEAT_MIN (1 * MS_NS)
+#define HEARTBEAT_MAX (20 * SECOND_NS)
 // With fewer than 1024 entries, the node would take snapshots all the time. 16 million entries take
 // 512 MiB for their index.
 #define LOG_ENTRIES_MIN 1024u
@@ -34,9 +31,9 @@
 // The current segment, the previous one, and one to reuse; at most STORE_SEGMENTS_MAX.
 #define SEGMENTS_MIN 3u
 #define SEGMENTS_MAX 32u
-#define SCRUB_MAX    (30 * 86400 * S)
+#define SCRUB_MAX    (30 * 86400 * SECOND_NS)
 // The unit of systemd allows ten minutes for a start.
-#define ADDRESS_WAIT_MAX (600 * S)
+#define ADDRESS_WAIT_MAX (600 * SECOND_NS)
 // The log must have room for entries that arrive while the snapshot is written.
 #define SNAPSHOT_MAX 90u
 // Tables take memory as they fill. Full ones of these sizes take 4.5 GiB together, which a snapshot

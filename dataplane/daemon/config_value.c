@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base.h"
 #include "config_internal.h"
 
 struct unit {
@@ -14,8 +15,7 @@ struct unit {
     uint64_t worth;
 };
 // Ordered by size: the largest unit that divides a number is printed.
-static const struct unit durations[] = {
-    {"us", 1000}, {"ms", 1000000}, {"s", 1000000000}, {NULL, 0}};
+static const struct unit durations[] = {{"us", US_NS}, {"ms", MS_NS}, {"s", SECOND_NS}, {NULL, 0}};
 static const struct unit sizes[] = {
     {"KiB", 1024}, {"MiB", 1048576}, {"GiB", 1073741824}, {NULL, 0}};
 static const struct unit percents[] = {{"", 1}, {"%", 1}, {NULL, 0}};

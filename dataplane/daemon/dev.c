@@ -13,6 +13,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base.h"
 #include "groups.h"
 #include "host_report.h"
 
@@ -23,13 +24,13 @@ enum { EXIT_OK = 0, EXIT_SYSTEM = 1, EXIT_USAGE = 2 };
 // Always the same cluster id ("dev"), so that a directory given with --data can be used again.
 #define DEV_CLUSTER 0x646576u
 // Longer than in production, because a laptop suspends, compiles and swaps.
-#define DEV_ELECTION_NS (300ull * 1000 * 1000)
+#define DEV_ELECTION_NS (300 * MS_NS)
 _Static_assert((int)TOPOLOGY_SLEEP == DEV_SLEEP, "DEV_IDLES has their order");
 // Small tables, so that three nodes start at once and need about 160 MB.
 #define DEV_LOG_ENTRIES   16384u
 #define DEV_LOG_BYTES     (4u * 1024 * 1024)
 #define DEV_SEGMENT_BYTES (4u * 1024 * 1024)
-#define WATCH_NS          (50l * 1000 * 1000)
+#define WATCH_NS          (50 * MS_NS)
 // An election takes much less than a second. After this long, something is wrong, and the user gets
 // a hint.
 #define LEADER_PATIENCE_ROUNDS (10u * 20)

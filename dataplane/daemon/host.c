@@ -10,6 +10,7 @@
 #include <sys/random.h>
 #include <time.h>
 
+#include "base.h"
 #include "clocks.h"
 #include "disk.h"
 #include "host_internal.h"
@@ -24,7 +25,7 @@
 #define SMALL_STATE_DIVISOR 4u
 #define LOADING_PAUSE_NS    500000
 // The scrub reads 2.5 MiB of the log per second at most, which no write notices.
-#define SCRUB_STEP_NS (100ull * 1000 * 1000)
+#define SCRUB_STEP_NS (100 * MS_NS)
 
 uint64_t host_clock(void *context) {
     (void)context;
@@ -144,7 +145,7 @@ static void set_names(struct host *host) {
 
 struct host *host_open(const struct config *config, host_dpdk_fn dpdk, const struct host *first,
                        char error[256]) {
-    struct host *host = aligned_alloc(64, (sizeof *host + 63) & ~(size_t)63);
+    struct host *host = aligned_alloc(CACHE_LINE_BYTES, ROUND_UP(sizeof *host, CACHE_LINE_BYTES));
     if (host == NULL) {
         snprintf(error, 256, "not enough memory");
         return NULL;

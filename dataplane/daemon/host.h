@@ -9,17 +9,18 @@
 
 #include <stdbool.h>
 
+#include "base.h"
 #include "config.h"
 #include "port/port.h"
 #include "topology.h"
 
 // How often a host publishes its status. People do not notice such a delay, and it costs a
 // thousandth of the polling.
-#define HOST_STATUS_NS (10ull * 1000 * 1000)
+#define HOST_STATUS_NS (10 * MS_NS)
 
 // How long a node that stops waits for another leader: ten times what a transfer usually takes, and
 // enough for several round trips around the world.
-#define HOST_TRANSFER_NS (1000ull * 1000 * 1000)
+#define HOST_TRANSFER_NS SECOND_NS
 
 struct host; // opaque
 

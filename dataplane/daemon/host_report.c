@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "audit_text.h"
+#include "base.h"
 #include "health_text.h"
 #include "host_internal.h"
 #include "members.h"
@@ -145,7 +146,7 @@ enum log_level host_report_role(struct host *host, char text[HOST_REPORT_BYTES])
 
 // A condition is reported only if it lasts this long. Nodes start one after the other, and most of
 // them can vote a moment later.
-#define WAIT_NS (1000ull * 1000 * 1000)
+#define WAIT_NS SECOND_NS
 
 static enum log_level report_wait(struct host *host, char text[HOST_REPORT_BYTES]) {
     struct wire_health now = host->seen.health;
@@ -300,7 +301,7 @@ static enum log_level report_closed(struct host *host, char text[HOST_REPORT_BYT
     return LEVEL_WARNING;
 }
 
-#define STRANGER_NS (60ull * 1000 * 1000 * 1000)
+#define STRANGER_NS (60 * SECOND_NS)
 
 static enum log_level report_stranger(struct host *host, char text[HOST_REPORT_BYTES]) {
     uint64_t endpoint, cluster, now_ns = host_clock(NULL), *last_ns = &host->reported.stranger_ns;

@@ -13,7 +13,7 @@ jemalloc_dep = get_option('b_sanitize') == 'none' ? dependency('jemalloc') : dep
 
 topology_lib = static_library('conclave_topology', 'topology.c',
   include_directories: [inc_port, inc_wire], dependencies: threads)
-topology_dep = declare_dependency(link_with: topology_lib, include_directories: inc_daemon,
+topology_dep = declare_dependency(link_with: topology_lib, include_directories: [inc_daemon, inc_wire],
   dependencies: [threads, jemalloc_dep])
 
 host_lib = static_library('conclave_host', 'host.c', 'host_stages.c', 'host_status.c',

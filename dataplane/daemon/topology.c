@@ -13,6 +13,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base.h"
 #include "clocks.h"
 #include "counters.h"
 
@@ -44,7 +45,7 @@ struct topology {
 // ---------------------------------------------------------------- stages and lcores
 
 struct topology *topology_create(void) {
-    struct topology *topology = aligned_alloc(64, sizeof *topology);
+    struct topology *topology = aligned_alloc(CACHE_LINE_BYTES, sizeof *topology);
     if (topology != NULL) memset(topology, 0, sizeof *topology);
     return topology;
 }

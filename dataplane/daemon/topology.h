@@ -20,16 +20,18 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base.h"
+
 // 16 groups with three stages each. Nine nodes in one process have 27 stages.
 #define TOPOLOGY_LCORES_MAX 48u
 #define TOPOLOGY_STAGES_MAX 48u
 // Timers can be late by this much. The shortest heartbeat interval is 1 ms, and the shortest
 // election timeout is 10 ms.
-#define TOPOLOGY_SLEEP_MAX_NS (1000u * 1000u)
+#define TOPOLOGY_SLEEP_MAX_NS MS_NS
 // The kernel's timer slack makes shorter sleeps this long.
-#define TOPOLOGY_SLEEP_MIN_NS (50u * 1000u)
+#define TOPOLOGY_SLEEP_MIN_NS (50 * US_NS)
 // The longest sleep of quiet stages. Orders of other threads, such as to stop, wait this long.
-#define TOPOLOGY_QUIET_MAX_NS (10u * 1000u * 1000u)
+#define TOPOLOGY_QUIET_MAX_NS (10 * MS_NS)
 // Enough for a reply from another process on the same machine. With 2, a single client waits a
 // third longer. With 32, it gains nothing, and 2,300 requests a second take three times as much CPU
 // time.

@@ -138,6 +138,6 @@ void consensus_warm_ahead(struct stage_consensus *stage) {
         return;
     for (uint32_t i = 0; i < 2 && stage->warmed < last; i++) {
         prefetch_entries(stage, stage->warmed + 1, last);
-        stage->warmed = earlier(stage->warmed + MACHINE_WARM_MAX, last);
+        stage->warmed = min_u64(stage->warmed + MACHINE_WARM_MAX, last);
     }
 }

@@ -8,13 +8,14 @@
 #include <stdatomic.h>
 #include <string.h>
 
+#include "base.h"
 #include "gate.h"
 #include "stage_consensus.h"
 
 // Any identity can cause denials and releases by token. So they get only one record for each of
 // these times, apart from bursts, and only half of the ring.
-#define DENIAL_NS  (100ull * 1000 * 1000)
-#define RELEASE_NS (1000ull * 1000 * 1000)
+#define DENIAL_NS  (100 * MS_NS)
+#define RELEASE_NS SECOND_NS
 #define BURST      20u
 
 static void name_caller(const struct stage_consensus *stage, uint32_t stamp, struct identity *who) {

@@ -1,9 +1,10 @@
 // See backup.h. The node keeps one block of the stream. Questions for another block wait for the disk.
 #include <string.h>
 
+#include "base.h"
 #include "stage_consensus.h"
 
-#define RUNS_NS (2000ull * 1000 * 1000) // after the last request
+#define RUNS_NS (2 * SECOND_NS) // after the last request
 static_assert(WIRE_BACKUP_BLOCK == STORE_SNAPSHOT_BYTES && WIRE_BACKUP_BYTES <= WIRE_ANSWER_MAX,
               "answers fit");
 
@@ -20,7 +21,7 @@ static void answer(struct stage_consensus *stage, const struct backup_question *
                                         .stream = backup->stream};
     uint64_t at = status == WIRE_OK ? question->offset - backup->block_offset : 0;
     uint32_t bytes =
-        status == WIRE_OK ? (uint32_t)earlier(backup->block_bytes - at, WIRE_BACKUP_BYTES) : 0;
+        status == WIRE_OK ? (uint32_t)min_u64(backup->block_bytes - at, WIRE_BACKUP_BYTES) : 0;
     consensus_send_reply(stage, question->endpoint, &reply, 0, backup->block + at, bytes);
     consensus_count(
         stage, status == WIRE_OK ? CONSENSUS_COUNT_BACKUP_BYTES : CONSENSUS_COUNT_BACKUP_REFUSED,
@@ -86,7 +87,7 @@ static bool announce_stream(struct stage_consensus *stage, uint64_t endpoint,
     uint64_t number = machine_number(stage->machine), applied = machine_applied(stage->machine);
     if (!raft_leader_ready(stage->raft) || consensus_restoring(stage) || request->revision > number)
         return false;
-    uint64_t index = applied - earlier(number - request->revision, applied - 1);
+    uint64_t index = applied - min_u64(number - request->revision, applied - 1);
     if (index > backup->wanted) backup->wanted = index;
     if (stage->snapshots.newest.index < index || !snapshot_stream_stays(stage)) return false;
     if (backup->stream == 0) {

@@ -38,8 +38,8 @@ struct caller_stamp consensus_identify(struct stage_consensus *stage, const stru
     uint64_t rate = caller.stamp == 0 && caller.denial != 0
                         ? STRANGER_PER_SECOND
                         : machine_quota(stage->machine, caller.stamp, WIRE_QUOTA_REQUESTS);
-    if (atomic_load_explicit(sender->per_second, memory_order_relaxed) != earlier(rate, UINT32_MAX))
-        atomic_store_explicit(sender->per_second, (uint32_t)earlier(rate, UINT32_MAX),
+    if (atomic_load_explicit(sender->per_second, memory_order_relaxed) != min_u64(rate, UINT32_MAX))
+        atomic_store_explicit(sender->per_second, (uint32_t)min_u64(rate, UINT32_MAX),
                               memory_order_relaxed);
     return caller;
 }

@@ -1,10 +1,12 @@
 // See chunk_window.h.
 #include "chunk_window.h"
 
+#include "base.h"
+
 // Start again from what the receiver has after STALL_TRIPS round trips without progress, but not
 // before STALL_NS_MIN: the receiver may need that for its disk. While no round trip time is known:
 // after STALL_NS.
-#define STALL_NS     (20ull * 1000 * 1000)
+#define STALL_NS     (20 * MS_NS)
 #define STALL_TRIPS  2u
 #define STALL_NS_MIN (1000ull * 1000)
 // The receiver repeats its report when a chunk was lost or overtaken, and when it has room again
@@ -12,7 +14,7 @@
 // nothing was sent for this time. The number is half of WINDOW_CHUNKS: on links that reorder
 // packets, fewer chunks than that overtake one.
 #define REPEATS_OF_LOSS    8u
-#define SILENCE_OF_LOSS_NS (200ull * 1000)
+#define SILENCE_OF_LOSS_NS (200 * US_NS)
 // The receiver has started again from the beginning if it reports the same lower offset this many
 // times.
 #define REPEATS_OF_RESTART 6u

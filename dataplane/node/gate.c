@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "address.h"
+#include "base.h"
 
-#define SECOND_NS (1000ull * 1000 * 1000)
-#define BURST_NS  (SECOND_NS / 10) // an identity may use its rate this far ahead
+#define BURST_NS (SECOND_NS / 10) // an identity may use its rate this far ahead
 // An identity can always send this many renewals and releases per second, apart from its quota.
 #define VITAL_PER_SECOND     10000u
 #define CHANNELS_PER_SESSION 4u

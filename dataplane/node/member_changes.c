@@ -66,7 +66,7 @@ static void record_addresses(const struct stage_consensus *stage, struct wire_me
 static void time_round(struct stage_consensus *stage, struct consensus_peer *peer) {
     uint64_t match = raft_match(stage->raft, peer->id), last = raft_last(stage->raft);
     bool in_time = stage->now_ns - peer->round.began_ns <= stage->options.election_ns;
-    bool ended = match != 0 && match >= earlier(peer->round.index, last);
+    bool ended = match != 0 && match >= min_u64(peer->round.index, last);
     if (ended || !in_time) peer->round.short_enough = ended && in_time && peer->round.index != 0;
     if (!ended) return;
     peer->round.index = last;
@@ -171,9 +171,9 @@ static struct wire_progress progress_of(const struct stage_consensus *stage,
     bool lags = !raft_peer_works(raft, member->id, stage->now_ns) ||
                 (!member_votes(member) && member->goal == WIRE_GOAL_VOTER &&
                  !has_caught_up(stage, member->id));
-    uint64_t received = earlier(raft_received(raft, member->id), raft_commit(raft));
+    uint64_t received = min_u64(raft_received(raft, member->id), raft_commit(raft));
     return (struct wire_progress){
-        .behind = (uint32_t)earlier(raft_commit(raft) - received, UINT32_MAX),
+        .behind = (uint32_t)min_u64(raft_commit(raft) - received, UINT32_MAX),
         .state = !raft_peer_answers(raft, member->id, stage->now_ns) ? WIRE_PROGRESS_SILENT
                  : lags                                              ? WIRE_PROGRESS_CATCHES_UP
                                                                      : WIRE_PROGRESS_WORKS};

@@ -1,6 +1,7 @@
 // See pace.h.
 #include <string.h>
 
+#include "base.h"
 #include "stage_consensus.h"
 
 #define SCALE       (1u << 20) // a full log, or a complete snapshot
@@ -50,7 +51,7 @@ void consensus_pace_release(struct stage_consensus *stage) {
         const uint64_t *endpoint = (const void *)(pace->queue + pace->first);
         const struct wire_request *request = (const void *)(endpoint + 1);
         consensus_add_proposal(stage, *endpoint, request);
-        pace->first += (uint32_t)sizeof *endpoint + wire_pad(request->head.length);
+        pace->first += (uint32_t)sizeof *endpoint + PADDED(request->head.length);
     }
     pace->holding = ahead || pace->first < pace->end;
 }
@@ -58,7 +59,7 @@ void consensus_pace_release(struct stage_consensus *stage) {
 bool consensus_pace_hold(struct stage_consensus *stage, uint64_t endpoint,
                          const struct wire_request *request) {
     struct consensus_pace *pace = &stage->pace;
-    uint32_t bytes = (uint32_t)sizeof endpoint + wire_pad(request->head.length);
+    uint32_t bytes = (uint32_t)sizeof endpoint + PADDED(request->head.length);
     if (pace->end + bytes > PACE_QUEUE_BYTES(stage->options.log_bytes)) return false;
     memcpy(pace->queue + pace->end, &endpoint, sizeof endpoint);
     memcpy(pace->queue + pace->end + sizeof endpoint, request, request->head.length);

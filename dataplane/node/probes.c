@@ -1,7 +1,8 @@
 // See probes.h.
+#include "base.h"
 #include "stage_consensus.h"
 
-#define AGAIN_NS (1000ull * 1000 * 1000) // a narrow path may become wide again
+#define AGAIN_NS SECOND_NS // a narrow path may become wide again
 
 static void send_probe(struct stage_consensus *stage, const struct consensus_peer *peer,
                        bool is_long) {

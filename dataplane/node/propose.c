@@ -2,6 +2,7 @@
 // is full. So the order of the proposals is the order of their events.
 #include <string.h>
 
+#include "base.h"
 #include "stage_consensus.h"
 
 void consensus_add_proposal(struct stage_consensus *stage, uint64_t endpoint,
@@ -34,7 +35,7 @@ void consensus_propose(struct stage_consensus *stage, uint64_t endpoint,
 struct wire_request *consensus_propose_own(struct stage_consensus *stage, uint16_t op,
                                            uint32_t bytes) {
     struct consensus_proposals *proposals = &stage->proposals;
-    uint32_t length = (uint32_t)sizeof(struct wire_request) + wire_pad(bytes);
+    uint32_t length = (uint32_t)sizeof(struct wire_request) + PADDED(bytes);
     if (proposals->own_count == OWN_COMMANDS_MAX || stage->event_count == RAFT_EVENTS_MAX ||
         !raft_can_propose(stage->raft, 1, length))
         return NULL;

@@ -142,7 +142,7 @@ static uint32_t closed_ms(const struct stage_consensus *stage) {
     if (!raft_leader_ready(stage->raft)) return 0;
     uint64_t until_ns = machine_closed_until(stage->machine),
              time_ns = raft_time(stage->raft, stage->now_ns);
-    return until_ns > time_ns ? (uint32_t)((until_ns - time_ns + 999999) / 1000000) : 0;
+    return until_ns > time_ns ? (uint32_t)((until_ns - time_ns + MS_NS - 1) / MS_NS) : 0;
 }
 
 void stage_consensus_health(const struct stage_consensus *stage, struct wire_health *health) {

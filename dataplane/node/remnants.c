@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base.h"
 #include "wire.h"
 
 // Twice the log, because the data of replaced entries stays.
@@ -41,11 +42,10 @@ bool remnants_add(struct remnants *table, const struct store_remnant *remnant) {
     uint16_t length = remnant->entry.length;
     if (slot == NULL) return false;
     if (slot->index != 0 && slot->entry.term == remnant->entry.term) return merge(slot, remnant);
-    if (slot->written > remnant->written || table->end - table->free < wire_pad(length))
-        return false;
+    if (slot->written > remnant->written || table->end - table->free < PADDED(length)) return false;
     *slot = *remnant;
     slot->entry.data = memcpy(table->free, remnant->entry.data, length);
-    table->free += wire_pad(length);
+    table->free += PADDED(length);
     return true;
 }
 

@@ -3,6 +3,8 @@
 
 #include <stdlib.h>
 
+#include "base.h"
+
 struct rte_ring *ring_create(const char *name, uint32_t capacity) {
     // The ring holds exactly `capacity` objects, although its memory has a power of two.
     ssize_t bytes = rte_ring_get_memsize(rte_align32pow2(capacity + 1));
@@ -22,7 +24,7 @@ void ring_destroy(struct rte_ring *ring) {
 }
 
 bool packet_pool_create(struct packet_pool *pool, uint32_t total) {
-    pool->packets = aligned_alloc(64, (size_t)total * sizeof *pool->packets);
+    pool->packets = aligned_alloc(CACHE_LINE_BYTES, (size_t)total * sizeof *pool->packets);
     pool->free = malloc(total * sizeof(struct packet *));
     pool->total = total;
     pool->free_count = 0;

@@ -26,14 +26,15 @@
 // readmission.c draws the conclusions from the answers.
 #include <string.h>
 
+#include "base.h"
 #include "conclave_random.h"
 #include "members.h"
 #include "receive.h"
 #include "stage_consensus.h"
 
-#define ANSWER_FRESH_NS (1000ull * 1000 * 1000)
+#define ANSWER_FRESH_NS SECOND_NS
 // A node that has never answered may run the first release, or be down for a long time.
-#define ASK_SLOWLY_NS (1000ull * 1000 * 1000)
+#define ASK_SLOWLY_NS SECOND_NS
 
 // ---------------------------------------------------------------- what is known
 
@@ -303,7 +304,7 @@ uint32_t consensus_roll_call(struct stage_consensus *stage) {
             asked++;
         }
         if (every_ns != UINT64_MAX)
-            roll->due_ns = earlier(roll->due_ns, peer->roll.asked_ns + every_ns);
+            roll->due_ns = min_u64(roll->due_ns, peer->roll.asked_ns + every_ns);
     }
     struct raft_event event = {.type = RAFT_EVENT_READMITTED};
     if (raft_recovering(stage->raft) && readmission_is_due(stage, &event)) {

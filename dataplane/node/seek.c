@@ -2,10 +2,11 @@
 // STATUS, and names the leader that it misses. A busy client notices a dead leader earlier than the
 // followers do, so an immediate answer would only name the same leader again. Therefore the node
 // keeps the question, and answers it in the round in which it learns of another leader.
+#include "base.h"
 #include "stage_consensus.h"
 
 // After this time, the client has found a leader in another way and needs no answer.
-#define SEEK_NS_MAX (5000ull * 1000 * 1000)
+#define SEEK_NS_MAX (5 * SECOND_NS)
 static_assert(SEEKERS_MAX <= OUTBOX_PACKETS / 4,
               "after the answers, there are packets left for the end of the election");
 

@@ -2,6 +2,7 @@
 #ifndef CONCLAVE_NODE_SEND_H
 #define CONCLAVE_NODE_SEND_H
 
+#include "base.h"
 #include "machine/machine.h"
 #include "peers.h"
 #include "raft/raft.h"
@@ -52,7 +53,7 @@ struct packet *consensus_packet_for(struct stage_consensus *stage, uint64_t endp
 
 // Log entries in a frame: each is a struct wire_entry and its data.
 static inline uint32_t consensus_entry_bytes(uint32_t length) {
-    return (uint32_t)sizeof(struct wire_entry) + wire_pad(length);
+    return (uint32_t)sizeof(struct wire_entry) + PADDED(length);
 }
 void consensus_write_entry(uint8_t *at, const struct raft_entry *entry);
 // Writes `count` entries of the log, beginning with index `first`.

@@ -126,12 +126,12 @@ static void compact_log(struct stage_consensus *stage) {
     if ((used <= o->keep_percent && room) || consensus_restoring(stage)) return;
     uint64_t first = raft_first(raft);
     // A received snapshot can be ahead of the state machine, if its entries have arrived meanwhile.
-    uint64_t covered = earlier(machine_applied(stage->machine),
+    uint64_t covered = min_u64(machine_applied(stage->machine),
                                o->memory ? UINT64_MAX : stage->snapshots.newest.index);
     if (first > covered || (used - raft_log_used(raft, covered, 100) <= o->keep_percent && room))
         return;
     struct raft_event *event = consensus_add_event(stage, RAFT_EVENT_COMPACT);
-    event->snapshot.index = first + earlier((covered - first) / 4, COMPACT_ENTRIES_MAX);
+    event->snapshot.index = first + min_u64((covered - first) / 4, COMPACT_ENTRIES_MAX);
     event->snapshot.keep = backlog_wanted(stage);
 }
 
@@ -217,5 +217,5 @@ uint32_t consensus_snapshot_step(struct stage_consensus *stage, bool busy) {
 }
 
 uint64_t consensus_snapshot_wake_ns(const struct stage_consensus *stage) {
-    return earlier(job_wake_ns(stage), snapshot_send_wake_ns(stage));
+    return min_u64(job_wake_ns(stage), snapshot_send_wake_ns(stage));
 }

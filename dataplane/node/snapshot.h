@@ -11,6 +11,7 @@
 #ifndef CONCLAVE_NODE_SNAPSHOT_H
 #define CONCLAVE_NODE_SNAPSHOT_H
 
+#include "base.h"
 #include "chunk_window.h"
 #include "packet.h"
 #include "store.h"
@@ -153,6 +154,6 @@ uint64_t snapshot_restore_wake_ns(const struct stage_consensus *stage);
 void snapshot_restore_read(struct stage_consensus *stage, struct store_request *request);
 
 // Sender and receiver end a transfer after this time without progress.
-#define SNAPSHOT_GIVE_UP_NS (5000ull * 1000 * 1000)
+#define SNAPSHOT_GIVE_UP_NS (5 * SECOND_NS)
 
 #endif

@@ -62,7 +62,7 @@ bool snapshot_send_has_progress(const struct stage_consensus *stage) {
 uint64_t snapshot_send_oldest(const struct stage_consensus *stage) {
     uint64_t index = stage->snapshots.newest.index;
     for (uint32_t left = stage->snapshots.sending; left != 0; left &= left - 1)
-        index = earlier(index, stage->snapshots.senders.list[lowest(left)].id.index);
+        index = min_u64(index, stage->snapshots.senders.list[lowest(left)].id.index);
     return index;
 }
 
@@ -124,7 +124,7 @@ void snapshot_send_read(struct stage_consensus *stage, struct store_request *req
         }
         s->block_offset = request->snapshot.offset;
         // The stream may have grown since the transfer began.
-        s->block_bytes = (uint32_t)earlier(request->bytes, s->id.bytes - s->block_offset);
+        s->block_bytes = (uint32_t)min_u64(request->bytes, s->id.bytes - s->block_offset);
         memcpy(senders->blocks[lowest(left)], request->data, s->block_bytes);
     }
     consensus_count(stage, CONSENSUS_COUNT_SNAPSHOTS_FAILED, failed != 0);
@@ -139,7 +139,7 @@ void snapshot_send_read(struct stage_consensus *stage, struct store_request *req
 static uint32_t send_chunk(struct stage_consensus *stage, uint32_t number, uint64_t offset) {
     const struct snapshot_sender *s = &stage->snapshots.senders.list[number];
     uint64_t in_block = offset - s->block_offset;
-    uint32_t bytes = (uint32_t)earlier(s->block_bytes - in_block, CHUNK_BYTES);
+    uint32_t bytes = (uint32_t)min_u64(s->block_bytes - in_block, CHUNK_BYTES);
     struct wire_snapshot *out = consensus_node_message(
         stage, consensus_route_to(stage, s->peer), WIRE_SNAPSHOT, 0, (uint32_t)sizeof *out + bytes);
     if (out == NULL) return 0;
@@ -204,8 +204,8 @@ uint64_t snapshot_send_wake_ns(const struct stage_consensus *stage) {
     for (uint32_t left = stage->snapshots.sending; left != 0; left &= left - 1) {
         const struct snapshot_sender *s = &stage->snapshots.senders.list[lowest(left)];
         if (chunk_due(s)) return 0;
-        wake_ns = earlier(wake_ns, give_up_ns(stage, lowest(left)));
-        wake_ns = earlier(wake_ns, window_timeout_ns(&s->window));
+        wake_ns = min_u64(wake_ns, give_up_ns(stage, lowest(left)));
+        wake_ns = min_u64(wake_ns, window_timeout_ns(&s->window));
     }
     return wake_ns;
 }

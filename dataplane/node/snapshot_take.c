@@ -3,10 +3,11 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base.h"
 #include "stage_consensus.h"
 
 // Try again this long after a snapshot has failed.
-#define RETRY_NS    (1000ull * 1000 * 1000)
+#define RETRY_NS    SECOND_NS
 #define SLICES_MAX  8u // in one round
 #define BUSY_ROUNDS 8u // one of so many busy rounds writes a slice in any case
 

@@ -12,12 +12,8 @@
 
 // ---------------------------------------------------------------- this node's files
 
-static uint64_t greater(uint64_t a, uint64_t b) {
-    return a > b ? a : b;
-}
-
 static uint64_t grown(uint64_t state_bytes, uint32_t steps) {
-    return state_bytes + steps * greater(state_bytes / STEP_SHARE, STEP_MIN);
+    return state_bytes + steps * max_u64(state_bytes / STEP_SHARE, STEP_MIN);
 }
 
 // Of each file. Clients can make the state pack worse without enlarging it, even while the disks are
@@ -28,7 +24,7 @@ static uint64_t file_bytes(const struct consensus_space *space, uint64_t state_b
     packed += steps * packed / STEP_SHARE;
     uint64_t unpacked = machine_part_bytes_max(grown(state_bytes, steps) + MACHINE_SPARE_BYTES);
     // A merge that waits for a slow reader has unusually many parts, and must still be able to end.
-    return greater(greater(STATES_IN_FILE * packed, unpacked), space->merge_bytes + packed);
+    return max_u64(max_u64(STATES_IN_FILE * packed, unpacked), space->merge_bytes + packed);
 }
 
 // On a disk that is almost full, take what there is.
@@ -48,8 +44,8 @@ static void reserve(struct consensus_space *space, struct store *store, uint64_t
 static uint32_t room_kib_when_short(struct consensus_space *space, uint64_t state_bytes) {
     uint64_t fits = machine_state_bytes_max(space->reserved);
     if (space->most_bytes == 0) space->most_bytes = grown(state_bytes, 1);
-    uint64_t room = earlier(fits - earlier(fits / 2, MACHINE_SPARE_BYTES), space->most_bytes);
-    return (uint32_t)greater(room / 1024, 1);
+    uint64_t room = min_u64(fits - min_u64(fits / 2, MACHINE_SPARE_BYTES), space->most_bytes);
+    return (uint32_t)max_u64(room / 1024, 1);
 }
 
 void stage_consensus_reserve_space(struct stage_consensus *stage, struct store *store,
@@ -57,7 +53,7 @@ void stage_consensus_reserve_space(struct stage_consensus *stage, struct store *
     struct consensus_space *space = &stage->space;
     uint64_t enough = file_bytes(space, state_bytes, 1);
     if (space->reserved < enough)
-        reserve(space, store, enough, greater(enough, file_bytes(space, state_bytes, 2)));
+        reserve(space, store, enough, max_u64(enough, file_bytes(space, state_bytes, 2)));
     if (space->reserved >= enough) space->most_bytes = 0;
     uint32_t room_kib = space->reserved < enough ? room_kib_when_short(space, state_bytes) : 0;
     if (atomic_exchange(&space->room_kib, room_kib) != room_kib)
@@ -75,7 +71,7 @@ void consensus_space_plan_part(struct stage_consensus *stage, struct machine_mer
     space->packed_bytes = machine_packed_bytes(stage->machine);
     if (reserved > 0) rules->file_left = what_is_left(reserved, stage->snapshots.newest.bytes);
     if (room == 0) return;
-    uint64_t largest = greater(room + MACHINE_SPARE_BYTES, machine_state_bytes(stage->machine));
+    uint64_t largest = max_u64(room + MACHINE_SPARE_BYTES, machine_state_bytes(stage->machine));
     rules->merge_room = what_is_left(reserved, machine_part_bytes_max(largest));
 }
 

@@ -192,8 +192,4 @@ static inline bool consensus_restoring(const struct stage_consensus *stage) {
     return stage->snapshots.job == JOB_RESTORE;
 }
 
-static inline uint64_t earlier(uint64_t a, uint64_t b) {
-    return a < b ? a : b;
-}
-
 #endif

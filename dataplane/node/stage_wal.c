@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdatomic.h>
 
+#include "base.h"
 #include "counters.h"
 
 enum { HELD_FULL = STORE_COUNTERS, APPEND_US_SUM, APPEND_US_MAX, HARD_STATE_US_MAX };
@@ -120,8 +121,8 @@ static void publish_state(struct stage_wal *stage) {
 // The node marks the end of the log on disk, so that a restart notices if a log file was replaced
 // by an older one. It does so QUIET_NS after the last write, when no request waits for the disk. If
 // there is no such pause, it does so every MARK_NS, and when the log has begun another file.
-#define QUIET_NS (5ull * 1000 * 1000)
-#define MARK_NS  (1000ull * 1000 * 1000)
+#define QUIET_NS (5 * MS_NS)
+#define MARK_NS  SECOND_NS
 
 static uint64_t mark_due_ns(const struct stage_wal *stage) {
     if (!stage->marks || !store_mark_due(stage->store)) return UINT64_MAX;

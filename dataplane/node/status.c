@@ -20,7 +20,7 @@ void stage_consensus_status(const struct stage_consensus *stage, struct wire_sta
         .durable = raft_durable(raft),
         .first = raft_first(raft),
         .snapshot = stage->snapshots.newest.index,
-        .uptime_ms = (stage->now_ns - stage->started_ns) / 1000000,
+        .uptime_ms = (stage->now_ns - stage->started_ns) / MS_NS,
         .sessions = sizes.sessions,
         .leases = sizes.leases,
         .locks = sizes.locks,

@@ -18,16 +18,17 @@
 
 #include <rte_cycles.h>
 
+#include "base.h"
 #include "conclave_ops.h"
 #include "packet.h"
 
-#define TRACE_EVERY_NS  (1000ull * 1000)
-#define TRACE_LINGER_NS (2000ull * 1000 * 1000)
+#define TRACE_EVERY_NS  MS_NS
+#define TRACE_LINGER_NS (2 * SECOND_NS)
 // The rate of the counter is measured against the clock, beginning with the first question. After
 // this time, the rate is accurate to 1 %, and the first request is followed.
-#define TRACE_SETTLE_NS (10ull * 1000 * 1000)
+#define TRACE_SETTLE_NS (10 * MS_NS)
 // A request that has not ended after this time never will: it was refused, or cut from the log.
-#define TRACE_GIVE_UP_NS (1000ull * 1000 * 1000)
+#define TRACE_GIVE_UP_NS SECOND_NS
 #define TRACE_OPEN                                                                                 \
     64u // requests followed at the same time: enough for a disk that stalls for 60 ms
 #define TRACE_KEPT 1024u // the traces of a second. Clients ask more often than that

@@ -5,6 +5,7 @@
 //   - larger limits and higher feature levels, when all nodes support them
 #include <string.h>
 
+#include "base.h"
 #include "members.h"
 #include "stage_consensus.h"
 
@@ -62,7 +63,7 @@ static void raise_limits(struct stage_consensus *stage) {
 // ---------------------------------------------------------------- feature level
 
 // The leader proposes the level again after this time, in case the first proposal was lost.
-#define RAISE_AGAIN_NS (200ull * 1000 * 1000)
+#define RAISE_AGAIN_NS (200 * MS_NS)
 
 bool consensus_may_set_birth(const struct stage_consensus *stage) {
     return machine_level(stage->machine) == 0 && consensus_common_level(stage) > 0;
@@ -94,11 +95,11 @@ static void raise_level(struct stage_consensus *stage) {
 
 // ---------------------------------------------------------------- ticks
 
-#define TICK_NS      (250ull * 1000 * 1000)  // while there are leases
-#define TICK_IDLE_NS (1000ull * 1000 * 1000) // while there are none. Two reveal an old disk
+#define TICK_NS      (250 * MS_NS) // while there are leases
+#define TICK_IDLE_NS SECOND_NS     // while there are none. Two reveal an old disk
 // Other entries carry time forward too, but not the rest of a tick. So a tick follows them after this
 // time.
-#define TICK_AFTER_ENTRY_NS (250ull * 1000 * 1000)
+#define TICK_AFTER_ENTRY_NS (250 * MS_NS)
 
 // The cluster time of the next tick.
 static uint64_t tick_due(const struct stage_consensus *stage) {
@@ -114,8 +115,8 @@ static uint64_t tick_due(const struct stage_consensus *stage) {
     if (machine_applied(stage->machine) <= upkeep->ticked_index) return due_ns;
     uint64_t first = upkeep->ticked_index + 1;
     if (first < raft_first(stage->raft))
-        return earlier(due_ns, upkeep->ticked_ns + TICK_AFTER_ENTRY_NS);
-    return earlier(due_ns, raft_entry_at(stage->raft, first).time_ns + TICK_AFTER_ENTRY_NS);
+        return min_u64(due_ns, upkeep->ticked_ns + TICK_AFTER_ENTRY_NS);
+    return min_u64(due_ns, raft_entry_at(stage->raft, first).time_ns + TICK_AFTER_ENTRY_NS);
 }
 
 static void propose_tick(struct stage_consensus *stage, uint64_t time_ns) {
@@ -155,10 +156,10 @@ uint64_t consensus_upkeep_wake_ns(const struct stage_consensus *stage) {
     const struct raft *raft = stage->raft;
     if (!raft_leader_ready(raft) || consensus_restoring(stage)) return UINT64_MAX;
     uint64_t wake_ns = raft_local_time(raft, machine_next_due(stage->machine));
-    wake_ns = earlier(wake_ns, members_due_ns(&stage->members));
+    wake_ns = min_u64(wake_ns, members_due_ns(&stage->members));
     // A full log takes neither a tick nor a level. An event wakes the stage when there is room
     // again.
     if (!raft_can_propose(raft, 1, sizeof(struct wire_request))) return wake_ns;
-    wake_ns = earlier(wake_ns, level_due_ns(stage));
-    return earlier(wake_ns, raft_local_time(raft, tick_due(stage)));
+    wake_ns = min_u64(wake_ns, level_due_ns(stage));
+    return min_u64(wake_ns, raft_local_time(raft, tick_due(stage)));
 }

@@ -74,7 +74,7 @@ void consensus_watch(struct stage_consensus *stage, uint64_t endpoint,
     consensus_count(stage, CONSENSUS_COUNT_WATCHES, 1);
     if (!consensus_restoring(stage) &&
         watch_table_ask(&stage->watches.table, endpoint, request, machine_number(stage->machine),
-                        stage->now_ns + wait_ms * 1000000u))
+                        stage->now_ns + wait_ms * MS_NS))
         return;
     consensus_count(stage, CONSENSUS_COUNT_BUSY_WATCHES, 1);
     consensus_refuse(stage, endpoint, request, WIRE_BUSY);

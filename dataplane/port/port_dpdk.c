@@ -47,6 +47,7 @@
 #include <rte_mbuf.h>
 
 #include "address.h"
+#include "base.h"
 #include "dpdk_device.h"
 #include "dpdk_eal.h"
 #include "dpdk_share.h"
@@ -58,7 +59,7 @@
 // other nodes find it at once, even if its MAC has changed. The MAC of a memif changes with every
 // start.
 #define ANNOUNCEMENTS   3u
-#define ANNOUNCE_GAP_NS 1000000000ull
+#define ANNOUNCE_GAP_NS SECOND_NS
 
 struct port_dpdk {
     struct port port; // first: ops get this
@@ -370,7 +371,8 @@ static bool check_options(const struct port_dpdk_options *options, char error[25
 }
 
 static struct port_dpdk *create_port(const struct port_dpdk_options *options, char error[256]) {
-    struct port_dpdk *dpdk = aligned_alloc(64, (sizeof *dpdk + 63) & ~(size_t)63);
+    struct port_dpdk *dpdk =
+        aligned_alloc(CACHE_LINE_BYTES, ROUND_UP(sizeof *dpdk, CACHE_LINE_BYTES));
     if (dpdk == NULL) {
         snprintf(error, 256, "not enough memory for a DPDK port");
         return NULL;

@@ -26,6 +26,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base.h"
 #include "names.h"
 #include "port/port.h"
 
@@ -349,7 +350,7 @@ static bool bind_socket(struct port_udp *udp, uint64_t requested, char error[256
 }
 
 struct port *port_udp_open(const struct port_udp_options *options, char error[256]) {
-    struct port_udp *udp = aligned_alloc(64, (sizeof *udp + 63) & ~(size_t)63);
+    struct port_udp *udp = aligned_alloc(CACHE_LINE_BYTES, ROUND_UP(sizeof *udp, CACHE_LINE_BYTES));
     if (udp == NULL) {
         snprintf(error, 256, "not enough memory for a UDP port");
         return NULL;

@@ -7,11 +7,13 @@
 #include <sys/mman.h>
 #include <time.h>
 
+#include "base.h"
+
 #define TOO_OLD                                                                                    \
     "was written by a later release, and this one is too old: use the 'conclave' of that release"
 
 static void *allocate_zeroed(size_t bytes) {
-    size_t rounded = (bytes + 4095) & ~(size_t)4095;
+    size_t rounded = ROUND_UP(bytes, 4096u);
     void *memory = aligned_alloc(4096, rounded);
     if (memory != NULL) memset(memory, 0, rounded);
     return memory;

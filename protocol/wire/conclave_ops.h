@@ -8,6 +8,7 @@
 #ifndef CONCLAVE_OPS_H
 #define CONCLAVE_OPS_H
 
+#include "base.h"
 #include "conclave_wire.h"
 
 // Shortest and longest TTL of a lease, in milliseconds.
@@ -136,8 +137,7 @@ static_assert(sizeof(struct wire_request) == 56, "request is 56 bytes");
 
 // The longest command, which is also the longest log entry: header, name, value, padding.
 #define WIRE_COMMAND_MAX 1336u
-static_assert(WIRE_COMMAND_MAX == ((56u + WIRE_NAME_MAX + WIRE_VALUE_MAX + 7u) & ~7u),
-              "padded sum");
+static_assert(WIRE_COMMAND_MAX == PADDED(56u + WIRE_NAME_MAX + WIRE_VALUE_MAX), "padded sum");
 static_assert(WIRE_COMMAND_MAX + sizeof(struct wire_entry) <= WIRE_APPEND_ENTRY_BYTES,
               "one entry always fits one frame");
 
@@ -268,9 +268,6 @@ struct wire_event {
 };
 static_assert(sizeof(struct wire_event) == 56, "event is 56 bytes");
 
-static inline uint32_t wire_pad(uint32_t bytes) {
-    return (bytes + 7u) & ~7u;
-}
 static inline const void *wire_request_name(const struct wire_request *request) {
     return (const uint8_t *)request + sizeof *request;
 }
@@ -329,7 +326,7 @@ struct wire_key {      // followed by name, then value, then zero padding to 8
     uint32_t reserved;
 };
 static_assert(sizeof(struct wire_key) == 40, "key is 40 bytes");
-static_assert(((40u + WIRE_NAME_MAX + WIRE_VALUE_MAX + 7u) & ~7u) <= WIRE_ANSWER_MAX,
+static_assert(PADDED(40u + WIRE_NAME_MAX + WIRE_VALUE_MAX) <= WIRE_ANSWER_MAX,
               "the largest key can be read");
 
 struct wire_lease {

@@ -1,5 +1,6 @@
 # The table of operations: pure, so the consensus core uses it too.
-conclave_operations = static_library('conclave_operations', 'operations.c', 'txn.c', 'members.c', 'members_steps.c')
+conclave_operations = static_library('conclave_operations', 'operations.c', 'txn.c', 'members.c', 'members_steps.c',
+  include_directories: inc_wire)
 operations_dep = declare_dependency(link_with: conclave_operations, include_directories: inc_wire)
 
 # The codec of frames. Nodes and libconclave each add their own CRC32C.

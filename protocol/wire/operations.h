@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "base.h"
 #include "conclave_ops.h"
 
 enum wire_field { // of a request: present means not 0 and not empty
@@ -130,7 +131,7 @@ static inline uint16_t wire_request_check(const struct wire_request *request, ui
                                    .length = (uint16_t)length,
                                    .flags = internal ? request->head.flags : 0};
     uint32_t bytes = (uint32_t)sizeof *request + request->name_length + request->value_length;
-    if (memcmp(&request->head, &head, sizeof head) != 0 || wire_pad(bytes) != length ||
+    if (memcmp(&request->head, &head, sizeof head) != 0 || PADDED(bytes) != length ||
         !wire_padding_is_zero(request, bytes, length) || !wire_operation_exists(request->op) ||
         (wire_op_is_internal(request->op) && !internal))
         return WIRE_BAD_REQUEST;
@@ -165,7 +166,7 @@ static inline uint32_t wire_part_end(const uint8_t *part, uint32_t head_bytes) {
     return head_bytes + part[WIRE_PART_NAME_LENGTH_AT] + value_length;
 }
 static inline uint32_t wire_part_bytes(const uint8_t *part, uint32_t head_bytes) {
-    return wire_pad(wire_part_end(part, head_bytes));
+    return PADDED(wire_part_end(part, head_bytes));
 }
 
 #endif

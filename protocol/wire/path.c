@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "base.h"
+
 #define MISSED_MAX 2u // one long probe may just be lost
 
 bool path_begin_round(struct path *path) {
@@ -27,7 +29,7 @@ void path_write_probe(struct wire_writer *writer, bool is_long) {
 
 uint32_t path_cut(const void *frame, bool second, void *to) {
     const struct wire_frame *whole = frame;
-    uint32_t first_bytes = wire_pad(whole->length / 2u);
+    uint32_t first_bytes = PADDED(whole->length / 2u);
     uint32_t bytes = second ? whole->length - first_bytes : first_bytes;
     struct wire_writer writer;
     wire_begin(&writer, to, WIRE_FRAME_MAX, whole->cluster, whole->group, whole->source);

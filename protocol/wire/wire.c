@@ -16,6 +16,7 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "base.h"
 #include "crc.h"
 #include "members.h"
 
@@ -88,7 +89,7 @@ uint32_t wire_room(const struct wire_writer *writer) {
 void *wire_add(struct wire_writer *writer, uint16_t type, uint32_t flags, uint32_t length) {
     assert(length >= sizeof(struct wire_head));
     if (length > wire_room(writer)) return NULL; // first, so that rounding cannot wrap
-    uint32_t padded = wire_pad(length);          // room is a multiple of 8, so this fits too
+    uint32_t padded = PADDED(length);            // room is a multiple of 8, so this fits too
     struct wire_head *head = (struct wire_head *)(void *)(writer->data + writer->length);
     memset(head, 0, padded);
     head->type = type;
@@ -121,7 +122,7 @@ uint32_t wire_finish(struct wire_writer *writer) {
 
 // True if bytes [used, padded end) of a message are zero and the padded end is the message's end.
 static bool ends_padded(const struct wire_head *head, uint32_t used) {
-    if (head->length != wire_pad(used)) return false;
+    if (head->length != PADDED(used)) return false;
     const uint8_t *bytes = (const uint8_t *)head;
     for (uint32_t i = used; i < head->length; i++) {
         if (bytes[i] != 0) return false;
@@ -150,13 +151,13 @@ static bool entries_are_sound(const struct wire_head *head, uint32_t offset, uin
         if (entry->type < ENTRY_TYPE_MIN || entry->type > ENTRY_TYPE_MEMBERS) return false;
         if (entry->reserved8 != 0 || entry->reserved != 0) return false;
         // An entry that fits into a frame has at most 1,344 bytes (RAFT_ENTRY_MAX).
-        if (wire_pad(entry->length) > end - offset) return false;
+        if (PADDED(entry->length) > end - offset) return false;
         if (entry->type == ENTRY_TYPE_MEMBERS && !members_are_sound(entry + 1, entry->length))
             return false;
-        for (uint32_t k = entry->length; k < wire_pad(entry->length); k++) {
+        for (uint32_t k = entry->length; k < PADDED(entry->length); k++) {
             if (bytes[offset + k] != 0) return false;
         }
-        offset += wire_pad(entry->length);
+        offset += PADDED(entry->length);
     }
     return offset == end;
 }
@@ -352,7 +353,7 @@ static const struct wire_entry *next_entry(const struct wire_head *head, uint32_
     if (*offset >= head->length) return NULL;
     const struct wire_entry *entry =
         (const struct wire_entry *)(const void *)((const uint8_t *)head + *offset);
-    *offset += (uint32_t)sizeof *entry + wire_pad(entry->length);
+    *offset += (uint32_t)sizeof *entry + PADDED(entry->length);
     return entry;
 }
 

@@ -65,8 +65,8 @@ static void walk(const uint8_t *frame, uint32_t length) {
         if (head->type == WIRE_REQUEST) {
             const struct wire_request *request = message;
             require(request->value_length <= WIRE_VALUE_MAX);
-            require(wire_pad((uint32_t)sizeof *request + request->name_length +
-                             request->value_length) == head->length);
+            require(PADDED((uint32_t)sizeof *request + request->name_length +
+                           request->value_length) == head->length);
             read_bytes(wire_request_name(request), request->name_length);
             read_bytes(wire_request_value(request), request->value_length);
         }

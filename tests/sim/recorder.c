@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "engine.h"
-#include "wire/wire.h"
+#include "wire.h"
 
 void recorder_begin(struct recorder *recorder, uint8_t client) {
     memset(&recorder->clients[client], 0, sizeof recorder->clients[client]);

@@ -4,7 +4,7 @@
 
 #include "conclave_ops.h"
 #include "history.h"
-#include "wire/path.h"
+#include "path.h"
 
 #define RECORDER_CLIENTS  16u
 #define RECORDER_HALVES   16u  // more than a client keeps

@@ -13,7 +13,7 @@
 #define CONCLAVE_SIM_SCENARIO_H
 
 #include "sim_internal.h"
-#include "wire/wire.h"
+#include "wire.h"
 
 #define SCENARIO_RULES   8u
 #define SCENARIO_KEPT    512u

@@ -1,7 +1,7 @@
 // Scenarios of members that change or move, and of leaders that fail only in part.
+#include "address.h"
+#include "members.h"
 #include "scenarios.h"
-#include "wire/address.h"
-#include "wire/members.h"
 
 // Three nodes led by node 1, and two spare machines.
 static struct caller *three_of_five(struct scenario *s) {

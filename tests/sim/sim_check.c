@@ -6,7 +6,7 @@
 
 #include "check.h"
 #include "sim_internal.h"
-#include "wire/wire.h"
+#include "wire.h"
 
 // Records sizes of the state now and then, so that the reference model can compare them.
 static void sample(struct sim *sim, const struct machine *machine, uint64_t index) {

@@ -6,9 +6,9 @@
 // Rule: after healing, the second group has the members, voters and addresses of the first.
 #include <string.h>
 
+#include "address.h"
+#include "members.h"
 #include "sim_internal.h"
-#include "wire/address.h"
-#include "wire/members.h"
 
 // The linker sends the nodes' calls here: all names of the workload belong to the simulated group.
 // NOLINTBEGIN(bugprone-reserved-identifier)

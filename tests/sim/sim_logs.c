@@ -10,8 +10,8 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "members.h"
 #include "sim_internal.h"
-#include "wire/members.h"
 
 #define INDICES HISTORY_ENTRIES
 

@@ -10,8 +10,8 @@
 #include <string.h>
 
 #include "engine.h"
+#include "members.h"
 #include "sim_internal.h"
-#include "wire/members.h"
 
 #define OTHER_NETWORK (0x300ull << 16) // each machine has two addresses, and uses one at a time
 

@@ -6,7 +6,7 @@
 
 #include "dialer.h"
 #include "sim_internal.h"
-#include "wire/wire.h"
+#include "wire.h"
 
 #define NET_PLACES_MAX   32u
 #define NET_NARROW_BYTES 1100u

@@ -5,12 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "address.h"
 #include "engine.h"
 #include "machine/machine.h"
+#include "members.h"
+#include "operations.h"
 #include "sim_internal.h"
-#include "wire/address.h"
-#include "wire/members.h"
-#include "wire/operations.h"
 
 #define HISTORY       4u
 #define WRONG_NETWORK 0x0a000900u // no machine is there

@@ -4,8 +4,8 @@
 //   - There are never fewer voters than before, unless that was ordered: a voter leaves only if a
 //     command has removed it, or in exchange for a new voter that a command has named as a successor.
 //   - A mistyped id uses up no ids.
+#include "members.h"
 #include "sim_internal.h"
-#include "wire/members.h"
 
 // Ids that are 64 apart share a bit. That can only hide a broken rule, and few lives get that far.
 static uint64_t bit_of(uint16_t id) {

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "sim_internal.h"
-#include "wire/wire.h"
+#include "wire.h"
 
 #define READER_OPEN  256u
 #define READER_FLOOD 1500u

@@ -6,10 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "address.h"
 #include "gate.h"
 #include "sim_internal.h"
-#include "wire/address.h"
-#include "wire/wire.h"
+#include "wire.h"
 
 #define WALL_S 1000000000u
 

@@ -10,7 +10,7 @@
 
 #include "sealed.h"
 #include "sim_internal.h"
-#include "wire/wire.h"
+#include "wire.h"
 
 #define HEARD       64u
 #define STRANGER_IP 0x0a630001u // its port is the length of the datagram

@@ -9,7 +9,6 @@
 #include "raft/raft.h"
 #include "wire.h"
 
-#define MS_NS         1000000ull
 #define JOURNAL_BYTES (256u * 1024u)
 #define TERM          1u
 
@@ -42,7 +41,7 @@ static struct machine_reply apply_command(struct fake_cluster *fake, struct wire
     struct machine_reply reply;
     request.name_length = name ? (uint8_t)strlen(name) : 0;
     uint32_t length =
-        wire_pad((uint32_t)sizeof request + request.name_length + (uint32_t)request.value_length);
+        PADDED((uint32_t)sizeof request + request.name_length + (uint32_t)request.value_length);
     request.head = (struct wire_head){.type = WIRE_REQUEST, .length = (uint16_t)length};
     memcpy(bytes, &request, sizeof request);
     if (name) memcpy(bytes + sizeof request, name, request.name_length);
@@ -209,7 +208,7 @@ void fake_put_both(struct fake_cluster *fake, const char *a, const char *b) {
         struct wire_action put = {.op = WIRE_OP_PUT, .name_length = (uint8_t)strlen(names[i])};
         memcpy(value + at, &put, sizeof put);
         memcpy(value + at + sizeof put, names[i], put.name_length);
-        at += wire_pad((uint32_t)sizeof put + put.name_length);
+        at += PADDED((uint32_t)sizeof put + put.name_length);
     }
     apply_for_other(fake, (struct wire_request){.op = WIRE_OP_TXN, .value_length = (uint16_t)at},
                     NULL, value);

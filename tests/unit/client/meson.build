@@ -12,7 +12,7 @@ foreach name : ['engine', 'seek', 'locks', 'holding', 'orphans', 'several', 'wat
 endforeach
 # What people write on the command line.
 test('client_words', executable('test_client_words', 'test_words.c', cli_text_sources,
-  include_directories: include_directories('../../../client/cli'),
+  include_directories: [inc_wire, include_directories('../../../client/cli')],
   dependencies: [client_dep, cmocka, dependency('jansson')]), suite: 'unit')
 
 # A recipe by itself, with the library played by the test.

@@ -92,7 +92,7 @@ static uint64_t count_page(struct lab *lab, uint64_t page, uint8_t *seen) {
         const char *name = (const char *)(place + 1);
         assert_memory_equal(name + place->name_length, "note", 4);
         seen[atoi(name + 2)]++;
-        at += wire_pad(sizeof *place + place->name_length + place->note_length);
+        at += PADDED(sizeof *place + place->name_length + place->note_length);
     }
     return reply.next_page;
 }

@@ -322,7 +322,7 @@ void one_wait(uint64_t ms) {
 void one_append(uint32_t who, uint64_t term, uint64_t prev, uint64_t prev_term, uint64_t commit,
                 const struct raft_entry *entry) {
     uint32_t length = (uint32_t)sizeof(struct wire_append);
-    if (entry != NULL) length += (uint32_t)sizeof(struct wire_entry) + wire_pad(entry->length);
+    if (entry != NULL) length += (uint32_t)sizeof(struct wire_entry) + PADDED(entry->length);
     struct wire_append *append = one_say(who, WIRE_APPEND, 0, length);
     static uint64_t context;
     append->term = term;

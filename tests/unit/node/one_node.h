@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 #include "node.h"
-#include "wire/wire.h"
+#include "wire.h"
 
 #define ONE_ID      1u
 #define ONE_CLUSTER 0x10de1u

@@ -168,7 +168,7 @@ static void follow(uint64_t index, const struct wire_request *request, const cha
         out->name_length = (uint8_t)strlen(name);
         memcpy(out + 1, name, out->name_length);
         out->head.type = WIRE_REQUEST;
-        out->head.length = (uint16_t)(sizeof *out + wire_pad(out->name_length));
+        out->head.length = (uint16_t)(sizeof *out + PADDED(out->name_length));
         entry = (struct raft_entry){
             .term = 1, .data = out, .length = out->head.length, .type = RAFT_ENTRY_COMMAND};
     }

@@ -14,7 +14,7 @@
 #include "node.h"
 #include "port/port.h"
 #include "store_internal.h"
-#include "wire/wire.h"
+#include "wire.h"
 
 #define MS       1000000ull
 #define ROUND_NS 10000ull

@@ -10,9 +10,8 @@
 #include "parties.h"
 #include "wire.h"
 
-#define ADDRESS   0x200u
-#define SECOND_NS 1000000000ull
-#define NOW       SECOND_NS
+#define ADDRESS 0x200u
+#define NOW     SECOND_NS
 
 static struct acceptor *node;
 static struct dialer *client;

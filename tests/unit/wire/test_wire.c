@@ -77,7 +77,7 @@ static uint32_t build_all(struct buffer *buffer) {
     granted->term = 9;
     struct wire_append *append = wire_add(&writer, WIRE_APPEND, WIRE_APPEND_RECOVERED,
                                           sizeof *append + 3 * sizeof(struct wire_entry) +
-                                              wire_pad(5) + wire_pad(16) + wire_pad(0));
+                                              PADDED(5) + PADDED(16) + PADDED(0));
     append->term = 9;
     append->prev_index = 10;
     append->count = 3;

@@ -11,10 +11,12 @@
 #include <stdint.h>
 #include <time.h>
 
+#include "base.h"
+
 static inline uint64_t clock_read_ns(clockid_t clock) {
     struct timespec now = {0};
     (void)clock_gettime(clock, &now); // every supported Linux has the clocks that are used here
-    return (uint64_t)now.tv_sec * 1000000000ull + (uint64_t)now.tv_nsec;
+    return (uint64_t)now.tv_sec * SECOND_NS + (uint64_t)now.tv_nsec;
 }
 
 // It stands still while the machine is suspended, so leases end later.
