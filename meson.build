@@ -75,12 +75,15 @@ if server
 endif
 subdir('client')
 subdir('python')
-if server and get_option('tests')
-  subdir('tests')
-  subdir('examples')
+if server
+  subdir('fakes')
 endif
 if server and get_option('bench')
   subdir('bench')
+endif
+if server and get_option('tests')
+  subdir('tests')
+  subdir('examples')
 endif
 
 if not meson.is_subproject()

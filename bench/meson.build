@@ -53,19 +53,18 @@ configure_file(output: 'load_drivers.h',
   configuration: {'LOAD_DRIVERS': 'X(driver_' + ') X(driver_'.join(load_drivers) + ')'})
 # The load generator without drivers and main(). The tests have a driver of their own.
 load_core = files('load/histogram.c', 'load/schedule.c', 'load/mix.c', 'load/run.c', 'load/usage.c')
-load = executable('load', load_core, load_sources, 'load/main.c', 'load/driver.c', 'load/report.c',
+load_registry = files('load/driver.c')
+inc_load = include_directories('.', 'load')
+load = executable('load', load_core, load_sources, load_registry, 'load/main.c', 'load/report.c',
   dependencies: load_deps)
 
 # Google Benchmark needs C++. Only harness.cc is written in it.
 add_languages('cpp', native: false)
 bench_worlds = files('bench_wire.c', 'bench_raft.c', 'burst.c', 'bench_lock.c', 'bench_key.c',
-  'bench_wal.c', 'bench_client.c', 'bench_node.c',
-  '../tests/unit/node/cables.c', '../tests/disk/disk_memory.c')
-world_includes = include_directories('../tests/unit/node', '../tests/disk')
+  'bench_wal.c', 'bench_client.c', 'bench_node.c')
 micro = executable('micro', 'harness.cc', 'bench_ring.c', bench_worlds,
-  include_directories: world_includes,
   cpp_args: ['-Wshadow', '-fno-exceptions'],
-  dependencies: [node_dep, engine_dep, threads, dependency('benchmark')])
+  dependencies: [fakes_dep, node_dep, engine_dep, threads, dependency('benchmark')])
 
 # Counts the instructions of the same benchmarks. Not with sanitizers, which do not run under valgrind, and
 # not with coverage, which adds instructions.
@@ -75,37 +74,11 @@ if get_option('b_sanitize') == 'none' and not get_option('b_coverage')
     memory_lib = static_library('instructions_memory', 'instructions_memory.c',
       c_args: ['-fno-builtin', '-fno-tree-loop-distribute-patterns'])
     instructions = executable('instructions', 'instructions.c', bench_worlds,
-      include_directories: world_includes,
       c_args: '-DBUILD="@0@ @1@, @2@"'.format(cc.get_id(), cc.version(), get_option('buildtype')),
-      dependencies: [node_dep, engine_dep], link_with: memory_lib)
+      dependencies: [fakes_dep, node_dep, engine_dep], link_with: memory_lib)
     test('instructions', find_program('instructions.py'), args: instructions,
       suite: 'instructions', timeout: 120)
   else
     warning('valgrind is not installed, so the test of instruction counts is left out')
   endif
-endif
-
-if get_option('tests')
-  test('port_veth', find_program('../tests/cluster/port_veth.sh'), args: pingpong,
-    suite: 'cluster', timeout: 120, is_parallel: false)
-  test('bench_growth', find_program('../tests/unit/bench/growth.sh'), args: meson.project_build_root(),
-    depends: [growth_client, conclaved, conclave_cli], suite: 'cluster', timeout: 300, is_parallel: false)
-  test('bench_micro', find_program('../tests/unit/bench/micro.sh'), args: micro,
-    suite: 'unit', timeout: 120)
-  fake_node = executable('fake_node', '../tests/unit/bench/fake_node.c',
-    dependencies: [port_udp_dep, wire_dep])
-  test('bench_floor_pairs', find_program('../tests/unit/bench/json.sh'),
-    args: [floor_disk, pairs, fake_node], suite: 'unit', timeout: 60)
-  test('bench_load_run', executable('test_load', '../tests/unit/bench/test_load.c', load_core,
-    include_directories: 'load', dependencies: [cmocka, libm]), suite: 'unit')
-  if 'etcd' in load_drivers
-    test('bench_load_etcd', executable('test_load_etcd', '../tests/unit/bench/test_load_etcd.c',
-      'load/driver.c', load_sources, include_directories: 'load',
-      dependencies: [cmocka, load_deps]), suite: 'unit')
-  endif
-  test('bench_compare', find_program('python3'),
-    args: [files('../tests/unit/bench/compare.py'), meson.current_source_dir() / 'cluster'],
-    suite: 'unit')
-  test('bench_load', find_program('../tests/unit/bench/load.sh'), args: [load, conclave_cli],
-    suite: 'unit', timeout: 60)
 endif

@@ -5,9 +5,7 @@ if get_option('b_sanitize') == 'none'
     suite: 'capacity', timeout: 300)
   test('million',
     executable('test_million', 'test_million.c', 'crowd.c',
-      '../unit/node/cables.c', '../disk/disk_memory.c',
-      include_directories: [inc_test_disk, include_directories('../unit/node')],
-      dependencies: [node_dep, cmocka]),
+      dependencies: [fakes_dep, node_dep, cmocka]),
     suite: 'capacity', timeout: 600)
   test('growth_counts', files('growth.py'),
     args: executable('growth', 'growth.c', '../../bench/burst.c',

@@ -1,6 +1,6 @@
 # Exhaustive searches of small scopes: every crash of the store, every order of events in the Raft core.
-crash = executable('crash', 'crash_scopes.c', 'crash_run.c', 'crash_check.c', '../disk/disk_memory.c',
-  include_directories: inc_test_disk, dependencies: [storage_dep])
+crash = executable('crash', 'crash_scopes.c', 'crash_run.c', 'crash_check.c',
+  dependencies: [fakes_dep, storage_dep])
 test('crash_scopes', crash, suite: 'exhaustive', timeout: 120)
 orders = executable('orders', 'orders_scopes.c', 'orders_search.c', 'orders_world.c', 'orders_check.c',
   include_directories: inc_consensus,

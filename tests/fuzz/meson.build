@@ -10,8 +10,7 @@ fuzz_targets = {
   'config': config_dep,
   'machine': machine_dep,
   'backup': salvage_dep,
-  'wal': declare_dependency(sources: '../disk/disk_memory.c', include_directories: include_directories('../disk'),
-    dependencies: storage_dep),
+  'wal': [fakes_dep, storage_dep],
 }
 foreach name, dependency : fuzz_targets
   corpus = meson.current_source_dir() / 'corpus' / name

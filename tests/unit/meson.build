@@ -8,3 +8,6 @@ subdir('node')
 subdir('daemon')
 subdir('salvage')
 subdir('client')
+if get_option('bench')
+  subdir('bench')
+endif

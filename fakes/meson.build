@@ -1,0 +1,4 @@
+# A disk and cables in memory, for tests and benchmarks.
+fakes_lib = static_library('conclave_fakes', 'disk_memory.c', 'cables.c',
+  include_directories: [inc_port, inc_storage, inc_consensus], build_by_default: false)
+fakes_dep = declare_dependency(link_with: fakes_lib, include_directories: include_directories('.'))

@@ -1,0 +1,22 @@
+test('port_veth', find_program('../../cluster/port_veth.sh'), args: pingpong,
+  suite: 'cluster', timeout: 120, is_parallel: false)
+test('bench_growth', find_program('growth.sh'), args: meson.project_build_root(),
+  depends: [growth_client, conclaved, conclave_cli], suite: 'cluster', timeout: 300, is_parallel: false)
+test('bench_micro', find_program('micro.sh'), args: micro,
+  suite: 'unit', timeout: 120)
+fake_node = executable('fake_node', 'fake_node.c',
+  dependencies: [port_udp_dep, wire_dep])
+test('bench_floor_pairs', find_program('json.sh'),
+  args: [floor_disk, pairs, fake_node], suite: 'unit', timeout: 60)
+test('bench_load_run', executable('test_load', 'test_load.c', load_core,
+  include_directories: inc_load, dependencies: [cmocka, libm]), suite: 'unit')
+if 'etcd' in load_drivers
+  test('bench_load_etcd', executable('test_load_etcd', 'test_load_etcd.c',
+    load_registry, load_sources, include_directories: inc_load,
+    dependencies: [cmocka, load_deps]), suite: 'unit')
+endif
+test('bench_compare', find_program('python3'),
+  args: [files('compare.py'), meson.project_source_root() / 'bench/cluster'],
+  suite: 'unit')
+test('bench_load', find_program('load.sh'), args: [load, conclave_cli],
+  suite: 'unit', timeout: 60)
