@@ -40,7 +40,7 @@ def functions_of(dump, program):
         elif key == "calls":
             called = True  # the next line has the cost of the called function
         elif line[:1].isdigit():
-            benchmark = source.startswith(("bench/", "fakes/")) and source != "bench/instructions_memory.c"
+            benchmark = source.startswith(("bench/", "fakes/")) and source != "bench/micro/instructions_memory.c"
             if not called and not benchmark and object_name == program:
                 costs[function] = costs.get(function, 0) + int(line.split()[1])
             called = False

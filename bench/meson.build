@@ -1,23 +1,23 @@
 # Benchmarks: disk and network alone, a client with one request at a time, the load generator, and micro
 # benchmarks. scripts/bench runs them.
-pingpong = executable('pingpong', 'pingpong.c', dependencies: [port_udp_dep, port_dpdk_dep])
-floor_disk = executable('floor_disk', 'floor_disk.c', dependencies: threads)
+pingpong = executable('pingpong', 'floor/pingpong.c', dependencies: [port_udp_dep, port_dpdk_dep])
+floor_disk = executable('floor_disk', 'floor/floor_disk.c', dependencies: threads)
 
 libm = cc.find_library('m')
 locker_deps = [client_dpdk_dep, port_udp_dep, wire_dep, libm]
-locker = static_library('locker', 'locker.c', 'locker_library.c', 'locker_bare.c', 'wire_client.c', 'client_port.c',
+locker = static_library('locker', 'clients/locker.c', 'clients/locker_library.c', 'clients/locker_bare.c', 'clients/wire_client.c', 'clients/client_port.c',
   dependencies: locker_deps)
-pairs = executable('pairs', 'pairs.c', 'pairs_report.c', link_with: locker, dependencies: locker_deps)
-failover = executable('failover', 'failover.c', link_with: locker, dependencies: locker_deps)
+pairs = executable('pairs', 'clients/pairs.c', 'clients/pairs_report.c', link_with: locker, dependencies: locker_deps)
+failover = executable('failover', 'clients/failover.c', link_with: locker, dependencies: locker_deps)
 growth_client = executable('growth_client', 'growth/main.c', 'growth/run.c', 'growth/kinds.c',
   dependencies: client_dep)
-executable('crowd', 'crowd.c', dependencies: client_dep)
+executable('crowd', 'clients/crowd.c', dependencies: client_dep)
 executable('watch_conclave', 'watch/main.c', 'watch/conclave.c', dependencies: client_dep)
 
 # The load generator. A driver for another system is built only if the client library of that system is
 # installed.
 load_drivers = ['conclave']
-load_sources = files('wire_client.c', 'client_port.c', 'load/driver_conclave.c', 'load/driver_bare.c')
+load_sources = files('clients/wire_client.c', 'clients/client_port.c', 'load/driver_conclave.c', 'load/driver_bare.c')
 load_deps = [client_dpdk_dep, port_udp_dep, port_dpdk_dep, wire_dep, libm]
 
 nghttp2 = dependency('libnghttp2', required: get_option('peers'))
@@ -60,9 +60,9 @@ load = executable('load', load_core, load_sources, load_registry, 'load/main.c',
 
 # Google Benchmark needs C++. Only harness.cc is written in it.
 add_languages('cpp', native: false)
-bench_worlds = files('bench_wire.c', 'bench_raft.c', 'burst.c', 'bench_lock.c', 'bench_key.c',
-  'bench_wal.c', 'bench_client.c', 'bench_node.c')
-micro = executable('micro', 'harness.cc', 'bench_ring.c', bench_worlds,
+bench_worlds = files('micro/bench_wire.c', 'micro/bench_raft.c', 'micro/burst.c', 'micro/bench_lock.c', 'micro/bench_key.c',
+  'micro/bench_wal.c', 'micro/bench_client.c', 'micro/bench_node.c')
+micro = executable('micro', 'micro/harness.cc', 'micro/bench_ring.c', bench_worlds,
   cpp_args: ['-Wshadow', '-fno-exceptions'],
   dependencies: [fakes_dep, node_dep, engine_dep, threads, dependency('benchmark')])
 
@@ -71,9 +71,9 @@ micro = executable('micro', 'harness.cc', 'bench_ring.c', bench_worlds,
 if get_option('b_sanitize') == 'none' and not get_option('b_coverage')
   if cc.has_header('valgrind/callgrind.h')
     # Without these arguments, the compiler would replace the loop in this memcpy() by a call of memcpy().
-    memory_lib = static_library('instructions_memory', 'instructions_memory.c',
+    memory_lib = static_library('instructions_memory', 'micro/instructions_memory.c',
       c_args: ['-fno-builtin', '-fno-tree-loop-distribute-patterns'])
-    instructions = executable('instructions', 'instructions.c', bench_worlds,
+    instructions = executable('instructions', 'micro/instructions.c', bench_worlds,
       c_args: '-DBUILD="@0@ @1@, @2@"'.format(cc.get_id(), cc.version(), get_option('buildtype')),
       dependencies: [fakes_dep, node_dep, engine_dep], link_with: memory_lib)
     test('instructions', find_program('instructions.py'), args: instructions,

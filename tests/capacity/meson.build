@@ -8,7 +8,7 @@ if get_option('b_sanitize') == 'none'
       dependencies: [fakes_dep, node_dep, cmocka]),
     suite: 'capacity', timeout: 600)
   test('growth_counts', files('growth.py'),
-    args: executable('growth', 'growth.c', '../../bench/burst.c',
-      include_directories: include_directories('../../bench'), dependencies: machine_dep),
+    args: executable('growth', 'growth.c', '../../bench/micro/burst.c',
+      include_directories: include_directories('../../bench/micro'), dependencies: machine_dep),
     suite: 'capacity', timeout: 600)
 endif
