@@ -1,3 +1,7 @@
+# One program for each layer, with a suite for each file (suite.h). A test that replaces functions of the product or of
+# libc has a program of its own.
+suite_dep = declare_dependency(link_with: static_library('suite', 'suite.c', dependencies: cmocka),
+  include_directories: include_directories('.'), dependencies: cmocka)
 subdir('raft')
 subdir('machine')
 subdir('storage')
@@ -6,7 +10,6 @@ subdir('security')
 subdir('port')
 subdir('node')
 subdir('daemon')
-subdir('salvage')
 subdir('client')
 if get_option('bench')
   subdir('bench')

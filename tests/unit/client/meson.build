@@ -1,15 +1,16 @@
 # The tests of the engine share a virtual network and a cluster without Raft.
-client_harness = static_library('client_harness', 'fake_cluster.c', 'fake_watch.c', 'harness.c',
-  '../../../dataplane/node/watch_past.c',
-  include_directories: [inc_public, include_directories('../../../dataplane/node')],
-  dependencies: [engine_dep, machine_dep])
-foreach name : ['engine', 'seek', 'locks', 'holding', 'orphans', 'several', 'watch', 'groups', 'session', 'many', 'timers']
-  test('client_' + name,
-    executable('test_client_' + name, 'test_' + name + '.c', link_with: client_harness,
-      include_directories: include_directories('../../../dataplane/node'),
-      dependencies: [engine_dep, machine_dep, cmocka]),
-    suite: 'unit', timeout: 60)
+names = ['engine', 'seek', 'locks', 'holding', 'orphans', 'several', 'watch', 'groups', 'session', 'many',
+  'timers']
+sources = ['fake_cluster.c', 'fake_watch.c', 'harness.c', '../../../dataplane/node/watch_past.c']
+foreach name : names
+  sources += 'test_' + name + '.c'
 endforeach
+program = executable('unit_engine', sources, include_directories: inc_node,
+  dependencies: [suite_dep, engine_dep, machine_dep])
+foreach name : names
+  test('client_' + name, program, args: 'client_' + name, suite: 'unit', timeout: 120)
+endforeach
+
 # What people write on the command line.
 test('client_words', executable('test_client_words', 'test_words.c', cli_text_sources,
   include_directories: [inc_wire, include_directories('../../../client/cli')],
@@ -31,18 +32,20 @@ test('client_library', files('library.sh'), suite: 'unit', timeout: 60,
     meson.project_build_root() / 'meson-private'])
 
 # The library itself against three real nodes on loopback.
-foreach name : ['live', 'recipes', 'follower', 'handles', 'fork', 'clocks']
-  test('client_' + name,
-    executable('test_client_' + name, 'test_' + name + '.c', 'live.c',
-      dependencies: [client_dep, cmocka, threads]),
-    suite: 'unit', timeout: 60, args: [conclave_cli])
+names = ['live', 'recipes', 'follower', 'handles', 'fork', 'threads', 'program']
+sources = ['live.c']
+foreach name : names
+  sources += 'test_' + name + '.c'
 endforeach
-test('client_threads', executable('test_client_threads', 'test_threads.c', 'live.c',
+program = executable('unit_library', sources,
+  dependencies: [suite_dep, client_dep, threads])
+foreach name : names
+  test('client_' + name, program, args: ['client_' + name, conclave_cli], timeout: 120,
+    suite: name in ['threads', 'program'] ? ['unit', 'threads'] : 'unit')
+endforeach
+test('client_clocks', executable('test_client_clocks', 'test_clocks.c', 'live.c',
     dependencies: [client_dep, cmocka, threads]),
-  suite: ['unit', 'threads'], timeout: 60, args: conclave_cli)
-test('client_program', executable('test_client_program', 'test_program.c', 'live.c',
-    dependencies: [client_dep, cmocka, threads]),
-  suite: ['unit', 'threads'], timeout: 120, args: conclave_cli)
+  suite: 'unit', timeout: 60, args: conclave_cli)
 test('client_dpdk', executable('test_client_dpdk', 'test_dpdk.c', 'live.c', '../port/ring_devices.c',
     include_directories: include_directories('../port'),
     dependencies: [client_dpdk_dep, cmocka, threads, cc.find_library('rte_net_ring')]),

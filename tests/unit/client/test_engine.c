@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "harness.h"
+#include "suite.h"
 #include "wire.h"
 
 static uint16_t read_ttl(struct harness *h, uint64_t lease, struct outcome *outcome) {
@@ -396,7 +397,7 @@ static void the_same_seed_gives_the_same_course(void **state) {
     assert_true(resent[0] > 0);
 }
 
-int main(void) {
+SUITE(client_engine) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_operation_is_executed_once_whatever_the_network_does),
         cmocka_unit_test(no_more_sequences_are_open_than_the_window),

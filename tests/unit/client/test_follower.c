@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "live.h"
+#include "suite.h"
 
 struct story {
     char text[256]; // "what name version;" for each event
@@ -101,7 +102,7 @@ static void a_list_has_the_revision_of_its_read(void **state) {
     conclave_close(handle);
 }
 
-int main(int argc, char **argv) {
+SUITE(client_follower) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(changes_between_pages_are_reported_once),
         cmocka_unit_test(a_name_is_not_a_prefix),

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "live.h"
+#include "suite.h"
 
 static uint32_t lost_leases;
 static void lost(void *context, uint64_t lease, enum conclave_status reason) {
@@ -81,7 +82,7 @@ static void a_child_process_has_its_own_session_and_no_leases(void **state) {
     conclave_close(c);
 }
 
-int main(int argc, char **argv) {
+SUITE(client_fork) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_child_process_has_its_own_session_and_no_leases),
     };

@@ -13,6 +13,7 @@
 #include "address.h"
 #include "engine.h"
 #include "path.h"
+#include "suite.h"
 #include "wire.h"
 
 #define CLUSTER 0xc0c1u
@@ -213,7 +214,7 @@ static void a_sealed_frame_has_a_checksum_if_it_is_cut(void **state) {
     end();
 }
 
-int main(void) {
+SUITE(client_groups) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_name_finds_its_group),
         cmocka_unit_test(a_sealed_frame_has_a_checksum_if_it_is_cut),

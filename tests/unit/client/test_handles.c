@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "live.h"
+#include "suite.h"
 
 // One name in each group.
 #define FIRST  "b"
@@ -238,7 +239,7 @@ static void released_counters_keep_their_indices(void **state) {
     assert_string_equal(conclave_client_counter_name(40), "sends_failed");
 }
 
-int main(int argc, char **argv) {
+SUITE(client_handles) {
     if (argc != 2) return 2;
     live_conclave = argv[1];
     live_groups = 2;

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "harness.h"
+#include "suite.h"
 
 static struct engine_acquire_options shared(const char *name, uint64_t lease) {
     return (struct engine_acquire_options){.mode = WIRE_MODE_SHARED,
@@ -463,7 +464,7 @@ static void a_wait_for_ever_does_not_time_out(void **state) {
     harness_close(h);
 }
 
-int main(void) {
+SUITE(client_holding) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(shared_holders_with_the_same_token_are_distinguished_by_lease),
         cmocka_unit_test(a_lock_can_only_be_acquired_again_in_a_compatible_mode),

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "live.h"
+#include "suite.h"
 
 // ---------------------------------------------------------------- locks
 
@@ -325,7 +326,7 @@ static void a_closed_handle_makes_room_for_another(void **state) {
     conclave_close(c);
 }
 
-int main(int argc, char **argv) {
+SUITE(client_live) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(locks_are_shared_or_exclusive),
         cmocka_unit_test(a_semaphore_has_a_fixed_number_of_permits),

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "harness.h"
+#include "suite.h"
 #include "wire.h"
 
 struct loss {
@@ -524,7 +525,7 @@ static void a_lost_lease_can_still_be_closed_and_forgotten(void **state) {
     harness_close(h);
 }
 
-int main(void) {
+SUITE(client_locks) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_engine_renews_a_lease),
         cmocka_unit_test(a_lost_lease_is_reported_before_the_cluster_ends_it),

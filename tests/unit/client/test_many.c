@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "harness.h"
+#include "suite.h"
 #include "wire.h"
 
 #define MANY     200u
@@ -356,7 +357,7 @@ static void the_end_of_a_wait_needs_no_turn(void **state) {
     harness_close(h);
 }
 
-int main(void) {
+SUITE(client_many) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_change_is_executed_once_in_any_session),
         cmocka_unit_test(all_changes_are_in_flight_at_once_and_in_order),

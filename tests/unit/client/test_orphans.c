@@ -6,6 +6,7 @@
 #include <cmocka.h>
 
 #include "harness.h"
+#include "suite.h"
 #include "wire.h"
 
 #define TIMEOUT SECOND
@@ -404,7 +405,7 @@ static void a_child_process_leaves_orphans_to_its_parent(void **state) {
     harness_close(h);
 }
 
-int main(void) {
+SUITE(client_orphans) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_grant_without_a_reply_is_released),
         cmocka_unit_test(all_of_several_locks_are_released),

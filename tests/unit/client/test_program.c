@@ -17,6 +17,7 @@
 
 #include "conclave/admin.h"
 #include "live.h"
+#include "suite.h"
 
 #define PATIENCE_S 20
 #define OWN_STATUS 5
@@ -555,7 +556,7 @@ static void a_cancelled_rate_limit_keeps_no_lease(void **state) {
     for (int i = 0; i < 2; i++) assert_int_equal(run(cancelled_rate_program, i), 0);
 }
 
-int main(int argc, char **argv) {
+SUITE(client_program) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(callbacks_use_each_others_handle),
         cmocka_unit_test(a_callback_waits_in_a_handle_whose_callback_uses_its_own),

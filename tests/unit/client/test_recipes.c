@@ -12,6 +12,7 @@
 
 #include "live.h"
 #include "seen.h"
+#include "suite.h"
 
 #define MEMBERS 4u
 
@@ -287,7 +288,7 @@ static void an_observer_knows_who_leads(void **state) {
     conclave_close(b);
 }
 
-int main(int argc, char **argv) {
+SUITE(client_recipes) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_guard_refuses_lower_tokens),
         cmocka_unit_test(a_latch_opens_at_zero),

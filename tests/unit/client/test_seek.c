@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "harness.h"
+#include "suite.h"
 #include "wire.h"
 
 static void the_leader_is_found_from_any_node_and_followed(void **state) {
@@ -247,7 +248,7 @@ static void without_a_leader_requests_wait_for_one(void **state) {
     harness_close(h);
 }
 
-int main(void) {
+SUITE(client_seek) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_leader_is_found_from_any_node_and_followed),
         cmocka_unit_test(other_nodes_are_asked_when_the_leader_is_silent),

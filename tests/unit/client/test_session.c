@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "harness.h"
+#include "suite.h"
 #include "wire.h"
 
 static uint32_t lost_leases;
@@ -204,7 +205,7 @@ static void a_session_is_closed_once_all_is_answered(void **state) {
     harness_close(h);
 }
 
-int main(void) {
+SUITE(client_session) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_child_begins_anew_and_leaves_its_parents_work_alone),
         cmocka_unit_test(a_watch_continues_in_the_child_process),

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "harness.h"
+#include "suite.h"
 
 struct list {
     uint32_t length;
@@ -216,7 +217,7 @@ static void clients_that_name_the_same_locks_in_different_orders_all_get_them(vo
     all_get_it(true);
 }
 
-int main(void) {
+SUITE(client_several) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(all_locks_have_one_token_and_are_released_one_by_one),
         cmocka_unit_test(a_failed_attempt_names_the_lock_that_is_held),

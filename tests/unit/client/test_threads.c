@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "live.h"
+#include "suite.h"
 
 #define THREADS 6
 #define ROUNDS  100
@@ -163,7 +164,7 @@ static void structs_of_other_releases(void **state) {
     conclave_close(c);
 }
 
-int main(int argc, char **argv) {
+SUITE(client_threads) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_program_that_is_busy_keeps_its_lock),
         cmocka_unit_test(threads_share_a_handle),

@@ -6,6 +6,7 @@
 #include <cmocka.h>
 
 #include "conclave_random.h"
+#include "suite.h"
 #include "timers.h"
 
 #define TIMERS 100u
@@ -35,7 +36,7 @@ static void the_earliest_timer_is_always_next(void **state) {
     }
 }
 
-int main(void) {
+SUITE(client_timers) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_earliest_timer_is_always_next),
     };

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "harness.h"
+#include "suite.h"
 #include "wire.h"
 
 #define SEEN_MAX 1024u
@@ -431,7 +432,7 @@ static void a_closed_watch_reports_nothing(void **state) {
     harness_close(h);
 }
 
-int main(void) {
+SUITE(client_watch) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(all_events_arrive_once_and_in_order),
         cmocka_unit_test(a_watch_reports_the_next_change_of_its_own_client),

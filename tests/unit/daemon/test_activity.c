@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "activity.h"
+#include "suite.h"
 
 #define HEARTBEAT_NS 1000000u // the shortest that is allowed
 
@@ -42,7 +43,7 @@ static void test_polls_then_naps_then_sleeps(void **state) {
     assert_int_equal(activity_quiet_until_ns(&activity, 100 + ACTIVITY_NAPPING_NS), UINT64_MAX);
 }
 
-int main(void) {
+SUITE(activity) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_heartbeats_do_not_count),
         cmocka_unit_test(test_request_counts_once),

@@ -14,6 +14,7 @@
 
 #include "config.h"
 #include "store_internal.h"
+#include "suite.h"
 
 static struct config config;
 static struct config_errors errors;
@@ -653,7 +654,7 @@ static void data_under_an_odd_name_is_still_found(void **state) {
     assert_int_equal(unlink(file) | rmdir(odd) | rmdir(parent), 0);
 }
 
-int main(void) {
+SUITE(config) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(defaults_are_those_documented),
         cmocka_unit_test(a_profile_gives_what_is_not_given),

@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "config.h"
+#include "suite.h"
 
 enum { COLUMN_KEY, COLUMN_MEANING, COLUMN_DEFAULT, COLUMN_ALLOWED, COLUMN_WHY, COLUMNS };
 
@@ -92,7 +93,7 @@ static void page_and_table_agree(void **state) {
     fclose(page);
 }
 
-int main(int argc, char **argv) {
+SUITE(config_page) {
     if (argc != 2) return 2;
     page_path = argv[1];
     const struct CMUnitTest tests[] = {cmocka_unit_test(page_and_table_agree)};

@@ -16,6 +16,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "suite.h"
 #include "topology.h"
 
 struct fake {
@@ -395,7 +396,7 @@ static void isolated_cpus_are_read(void **state) {
     assert_false(topology_cpu_isolated(10, "3-5,9-\n"));
 }
 
-int main(void) {
+SUITE(topology) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(stages_on_one_thread_share_a_clock_reading),
         cmocka_unit_test(what_a_later_stage_leaves_is_taken_on_at_once),

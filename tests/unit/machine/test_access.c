@@ -1,5 +1,6 @@
 // Roles, identities and quotas.
 #include "harness.h"
+#include "suite.h"
 
 static const struct machine_limits limits = {
     .sessions = 16, .leases = 16, .locks = 16, .claims = 32, .keys = 64, .pieces = 256};
@@ -403,7 +404,7 @@ static void snapshots_keep_roles_owners_and_what_is_used(void **state) {
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-int main(void) {
+SUITE(machine_access) {
     const struct CMUnitTest tests[] = {
         TEST(no_operation_is_free_by_mistake),
         TEST(each_operation_stops_at_the_prefix),

@@ -1,5 +1,6 @@
 // Decisions: the first proposal wins for good, and every client gets it, also if it asks again.
 #include "harness.h"
+#include "suite.h"
 
 static const struct machine_limits limits = {
     .sessions = 4, .leases = 4, .locks = 4, .claims = 4, .keys = 8, .pieces = 40};
@@ -253,7 +254,7 @@ static void the_longest_forgotten_makes_room(void **state) {
     lab_close(lab);
 }
 
-int main(void) {
+SUITE(machine_decide) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_first_proposal_wins),
         cmocka_unit_test(keys_do_not_touch_decisions),

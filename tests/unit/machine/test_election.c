@@ -1,6 +1,7 @@
 // Elections: the next leader under each policy, the leader's value, and the notice to a leader that
 // is replaced.
 #include "harness.h"
+#include "suite.h"
 
 static const struct machine_limits limits = {
     .sessions = 8, .leases = 64, .locks = 16, .claims = 64, .keys = 64, .pieces = 40};
@@ -335,7 +336,7 @@ static void a_dead_leader_is_no_leader(void **state) {
     assert_int_equal(leader(s, s->lease[1], "new"), s->lab->index);
 }
 
-int main(void) {
+SUITE(machine_election) {
     const struct CMUnitTest tests[] = {
 #define WITH(name) cmocka_unit_test_setup_teardown(name, set_up, party_close)
         WITH(the_first_leads_and_says_who_it_is),

@@ -1,6 +1,7 @@
 // Log entries as such: the first one sets the limits, ticks compare replicas, and some entries must
 // stop a node.
 #include "harness.h"
+#include "suite.h"
 
 static const struct machine_limits limits = {
     .sessions = 8, .leases = 16, .locks = 16, .claims = 32, .keys = 64, .pieces = 8192};
@@ -305,7 +306,7 @@ static void a_first_noop_without_limits_stops_the_node(void **state) {
     lab_close(lab);
 }
 
-int main(void) {
+SUITE(machine_entry) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_new_machine_is_empty),
         cmocka_unit_test(only_the_first_noop_fixes_the_limits),

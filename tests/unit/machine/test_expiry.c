@@ -2,6 +2,7 @@
 // no effect. Two published bugs belong here: a delayed proposal of an old leader ended renewed
 // leases (etcd 15247), and every election restarted the TTLs (etcd 9395).
 #include "harness.h"
+#include "suite.h"
 
 static const struct machine_limits limits = {
     .sessions = 4, .leases = 4096, .locks = 64, .claims = 256, .keys = 64, .pieces = 8192};
@@ -337,7 +338,7 @@ static void a_restored_machine_knows_what_is_due_and_when(void **state) {
     lab_close(other);
 }
 
-int main(void) {
+SUITE(machine_expiry) {
     const struct CMUnitTest tests[] = {
 #define WITH(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
         WITH(nothing_is_due_of_nothing),

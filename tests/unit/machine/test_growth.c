@@ -1,6 +1,7 @@
 // Full disks: what does not enlarge the state continues, and nothing else does. test_random.c compares
 // all commands with the model under such a limit.
 #include "harness.h"
+#include "suite.h"
 
 #define SMALL "small"
 #define LARGE "a value of more than sixty bytes, which therefore needs a second piece"
@@ -166,7 +167,7 @@ static void older_nodes_and_new_ones_agree(void **state) {
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
-int main(void) {
+SUITE(machine_growth) {
     const struct CMUnitTest tests[] = {
         TEST(what_needs_no_more_room_continues),
         TEST(nothing_else_does),

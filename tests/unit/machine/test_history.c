@@ -5,6 +5,7 @@
 #include "machine/hash.h"
 #include "machine/journal.h"
 #include "machine/machine_internal.h"
+#include "suite.h"
 
 static const struct machine_limits limits = {
     .sessions = 64, .leases = 300, .locks = 16, .claims = 32, .keys = 64, .pieces = 8192};
@@ -239,7 +240,7 @@ static void nonsense_is_refused(void **state) {
     close_side(&side);
 }
 
-int main(void) {
+SUITE(machine_history) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(events_travel),
         cmocka_unit_test(only_the_newest_travel),

@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "containers/index.h"
+#include "suite.h"
 
 #define MANY 100000u
 
@@ -146,7 +147,7 @@ static void ids_in_a_row(void **state) {
     }
 }
 
-int main(void) {
+SUITE(machine_index) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(finds_what_is_there),
         cmocka_unit_test(full),

@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "machine/journal.h"
+#include "suite.h"
 
 #define EVENTS     30000u
 #define RING_BYTES JOURNAL_BYTES_MIN
@@ -171,7 +172,7 @@ static void test_cleared_it_is_complete_from_there(void **state) {
     check_from((struct journal_place){5001, 0});
 }
 
-int main(void) {
+SUITE(machine_journal) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_random_events_are_read_from_any_place, setup,
                                         teardown),

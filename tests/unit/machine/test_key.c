@@ -1,5 +1,6 @@
 // Keys: what is written is read, versions and revisions, conditions, order and paging, full tables.
 #include "harness.h"
+#include "suite.h"
 
 static const struct machine_limits limits = {
     .sessions = 4, .leases = 16, .locks = 16, .claims = 32, .keys = 64, .pieces = 512};
@@ -521,7 +522,7 @@ static void bounds_of_requests(void **state) {
     }
 }
 
-int main(void) {
+SUITE(machine_key) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_is_written_is_read),
         cmocka_unit_test(all_lengths),

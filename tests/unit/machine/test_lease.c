@@ -1,6 +1,7 @@
 // Leases: granted, renewed, revoked, and dead at their deadline, whether or not an entry has ended
 // them.
 #include "harness.h"
+#include "suite.h"
 
 static const struct machine_limits limits = {
     .sessions = 8, .leases = 16, .locks = 32, .claims = 64, .keys = 64, .pieces = 8192};
@@ -340,7 +341,7 @@ static void many_are_renewed_in_one_entry(void **state) {
     lab_close(lab);
 }
 
-int main(void) {
+SUITE(machine_lease) {
     const struct CMUnitTest tests[] = {
 #define WITH(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
         WITH(granted_leases_are_different_and_counted),

@@ -1,6 +1,7 @@
 // The limits of one lease: its number of claims and keys, with every command. The refusal names the
 // limit and changes nothing. Another lease has its own limits.
 #include "harness.h"
+#include "suite.h"
 
 #define MANY WIRE_LEASE_CLAIMS_MAX
 static_assert(WIRE_LEASE_KEYS_MAX == MANY, "one table size does for both");
@@ -101,7 +102,7 @@ static void a_lease_has_so_many_keys(void **state) {
     assert_int_equal(machine_sizes(s->lab->machine).keys, 2);
 }
 
-int main(void) {
+SUITE(machine_lease_room) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_lease_has_so_many_claims, set_up, party_close),
         cmocka_unit_test_setup_teardown(a_lease_has_so_many_keys, set_up, party_close),

@@ -2,6 +2,7 @@
 // work in one cluster during an upgrade. Later features begin with an entry.
 #include "harness.h"
 #include "machine/hash.h"
+#include "suite.h"
 
 static const struct machine_limits limits = {
     .sessions = 8, .leases = 16, .locks = 16, .claims = 40, .keys = 64, .pieces = 8192};
@@ -181,7 +182,7 @@ static void ticks_tell_what_voters_have_acknowledged(void **state) {
     lab_close(lab);
 }
 
-int main(void) {
+SUITE(machine_level) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(level_0_is_the_first_releases_to_the_byte),
         cmocka_unit_test(what_a_level_brings_is_no_entry_before),

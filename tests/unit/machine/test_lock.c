@@ -1,5 +1,6 @@
 // Locks: the holder, its token, and notices. Queues are in test_queue.c.
 #include "harness.h"
+#include "suite.h"
 
 static const struct machine_limits limits = {
     .sessions = 8, .leases = 64, .locks = 16, .claims = 32, .keys = 64, .pieces = 8192};
@@ -338,7 +339,7 @@ static void places_come_back_after_any_order(void **state) {
     }
 }
 
-int main(void) {
+SUITE(machine_lock) {
     const struct CMUnitTest tests[] = {
 #define WITH(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
         WITH(the_token_is_the_granting_entrys_index),

@@ -1,5 +1,6 @@
 // Notes of leases, and the list of all claims.
 #include "harness.h"
+#include "suite.h"
 
 static const struct machine_limits limits = {
     .sessions = 2, .leases = 8, .locks = 3000, .claims = 3000, .keys = 8, .pieces = 10};
@@ -121,7 +122,7 @@ static void the_list_has_each_claim_once(void **state) {
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, party_close)
-int main(void) {
+SUITE(machine_note) {
     const struct CMUnitTest tests[] = {
         TEST(a_note_lives_as_long_as_its_lease),
         TEST(without_room_the_lease_has_no_note),

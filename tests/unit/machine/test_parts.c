@@ -1,6 +1,7 @@
 // Snapshots of several parts. test_random.c restores such snapshots after all kinds of commands.
 #include "harness.h"
 #include "machine/machine_internal.h"
+#include "suite.h"
 
 #define KEYS 3000u
 
@@ -231,7 +232,7 @@ static void packing_keeps_the_bytes_that_differ(void **state) {
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
-int main(void) {
+SUITE(machine_parts) {
     const struct CMUnitTest tests[] = {
         TEST(older_nodes_get_what_they_can_read),
         TEST(a_part_has_only_what_changed),

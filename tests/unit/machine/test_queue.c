@@ -1,6 +1,7 @@
 // Queues: first come, first served. The entry that frees the lock also grants it, and only this
 // waiter gets a notice. Also waits that end by time, and waiters whose lease has died.
 #include "harness.h"
+#include "suite.h"
 
 static const struct machine_limits limits = {
     .sessions = 8, .leases = 128, .locks = 16, .claims = 256, .keys = 64, .pieces = 8192};
@@ -408,7 +409,7 @@ static void a_lease_behind_itself_leaves_nothing(void **state) {
     assert_sizes(s->lab, 1, 79, 0, 0);
 }
 
-int main(void) {
+SUITE(machine_queue) {
     const struct CMUnitTest tests[] = {
 #define WITH(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
         WITH(release_grants_the_next_and_tells_only_it),

@@ -7,6 +7,7 @@
 // Each seed always gives the same life. A failed run ends its output with the seed that failed.
 #include "harness.h"
 #include "judge.h"
+#include "suite.h"
 
 #define SEEDS      70
 #define STEPS      6000
@@ -878,7 +879,7 @@ static void random_lives_agree_with_the_model(void **state) {
     assert_eventful(&all);
 }
 
-int main(void) {
+SUITE(machine_random) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(random_lives_agree_with_the_model)};
     return cmocka_run_group_tests_name("machine_random", tests, NULL, NULL);
 }

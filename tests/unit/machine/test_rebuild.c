@@ -1,5 +1,6 @@
 // A new cluster with an old state, while the clients of the old cluster keep running.
 #include "harness.h"
+#include "suite.h"
 
 static const struct machine_limits limits = {
     .sessions = 4, .leases = 64, .locks = 64, .claims = 128, .keys = 64, .pieces = 8192};
@@ -204,7 +205,7 @@ static void a_second_restore_has_only_its_own_delay(void **state) {
     lab_close(lab);
 }
 
-int main(void) {
+SUITE(machine_rebuild) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(numbers_go_on_higher),
         cmocka_unit_test(no_client_keeps_its_lease),

@@ -5,6 +5,7 @@
 #include "harness.h"
 #include "machine/hash.h"
 #include "machine/machine_internal.h"
+#include "suite.h"
 
 static const struct machine_limits limits = {
     .sessions = 8, .leases = 16, .locks = 16, .claims = 40, .keys = 64, .pieces = 8192};
@@ -462,7 +463,7 @@ static void a_wrong_value_shows_when_it_is_read(void **state) {
     lab_close(from);
 }
 
-int main(void) {
+SUITE(machine_restore) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_wrong_word_is_refused_or_harmless),
         cmocka_unit_test(nor_at_a_higher_level),

@@ -6,6 +6,7 @@
 // slot until it has been idle long enough. The session of the first answer must stay valid in any
 // case: the client may already use it when the second copy is applied.
 #include "harness.h"
+#include "suite.h"
 
 static const struct machine_limits limits = {
     .sessions = 4, .leases = 64, .locks = 64, .claims = 128, .keys = 64, .pieces = 8192};
@@ -357,7 +358,7 @@ static void the_agreed_limit_counts(void **state) {
     lab_close(lab);
 }
 
-int main(void) {
+SUITE(machine_session) {
     const struct CMUnitTest tests[] = {
 #define WITH(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
         WITH(opening_gives_different_sessions),

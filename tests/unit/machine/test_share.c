@@ -1,6 +1,7 @@
 // Locks with several holders: shared locks and semaphores. Which holders can share, nobody
 // overtakes, and a name is used in one way only.
 #include "harness.h"
+#include "suite.h"
 
 static const struct machine_limits limits = {
     .sessions = 8, .leases = 128, .locks = 16, .claims = 256, .keys = 64, .pieces = 8192};
@@ -247,7 +248,7 @@ static void holders_end_with_their_leases(void **state) {
     assert_granted(s, writer);
 }
 
-int main(void) {
+SUITE(machine_share) {
     const struct CMUnitTest tests[] = {
 #define WITH(name) cmocka_unit_test_setup_teardown(name, set_up, party_close)
         WITH(readers_hold_together_and_writers_alone),

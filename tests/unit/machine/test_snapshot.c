@@ -1,6 +1,7 @@
 // Snapshots: the state at the beginning, although more entries are applied; restored from a stream
 // in any pieces; refused completely if anything in it is wrong.
 #include "harness.h"
+#include "suite.h"
 
 static const struct machine_limits limits = {
     .sessions = 32, .leases = 3000, .locks = 2000, .claims = 6000, .keys = 64, .pieces = 8192};
@@ -440,7 +441,7 @@ static void smaller_limits_are_refused_by_name(void **state) {
     lab_close(from);
 }
 
-int main(void) {
+SUITE(machine_snapshot) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(taken_while_entries_go_on),
         cmocka_unit_test(taken_while_all_of_it_is_replaced),

@@ -1,6 +1,7 @@
 // Claims that end in other ways than by release, wait or expiry: cancelled, forced, or blocked by a
 // lock-delay. And several names acquired together.
 #include "harness.h"
+#include "suite.h"
 
 static const struct machine_limits limits = {
     .sessions = 8, .leases = 64, .locks = 20, .claims = 64, .keys = 64, .pieces = 20};
@@ -535,7 +536,7 @@ static void a_grant_is_found_by_its_token(void **state) {
     assert_int_equal(claim_of(s->lab, "a", s->lease[1], first).status, WIRE_WAIT_TIMEOUT);
 }
 
-int main(void) {
+SUITE(machine_taken) {
     const struct CMUnitTest tests[] = {
 #define WITH(name) cmocka_unit_test_setup_teardown(name, set_up, party_close)
         WITH(a_cancelled_wait_is_over),

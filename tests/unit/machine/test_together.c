@@ -1,6 +1,7 @@
 // Waiting for several locks at once, from feature level 1 on: one entry grants all of them, or
 // none.
 #include "harness.h"
+#include "suite.h"
 
 static const struct machine_limits limits = {
     .sessions = 4, .leases = 16, .locks = 16, .claims = 32, .keys = 16, .pieces = 64};
@@ -272,7 +273,7 @@ static void a_snapshot_has_them(void **state) {
 
 #define WITH(name) cmocka_unit_test_setup_teardown(name, set_up, party_close)
 
-int main(void) {
+SUITE(machine_together) {
     const struct CMUnitTest tests[] = {
         WITH(all_at_once_when_first_in_each),
         WITH(a_busy_lock_does_not_starve_it),

@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "containers/tree.h"
+#include "suite.h"
 
 #define ITEMS 400u
 
@@ -189,7 +190,7 @@ static void places_order_as_bytes_do(void **state) {
     assert_true(tree_place("\x80", 1, "\x00", 1) < tree_place("\x01", 1, "\x00", 1));
 }
 
-int main(void) {
+SUITE(machine_tree) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(as_a_sorted_array, setup, teardown),
         cmocka_unit_test_setup_teardown(the_deepest_names, setup, teardown),

@@ -1,5 +1,6 @@
 // Transactions: the right branch, all or nothing, the results, and the same answer to a retry.
 #include "harness.h"
+#include "suite.h"
 
 static const struct machine_limits limits = {
     .sessions = 2, .leases = 16, .locks = 16, .claims = 32, .keys = 40, .pieces = 120};
@@ -546,7 +547,7 @@ static void lengths_agree(void **state) {
     assert_int_equal(verdict(&txn), WIRE_BAD_REQUEST);
 }
 
-int main(void) {
+SUITE(machine_txn) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(one_branch_runs),
         cmocka_unit_test(compares),

@@ -1,6 +1,7 @@
 // wire_request_check(): what clients may send, and what only the leader may propose. Each request
 // is in a buffer of exactly its length, so that a sanitizer detects a read after its end.
 #include "harness.h"
+#include "suite.h"
 
 // One well-formed request of each operation.
 static const uint8_t due[48] = {1};
@@ -483,7 +484,7 @@ static void noise_is_judged_within_its_bounds(void **state) {
     }
 }
 
-int main(void) {
+SUITE(machine_validate) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(well_formed_requests_are_let_through),
         cmocka_unit_test(internal_operations_are_refused_from_the_network),

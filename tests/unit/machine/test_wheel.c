@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "containers/wheel.h"
+#include "suite.h"
 
 #define ITEMS 300u
 
@@ -155,7 +156,7 @@ static void budget_bounds_the_work(void **state) {
     assert_true(wheel_next(&wheel) == UINT64_MAX);
 }
 
-int main(void) {
+SUITE(machine_wheel) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(random_times), // a wheel for each seed
         cmocka_unit_test_setup_teardown(every_level, setup, teardown),

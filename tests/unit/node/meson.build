@@ -8,19 +8,15 @@ test('no_alloc', executable('test_no_alloc', 'test_no_alloc.c', 'loopback.c',
 test('stage_threads', executable('test_threads', 'test_threads.c', 'loopback.c',
     dependencies: [fakes_dep, node_dep, cmocka, threads]),
   suite: ['unit', 'threads'], timeout: 120)
-test('stage_wal', executable('test_stage_wal', 'test_stage_wal.c',
-    include_directories: inc_test_disk, dependencies: [fakes_dep, node_dep, cmocka]), suite: 'unit')
-foreach name : ['one_node', 'one_log', 'one_snapshot', 'one_watch', 'one_trace', 'one_roll', 'one_mend']
-  test(name, executable('test_' + name, 'test_' + name + '.c', 'one_node.c',
-      include_directories: inc_test_disk, dependencies: [fakes_dep, node_dep, cmocka]), suite: 'unit')
+
+names = ['transfer', 'stage_wal', 'stage_port', 'node_open', 'one_node', 'one_log', 'one_snapshot', 'one_watch',
+  'one_trace', 'one_roll', 'one_mend', 'watch_past', 'watch_table', 'salvage']
+sources = ['one_node.c']
+foreach name : names
+  sources += 'test_' + name + '.c'
 endforeach
-test('node_open', executable('test_node_open', 'test_node_open.c',
-    include_directories: inc_test_disk, dependencies: [fakes_dep, node_dep, cmocka]), suite: 'unit')
-test('transfer', executable('test_transfer', 'test_transfer.c',
-    include_directories: inc_test_disk, dependencies: [fakes_dep, node_dep, cmocka]), suite: 'unit', timeout: 120)
-test('stage_port', executable('test_stage_port', 'test_stage_port.c', dependencies: [fakes_dep, node_dep, cmocka]),
-  suite: 'unit')
-test('watch_past', executable('test_watch_past', 'test_watch_past.c', dependencies: [fakes_dep, node_dep, cmocka]),
-  suite: 'unit')
-test('watch_table', executable('test_watch_table', 'test_watch_table.c', dependencies: [fakes_dep, node_dep, cmocka]),
-  suite: 'unit')
+program = executable('unit_node', sources,
+  dependencies: [suite_dep, fakes_dep, node_dep, salvage_dep])
+foreach name : names
+  test(name, program, args: name, suite: 'unit', timeout: 120)
+endforeach

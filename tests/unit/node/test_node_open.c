@@ -11,6 +11,7 @@
 #include "disk_memory.h"
 #include "node.h"
 #include "port/port.h"
+#include "suite.h"
 
 #define MS 1000000ull
 
@@ -84,7 +85,7 @@ static void wrong_raft_settings_are_reported(void **state) {
     assert_non_null(strstr(error, "heartbeat at most a third of election"));
 }
 
-int main(void) {
+SUITE(node_open) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(too_little_memory_is_reported),
         cmocka_unit_test(wrong_raft_settings_are_reported),

@@ -1,6 +1,7 @@
 // A node with a full log, in memory or on disk. It must still accept some entries. Otherwise, the
 // cluster could commit nothing more, and the log would never become free.
 #include "one_fixture.h"
+#include "suite.h"
 
 // The next entry of node `leader`: a new session of one of a few clients, or a no-op.
 static void hear_entry(uint32_t leader, uint64_t of_term, uint64_t prev, uint64_t prev_term,
@@ -132,7 +133,7 @@ static void a_full_disk_takes_what_commits(void **state) {
     assert_int_equal(acknowledged(2), last + 900);
 }
 
-int main(void) {
+SUITE(one_log) {
     const struct CMUnitTest tests[] = {
         THREE(room_goes_to_what_commits),
         THREE(who_is_a_little_late_needs_no_snapshot),

@@ -1,6 +1,7 @@
 // Repair of a log that damage has cut, and answers to a node that repairs its log
 // (dataplane/node/mend.c).
 #include "one_fixture.h"
+#include "suite.h"
 
 static uint32_t rotting; // bit i: the batch in block i, counted from 1
 
@@ -221,7 +222,7 @@ static void it_rests_while_a_leader_is_heard(void **state) {
     assert_int_equal(raft_last(raft()), 2);
 }
 
-int main(void) {
+SUITE(one_mend) {
     const struct CMUnitTest tests[] = {
         THREE(entries_go_to_who_had_the_same),
         THREE(entries_behind_the_damage_are_offered),

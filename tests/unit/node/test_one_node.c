@@ -1,6 +1,7 @@
 // What a node may reply, and when. The test plays the other nodes and the clients.
 // test_one_snapshot.c has the tests of snapshots.
 #include "one_fixture.h"
+#include "suite.h"
 
 // ---------------------------------------------------------------- answers to clients
 
@@ -482,7 +483,7 @@ static void further_sessions_leave_room_for_new_clients(void **state) {
     assert_int_equal(answer()->status, WIRE_OK);
 }
 
-int main(void) {
+SUITE(one_node) {
     const struct CMUnitTest tests[] = {
         THREE(further_sessions_leave_room_for_new_clients),
         THREE(an_answer_waits_for_commit),

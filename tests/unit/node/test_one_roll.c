@@ -9,6 +9,7 @@
 
 #include "one_node.h"
 #include "raft/raft.h"
+#include "suite.h"
 
 static const struct wire_hello blank = {.state = WIRE_DISK_BLANK, .level = 1};
 static const struct wire_hello whole = {
@@ -220,7 +221,7 @@ static void a_distant_leader_is_followed_after_a_restart(void **state) {
     one_close();
 }
 
-int main(void) {
+SUITE(one_roll) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_outdated_answer_allows_no_first_start),
         cmocka_unit_test(the_first_start_needs_all_nodes),

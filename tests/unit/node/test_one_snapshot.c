@@ -3,6 +3,7 @@
 #include "chunk_window.h"
 #include "machine/machine_internal.h"
 #include "one_fixture.h"
+#include "suite.h"
 
 // ---------------------------------------------------------------- a snapshot received
 
@@ -468,7 +469,7 @@ static void repeating_old_chunks_is_no_progress(void **state) {
     assert_int_equal(window.best_ns, 6 * second_ns);
 }
 
-int main(void) {
+SUITE(one_snapshot) {
     const struct CMUnitTest tests[] = {
         THREE(a_snapshot_is_acknowledged_when_durable),
         THREE(the_whole_is_acknowledged_at_once),

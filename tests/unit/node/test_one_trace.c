@@ -1,6 +1,7 @@
 // Traces of a whole node in virtual time. Each hop must be as long as the test has made it, and
 // their sum must be the time of the request.
 #include "one_fixture.h"
+#include "suite.h"
 
 #define ROUND_NS 20000u // the length of a round in one_run()
 
@@ -232,7 +233,7 @@ static void it_ends_when_nobody_asks(void **state) {
     assert_int_equal(one_counter("node.traces"), 2);
 }
 
-int main(void) {
+SUITE(one_trace) {
     const struct CMUnitTest tests[] = {
         THREE(each_hop_is_as_long_as_it_was),  THREE(a_slow_disk_is_seen),
         THREE(a_follower_tells_its_part),      THREE(of_many_at_once_one_is_followed),

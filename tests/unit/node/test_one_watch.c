@@ -1,6 +1,7 @@
 // Watches at a whole node. A client gets all events, whether the node is the leader or a follower,
 // and even if it restarts.
 #include "one_fixture.h"
+#include "suite.h"
 
 static uint64_t session, sequence;
 
@@ -197,7 +198,7 @@ static void a_follower_answers_what_it_has_applied(void **state) {
     assert_int_equal(told()->revision, 4);
 }
 
-int main(void) {
+SUITE(one_watch) {
     const struct CMUnitTest tests[] = {
         THREE(a_watcher_hears_when_it_happens),     THREE(a_wait_ends),
         THREE(a_node_knows_what_had_happened_when), THREE(too_many_are_told_busy),

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "stage_port.h"
+#include "suite.h"
 
 #define CLUSTER        7u
 #define CLIENT         wire_endpoint_pack(0x0a000009, 999)
@@ -183,7 +184,7 @@ static void halves_cannot_name_another_sender(void **state) {
     }
 }
 
-int main(void) {
+SUITE(stage_port) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(its_own_group_goes_on, begin, end),
         cmocka_unit_test_setup_teardown(another_division_is_refused_by_name, begin, end),

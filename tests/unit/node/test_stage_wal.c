@@ -13,6 +13,7 @@
 
 #include "disk_memory.h"
 #include "stage_wal.h"
+#include "suite.h"
 
 static struct {
     struct disk *disk;
@@ -305,7 +306,7 @@ static void test_the_end_is_marked_under_load(void **state) {
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
-int main(void) {
+SUITE(stage_wal) {
     const struct CMUnitTest tests[] = {
         TEST(test_full_log_is_freed_by_a_snapshot),
         TEST(test_a_full_log_is_told_at_the_start),

@@ -14,6 +14,7 @@
 #include "node.h"
 #include "port/port.h"
 #include "store_internal.h"
+#include "suite.h"
 #include "wire.h"
 
 #define MS       1000000ull
@@ -363,7 +364,7 @@ static void a_slow_snapshot_slows_clients_down(void **state) {
     assert_true(load.answered > KEYS + 1000 && load.longest_ns < 100 * MS);
 }
 
-int main(void) {
+SUITE(transfer) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(links_that_reorder, setup, teardown),
         cmocka_unit_test_setup_teardown(links_that_lose, setup, teardown),

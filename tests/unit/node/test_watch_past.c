@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "suite.h"
 #include "watch_past.h"
 
 #define MS      1000000ull
@@ -79,7 +80,7 @@ static void what_was_logged_at_the_start_is_older_than_all(void **state) {
     assert_int_equal(answer(2 * SECOND, SECOND), 5102);
 }
 
-int main(void) {
+SUITE(watch_past) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(no_moment_is_told_too_late),
         cmocka_unit_test(the_last_change_is_exact_however_long_ago),

@@ -11,6 +11,7 @@
 
 #include <cmocka.h>
 
+#include "suite.h"
 #include "watch_table.h"
 
 #define NODES    2u
@@ -472,7 +473,7 @@ static void test_events_before_the_index_are_not_skipped(void **state) {
     }
 }
 
-int main(void) {
+SUITE(watch_table) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_nothing_is_lost_and_nothing_told_twice, setup_large,
                                         teardown),

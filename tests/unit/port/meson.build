@@ -1,9 +1,12 @@
-foreach name, dependency : {'net_frame': net_dep, 'net_neighbours': net_dep, 'port_udp': port_udp_dep}
-  test(name, executable('test_' + name, 'test_' + name + '.c', dependencies: [cmocka, dependency]),
-    suite: 'unit')
+test('port_udp', executable('test_port_udp', 'test_port_udp.c', dependencies: [cmocka, port_udp_dep]), suite: 'unit')
+
+names = ['net_frame', 'net_neighbours', 'port_dpdk', 'port_links', 'port_groups']
+sources = ['ring_devices.c']
+foreach name : names
+  sources += 'test_' + name + '.c'
 endforeach
-foreach name : ['port_dpdk', 'port_links', 'port_groups']
-  test(name, executable('test_' + name, 'test_' + name + '.c', 'ring_devices.c',
-      dependencies: [cmocka, port_dpdk_dep, threads, cc.find_library('rte_net_ring')]),
-    suite: 'unit')
+program = executable('unit_port', sources,
+  dependencies: [suite_dep, port_dpdk_dep, threads, cc.find_library('rte_net_ring')])
+foreach name : names
+  test(name, program, args: name, suite: 'unit', timeout: 120)
 endforeach

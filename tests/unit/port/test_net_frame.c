@@ -12,6 +12,7 @@
 
 #include "net_frame.h"
 #include "packet.h"
+#include "suite.h"
 
 #define US   0x0a4d0001u // 10.77.0.1
 #define THEM 0x0a4d0002u // 10.77.0.2
@@ -491,7 +492,7 @@ static void garbage_never_passes_the_end(void **state) {
     }
 }
 
-int main(void) {
+SUITE(net_frame) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(lengths_that_contradict_each_other),
         cmocka_unit_test(garbage_never_passes_the_end),

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "net_neighbours.h"
+#include "suite.h"
 
 #define MS   1000000ull
 #define PEER 0x0a000001u
@@ -132,7 +133,7 @@ static void neighbours_of_one_subnet_spread(void **state) {
     }
 }
 
-int main(void) {
+SUITE(net_neighbours) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(peers_in_use_outlive_a_flood, reset),
         cmocka_unit_test_setup(stale_is_used_while_asked_for_then_forgotten, reset),

@@ -5,6 +5,7 @@
 
 #include "net_frame.h"
 #include "ring_devices.h"
+#include "suite.h"
 
 #define US   0x0a4d0001u
 #define THEM 0x0a4d0002u
@@ -229,7 +230,7 @@ static void a_plain_thread_may_poll(void **state) {
     assert_int_equal(got, 1);
 }
 
-int main(void) {
+SUITE(port_dpdk) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(says_where_it_is, clear, all_mbufs_are_home),
         cmocka_unit_test_setup_teardown(unresolved_asks_once_then_sends, clear, all_mbufs_are_home),

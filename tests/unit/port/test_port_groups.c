@@ -7,6 +7,7 @@
 #include "dpdk_share.h"
 #include "net_frame.h"
 #include "ring_devices.h"
+#include "suite.h"
 
 #define GROUPS 2u
 #define US     0x0a4d0001u
@@ -160,7 +161,7 @@ static void each_group_needs_a_queue(void **state) {
     assert_non_null(strstr(error, "has 2 send queues, and each of 3 groups needs one"));
 }
 
-int main(void) {
+SUITE(port_groups) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(they_are_one_host, clear, all_mbufs_are_home),
         cmocka_unit_test_setup_teardown(frames_find_their_group, clear, all_mbufs_are_home),

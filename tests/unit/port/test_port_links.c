@@ -5,6 +5,7 @@
 
 #include "net_frame.h"
 #include "ring_devices.h"
+#include "suite.h"
 
 #define LINKS 3u
 #define US    0x0a4d0001u
@@ -228,7 +229,7 @@ static void a_full_link_costs_the_others_nothing(void **state) {
     assert_int_equal(ring_receive(1, frame), 142);
 }
 
-int main(void) {
+SUITE(port_links) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(says_where_it_is_on_every_link, clear, all_mbufs_are_home),
         cmocka_unit_test_setup_teardown(asks_on_all_links_and_sends_on_one, clear,

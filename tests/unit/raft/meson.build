@@ -1,11 +1,12 @@
-test('raft_restore', executable('test_raft_restore', 'test_raft_restore.c', dependencies: [raft_dep, cmocka]),
-  suite: 'unit')
 # Written from the contract in raft.h: they drive one core, or a few with links that can be cut.
-raft_harness = static_library('raft_harness', 'solo.c', 'cluster.c', dependencies: [raft_dep, cmocka])
-foreach name : ['election', 'partition', 'append', 'flow', 'read', 'snapshot', 'broken_peer', 'transfer', 'lease',
-    'backlog', 'recovery', 'notice', 'members']
-  test('raft_' + name,
-    executable('test_raft_' + name, 'test_raft_' + name + '.c', link_with: raft_harness,
-      dependencies: [raft_dep, cmocka]),
-    suite: 'unit', timeout: 60)
+names = ['restore', 'election', 'partition', 'append', 'flow', 'read', 'snapshot', 'broken_peer', 'transfer',
+  'lease', 'backlog', 'recovery', 'notice', 'members']
+sources = ['solo.c', 'cluster.c']
+foreach name : names
+  sources += 'test_raft_' + name + '.c'
+endforeach
+program = executable('unit_raft', sources,
+  dependencies: [suite_dep, raft_dep])
+foreach name : names
+  test('raft_' + name, program, args: 'raft_' + name, suite: 'unit', timeout: 120)
 endforeach

@@ -1,6 +1,7 @@
 // Replication: which entries a leader may commit, which ones a follower may truncate, and late or
 // repeated acknowledgements and disk writes.
 #include "harness.h"
+#include "suite.h"
 
 static struct solo s;
 
@@ -323,7 +324,7 @@ static void test_in_memory_entries_count_at_once(void **state) {
     solo_close(&s);
 }
 
-int main(void) {
+SUITE(raft_append) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_older_terms_are_not_committed_by_counting),
         cmocka_unit_test(test_leader_counts_itself_only_when_durable),

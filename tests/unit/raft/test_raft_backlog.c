@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "harness.h"
+#include "suite.h"
 
 #define BACKLOG_BYTES 65536u // 1,024 entries
 #define LATE          3u     // the follower that falls behind
@@ -94,7 +95,7 @@ static void test_an_installed_snapshot_ends_the_backlog(void **state) {
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
-int main(void) {
+SUITE(raft_backlog) {
     const struct CMUnitTest tests[] = {
         TEST(test_a_late_follower_needs_no_snapshot),
         TEST(test_entries_after_the_offered_snapshot_stay),

@@ -1,6 +1,7 @@
 // Messages of broken or forged peers. They must not stop a node, or make it commit entries that are
 // not on the disks of a majority.
 #include "harness.h"
+#include "suite.h"
 
 static struct solo s;
 
@@ -106,7 +107,7 @@ static void test_options_out_of_range_are_refused(void **state) {
     for (uint32_t i = 0; i < 11; i++) assert_null(raft_create(memory, &bad[i]));
 }
 
-int main(void) {
+SUITE(raft_broken_peer) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_entries_of_a_falling_term_are_not_stored),
         cmocka_unit_test(test_terms_at_the_end_of_the_numbers_are_refused),

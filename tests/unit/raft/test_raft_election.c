@@ -1,6 +1,7 @@
 // Elections: timeouts, PreVote, votes and the disk writes before them, CheckQuorum, and nodes that
 // have lost their log.
 #include "harness.h"
+#include "suite.h"
 
 static struct solo s;
 
@@ -528,7 +529,7 @@ static void test_recovering_node_comes_back(void **state) {
     cluster_close(c);
 }
 
-int main(void) {
+SUITE(raft_election) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_time_out_is_between_one_and_two_election_times),
         cmocka_unit_test(test_followers_of_one_leader_start_elections_in_turn),

@@ -1,6 +1,7 @@
 // The flow of entries: windows, batches, heartbeats, refused proposals, and a log that becomes
 // full.
 #include "harness.h"
+#include "suite.h"
 
 static struct solo s;
 
@@ -513,7 +514,7 @@ static void test_truncation_in_a_full_log_leaves_nothing_unwritten(void **state)
     solo_close(&s);
 }
 
-int main(void) {
+SUITE(raft_flow) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_window_is_filled_and_not_exceeded),
         cmocka_unit_test(test_each_entry_is_sent_once_while_acks_come),

@@ -1,6 +1,7 @@
 // Lease reads (thesis 6.4.1): only promises of a majority allow a leader to answer reads without
 // asking.
 #include "harness.h"
+#include "suite.h"
 
 #define RATES 1000u // clocks differ by at most a thousandth
 
@@ -121,7 +122,7 @@ static void test_a_promise_is_kept(void **state) {
     solo_close(&s);
 }
 
-int main(void) {
+SUITE(raft_lease) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_promise_spares_asking),
         cmocka_unit_test(test_a_promise_ends_in_time),

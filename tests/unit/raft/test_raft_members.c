@@ -1,6 +1,7 @@
 // Changes of members (thesis chapter 4).
 #include "harness.h"
 #include "members.h"
+#include "suite.h"
 
 static struct solo s;
 
@@ -152,7 +153,7 @@ static void test_a_learner_votes_but_does_not_campaign(void **state) {
     solo_close(&s);
 }
 
-int main(void) {
+SUITE(raft_members) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_one_change_at_a_time),
         cmocka_unit_test(test_no_change_before_an_entry_of_the_own_term),

@@ -1,5 +1,6 @@
 // Commit notices: followers hear of a commit at once, but a busy leader sends no extra message.
 #include "harness.h"
+#include "suite.h"
 
 static struct solo s;
 
@@ -87,7 +88,7 @@ static void test_read_replaces_the_notice(void **state) {
     assert_told_once();
 }
 
-int main(void) {
+SUITE(raft_notice) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_idle_leader_tells_in_the_next_step, lead_idle, end),
         cmocka_unit_test_setup_teardown(test_closed_loop_costs_no_message, lead_busy, end),

@@ -1,6 +1,7 @@
 // Partitions in which other implementations lost their leader for good, or changed it again and
 // again. Also stalled disks, and cluster time over several elections.
 #include "harness.h"
+#include "suite.h"
 
 static struct solo s;
 
@@ -310,7 +311,7 @@ static void test_short_lived_leaders_do_not_stop_cluster_time(void **state) {
     cluster_close(c);
 }
 
-int main(void) {
+SUITE(raft_partition) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_node_of_a_higher_term_comes_back),
         cmocka_unit_test(test_append_of_an_older_term_is_answered_with_the_newer),

@@ -1,6 +1,7 @@
 // ReadIndex (thesis 6.4): a read is released only when a majority has answered a message that was
 // sent after the read arrived, and only at an index that is known to be committed.
 #include "harness.h"
+#include "suite.h"
 
 static struct solo s;
 
@@ -251,7 +252,7 @@ static void test_silence_releases_nothing(void **state) {
     solo_close(&s);
 }
 
-int main(void) {
+SUITE(raft_read) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_read_is_released_by_a_majority_that_answered_it),
         cmocka_unit_test(test_answers_sent_before_the_read_do_not_release_it),

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "harness.h"
+#include "suite.h"
 
 static struct solo s;
 
@@ -427,7 +428,7 @@ static void test_a_longer_promise_is_durable_before_it_is_given(void **state) {
     solo_close(&s);
 }
 
-int main(void) {
+SUITE(raft_recovery) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_answers_of_a_recovering_node_do_not_count),
         cmocka_unit_test(test_a_recovering_node_keeps_no_leader),

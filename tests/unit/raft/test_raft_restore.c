@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "raft/raft.h"
+#include "suite.h"
 
 static void *memory;
 
@@ -92,7 +93,7 @@ static void test_term_newer_than_hard_state(void **state) {
     assert_int_equal(raft_hard_state(raft).vote, 0);
 }
 
-int main(void) {
+SUITE(raft_restore) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_replaced_suffix),
         cmocka_unit_test(test_truncated_entries_behind_the_snapshot_stay_away),

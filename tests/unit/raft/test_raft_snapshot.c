@@ -1,6 +1,7 @@
 // Snapshots in the Raft core: compaction, peers that need a snapshot, the log after an
 // installation, and late or old snapshots.
 #include "harness.h"
+#include "suite.h"
 
 static struct solo s;
 
@@ -310,7 +311,7 @@ static void test_snapshot_replies_are_signs_of_life(void **state) {
     solo_close(&s);
 }
 
-int main(void) {
+SUITE(raft_snapshot) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_compaction_keeps_the_base),
         cmocka_unit_test(test_compaction_never_goes_back),

@@ -1,5 +1,6 @@
 // Leadership transfer (thesis 3.10).
 #include "harness.h"
+#include "suite.h"
 
 static struct solo s;
 
@@ -152,7 +153,7 @@ static void test_votes_are_given_though_the_leader_is_heard(void **state) {
     solo_close(&s);
 }
 
-int main(void) {
+SUITE(raft_transfer) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_timeout_now_waits_until_the_transferee_has_the_whole_log),
         cmocka_unit_test(test_the_most_up_to_date_follower_is_chosen),

@@ -1,4 +1,10 @@
-foreach name : ['channel', 'handshake']
-  test('security_' + name, executable('test_' + name, 'test_' + name + '.c', 'parties.c',
-    dependencies: [security_dep, wire_dep, cmocka]), suite: 'unit', timeout: 120)
+names = ['channel', 'handshake']
+sources = ['parties.c']
+foreach name : names
+  sources += 'test_' + name + '.c'
+endforeach
+program = executable('unit_security', sources,
+  dependencies: [suite_dep, security_dep, wire_dep])
+foreach name : names
+  test('security_' + name, program, args: 'security_' + name, suite: 'unit', timeout: 120)
 endforeach

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "parties.h"
+#include "suite.h"
 #include "wire.h"
 
 #define ADDRESS 0x200u
@@ -319,7 +320,7 @@ static void a_cookie_is_for_one_address_and_a_short_time(void **state) {
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-int main(void) {
+SUITE(security_channel) {
     const struct CMUnitTest tests[] = {
         TEST(both_ciphers_agree),
         TEST(frames_travel_in_both_directions),

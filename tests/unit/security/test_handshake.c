@@ -13,6 +13,7 @@
 #include "authority.h"
 #include "key_file.h"
 #include "parties.h"
+#include "suite.h"
 
 #define ADDRESS 0x200u
 #define STEP_NS 25000000u
@@ -192,7 +193,7 @@ static void files_that_others_can_read_are_refused(void **state) {
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-int main(void) {
+SUITE(security_handshake) {
     const struct CMUnitTest tests[] = {
         TEST(both_kinds_of_credentials_lead_to_a_ticket_despite_losses),
         TEST(a_ticket_ends_with_the_credentials),

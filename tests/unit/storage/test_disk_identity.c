@@ -14,6 +14,7 @@
 
 #include "disk.h"
 #include "disk_tag.h"
+#include "suite.h"
 
 static char top[64];
 
@@ -189,7 +190,7 @@ static void test_restores_that_only_tags_show(void **state) {
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
-int main(void) {
+SUITE(disk_identity) {
     const struct CMUnitTest tests[] = {
         TEST(test_files_in_place),
         TEST(test_metadata_of_single_files),

@@ -16,6 +16,7 @@
 
 #include "disk.h"
 #include "durable_names.h"
+#include "suite.h"
 
 static char top[64], directory[96];
 
@@ -170,7 +171,7 @@ static void test_files_belong_to_the_directorys_owner(void **state) {
     assert_int_equal(info.st_gid, 1235);
 }
 
-int main(void) {
+SUITE(disk_uring) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_a_new_directory_has_a_durable_name, make_top,
                                         remove_top),

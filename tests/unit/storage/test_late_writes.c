@@ -20,6 +20,7 @@
 
 #include "disk.h"
 #include "store.h"
+#include "suite.h"
 
 #define SEGMENT (1u << 20)
 #define LATE_AT (SEGMENT - STORE_BLOCK)
@@ -185,7 +186,7 @@ static void test_a_waiting_server_can_be_stopped(void **state) {
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
-int main(void) {
+SUITE(late_writes) {
     const struct CMUnitTest tests[] = {
         TEST(test_a_node_waits),
         TEST(test_a_node_waits_for_an_earlier_release),

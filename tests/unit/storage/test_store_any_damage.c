@@ -1,6 +1,7 @@
 // One kind of damage to one file, after the end of the log was marked. The node must either have
 // everything that it acknowledged, or know that something is missing, or refuse to start.
 #include "crash_fixture.h"
+#include "suite.h"
 
 #define FILES   8u
 #define ENTRIES 110u
@@ -115,7 +116,7 @@ static void test_no_loss_is_silent(void **state) {
     drop_image(&now);
 }
 
-int main(void) {
+SUITE(store_any_damage) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_no_loss_is_silent, setup, teardown),
     };

@@ -1,6 +1,7 @@
 // What a start concludes about the data directory (enum store_condition), and what later starts
 // remember.
 #include "crash_fixture.h"
+#include "suite.h"
 
 static void test_what_was_written_comes_back(void **state) {
     (void)state;
@@ -142,7 +143,7 @@ static void test_a_blank_copy_is_blank(void **state) {
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
-int main(void) {
+SUITE(store_condition) {
     const struct CMUnitTest tests[] = {
         TEST(test_what_was_written_comes_back),
         TEST(test_a_start_that_finds_nothing_new_writes_nothing),

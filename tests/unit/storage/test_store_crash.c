@@ -1,6 +1,7 @@
 // Recovery after crashes: interrupted writes and damage at places where they look alike, and what
 // must survive a second crash. The test decides when each write finishes.
 #include "crash_fixture.h"
+#include "suite.h"
 
 // Two writes in flight over the end of a segment: the first is lost, the second lands whole at the
 // start of the next segment. Neither was acknowledged.
@@ -480,7 +481,7 @@ static void test_rotten_snapshot_is_not_read(void **state) {
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
-int main(void) {
+SUITE(store_crash) {
     const struct CMUnitTest tests[] = {
         TEST(test_lost_batch_before_a_landed_one_is_a_torn_tail),
         TEST(test_lost_batch_before_a_landed_one_in_one_segment),

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "crash_fixture.h"
+#include "suite.h"
 
 static uint32_t newest_snapshot(void) {
     return STORE_FILE_SNAP + f.store->snapshot.parts[0].file;
@@ -374,7 +375,7 @@ static void test_a_file_of_another_node_is_refused_and_kept(void **state) {
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
-int main(void) {
+SUITE(store_damage) {
     const struct CMUnitTest tests[] = {
         TEST(test_a_cut_log_has_a_floor),
         TEST(test_the_newest_batch_counts_though_its_body_is_damaged),

@@ -1,5 +1,6 @@
 // The file `log-end`: without it, nobody would notice that the newest part of the log is missing.
 #include "crash_fixture.h"
+#include "suite.h"
 
 static void ten_entries(void) {
     hard_state(1, 0, false);
@@ -209,7 +210,7 @@ static void test_a_new_file_is_marked_at_once(void **state) {
     assert_int_equal(f.found.condition, STORE_LOST);
 }
 
-int main(void) {
+SUITE(store_log_end) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_a_new_file_is_marked_at_once, setup, teardown),
         TEST(test_a_bit_of_the_newest_batch),

@@ -1,6 +1,7 @@
 // The file `members`: it distinguishes a first start from a lost vote, and reveals a changed list
 // of nodes.
 #include "crash_fixture.h"
+#include "suite.h"
 
 static void rot_to_nothing(uint32_t file, uint32_t copy) {
     memset(disk_memory_file(f.disk, file, 0) + copy * 4096, 0, 4096);
@@ -110,7 +111,7 @@ static void test_a_directory_without_members_gets_them(void **state) {
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
-int main(void) {
+SUITE(store_members) {
     const struct CMUnitTest tests[] = {
         TEST(test_a_lost_vote_is_no_first_start),
         TEST(test_a_first_start_may_be_cut_short),

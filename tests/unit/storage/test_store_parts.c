@@ -1,6 +1,7 @@
 // Snapshots of several parts: which parts a start finds, after crashes and with damage. The content
 // of each part is its index, repeated.
 #include "crash_fixture.h"
+#include "suite.h"
 
 #define PART_BYTES  5000u // so a part takes 4 blocks: header, content, checksums
 #define PART_BLOCKS 4u
@@ -136,7 +137,7 @@ static void a_delta_needs_a_snapshot_with_room(void **state) {
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
-int main(void) {
+SUITE(store_parts) {
     const struct CMUnitTest tests[] = {
         TEST(the_stream_has_the_needed_parts),          TEST(a_crash_leaves_the_previous_snapshot),
         TEST(damage_costs_the_part_and_all_later_ones), TEST(parts_behind_damage_never_return),

@@ -1,5 +1,6 @@
 // The entries that can still be read after damage has cut a log. See storage/remnants.c.
 #include "crash_fixture.h"
+#include "suite.h"
 
 static struct store_remnant found[ENTRIES_MAX]; // by index: the one that was written last
 
@@ -120,7 +121,7 @@ static void test_remnants_go_on_in_the_next_segment(void **state) {
 
 #define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
-int main(void) {
+SUITE(store_remnants) {
     const struct CMUnitTest tests[] = {
         CASE(test_what_lies_behind_the_damage_is_there),
         CASE(test_what_lies_between_two_gaps_is_there),

@@ -1,5 +1,6 @@
 // The ring of segments: which ones are still needed, and which ones may be overwritten.
 #include "crash_fixture.h"
+#include "suite.h"
 
 // Writes until the segment of the next batch has this many bytes left. Returns the last index.
 static uint64_t fill_segment(uint64_t last, uint64_t left) {
@@ -111,7 +112,7 @@ static void test_chain_that_was_not_taken_proves_a_loss(void **state) {
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
-int main(void) {
+SUITE(store_ring) {
     const struct CMUnitTest tests[] = {
         TEST(test_replaced_entries_hold_no_segment),
         TEST(test_what_is_replaced_stays_till_the_other_is_there),

@@ -1,6 +1,10 @@
-test('wire', executable('test_wire', 'test_wire.c', dependencies: [cmocka, wire_dep]), suite: 'unit')
-test('group', executable('test_group', 'test_group.c', dependencies: [cmocka, wire_dep]), suite: 'unit')
-test('hello', executable('test_hello', 'test_hello.c', dependencies: [cmocka, wire_dep]), suite: 'unit')
-test('mend', executable('test_mend', 'test_mend.c', dependencies: [cmocka, wire_dep]), suite: 'unit')
-test('wire_members', executable('test_members', 'test_members.c', dependencies: [cmocka, wire_dep]), suite: 'unit')
-test('member_orders', executable('test_member_orders', 'test_member_orders.c', dependencies: [cmocka, wire_dep]), suite: 'unit')
+names = ['wire', 'group', 'hello', 'mend', 'wire_members', 'member_orders']
+sources = []
+foreach name : names
+  sources += 'test_' + name + '.c'
+endforeach
+program = executable('unit_wire', sources,
+  dependencies: [suite_dep, wire_dep])
+foreach name : names
+  test(name, program, args: name, suite: 'unit', timeout: 120)
+endforeach

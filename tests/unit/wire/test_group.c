@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "suite.h"
 #include "wire.h"
 
 static uint64_t hash(const char *name) {
@@ -161,7 +162,7 @@ static void all_parts_of_a_transaction_count(void **state) {
     }
 }
 
-int main(void) {
+SUITE(group) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(hashes_never_change),
         cmocka_unit_test(only_what_stands_in_braces_counts),

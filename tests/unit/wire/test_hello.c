@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "suite.h"
 #include "wire.h"
 
 static _Alignas(8) uint8_t bytes[WIRE_FRAME_MAX];
@@ -41,7 +42,7 @@ static void a_hello_is_whole(void **state) {
                          bit < 2 ? WIRE_VALID : WIRE_BAD_MESSAGE);
 }
 
-int main(void) {
+SUITE(hello) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_nodes_have_a_birth_id),
         cmocka_unit_test(a_hello_is_whole),

@@ -16,6 +16,7 @@
 
 #include "conclave_random.h"
 #include "members.h"
+#include "suite.h"
 
 #define COMMANDS 4u
 #define FOUNDERS 3u
@@ -212,7 +213,7 @@ static void never_fewer_working_voters_unless_ordered(void **state) {
     assert_true(endings > 100000);
 }
 
-int main(void) {
+SUITE(member_orders) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(never_fewer_working_voters_unless_ordered),
     };

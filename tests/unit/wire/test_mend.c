@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "suite.h"
 #include "wire.h"
 
 static _Alignas(8) uint8_t bytes[WIRE_FRAME_MAX];
@@ -58,7 +59,7 @@ static void an_answer_has_as_many_as_it_says(void **state) {
     assert_int_equal(count, 3);
 }
 
-int main(void) {
+SUITE(mend) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_question_has_no_entries),
         cmocka_unit_test(an_answer_has_as_many_as_it_says),

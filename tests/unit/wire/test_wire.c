@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "suite.h"
 #include "wire.h"
 
 #define CLUSTER 0x1122334455667788ull
@@ -574,7 +575,7 @@ static void verdicts_have_names(void **state) {
     assert_string_equal(wire_verdict_name((enum wire_verdict)99), "bad_verdict");
 }
 
-int main(void) {
+SUITE(wire) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(sealed_damage_never_misleads_a_reader),
         cmocka_unit_test(every_flipped_bit_is_refused),

@@ -9,6 +9,7 @@
 
 #include "members.h"
 #include "path.h"
+#include "suite.h"
 
 static struct wire_members table;
 
@@ -233,7 +234,7 @@ static void halves_of_different_frames_do_not_displace_each_other(void **state) 
     }
 }
 
-int main(void) {
+SUITE(wire_members) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(refusals),
         cmocka_unit_test(removing_the_successor_cancels_a_replacement),

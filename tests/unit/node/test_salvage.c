@@ -6,6 +6,7 @@
 #include "one_fixture.h"
 #include "salvage.h"
 #include "salvage_state.h"
+#include "suite.h"
 
 #define BIRTH 0xb117u
 #define KEYS  20u
@@ -357,7 +358,7 @@ static void a_later_level_is_told_from_damage(void **state) {
     assert_false(is_called_too_old(MACHINE_LEVEL_NEWEST));
 }
 
-int main(void) {
+SUITE(salvage) {
     const struct CMUnitTest tests[] = {
         THREE(all_is_there_and_numbers_go_on_higher),
         cmocka_unit_test(power_may_go_at_any_time),
