@@ -25,7 +25,10 @@ MODULES: dict[str, tuple[str, str]] = {
     "consensus/machine": ("machine.h journal.h", "protocol/wire consensus/containers consensus/raft"),
     "storage": ("store.h disk.h", "protocol/wire consensus/raft"),
     "dataplane/port": ("port.h packet.h counters.h dpdk_eal.h", "protocol/wire protocol/names"),
-    "dataplane/node": ("node.h", "protocol/wire dataplane/port consensus/containers consensus/raft "
+    "dataplane/node/rings": ("rings.h", "dataplane/port"),
+    "dataplane/node/core": ("core.h options.h", "protocol/wire dataplane/port consensus/raft consensus/machine security"),
+    "dataplane/node/edge": ("edge.h", "protocol/wire dataplane/port security dataplane/node/core dataplane/node/rings"),
+    "dataplane/node": ("node.h", "dataplane/node/edge dataplane/node/core dataplane/node/rings protocol/wire dataplane/port consensus/containers consensus/raft "
                                  "consensus/machine storage security"),
     "dataplane/salvage": ("salvage.h backup_file.h", "protocol/wire consensus/machine storage"),
     "dataplane/daemon": ("config.h dev.h", "protocol/wire protocol/names dataplane/port dataplane/node storage "

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 
 #include "harness.h"
-#include "rings.h"
+#include "rings/rings.h"
 
 #define CAPACITY 1024u
 

@@ -24,7 +24,7 @@ void consensus_on_notice(void *context, const struct machine_notice *notice) {
         struct wire_event *event =
             consensus_new_message(stage, waiter->endpoint, WIRE_EVENT, 0, sizeof *event);
         if (event != NULL) {
-            consensus_count(stage, CONSENSUS_COUNT_EVENTS_SENT, 1);
+            core_count(&stage->core, CONSENSUS_COUNT_EVENTS_SENT, 1);
             event->session = notice->session;
             event->claim = notice->claim;
             event->lease = notice->lease;
@@ -52,9 +52,10 @@ static const char *fault_text(enum machine_fault fault) {
 
 static void fail_at(struct stage_consensus *stage, uint64_t index, enum machine_fault fault) {
     char limits[LIMITS_TEXT_BYTES];
-    bool small = fault == MACHINE_FAULT_LIMITS && consensus_limits_text(stage, limits);
-    consensus_fail(stage, "this node must stop at log index %llu: %s", (unsigned long long)index,
-                   small ? limits : fault_text(fault));
+    bool small =
+        fault == MACHINE_FAULT_LIMITS && core_limits_text(&stage->core, stage->machine, limits);
+    core_fail(&stage->core, "this node must stop at log index %llu: %s", (unsigned long long)index,
+              small ? limits : fault_text(fault));
 }
 
 // The last entry that may be applied now.
@@ -72,7 +73,7 @@ static uint64_t apply_limit(const struct stage_consensus *stage) {
 }
 
 bool consensus_apply_due(const struct stage_consensus *stage) {
-    return !consensus_restoring(stage) && apply_limit(stage) > machine_applied(stage->machine);
+    return !stage->core.restoring && apply_limit(stage) > machine_applied(stage->machine);
 }
 
 // Loads what the next entries will touch into the cache, for all of them at once.
@@ -98,7 +99,7 @@ static bool postpone(const struct stage_consensus *stage, bool output_waits, uin
 }
 
 uint32_t consensus_apply(struct stage_consensus *stage, bool output_waits) {
-    if (consensus_restoring(stage) || stage->failure != NULL) return 0;
+    if (stage->core.restoring || stage->core.failure != NULL) return 0;
     uint64_t next = machine_applied(stage->machine) + 1;
     uint64_t last = apply_limit(stage);
     uint32_t applied = 0;
@@ -114,7 +115,7 @@ uint32_t consensus_apply(struct stage_consensus *stage, bool output_waits) {
             fail_at(stage, next, fault);
             return applied;
         }
-        if (reply.duplicate) consensus_count(stage, CONSENSUS_COUNT_DUPLICATES, 1);
+        if (reply.duplicate) core_count(&stage->core, CONSENSUS_COUNT_DUPLICATES, 1);
         uint64_t endpoint = consensus_proposer(&stage->proposals, next, entry.term);
         if (audit_may_concern(&reply)) {
             if (endpoint != 0) consensus_excuse_old_stamp(stage, entry.data, &reply);
@@ -126,7 +127,7 @@ uint32_t consensus_apply(struct stage_consensus *stage, bool output_waits) {
                              reply.value_length);
         if (next == stage->trace.applying) consensus_trace_applied(stage, endpoint);
     }
-    consensus_count(stage, CONSENSUS_COUNT_APPLIED, applied);
+    core_count(&stage->core, CONSENSUS_COUNT_APPLIED, applied);
     return applied;
 }
 
@@ -134,7 +135,7 @@ void consensus_warm_ahead(struct stage_consensus *stage) {
     uint64_t commit = raft_commit(stage->raft), last = raft_last(stage->raft);
     if (stage->warmed < commit) stage->warmed = commit;
     if (stage->warmed + 8 > last || raft_role(stage->raft) != WIRE_ROLE_LEADER ||
-        consensus_restoring(stage))
+        stage->core.restoring)
         return;
     for (uint32_t i = 0; i < 2 && stage->warmed < last; i++) {
         prefetch_entries(stage, stage->warmed + 1, last);

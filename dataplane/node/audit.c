@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "base.h"
-#include "gate.h"
+#include "edge/edge.h"
 #include "stage_consensus.h"
 
 // Any identity can cause denials and releases by token. So they get only one record for each of
@@ -19,7 +19,7 @@
 #define BURST      20u
 
 static void name_caller(const struct stage_consensus *stage, uint32_t stamp, struct identity *who) {
-    const struct node_security *security = &stage->options.security;
+    const struct node_security *security = &stage->core.options.security;
     uint32_t which = stamp >> WIRE_OWNER_BITS;
     if (wire_stamp_owner(stamp) != WIRE_OWNER_ADMINISTRATOR)
         who->name_length = (uint8_t)machine_identity_name(stage->machine, stamp, who->name);
@@ -36,8 +36,8 @@ static struct node_audit *begin_record(struct stage_consensus *stage, uint64_t e
     uint32_t written = atomic_load_explicit(&audit->written, memory_order_relaxed);
     if (written - atomic_load_explicit(&audit->taken, memory_order_acquire) >= room) {
         bool forced = request->op == WIRE_OP_FORCE_RELEASE && room == AUDIT_KEPT;
-        consensus_count(stage,
-                        forced ? CONSENSUS_COUNT_FORCED_UNTOLD : CONSENSUS_COUNT_AUDIT_UNTOLD, 1);
+        core_count(&stage->core,
+                   forced ? CONSENSUS_COUNT_FORCED_UNTOLD : CONSENSUS_COUNT_AUDIT_UNTOLD, 1);
         return NULL;
     }
     struct node_audit *record = &audit->records[written % AUDIT_KEPT];
@@ -56,9 +56,10 @@ static struct node_audit *begin_record(struct stage_consensus *stage, uint64_t e
 static struct node_audit *begin_rationed(struct stage_consensus *stage, uint64_t endpoint,
                                          const struct wire_request *request, uint64_t *used_ns,
                                          uint64_t each_ns) {
-    bool due = *used_ns < stage->now_ns + BURST * each_ns;
+    bool due = *used_ns < stage->core.now_ns + BURST * each_ns;
     struct node_audit *record = begin_record(stage, endpoint, request, due ? AUDIT_KEPT / 2 : 0);
-    if (record != NULL) *used_ns = (*used_ns > stage->now_ns ? *used_ns : stage->now_ns) + each_ns;
+    if (record != NULL)
+        *used_ns = (*used_ns > stage->core.now_ns ? *used_ns : stage->core.now_ns) + each_ns;
     return record;
 }
 
@@ -71,7 +72,7 @@ void consensus_audit_denial(struct stage_consensus *stage, uint64_t endpoint,
                             const struct packet_sender *sender) {
     struct node_audit *record =
         begin_rationed(stage, endpoint, request, &stage->audit.denials_ns, DENIAL_NS);
-    consensus_count(stage, CONSENSUS_COUNT_DENIED, 1);
+    core_count(&stage->core, CONSENSUS_COUNT_DENIED, 1);
     if (record == NULL) return;
     record->denial = denial;
     if (sender != NULL) {
@@ -87,11 +88,11 @@ void consensus_audit(struct stage_consensus *stage, uint64_t index, uint64_t end
     if (reply->duplicate) return;
     if (endpoint != 0 && reply->status == WIRE_DENIED)
         consensus_audit_denial(stage, endpoint, request, reply->detail, NULL);
-    consensus_count(stage, CONSENSUS_COUNT_OVER_QUOTA,
-                    reply->status == WIRE_FULL && reply->detail >= WIRE_TABLE_QUOTA);
+    core_count(&stage->core, CONSENSUS_COUNT_OVER_QUOTA,
+               reply->status == WIRE_FULL && reply->detail >= WIRE_TABLE_QUOTA);
     if (reply->status != WIRE_OK || (forces && reply->total == 0)) return;
-    consensus_count(stage, CONSENSUS_COUNT_FORCED, forces);
-    consensus_count(stage, CONSENSUS_COUNT_FOREIGN_RELEASES, reply->op == WIRE_OP_RELEASE);
+    core_count(&stage->core, CONSENSUS_COUNT_FORCED, forces);
+    core_count(&stage->core, CONSENSUS_COUNT_FOREIGN_RELEASES, reply->op == WIRE_OP_RELEASE);
     if (index <= stage->audit.old_until) return;
     struct node_audit *record =
         reply->by_token && !reply->foreign

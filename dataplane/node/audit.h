@@ -4,7 +4,7 @@
 
 #include <stdbool.h>
 
-#include "options.h"
+#include "core/core.h"
 #include "packet.h"
 
 // An operator makes a few changes at a time. If there are more than this at once, the rest is

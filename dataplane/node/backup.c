@@ -9,7 +9,7 @@ static_assert(WIRE_BACKUP_BLOCK == STORE_SNAPSHOT_BYTES && WIRE_BACKUP_BYTES <= 
               "answers fit");
 
 bool consensus_backup_runs(const struct stage_consensus *stage) {
-    return stage->backup.stream != 0 && stage->now_ns - stage->backup.heard_ns < RUNS_NS;
+    return stage->backup.stream != 0 && stage->core.now_ns - stage->backup.heard_ns < RUNS_NS;
 }
 
 static void answer(struct stage_consensus *stage, const struct backup_question *question,
@@ -23,9 +23,9 @@ static void answer(struct stage_consensus *stage, const struct backup_question *
     uint32_t bytes =
         status == WIRE_OK ? (uint32_t)min_u64(backup->block_bytes - at, WIRE_BACKUP_BYTES) : 0;
     consensus_send_reply(stage, question->endpoint, &reply, 0, backup->block + at, bytes);
-    consensus_count(
-        stage, status == WIRE_OK ? CONSENSUS_COUNT_BACKUP_BYTES : CONSENSUS_COUNT_BACKUP_REFUSED,
-        status == WIRE_OK ? bytes : 1);
+    core_count(&stage->core,
+               status == WIRE_OK ? CONSENSUS_COUNT_BACKUP_BYTES : CONSENSUS_COUNT_BACKUP_REFUSED,
+               status == WIRE_OK ? bytes : 1);
 }
 
 static bool block_covers(const struct consensus_backup *backup, uint64_t offset) {
@@ -49,7 +49,7 @@ static void read_next_block(struct stage_consensus *stage) {
     request->type = STORE_SNAPSHOT_READ;
     request->snapshot.offset =
         backup->waiting[0].offset / STORE_SNAPSHOT_BYTES * STORE_SNAPSHOT_BYTES;
-    request->snapshot.peer = stage->options.id;
+    request->snapshot.peer = stage->core.options.id;
     backup->reading = backup->stream;
     consensus_submit(stage, request);
 }
@@ -85,13 +85,13 @@ static bool announce_stream(struct stage_consensus *stage, uint64_t endpoint,
                             const struct wire_request *request) {
     struct consensus_backup *backup = &stage->backup;
     uint64_t number = machine_number(stage->machine), applied = machine_applied(stage->machine);
-    if (!raft_leader_ready(stage->raft) || consensus_restoring(stage) || request->revision > number)
+    if (!raft_leader_ready(stage->raft) || stage->core.restoring || request->revision > number)
         return false;
     uint64_t index = applied - min_u64(number - request->revision, applied - 1);
     if (index > backup->wanted) backup->wanted = index;
     if (stage->snapshots.newest.index < index || !snapshot_stream_stays(stage)) return false;
     if (backup->stream == 0) {
-        backup->stream = consensus_random(stage);
+        backup->stream = core_random(&stage->core);
         backup->block_bytes = 0;
     }
     const struct machine_reply reply = {.sequence = request->sequence,
@@ -107,7 +107,7 @@ void consensus_backup(struct stage_consensus *stage, uint64_t endpoint,
                       const struct wire_request *request) {
     struct consensus_backup *backup = &stage->backup;
     const struct backup_question question = {endpoint, request->sequence, request->offset};
-    backup->heard_ns = stage->now_ns;
+    backup->heard_ns = stage->core.now_ns;
     if (request->stream == 0) {
         if (!announce_stream(stage, endpoint, request)) answer(stage, &question, WIRE_BUSY);
     } else if (request->stream != backup->stream) {

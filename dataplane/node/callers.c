@@ -22,10 +22,10 @@ static bool has_roles(const struct stage_consensus *stage) {
 }
 
 struct caller_stamp consensus_identify(struct stage_consensus *stage, const struct packet *packet) {
-    const struct node_security *security = &stage->options.security;
+    const struct node_security *security = &stage->core.options.security;
     const struct packet_sender *sender = &packet->sender;
     struct caller_stamp caller = {.denial = WIRE_DENIED_IDENTITY, .sender = sender};
-    if (consensus_restoring(stage)) return caller;
+    if (stage->core.restoring) return caller;
     struct machine_identity known =
         machine_find_identity(stage->machine, sender->name, sender->name_length);
     caller.stamp = administrator_stamp(security, sender);
@@ -47,7 +47,7 @@ struct caller_stamp consensus_identify(struct stage_consensus *stage, const stru
 // An entry that this node has yet to apply may allow the request.
 static bool may_be_behind(const struct stage_consensus *stage) {
     bool leads = raft_role(stage->raft) == WIRE_ROLE_LEADER;
-    return consensus_restoring(stage) || !has_roles(stage) || raft_leader(stage->raft) == 0 ||
+    return stage->core.restoring || !has_roles(stage) || raft_leader(stage->raft) == 0 ||
            (leads && !raft_leader_ready(stage->raft)) ||
            machine_applied(stage->machine) < raft_commit(stage->raft);
 }
@@ -65,7 +65,7 @@ bool consensus_admit_caller(struct stage_consensus *stage, uint64_t endpoint,
     if (denial == 0) return true;
     // A follower that has stamped the request may be behind too.
     if (may_be_behind(stage) || machine_stamp_is_outdated(stage->machine, request->head.flags)) {
-        consensus_count(stage, CONSENSUS_COUNT_BUSY_ROLES, 1);
+        core_count(&stage->core, CONSENSUS_COUNT_BUSY_ROLES, 1);
         consensus_refuse(stage, endpoint, request, WIRE_BUSY);
         return false;
     }
@@ -84,7 +84,7 @@ void consensus_excuse_old_stamp(struct stage_consensus *stage, const struct wire
     if (reply->status != WIRE_DENIED || reply->detail != WIRE_DENIED_IDENTITY ||
         !machine_stamp_is_outdated(stage->machine, request->head.flags))
         return;
-    consensus_count(stage, CONSENSUS_COUNT_BUSY_ROLES, 1);
+    core_count(&stage->core, CONSENSUS_COUNT_BUSY_ROLES, 1);
     reply->status = WIRE_BUSY;
     reply->detail = 0;
 }
@@ -97,7 +97,7 @@ bool consensus_stamp_frame(struct stage_consensus *stage, struct packet *packet)
         if (head->type != WIRE_REQUEST) return false;
     if (endpoint_is_channel(packet->endpoint)) caller = consensus_identify(stage, packet);
     // The leader may be ahead, and would then take the requests for unsealed ones.
-    if (caller.sender != NULL && !has_roles(stage) && !stage->options.security.accepts_open)
+    if (caller.sender != NULL && !has_roles(stage) && !stage->core.options.security.accepts_open)
         return false;
     offset = 0;
     for (const struct wire_head *head; caller.denial == 0 && has_roles(stage) &&

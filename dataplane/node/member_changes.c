@@ -9,33 +9,34 @@
 #define TRANSFER_PAUSE_ELECTIONS 3u
 
 static bool works(const struct stage_consensus *stage, uint16_t id) {
-    return id == stage->options.id || raft_peer_works(stage->raft, id, stage->now_ns);
+    return id == stage->core.options.id || raft_peer_works(stage->raft, id, stage->core.now_ns);
 }
 
 static void propose_table(struct stage_consensus *stage, const struct wire_members *table) {
     struct consensus_members *members = &stage->members;
     members->next = *table;
     members->proposed = true;
-    consensus_add_event(stage, RAFT_EVENT_CHANGE_MEMBERS)->members = &members->next;
+    core_add_event(&stage->core, RAFT_EVENT_CHANGE_MEMBERS)->members = &members->next;
 }
 
 void consensus_members_stepped(struct stage_consensus *stage) {
     struct consensus_members *members = &stage->members;
     members->proposed = false;
     consensus_peers_follow_table(stage);
-    const struct wire_member *own = members_find(raft_members(stage->raft), stage->options.id);
+    const struct wire_member *own = members_find(raft_members(stage->raft), stage->core.options.id);
     members->own_is_recorded |=
         own != NULL && consensus_member_endpoint(stage, own) == stage->peers.own;
-    consensus_members_look_again(stage);
+    core_ask_for_review(&stage->core);
     stage->roll_call.due_ns = 0;
 }
 
 void consensus_hand_over(struct stage_consensus *stage, uint16_t to) {
     struct consensus_members *members = &stage->members;
-    uint64_t pause_ns = TRANSFER_PAUSE_ELECTIONS * stage->options.election_ns;
-    if (members->transferred_ns != 0 && stage->now_ns - members->transferred_ns < pause_ns) return;
-    members->transferred_ns = stage->now_ns;
-    consensus_add_event(stage, RAFT_EVENT_TRANSFER_LEADERSHIP)->transfer.peer = to;
+    uint64_t pause_ns = TRANSFER_PAUSE_ELECTIONS * stage->core.options.election_ns;
+    if (members->transferred_ns != 0 && stage->core.now_ns - members->transferred_ns < pause_ns)
+        return;
+    members->transferred_ns = stage->core.now_ns;
+    core_add_event(&stage->core, RAFT_EVENT_TRANSFER_LEADERSHIP)->transfer.peer = to;
 }
 
 // ---------------------------------------------------------------- addresses
@@ -43,7 +44,7 @@ void consensus_hand_over(struct stage_consensus *stage, uint16_t to) {
 static void record_address(const struct stage_consensus *stage, struct wire_member *member,
                            uint64_t endpoint) {
     if (endpoint != 0 && endpoint_ip(endpoint, member->ip))
-        member->port = (uint16_t)(endpoint - wire_group_number(stage->options.group));
+        member->port = (uint16_t)(endpoint - wire_group_number(stage->core.options.group));
 }
 
 // The first table gets the addresses in use. Later ones get those of nodes that have moved.
@@ -53,8 +54,8 @@ static void record_addresses(const struct stage_consensus *stage, struct wire_me
         const struct consensus_peer *peer = peers_find(&stage->peers, member->id);
         if (peer == NULL && (first || !stage->members.own_is_recorded))
             record_address(stage, member, stage->peers.own);
-        if (peer != NULL &&
-            (first || (peer->moved && raft_peer_answers(stage->raft, peer->id, stage->now_ns))))
+        if (peer != NULL && (first || (peer->moved && raft_peer_answers(stage->raft, peer->id,
+                                                                        stage->core.now_ns))))
             record_address(stage, member, peer->endpoint);
     }
     table->version += first || memcmp(table, raft_members(stage->raft), sizeof *table) != 0;
@@ -65,12 +66,12 @@ static void record_addresses(const struct stage_consensus *stage, struct wire_me
 // Thesis 4.2.1: each round ends when the learner has what the leader had at its beginning.
 static void time_round(struct stage_consensus *stage, struct consensus_peer *peer) {
     uint64_t match = raft_match(stage->raft, peer->id), last = raft_last(stage->raft);
-    bool in_time = stage->now_ns - peer->round.began_ns <= stage->options.election_ns;
+    bool in_time = stage->core.now_ns - peer->round.began_ns <= stage->core.options.election_ns;
     bool ended = match != 0 && match >= min_u64(peer->round.index, last);
     if (ended || !in_time) peer->round.short_enough = ended && in_time && peer->round.index != 0;
     if (!ended) return;
     peer->round.index = last;
-    peer->round.began_ns = stage->now_ns;
+    peer->round.began_ns = stage->core.now_ns;
 }
 
 static bool has_caught_up(const struct stage_consensus *stage, uint16_t id) {
@@ -80,10 +81,10 @@ static bool has_caught_up(const struct stage_consensus *stage, uint16_t id) {
 
 static struct members_view view_of(const struct stage_consensus *stage,
                                    const struct wire_members *table) {
-    struct members_view view = {.leader = stage->options.id};
+    struct members_view view = {.leader = stage->core.options.id};
     for (uint32_t i = 0; i < table->count; i++) {
         uint16_t id = table->list[i].id;
-        view.answer |= (uint32_t)raft_peer_answers(stage->raft, id, stage->now_ns) << i;
+        view.answer |= (uint32_t)raft_peer_answers(stage->raft, id, stage->core.now_ns) << i;
         view.work |= (uint32_t)works(stage, id) << i;
         view.caught_up |= (uint32_t)has_caught_up(stage, id) << i;
     }
@@ -111,7 +112,7 @@ void stage_consensus_follow_members(struct stage_consensus *stage,
     if (atomic_load(&members->offered_is_full)) return;
     members->offered = *first;
     atomic_store(&members->offered_is_full, true);
-    consensus_members_look_again(stage);
+    core_ask_for_review(&stage->core);
 }
 
 static bool has_work(const struct stage_consensus *stage, const struct wire_members *table) {
@@ -120,7 +121,7 @@ static bool has_work(const struct stage_consensus *stage, const struct wire_memb
         const struct consensus_peer *peer = peers_find(&stage->peers, m->id);
         work |= m->goal == WIRE_GOAL_GONE || (m->goal == WIRE_GOAL_VOTER && !member_votes(m));
         work |= member_is_unheard(m);
-        work |= peer != NULL && peer->moved && wire_group_number(stage->options.group) == 0;
+        work |= peer != NULL && peer->moved && wire_group_number(stage->core.options.group) == 0;
     }
     return work;
 }
@@ -132,7 +133,7 @@ static void plan_table(struct stage_consensus *stage, struct wire_members *next)
         atomic_store(&members->offered_is_full, false);
     }
     const struct members_view view = view_of(stage, next);
-    if (next->version == 0 || wire_group_number(stage->options.group) == 0) {
+    if (next->version == 0 || wire_group_number(stage->core.options.group) == 0) {
         record_addresses(stage, next);
         members_note_answers(next, &view);
     } else {
@@ -142,11 +143,16 @@ static void plan_table(struct stage_consensus *stage, struct wire_members *next)
         hand_over_to_best(stage, next, members_step(next, &view));
 }
 
+uint64_t consensus_members_due_ns(const struct stage_consensus *stage) {
+    bool due = atomic_load_explicit(&stage->core.review_due, memory_order_relaxed);
+    return due ? stage->members.due_ns : UINT64_MAX;
+}
+
 void consensus_members_step(struct stage_consensus *stage) {
     const struct wire_members *table = raft_members(stage->raft);
-    stage->members.due_ns = stage->now_ns + stage->options.heartbeat_ns;
+    stage->members.due_ns = stage->core.now_ns + stage->core.options.heartbeat_ns;
     // Entries that are not applied yet may raise the level, or limit the state.
-    atomic_store(&stage->members.pending,
+    atomic_store(&stage->core.review_due,
                  machine_applied(stage->machine) < raft_commit(stage->raft));
     if (machine_level(stage->machine) < MACHINE_LEVEL_MEMBERS) return;
     EACH_MEMBER(stage, table, member, peer) {
@@ -157,8 +163,7 @@ void consensus_members_step(struct stage_consensus *stage) {
     if (may_change) plan_table(stage, &next);
     if (memcmp(&next, table, sizeof next) != 0) propose_table(stage, &next);
     bool short_of_space = consensus_limit_state(stage);
-    if (!may_change || short_of_space || has_work(stage, table))
-        consensus_members_look_again(stage);
+    if (!may_change || short_of_space || has_work(stage, table)) core_ask_for_review(&stage->core);
 }
 
 // ---------------------------------------------------------------- requests of operators
@@ -166,17 +171,17 @@ void consensus_members_step(struct stage_consensus *stage) {
 static struct wire_progress progress_of(const struct stage_consensus *stage,
                                         const struct wire_member *member) {
     const struct raft *raft = stage->raft;
-    if (member->id == stage->options.id)
+    if (member->id == stage->core.options.id)
         return (struct wire_progress){.state = WIRE_PROGRESS_LEADS};
-    bool lags = !raft_peer_works(raft, member->id, stage->now_ns) ||
+    bool lags = !raft_peer_works(raft, member->id, stage->core.now_ns) ||
                 (!member_votes(member) && member->goal == WIRE_GOAL_VOTER &&
                  !has_caught_up(stage, member->id));
     uint64_t received = min_u64(raft_received(raft, member->id), raft_commit(raft));
     return (struct wire_progress){
         .behind = (uint32_t)min_u64(raft_commit(raft) - received, UINT32_MAX),
-        .state = !raft_peer_answers(raft, member->id, stage->now_ns) ? WIRE_PROGRESS_SILENT
-                 : lags                                              ? WIRE_PROGRESS_CATCHES_UP
-                                                                     : WIRE_PROGRESS_WORKS};
+        .state = !raft_peer_answers(raft, member->id, stage->core.now_ns) ? WIRE_PROGRESS_SILENT
+                 : lags                                                   ? WIRE_PROGRESS_CATCHES_UP
+                                                                          : WIRE_PROGRESS_WORKS};
 }
 
 // An operator has moved the member, but it still runs where it was.
@@ -187,7 +192,7 @@ static bool is_at_old_address(const struct stage_consensus *stage,
     if (recorded == 0) return false;
     if (peer == NULL) return stage->members.own_is_recorded && recorded != stage->peers.own;
     return recorded != peer->endpoint && !peer->moved &&
-           raft_peer_answers(stage->raft, peer->id, stage->now_ns);
+           raft_peer_answers(stage->raft, peer->id, stage->core.now_ns);
 }
 
 void consensus_answer_member_list(struct stage_consensus *stage, uint64_t endpoint,
@@ -214,12 +219,12 @@ static uint16_t try_change(struct stage_consensus *stage, const struct wire_requ
     struct wire_members next = *table;
     struct wire_member_change change;
     memcpy(&change, wire_request_value(request), sizeof change);
-    if (request->mode != WIRE_CHANGE_LEAD && wire_group_number(stage->options.group) != 0)
+    if (request->mode != WIRE_CHANGE_LEAD && wire_group_number(stage->core.options.group) != 0)
         return WIRE_OTHER_GROUP;
     if (table->version == 0 || stage->members.proposed || !raft_may_change_members(stage->raft))
         return WIRE_BUSY;
     const struct members_rules rules = {
-        .groups = wire_group_count(stage->options.group),
+        .groups = wire_group_count(stage->core.options.group),
         .marks_unheard = machine_level(stage->machine) >= MACHINE_LEVEL_7,
         .overtaken = request->version != 0 && request->version != table->version};
     const struct members_view view = view_of(stage, table);
@@ -230,7 +235,7 @@ static uint16_t try_change(struct stage_consensus *stage, const struct wire_requ
     if (changes && rules.overtaken) return WIRE_CONFLICT;
     if (changes)
         propose_table(stage, &next);
-    else if (request->mode == WIRE_CHANGE_LEAD && change.id != stage->options.id)
+    else if (request->mode == WIRE_CHANGE_LEAD && change.id != stage->core.options.id)
         consensus_hand_over(stage, change.id);
     else
         return WIRE_OK;
@@ -244,8 +249,8 @@ void consensus_change_members(struct stage_consensus *stage, uint64_t endpoint,
     if (request->mode != WIRE_CHANGE_NOTHING)
         reply.status = try_change(stage, request, &reply.detail);
     if (stage->members.proposed && !proposed) consensus_audit_members(stage, endpoint, request);
-    consensus_count(stage, CONSENSUS_COUNT_CHANGES_REFUSED,
-                    reply.status != WIRE_OK && reply.status != WIRE_BUSY);
+    core_count(&stage->core, CONSENSUS_COUNT_CHANGES_REFUSED,
+               reply.status != WIRE_OK && reply.status != WIRE_BUSY);
     if (reply.status == WIRE_OK)
         consensus_queue_read(stage, endpoint, request);
     else

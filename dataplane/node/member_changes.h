@@ -9,7 +9,6 @@
 #include "conclave_ops.h"
 
 struct consensus_members {
-    atomic_bool pending;  // a leader may have something to do
     bool proposed;        // `next` is in an event of this round
     bool own_is_recorded; // a table has had this node's address since its start
     bool removed;
@@ -33,9 +32,6 @@ void consensus_members_stepped(struct stage_consensus *stage); // after raft_ste
 // Asks `to` to lead (0: any voter), unless that was just tried.
 void consensus_hand_over(struct stage_consensus *stage, uint16_t to);
 
-static inline uint64_t members_due_ns(const struct consensus_members *members) {
-    return atomic_load_explicit(&members->pending, memory_order_relaxed) ? members->due_ns
-                                                                         : UINT64_MAX;
-}
+uint64_t consensus_members_due_ns(const struct stage_consensus *stage);
 
 #endif

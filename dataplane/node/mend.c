@@ -28,7 +28,7 @@
 // ---------------------------------------------------------------- at start
 
 size_t consensus_mend_bytes(const struct stage_consensus *stage) {
-    const struct node_options *o = &stage->options;
+    const struct node_options *o = &stage->core.options;
     uint64_t floor = raft_hard_state(stage->raft).floor_index, base = raft_first(stage->raft) - 1;
     if (o->memory || !raft_below_floor(stage->raft) || floor <= base ||
         floor - base > o->log_entries)
@@ -44,21 +44,21 @@ void consensus_mend_begin(struct stage_consensus *stage, struct store *store, vo
     struct consensus_mend *mend = &stage->mend;
     const struct raft_hard_state hard = raft_hard_state(stage->raft);
     const struct wire_members *table = raft_members(stage->raft);
-    uint64_t base = raft_first(stage->raft) - 1, election_ns = stage->options.election_ns;
+    uint64_t base = raft_first(stage->raft) - 1, election_ns = stage->core.options.election_ns;
     uint32_t place = 0;
-    while (place < table->count && table->list[place].id != stage->options.id) place++;
+    while (place < table->count && table->list[place].id != stage->core.options.id) place++;
     *mend = (struct consensus_mend){
-        .active = !stage->options.memory && raft_below_floor(stage->raft),
+        .active = !stage->core.options.memory && raft_below_floor(stage->raft),
         .next = hard.floor_index,
         .next_term = hard.floor_term,
         .end = raft_last(stage->raft),
-        .due_ns = stage->now_ns + election_ns,
-        .turn_ns = stage->now_ns + (1 + TURN_ELECTIONS * place) * election_ns,
-        .progress_ns = stage->now_ns,
+        .due_ns = stage->core.now_ns + election_ns,
+        .turn_ns = stage->core.now_ns + (1 + TURN_ELECTIONS * place) * election_ns,
+        .progress_ns = stage->core.now_ns,
     };
     if (memory == NULL) return;
     remnants_create(&mend->remnants, memory, base, hard.floor_index - base,
-                    stage->options.log_bytes);
+                    stage->core.options.log_bytes);
     store_remnants(store, keep_remnant, &mend->remnants);
 }
 
@@ -106,9 +106,9 @@ static void ask_for_gap(struct stage_consensus *stage) {
                                                  : raft_term_at(stage->raft, before);
         out->next = mend->next;
         out->next_term = mend->next_term;
-        out->birth = stage->birth;
+        out->birth = stage->core.birth;
         consensus_flush(stage);
-        consensus_count(stage, CONSENSUS_COUNT_MENDS_ASKED, 1);
+        core_count(&stage->core, CONSENSUS_COUNT_MENDS_ASKED, 1);
     }
 }
 
@@ -137,7 +137,7 @@ static bool take_answer(struct remnants *remnants, const struct wire_mend *in) {
 // Without an entry: removes the one before `index`.
 static void repair(struct stage_consensus *stage, uint64_t index, uint64_t prev_term,
                    const struct raft_entry *entry) {
-    struct raft_event *event = consensus_add_event(stage, RAFT_EVENT_REPAIR_LOG);
+    struct raft_event *event = core_add_event(&stage->core, RAFT_EVENT_REPAIR_LOG);
     event->repair.index = index;
     event->repair.prev_term = prev_term;
     if (entry != NULL) event->repair.entry = *entry;
@@ -165,9 +165,9 @@ static void leave_it_to_leader(struct stage_consensus *stage) {
     mend->next = hard.floor_index;
     mend->next_term = hard.floor_term;
     mend->joined = false;
-    if (stage->now_ns < mend->due_ns) return;
-    mend->progress_ns = stage->now_ns;
-    mend->due_ns = stage->now_ns + stage->options.heartbeat_ns;
+    if (stage->core.now_ns < mend->due_ns) return;
+    mend->progress_ns = stage->core.now_ns;
+    mend->due_ns = stage->core.now_ns + stage->core.options.heartbeat_ns;
 }
 
 uint32_t consensus_mend(struct stage_consensus *stage) {
@@ -182,23 +182,23 @@ uint32_t consensus_mend(struct stage_consensus *stage) {
         leave_it_to_leader(stage);
         return 0;
     }
-    if (last == mend->end && stage->now_ns < mend->due_ns) return 0;
+    if (last == mend->end && stage->core.now_ns < mend->due_ns) return 0;
     mend->end = last;
-    mend->due_ns = stage->now_ns + stage->options.heartbeat_ns;
+    mend->due_ns = stage->core.now_ns + stage->core.options.heartbeat_ns;
     // A node that does not vote only offers its remnants to the others.
     if (raft_recovering(raft) || mend->remnants.slots == NULL) return 0;
     mend->joined = mend->joined || trace_back(stage);
     if (!mend->joined)
         ask_for_gap(stage);
-    else if (stage->now_ns >= mend->turn_ns)
+    else if (stage->core.now_ns >= mend->turn_ns)
         continue_log(stage, last);
     return 1;
 }
 
 bool consensus_mend_is_stuck(const struct stage_consensus *stage) {
     uint64_t turns = raft_members(stage->raft)->count + STUCK_TURNS;
-    return stage->mend.active && stage->now_ns - stage->mend.progress_ns >
-                                     turns * TURN_ELECTIONS * stage->options.election_ns;
+    return stage->mend.active && stage->core.now_ns - stage->mend.progress_ns >
+                                     turns * TURN_ELECTIONS * stage->core.options.election_ns;
 }
 
 // ---------------------------------------------------------------- answering
@@ -256,11 +256,11 @@ static struct raft_entry offered_entry(const struct stage_consensus *stage,
 
 static void answer_with_entries(struct stage_consensus *stage, const struct wire_mend *in,
                                 struct consensus_route back) {
-    struct offer offer = in->birth == stage->birth ? find_offer(stage, in) : (struct offer){0};
+    struct offer offer = in->birth == stage->core.birth ? find_offer(stage, in) : (struct offer){0};
     bool differs = offer.asked_term != 0 && offer.asked_term != in->prev_term;
     uint32_t bytes = 0, count = 0;
     if (offer.first == 0 && !differs) {
-        consensus_count(stage, CONSENSUS_COUNT_MENDS_REFUSED, 1);
+        core_count(&stage->core, CONSENSUS_COUNT_MENDS_REFUSED, 1);
         return;
     }
     for (; !differs && offer.first + count <= offer.last; count++) {
@@ -288,7 +288,7 @@ static void answer_with_entries(struct stage_consensus *stage, const struct wire
         at += consensus_entry_bytes(entry.length);
     }
     consensus_flush(stage);
-    consensus_count(stage, CONSENSUS_COUNT_MENDS_ANSWERED, 1);
+    core_count(&stage->core, CONSENSUS_COUNT_MENDS_ANSWERED, 1);
 }
 
 void consensus_on_mend(struct stage_consensus *stage, const struct wire_mend *in,
@@ -300,8 +300,8 @@ void consensus_on_mend(struct stage_consensus *stage, const struct wire_mend *in
     }
     // Ignore answers that are not for this gap.
     if (!mend->active || mend->joined || in->next != mend->next ||
-        in->next_term != mend->next_term || in->birth != stage->birth ||
+        in->next_term != mend->next_term || in->birth != stage->core.birth ||
         !take_answer(&mend->remnants, in))
         return;
-    mend->progress_ns = mend->due_ns = stage->now_ns;
+    mend->progress_ns = mend->due_ns = stage->core.now_ns;
 }

@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "edge/edge.h"
 #include "stage_consensus.h"
-#include "stage_port.h"
 #include "stage_wal.h"
 
 enum node_ring {
@@ -50,7 +50,8 @@ static void list_counters(struct node *node, struct port *port) {
     const struct counter_group groups[] = {
         {"port", PORT_COUNTERS, port_name, read_atomic, port->counters},
         {"frame", STAGE_PORT_COUNTERS, stage_port_counter_name, read_atomic, node->port.counters},
-        {"node", CONSENSUS_COUNTERS, consensus_counter_name, read_atomic, node->consensus.counters},
+        {"node", CONSENSUS_COUNTERS, consensus_counter_name, read_atomic,
+         node->consensus.core.counters},
         {"raft", RAFT_COUNTERS, raft_name, raft_value, node->consensus.raft},
         {"wal", STORE_COUNTERS + STAGE_WAL_COUNT_EXTRA, stage_wal_counter_name, read_atomic,
          node->wal.counters},
@@ -129,7 +130,7 @@ static bool open_port(struct node *node, const struct node_options *o, char erro
     if (port->narrow == NULL) return false;
     if (o->security.secrets != NULL && (port->gate = gate_open(o, &node->memory, error)) == NULL)
         return false;
-    explicit_bzero(node->consensus.options.security.seed, sizeof o->security.seed);
+    explicit_bzero(node->consensus.core.options.security.seed, sizeof o->security.seed);
     if (packet_pool_create(&port->pool, STAGE_RX_PACKETS)) return true;
     snprintf(error, 256, "not enough memory for the packets that this node receives");
     return false;
@@ -165,7 +166,7 @@ struct node *node_create(const struct node_options *options, char error[256]) {
 }
 
 bool node_read_disk(struct node *node, char error[256]) {
-    const struct node_options *options = &node->consensus.options;
+    const struct node_options *options = &node->consensus.core.options;
     return open_store(node, options, error) && open_port(node, options, error) &&
            open_consensus(node, error);
 }
@@ -196,7 +197,7 @@ void node_provide_memory(struct node *node) {
 }
 
 void node_reserve_space(struct node *node, uint64_t state_bytes) {
-    if (!node->consensus.options.memory)
+    if (!node->consensus.core.options.memory)
         stage_consensus_reserve_space(&node->consensus, node->wal.store, state_bytes);
 }
 
@@ -257,13 +258,13 @@ uint64_t node_wake_wal(const struct node *node) {
 // ---------------------------------------------------------------- reporting
 
 const char *node_failure(const struct node *node) {
-    return __atomic_load_n(&node->consensus.failure, __ATOMIC_ACQUIRE);
+    return __atomic_load_n(&node->consensus.core.failure, __ATOMIC_ACQUIRE);
 }
 bool node_leads(const struct node *node) {
     return raft_role(node->consensus.raft) == WIRE_ROLE_LEADER;
 }
 uint64_t node_requests(const struct node *node) {
-    return node->consensus.counters[CONSENSUS_COUNT_REQUESTS];
+    return node->consensus.core.counters[CONSENSUS_COUNT_REQUESTS];
 }
 void node_status(const struct node *node, struct wire_status *status) {
     stage_consensus_status(&node->consensus, status);
@@ -275,7 +276,7 @@ const struct wire_members *node_members(const struct node *node) {
     return stage_consensus_members(&node->consensus);
 }
 uint64_t node_damages(const struct node *node) {
-    return node->consensus.counters[CONSENSUS_COUNT_SCRUB_DAMAGE];
+    return node->consensus.core.counters[CONSENSUS_COUNT_SCRUB_DAMAGE];
 }
 struct node_misplaced node_misplaced(const struct node *node) {
     return node->consensus.misplaced;
@@ -313,19 +314,17 @@ const struct machine *node_machine(const struct node *node) {
 // ---------------------------------------------------------------- with [security]
 
 void node_set_wall_clock(struct node *node, uint64_t wall_s) {
-    atomic_store_explicit(&node->port.gate->acceptor.wall_s, wall_s, memory_order_relaxed);
+    gate_set_wall_clock(node->port.gate, wall_s);
 }
 struct node_handshake *node_next_handshake(struct node *node) {
-    struct gate *gate = node->port.gate;
-    uint32_t next = gate->handshakes.answered;
-    return next != gate->handshakes.asked ? &gate->handshakes.list[next % GATE_HANDSHAKES] : NULL;
+    return gate_next_handshake(node->port.gate);
 }
 void node_end_handshake(struct node *node) {
-    node->port.gate->handshakes.answered++;
+    gate_end_handshake(node->port.gate);
 }
 uint64_t node_take_refused(struct node *node, enum node_refusal refusal) {
-    return atomic_exchange(&node->port.gate->refused[refusal], 0);
+    return gate_take_refused(node->port.gate, refusal);
 }
 const char *node_cipher(const struct node *node) {
-    return cipher_name(node->port.gate->dialer.cipher);
+    return gate_cipher(node->port.gate);
 }

@@ -13,9 +13,9 @@
 #ifndef CONCLAVE_NODE_H
 #define CONCLAVE_NODE_H
 
+#include "core/options.h"
 #include "counters.h"
 #include "machine/journal.h"
-#include "options.h"
 #include "store.h"
 
 struct node; // opaque

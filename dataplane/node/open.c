@@ -23,7 +23,7 @@ static uint32_t largest_backlog(const struct node_options *o) {
 
 static bool open_raft(struct stage_consensus *stage, const struct store_recovered *found,
                       char error[256]) {
-    const struct node_options *o = &stage->options;
+    const struct node_options *o = &stage->core.options;
     struct raft_options options = {
         .id = o->id,
         .node_count = found->node_count,
@@ -44,9 +44,9 @@ static bool open_raft(struct stage_consensus *stage, const struct store_recovere
         .promise_ns = found->promise_us * 1000ull,
     };
     memcpy(options.nodes, found->nodes, sizeof options.nodes);
-    void *memory = node_memory_take(&stage->memory, raft_bytes(&options), error);
+    void *memory = core_take(&stage->core, raft_bytes(&options), error);
     if (memory == NULL) return false;
-    options.backlog = node_memory_reserve(&stage->memory,
+    options.backlog = node_memory_reserve(&stage->core.memory,
                                           raft_backlog_memory(options.backlog_bytes), false, error);
     if (options.backlog == NULL) return false;
     stage->raft = raft_create(memory, &options);
@@ -59,21 +59,20 @@ static bool open_raft(struct stage_consensus *stage, const struct store_recovere
 
 bool stage_consensus_create(struct stage_consensus *stage, const struct node_options *o,
                             char error[256]) {
-    stage->options = *o;
-    stage->memory.lender = o->lender;
+    core_create(&stage->core, o);
     struct consensus_watches *watches = &stage->watches;
     uint32_t history_bytes = o->history_bytes != 0 ? o->history_bytes : JOURNAL_BYTES_MIN;
-    void *machine = node_memory_reserve(&stage->memory, machine_bytes(&o->limits), true, error);
+    void *machine =
+        node_memory_reserve(&stage->core.memory, machine_bytes(&o->limits), true, error);
     if (machine == NULL) return false;
-    void *history = node_memory_take(&stage->memory, history_bytes, error);
+    void *history = core_take(&stage->core, history_bytes, error);
     if (history == NULL) return false;
-    uint8_t *table = node_memory_take(&stage->memory, watch_table_bytes(o->watches), error);
+    uint8_t *table = core_take(&stage->core, watch_table_bytes(o->watches), error);
     if (table == NULL) return false;
     size_t waiters_bytes = o->limits.claims * sizeof *stage->waiters;
-    stage->waiters = node_memory_reserve(&stage->memory, waiters_bytes, true, error);
+    stage->waiters = node_memory_reserve(&stage->core.memory, waiters_bytes, true, error);
     if (stage->waiters == NULL) return false;
     stage->machine = machine_create(machine, &o->limits);
-    stage->limits_mark = machine_limits_mark(&o->limits);
     machine_set_notice(stage->machine, consensus_on_notice, stage);
     journal_create(&watches->journal, history, history_bytes);
     watch_table_create(&watches->table, o->watches, &watches->journal, &table);
@@ -84,16 +83,16 @@ bool stage_consensus_create(struct stage_consensus *stage, const struct node_opt
 
 // The clients that wait for a reply or an event.
 static bool open_clients(struct stage_consensus *stage, char error[256]) {
-    const struct node_options *o = &stage->options;
+    const struct node_options *o = &stage->core.options;
     struct consensus_proposals *proposals = &stage->proposals;
     struct consensus_reads *reads = &stage->reads;
     size_t pending_bytes = o->log_entries * sizeof *proposals->pending;
     size_t reads_bytes = READS_MAX * sizeof *reads->waiting;
     proposals->pending_mask = o->log_entries - 1;
-    return (proposals->pending = node_memory_take(&stage->memory, pending_bytes, error)) != NULL &&
-           (stage->pace.queue =
-                node_memory_take(&stage->memory, PACE_QUEUE_BYTES(o->log_bytes), error)) != NULL &&
-           (reads->waiting = node_memory_take(&stage->memory, reads_bytes, error)) != NULL;
+    return (proposals->pending = core_take(&stage->core, pending_bytes, error)) != NULL &&
+           (stage->pace.queue = core_take(&stage->core, PACE_QUEUE_BYTES(o->log_bytes), error)) !=
+               NULL &&
+           (reads->waiting = core_take(&stage->core, reads_bytes, error)) != NULL;
 }
 
 static bool open_writer(struct stage_consensus *stage, struct store *store, char error[256]) {
@@ -105,7 +104,7 @@ static bool open_writer(struct stage_consensus *stage, struct store *store, char
         bool hard = !append && i < STAGE_APPENDS + STAGE_HARD_STATES;
         uint32_t bytes = hard ? STORE_BLOCK : STORE_BATCH_BYTES;
         request->type = append ? STORE_APPEND : hard ? STORE_HARD_STATE : STORE_SNAPSHOT_WRITE;
-        request->data = node_memory_take(&stage->memory, bytes, error);
+        request->data = core_take(&stage->core, bytes, error);
         if (request->data == NULL) return false;
         if (append)
             writer->free_append[writer->free_append_count++] = request;
@@ -145,13 +144,15 @@ void stage_consensus_provide_memory(struct stage_consensus *stage) {
 
 void stage_consensus_close(struct stage_consensus *stage) {
     packet_pool_destroy(&stage->outbox.packets);
-    node_memory_return_all(&stage->memory);
+    node_memory_return_all(&stage->core.memory);
 }
 
 // ---------------------------------------------------------------- recovery
 
 static uint64_t read_clock(const struct stage_consensus *stage) {
-    return stage->options.clock != NULL ? stage->options.clock(stage->options.clock_context) : 0;
+    return stage->core.options.clock != NULL
+               ? stage->core.options.clock(stage->core.options.clock_context)
+               : 0;
 }
 
 static void begin_loading(void *context) {
@@ -191,7 +192,7 @@ static bool recover_snapshot(struct stage_consensus *stage, const struct store_r
         char limits[LIMITS_TEXT_BYTES];
         snprintf(error, 256, "this node cannot load its snapshot: %s",
                  machine_restore_is_too_new(stage->machine) ? TOO_OLD_TEXT
-                 : consensus_limits_text(stage, limits)
+                 : core_limits_text(&stage->core, stage->machine, limits)
                      ? limits
                      : "the content is not valid. Run 'conclave doctor' on the data directory");
         return false;
@@ -201,8 +202,8 @@ static bool recover_snapshot(struct stage_consensus *stage, const struct store_r
     raft_restore_members(stage->raft, machine_members(stage->machine));
     stage->snapshots.newest = (struct snapshot_id){found->snapshot_index, found->snapshot_term,
                                                    found->snapshot_time_ns, found->snapshot_bytes};
-    consensus_count(stage, CONSENSUS_COUNT_LOAD_US,
-                    (stage->load_ns + read_clock(stage) - began_ns) / 1000);
+    core_count(&stage->core, CONSENSUS_COUNT_LOAD_US,
+               (stage->load_ns + read_clock(stage) - began_ns) / 1000);
     return true;
 }
 
@@ -244,15 +245,15 @@ static bool recover_log(struct stage_consensus *stage, struct store *store, char
 static void recover_remnants(struct stage_consensus *stage, struct store *store) {
     char ignored[256];
     size_t bytes = consensus_mend_bytes(stage);
-    void *memory = bytes > 0 ? node_memory_take(&stage->memory, bytes, ignored) : NULL;
+    void *memory = bytes > 0 ? core_take(&stage->core, bytes, ignored) : NULL;
     consensus_mend_begin(stage, store, memory);
 }
 
 bool stage_consensus_recover(struct stage_consensus *stage, struct store *store,
                              const struct store_recovered *found, uint64_t now_ns,
                              char error[256]) {
-    bool on_disk = !stage->options.memory;
-    stage->started_ns = stage->now_ns = now_ns;
+    bool on_disk = !stage->core.options.memory;
+    stage->core.started_ns = stage->core.now_ns = now_ns;
     raft_restore_hard_state(stage->raft, found->term, found->vote);
     if (on_disk && !recover_snapshot(stage, found, error)) return false;
     if (on_disk && !recover_log(stage, store, error)) return false;

@@ -17,7 +17,7 @@ void consensus_pace_begin(struct stage_consensus *stage) {
     pace->top =
         raft_log_usable(stage->raft, SCALE) / 16 * 15; // the rest: the leader's own commands
     pace->began = log_used(stage);
-    pace->from = stage->options.memory ? SCALE : (pace->began + pace->top) / 2;
+    pace->from = stage->core.options.memory ? SCALE : (pace->began + pace->top) / 2;
 }
 
 bool consensus_snapshot_lags(const struct stage_consensus *stage) {
@@ -47,7 +47,7 @@ void consensus_pace_release(struct stage_consensus *stage) {
         pace->end -= pace->first;
         pace->first = 0;
     }
-    while (!ahead && pace->first < pace->end && stage->event_count < RELEASE_MAX) {
+    while (!ahead && pace->first < pace->end && stage->core.event_count < RELEASE_MAX) {
         const uint64_t *endpoint = (const void *)(pace->queue + pace->first);
         const struct wire_request *request = (const void *)(endpoint + 1);
         consensus_add_proposal(stage, *endpoint, request);
@@ -60,10 +60,10 @@ bool consensus_pace_hold(struct stage_consensus *stage, uint64_t endpoint,
                          const struct wire_request *request) {
     struct consensus_pace *pace = &stage->pace;
     uint32_t bytes = (uint32_t)sizeof endpoint + PADDED(request->head.length);
-    if (pace->end + bytes > PACE_QUEUE_BYTES(stage->options.log_bytes)) return false;
+    if (pace->end + bytes > PACE_QUEUE_BYTES(stage->core.options.log_bytes)) return false;
     memcpy(pace->queue + pace->end, &endpoint, sizeof endpoint);
     memcpy(pace->queue + pace->end + sizeof endpoint, request, request->head.length);
     pace->end += bytes;
-    consensus_count(stage, CONSENSUS_COUNT_PACED, 1);
+    core_count(&stage->core, CONSENSUS_COUNT_PACED, 1);
     return true;
 }

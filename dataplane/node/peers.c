@@ -7,8 +7,8 @@
 #include "stage_consensus.h"
 
 static int listed_at(const struct stage_consensus *stage, uint16_t id) {
-    for (int i = 0; i < stage->options.node_count; i++)
-        if (stage->options.nodes[i].id == id) return i;
+    for (int i = 0; i < stage->core.options.node_count; i++)
+        if (stage->core.options.nodes[i].id == id) return i;
     return -1;
 }
 
@@ -27,7 +27,8 @@ void stage_consensus_set_addresses(struct stage_consensus *stage, uint16_t id,
 uint64_t consensus_member_endpoint(const struct stage_consensus *stage,
                                    const struct wire_member *member) {
     if (member->port == 0) return 0;
-    return endpoint_of_node(member->ip, member->port) + wire_group_number(stage->options.group);
+    return endpoint_of_node(member->ip, member->port) +
+           wire_group_number(stage->core.options.group);
 }
 
 static uint32_t add_endpoint(uint64_t *endpoints, uint32_t count, uint64_t endpoint) {
@@ -52,7 +53,8 @@ uint32_t consensus_peer_endpoints(const struct stage_consensus *stage,
 
 bool consensus_peer_is_silent(const struct stage_consensus *stage,
                               const struct consensus_peer *peer) {
-    return peer->heard_ns == 0 || stage->now_ns - peer->heard_ns > stage->options.election_ns;
+    return peer->heard_ns == 0 ||
+           stage->core.now_ns - peer->heard_ns > stage->core.options.election_ns;
 }
 
 // ---------------------------------------------------------------- the list
@@ -92,7 +94,7 @@ void consensus_peers_follow_table(struct stage_consensus *stage) {
     for (const struct wire_member *member = table->list; member < table->list + table->count;
          member++) {
         uint64_t recorded = consensus_member_endpoint(stage, member);
-        if (member->id == stage->options.id) continue;
+        if (member->id == stage->core.options.id) continue;
         struct consensus_peer *peer = consensus_add_peer(stage, member->id);
         if (recorded == peer->recorded) continue;
         peer->recorded = recorded;
@@ -102,10 +104,10 @@ void consensus_peers_follow_table(struct stage_consensus *stage) {
 }
 
 void consensus_peers_begin(struct stage_consensus *stage) {
-    for (uint32_t i = 0; i < stage->options.node_count; i++) {
-        const struct node_peer *node = &stage->options.nodes[i];
+    for (uint32_t i = 0; i < stage->core.options.node_count; i++) {
+        const struct node_peer *node = &stage->core.options.nodes[i];
         stage_consensus_set_addresses(stage, node->id, &node->endpoint, 1);
-        if (node->id == stage->options.id)
+        if (node->id == stage->core.options.id)
             stage->peers.own = node->endpoint;
         else
             consensus_add_peer(stage, node->id)->endpoint = node->endpoint;
@@ -127,7 +129,7 @@ static bool is_named(const struct stage_consensus *stage, const struct consensus
 struct consensus_peer *consensus_admit_stranger(struct stage_consensus *stage, uint16_t id,
                                                 uint64_t endpoint, bool vouched) {
     struct consensus_peer *peer = peers_find(&stage->peers, id);
-    if (id == stage->options.id || (!vouched && !is_named(stage, peer, endpoint)) ||
+    if (id == stage->core.options.id || (!vouched && !is_named(stage, peer, endpoint)) ||
         (peer != NULL && !consensus_peer_is_silent(stage, peer)))
         return NULL;
     uint8_t ip[16];
@@ -135,9 +137,9 @@ struct consensus_peer *consensus_admit_stranger(struct stage_consensus *stage, u
         (void)endpoint_of_node(ip, 0); // so that the address book keeps it
     peer = consensus_add_peer(stage, id);
     use_endpoint(peer, endpoint);
-    peer->heard_ns = stage->now_ns;
+    peer->heard_ns = stage->core.now_ns;
     peer->moved = endpoint != peer->recorded;
-    consensus_count(stage, CONSENSUS_COUNT_ADDRESSES_LEARNED, 1);
-    consensus_members_look_again(stage);
+    core_count(&stage->core, CONSENSUS_COUNT_ADDRESSES_LEARNED, 1);
+    core_ask_for_review(&stage->core);
     return peer;
 }

@@ -6,7 +6,7 @@
 #define CONCLAVE_NODE_PEERS_H
 
 #include "address.h"
-#include "options.h"
+#include "core/core.h"
 #include "path.h"
 
 // The members, the nodes of the configuration, and those that this node's table does not have yet.

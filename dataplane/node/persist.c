@@ -31,8 +31,8 @@ static void persist_hard_state(struct stage_consensus *stage) {
     writer->hard_state = NULL;
     writer->hard_state_sent = state.sequence;
     writer->birth_changed = false;
-    state.birth = stage->birth;
-    state.founder = stage->founder;
+    state.birth = stage->core.birth;
+    state.founder = stage->core.founder;
     request->hard_state = state;
     consensus_submit(stage, request);
 }
@@ -113,15 +113,15 @@ bool consensus_persist_due(const struct stage_consensus *stage) {
 
 static void complete_append(struct stage_consensus *stage, struct store_request *request) {
     if (request->status == 0) {
-        struct raft_event *event = consensus_add_event(stage, RAFT_EVENT_DURABLE);
+        struct raft_event *event = core_add_event(&stage->core, RAFT_EVENT_DURABLE);
         event->durable.index = request->append.last_index;
         event->durable.term = request->append.last_term;
         event->durable.epoch = request->append.epoch;
     } else if (request->status != -ECANCELED) { // a received snapshot has replaced the log
-        consensus_fail(stage,
-                       "writing the log failed (%s). This node stopped, because the disk can no "
-                       "longer be trusted. Check the disk, then start the node again",
-                       strerror(-request->status));
+        core_fail(&stage->core,
+                  "writing the log failed (%s). This node stopped, because the disk can no "
+                  "longer be trusted. Check the disk, then start the node again",
+                  strerror(-request->status));
     }
     stage->writer.free_append[stage->writer.free_append_count++] = request;
 }
@@ -130,12 +130,12 @@ static void complete_hard_state(struct stage_consensus *stage, struct store_requ
     struct consensus_writer *writer = &stage->writer;
     uint64_t sequence = request->hard_state.sequence;
     if (request->status != 0) {
-        consensus_fail(stage,
-                       "writing the term and vote failed (%s). This node stopped, because the disk "
-                       "can no longer be trusted. Check the disk, then start the node again",
-                       strerror(-request->status));
+        core_fail(&stage->core,
+                  "writing the term and vote failed (%s). This node stopped, because the disk "
+                  "can no longer be trusted. Check the disk, then start the node again",
+                  strerror(-request->status));
     } else if (sequence > writer->hard_state_reported) {
-        struct raft_event *event = consensus_add_event(stage, RAFT_EVENT_HARD_STATE_DURABLE);
+        struct raft_event *event = core_add_event(&stage->core, RAFT_EVENT_HARD_STATE_DURABLE);
         event->hard_state.sequence = writer->hard_state_reported = sequence;
     }
     writer->hard_state = request;
@@ -166,8 +166,9 @@ uint32_t consensus_collect_completions(struct stage_consensus *stage) {
     // Some other writes must not fail either: the restart of the log after a received snapshot, the
     // header that makes a snapshot the newest, and log-end.
     if (atomic_load_explicit(stage->links.wal_failed, memory_order_relaxed))
-        consensus_fail(stage, "a write to disk failed. This node stopped, because the disk can no "
-                              "longer be trusted. Check the disk, then start the node again");
+        core_fail(&stage->core,
+                  "a write to disk failed. This node stopped, because the disk can no "
+                  "longer be trusted. Check the disk, then start the node again");
     return count;
 }
 

@@ -10,7 +10,7 @@ static void send_probe(struct stage_consensus *stage, const struct consensus_pee
     struct wire_writer *writer = consensus_own_frame(stage, whole);
     if (writer != NULL) path_write_probe(writer, is_long);
     consensus_flush(stage);
-    consensus_count(stage, CONSENSUS_COUNT_PROBES, 1);
+    core_count(&stage->core, CONSENSUS_COUNT_PROBES, 1);
 }
 
 void consensus_probe_paths(struct stage_consensus *stage) {
@@ -23,15 +23,15 @@ void consensus_probe_paths(struct stage_consensus *stage) {
         }
         uint64_t received = raft_received(stage->raft, peer->id);
         bool stuck = received == peer->seen.received && received < peer->seen.last;
-        bool due =
-            peer->path.narrow || consensus_peer_is_silent(stage, peer)
-                ? stage->now_ns - peer->seen.probed_ns >= AGAIN_NS && (stuck || peer->path.narrow)
-                : stuck;
+        bool due = peer->path.narrow || consensus_peer_is_silent(stage, peer)
+                       ? stage->core.now_ns - peer->seen.probed_ns >= AGAIN_NS &&
+                             (stuck || peer->path.narrow)
+                       : stuck;
         peer->seen.received = received;
         peer->seen.last = raft_last(stage->raft);
         if (!due || peer->endpoint == 0 || endpoint_is_narrow(peer->endpoint)) continue;
-        peer->seen.probed_ns = stage->now_ns;
-        consensus_count(stage, CONSENSUS_COUNT_PATHS_NARROW, path_begin_round(&peer->path));
+        peer->seen.probed_ns = stage->core.now_ns;
+        core_count(&stage->core, CONSENSUS_COUNT_PATHS_NARROW, path_begin_round(&peer->path));
         send_probe(stage, peer, true);
         send_probe(stage, peer, false);
     }

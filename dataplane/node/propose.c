@@ -8,7 +8,7 @@
 void consensus_add_proposal(struct stage_consensus *stage, uint64_t endpoint,
                             const struct wire_request *request) {
     struct consensus_proposals *proposals = &stage->proposals;
-    struct raft_event *event = consensus_add_event(stage, RAFT_EVENT_PROPOSE);
+    struct raft_event *event = core_add_event(&stage->core, RAFT_EVENT_PROPOSE);
     event->propose.data = request;
     event->propose.length = request->head.length;
     proposals->made[proposals->count++] = (struct consensus_proposal){endpoint, request};
@@ -16,8 +16,8 @@ void consensus_add_proposal(struct stage_consensus *stage, uint64_t endpoint,
 
 void consensus_propose(struct stage_consensus *stage, uint64_t endpoint,
                        const struct wire_request *request) {
-    bool ready = raft_leader_ready(stage->raft) && !consensus_restoring(stage) &&
-                 !consensus_awaits_birth(stage);
+    bool ready =
+        raft_leader_ready(stage->raft) && !stage->core.restoring && !consensus_awaits_birth(stage);
     if (ready && !stage->pace.holding) {
         if (stage->trace.armed) consensus_trace_request(stage, request, stage->proposals.count);
         consensus_add_proposal(stage, endpoint, request);
@@ -27,7 +27,7 @@ void consensus_propose(struct stage_consensus *stage, uint64_t endpoint,
         consensus_add_proposal(stage, endpoint,
                                request); // others have filled the queue, but not the log
     } else {
-        consensus_count(stage, CONSENSUS_COUNT_BUSY_LOG, 1);
+        core_count(&stage->core, CONSENSUS_COUNT_BUSY_LOG, 1);
         consensus_refuse(stage, endpoint, request, WIRE_BUSY);
     }
 }
@@ -36,7 +36,7 @@ struct wire_request *consensus_propose_own(struct stage_consensus *stage, uint16
                                            uint32_t bytes) {
     struct consensus_proposals *proposals = &stage->proposals;
     uint32_t length = (uint32_t)sizeof(struct wire_request) + PADDED(bytes);
-    if (proposals->own_count == OWN_COMMANDS_MAX || stage->event_count == RAFT_EVENTS_MAX ||
+    if (proposals->own_count == OWN_COMMANDS_MAX || stage->core.event_count == RAFT_EVENTS_MAX ||
         !raft_can_propose(stage->raft, 1, length))
         return NULL;
     struct wire_request *request = (struct wire_request *)proposals->own[proposals->own_count++];
@@ -50,7 +50,7 @@ struct wire_request *consensus_propose_own(struct stage_consensus *stage, uint16
 }
 
 void consensus_settle_proposals(struct stage_consensus *stage) {
-    const struct raft_effects *effects = &stage->effects;
+    const struct raft_effects *effects = &stage->core.effects;
     struct consensus_proposals *proposals = &stage->proposals;
     if (proposals->count == 0) return;
     if (effects->proposed > 0) proposals->pending_term = effects->proposed_term;
@@ -62,8 +62,8 @@ void consensus_settle_proposals(struct stage_consensus *stage) {
                 .index = index, .term = effects->proposed_term, .endpoint = endpoint};
         } else if (endpoint != 0) {
             bool leads = raft_role(stage->raft) == WIRE_ROLE_LEADER;
-            consensus_count(stage, leads ? CONSENSUS_COUNT_BUSY_LOG : CONSENSUS_COUNT_NOT_LEADER,
-                            1);
+            core_count(&stage->core, leads ? CONSENSUS_COUNT_BUSY_LOG : CONSENSUS_COUNT_NOT_LEADER,
+                       1);
             consensus_refuse(stage, endpoint, proposals->made[i].request,
                              leads ? WIRE_BUSY : WIRE_NOT_LEADER);
         }

@@ -31,7 +31,7 @@ static uint16_t find_disagreement(const struct stage_consensus *stage,
                               *newer = roll_call_newer_table(stage);
     const struct wire_members_message *other = &stage->roll_call.other;
     uint32_t hash = roll_call_hash(own), newer_hash = newer != NULL ? roll_call_hash(newer) : hash;
-    if (said->birth != 0 && stage->birth != 0 && said->birth != stage->birth)
+    if (said->birth != 0 && stage->core.birth != 0 && said->birth != stage->core.birth)
         return WIRE_WAIT_BIRTH;
     if (said->members == 0 || said->members == hash || said->members == newer_hash)
         return WIRE_WAIT_NOTHING;
@@ -91,7 +91,7 @@ static uint32_t count_joined(const struct stage_consensus *stage, struct raft_lo
 bool readmission_is_due(struct stage_consensus *stage, struct raft_event *readmitted) {
     uint16_t disk = roll_call_own_disk(stage);
     if ((disk != WIRE_DISK_BLANK && disk != WIRE_DISK_MOVED) || stage->members.removed ||
-        consensus_restoring(stage))
+        stage->core.restoring)
         return false;
     struct tally tally = count_others(stage, true);
     bool has_data = roll_call_own_newest(stage).index > 0,
@@ -103,7 +103,7 @@ bool readmission_is_due(struct stage_consensus *stage, struct raft_event *readmi
     bool none_blank =
         tally.silent == 0 && tally.blank == 0; // a whole disk without entries may vote
     if (tally.lost > 0 || tally.odd != 0) return false;
-    if (tally.silent > 0 && !(stage->options.all_new && disk == WIRE_DISK_BLANK)) return false;
+    if (tally.silent > 0 && !(stage->core.options.all_new && disk == WIRE_DISK_BLANK)) return false;
     if (!(disk == WIRE_DISK_BLANK ? all_new || founded : none_blank || all_new)) return false;
     stage->roll_call.first_start = all_new;
     readmitted->readmitted.term = tally.term;
@@ -121,7 +121,7 @@ static uint16_t find_wait(const struct stage_consensus *stage, const struct tall
     uint32_t half = members_voters(newer != NULL ? newer : raft_members(stage->raft)) / 2;
     bool leaderless = raft_leader(stage->raft) == 0;
     if (stage->members.removed) return WIRE_WAIT_REMOVED;
-    if (leaderless && newer != NULL && members_find(newer, stage->options.id) == NULL)
+    if (leaderless && newer != NULL && members_find(newer, stage->core.options.id) == NULL)
         return WIRE_WAIT_JOIN;
     if (tally->odd != 0 && leaderless) return tally->disagreement;
     bool begins = raft_term(stage->raft) == 0; // the others have not yet said that they do too
@@ -141,14 +141,14 @@ static uint16_t find_wait(const struct stage_consensus *stage, const struct tall
 static uint32_t closed_ms(const struct stage_consensus *stage) {
     if (!raft_leader_ready(stage->raft)) return 0;
     uint64_t until_ns = machine_closed_until(stage->machine),
-             time_ns = raft_time(stage->raft, stage->now_ns);
+             time_ns = raft_time(stage->raft, stage->core.now_ns);
     return until_ns > time_ns ? (uint32_t)((until_ns - time_ns + MS_NS - 1) / MS_NS) : 0;
 }
 
 void stage_consensus_health(const struct stage_consensus *stage, struct wire_health *health) {
     struct tally tally = count_others(stage, false);
     uint32_t on = 0, lost = 0;
-    *health = (struct wire_health){.birth = stage->birth,
+    *health = (struct wire_health){.birth = stage->core.birth,
                                    .disk = stage->roll_call.disk_id,
                                    .level = machine_level(stage->machine),
                                    .state = roll_call_own_disk(stage),

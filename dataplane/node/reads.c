@@ -13,11 +13,11 @@ void consensus_queue_read(struct stage_consensus *stage, uint64_t endpoint,
     // While the cluster still awaits its first number, a read would report a number that is about
     // to change.
     if (reads->last - reads->first == READS_MAX || consensus_awaits_birth(stage)) {
-        consensus_count(stage, CONSENSUS_COUNT_BUSY_READS, 1);
+        core_count(&stage->core, CONSENSUS_COUNT_BUSY_READS, 1);
         consensus_refuse(stage, endpoint, request, WIRE_BUSY);
         return;
     }
-    (void)consensus_add_event(stage, RAFT_EVENT_READ);
+    (void)core_add_event(&stage->core, RAFT_EVENT_READ);
     struct consensus_read *read = &reads->waiting[reads->last++ % READS_MAX];
     read->endpoint = endpoint;
     read->asked.request = *request;
@@ -26,7 +26,7 @@ void consensus_queue_read(struct stage_consensus *stage, uint64_t endpoint,
 
 void consensus_release_reads(struct stage_consensus *stage) {
     struct consensus_reads *reads = &stage->reads;
-    const struct raft_effects *effects = &stage->effects;
+    const struct raft_effects *effects = &stage->core.effects;
     for (uint32_t i = 0; i < effects->read_count; i++) {
         reads->ready += effects->reads[i].count;
         reads->index = effects->reads[i].index; // never falls, because the commit index does not
@@ -38,7 +38,7 @@ void consensus_release_reads(struct stage_consensus *stage) {
         const struct consensus_read *read = &reads->waiting[(reads->ready + i) % READS_MAX];
         consensus_refuse(stage, read->endpoint, &read->asked.request, WIRE_NOT_LEADER);
     }
-    consensus_count(stage, CONSENSUS_COUNT_READS_ABORTED, aborted);
+    core_count(&stage->core, CONSENSUS_COUNT_READS_ABORTED, aborted);
     if (aborted == 0) return;
     for (uint32_t k = reads->ready + aborted; k != reads->last; k++)
         reads->waiting[(k - aborted) % READS_MAX] = reads->waiting[k % READS_MAX];
@@ -62,7 +62,7 @@ static uint64_t read_time(const struct stage_consensus *stage) {
     uint64_t next = machine_applied(stage->machine) + 1;
     if (raft_role(stage->raft) != WIRE_ROLE_LEADER) return machine_time(stage->machine);
     if (next <= raft_last(stage->raft)) return raft_entry_at(stage->raft, next).time_ns;
-    return raft_time(stage->raft, stage->now_ns);
+    return raft_time(stage->raft, stage->core.now_ns);
 }
 
 // The holders or waiters on the pages before the one that this read asks for.
@@ -99,7 +99,7 @@ static void answer_read(struct stage_consensus *stage, const struct consensus_re
     struct machine_reply reply;
     uint32_t bytes = machine_query(stage->machine, time_ns, request, &reply, value);
     if (expiry_is_uncommitted(stage->machine, request, &reply)) {
-        consensus_count(stage, CONSENSUS_COUNT_BUSY_EXPIRING, 1);
+        core_count(&stage->core, CONSENSUS_COUNT_BUSY_EXPIRING, 1);
         consensus_refuse(stage, read->endpoint, request, WIRE_BUSY);
         return;
     }
@@ -109,12 +109,12 @@ static void answer_read(struct stage_consensus *stage, const struct consensus_re
     consensus_remember_waiter(stage, &reply, read->endpoint);
     consensus_send_reply(stage, read->endpoint, &reply, machine_number(stage->machine), value,
                          bytes);
-    consensus_count(stage, CONSENSUS_COUNT_READS, 1);
+    core_count(&stage->core, CONSENSUS_COUNT_READS, 1);
 }
 
 bool consensus_reads_due(const struct stage_consensus *stage) {
     const struct consensus_reads *reads = &stage->reads;
-    return reads->first != reads->ready && !consensus_restoring(stage) &&
+    return reads->first != reads->ready && !stage->core.restoring &&
            machine_applied(stage->machine) >= reads->index;
 }
 

@@ -31,10 +31,10 @@ static void decode_append(struct stage_consensus *stage, const struct wire_appen
 
 static void note_reported(struct stage_consensus *stage, struct consensus_peer *peer,
                           const struct wire_append_reply *in) {
-    if (in->room_kib != peer->reported.room_kib) consensus_members_look_again(stage);
+    if (in->room_kib != peer->reported.room_kib) core_ask_for_review(&stage->core);
     peer->reported.limits = in->limits;
     peer->reported.room_kib = in->room_kib;
-    peer->reported.heard_ns = stage->now_ns;
+    peer->reported.heard_ns = stage->core.now_ns;
 }
 
 // Fills in the body of the Raft message. False: this message is not for Raft.
@@ -117,13 +117,13 @@ static bool is_for_raft(struct stage_consensus *stage, struct consensus_peer *pe
 static void handle_node_message(struct stage_consensus *stage, struct consensus_peer *peer,
                                 const struct wire_head *head) {
     if (!is_for_raft(stage, peer, head)) return;
-    struct raft_event *event = consensus_add_event(stage, RAFT_EVENT_MESSAGE);
+    struct raft_event *event = core_add_event(&stage->core, RAFT_EVENT_MESSAGE);
     event->message.peer = peer->id;
     event->message.type = head->type;
     event->message.flags = head->flags;
     if (decode_message(stage, peer, head, &event->message)) return;
-    stage->event_count--;
-    consensus_count(stage, CONSENSUS_COUNT_DROP_TYPE, 1);
+    stage->core.event_count--;
+    core_count(&stage->core, CONSENSUS_COUNT_DROP_TYPE, 1);
 }
 
 // ---------------------------------------------------------------- from clients
@@ -133,7 +133,7 @@ static void handle_node_message(struct stage_consensus *stage, struct consensus_
 static uint16_t check_level(const struct stage_consensus *stage,
                             const struct wire_request *request) {
     if (machine_level_of(request) <= machine_level(stage->machine)) return WIRE_OK;
-    bool behind = !raft_leader_ready(stage->raft) || consensus_restoring(stage) ||
+    bool behind = !raft_leader_ready(stage->raft) || stage->core.restoring ||
                   machine_applied(stage->machine) < raft_commit(stage->raft);
     return behind ? WIRE_BUSY : WIRE_BAD_REQUEST;
 }
@@ -141,7 +141,7 @@ static uint16_t check_level(const struct stage_consensus *stage,
 static void refuse_counted(struct stage_consensus *stage, uint64_t endpoint,
                            const struct wire_request *request, uint16_t status,
                            enum consensus_counter counter) {
-    consensus_count(stage, counter, 1);
+    core_count(&stage->core, counter, 1);
     consensus_refuse(stage, endpoint, request, status);
 }
 
@@ -160,14 +160,15 @@ static void handle_request(struct stage_consensus *stage, struct wire_head *head
                            const struct caller_stamp *caller) {
     struct wire_request *request = (struct wire_request *)head;
     if (head->type != WIRE_REQUEST) {
-        consensus_count(stage, CONSENSUS_COUNT_DROP_TYPE, 1);
+        core_count(&stage->core, CONSENSUS_COUNT_DROP_TYPE, 1);
         return;
     }
-    consensus_count(stage, CONSENSUS_COUNT_REQUESTS, 1);
+    core_count(&stage->core, CONSENSUS_COUNT_REQUESTS, 1);
     uint16_t verdict = wire_request_check(request, head->length, false);
     if (verdict != WIRE_OK) {
         refuse_counted(stage, endpoint, request, verdict, CONSENSUS_COUNT_BAD_REQUEST);
-    } else if (stage->options.group != 0 && !wire_request_is_of(request, stage->options.group)) {
+    } else if (stage->core.options.group != 0 &&
+               !wire_request_is_of(request, stage->core.options.group)) {
         refuse_counted(stage, endpoint, request, WIRE_OTHER_GROUP, CONSENSUS_COUNT_OTHER_GROUP);
     } else if (caller != NULL && !consensus_admit_caller(stage, endpoint, request, caller)) {
         return;
@@ -199,15 +200,16 @@ static bool vouches_for_sender(const struct stage_consensus *stage, const struct
                                const struct wire_head *first) {
     if (frame->counter == 0 || frame->flags != 0) return false;
     if (first->type == WIRE_HELLO)
-        return stage->birth != 0 && ((const struct wire_hello *)first)->state == WIRE_DISK_WHOLE;
+        return stage->core.birth != 0 &&
+               ((const struct wire_hello *)first)->state == WIRE_DISK_WHOLE;
     return first->type == WIRE_APPEND || first->type == WIRE_SNAPSHOT || first->type == WIRE_VOTE;
 }
 
 static void note_misplaced(struct stage_consensus *stage, uint16_t id, uint64_t endpoint) {
-    if (id == stage->options.id || peers_find(&stage->peers, id) != NULL)
+    if (id == stage->core.options.id || peers_find(&stage->peers, id) != NULL)
         stage->misplaced = (struct node_misplaced){.from = endpoint,
                                                    .expected = consensus_endpoint_of(stage, id),
-                                                   .heard_ns = stage->now_ns,
+                                                   .heard_ns = stage->core.now_ns,
                                                    .id = id};
 }
 
@@ -218,19 +220,19 @@ static struct consensus_peer *admit_sender(struct stage_consensus *stage,
     const struct wire_frame *frame = (const struct wire_frame *)packet->data;
     const struct wire_members *applied = machine_members(stage->machine);
     struct consensus_peer *peer = peers_find(&stage->peers, frame->source);
-    bool foreign = frame->counter != stage->birth && frame->counter != 0 && stage->birth != 0 &&
-                   !(frame->flags & WIRE_FRAME_RELAY);
+    bool foreign = frame->counter != stage->core.birth && frame->counter != 0 &&
+                   stage->core.birth != 0 && !(frame->flags & WIRE_FRAME_RELAY);
     if (foreign || (applied != NULL && members_have_retired(applied, frame->source)))
         peer = NULL;
     else if (peer != NULL && peer->endpoint == packet->endpoint)
-        peer->heard_ns = stage->now_ns;
+        peer->heard_ns = stage->core.now_ns;
     else
         peer = consensus_admit_stranger(stage, frame->source, packet->endpoint,
                                         vouches_for_sender(stage, frame, first));
     if (peer == NULL && !foreign) note_misplaced(stage, frame->source, packet->endpoint);
     if (peer == NULL && first->type != WIRE_HELLO)
-        consensus_count(stage, foreign ? CONSENSUS_COUNT_DROP_BIRTH : CONSENSUS_COUNT_DROP_SOURCE,
-                        1);
+        core_count(&stage->core, foreign ? CONSENSUS_COUNT_DROP_BIRTH : CONSENSUS_COUNT_DROP_SOURCE,
+                   1);
     return peer;
 }
 
@@ -253,7 +255,7 @@ static void handle_requests(struct stage_consensus *stage, struct packet *packet
 // A follower that still serves unsealed frames may pass on requests without a stamp.
 static void handle_relayed_requests(struct stage_consensus *stage, struct packet *packet,
                                     uint64_t endpoint) {
-    bool needs_stamp = stage->links.gate != NULL && !stage->options.security.accepts_open;
+    bool needs_stamp = stage->links.gate != NULL && !stage->core.options.security.accepts_open;
     uint32_t offset = 0;
     for (struct wire_head *head; (head = next_message(packet, &offset)) != NULL;) {
         const struct caller_stamp caller = {.stamp = head->flags};
@@ -272,7 +274,7 @@ static void note_release(const struct stage_consensus *stage, struct consensus_p
                          const struct wire_frame *frame, const struct wire_head *first) {
     if (first->type == WIRE_HELLO)
         peer->knows_target = ((const struct wire_hello *)first)->level >= MACHINE_LEVEL_7;
-    else if (stage->birth == 0 && frame->target == 0)
+    else if (stage->core.birth == 0 && frame->target == 0)
         peer->knows_target = false;
 }
 
@@ -312,7 +314,7 @@ uint32_t consensus_receive(struct stage_consensus *stage) {
     struct consensus_inbox *inbox = &stage->inbox;
     inbox->entry_count = 0;
     while (inbox->packet_count < PACKET_BURST &&
-           stage->event_count + INBOX_FRAME_EVENTS <= RAFT_EVENTS_MAX) {
+           stage->core.event_count + INBOX_FRAME_EVENTS <= RAFT_EVENTS_MAX) {
         void *packet;
         if (ring_take(stage->links.from_port, &packet, 1) == 0) break;
         inbox->packets[inbox->packet_count++] = packet;

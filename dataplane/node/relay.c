@@ -16,17 +16,17 @@ static void pass_on(struct stage_consensus *stage, const struct packet *from,
                     struct consensus_route route, uint64_t counter) {
     struct packet *packet = packet_take(&stage->outbox.packets);
     if (packet == NULL) {
-        consensus_count(stage, CONSENSUS_COUNT_DROP_TX_FULL, 1);
+        core_count(&stage->core, CONSENSUS_COUNT_DROP_TX_FULL, 1);
         return;
     }
     struct wire_frame *frame = memcpy(packet->data, from->data, from->length);
-    frame->source = stage->options.id;
+    frame->source = stage->core.options.id;
     address_to(packet, route, counter);
     packet->length =
         (uint16_t)wire_finish(&(struct wire_writer){packet->data, WIRE_FRAME_MAX, from->length});
     void *out = packet;
     ring_put(stage->links.to_port, &out, 1);
-    consensus_count(stage, CONSENSUS_COUNT_RELAYED, 1);
+    core_count(&stage->core, CONSENSUS_COUNT_RELAYED, 1);
 }
 
 bool consensus_relay_to_leader(struct stage_consensus *stage, struct packet *packet) {

@@ -27,7 +27,6 @@
 #include <string.h>
 
 #include "base.h"
-#include "conclave_random.h"
 #include "members.h"
 #include "receive.h"
 #include "stage_consensus.h"
@@ -64,7 +63,7 @@ uint32_t roll_call_hash(const struct wire_members *members) {
 }
 
 bool roll_call_is_fresh(const struct stage_consensus *stage, const struct consensus_peer *peer) {
-    return peer->roll.heard_ns != 0 && stage->now_ns - peer->roll.heard_ns <= ANSWER_FRESH_NS;
+    return peer->roll.heard_ns != 0 && stage->core.now_ns - peer->roll.heard_ns <= ANSWER_FRESH_NS;
 }
 
 const struct wire_members *roll_call_newer_table(const struct stage_consensus *stage) {
@@ -78,7 +77,7 @@ const struct wire_members *roll_call_newer_table(const struct stage_consensus *s
 uint32_t consensus_common_level(const struct stage_consensus *stage) {
     uint32_t level = MACHINE_LEVEL_NEWEST;
     EACH_MEMBER(stage, raft_members(stage->raft), member, peer) {
-        if (stage->options.all_new && peer->roll.heard_ns == 0) continue;
+        if (stage->core.options.all_new && peer->roll.heard_ns == 0) continue;
         bool heard = stage->roll_call.first_start ? peer->roll.heard_ns != 0
                                                   : roll_call_is_fresh(stage, peer);
         if (!heard) return 0;
@@ -95,13 +94,13 @@ static void send_hello(struct stage_consensus *stage, struct consensus_route rou
     struct raft_log_end newest = roll_call_own_newest(stage),
                         known = witness_newest(stage, route.node);
     consensus_flush(stage); // the message gets its own frame
-    if (stage->founder) flags |= WIRE_HELLO_FOUNDER;
+    if (stage->core.founder) flags |= WIRE_HELLO_FOUNDER;
     struct wire_hello *hello =
         consensus_node_message(stage, route, WIRE_HELLO, flags, sizeof *hello);
     if (hello == NULL) return; // the question will be repeated
     hello->nonce = nonce;
     hello->disk = roll->disk_id;
-    hello->birth = stage->birth;
+    hello->birth = stage->core.birth;
     hello->term = raft_term(stage->raft);
     hello->last_term = newest.term;
     hello->last_index = newest.index;
@@ -113,16 +112,12 @@ static void send_hello(struct stage_consensus *stage, struct consensus_route rou
     consensus_flush(stage);
 }
 
-uint64_t consensus_random(struct stage_consensus *stage) {
-    return random_next(&stage->roll_call.random) | 1u;
-}
-
 // A silent node may have moved, so all its addresses get the question.
 static void repeat_question(struct stage_consensus *stage, struct consensus_peer *peer) {
     uint64_t endpoints[PEER_ENDPOINTS_MAX];
     uint32_t count = consensus_peer_endpoints(stage, peer, endpoints);
     if (count > 1 && !consensus_peer_is_silent(stage, peer)) count = 1;
-    peer->roll.asked_ns = stage->now_ns;
+    peer->roll.asked_ns = stage->core.now_ns;
     for (uint32_t i = 0; i < count; i++)
         send_hello(stage, (struct consensus_route){endpoints[i], peer->id}, 0, peer->roll.nonce,
                    false);
@@ -130,15 +125,15 @@ static void repeat_question(struct stage_consensus *stage, struct consensus_peer
 
 // Answers to earlier questions no longer count.
 static void send_question(struct stage_consensus *stage, struct consensus_peer *peer) {
-    peer->roll.nonce = consensus_random(stage) << 16 | peer->id;
-    peer->roll.open_until_ns = stage->now_ns + stage->options.election_ns;
+    peer->roll.nonce = core_random(&stage->core) << 16 | peer->id;
+    peer->roll.open_until_ns = stage->core.now_ns + stage->core.options.election_ns;
     repeat_question(stage, peer);
 }
 
 static void send_members(struct stage_consensus *stage, struct consensus_route route) {
     struct raft_log_end newest = roll_call_own_newest(stage);
     // A node that has lost entries may also have lost tables.
-    if (raft_below_floor(stage->raft) || consensus_restoring(stage)) return;
+    if (raft_below_floor(stage->raft) || stage->core.restoring) return;
     struct wire_members_message *message = consensus_node_message(
         stage, route, WIRE_MEMBERS,
         raft_members_committed(stage->raft) ? WIRE_MEMBERS_COMMITTED : 0, sizeof *message);
@@ -167,16 +162,16 @@ void consensus_on_members(struct stage_consensus *stage,
     struct wire_members_message *other = &stage->roll_call.other;
     const struct wire_members *table = &message->members;
     bool removed = message->head.flags & WIRE_MEMBERS_COMMITTED &&
-                   members_have_retired(table, stage->options.id);
+                   members_have_retired(table, stage->core.options.id);
     bool older = raft_log_end_before((struct raft_log_end){message->last_term, message->last_index},
                                      (struct raft_log_end){other->last_term, other->last_index});
     if (stage->members.removed || (older && !removed)) return;
     *other = *message;
     stage->members.removed = removed;
-    if (removed) (void)consensus_add_event(stage, RAFT_EVENT_REMOVED);
+    if (removed) (void)core_add_event(&stage->core, RAFT_EVENT_REMOVED);
     for (const struct wire_member *member = table->list; member < table->list + table->count;
          member++) {
-        if (member->id == stage->options.id || !member_votes(member)) continue;
+        if (member->id == stage->core.options.id || !member_votes(member)) continue;
         struct consensus_peer *peer = consensus_add_peer(stage, member->id);
         if (roll_call_newer_table(stage) != NULL)
             peer->recorded = consensus_member_endpoint(stage, member);
@@ -191,25 +186,25 @@ static void check_for_loss(struct stage_consensus *stage, const struct wire_hell
     if (raft_recovering(stage->raft) || !raft_log_end_before(roll_call_own_newest(stage), known))
         return;
     stage->roll_call.disk = WIRE_DISK_LOST;
-    consensus_count(stage, CONSENSUS_COUNT_OLD_COPIES, 1);
-    (void)consensus_add_event(stage, RAFT_EVENT_OUTDATED);
+    core_count(&stage->core, CONSENSUS_COUNT_OLD_COPIES, 1);
+    (void)core_add_event(&stage->core, RAFT_EVENT_OUTDATED);
 }
 
 // Such a question is still answered: that shows its sender who has this address now.
 static bool asks_another_node(const struct stage_consensus *stage, const struct wire_hello *hello) {
     return !(hello->head.flags & WIRE_HELLO_ANSWER) && hello->level >= MACHINE_LEVEL_7 &&
-           (uint16_t)hello->nonce != stage->options.id;
+           (uint16_t)hello->nonce != stage->core.options.id;
 }
 
 void consensus_on_hello(struct stage_consensus *stage, const struct wire_hello *hello,
                         uint16_t source, uint64_t endpoint, struct consensus_peer *peer) {
-    consensus_count(stage, CONSENSUS_COUNT_HELLOS, 1);
+    core_count(&stage->core, CONSENSUS_COUNT_HELLOS, 1);
     bool answer = (hello->head.flags & WIRE_HELLO_ANSWER) != 0;
-    bool foreign = hello->birth != 0 && stage->birth != 0 && hello->birth != stage->birth;
+    bool foreign = hello->birth != 0 && stage->core.birth != 0 && hello->birth != stage->core.birth;
     // During a restore, the answer could lack what the snapshot proves. The question is repeated.
-    if (!answer && !consensus_restoring(stage))
+    if (!answer && !stage->core.restoring)
         answer_question(stage, hello, source, endpoint, peer != NULL || foreign);
-    if (foreign && source != stage->options.id &&
+    if (foreign && source != stage->core.options.id &&
         consensus_endpoint_of(stage, source) == endpoint) {
         peer = peers_find(&stage->peers, source);
         peer->roll.said = *hello; // only for the operator, see stage_consensus_health()
@@ -223,16 +218,17 @@ void consensus_on_hello(struct stage_consensus *stage, const struct wire_hello *
         peer->roll.heard_ns = 0;
     if (!answer || hello->nonce != peer->roll.nonce) return;
     peer->roll.said = *hello;
-    peer->roll.heard_ns = stage->now_ns;
+    peer->roll.heard_ns = stage->core.now_ns;
     stage->roll_call.due_ns = 0; // this may have been the last missing answer
 }
 
 // The round trip may be longer than a heartbeat, so a new question each time would outrun all answers.
 static bool ask_first(struct stage_consensus *stage, struct consensus_peer *peer,
                       enum consensus_counter dropped, bool at_once) {
-    consensus_count(stage, dropped, 1);
-    if (stage->now_ns - peer->roll.asked_ns < stage->options.heartbeat_ns && !at_once) return false;
-    if (stage->now_ns < peer->roll.open_until_ns)
+    core_count(&stage->core, dropped, 1);
+    if (stage->core.now_ns - peer->roll.asked_ns < stage->core.options.heartbeat_ns && !at_once)
+        return false;
+    if (stage->core.now_ns < peer->roll.open_until_ns)
         repeat_question(stage, peer);
     else
         send_question(stage, peer);
@@ -244,7 +240,7 @@ static bool ask_first(struct stage_consensus *stage, struct consensus_peer *peer
 static bool may_be_first_release(const struct stage_consensus *stage) {
     const struct wire_frame *frame =
         (const struct wire_frame *)consensus_current_packet(stage)->data;
-    return stage->birth == 0 && frame->counter == 0;
+    return stage->core.birth == 0 && frame->counter == 0;
 }
 
 bool consensus_admit_vote(struct stage_consensus *stage, const struct wire_vote *vote,
@@ -252,7 +248,7 @@ bool consensus_admit_vote(struct stage_consensus *stage, const struct wire_vote 
     if (may_be_first_release(stage)) return true;
     struct raft_log_end candidate = {vote->last_term, vote->last_index};
     bool lacks = raft_log_end_before(candidate, witness_newest(stage, peer->id));
-    return (peer->roll.heard_ns != 0 && !lacks && !consensus_restoring(stage)) ||
+    return (peer->roll.heard_ns != 0 && !lacks && !stage->core.restoring) ||
            ask_first(stage, peer, CONSENSUS_COUNT_DROP_UNKNOWN_VOTE, lacks);
 }
 
@@ -271,9 +267,10 @@ static uint64_t ask_every_ns(const struct stage_consensus *stage,
     bool waits = raft_recovering(stage->raft) || raft_leader(stage->raft) == 0;
     bool leads = raft_role(stage->raft) == WIRE_ROLE_LEADER;
     if (waits || (leads && machine_level(stage->machine) < MACHINE_LEVEL_NEWEST))
-        return roll_call_is_fresh(stage, peer) ? ANSWER_FRESH_NS / 2 : stage->options.election_ns;
+        return roll_call_is_fresh(stage, peer) ? ANSWER_FRESH_NS / 2
+                                               : stage->core.options.election_ns;
     // A member may have moved, and need not know this leader.
-    if (leads && consensus_peer_is_silent(stage, peer)) return 2 * stage->options.election_ns;
+    if (leads && consensus_peer_is_silent(stage, peer)) return 2 * stage->core.options.election_ns;
     return peer->roll.heard_ns == 0 ? ASK_SLOWLY_NS : UINT64_MAX;
 }
 
@@ -298,8 +295,8 @@ uint32_t consensus_roll_call(struct stage_consensus *stage) {
         if (!is_asked(stage, peer)) continue;
         uint64_t every_ns = ask_every_ns(stage, peer);
         bool due = peer->roll.asked_ns == 0 ||
-                   (every_ns != UINT64_MAX && stage->now_ns - peer->roll.asked_ns >= every_ns);
-        if (due || stage->effects.outdated_peers & raft_peer_bit(stage->raft, peer->id)) {
+                   (every_ns != UINT64_MAX && stage->core.now_ns - peer->roll.asked_ns >= every_ns);
+        if (due || stage->core.effects.outdated_peers & raft_peer_bit(stage->raft, peer->id)) {
             send_question(stage, peer);
             asked++;
         }
@@ -308,7 +305,7 @@ uint32_t consensus_roll_call(struct stage_consensus *stage) {
     }
     struct raft_event event = {.type = RAFT_EVENT_READMITTED};
     if (raft_recovering(stage->raft) && readmission_is_due(stage, &event)) {
-        *consensus_add_event(stage, RAFT_EVENT_READMITTED) = event;
+        *core_add_event(&stage->core, RAFT_EVENT_READMITTED) = event;
         asked++;
     }
     return asked;
@@ -317,13 +314,13 @@ uint32_t consensus_roll_call(struct stage_consensus *stage) {
 // ---------------------------------------------------------------- beginning
 
 void consensus_learn_birth(struct stage_consensus *stage) {
-    uint64_t birth = stage->birth != 0 ? stage->birth : machine_birth(stage->machine);
+    uint64_t birth = stage->core.birth != 0 ? stage->core.birth : machine_birth(stage->machine);
     // After the founder has committed an entry of its own term, a majority has its state. A blank
     // disk that appears later is one that has lost its data.
-    bool founder = stage->founder && !raft_leader_ready(stage->raft);
-    if (birth == stage->birth && founder == stage->founder) return;
-    stage->birth = birth;
-    stage->founder = founder;
+    bool founder = stage->core.founder && !raft_leader_ready(stage->raft);
+    if (birth == stage->core.birth && founder == stage->core.founder) return;
+    stage->core.birth = birth;
+    stage->core.founder = founder;
     consensus_save_birth(stage);
 }
 
@@ -336,8 +333,8 @@ void consensus_roll_call_begin(struct stage_consensus *stage, const struct store
                                      [STORE_WHOLE] = WIRE_DISK_WHOLE,
                                      [STORE_MOVED] = WIRE_DISK_MOVED,
                                      [STORE_LOST] = WIRE_DISK_LOST};
-    stage->birth = found->birth;
-    stage->founder = found->founder;
-    stage->roll_call = (struct consensus_roll_call){
-        .random = stage->options.seed, .disk_id = found->disk_id, .disk = disks[found->condition]};
+    stage->core.birth = found->birth;
+    stage->core.founder = found->founder;
+    stage->roll_call =
+        (struct consensus_roll_call){.disk_id = found->disk_id, .disk = disks[found->condition]};
 }

@@ -8,7 +8,6 @@
 
 struct consensus_roll_call {
     uint64_t due_ns;  // nothing to ask or to decide before this time
-    uint64_t random;  // state of the random number generator
     uint64_t disk_id; // of this node's disk
     uint16_t disk;    // enum wire_disk: what the node found at its start, or learned since
     bool first_start; // the cluster has begun since this node started, and has no feature level yet
@@ -44,7 +43,6 @@ uint32_t consensus_common_level(const struct stage_consensus *stage);
 void consensus_end_first_start(struct stage_consensus *stage); // the cluster has its feature level
 // Notes the cluster's birth id once it is known, and the end of a founder's task.
 void consensus_learn_birth(struct stage_consensus *stage);
-uint64_t consensus_random(struct stage_consensus *stage); // never 0
 
 // ---- for readmission.c
 

@@ -2,12 +2,13 @@
 #include "stage_consensus.h"
 
 void consensus_scrub_begin(struct stage_consensus *stage) {
-    const struct node_options *o = &stage->options;
-    stage->scrub.due_ns = o->memory || o->scrub_ns == 0 ? UINT64_MAX : stage->now_ns + o->scrub_ns;
+    const struct node_options *o = &stage->core.options;
+    stage->scrub.due_ns =
+        o->memory || o->scrub_ns == 0 ? UINT64_MAX : stage->core.now_ns + o->scrub_ns;
 }
 
 uint32_t consensus_scrub(struct stage_consensus *stage) {
-    stage->scrub.due_ns = stage->now_ns + stage->options.scrub_step_ns;
+    stage->scrub.due_ns = stage->core.now_ns + stage->core.options.scrub_step_ns;
     if (stage->snapshots.job != JOB_NONE || !consensus_has_snapshot_request(stage)) return 0;
     struct store_request *request = consensus_take_snapshot_request(stage);
     request->type = STORE_SCRUB;
@@ -17,10 +18,11 @@ uint32_t consensus_scrub(struct stage_consensus *stage) {
 }
 
 void consensus_scrubbed(struct stage_consensus *stage, struct store_request *request) {
-    const struct node_options *o = &stage->options;
-    stage->scrub.due_ns = stage->now_ns + (request->scrub.done ? o->scrub_ns : o->scrub_step_ns);
-    consensus_count(stage, CONSENSUS_COUNT_SCRUB_PASSES, request->scrub.done);
-    consensus_count(stage, CONSENSUS_COUNT_SCRUB_DAMAGE, request->status != 0);
+    const struct node_options *o = &stage->core.options;
+    stage->scrub.due_ns =
+        stage->core.now_ns + (request->scrub.done ? o->scrub_ns : o->scrub_step_ns);
+    core_count(&stage->core, CONSENSUS_COUNT_SCRUB_PASSES, request->scrub.done);
+    core_count(&stage->core, CONSENSUS_COUNT_SCRUB_DAMAGE, request->status != 0);
     // A start must be able to read the batch with the snapshot's last entry, so that one must be new.
     if (request->status != 0 && request->scrub.in_log &&
         stage->scrub.wanted <= stage->snapshots.newest.index)

@@ -13,7 +13,7 @@ static_assert(SEEKERS_MAX <= OUTBOX_PACKETS / 4,
 // A leader that already accepts requests. 0: none is known.
 static uint16_t usable_leader(const struct stage_consensus *stage) {
     uint16_t leader = raft_leader(stage->raft);
-    return leader != stage->options.id || raft_leader_ready(stage->raft) ? leader : 0;
+    return leader != stage->core.options.id || raft_leader_ready(stage->raft) ? leader : 0;
 }
 
 bool consensus_keep_seeker(struct stage_consensus *stage, uint64_t endpoint,
@@ -24,8 +24,8 @@ bool consensus_keep_seeker(struct stage_consensus *stage, uint64_t endpoint,
     if (missed == 0 || (leader != 0 && consensus_endpoint_of(stage, leader) != missed))
         return false;
     struct consensus_seeker *seeker = &seekers->waiting[seekers->next++ % SEEKERS_MAX];
-    if (seeker->endpoint != 0) consensus_count(stage, CONSENSUS_COUNT_SEEKERS_FORGOTTEN, 1);
-    *seeker = (struct consensus_seeker){endpoint, stage->now_ns + SEEK_NS_MAX, *request};
+    if (seeker->endpoint != 0) core_count(&stage->core, CONSENSUS_COUNT_SEEKERS_FORGOTTEN, 1);
+    *seeker = (struct consensus_seeker){endpoint, stage->core.now_ns + SEEK_NS_MAX, *request};
     return true;
 }
 
@@ -38,7 +38,7 @@ void consensus_answer_seekers(struct stage_consensus *stage) {
     for (uint32_t i = 0; i < SEEKERS_MAX; i++) {
         struct consensus_seeker *seeker = &stage->seekers.waiting[i];
         if (seeker->endpoint == 0 || seeker->request.lost_leader == endpoint) continue;
-        if (stage->now_ns < seeker->until_ns)
+        if (stage->core.now_ns < seeker->until_ns)
             consensus_answer_locally(stage, seeker->endpoint, &seeker->request);
         seeker->endpoint = 0;
     }

@@ -9,7 +9,7 @@
 static void close_frame(struct stage_consensus *stage, struct consensus_frame *frame) {
     if (frame->packet == NULL) return;
     if (frame->packet->endpoint & ENDPOINT_RELAY) consensus_relay_reply(stage, frame->packet);
-    const struct node_security *security = &stage->options.security;
+    const struct node_security *security = &stage->core.options.security;
     bool sealed = security->secrets != NULL && !security->accepts_open &&
                   !endpoint_is_narrow(frame->packet->endpoint);
     frame->packet->length =
@@ -36,9 +36,9 @@ open_frame(struct stage_consensus *stage, struct consensus_route route) {
     packet->to_node = route.node;
     frame->packet = packet;
     outbox->open++;
-    wire_begin(&frame->writer, packet->data, WIRE_FRAME_MAX, stage->options.cluster,
-               stage->options.group, stage->options.id);
-    if (route.node != 0) ((struct wire_frame *)packet->data)->counter = stage->birth;
+    wire_begin(&frame->writer, packet->data, WIRE_FRAME_MAX, stage->core.options.cluster,
+               stage->core.options.group, stage->core.options.id);
+    if (route.node != 0) ((struct wire_frame *)packet->data)->counter = stage->core.birth;
     if (route.named) ((struct wire_frame *)packet->data)->target = route.node;
     return frame;
 }
@@ -59,7 +59,7 @@ __attribute__((always_inline)) static inline void *add_message(struct stage_cons
     }
     struct consensus_frame *frame = open_frame(stage, route);
     if (frame == NULL) {
-        consensus_count(stage, CONSENSUS_COUNT_DROP_TX_FULL, 1);
+        core_count(&stage->core, CONSENSUS_COUNT_DROP_TX_FULL, 1);
         return NULL;
     }
     return wire_add(&frame->writer, type, flags, length);
@@ -84,7 +84,7 @@ struct wire_writer *consensus_own_frame(struct stage_consensus *stage,
                                         struct consensus_route route) {
     consensus_flush(stage);
     struct consensus_frame *frame = open_frame(stage, route);
-    consensus_count(stage, CONSENSUS_COUNT_DROP_TX_FULL, frame == NULL);
+    core_count(&stage->core, CONSENSUS_COUNT_DROP_TX_FULL, frame == NULL);
     return frame != NULL ? &frame->writer : NULL;
 }
 
@@ -107,7 +107,7 @@ void consensus_refuse(struct stage_consensus *stage, uint64_t endpoint,
                       const struct wire_request *request, uint16_t status) {
     struct wire_reply *reply = consensus_new_message(stage, endpoint, WIRE_REPLY, 0, sizeof *reply);
     if (reply == NULL) return;
-    consensus_count(stage, CONSENSUS_COUNT_REPLIES, 1);
+    core_count(&stage->core, CONSENSUS_COUNT_REPLIES, 1);
     reply->session = request->session;
     reply->sequence = request->sequence;
     reply->op = request->op;
@@ -115,7 +115,7 @@ void consensus_refuse(struct stage_consensus *stage, uint64_t endpoint,
     if (status != WIRE_NOT_LEADER) return;
     uint16_t leader = raft_leader(stage->raft);
     // This node was just elected or just deposed. It does not name itself as the leader.
-    if (leader == stage->options.id) leader = 0;
+    if (leader == stage->core.options.id) leader = 0;
     reply->leader = leader;
     reply->leader_endpoint = consensus_endpoint_of(stage, leader);
 }
@@ -126,7 +126,7 @@ void consensus_send_reply(struct stage_consensus *stage, uint64_t endpoint,
     struct wire_reply *reply =
         consensus_new_message(stage, endpoint, WIRE_REPLY, 0, (uint32_t)sizeof *reply + bytes);
     if (reply == NULL) return;
-    consensus_count(stage, CONSENSUS_COUNT_REPLIES, 1);
+    core_count(&stage->core, CONSENSUS_COUNT_REPLIES, 1);
     reply->session = from->session;
     reply->sequence = from->sequence;
     reply->op = from->op;
@@ -209,7 +209,7 @@ static void send_raft_message(struct stage_consensus *stage, const struct raft_m
         out->context = m->append_reply.context;
         out->incarnation = m->append_reply.incarnation;
         out->promise_us = m->append_reply.promise_us;
-        out->limits = stage->limits_mark;
+        out->limits = stage->core.limits_mark;
         if (stage->peers.have_table)
             out->room_kib = space_room_kib(&stage->space); // from level 4 on
         return;
@@ -220,8 +220,8 @@ static void send_raft_message(struct stage_consensus *stage, const struct raft_m
 }
 
 void consensus_send_raft_messages(struct stage_consensus *stage) {
-    for (uint32_t i = 0; i < stage->effects.message_count; i++) {
-        const struct raft_message *message = &stage->effects.messages[i];
+    for (uint32_t i = 0; i < stage->core.effects.message_count; i++) {
+        const struct raft_message *message = &stage->core.effects.messages[i];
         send_raft_message(stage, message);
         if (trace_is_open(&stage->trace)) consensus_trace_message(stage, message);
     }

@@ -6,7 +6,7 @@
 #include "machine/machine.h"
 #include "peers.h"
 #include "raft/raft.h"
-#include "rings.h"
+#include "rings/rings.h"
 #include "wire.h"
 
 #define OUTBOX_PACKETS 1024u

@@ -23,8 +23,8 @@ static bool is_asked_for(const struct stage_consensus *stage) {
 }
 
 bool consensus_needs_snapshot(const struct stage_consensus *stage) {
-    return !stage->options.memory &&
-           (log_used_percent(stage) >= stage->options.snapshot_percent || is_asked_for(stage));
+    return !stage->core.options.memory &&
+           (log_used_percent(stage) >= stage->core.options.snapshot_percent || is_asked_for(stage));
 }
 
 bool consensus_waits_for_commit(const struct stage_consensus *stage) {
@@ -44,10 +44,10 @@ static bool take_wanted(const struct stage_consensus *stage) {
     // one, even if almost nothing has changed since.
     if (s->unreadable || is_asked_for(stage)) return true;
     // Without a log on disk, only followers need snapshots.
-    if (stage->options.memory)
-        return stage->effects.snapshot_peers != 0 && raft_snapshot_awaited(stage->raft) &&
+    if (stage->core.options.memory)
+        return stage->core.effects.snapshot_peers != 0 && raft_snapshot_awaited(stage->raft) &&
                !newest_is_useful(stage);
-    uint32_t limit = stage->options.snapshot_percent;
+    uint32_t limit = stage->core.options.snapshot_percent;
     // A whole snapshot would end a transfer. It waits as long as this node's own log has room.
     if (s->sending != 0 && machine_level(stage->machine) < MACHINE_LEVEL_DELTAS)
         limit += (100 - limit) / 2;
@@ -74,7 +74,7 @@ bool snapshot_may_send(const struct stage_consensus *stage) {
     const struct consensus_snapshots *s = &stage->snapshots;
     if (!newest_is_useful(stage)) return false;
     if (s->job == JOB_TAKE) return !replaces_stream(s->taker.part);
-    return s->job == JOB_NONE && (stage->now_ns < s->taker.retry_ns || !take_wanted(stage));
+    return s->job == JOB_NONE && (stage->core.now_ns < s->taker.retry_ns || !take_wanted(stage));
 }
 
 void snapshot_submit(struct stage_consensus *stage, struct store_request *request,
@@ -107,8 +107,8 @@ void snapshot_set_newest(struct stage_consensus *stage, const struct store_reque
 static struct raft_keep backlog_wanted(const struct stage_consensus *stage) {
     const struct consensus_snapshots *s = &stage->snapshots;
     uint64_t bytes = machine_state_bytes(stage->machine) + 1;
-    uint32_t large = stage->options.large_state_bytes;
-    bool small = (large == 0 || bytes < large) && stage->effects.snapshot_peers == 0;
+    uint32_t large = stage->core.options.large_state_bytes;
+    bool small = (large == 0 || bytes < large) && stage->core.effects.snapshot_peers == 0;
     bool replaced = s->job == JOB_TAKE && replaces_stream(s->taker.part);
     return (struct raft_keep){.bytes = small ? 0 : bytes + s->newest.bytes,
                               .offered =
@@ -119,18 +119,18 @@ static struct raft_keep backlog_wanted(const struct stage_consensus *stage) {
 // are a little behind. They stay while they take at most keep_percent, and while the log has room
 // for new entries.
 static void compact_log(struct stage_consensus *stage) {
-    const struct node_options *o = &stage->options;
+    const struct node_options *o = &stage->core.options;
     const struct raft *raft = stage->raft;
     uint32_t used = raft_log_used(raft, 0, 100);
     bool room = raft_has_room(raft, o->log_entries / 8, o->log_bytes / 8);
-    if ((used <= o->keep_percent && room) || consensus_restoring(stage)) return;
+    if ((used <= o->keep_percent && room) || stage->core.restoring) return;
     uint64_t first = raft_first(raft);
     // A received snapshot can be ahead of the state machine, if its entries have arrived meanwhile.
     uint64_t covered = min_u64(machine_applied(stage->machine),
                                o->memory ? UINT64_MAX : stage->snapshots.newest.index);
     if (first > covered || (used - raft_log_used(raft, covered, 100) <= o->keep_percent && room))
         return;
-    struct raft_event *event = consensus_add_event(stage, RAFT_EVENT_COMPACT);
+    struct raft_event *event = core_add_event(&stage->core, RAFT_EVENT_COMPACT);
     event->snapshot.index = first + min_u64((covered - first) / 4, COMPACT_ENTRIES_MAX);
     event->snapshot.keep = backlog_wanted(stage);
 }
@@ -138,7 +138,7 @@ static void compact_log(struct stage_consensus *stage) {
 // ---------------------------------------------------------------- the round
 
 void consensus_snapshot_completed(struct stage_consensus *stage, struct store_request *request) {
-    if (request->snapshot.peer == stage->options.id)
+    if (request->snapshot.peer == stage->core.options.id)
         consensus_backup_read(stage, request);
     else if (request->snapshot.peer != 0)
         snapshot_send_read(stage, request);
@@ -154,7 +154,7 @@ void consensus_keep_chunk(struct stage_consensus *stage, const struct wire_head 
                           uint16_t peer) {
     struct consensus_snapshots *s = &stage->snapshots;
     if (s->message_count == SNAPSHOT_MESSAGES_MAX) {
-        consensus_count(stage, CONSENSUS_COUNT_CHUNKS_REFUSED, 1);
+        core_count(&stage->core, CONSENSUS_COUNT_CHUNKS_REFUSED, 1);
         return;
     }
     s->messages[s->message_count].head = head;
@@ -181,7 +181,7 @@ void consensus_snapshot_stepped(struct stage_consensus *stage) {
 static uint32_t step_job(struct stage_consensus *stage, bool busy) {
     switch (stage->snapshots.job) {
     case JOB_NONE:
-        if (stage->now_ns < take_due_ns(stage)) return 0;
+        if (stage->core.now_ns < take_due_ns(stage)) return 0;
         snapshot_take_begin(stage);
         return 1;
     case JOB_TAKE:
@@ -209,7 +209,7 @@ static uint64_t job_wake_ns(const struct stage_consensus *stage) {
 
 uint32_t consensus_snapshot_step(struct stage_consensus *stage, bool busy) {
     // The senders come first: they need one request, and a job takes all that are free.
-    bool sends = (stage->snapshots.sending | stage->effects.snapshot_peers) != 0;
+    bool sends = (stage->snapshots.sending | stage->core.effects.snapshot_peers) != 0;
     uint32_t work = sends ? snapshot_send_step(stage) : 0;
     work += step_job(stage, busy);
     compact_log(stage);

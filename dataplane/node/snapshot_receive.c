@@ -45,7 +45,7 @@ static bool ready_for(struct stage_consensus *stage, const struct wire_snapshot 
     stage->snapshots.job = JOB_RECEIVE;
     r->peer = peer;
     r->id = (struct snapshot_id){chunk->last_index, chunk->last_term, chunk->time_ns, chunk->total};
-    r->heard_ns = stage->now_ns;
+    r->heard_ns = stage->core.now_ns;
     return true;
 }
 
@@ -122,7 +122,7 @@ static bool take_chunk(struct stage_consensus *stage, const struct wire_snapshot
     if (block->request == NULL) return false;
     memcpy(block->request->data + at, chunk + 1, chunk->bytes);
     block->have |= bit;
-    r->heard_ns = stage->now_ns;
+    r->heard_ns = stage->core.now_ns;
     advance_received(stage);
     return true;
 }
@@ -134,17 +134,17 @@ void snapshot_receive_chunk(struct stage_consensus *stage, const struct wire_sna
         bool have =
             chunk->term == raft_term(stage->raft) && raft_commit(stage->raft) >= chunk->last_index;
         if (have) report_received(stage, peer, chunk->last_index, chunk->context, chunk->total);
-        if (!have) consensus_count(stage, CONSENSUS_COUNT_CHUNKS_REFUSED, 1);
+        if (!have) core_count(&stage->core, CONSENSUS_COUNT_CHUNKS_REFUSED, 1);
         return;
     }
     if (!ready_for(stage, chunk, peer)) {
-        consensus_count(stage, CONSENSUS_COUNT_CHUNKS_REFUSED, 1);
+        core_count(&stage->core, CONSENSUS_COUNT_CHUNKS_REFUSED, 1);
         // A leader that sends from the middle does not know that this node has restarted.
         if (may_begin(stage)) report_received(stage, peer, chunk->last_index, chunk->context, 0);
         return;
     }
     r->context = chunk->context;
-    if (!take_chunk(stage, chunk)) consensus_count(stage, CONSENSUS_COUNT_CHUNKS_REFUSED, 1);
+    if (!take_chunk(stage, chunk)) core_count(&stage->core, CONSENSUS_COUNT_CHUNKS_REFUSED, 1);
     // The whole snapshot is acknowledged only when it is durable.
     if (r->peer != 0 && r->received < r->id.bytes)
         report_received(stage, peer, r->id.index, r->context, r->received);
@@ -157,12 +157,12 @@ void snapshot_receive_written(struct stage_consensus *stage, struct store_reques
     if (request->status != 0) r->failed = true;
     if (request->status == 0 && request->snapshot.final) {
         snapshot_set_newest(stage, request);
-        struct raft_event *event = consensus_add_event(stage, RAFT_EVENT_SNAPSHOT_INSTALLED);
+        struct raft_event *event = core_add_event(&stage->core, RAFT_EVENT_SNAPSHOT_INSTALLED);
         event->snapshot.index = r->id.index;
         event->snapshot.term = r->id.term;
         event->snapshot.time_ns = r->id.time_ns;
         event->snapshot.members_follow = true;
-        consensus_count(stage, CONSENSUS_COUNT_SNAPSHOTS_RECEIVED, 1);
+        core_count(&stage->core, CONSENSUS_COUNT_SNAPSHOTS_RECEIVED, 1);
         report_received(stage, r->peer, r->id.index, r->context, r->id.bytes);
     }
     consensus_return_snapshot_request(stage, request);
@@ -170,7 +170,7 @@ void snapshot_receive_written(struct stage_consensus *stage, struct store_reques
     if (!r->failed && !installing)
         report_received(stage, r->peer, r->id.index, r->context, r->received);
     if (r->in_flight == 0 && (r->failed || installing)) {
-        if (r->failed) consensus_count(stage, CONSENSUS_COUNT_SNAPSHOTS_FAILED, 1);
+        if (r->failed) core_count(&stage->core, CONSENSUS_COUNT_SNAPSHOTS_FAILED, 1);
         end_receiving(stage);
     }
 }
@@ -187,5 +187,5 @@ uint64_t snapshot_receive_wake_ns(const struct stage_consensus *stage) {
 }
 
 void snapshot_receive_step(struct stage_consensus *stage) {
-    if (stage->now_ns >= snapshot_receive_wake_ns(stage)) end_receiving(stage);
+    if (stage->core.now_ns >= snapshot_receive_wake_ns(stage)) end_receiving(stage);
 }

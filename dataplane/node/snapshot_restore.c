@@ -6,17 +6,18 @@
 
 void snapshot_restore_begin(struct stage_consensus *stage) {
     stage->snapshots.job = JOB_RESTORE;
+    stage->core.restoring = true;
     stage->snapshots.restorer = (struct snapshot_restorer){0};
     machine_restore_begin(stage->machine);
 }
 
 static void refuse_snapshot(struct stage_consensus *stage) {
     char limits[LIMITS_TEXT_BYTES];
-    consensus_fail(stage, "this node cannot load the leader's snapshot: %s",
-                   machine_restore_is_too_new(stage->machine) ? TOO_OLD_TEXT
-                   : consensus_limits_text(stage, limits)
-                       ? limits
-                       : "the content is not valid. Please report this bug");
+    core_fail(&stage->core, "this node cannot load the leader's snapshot: %s",
+              machine_restore_is_too_new(stage->machine) ? TOO_OLD_TEXT
+              : core_limits_text(&stage->core, stage->machine, limits)
+                  ? limits
+                  : "the content is not valid. Please report this bug");
 }
 
 static void read_next_block(struct stage_consensus *stage) {
@@ -29,10 +30,10 @@ static void read_next_block(struct stage_consensus *stage) {
 
 void snapshot_restore_read(struct stage_consensus *stage, struct store_request *request) {
     if (request->status != 0)
-        consensus_fail(stage,
-                       "cannot load the snapshot from the leader, because reading it from "
-                       "disk failed (%s). Check the disk, then start the node again",
-                       strerror(-request->status));
+        core_fail(&stage->core,
+                  "cannot load the snapshot from the leader, because reading it from "
+                  "disk failed (%s). Check the disk, then start the node again",
+                  strerror(-request->status));
     else if (!machine_restore_write(stage->machine, request->data, request->bytes))
         refuse_snapshot(stage);
     stage->snapshots.restorer.restored += request->bytes;
@@ -48,7 +49,8 @@ static void finish_restore(struct stage_consensus *stage) {
     }
     s->needs_whole = false;
     s->job = JOB_NONE;
-    consensus_add_event(stage, RAFT_EVENT_MEMBERS_RESTORED)->members =
+    stage->core.restoring = false;
+    core_add_event(&stage->core, RAFT_EVENT_MEMBERS_RESTORED)->members =
         machine_members(stage->machine);
 }
 
@@ -60,7 +62,7 @@ uint64_t snapshot_restore_wake_ns(const struct stage_consensus *stage) {
 
 uint32_t snapshot_restore_step(struct stage_consensus *stage) {
     const struct consensus_snapshots *s = &stage->snapshots;
-    if (stage->failure != NULL || snapshot_restore_wake_ns(stage) != 0) return 0;
+    if (stage->core.failure != NULL || snapshot_restore_wake_ns(stage) != 0) return 0;
     if (s->restorer.asked < s->newest.bytes)
         read_next_block(stage);
     else if (!machine_restore_step(stage->machine))

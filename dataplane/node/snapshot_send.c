@@ -15,7 +15,7 @@ static uint32_t lowest(uint32_t set) {
 // ---------------------------------------------------------------- beginning and end
 
 static uint32_t to_begin(const struct stage_consensus *stage) {
-    uint32_t waiting = stage->effects.snapshot_peers & ~stage->snapshots.sending;
+    uint32_t waiting = stage->core.effects.snapshot_peers & ~stage->snapshots.sending;
     return waiting != 0 && snapshot_may_send(stage) ? waiting : 0;
 }
 
@@ -26,7 +26,7 @@ static void begin_transfers(struct stage_consensus *stage, uint32_t set) {
         if (!(set & bit)) continue;
         struct snapshot_sender *s = &snapshots->senders.list[lowest(bit)];
         *s = (struct snapshot_sender){.peer = peer->id, .id = snapshots->newest};
-        window_begin(&s->window, stage->now_ns);
+        window_begin(&s->window, stage->core.now_ns);
         snapshots->sending |= bit;
     }
 }
@@ -48,7 +48,7 @@ void snapshot_send_end(struct stage_consensus *stage) {
 static uint64_t give_up_ns(const struct stage_consensus *stage, uint32_t number) {
     const struct snapshot_sender *s = &stage->snapshots.senders.list[number];
     bool needed =
-        stage->effects.snapshot_peers & raft_peer_bit(stage->raft, s->peer) & 1u << number;
+        stage->core.effects.snapshot_peers & raft_peer_bit(stage->raft, s->peer) & 1u << number;
     if (!needed || s->id.index + 1 < raft_oldest(stage->raft)) return 0; // it is useless
     return s->window.best_ns + SNAPSHOT_GIVE_UP_NS;
 }
@@ -127,7 +127,7 @@ void snapshot_send_read(struct stage_consensus *stage, struct store_request *req
         s->block_bytes = (uint32_t)min_u64(request->bytes, s->id.bytes - s->block_offset);
         memcpy(senders->blocks[lowest(left)], request->data, s->block_bytes);
     }
-    consensus_count(stage, CONSENSUS_COUNT_SNAPSHOTS_FAILED, failed != 0);
+    core_count(&stage->core, CONSENSUS_COUNT_SNAPSHOTS_FAILED, failed != 0);
     stage->snapshots.unreadable |= failed != 0;
     end_transfers(stage, failed);
 }
@@ -152,7 +152,7 @@ static uint32_t send_chunk(struct stage_consensus *stage, uint32_t number, uint6
     out->context = raft_context(stage->raft);
     out->bytes = bytes;
     memcpy(out + 1, stage->snapshots.senders.blocks[number] + in_block, bytes);
-    consensus_count(stage, CONSENSUS_COUNT_CHUNKS_SENT, 1);
+    core_count(&stage->core, CONSENSUS_COUNT_CHUNKS_SENT, 1);
     return bytes;
 }
 
@@ -165,7 +165,7 @@ static void follow_window(struct stage_consensus *stage, uint32_t number,
     const struct snapshot_sender *s = &stage->snapshots.senders.list[number];
     if (action == WINDOW_RESEND_ONE && block_covers(s, s->window.acked))
         (void)send_chunk(stage, number, s->window.acked);
-    consensus_count(stage, CONSENSUS_COUNT_CHUNKS_RESENT, action != WINDOW_CONTINUE);
+    core_count(&stage->core, CONSENSUS_COUNT_CHUNKS_RESENT, action != WINDOW_CONTINUE);
 }
 
 void snapshot_send_report(struct stage_consensus *stage, const struct wire_snapshot_reply *reply,
@@ -176,22 +176,22 @@ void snapshot_send_report(struct stage_consensus *stage, const struct wire_snaps
     if (peer != s->peer || reply->last_index != s->id.index ||
         reply->term != raft_term(stage->raft) || reply->offset > s->id.bytes)
         return;
-    follow_window(stage, lowest(bit), window_report(&s->window, reply->offset, stage->now_ns));
+    follow_window(stage, lowest(bit), window_report(&s->window, reply->offset, stage->core.now_ns));
     if (s->window.acked < s->id.bytes) return;
-    struct raft_event *event = consensus_add_event(stage, RAFT_EVENT_SNAPSHOT_SENT);
+    struct raft_event *event = core_add_event(&stage->core, RAFT_EVENT_SNAPSHOT_SENT);
     event->snapshot.peer = peer;
     event->snapshot.index = s->id.index;
-    stage->effects.snapshot_peers &= ~bit; // Raft learns that in its next step
-    consensus_count(stage, CONSENSUS_COUNT_SNAPSHOTS_SENT, 1);
+    stage->core.effects.snapshot_peers &= ~bit; // Raft learns that in its next step
+    core_count(&stage->core, CONSENSUS_COUNT_SNAPSHOTS_SENT, 1);
     end_transfers(stage, bit);
 }
 
 static uint32_t send_due_chunks(struct stage_consensus *stage, uint32_t number) {
     struct snapshot_sender *s = &stage->snapshots.senders.list[number];
     uint32_t sent = 0, bytes;
-    follow_window(stage, number, window_tick(&s->window, stage->now_ns));
+    follow_window(stage, number, window_tick(&s->window, stage->core.now_ns));
     for (; chunk_due(s) && (bytes = send_chunk(stage, number, s->window.sent)) != 0; sent++)
-        window_sent(&s->window, bytes, stage->now_ns);
+        window_sent(&s->window, bytes, stage->core.now_ns);
     return sent;
 }
 
@@ -199,7 +199,7 @@ static uint32_t send_due_chunks(struct stage_consensus *stage, uint32_t number) 
 
 uint64_t snapshot_send_wake_ns(const struct stage_consensus *stage) {
     uint64_t wake_ns = UINT64_MAX;
-    if ((stage->snapshots.sending | stage->effects.snapshot_peers) == 0) return wake_ns;
+    if ((stage->snapshots.sending | stage->core.effects.snapshot_peers) == 0) return wake_ns;
     if (to_begin(stage) != 0 || to_read_for(stage) != 0) return 0;
     for (uint32_t left = stage->snapshots.sending; left != 0; left &= left - 1) {
         const struct snapshot_sender *s = &stage->snapshots.senders.list[lowest(left)];
@@ -214,7 +214,7 @@ uint32_t snapshot_send_step(struct stage_consensus *stage) {
     uint32_t sent = 0, set = to_begin(stage);
     if (set != 0) begin_transfers(stage, set);
     for (uint32_t left = stage->snapshots.sending; left != 0; left &= left - 1) {
-        if (stage->now_ns >= give_up_ns(stage, lowest(left)))
+        if (stage->core.now_ns >= give_up_ns(stage, lowest(left)))
             end_transfers(stage, 1u << lowest(left));
         else
             sent += send_due_chunks(stage, lowest(left));

@@ -22,9 +22,10 @@ void snapshot_take_begin(struct stage_consensus *stage) {
     uint64_t index = machine_applied(stage->machine);
     // The end of a merge would end a transfer or a backup that is making progress.
     bool is_read = snapshot_send_has_progress(stage) || consensus_backup_runs(stage);
-    struct machine_merging rules = {stage->options.merge_bytes, stage->options.merge_percent,
+    struct machine_merging rules = {stage->core.options.merge_bytes,
+                                    stage->core.options.merge_percent,
                                     .postpone = is_read && !stage->space.snapshot_failed};
-    bool whole = s->needs_whole || s->unreadable || stage->options.memory;
+    bool whole = s->needs_whole || s->unreadable || stage->core.options.memory;
     consensus_space_plan_part(stage, &rules);
     s->job = JOB_TAKE;
     t->id =
@@ -98,9 +99,9 @@ static void give_up(struct stage_consensus *stage, int32_t status) {
     bool at_once = too_long || (status == -ENOSPC && t->part == STORE_PART_DELTA &&
                                 !stage->space.snapshot_failed);
     stage->space.snapshot_failed = status == -ENOSPC;
-    t->retry_ns = stage->now_ns + (at_once ? 0 : RETRY_NS);
+    t->retry_ns = stage->core.now_ns + (at_once ? 0 : RETRY_NS);
     stage->snapshots.needs_whole |= too_long;
-    consensus_count(stage, CONSENSUS_COUNT_SNAPSHOTS_FAILED, 1);
+    core_count(&stage->core, CONSENSUS_COUNT_SNAPSHOTS_FAILED, 1);
 }
 
 void snapshot_take_written(struct stage_consensus *stage, struct store_request *request) {
@@ -110,9 +111,9 @@ void snapshot_take_written(struct stage_consensus *stage, struct store_request *
         machine_snapshot_stored(stage->machine);
         consensus_space_part_stored(&stage->space, t->part, t->id.bytes);
         snapshot_set_newest(stage, request);
-        consensus_count(stage, CONSENSUS_COUNT_SNAPSHOTS, 1);
-        consensus_count(stage, CONSENSUS_COUNT_DELTAS, t->part != STORE_PART_WHOLE);
-        consensus_count(stage, CONSENSUS_COUNT_MERGES, t->part == STORE_PART_MERGE_END);
+        core_count(&stage->core, CONSENSUS_COUNT_SNAPSHOTS, 1);
+        core_count(&stage->core, CONSENSUS_COUNT_DELTAS, t->part != STORE_PART_WHOLE);
+        core_count(&stage->core, CONSENSUS_COUNT_MERGES, t->part == STORE_PART_MERGE_END);
     }
     if (--t->in_flight == 0 && !machine_snapshot_active(stage->machine))
         stage->snapshots.job = JOB_NONE;

@@ -56,8 +56,7 @@ void stage_consensus_reserve_space(struct stage_consensus *stage, struct store *
         reserve(space, store, enough, max_u64(enough, file_bytes(space, state_bytes, 2)));
     if (space->reserved >= enough) space->most_bytes = 0;
     uint32_t room_kib = space->reserved < enough ? room_kib_when_short(space, state_bytes) : 0;
-    if (atomic_exchange(&space->room_kib, room_kib) != room_kib)
-        consensus_members_look_again(stage);
+    if (atomic_exchange(&space->room_kib, room_kib) != room_kib) core_ask_for_review(&stage->core);
 }
 
 static uint64_t what_is_left(uint64_t reserved, uint64_t used) { // not 0, which means no limit
@@ -67,7 +66,7 @@ static uint64_t what_is_left(uint64_t reserved, uint64_t used) { // not 0, which
 void consensus_space_plan_part(struct stage_consensus *stage, struct machine_merging *rules) {
     struct consensus_space *space = &stage->space;
     uint64_t reserved = space->reserved, room = space_room_kib(space) * 1024ull;
-    if (stage->options.memory) return;
+    if (stage->core.options.memory) return;
     space->packed_bytes = machine_packed_bytes(stage->machine);
     if (reserved > 0) rules->file_left = what_is_left(reserved, stage->snapshots.newest.bytes);
     if (room == 0) return;
@@ -93,7 +92,8 @@ static uint32_t unlimited_if_0(uint32_t room_kib) {
 static uint32_t voters_with_room(const struct stage_consensus *stage, uint32_t room_kib) {
     uint32_t count = unlimited_if_0(space_room_kib(&stage->space)) >= room_kib;
     EACH_MEMBER(stage, raft_members(stage->raft), member, peer) {
-        count += member_votes(member) && raft_peer_works(stage->raft, peer->id, stage->now_ns) &&
+        count += member_votes(member) &&
+                 raft_peer_works(stage->raft, peer->id, stage->core.now_ns) &&
                  unlimited_if_0(peer->reported.room_kib) >= room_kib;
     }
     return count;
@@ -118,7 +118,7 @@ bool consensus_limit_state(struct stage_consensus *stage) {
     EACH_MEMBER(stage, table, member, peer) {
         uint32_t room_kib = unlimited_if_0(peer->reported.room_kib);
         lacking |= room_kib != UINT32_MAX;
-        if (!member_votes(member) || !raft_peer_works(stage->raft, peer->id, stage->now_ns) ||
+        if (!member_votes(member) || !raft_peer_works(stage->raft, peer->id, stage->core.now_ns) ||
             voters_with_room(stage, room_kib) <= half)
             continue;
         if (room_kib == UINT32_MAX) roomy = peer->id;

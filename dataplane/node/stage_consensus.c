@@ -1,32 +1,12 @@
 // The round of the consensus stage, and what its parts share. See stage_consensus.h.
 #include "stage_consensus.h"
 
-#include "gate.h"
+#include "edge/edge.h"
 
-#include <stdarg.h>
 #include <stdatomic.h>
-#include <stdio.h>
-#include <string.h>
-
-void consensus_fail(struct stage_consensus *stage, const char *format, ...) {
-    if (stage->failure != NULL) return; // later failures are only consequences of the first
-    va_list list;
-    va_start(list, format);
-    vsnprintf(stage->failure_text, sizeof stage->failure_text, format, list);
-    va_end(list);
-    __atomic_store_n(&stage->failure, stage->failure_text, __ATOMIC_RELEASE);
-}
-
-struct raft_event *consensus_add_event(struct stage_consensus *stage, enum raft_event_type type) {
-    assert(stage->event_count < RAFT_EVENTS_MAX);
-    struct raft_event *event = &stage->events[stage->event_count++];
-    memset(event, 0, sizeof *event);
-    event->type = type;
-    return event;
-}
 
 uint64_t consensus_endpoint_of(const struct stage_consensus *stage, uint16_t node) {
-    if (node == stage->options.id) return stage->peers.own;
+    if (node == stage->core.options.id) return stage->peers.own;
     const struct consensus_peer *peer = peers_find(&stage->peers, node);
     return peer != NULL ? peer->endpoint : 0;
 }
@@ -42,7 +22,7 @@ void stage_consensus_transfer_leadership(struct stage_consensus *stage, uint16_t
 static void take_transfer_order(struct stage_consensus *stage) {
     if (atomic_load_explicit(&stage->transfer_to, memory_order_relaxed) == 0) return;
     uint32_t to = atomic_exchange(&stage->transfer_to, 0) & (TRANSFER_ASKED - 1);
-    consensus_add_event(stage, RAFT_EVENT_TRANSFER_LEADERSHIP)->transfer.peer = (uint16_t)to;
+    core_add_event(&stage->core, RAFT_EVENT_TRANSFER_LEADERSHIP)->transfer.peer = (uint16_t)to;
 }
 
 // ---------------------------------------------------------------- the round
@@ -50,14 +30,16 @@ static void take_transfer_order(struct stage_consensus *stage) {
 // The stage may have read the clock after the caller did, in the round before. Its time never goes
 // back.
 static void set_clock(struct stage_consensus *stage, uint64_t now_ns) {
-    if (now_ns > stage->now_ns) stage->now_ns = now_ns;
+    if (now_ns > stage->core.now_ns) stage->core.now_ns = now_ns;
 }
 
 static uint32_t step_raft(struct stage_consensus *stage) {
-    raft_step(stage->raft, stage->now_ns, stage->events, stage->event_count, &stage->effects);
-    uint32_t work = stage->event_count + stage->effects.message_count;
-    stage->event_count = 0; // events that are added from here on are for the next round
-    if (stage->effects.members_changed | stage->members.proposed) consensus_members_stepped(stage);
+    raft_step(stage->raft, stage->core.now_ns, stage->core.events, stage->core.event_count,
+              &stage->core.effects);
+    uint32_t work = stage->core.event_count + stage->core.effects.message_count;
+    stage->core.event_count = 0; // events that are added from here on are for the next round
+    if (stage->core.effects.members_changed | stage->members.proposed)
+        consensus_members_stepped(stage);
     return work;
 }
 
@@ -67,7 +49,7 @@ static void tell_gate_who_leads(const struct stage_consensus *stage) {
 }
 
 uint32_t stage_consensus_poll(struct stage_consensus *stage, uint64_t now_ns) {
-    if (stage->failure != NULL) return 0;
+    if (stage->core.failure != NULL) return 0;
     set_clock(stage, now_ns);
     packet_reclaim(&stage->outbox.packets, stage->links.from_port_empty);
     if (trace_round_due(&stage->trace, now_ns)) consensus_trace_begin_round(stage);
@@ -78,8 +60,8 @@ uint32_t stage_consensus_poll(struct stage_consensus *stage, uint64_t now_ns) {
     if (stage->pace.holding || stage->snapshots.job == JOB_TAKE) consensus_pace_release(stage);
     uint32_t received = consensus_receive(stage);
     // Read the clock again after the last message was taken, see raft_step().
-    if (received > 0 && stage->options.clock != NULL)
-        set_clock(stage, stage->options.clock(stage->options.clock_context));
+    if (received > 0 && stage->core.options.clock != NULL)
+        set_clock(stage, stage->core.options.clock(stage->core.options.clock_context));
     work += received + step_raft(stage);
     consensus_answer_seekers(stage);
     if (stage->links.gate != NULL) tell_gate_who_leads(stage);
@@ -90,23 +72,23 @@ uint32_t stage_consensus_poll(struct stage_consensus *stage, uint64_t now_ns) {
     uint32_t writes = consensus_persist(stage);
     consensus_snapshot_stepped(stage);
 
-    uint32_t applied = consensus_apply(stage, writes + stage->effects.message_count > 0);
+    uint32_t applied = consensus_apply(stage, writes + stage->core.effects.message_count > 0);
     if (applied > 0) consensus_note_past(stage);
     work += writes + applied;
-    if (stage->birth == 0 || stage->founder) consensus_learn_birth(stage);
+    if (stage->core.birth == 0 || stage->core.founder) consensus_learn_birth(stage);
     consensus_release_reads(stage);
     work += consensus_answer_reads(stage);
     if (stage->watches.table.count > 0) work += consensus_answer_watches(stage);
     if (work == 0) consensus_warm_ahead(stage);
     work += consensus_snapshot_step(stage, work > 0);
-    if (roll_call_is_due(&stage->roll_call, &stage->effects, stage->now_ns))
+    if (roll_call_is_due(&stage->roll_call, &stage->core.effects, stage->core.now_ns))
         work += consensus_roll_call(stage);
     if (stage->mend.active) work += consensus_mend(stage);
-    if (stage->effects.heartbeat) {
+    if (stage->core.effects.heartbeat) {
         consensus_probe_paths(stage);
         stage->roll_call.due_ns = 0; // a member may have fallen silent
     }
-    if (stage->now_ns >= stage->scrub.due_ns) work += consensus_scrub(stage);
+    if (stage->core.now_ns >= stage->scrub.due_ns) work += consensus_scrub(stage);
     consensus_flush(stage);
     consensus_return_packets(stage);
     return work;

@@ -31,11 +31,9 @@
 #include "audit.h"
 #include "backup.h"
 #include "callers.h"
-#include "consensus_counters.h"
-#include "counters.h"
+#include "core/core.h"
 #include "member_changes.h"
 #include "mend.h"
-#include "node_memory.h"
 #include "pace.h"
 #include "peers.h"
 #include "persist.h"
@@ -67,16 +65,9 @@ struct consensus_links {                        // to the other two stages, and 
 };
 
 struct stage_consensus {
-    // For all parts.
-    struct node_options options;
+    struct core core;
     struct raft *raft;
     struct machine *machine;
-    uint64_t now_ns;
-    const char *failure;  // why the stage has stopped. NULL: it has not
-    uint64_t birth;       // id of the cluster, chosen when it began. 0: not known yet
-    bool founder;         // the cluster begins with this node's state, and has not begun yet
-    uint32_t limits_mark; // of this node's [limits], see machine_limits_mark()
-    uint32_t event_count; // events for the next raft_step()
     _Atomic uint32_t transfer_to; // another thread asks for a leadership transfer. 0: no
     struct consensus_links links;
 
@@ -104,16 +95,9 @@ struct stage_consensus {
     struct consensus_trace trace;
     struct consensus_backup backup;
 
-    // For all parts, but large.
-    _Atomic uint64_t counters[CONSENSUS_COUNTERS];
-    struct raft_event events[RAFT_EVENTS_MAX];
-    struct raft_effects effects; // of the last raft_step()
-    uint64_t started_ns;
-    uint64_t load_began_ns, load_ns; // open.c: how long the snapshot took at the start
-    bool loaded;                     // open.c: another thread may now index its objects
-    struct node_memory memory;
+    uint64_t load_began_ns, load_ns;      // open.c: how long the snapshot took at the start
+    bool loaded;                          // open.c: another thread may now index its objects
     size_t provided[MACHINE_REGIONS + 1]; // open.c: bytes that have pages, the last for `waiters`
-    char failure_text[256];
     struct node_misplaced misplaced;
 };
 
@@ -156,40 +140,15 @@ void stage_consensus_transfer_leadership(struct stage_consensus *stage, uint16_t
 
 // ---- for all parts
 
-static inline void consensus_count(struct stage_consensus *stage, enum consensus_counter counter,
-                                   uint64_t n) {
-    if (n > 0) COUNTER_ADD(stage->counters[counter], n);
-}
-// Stops the stage. The text is for the operator.
-void consensus_fail(struct stage_consensus *stage, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
-// After a fault or a failed restore: which limits are too small. False: they are not the reason.
-#define LIMITS_TEXT_BYTES 200u
-bool consensus_limits_text(const struct stage_consensus *stage, char text[LIMITS_TEXT_BYTES]);
-#define TOO_OLD_TEXT                                                                               \
-    "this release is too old for the cluster. Install the release that the other nodes run"
-// Adds an event for the next raft_step(). The caller fills it in.
-struct raft_event *consensus_add_event(struct stage_consensus *stage, enum raft_event_type type);
 // 0: there is no such node.
 uint64_t consensus_endpoint_of(const struct stage_consensus *stage, uint16_t node);
 void consensus_answer_locally(struct stage_consensus *stage, uint64_t endpoint,
                               const struct wire_request *request); // wire_op_is_local()
 
-// Something has happened that may need a change of the table, or of the limit of the state. Any thread
-// may call this.
-static inline void consensus_members_look_again(struct stage_consensus *stage) {
-    atomic_store_explicit(&stage->members.pending, true, memory_order_relaxed);
-}
-
 // True: the cluster has just begun. Its first command must set the birth id and the first number,
 // so requests of clients have to wait for it.
 static inline bool consensus_awaits_birth(const struct stage_consensus *stage) {
     return stage->roll_call.first_start && consensus_may_set_birth(stage);
-}
-
-// True: the state machine is being rebuilt from a snapshot, and nothing may use it.
-static inline bool consensus_restoring(const struct stage_consensus *stage) {
-    return stage->snapshots.job == JOB_RESTORE;
 }
 
 #endif

@@ -8,8 +8,8 @@ void stage_consensus_status(const struct stage_consensus *stage, struct wire_sta
     const struct raft *raft = stage->raft;
     struct machine_sizes sizes = machine_sizes(stage->machine);
     *status = (struct wire_status){
-        .cluster = stage->options.cluster,
-        .node = stage->options.id,
+        .cluster = stage->core.options.cluster,
+        .node = stage->core.options.id,
         .leader = raft_leader(raft),
         .role = (uint8_t)raft_role(raft),
         .nodes = (uint16_t)members_voters(raft_members(raft)),
@@ -20,7 +20,7 @@ void stage_consensus_status(const struct stage_consensus *stage, struct wire_sta
         .durable = raft_durable(raft),
         .first = raft_first(raft),
         .snapshot = stage->snapshots.newest.index,
-        .uptime_ms = (stage->now_ns - stage->started_ns) / MS_NS,
+        .uptime_ms = (stage->core.now_ns - stage->core.started_ns) / MS_NS,
         .sessions = sizes.sessions,
         .leases = sizes.leases,
         .locks = sizes.locks,
@@ -29,10 +29,10 @@ void stage_consensus_status(const struct stage_consensus *stage, struct wire_sta
         .watches = stage->watches.table.count,
         .state_hash = machine_hash(stage->machine),
     };
-    if (stage->options.memory) status->flags |= WIRE_STATUS_MEMORY;
+    if (stage->core.options.memory) status->flags |= WIRE_STATUS_MEMORY;
     if (stage->links.gate != NULL)
         status->flags |= WIRE_STATUS_SEALS |
-                         (stage->options.security.accepts_open ? 0 : WIRE_STATUS_ONLY_SEALED);
+                         (stage->core.options.security.accepts_open ? 0 : WIRE_STATUS_ONLY_SEALED);
     if (raft_recovering(raft)) status->flags |= WIRE_STATUS_RECOVERING;
     if (machine_has_spare(stage->machine)) status->flags |= WIRE_STATUS_SPARE;
     if (space_room_kib(&stage->space) != 0 || stage->space.snapshot_failed)
@@ -85,7 +85,8 @@ void consensus_answer_locally(struct stage_consensus *stage, uint64_t endpoint,
     } else if (request->op == WIRE_OP_MEMBERS) {
         bytes = write_members(stage, &reply, value);
     } else if (request->op == WIRE_OP_SETTINGS) {
-        const char *settings = stage->options.settings != NULL ? stage->options.settings : "";
+        const char *settings =
+            stage->core.options.settings != NULL ? stage->core.options.settings : "";
         bytes = (uint32_t)strlen(settings);
         memcpy(value, settings, bytes);
     } else if (request->op == WIRE_OP_TRACES) {

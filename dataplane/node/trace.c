@@ -3,12 +3,13 @@
 
 #include <stdatomic.h>
 
+#include "edge/edge.h"
 #include "stage_consensus.h"
 
 #define NO_PLACE UINT32_MAX
 
 static uint64_t read_ticks(const struct stage_consensus *stage) {
-    return trace_ticks(stage->options.ticks);
+    return trace_ticks(stage->core.options.ticks);
 }
 
 static void note_moment(struct trace *trace, enum trace_moment moment, uint64_t ticks) {
@@ -53,7 +54,7 @@ static void keep_trace(struct stage_consensus *stage, struct trace *trace) {
     struct wire_trace *out = &t->kept[t->count++ % TRACE_KEPT];
     uint64_t ns[TRACE_MOMENTS]; // since the packet was received
     double scale =
-        (double)(stage->now_ns - t->base_ns) / (double)(read_ticks(stage) - t->base_ticks);
+        (double)(stage->core.now_ns - t->base_ns) / (double)(read_ticks(stage) - t->base_ticks);
     fill_gaps(trace);
     for (uint32_t m = 0; m < TRACE_MOMENTS; m++)
         ns[m] = (uint64_t)((double)(trace->ticks[m] - trace->ticks[TRACE_RECEIVED]) * scale);
@@ -64,7 +65,7 @@ static void keep_trace(struct stage_consensus *stage, struct trace *trace) {
         out->hop_ns[hop] = (uint32_t)(ns[TRACE_TAKEN + hop] - ns[TRACE_TAKEN + hop - 1]);
     out->hop_ns[WIRE_HOP_REPLICA] = (uint32_t)(ns[TRACE_FOLLOWED] - ns[TRACE_STEPPED]);
     out->hop_ns[WIRE_HOP_DISK] = (uint32_t)(ns[TRACE_DURABLE] - ns[TRACE_STEPPED]);
-    consensus_count(stage, CONSENSUS_COUNT_TRACES, 1);
+    core_count(&stage->core, CONSENSUS_COUNT_TRACES, 1);
 }
 static_assert(TRACE_ANSWERED - TRACE_TAKEN == (int)WIRE_HOP_ANSWER, "a hop ends with each moment");
 static_assert(TRACE_GIVE_UP_NS + TRACE_LINGER_NS < UINT32_MAX, "a hop fits 32 bits");
@@ -102,12 +103,12 @@ void consensus_trace_begin_round(struct stage_consensus *stage) {
     }
     for (; t->first != t->last; t->first++) {
         const struct trace *trace = &t->open[t->first % TRACE_OPEN];
-        if (!trace->ended && stage->now_ns - trace->began_ns < TRACE_GIVE_UP_NS) break;
-        if (!trace->ended) consensus_count(stage, CONSENSUS_COUNT_TRACES_LOST, 1);
+        if (!trace->ended && stage->core.now_ns - trace->began_ns < TRACE_GIVE_UP_NS) break;
+        if (!trace->ended) core_count(&stage->core, CONSENSUS_COUNT_TRACES_LOST, 1);
     }
     find_next_applied(stage);
-    t->armed = stage->now_ns >= t->due_ns && t->last - t->first < TRACE_OPEN;
-    if (stage->now_ns >= t->until_ns) {
+    t->armed = stage->core.now_ns >= t->due_ns && t->last - t->first < TRACE_OPEN;
+    if (stage->core.now_ns >= t->until_ns) {
         t->on = t->armed = false;
         t->first = t->last;
         t->applying = 0;
@@ -123,8 +124,8 @@ static struct trace *begin_trace(struct stage_consensus *stage) {
     struct trace *trace = &t->open[t->last++ % TRACE_OPEN];
     const struct packet *packet = consensus_current_packet(stage);
     t->armed = false;
-    t->due_ns = stage->now_ns + TRACE_EVERY_NS;
-    *trace = (struct trace){.began_ns = stage->now_ns};
+    t->due_ns = stage->core.now_ns + TRACE_EVERY_NS;
+    *trace = (struct trace){.began_ns = stage->core.now_ns};
     trace->ticks[TRACE_RECEIVED] = atomic_load_explicit(&packet->ticks, memory_order_relaxed);
     trace->ticks[TRACE_TAKEN] = read_ticks(stage);
     return trace;
@@ -144,13 +145,13 @@ void consensus_trace_entries(struct stage_consensus *stage, uint64_t last_index)
 // The newest trace gets its index, or ends because its proposal was refused.
 static void settle_newest(struct stage_consensus *stage) {
     struct consensus_trace *t = &stage->trace;
-    const struct raft_effects *effects = &stage->effects;
+    const struct raft_effects *effects = &stage->core.effects;
     if (t->place == NO_PLACE) return;
     if (t->place < effects->proposed) {
         t->open[(t->last - 1) % TRACE_OPEN].index = effects->proposed_first + t->place;
     } else {
         t->last--;
-        consensus_count(stage, CONSENSUS_COUNT_TRACES_LOST, 1);
+        core_count(&stage->core, CONSENSUS_COUNT_TRACES_LOST, 1);
     }
     t->place = NO_PLACE;
     find_next_applied(stage);
@@ -210,12 +211,12 @@ void consensus_trace_applied(struct stage_consensus *stage, uint64_t endpoint) {
 uint32_t consensus_trace_read(struct stage_consensus *stage, uint64_t *from, struct wire_trace *out,
                               uint32_t max) {
     struct consensus_trace *t = &stage->trace;
-    t->until_ns = stage->now_ns + TRACE_LINGER_NS;
+    t->until_ns = stage->core.now_ns + TRACE_LINGER_NS;
     if (!t->on) {
         t->on = true;
-        t->base_ns = stage->now_ns;
+        t->base_ns = stage->core.now_ns;
         t->base_ticks = read_ticks(stage);
-        t->due_ns = stage->now_ns + TRACE_SETTLE_NS;
+        t->due_ns = stage->core.now_ns + TRACE_SETTLE_NS;
         t->place = NO_PLACE;
     }
     uint64_t oldest = t->count > TRACE_KEPT ? t->count - TRACE_KEPT : 0;

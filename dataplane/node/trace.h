@@ -16,8 +16,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include <rte_cycles.h>
-
 #include "base.h"
 #include "conclave_ops.h"
 #include "packet.h"
@@ -72,10 +70,6 @@ struct consensus_trace {
     uint64_t count;                     // finished traces since the node's start
     struct wire_trace kept[TRACE_KEPT]; // the last of them
 };
-
-static inline uint64_t trace_ticks(uint64_t (*ticks)(void)) {
-    return ticks != NULL ? ticks() : rte_rdtsc();
-}
 
 struct stage_consensus;
 struct raft_message;

@@ -21,7 +21,7 @@ static void expire_leases(struct stage_consensus *stage, uint64_t time_ns) {
     struct wire_request *request = consensus_propose_own(stage, WIRE_OP_EXPIRE_LEASES, bytes);
     if (request == NULL) return; // the machine returns them again after MACHINE_RETRY_NS
     memcpy(request + 1, due, bytes);
-    consensus_count(stage, CONSENSUS_COUNT_EXPIRIES, count);
+    core_count(&stage->core, CONSENSUS_COUNT_EXPIRIES, count);
 }
 
 static void expire_waits(struct stage_consensus *stage, uint64_t time_ns) {
@@ -33,22 +33,22 @@ static void expire_waits(struct stage_consensus *stage, uint64_t time_ns) {
     struct wire_request *request = consensus_propose_own(stage, WIRE_OP_EXPIRE_WAITS, bytes);
     if (request == NULL) return;
     memcpy(request + 1, due, bytes);
-    consensus_count(stage, CONSENSUS_COUNT_EXPIRIES, count);
+    core_count(&stage->core, CONSENSUS_COUNT_EXPIRIES, count);
 }
 
 // ---------------------------------------------------------------- limits
 
 // A node that has been silent for an election timeout may have restarted with smaller limits.
 static bool has_our_limits(const struct stage_consensus *stage, const struct consensus_peer *peer) {
-    return peer->reported.limits == stage->limits_mark &&
-           stage->now_ns - peer->reported.heard_ns <= stage->options.election_ns;
+    return peer->reported.limits == stage->core.limits_mark &&
+           stage->core.now_ns - peer->reported.heard_ns <= stage->core.options.election_ns;
 }
 
 // Larger tables take effect when all nodes have them. A node with smaller ones would have to stop.
 // So an operator raises [limits] on one node after the other, and nothing else is needed after the
 // last restart.
 static void raise_limits(struct stage_consensus *stage) {
-    const struct node_options *o = &stage->options;
+    const struct node_options *o = &stage->core.options;
     if (!machine_has_spare(stage->machine)) return;
     EACH_MEMBER(stage, raft_members(stage->raft), member, peer) {
         if (!has_our_limits(stage, peer)) return;
@@ -57,7 +57,7 @@ static void raise_limits(struct stage_consensus *stage) {
         consensus_propose_own(stage, WIRE_OP_RAISE_LIMITS, sizeof o->limits);
     if (request == NULL) return; // the next tick tries again
     memcpy(request + 1, &o->limits, sizeof o->limits);
-    consensus_count(stage, CONSENSUS_COUNT_LIMITS, 1);
+    core_count(&stage->core, CONSENSUS_COUNT_LIMITS, 1);
 }
 
 // ---------------------------------------------------------------- feature level
@@ -82,15 +82,15 @@ static void raise_level(struct stage_consensus *stage) {
     struct consensus_upkeep *upkeep = &stage->upkeep;
     upkeep->level_is_newest = machine_level(stage->machine) >= MACHINE_LEVEL_NEWEST;
     if (machine_level(stage->machine) > 0) consensus_end_first_start(stage);
-    if (upkeep->level_is_newest) consensus_members_look_again(stage);
-    if (stage->now_ns < level_due_ns(stage)) return;
-    struct wire_level level = {consensus_random(stage), stage->options.first_number};
+    if (upkeep->level_is_newest) core_ask_for_review(&stage->core);
+    if (stage->core.now_ns < level_due_ns(stage)) return;
+    struct wire_level level = {core_random(&stage->core), stage->core.options.first_number};
     struct wire_request *request = consensus_propose_own(stage, WIRE_OP_RAISE_LEVEL, sizeof level);
     if (request == NULL) return;
     request->level = consensus_common_level(stage);
     memcpy(request + 1, &level, sizeof level);
-    upkeep->raised_ns = stage->now_ns;
-    consensus_count(stage, CONSENSUS_COUNT_LEVELS, 1);
+    upkeep->raised_ns = stage->core.now_ns;
+    core_count(&stage->core, CONSENSUS_COUNT_LEVELS, 1);
 }
 
 // ---------------------------------------------------------------- ticks
@@ -108,7 +108,8 @@ static uint64_t tick_due(const struct stage_consensus *stage) {
     // A tick that was proposed but not applied yet counts as well. But if its time is in the
     // future, it is from an earlier leadership of this node, whose time ran ahead of the present
     // one.
-    if (upkeep->ticked_ns > last_ns && upkeep->ticked_ns <= raft_time(stage->raft, stage->now_ns))
+    if (upkeep->ticked_ns > last_ns &&
+        upkeep->ticked_ns <= raft_time(stage->raft, stage->core.now_ns))
         last_ns = upkeep->ticked_ns;
     bool leases = machine_sizes(stage->machine).leases > 0;
     uint64_t due_ns = last_ns + (leases ? TICK_NS : TICK_IDLE_NS);
@@ -130,14 +131,14 @@ static void propose_tick(struct stage_consensus *stage, uint64_t time_ns) {
     request->state_hash = machine_hash(stage->machine);
     stage->upkeep.ticked_ns = time_ns;
     stage->upkeep.ticked_index = machine_applied(stage->machine) + 1; // the tick needs no tick
-    consensus_count(stage, CONSENSUS_COUNT_TICKS, 1);
+    core_count(&stage->core, CONSENSUS_COUNT_TICKS, 1);
 }
 
 // ---------------------------------------------------------------- each round
 
 void consensus_upkeep(struct stage_consensus *stage) {
-    if (!raft_leader_ready(stage->raft) || consensus_restoring(stage)) return;
-    uint64_t time_ns = raft_time(stage->raft, stage->now_ns);
+    if (!raft_leader_ready(stage->raft) || stage->core.restoring) return;
+    uint64_t time_ns = raft_time(stage->raft, stage->core.now_ns);
     if (!stage->upkeep.level_is_newest) raise_level(stage);
     if (machine_next_due(stage->machine) <= time_ns) {
         expire_leases(stage, time_ns);
@@ -146,17 +147,17 @@ void consensus_upkeep(struct stage_consensus *stage) {
     if (stage->upkeep.term != raft_term(stage->raft)) { // other leaders may have left work
         stage->upkeep.term = raft_term(stage->raft);
         stage->upkeep.ticked_index = raft_commit(stage->raft) - 1; // a tick follows its first entry
-        consensus_members_look_again(stage);
+        core_ask_for_review(&stage->core);
     }
     if (tick_due(stage) <= time_ns) propose_tick(stage, time_ns);
-    if (stage->now_ns >= members_due_ns(&stage->members)) consensus_members_step(stage);
+    if (stage->core.now_ns >= consensus_members_due_ns(stage)) consensus_members_step(stage);
 }
 
 uint64_t consensus_upkeep_wake_ns(const struct stage_consensus *stage) {
     const struct raft *raft = stage->raft;
-    if (!raft_leader_ready(raft) || consensus_restoring(stage)) return UINT64_MAX;
+    if (!raft_leader_ready(raft) || stage->core.restoring) return UINT64_MAX;
     uint64_t wake_ns = raft_local_time(raft, machine_next_due(stage->machine));
-    wake_ns = min_u64(wake_ns, members_due_ns(&stage->members));
+    wake_ns = min_u64(wake_ns, consensus_members_due_ns(stage));
     // A full log takes neither a tick nor a level. An event wakes the stage when there is room
     // again.
     if (!raft_can_propose(raft, 1, sizeof(struct wire_request))) return wake_ns;

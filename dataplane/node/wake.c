@@ -9,10 +9,10 @@
 #include "stage_consensus.h"
 
 uint64_t stage_consensus_wake_ns(const struct stage_consensus *stage) {
-    if (stage->failure != NULL) return UINT64_MAX;
+    if (stage->core.failure != NULL) return UINT64_MAX;
     if (!rte_ring_empty(stage->links.from_port) || !rte_ring_empty(stage->links.from_wal) ||
         atomic_load_explicit(&stage->transfer_to, memory_order_relaxed) != 0 ||
-        stage->event_count > 0 || consensus_persist_due(stage) || consensus_pace_due(stage) ||
+        stage->core.event_count > 0 || consensus_persist_due(stage) || consensus_pace_due(stage) ||
         consensus_apply_due(stage) || consensus_reads_due(stage))
         return 0;
     uint64_t wake_ns = raft_wake_ns(stage->raft);

@@ -18,16 +18,16 @@ static_assert(MOMENTS_MAX * sizeof(struct wire_moment) <= WIRE_VALUE_MAX,
               "the moments fit in one reply");
 
 void consensus_note_past(struct stage_consensus *stage) {
-    if (consensus_restoring(stage)) return;
-    watch_past_note(&stage->watches.past, stage->now_ns, machine_applied(stage->machine),
+    if (stage->core.restoring) return;
+    watch_past_note(&stage->watches.past, stage->core.now_ns, machine_applied(stage->machine),
                     machine_number(stage->machine), raft_last(stage->raft));
 }
 
 static void answer_with_moments(struct stage_consensus *stage, uint64_t endpoint,
                                 const struct wire_request *request) {
     struct wire_moment moments[MOMENTS_MAX];
-    uint32_t count =
-        watch_past_list(&stage->watches.past, stage->now_ns, request->ago_ns, moments, MOMENTS_MAX);
+    uint32_t count = watch_past_list(&stage->watches.past, stage->core.now_ns, request->ago_ns,
+                                     moments, MOMENTS_MAX);
     const struct machine_reply reply = {.sequence = request->sequence,
                                         .op = WIRE_OP_WATCH,
                                         .revision = machine_number(stage->machine) + 1};
@@ -56,7 +56,7 @@ static bool refuse_over_quota(struct stage_consensus *stage, uint64_t endpoint,
                                         .op = WIRE_OP_WATCH,
                                         .status = WIRE_FULL,
                                         .detail = WIRE_TABLE_QUOTA + WIRE_QUOTA_WATCHES};
-    consensus_count(stage, CONSENSUS_COUNT_OVER_QUOTA, 1);
+    core_count(&stage->core, CONSENSUS_COUNT_OVER_QUOTA, 1);
     consensus_send_reply(stage, endpoint, &reply, 0, NULL, 0);
     return true;
 }
@@ -65,18 +65,18 @@ void consensus_watch(struct stage_consensus *stage, uint64_t endpoint,
                      const struct wire_request *request) {
     _Alignas(8) uint8_t room[WIRE_COMMAND_MAX];
     request = correct_first_revision(stage, request, room);
-    if (request->revision == 0 && request->ago_ns != 0 && !consensus_restoring(stage)) {
+    if (request->revision == 0 && request->ago_ns != 0 && !stage->core.restoring) {
         answer_with_moments(stage, endpoint, request);
         return;
     }
     if (request->head.flags != 0 && refuse_over_quota(stage, endpoint, request)) return;
     uint64_t wait_ms = request->wait_ms < WAIT_MS_MAX ? request->wait_ms : WAIT_MS_MAX;
-    consensus_count(stage, CONSENSUS_COUNT_WATCHES, 1);
-    if (!consensus_restoring(stage) &&
+    core_count(&stage->core, CONSENSUS_COUNT_WATCHES, 1);
+    if (!stage->core.restoring &&
         watch_table_ask(&stage->watches.table, endpoint, request, machine_number(stage->machine),
-                        stage->now_ns + wait_ms * MS_NS))
+                        stage->core.now_ns + wait_ms * MS_NS))
         return;
-    consensus_count(stage, CONSENSUS_COUNT_BUSY_WATCHES, 1);
+    core_count(&stage->core, CONSENSUS_COUNT_BUSY_WATCHES, 1);
     consensus_refuse(stage, endpoint, request, WIRE_BUSY);
 }
 
@@ -90,15 +90,15 @@ static void send_watch_answer(struct stage_consensus *stage, const struct watch_
         answer->status == WIRE_COMPACTED ? CONSENSUS_COUNT_WATCHES_COMPACTED
         : answer->status == WIRE_BUSY    ? CONSENSUS_COUNT_BUSY_ROLES
                                          : CONSENSUS_COUNT_WATCHES_ANSWERED;
-    consensus_count(stage, counter, 1);
+    core_count(&stage->core, counter, 1);
     consensus_send_reply(stage, answer->endpoint, &reply, machine_number(stage->machine),
                          answer->value, answer->bytes);
 }
 
 uint32_t consensus_answer_watches(struct stage_consensus *stage) {
-    if (consensus_restoring(stage)) return 0;
+    if (stage->core.restoring) return 0;
     uint64_t applied = machine_number(stage->machine);
-    uint32_t work = watch_table_look(&stage->watches.table, applied, stage->now_ns),
+    uint32_t work = watch_table_look(&stage->watches.table, applied, stage->core.now_ns),
              budget = WATCH_BUDGET;
     struct watch_answer answer;
     while (stage->outbox.packets.free_count > PACKETS_RESERVED &&
@@ -108,6 +108,6 @@ uint32_t consensus_answer_watches(struct stage_consensus *stage) {
 }
 
 uint64_t consensus_watches_wake_ns(const struct stage_consensus *stage) {
-    if (consensus_restoring(stage)) return UINT64_MAX;
+    if (stage->core.restoring) return UINT64_MAX;
     return watch_table_wake_ns(&stage->watches.table, machine_number(stage->machine));
 }

@@ -20,7 +20,7 @@ uint32_t witness_list(const struct stage_consensus *stage, struct wire_seen seen
     uint32_t count = 0;
     if (machine_level(stage->machine) == 0) return 0;
     for (const struct wire_member *m = table->list; m < table->list + table->count; m++) {
-        bool own = m->id == stage->options.id;
+        bool own = m->id == stage->core.options.id;
         struct raft_log_end has =
             entry_at(stage->raft, own ? raft_durable(stage->raft) : raft_match(stage->raft, m->id));
         if (has.term != 0 && member_votes(m))

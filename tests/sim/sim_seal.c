@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "address.h"
-#include "gate.h"
+#include "edge/edge.h"
 #include "sim_internal.h"
 #include "wire.h"
 

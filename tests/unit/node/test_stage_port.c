@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "stage_port.h"
+#include "edge/edge.h"
 #include "suite.h"
 
 #define CLUSTER        7u

@@ -9,8 +9,8 @@
 #define CONCLAVE_NODE_GATE_H
 
 #include "acceptor.h"
+#include "core/core.h"
 #include "dialer.h"
-#include "node_memory.h"
 #include "port/port.h"
 
 #define GATE_HANDSHAKES 256u // datagrams that wait for the thread that does handshakes
@@ -83,6 +83,12 @@ static inline void gate_name_leader(struct gate *gate, uint64_t endpoint) { // 0
         atomic_store_explicit(&gate->acceptor.leader, endpoint, memory_order_relaxed);
 }
 uint64_t gate_address_of(const struct gate *gate, uint64_t endpoint); // 0: its channel has ended
+// These five are described in node.h.
+void gate_set_wall_clock(struct gate *gate, uint64_t wall_s);
+struct node_handshake *gate_next_handshake(struct gate *gate);
+void gate_end_handshake(struct gate *gate);
+uint64_t gate_take_refused(struct gate *gate, enum node_refusal refusal);
+const char *gate_cipher(const struct gate *gate);
 const char *gate_counter_name(uint32_t counter);
 uint64_t gate_counter(const void *gate, uint32_t counter); // `gate` is NULL in an open node
 

@@ -241,3 +241,24 @@ uint64_t gate_counter(const void *owner, uint32_t counter) {
     return counter < ACCEPTOR_COUNTERS ? gate->acceptor.counters[counter]
                                        : gate->dialer.counters[counter - ACCEPTOR_COUNTERS];
 }
+
+void gate_set_wall_clock(struct gate *gate, uint64_t wall_s) {
+    atomic_store_explicit(&gate->acceptor.wall_s, wall_s, memory_order_relaxed);
+}
+
+struct node_handshake *gate_next_handshake(struct gate *gate) {
+    uint32_t next = gate->handshakes.answered;
+    return next != gate->handshakes.asked ? &gate->handshakes.list[next % GATE_HANDSHAKES] : NULL;
+}
+
+void gate_end_handshake(struct gate *gate) {
+    gate->handshakes.answered++;
+}
+
+uint64_t gate_take_refused(struct gate *gate, enum node_refusal refusal) {
+    return atomic_exchange(&gate->refused[refusal], 0);
+}
+
+const char *gate_cipher(const struct gate *gate) {
+    return cipher_name(gate->dialer.cipher);
+}

@@ -1,12 +1,11 @@
-// See stage_port.h.
-#include "stage_port.h"
+// See edge.h.
+#include "edge.h"
 
 #include <stdatomic.h>
 #include <string.h>
 
 #include "address.h"
 #include "counters.h"
-#include "trace.h"
 
 static void count_frames(struct stage_port *stage, uint32_t counter, uint64_t n) {
     COUNTER_ADD(stage->counters[counter], n);

@@ -4,13 +4,17 @@
 //
 // Load is shed only here. When consensus falls behind, frames of other nodes take precedence, and
 // requests of clients get the reply BUSY, also if a follower has passed them on. Sealed renewals and releases come between the two.
-#ifndef CONCLAVE_STAGE_PORT_H
-#define CONCLAVE_STAGE_PORT_H
+//
+// This stage may run on a thread of its own. It sees only the port, its rings and the node's options.
+#ifndef CONCLAVE_NODE_EDGE_H
+#define CONCLAVE_NODE_EDGE_H
+
+#include <rte_cycles.h>
 
 #include "gate.h"
 #include "path.h"
 #include "port/port.h"
-#include "rings.h"
+#include "rings/rings.h"
 #include "wire.h"
 
 // Packets for receiving.
@@ -58,6 +62,11 @@ struct stage_port {
     _Atomic uint64_t stranger;
     _Atomic uint64_t stranger_cluster;
 };
+
+// The counter for the moments in traces. `ticks` is node_options.ticks.
+static inline uint64_t trace_ticks(uint64_t (*ticks)(void)) {
+    return ticks != NULL ? ticks() : rte_rdtsc();
+}
 
 uint32_t stage_port_poll(struct stage_port *stage, uint64_t now_ns);
 uint32_t stage_port_send(struct stage_port *stage,

@@ -1,11 +1,11 @@
 // Names the [limits] that are too small for the cluster's state.
 #include <stdio.h>
 
-#include "stage_consensus.h"
+#include "core.h"
 
-bool consensus_limits_text(const struct stage_consensus *stage, char text[LIMITS_TEXT_BYTES]) {
-    struct machine_limits need = machine_limits_refused(stage->machine),
-                          have = stage->options.limits;
+bool core_limits_text(const struct core *core, const struct machine *machine,
+                      char text[LIMITS_TEXT_BYTES]) {
+    struct machine_limits need = machine_limits_refused(machine), have = core->options.limits;
     const struct {
         const char *name;
         uint32_t need, have;

@@ -1,0 +1,40 @@
+// See core.h.
+#include "core.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "conclave_random.h"
+
+void core_create(struct core *core, const struct node_options *options) {
+    core->options = *options;
+    core->limits_mark = machine_limits_mark(&options->limits);
+    core->random = options->seed;
+    core->memory.lender = options->lender;
+}
+
+void *core_take(struct core *core, size_t bytes, char error[256]) {
+    return node_memory_take(&core->memory, bytes, error);
+}
+
+uint64_t core_random(struct core *core) {
+    return random_next(&core->random) | 1u;
+}
+
+void core_fail(struct core *core, const char *format, ...) {
+    if (core->failure != NULL) return; // later failures are only consequences of the first
+    va_list list;
+    va_start(list, format);
+    vsnprintf(core->failure_text, sizeof core->failure_text, format, list);
+    va_end(list);
+    __atomic_store_n(&core->failure, core->failure_text, __ATOMIC_RELEASE);
+}
+
+struct raft_event *core_add_event(struct core *core, enum raft_event_type type) {
+    assert(core->event_count < RAFT_EVENTS_MAX);
+    struct raft_event *event = &core->events[core->event_count++];
+    memset(event, 0, sizeof *event);
+    event->type = type;
+    return event;
+}

@@ -1,0 +1,67 @@
+// What all parts of the consensus stage share: the options, the time of the round, the events and
+// effects of Raft, the counters and the memory. Something belongs here only if most parts need it.
+//
+// The core knows no other part. Each field names who may write it; all parts may read it. node.h
+// includes options.h by itself, so that programs need not see the rest.
+#ifndef CONCLAVE_NODE_CORE_H
+#define CONCLAVE_NODE_CORE_H
+
+#include <assert.h>
+#include <stdatomic.h>
+
+#include "consensus_counters.h"
+#include "counters.h"
+#include "node_memory.h"
+#include "options.h"
+
+struct core {
+    struct node_options options;
+    uint32_t limits_mark; // of this node's [limits], see machine_limits_mark()
+
+    // The stage writes these.
+    uint64_t now_ns, started_ns;
+    uint64_t birth;              // id of the cluster, chosen when it began. 0: not known yet
+    bool founder;                // the cluster begins with this node's state, and has not begun yet
+    struct raft_effects effects; // of the last raft_step()
+
+    // snapshot/ sets this while it rebuilds the state machine. No other part may use that meanwhile.
+    bool restoring;
+
+    // The functions below write these.
+    atomic_bool review_due;
+    const char *failure; // why the stage has stopped. NULL: it has not
+    uint64_t random;
+    uint32_t event_count;
+    _Atomic uint64_t counters[CONSENSUS_COUNTERS];
+    struct raft_event events[RAFT_EVENTS_MAX]; // for the next raft_step()
+    struct node_memory memory;
+    char failure_text[256];
+};
+
+void core_create(struct core *core, const struct node_options *options);
+// Zeroed memory for a part, while the node opens. NULL: `error` says what to do.
+void *core_take(struct core *core, size_t bytes, char error[256]);
+
+static inline void core_count(struct core *core, enum consensus_counter counter, uint64_t n) {
+    if (n > 0) COUNTER_ADD(core->counters[counter], n);
+}
+// Adds an event for the next raft_step(). The caller fills it in.
+struct raft_event *core_add_event(struct core *core, enum raft_event_type type);
+uint64_t core_random(struct core *core); // never 0
+
+// Asks the leader to review the members and the limit of the state, because something has happened
+// that may need a change of them. Any thread may call this.
+static inline void core_ask_for_review(struct core *core) {
+    atomic_store_explicit(&core->review_due, true, memory_order_relaxed);
+}
+
+// Stops the stage. The text is for the operator.
+void core_fail(struct core *core, const char *format, ...) __attribute__((format(printf, 2, 3)));
+// After a fault or a failed restore: which limits are too small. False: they are not the reason.
+#define LIMITS_TEXT_BYTES 200u
+bool core_limits_text(const struct core *core, const struct machine *machine,
+                      char text[LIMITS_TEXT_BYTES]);
+#define TOO_OLD_TEXT                                                                               \
+    "this release is too old for the cluster. Install the release that the other nodes run"
+
+#endif
