@@ -22,7 +22,7 @@ void consensus_on_notice(void *context, const struct machine_notice *notice) {
     // All nodes apply the entry, but only the leader sends the event: followers are later.
     if (raft_role(stage->raft) == WIRE_ROLE_LEADER) {
         struct wire_event *event =
-            consensus_new_message(stage, waiter->endpoint, WIRE_EVENT, 0, sizeof *event);
+            comms_new_message(stage->comms, waiter->endpoint, WIRE_EVENT, 0, sizeof *event);
         if (event != NULL) {
             core_count(&stage->core, CONSENSUS_COUNT_EVENTS_SENT, 1);
             event->session = notice->session;
@@ -123,8 +123,8 @@ uint32_t consensus_apply(struct stage_consensus *stage, bool output_waits) {
         }
         if (endpoint == 0) continue;
         consensus_remember_waiter(stage, &reply, endpoint);
-        consensus_send_reply(stage, endpoint, &reply, reply.number, reply.value,
-                             reply.value_length);
+        comms_send_reply(stage->comms, endpoint, &reply, reply.number, reply.value,
+                         reply.value_length);
         if (next == stage->trace.applying) consensus_trace_applied(stage, endpoint);
     }
     core_count(&stage->core, CONSENSUS_COUNT_APPLIED, applied);

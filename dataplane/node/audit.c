@@ -9,7 +9,6 @@
 #include <string.h>
 
 #include "base.h"
-#include "edge/edge.h"
 #include "stage_consensus.h"
 
 // Any identity can cause denials and releases by token. So they get only one record for each of
@@ -41,12 +40,9 @@ static struct node_audit *begin_record(struct stage_consensus *stage, uint64_t e
         return NULL;
     }
     struct node_audit *record = &audit->records[written % AUDIT_KEPT];
-    uint64_t relay = (endpoint & ENDPOINT_RELAY) >> ENDPOINT_RELAY_SHIFT;
-    *record =
-        (struct node_audit){.address = relay != 0 ? stage->peers.list[relay - 1].endpoint
-                                                  : gate_address_of(stage->links.gate, endpoint),
-                            .relayed = relay != 0,
-                            .request = *request};
+    *record = (struct node_audit){.address = comms_client_address(stage->comms, endpoint),
+                                  .relayed = (endpoint & ENDPOINT_RELAY) != 0,
+                                  .request = *request};
     memcpy(record->text, request + 1, request->name_length + request->value_length);
     name_caller(stage, request->head.flags, &record->who);
     return record;

@@ -22,7 +22,7 @@ static void answer(struct stage_consensus *stage, const struct backup_question *
     uint64_t at = status == WIRE_OK ? question->offset - backup->block_offset : 0;
     uint32_t bytes =
         status == WIRE_OK ? (uint32_t)min_u64(backup->block_bytes - at, WIRE_BACKUP_BYTES) : 0;
-    consensus_send_reply(stage, question->endpoint, &reply, 0, backup->block + at, bytes);
+    comms_send_reply(stage->comms, question->endpoint, &reply, 0, backup->block + at, bytes);
     core_count(&stage->core,
                status == WIRE_OK ? CONSENSUS_COUNT_BACKUP_BYTES : CONSENSUS_COUNT_BACKUP_REFUSED,
                status == WIRE_OK ? bytes : 1);
@@ -98,8 +98,8 @@ static bool announce_stream(struct stage_consensus *stage, uint64_t endpoint,
                                         .op = WIRE_OP_BACKUP,
                                         .stream = backup->stream,
                                         .total = stage->snapshots.newest.bytes};
-    consensus_send_reply(stage, endpoint, &reply, number - applied + stage->snapshots.newest.index,
-                         NULL, 0);
+    comms_send_reply(stage->comms, endpoint, &reply,
+                     number - applied + stage->snapshots.newest.index, NULL, 0);
     return true;
 }
 

@@ -66,7 +66,7 @@ bool consensus_admit_caller(struct stage_consensus *stage, uint64_t endpoint,
     // A follower that has stamped the request may be behind too.
     if (may_be_behind(stage) || machine_stamp_is_outdated(stage->machine, request->head.flags)) {
         core_count(&stage->core, CONSENSUS_COUNT_BUSY_ROLES, 1);
-        consensus_refuse(stage, endpoint, request, WIRE_BUSY);
+        comms_refuse(stage->comms, endpoint, request, WIRE_BUSY);
         return false;
     }
     const struct machine_reply reply = {.session = request->session,
@@ -75,7 +75,7 @@ bool consensus_admit_caller(struct stage_consensus *stage, uint64_t endpoint,
                                         .status = WIRE_DENIED,
                                         .detail = denial};
     consensus_audit_denial(stage, endpoint, request, denial, caller->sender);
-    consensus_send_reply(stage, endpoint, &reply, 0, NULL, 0);
+    comms_send_reply(stage->comms, endpoint, &reply, 0, NULL, 0);
     return false;
 }
 

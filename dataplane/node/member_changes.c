@@ -22,10 +22,10 @@ static void propose_table(struct stage_consensus *stage, const struct wire_membe
 void consensus_members_stepped(struct stage_consensus *stage) {
     struct consensus_members *members = &stage->members;
     members->proposed = false;
-    consensus_peers_follow_table(stage);
+    comms_follow_table(stage->comms);
     const struct wire_member *own = members_find(raft_members(stage->raft), stage->core.options.id);
     members->own_is_recorded |=
-        own != NULL && consensus_member_endpoint(stage, own) == stage->peers.own;
+        own != NULL && comms_member_endpoint(stage->comms, own) == comms_own_endpoint(stage->comms);
     core_ask_for_review(&stage->core);
     stage->roll_call.due_ns = 0;
 }
@@ -51,9 +51,9 @@ static void record_address(const struct stage_consensus *stage, struct wire_memb
 static void record_addresses(const struct stage_consensus *stage, struct wire_members *table) {
     bool first = table->version == 0;
     for (struct wire_member *member = table->list; member < table->list + table->count; member++) {
-        const struct consensus_peer *peer = peers_find(&stage->peers, member->id);
+        const struct peer *peer = comms_find_peer(stage->comms, member->id);
         if (peer == NULL && (first || !stage->members.own_is_recorded))
-            record_address(stage, member, stage->peers.own);
+            record_address(stage, member, comms_own_endpoint(stage->comms));
         if (peer != NULL && (first || (peer->moved && raft_peer_answers(stage->raft, peer->id,
                                                                         stage->core.now_ns))))
             record_address(stage, member, peer->endpoint);
@@ -64,7 +64,7 @@ static void record_addresses(const struct stage_consensus *stage, struct wire_me
 // ---------------------------------------------------------------- voters
 
 // Thesis 4.2.1: each round ends when the learner has what the leader had at its beginning.
-static void time_round(struct stage_consensus *stage, struct consensus_peer *peer) {
+static void time_round(struct stage_consensus *stage, struct peer *peer) {
     uint64_t match = raft_match(stage->raft, peer->id), last = raft_last(stage->raft);
     bool in_time = stage->core.now_ns - peer->round.began_ns <= stage->core.options.election_ns;
     bool ended = match != 0 && match >= min_u64(peer->round.index, last);
@@ -75,7 +75,7 @@ static void time_round(struct stage_consensus *stage, struct consensus_peer *pee
 }
 
 static bool has_caught_up(const struct stage_consensus *stage, uint16_t id) {
-    const struct consensus_peer *peer = peers_find(&stage->peers, id);
+    const struct peer *peer = comms_find_peer(stage->comms, id);
     return peer != NULL && peer->round.short_enough && works(stage, id);
 }
 
@@ -118,7 +118,7 @@ void stage_consensus_follow_members(struct stage_consensus *stage,
 static bool has_work(const struct stage_consensus *stage, const struct wire_members *table) {
     bool work = !raft_members_committed(stage->raft) || members_lag(table, &stage->members.first);
     for (const struct wire_member *m = table->list; m < table->list + table->count; m++) {
-        const struct consensus_peer *peer = peers_find(&stage->peers, m->id);
+        const struct peer *peer = comms_find_peer(stage->comms, m->id);
         work |= m->goal == WIRE_GOAL_GONE || (m->goal == WIRE_GOAL_VOTER && !member_votes(m));
         work |= member_is_unheard(m);
         work |= peer != NULL && peer->moved && wire_group_number(stage->core.options.group) == 0;
@@ -155,7 +155,7 @@ void consensus_members_step(struct stage_consensus *stage) {
     atomic_store(&stage->core.review_due,
                  machine_applied(stage->machine) < raft_commit(stage->raft));
     if (machine_level(stage->machine) < MACHINE_LEVEL_MEMBERS) return;
-    EACH_MEMBER(stage, table, member, peer) {
+    EACH_MEMBER(stage->comms, table, member, peer) {
         if (!member_votes(member)) time_round(stage, peer);
     }
     bool may_change = raft_may_change_members(stage->raft);
@@ -187,10 +187,11 @@ static struct wire_progress progress_of(const struct stage_consensus *stage,
 // An operator has moved the member, but it still runs where it was.
 static bool is_at_old_address(const struct stage_consensus *stage,
                               const struct wire_member *member) {
-    uint64_t recorded = consensus_member_endpoint(stage, member);
-    const struct consensus_peer *peer = peers_find(&stage->peers, member->id);
+    uint64_t recorded = comms_member_endpoint(stage->comms, member);
+    const struct peer *peer = comms_find_peer(stage->comms, member->id);
     if (recorded == 0) return false;
-    if (peer == NULL) return stage->members.own_is_recorded && recorded != stage->peers.own;
+    if (peer == NULL)
+        return stage->members.own_is_recorded && recorded != comms_own_endpoint(stage->comms);
     return recorded != peer->endpoint && !peer->moved &&
            raft_peer_answers(stage->raft, peer->id, stage->core.now_ns);
 }
@@ -199,7 +200,7 @@ void consensus_answer_member_list(struct stage_consensus *stage, uint64_t endpoi
                                   const struct wire_request *request) {
     const struct wire_members *table = machine_members(stage->machine);
     if (table == NULL || raft_role(stage->raft) != WIRE_ROLE_LEADER) {
-        consensus_refuse(stage, endpoint, request, table == NULL ? WIRE_BUSY : WIRE_NOT_LEADER);
+        comms_refuse(stage->comms, endpoint, request, table == NULL ? WIRE_BUSY : WIRE_NOT_LEADER);
         return;
     }
     struct wire_member_list list = {.members = members_for_clients(table)};
@@ -208,8 +209,8 @@ void consensus_answer_member_list(struct stage_consensus *stage, uint64_t endpoi
         list.at_old_address |= (uint64_t)is_at_old_address(stage, &table->list[i]) << i;
     }
     const struct machine_reply reply = {.sequence = request->sequence, .op = request->op};
-    consensus_send_reply(stage, endpoint, &reply, machine_number(stage->machine), &list,
-                         sizeof list);
+    comms_send_reply(stage->comms, endpoint, &reply, machine_number(stage->machine), &list,
+                     sizeof list);
 }
 
 // WIRE_OK: the table is as requested, and committed.
@@ -254,5 +255,5 @@ void consensus_change_members(struct stage_consensus *stage, uint64_t endpoint,
     if (reply.status == WIRE_OK)
         consensus_queue_read(stage, endpoint, request);
     else
-        consensus_send_reply(stage, endpoint, &reply, 0, NULL, 0);
+        comms_send_reply(stage->comms, endpoint, &reply, 0, NULL, 0);
 }

@@ -96,10 +96,10 @@ static void ask_for_gap(struct stage_consensus *stage) {
     uint64_t before = mend->next - 1;
     if (mend->next <= remnants->base) return; // the wanted log contradicts the snapshot
     while (before > remnants->base && remnants_at(remnants, before) == NULL) before--;
-    consensus_flush(stage); // each message gets its own frame
-    for (uint32_t i = 0; i < stage->peers.count; i++) {
-        struct consensus_route route = consensus_route_to(stage, stage->peers.list[i].id);
-        struct wire_mend *out = consensus_node_message(stage, route, WIRE_MEND, 0, sizeof *out);
+    comms_flush(stage->comms); // each message gets its own frame
+    EACH_PEER(stage->comms, peer) {
+        struct route route = comms_route_to(stage->comms, peer->id);
+        struct wire_mend *out = comms_node_message(stage->comms, route, WIRE_MEND, 0, sizeof *out);
         if (out == NULL) continue; // the next step asks again
         out->first = before + 1;
         out->prev_term = before > remnants->base ? remnants_term(remnants, before)
@@ -107,7 +107,7 @@ static void ask_for_gap(struct stage_consensus *stage) {
         out->next = mend->next;
         out->next_term = mend->next_term;
         out->birth = stage->core.birth;
-        consensus_flush(stage);
+        comms_flush(stage->comms);
         core_count(&stage->core, CONSENSUS_COUNT_MENDS_ASKED, 1);
     }
 }
@@ -255,7 +255,7 @@ static struct raft_entry offered_entry(const struct stage_consensus *stage,
 }
 
 static void answer_with_entries(struct stage_consensus *stage, const struct wire_mend *in,
-                                struct consensus_route back) {
+                                struct route back) {
     struct offer offer = in->birth == stage->core.birth ? find_offer(stage, in) : (struct offer){0};
     bool differs = offer.asked_term != 0 && offer.asked_term != in->prev_term;
     uint32_t bytes = 0, count = 0;
@@ -264,16 +264,15 @@ static void answer_with_entries(struct stage_consensus *stage, const struct wire
         return;
     }
     for (; !differs && offer.first + count <= offer.last; count++) {
-        uint32_t more =
-            consensus_entry_bytes(offered_entry(stage, &offer, offer.first + count).length);
+        uint32_t more = comms_entry_bytes(offered_entry(stage, &offer, offer.first + count).length);
         if (bytes + more > WIRE_APPEND_ENTRY_BYTES) break;
         bytes += more;
     }
-    if (stage->peers.have_table)
+    if (comms_has_table(stage->comms))
         back.endpoint |= ENDPOINT_NARROW; // without a leader, nobody probes the path
-    consensus_flush(stage);               // the message gets its own frame
-    struct wire_mend *out = consensus_node_message(stage, back, WIRE_MEND, WIRE_MEND_ANSWER,
-                                                   (uint32_t)sizeof *out + bytes);
+    comms_flush(stage->comms);            // the message gets its own frame
+    struct wire_mend *out = comms_node_message(stage->comms, back, WIRE_MEND, WIRE_MEND_ANSWER,
+                                               (uint32_t)sizeof *out + bytes);
     if (out == NULL) return; // the other node asks again
     out->first = differs ? in->first : offer.first;
     out->prev_term = differs ? in->prev_term : offer.prev_term;
@@ -284,15 +283,15 @@ static void answer_with_entries(struct stage_consensus *stage, const struct wire
     uint8_t *at = (uint8_t *)(out + 1);
     for (uint32_t i = 0; i < count; i++) {
         struct raft_entry entry = offered_entry(stage, &offer, offer.first + i);
-        consensus_write_entry(at, &entry);
-        at += consensus_entry_bytes(entry.length);
+        comms_write_entry(at, &entry);
+        at += comms_entry_bytes(entry.length);
     }
-    consensus_flush(stage);
+    comms_flush(stage->comms);
     core_count(&stage->core, CONSENSUS_COUNT_MENDS_ANSWERED, 1);
 }
 
 void consensus_on_mend(struct stage_consensus *stage, const struct wire_mend *in,
-                       struct consensus_route back) {
+                       struct route back) {
     struct consensus_mend *mend = &stage->mend;
     if ((in->head.flags & WIRE_MEND_ANSWER) == 0) {
         answer_with_entries(stage, in, back);

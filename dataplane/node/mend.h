@@ -2,7 +2,7 @@
 #ifndef CONCLAVE_NODE_MEND_H
 #define CONCLAVE_NODE_MEND_H
 
-#include "peers.h"
+#include "comms/comms.h"
 #include "remnants.h"
 #include "wire.h"
 
@@ -26,7 +26,7 @@ size_t consensus_mend_bytes(const struct stage_consensus *stage);
 void consensus_mend_begin(struct stage_consensus *stage, struct store *store, void *memory);
 uint32_t consensus_mend(struct stage_consensus *stage); // only while mend.active
 void consensus_on_mend(struct stage_consensus *stage, const struct wire_mend *in,
-                       struct consensus_route back);
+                       struct route back);
 // For operators: all nodes have had the time to repair their logs, but this one still lacks entries.
 bool consensus_mend_is_stuck(const struct stage_consensus *stage);
 

@@ -138,10 +138,11 @@ static bool open_port(struct node *node, const struct node_options *o, char erro
 
 static bool open_consensus(struct node *node, char error[256]) {
     const struct consensus_links links = {
-        .from_port = node->rings[PORT_TO_CONSENSUS],
-        .to_port_empty = node->rings[CONSENSUS_TO_PORT_EMPTY],
-        .to_port = node->rings[CONSENSUS_TO_PORT],
-        .from_port_empty = node->rings[PORT_TO_CONSENSUS_EMPTY],
+        .comms = {.from_port = node->rings[PORT_TO_CONSENSUS],
+                  .to_port_empty = node->rings[CONSENSUS_TO_PORT_EMPTY],
+                  .to_port = node->rings[CONSENSUS_TO_PORT],
+                  .from_port_empty = node->rings[PORT_TO_CONSENSUS_EMPTY],
+                  .gate = node->port.gate},
         .to_wal = node->rings[CONSENSUS_TO_WAL],
         .from_wal = node->rings[WAL_TO_CONSENSUS],
         .wal_used_percent = &node->wal.used_percent,
@@ -149,7 +150,6 @@ static bool open_consensus(struct node *node, char error[256]) {
         .wal_urgent = &node->wal.urgent,
         .port_traced = &node->port.traced,
         .counters = &node->counters,
-        .gate = node->port.gate,
     };
     return stage_consensus_open(&node->consensus, &links, node->wal.store, &node->recovered, error);
 }
@@ -202,7 +202,7 @@ void node_reserve_space(struct node *node, uint64_t state_bytes) {
 }
 
 void node_set_addresses(struct node *node, uint16_t id, const uint64_t *endpoints, uint32_t count) {
-    stage_consensus_set_addresses(&node->consensus, id, endpoints, count);
+    comms_set_addresses(node->consensus.comms, id, endpoints, count);
 }
 
 void node_follow_members(struct node *node, const struct wire_members *first) {
@@ -279,7 +279,7 @@ uint64_t node_damages(const struct node *node) {
     return node->consensus.core.counters[CONSENSUS_COUNT_SCRUB_DAMAGE];
 }
 struct node_misplaced node_misplaced(const struct node *node) {
-    return node->consensus.misplaced;
+    return comms_misplaced(node->consensus.comms);
 }
 bool node_has_members(const struct node *node) {
     return raft_members(node->consensus.raft)->version != 0;

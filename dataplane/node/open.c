@@ -125,12 +125,10 @@ bool stage_consensus_open(struct stage_consensus *stage, const struct consensus_
                           struct store *store, const struct store_recovered *found,
                           char error[256]) {
     stage->links = *links;
-    if (!packet_pool_create(&stage->outbox.packets, OUTBOX_PACKETS)) {
-        snprintf(error, 256, "not enough memory for the packets that this node sends");
-        return false;
-    }
     return open_clients(stage, error) && open_writer(stage, store, error) &&
-           open_raft(stage, found, error);
+           open_raft(stage, found, error) &&
+           (stage->comms = comms_open(&stage->core, stage->raft, stage->machine, &links->comms,
+                                      error)) != NULL;
 }
 
 void stage_consensus_provide_memory(struct stage_consensus *stage) {
@@ -143,7 +141,7 @@ void stage_consensus_provide_memory(struct stage_consensus *stage) {
 }
 
 void stage_consensus_close(struct stage_consensus *stage) {
-    packet_pool_destroy(&stage->outbox.packets);
+    comms_close(stage->comms);
     node_memory_return_all(&stage->core.memory);
 }
 
@@ -259,7 +257,7 @@ bool stage_consensus_recover(struct stage_consensus *stage, struct store *store,
     if (on_disk && !recover_log(stage, store, error)) return false;
     stage->audit.old_until = raft_last(stage->raft);
     raft_start(stage->raft, now_ns);
-    consensus_peers_begin(stage);
+    comms_begin(stage->comms);
     consensus_members_stepped(stage);
     consensus_scrub_begin(stage);
     consensus_roll_call_begin(stage, found);

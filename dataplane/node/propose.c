@@ -28,7 +28,7 @@ void consensus_propose(struct stage_consensus *stage, uint64_t endpoint,
                                request); // others have filled the queue, but not the log
     } else {
         core_count(&stage->core, CONSENSUS_COUNT_BUSY_LOG, 1);
-        consensus_refuse(stage, endpoint, request, WIRE_BUSY);
+        comms_refuse(stage->comms, endpoint, request, WIRE_BUSY);
     }
 }
 
@@ -64,8 +64,8 @@ void consensus_settle_proposals(struct stage_consensus *stage) {
             bool leads = raft_role(stage->raft) == WIRE_ROLE_LEADER;
             core_count(&stage->core, leads ? CONSENSUS_COUNT_BUSY_LOG : CONSENSUS_COUNT_NOT_LEADER,
                        1);
-            consensus_refuse(stage, endpoint, proposals->made[i].request,
-                             leads ? WIRE_BUSY : WIRE_NOT_LEADER);
+            comms_refuse(stage->comms, endpoint, proposals->made[i].request,
+                         leads ? WIRE_BUSY : WIRE_NOT_LEADER);
         }
     }
     proposals->count = proposals->own_count = 0;

@@ -16,7 +16,7 @@ struct tally { // of the other voters
     uint16_t disagreement;       // enum wire_wait
 };
 
-static bool must_answer(const struct stage_consensus *stage, const struct consensus_peer *peer) {
+static bool must_answer(const struct stage_consensus *stage, const struct peer *peer) {
     const struct wire_members *newer = roll_call_newer_table(stage);
     return member_votes(members_find(raft_members(stage->raft), peer->id)) ||
            (newer != NULL && member_votes(members_find(newer, peer->id)));
@@ -59,8 +59,7 @@ static void count_answer(struct tally *tally, const struct wire_hello *said) {
 // `recent`: ignore disagreements of nodes that have been silent since.
 static struct tally count_others(const struct stage_consensus *stage, bool recent) {
     struct tally tally = {.term = raft_term(stage->raft), .newest = roll_call_own_newest(stage)};
-    for (uint32_t i = 0; i < stage->peers.count; i++) {
-        const struct consensus_peer *peer = &stage->peers.list[i];
+    EACH_PEER(stage->comms, peer) {
         if (!must_answer(stage, peer)) continue;
         bool fresh = roll_call_is_fresh(stage, peer);
         uint16_t disagreement = find_disagreement(stage, &peer->roll.said);
@@ -78,8 +77,7 @@ static struct tally count_others(const struct stage_consensus *stage, bool recen
 // have no data yet, and so no birth id.
 static uint32_t count_joined(const struct stage_consensus *stage, struct raft_log_end founder) {
     uint32_t joined = 0;
-    for (uint32_t i = 0; i < stage->peers.count; i++) {
-        const struct consensus_peer *peer = &stage->peers.list[i];
+    EACH_PEER(stage->comms, peer) {
         const struct wire_hello *said = &peer->roll.said;
         joined += must_answer(stage, peer) && roll_call_is_fresh(stage, peer) && said->birth == 0 &&
                   !(said->head.flags & WIRE_HELLO_FOUNDER) && said->last_term == founder.term &&
@@ -158,8 +156,7 @@ void stage_consensus_health(const struct stage_consensus *stage, struct wire_hea
     bool for_silent = !odd && health->wait != WIRE_WAIT_NOTHING &&
                       (health->wait < WIRE_WAIT_JOIN || health->wait == WIRE_WAIT_ENTRIES);
     if (odd) health->on[on++] = tally.odd;
-    for (uint32_t i = 0; i < stage->peers.count; i++) {
-        const struct consensus_peer *peer = &stage->peers.list[i];
+    EACH_PEER(stage->comms, peer) {
         if (!must_answer(stage, peer)) continue;
         if (raft_peer_recovering(stage->raft, peer->id) && lost < WIRE_HEALTH_NODES)
             health->lost[lost++] = peer->id;

@@ -14,7 +14,7 @@ void consensus_queue_read(struct stage_consensus *stage, uint64_t endpoint,
     // to change.
     if (reads->last - reads->first == READS_MAX || consensus_awaits_birth(stage)) {
         core_count(&stage->core, CONSENSUS_COUNT_BUSY_READS, 1);
-        consensus_refuse(stage, endpoint, request, WIRE_BUSY);
+        comms_refuse(stage->comms, endpoint, request, WIRE_BUSY);
         return;
     }
     (void)core_add_event(&stage->core, RAFT_EVENT_READ);
@@ -36,7 +36,7 @@ void consensus_release_reads(struct stage_consensus *stage) {
     uint32_t aborted = effects->reads_aborted;
     for (uint32_t i = 0; i < aborted; i++) {
         const struct consensus_read *read = &reads->waiting[(reads->ready + i) % READS_MAX];
-        consensus_refuse(stage, read->endpoint, &read->asked.request, WIRE_NOT_LEADER);
+        comms_refuse(stage->comms, read->endpoint, &read->asked.request, WIRE_NOT_LEADER);
     }
     core_count(&stage->core, CONSENSUS_COUNT_READS_ABORTED, aborted);
     if (aborted == 0) return;
@@ -88,7 +88,7 @@ static void answer_read(struct stage_consensus *stage, const struct consensus_re
     // the next page, so this node must not answer any more.
     bool paged = request->op == WIRE_OP_LEASE_LIST || request->op == WIRE_OP_PLACES;
     if (paged && raft_role(stage->raft) != WIRE_ROLE_LEADER) {
-        consensus_refuse(stage, read->endpoint, request, WIRE_NOT_LEADER);
+        comms_refuse(stage->comms, read->endpoint, request, WIRE_NOT_LEADER);
         return;
     }
     if (request->op == WIRE_OP_MEMBER_CHANGE) {
@@ -100,15 +100,15 @@ static void answer_read(struct stage_consensus *stage, const struct consensus_re
     uint32_t bytes = machine_query(stage->machine, time_ns, request, &reply, value);
     if (expiry_is_uncommitted(stage->machine, request, &reply)) {
         core_count(&stage->core, CONSENSUS_COUNT_BUSY_EXPIRING, 1);
-        consensus_refuse(stage, read->endpoint, request, WIRE_BUSY);
+        comms_refuse(stage->comms, read->endpoint, request, WIRE_BUSY);
         return;
     }
     if (reply.status == WIRE_DENIED) consensus_excuse_old_stamp(stage, request, &reply);
     if (reply.status == WIRE_DENIED)
         consensus_audit_denial(stage, read->endpoint, request, reply.detail, NULL);
     consensus_remember_waiter(stage, &reply, read->endpoint);
-    consensus_send_reply(stage, read->endpoint, &reply, machine_number(stage->machine), value,
-                         bytes);
+    comms_send_reply(stage->comms, read->endpoint, &reply, machine_number(stage->machine), value,
+                     bytes);
     core_count(&stage->core, CONSENSUS_COUNT_READS, 1);
 }
 

@@ -29,16 +29,8 @@ static void decode_append(struct stage_consensus *stage, const struct wire_appen
     }
 }
 
-static void note_reported(struct stage_consensus *stage, struct consensus_peer *peer,
-                          const struct wire_append_reply *in) {
-    if (in->room_kib != peer->reported.room_kib) core_ask_for_review(&stage->core);
-    peer->reported.limits = in->limits;
-    peer->reported.room_kib = in->room_kib;
-    peer->reported.heard_ns = stage->core.now_ns;
-}
-
 // Fills in the body of the Raft message. False: this message is not for Raft.
-static bool decode_message(struct stage_consensus *stage, struct consensus_peer *peer,
+static bool decode_message(struct stage_consensus *stage, struct peer *peer,
                            const struct wire_head *head, struct raft_message *m) {
     switch (head->type) {
     case WIRE_VOTE: {
@@ -66,7 +58,7 @@ static bool decode_message(struct stage_consensus *stage, struct consensus_peer 
         m->append_reply.context = in->context;
         m->append_reply.incarnation = in->incarnation;
         m->append_reply.promise_us = in->promise_us;
-        note_reported(stage, peer, in);
+        comms_note_reported(stage->comms, peer, in);
         return true;
     }
     case WIRE_SNAPSHOT: {
@@ -92,7 +84,7 @@ static bool decode_message(struct stage_consensus *stage, struct consensus_peer 
 }
 
 // False: the message is not for Raft, or not yet.
-static bool is_for_raft(struct stage_consensus *stage, struct consensus_peer *peer,
+static bool is_for_raft(struct stage_consensus *stage, struct peer *peer,
                         const struct wire_head *head) {
     switch (head->type) {
     case WIRE_VOTE:
@@ -107,14 +99,14 @@ static bool is_for_raft(struct stage_consensus *stage, struct consensus_peer *pe
         consensus_on_members(stage, (const struct wire_members_message *)head);
         return false;
     case WIRE_PROBE:
-        path_note_answer(&peer->path, consensus_current_packet(stage)->length);
+        path_note_answer(&peer->path, comms_current_packet(stage->comms)->length);
         return false;
     default:
         return true;
     }
 }
 
-static void handle_node_message(struct stage_consensus *stage, struct consensus_peer *peer,
+static void handle_node_message(struct stage_consensus *stage, struct peer *peer,
                                 const struct wire_head *head) {
     if (!is_for_raft(stage, peer, head)) return;
     struct raft_event *event = core_add_event(&stage->core, RAFT_EVENT_MESSAGE);
@@ -142,7 +134,7 @@ static void refuse_counted(struct stage_consensus *stage, uint64_t endpoint,
                            const struct wire_request *request, uint16_t status,
                            enum consensus_counter counter) {
     core_count(&stage->core, counter, 1);
-    consensus_refuse(stage, endpoint, request, status);
+    comms_refuse(stage->comms, endpoint, request, status);
 }
 
 static void handle_read(struct stage_consensus *stage, uint64_t endpoint,
@@ -195,47 +187,6 @@ static void handle_request(struct stage_consensus *stage, struct wire_head *head
 
 // ---------------------------------------------------------------- frames
 
-// Only a node with all its data leads, campaigns, or calls its disk whole.
-static bool vouches_for_sender(const struct stage_consensus *stage, const struct wire_frame *frame,
-                               const struct wire_head *first) {
-    if (frame->counter == 0 || frame->flags != 0) return false;
-    if (first->type == WIRE_HELLO)
-        return stage->core.birth != 0 &&
-               ((const struct wire_hello *)first)->state == WIRE_DISK_WHOLE;
-    return first->type == WIRE_APPEND || first->type == WIRE_SNAPSHOT || first->type == WIRE_VOTE;
-}
-
-static void note_misplaced(struct stage_consensus *stage, uint16_t id, uint64_t endpoint) {
-    if (id == stage->core.options.id || peers_find(&stage->peers, id) != NULL)
-        stage->misplaced = (struct node_misplaced){.from = endpoint,
-                                                   .expected = consensus_endpoint_of(stage, id),
-                                                   .heard_ns = stage->core.now_ns,
-                                                   .id = id};
-}
-
-// NULL: the frame must be dropped.
-static struct consensus_peer *admit_sender(struct stage_consensus *stage,
-                                           const struct packet *packet,
-                                           const struct wire_head *first) {
-    const struct wire_frame *frame = (const struct wire_frame *)packet->data;
-    const struct wire_members *applied = machine_members(stage->machine);
-    struct consensus_peer *peer = peers_find(&stage->peers, frame->source);
-    bool foreign = frame->counter != stage->core.birth && frame->counter != 0 &&
-                   stage->core.birth != 0 && !(frame->flags & WIRE_FRAME_RELAY);
-    if (foreign || (applied != NULL && members_have_retired(applied, frame->source)))
-        peer = NULL;
-    else if (peer != NULL && peer->endpoint == packet->endpoint)
-        peer->heard_ns = stage->core.now_ns;
-    else
-        peer = consensus_admit_stranger(stage, frame->source, packet->endpoint,
-                                        vouches_for_sender(stage, frame, first));
-    if (peer == NULL && !foreign) note_misplaced(stage, frame->source, packet->endpoint);
-    if (peer == NULL && first->type != WIRE_HELLO)
-        core_count(&stage->core, foreign ? CONSENSUS_COUNT_DROP_BIRTH : CONSENSUS_COUNT_DROP_SOURCE,
-                   1);
-    return peer;
-}
-
 static inline struct wire_head *next_message(struct packet *packet, uint32_t *offset) {
     const struct wire_head *head = wire_next(packet->data, offset);
     return head != NULL
@@ -255,7 +206,8 @@ static void handle_requests(struct stage_consensus *stage, struct packet *packet
 // A follower that still serves unsealed frames may pass on requests without a stamp.
 static void handle_relayed_requests(struct stage_consensus *stage, struct packet *packet,
                                     uint64_t endpoint) {
-    bool needs_stamp = stage->links.gate != NULL && !stage->core.options.security.accepts_open;
+    bool needs_stamp =
+        stage->core.options.security.secrets != NULL && !stage->core.options.security.accepts_open;
     uint32_t offset = 0;
     for (struct wire_head *head; (head = next_message(packet, &offset)) != NULL;) {
         const struct caller_stamp caller = {.stamp = head->flags};
@@ -268,16 +220,6 @@ static void handle_relayed_requests(struct stage_consensus *stage, struct packet
     }
 }
 
-// A node may be set back to an older release. It then says so with a HELLO, except for the first release,
-// which cannot run in a cluster with a birth id.
-static void note_release(const struct stage_consensus *stage, struct consensus_peer *peer,
-                         const struct wire_frame *frame, const struct wire_head *first) {
-    if (first->type == WIRE_HELLO)
-        peer->knows_target = ((const struct wire_hello *)first)->level >= MACHINE_LEVEL_7;
-    else if (stage->core.birth == 0 && frame->target == 0)
-        peer->knows_target = false;
-}
-
 // HELLO is handled for every sender, even for one with a wrong address or birth id, because it shows
 // what is wrong with other nodes.
 static void handle_node_frame(struct stage_consensus *stage, struct packet *packet) {
@@ -285,8 +227,7 @@ static void handle_node_frame(struct stage_consensus *stage, struct packet *pack
     uint32_t offset = 0;
     const struct wire_head *head = wire_next(packet->data, &offset);
     if (head == NULL) return;
-    struct consensus_peer *peer = admit_sender(stage, packet, head);
-    if (peer != NULL) note_release(stage, peer, frame, head);
+    struct peer *peer = comms_admit_sender(stage->comms, packet, head);
     if (head->type == WIRE_HELLO) {
         consensus_on_hello(stage, (const struct wire_hello *)head, frame->source, packet->endpoint,
                            peer);
@@ -296,9 +237,9 @@ static void handle_node_frame(struct stage_consensus *stage, struct packet *pack
         do handle_node_message(stage, peer, head);
         while ((head = wire_next(packet->data, &offset)) != NULL);
     } else if (head->type == WIRE_REQUEST) {
-        handle_relayed_requests(stage, packet, consensus_relayed_client(stage, peer, packet));
+        handle_relayed_requests(stage, packet, comms_relayed_client(stage->comms, peer, packet));
     } else {
-        consensus_relay_to_client(stage, packet);
+        comms_relay_to_client(stage->comms, packet);
     }
 }
 
@@ -306,30 +247,20 @@ static void handle_frame(struct stage_consensus *stage, struct packet *packet) {
     const struct wire_frame *frame = (const struct wire_frame *)packet->data;
     if (frame->source != 0)
         handle_node_frame(stage, packet);
-    else if (!(frame->flags & WIRE_FRAME_RELAY) || !consensus_relay_to_leader(stage, packet))
+    else if (frame->flags & WIRE_FRAME_RELAY && comms_can_relay(stage->comms) &&
+             consensus_stamp_frame(stage, packet))
+        comms_relay_to_leader(stage->comms, packet);
+    else
         handle_requests(stage, packet);
 }
 
 uint32_t consensus_receive(struct stage_consensus *stage) {
-    struct consensus_inbox *inbox = &stage->inbox;
-    inbox->entry_count = 0;
-    while (inbox->packet_count < PACKET_BURST &&
-           stage->core.event_count + INBOX_FRAME_EVENTS <= RAFT_EVENTS_MAX) {
-        void *packet;
-        if (ring_take(stage->links.from_port, &packet, 1) == 0) break;
-        inbox->packets[inbox->packet_count++] = packet;
+    uint32_t count = 0;
+    stage->inbox.entry_count = 0;
+    for (; stage->core.event_count + INBOX_FRAME_EVENTS <= RAFT_EVENTS_MAX; count++) {
+        struct packet *packet = comms_next_packet(stage->comms);
+        if (packet == NULL) break;
         handle_frame(stage, packet);
     }
-    return inbox->packet_count;
-}
-
-void consensus_return_packets(struct stage_consensus *stage) {
-    struct consensus_inbox *inbox = &stage->inbox;
-    if (inbox->packet_count == 0) return;
-    ring_put(stage->links.to_port_empty, (void *const *)inbox->packets, inbox->packet_count);
-    inbox->packet_count = 0;
-}
-
-const struct packet *consensus_current_packet(const struct stage_consensus *stage) {
-    return stage->inbox.packets[stage->inbox.packet_count - 1];
+    return count;
 }

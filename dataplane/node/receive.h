@@ -13,9 +13,7 @@
 #define INBOX_ENTRIES (PACKET_BURST * (WIRE_APPEND_ENTRY_BYTES / 24u))
 
 struct consensus_inbox { // of this round
-    uint32_t packet_count;
     uint32_t entry_count;
-    struct packet *packets[PACKET_BURST];
     struct raft_entry entries[INBOX_ENTRIES];
 };
 
@@ -24,10 +22,5 @@ struct stage_consensus;
 // Takes frames from the port stage and turns their messages into events. Returns the number of
 // frames.
 uint32_t consensus_receive(struct stage_consensus *stage);
-// Gives the frames back to the port stage, after the round. Until then, events and messages point
-// into them.
-void consensus_return_packets(struct stage_consensus *stage);
-// The packet whose messages are being handled.
-const struct packet *consensus_current_packet(const struct stage_consensus *stage);
 
 #endif

@@ -62,7 +62,7 @@ uint32_t roll_call_hash(const struct wire_members *members) {
     return hash;
 }
 
-bool roll_call_is_fresh(const struct stage_consensus *stage, const struct consensus_peer *peer) {
+bool roll_call_is_fresh(const struct stage_consensus *stage, const struct peer *peer) {
     return peer->roll.heard_ns != 0 && stage->core.now_ns - peer->roll.heard_ns <= ANSWER_FRESH_NS;
 }
 
@@ -76,7 +76,7 @@ const struct wire_members *roll_call_newer_table(const struct stage_consensus *s
 // answers count. On the first start of the cluster, all answers count.
 uint32_t consensus_common_level(const struct stage_consensus *stage) {
     uint32_t level = MACHINE_LEVEL_NEWEST;
-    EACH_MEMBER(stage, raft_members(stage->raft), member, peer) {
+    EACH_MEMBER(stage->comms, raft_members(stage->raft), member, peer) {
         if (stage->core.options.all_new && peer->roll.heard_ns == 0) continue;
         bool heard = stage->roll_call.first_start ? peer->roll.heard_ns != 0
                                                   : roll_call_is_fresh(stage, peer);
@@ -88,15 +88,15 @@ uint32_t consensus_common_level(const struct stage_consensus *stage) {
 
 // ---------------------------------------------------------------- asking and answering
 
-static void send_hello(struct stage_consensus *stage, struct consensus_route route, uint32_t flags,
+static void send_hello(struct stage_consensus *stage, struct route route, uint32_t flags,
                        uint64_t nonce, bool misplaced) {
     const struct consensus_roll_call *roll = &stage->roll_call;
     struct raft_log_end newest = roll_call_own_newest(stage),
                         known = witness_newest(stage, route.node);
-    consensus_flush(stage); // the message gets its own frame
+    comms_flush(stage->comms); // the message gets its own frame
     if (stage->core.founder) flags |= WIRE_HELLO_FOUNDER;
     struct wire_hello *hello =
-        consensus_node_message(stage, route, WIRE_HELLO, flags, sizeof *hello);
+        comms_node_message(stage->comms, route, WIRE_HELLO, flags, sizeof *hello);
     if (hello == NULL) return; // the question will be repeated
     hello->nonce = nonce;
     hello->disk = roll->disk_id;
@@ -109,39 +109,38 @@ static void send_hello(struct stage_consensus *stage, struct consensus_route rou
     hello->members = roll_call_hash(raft_members(stage->raft)) ^ misplaced;
     hello->level = MACHINE_LEVEL_NEWEST;
     hello->state = roll_call_own_disk(stage);
-    consensus_flush(stage);
+    comms_flush(stage->comms);
 }
 
 // A silent node may have moved, so all its addresses get the question.
-static void repeat_question(struct stage_consensus *stage, struct consensus_peer *peer) {
+static void repeat_question(struct stage_consensus *stage, struct peer *peer) {
     uint64_t endpoints[PEER_ENDPOINTS_MAX];
-    uint32_t count = consensus_peer_endpoints(stage, peer, endpoints);
-    if (count > 1 && !consensus_peer_is_silent(stage, peer)) count = 1;
+    uint32_t count = comms_peer_endpoints(stage->comms, peer, endpoints);
+    if (count > 1 && !comms_peer_is_silent(stage->comms, peer)) count = 1;
     peer->roll.asked_ns = stage->core.now_ns;
     for (uint32_t i = 0; i < count; i++)
-        send_hello(stage, (struct consensus_route){endpoints[i], peer->id}, 0, peer->roll.nonce,
-                   false);
+        send_hello(stage, (struct route){endpoints[i], peer->id}, 0, peer->roll.nonce, false);
 }
 
 // Answers to earlier questions no longer count.
-static void send_question(struct stage_consensus *stage, struct consensus_peer *peer) {
+static void send_question(struct stage_consensus *stage, struct peer *peer) {
     peer->roll.nonce = core_random(&stage->core) << 16 | peer->id;
     peer->roll.open_until_ns = stage->core.now_ns + stage->core.options.election_ns;
     repeat_question(stage, peer);
 }
 
-static void send_members(struct stage_consensus *stage, struct consensus_route route) {
+static void send_members(struct stage_consensus *stage, struct route route) {
     struct raft_log_end newest = roll_call_own_newest(stage);
     // A node that has lost entries may also have lost tables.
     if (raft_below_floor(stage->raft) || stage->core.restoring) return;
-    struct wire_members_message *message = consensus_node_message(
-        stage, route, WIRE_MEMBERS,
+    struct wire_members_message *message = comms_node_message(
+        stage->comms, route, WIRE_MEMBERS,
         raft_members_committed(stage->raft) ? WIRE_MEMBERS_COMMITTED : 0, sizeof *message);
     if (message == NULL) return;
     message->last_term = newest.term;
     message->last_index = newest.index;
     message->members = *raft_members(stage->raft);
-    consensus_flush(stage);
+    comms_flush(stage->comms);
 }
 
 // Every node gets an answer, even one that this node does not know.
@@ -149,7 +148,7 @@ static void answer_question(struct stage_consensus *stage, const struct wire_hel
                             uint16_t source, uint64_t endpoint, bool admitted) {
     const struct wire_members *table = raft_members(stage->raft);
     bool member = members_find(table, source) != NULL;
-    struct consensus_route back = {endpoint, source, hello->level >= MACHINE_LEVEL_7};
+    struct route back = {endpoint, source, hello->level >= MACHINE_LEVEL_7};
     send_hello(stage, back, WIRE_HELLO_ANSWER, hello->nonce, member && !admitted);
     // A moved disk also has to know up to which entry its table is the newest.
     if (table->version != 0 &&
@@ -172,9 +171,9 @@ void consensus_on_members(struct stage_consensus *stage,
     for (const struct wire_member *member = table->list; member < table->list + table->count;
          member++) {
         if (member->id == stage->core.options.id || !member_votes(member)) continue;
-        struct consensus_peer *peer = consensus_add_peer(stage, member->id);
+        struct peer *peer = comms_add_peer(stage->comms, member->id);
         if (roll_call_newer_table(stage) != NULL)
-            peer->recorded = consensus_member_endpoint(stage, member);
+            peer->recorded = comms_member_endpoint(stage->comms, member);
     }
     stage->roll_call.due_ns = 0;
 }
@@ -197,7 +196,7 @@ static bool asks_another_node(const struct stage_consensus *stage, const struct 
 }
 
 void consensus_on_hello(struct stage_consensus *stage, const struct wire_hello *hello,
-                        uint16_t source, uint64_t endpoint, struct consensus_peer *peer) {
+                        uint16_t source, uint64_t endpoint, struct peer *peer) {
     core_count(&stage->core, CONSENSUS_COUNT_HELLOS, 1);
     bool answer = (hello->head.flags & WIRE_HELLO_ANSWER) != 0;
     bool foreign = hello->birth != 0 && stage->core.birth != 0 && hello->birth != stage->core.birth;
@@ -205,8 +204,8 @@ void consensus_on_hello(struct stage_consensus *stage, const struct wire_hello *
     if (!answer && !stage->core.restoring)
         answer_question(stage, hello, source, endpoint, peer != NULL || foreign);
     if (foreign && source != stage->core.options.id &&
-        consensus_endpoint_of(stage, source) == endpoint) {
-        peer = peers_find(&stage->peers, source);
+        comms_endpoint_of(stage->comms, source) == endpoint) {
+        peer = comms_find_peer(stage->comms, source);
         peer->roll.said = *hello; // only for the operator, see stage_consensus_health()
         peer->roll.heard_ns = 0;
     }
@@ -223,7 +222,7 @@ void consensus_on_hello(struct stage_consensus *stage, const struct wire_hello *
 }
 
 // The round trip may be longer than a heartbeat, so a new question each time would outrun all answers.
-static bool ask_first(struct stage_consensus *stage, struct consensus_peer *peer,
+static bool ask_first(struct stage_consensus *stage, struct peer *peer,
                       enum consensus_counter dropped, bool at_once) {
     core_count(&stage->core, dropped, 1);
     if (stage->core.now_ns - peer->roll.asked_ns < stage->core.options.heartbeat_ns && !at_once)
@@ -239,12 +238,12 @@ static bool ask_first(struct stage_consensus *stage, struct consensus_peer *peer
 // cluster has no birth id: it may be a copy from before the cluster got one.
 static bool may_be_first_release(const struct stage_consensus *stage) {
     const struct wire_frame *frame =
-        (const struct wire_frame *)consensus_current_packet(stage)->data;
+        (const struct wire_frame *)comms_current_packet(stage->comms)->data;
     return stage->core.birth == 0 && frame->counter == 0;
 }
 
 bool consensus_admit_vote(struct stage_consensus *stage, const struct wire_vote *vote,
-                          struct consensus_peer *peer) {
+                          struct peer *peer) {
     if (may_be_first_release(stage)) return true;
     struct raft_log_end candidate = {vote->last_term, vote->last_index};
     bool lacks = raft_log_end_before(candidate, witness_newest(stage, peer->id));
@@ -254,7 +253,7 @@ bool consensus_admit_vote(struct stage_consensus *stage, const struct wire_vote 
 
 // A former leader's entries could hide that this node lacks something, and the two could then commit
 // others in place of the lost ones.
-bool consensus_admit_unheard_leader(struct stage_consensus *stage, struct consensus_peer *peer) {
+bool consensus_admit_unheard_leader(struct stage_consensus *stage, struct peer *peer) {
     return may_be_first_release(stage) || raft_recovering(stage->raft) ||
            ask_first(stage, peer, CONSENSUS_COUNT_DROP_UNKNOWN_LEADER, false);
 }
@@ -262,20 +261,20 @@ bool consensus_admit_unheard_leader(struct stage_consensus *stage, struct consen
 // ---------------------------------------------------------------- each round
 
 // UINT64_MAX: only after a change.
-static uint64_t ask_every_ns(const struct stage_consensus *stage,
-                             const struct consensus_peer *peer) {
+static uint64_t ask_every_ns(const struct stage_consensus *stage, const struct peer *peer) {
     bool waits = raft_recovering(stage->raft) || raft_leader(stage->raft) == 0;
     bool leads = raft_role(stage->raft) == WIRE_ROLE_LEADER;
     if (waits || (leads && machine_level(stage->machine) < MACHINE_LEVEL_NEWEST))
         return roll_call_is_fresh(stage, peer) ? ANSWER_FRESH_NS / 2
                                                : stage->core.options.election_ns;
     // A member may have moved, and need not know this leader.
-    if (leads && consensus_peer_is_silent(stage, peer)) return 2 * stage->core.options.election_ns;
+    if (leads && comms_peer_is_silent(stage->comms, peer))
+        return 2 * stage->core.options.election_ns;
     return peer->roll.heard_ns == 0 ? ASK_SLOWLY_NS : UINT64_MAX;
 }
 
 // Members. Without a leader also the other nodes that this one knows of: its table may be out of date.
-static bool is_asked(const struct stage_consensus *stage, const struct consensus_peer *peer) {
+static bool is_asked(const struct stage_consensus *stage, const struct peer *peer) {
     const struct wire_members *table = raft_members(stage->raft),
                               *newer = roll_call_newer_table(stage);
     if (stage->members.removed) return false;
@@ -283,15 +282,14 @@ static bool is_asked(const struct stage_consensus *stage, const struct consensus
     if (raft_leader(stage->raft) != 0) return false;
     // Its own table may have a removal that was never committed.
     if (newer != NULL && member_votes(members_find(newer, peer->id))) return true;
-    return !members_have_retired(table, peer->id) && consensus_is_listed(stage, peer->id);
+    return !members_have_retired(table, peer->id) && comms_is_listed(stage->comms, peer->id);
 }
 
 uint32_t consensus_roll_call(struct stage_consensus *stage) {
     struct consensus_roll_call *roll = &stage->roll_call;
     uint32_t asked = 0;
     roll->due_ns = UINT64_MAX;
-    for (struct consensus_peer *peer = stage->peers.list;
-         peer < stage->peers.list + stage->peers.count; peer++) {
+    EACH_PEER(stage->comms, peer) {
         if (!is_asked(stage, peer)) continue;
         uint64_t every_ns = ask_every_ns(stage, peer);
         bool due = peer->roll.asked_ns == 0 ||

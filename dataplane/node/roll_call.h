@@ -23,21 +23,21 @@ static inline bool roll_call_is_due(const struct consensus_roll_call *roll_call,
 }
 
 struct stage_consensus;
-struct consensus_peer;
+struct peer;
 
 void consensus_roll_call_begin(struct stage_consensus *stage, const struct store_recovered *found);
 uint32_t consensus_roll_call(struct stage_consensus *stage);
 // `peer` is NULL if this node does not accept the sender at this endpoint.
 void consensus_on_hello(struct stage_consensus *stage, const struct wire_hello *hello,
-                        uint16_t source, uint64_t endpoint, struct consensus_peer *peer);
+                        uint16_t source, uint64_t endpoint, struct peer *peer);
 void consensus_on_members(struct stage_consensus *stage,
                           const struct wire_members_message *message);
 // False: Raft must not see this vote yet. First, its sender and this node have to tell each other
 // what they know about the other one's disk.
 bool consensus_admit_vote(struct stage_consensus *stage, const struct wire_vote *vote,
-                          struct consensus_peer *peer);
+                          struct peer *peer);
 // The same for entries and snapshots, from a node that has not answered the roll call yet.
-bool consensus_admit_unheard_leader(struct stage_consensus *stage, struct consensus_peer *peer);
+bool consensus_admit_unheard_leader(struct stage_consensus *stage, struct peer *peer);
 // The highest feature level that all nodes support; 0 if one of them has not said it recently.
 uint32_t consensus_common_level(const struct stage_consensus *stage);
 void consensus_end_first_start(struct stage_consensus *stage); // the cluster has its feature level
@@ -52,7 +52,7 @@ uint32_t roll_call_hash(const struct wire_members *members);
 uint16_t roll_call_own_disk(const struct stage_consensus *stage);              // enum wire_disk
 struct raft_log_end roll_call_own_newest(const struct stage_consensus *stage); // or its floor
 struct raft_log_end roll_call_log_end(const struct stage_consensus *stage);
-bool roll_call_is_fresh(const struct stage_consensus *stage, const struct consensus_peer *peer);
+bool roll_call_is_fresh(const struct stage_consensus *stage, const struct peer *peer);
 // The table of another node whose log is newer than this node's. NULL: none is known.
 const struct wire_members *roll_call_newer_table(const struct stage_consensus *stage);
 // Decides whether this node, whose disk is blank or moved, may vote from now on. `readmitted` gets the

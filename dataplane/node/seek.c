@@ -21,7 +21,7 @@ bool consensus_keep_seeker(struct stage_consensus *stage, uint64_t endpoint,
     struct consensus_seekers *seekers = &stage->seekers;
     uint16_t leader = usable_leader(stage);
     uint64_t missed = request->lost_leader; // endpoint of the leader that the client misses
-    if (missed == 0 || (leader != 0 && consensus_endpoint_of(stage, leader) != missed))
+    if (missed == 0 || (leader != 0 && comms_endpoint_of(stage->comms, leader) != missed))
         return false;
     struct consensus_seeker *seeker = &seekers->waiting[seekers->next++ % SEEKERS_MAX];
     if (seeker->endpoint != 0) core_count(&stage->core, CONSENSUS_COUNT_SEEKERS_FORGOTTEN, 1);
@@ -34,7 +34,7 @@ void consensus_answer_seekers(struct stage_consensus *stage) {
     if (leader == stage->seekers.leader) return;
     stage->seekers.leader = leader;
     if (leader == 0) return;
-    uint64_t endpoint = consensus_endpoint_of(stage, leader);
+    uint64_t endpoint = comms_endpoint_of(stage->comms, leader);
     for (uint32_t i = 0; i < SEEKERS_MAX; i++) {
         struct consensus_seeker *seeker = &stage->seekers.waiting[i];
         if (seeker->endpoint == 0 || seeker->request.lost_leader == endpoint) continue;

@@ -10,8 +10,8 @@ static_assert(WINDOW_CHUNKS <= BLOCK_CHUNKS, "no chunk is more than one block ah
 
 static void report_received(struct stage_consensus *stage, uint16_t peer, uint64_t last_index,
                             uint64_t context, uint64_t offset) {
-    struct wire_snapshot_reply *reply = consensus_node_message(
-        stage, consensus_route_to(stage, peer), WIRE_SNAPSHOT_REPLY, 0, sizeof *reply);
+    struct wire_snapshot_reply *reply = comms_node_message(
+        stage->comms, comms_route_to(stage->comms, peer), WIRE_SNAPSHOT_REPLY, 0, sizeof *reply);
     if (reply == NULL) return;
     reply->term = raft_term(stage->raft);
     reply->last_index = last_index;

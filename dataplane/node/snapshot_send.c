@@ -21,7 +21,7 @@ static uint32_t to_begin(const struct stage_consensus *stage) {
 
 static void begin_transfers(struct stage_consensus *stage, uint32_t set) {
     struct consensus_snapshots *snapshots = &stage->snapshots;
-    EACH_MEMBER(stage, raft_members(stage->raft), member, peer) {
+    EACH_MEMBER(stage->comms, raft_members(stage->raft), member, peer) {
         uint32_t bit = raft_peer_bit(stage->raft, peer->id);
         if (!(set & bit)) continue;
         struct snapshot_sender *s = &snapshots->senders.list[lowest(bit)];
@@ -140,8 +140,9 @@ static uint32_t send_chunk(struct stage_consensus *stage, uint32_t number, uint6
     const struct snapshot_sender *s = &stage->snapshots.senders.list[number];
     uint64_t in_block = offset - s->block_offset;
     uint32_t bytes = (uint32_t)min_u64(s->block_bytes - in_block, CHUNK_BYTES);
-    struct wire_snapshot *out = consensus_node_message(
-        stage, consensus_route_to(stage, s->peer), WIRE_SNAPSHOT, 0, (uint32_t)sizeof *out + bytes);
+    struct wire_snapshot *out =
+        comms_node_message(stage->comms, comms_route_to(stage->comms, s->peer), WIRE_SNAPSHOT, 0,
+                           (uint32_t)sizeof *out + bytes);
     if (out == NULL) return 0;
     out->term = raft_term(stage->raft);
     out->last_index = s->id.index;

@@ -91,7 +91,7 @@ static uint32_t unlimited_if_0(uint32_t room_kib) {
 // The number of working voters that have at least this much room.
 static uint32_t voters_with_room(const struct stage_consensus *stage, uint32_t room_kib) {
     uint32_t count = unlimited_if_0(space_room_kib(&stage->space)) >= room_kib;
-    EACH_MEMBER(stage, raft_members(stage->raft), member, peer) {
+    EACH_MEMBER(stage->comms, raft_members(stage->raft), member, peer) {
         count += member_votes(member) &&
                  raft_peer_works(stage->raft, peer->id, stage->core.now_ns) &&
                  unlimited_if_0(peer->reported.room_kib) >= room_kib;
@@ -115,7 +115,7 @@ bool consensus_limit_state(struct stage_consensus *stage) {
         voters_with_room(stage, own) > half ? own : 0; // the leader needs the room itself
     uint16_t roomy = 0;
     bool lacking = may_be_limited(stage) || own != UINT32_MAX;
-    EACH_MEMBER(stage, table, member, peer) {
+    EACH_MEMBER(stage->comms, table, member, peer) {
         uint32_t room_kib = unlimited_if_0(peer->reported.room_kib);
         lacking |= room_kib != UINT32_MAX;
         if (!member_votes(member) || !raft_peer_works(stage->raft, peer->id, stage->core.now_ns) ||

@@ -1,15 +1,7 @@
 // The round of the consensus stage, and what its parts share. See stage_consensus.h.
 #include "stage_consensus.h"
 
-#include "edge/edge.h"
-
 #include <stdatomic.h>
-
-uint64_t consensus_endpoint_of(const struct stage_consensus *stage, uint16_t node) {
-    if (node == stage->core.options.id) return stage->peers.own;
-    const struct consensus_peer *peer = peers_find(&stage->peers, node);
-    return peer != NULL ? peer->endpoint : 0;
-}
 
 // ---------------------------------------------------------------- leadership transfer
 
@@ -43,15 +35,18 @@ static uint32_t step_raft(struct stage_consensus *stage) {
     return work;
 }
 
-static void tell_gate_who_leads(const struct stage_consensus *stage) {
-    const struct consensus_peer *leader = peers_find(&stage->peers, raft_leader(stage->raft));
-    gate_name_leader(stage->links.gate, leader != NULL ? leader->endpoint : 0);
+static void send_raft_messages(struct stage_consensus *stage) {
+    for (uint32_t i = 0; i < stage->core.effects.message_count; i++) {
+        const struct raft_message *message = &stage->core.effects.messages[i];
+        comms_send_raft_message(stage->comms, message, space_room_kib(&stage->space));
+        if (trace_is_open(&stage->trace)) consensus_trace_message(stage, message);
+    }
 }
 
 uint32_t stage_consensus_poll(struct stage_consensus *stage, uint64_t now_ns) {
     if (stage->core.failure != NULL) return 0;
     set_clock(stage, now_ns);
-    packet_reclaim(&stage->outbox.packets, stage->links.from_port_empty);
+    comms_begin_round(stage->comms);
     if (trace_round_due(&stage->trace, now_ns)) consensus_trace_begin_round(stage);
 
     uint32_t work = consensus_collect_completions(stage);
@@ -64,11 +59,11 @@ uint32_t stage_consensus_poll(struct stage_consensus *stage, uint64_t now_ns) {
         set_clock(stage, stage->core.options.clock(stage->core.options.clock_context));
     work += received + step_raft(stage);
     consensus_answer_seekers(stage);
-    if (stage->links.gate != NULL) tell_gate_who_leads(stage);
+    if (stage->core.options.security.secrets != NULL) comms_tell_gate_who_leads(stage->comms);
     if (trace_is_open(&stage->trace)) consensus_trace_stepped(stage);
     consensus_settle_proposals(stage);
-    consensus_send_raft_messages(stage); // before this node's own write begins (thesis 10.2.1)
-    consensus_flush(stage);
+    send_raft_messages(stage); // before this node's own write begins (thesis 10.2.1)
+    comms_flush(stage->comms);
     uint32_t writes = consensus_persist(stage);
     consensus_snapshot_stepped(stage);
 
@@ -85,11 +80,10 @@ uint32_t stage_consensus_poll(struct stage_consensus *stage, uint64_t now_ns) {
         work += consensus_roll_call(stage);
     if (stage->mend.active) work += consensus_mend(stage);
     if (stage->core.effects.heartbeat) {
-        consensus_probe_paths(stage);
+        comms_probe_paths(stage->comms);
         stage->roll_call.due_ns = 0; // a member may have fallen silent
     }
     if (stage->core.now_ns >= stage->scrub.due_ns) work += consensus_scrub(stage);
-    consensus_flush(stage);
-    consensus_return_packets(stage);
+    comms_end_round(stage->comms);
     return work;
 }

@@ -31,21 +31,18 @@
 #include "audit.h"
 #include "backup.h"
 #include "callers.h"
+#include "comms/comms.h"
 #include "core/core.h"
 #include "member_changes.h"
 #include "mend.h"
 #include "pace.h"
-#include "peers.h"
 #include "persist.h"
-#include "probes.h"
 #include "propose.h"
 #include "reads.h"
 #include "receive.h"
-#include "relay.h"
 #include "roll_call.h"
 #include "scrub.h"
 #include "seek.h"
-#include "send.h"
 #include "snapshot.h"
 #include "space.h"
 #include "trace.h"
@@ -53,15 +50,13 @@
 #include "watch.h"
 #include "witness.h"
 
-struct consensus_links {                        // to the other two stages, and to the node
-    struct rte_ring *from_port, *to_port_empty; // received packets, and their way back
-    struct rte_ring *to_port, *from_port_empty; // packets to send, and their way back
+struct consensus_links { // to the other two stages, and to the node
+    struct comms_links comms;
     struct rte_ring *to_wal, *from_wal;
     const _Atomic uint32_t *wal_used_percent, *wal_failed;
     _Atomic uint32_t *wal_urgent;  // see term_start_is_urgent() in persist.c
     _Atomic uint32_t *port_traced; // the port stage notes when packets pass it
     const struct counters *counters;
-    struct gate *gate; // NULL: the node is open. Only for its functions "for any thread"
 };
 
 struct stage_consensus {
@@ -77,12 +72,11 @@ struct stage_consensus {
     uint64_t warmed; // apply.c: the last entry that was prefetched before its commit
     struct consensus_mend mend;
     struct consensus_writer writer;
-    struct consensus_outbox outbox;
     struct consensus_upkeep upkeep;
     struct consensus_space space;
     struct consensus_scrub scrub;
     struct consensus_members members;
-    struct consensus_peers peers;
+    struct comms *comms;
     struct consensus_witness witness;
     struct consensus_roll_call roll_call;
     struct consensus_pace pace;
@@ -98,7 +92,6 @@ struct stage_consensus {
     uint64_t load_began_ns, load_ns;      // open.c: how long the snapshot took at the start
     bool loaded;                          // open.c: another thread may now index its objects
     size_t provided[MACHINE_REGIONS + 1]; // open.c: bytes that have pages, the last for `waiters`
-    struct node_misplaced misplaced;
 };
 
 // ---- for node.c
@@ -128,8 +121,6 @@ void stage_consensus_health(const struct stage_consensus *stage, struct wire_hea
 // The table that the operator's goals come from. NULL: there is none yet.
 const struct wire_members *stage_consensus_members(const struct stage_consensus *stage);
 // These are for other threads.
-void stage_consensus_set_addresses(struct stage_consensus *stage, uint16_t id,
-                                   const uint64_t *endpoints, uint32_t count);
 void stage_consensus_follow_members(struct stage_consensus *stage,
                                     const struct wire_members *first);
 void stage_consensus_reserve_space(struct stage_consensus *stage, struct store *store,
@@ -140,8 +131,6 @@ void stage_consensus_transfer_leadership(struct stage_consensus *stage, uint16_t
 
 // ---- for all parts
 
-// 0: there is no such node.
-uint64_t consensus_endpoint_of(const struct stage_consensus *stage, uint16_t node);
 void consensus_answer_locally(struct stage_consensus *stage, uint64_t endpoint,
                               const struct wire_request *request); // wire_op_is_local()
 

@@ -13,7 +13,7 @@ void stage_consensus_status(const struct stage_consensus *stage, struct wire_sta
         .leader = raft_leader(raft),
         .role = (uint8_t)raft_role(raft),
         .nodes = (uint16_t)members_voters(raft_members(raft)),
-        .leader_endpoint = consensus_endpoint_of(stage, raft_leader(raft)),
+        .leader_endpoint = comms_endpoint_of(stage->comms, raft_leader(raft)),
         .term = raft_term(raft),
         .commit = raft_commit(raft),
         .applied = machine_applied(stage->machine),
@@ -30,7 +30,7 @@ void stage_consensus_status(const struct stage_consensus *stage, struct wire_sta
         .state_hash = machine_hash(stage->machine),
     };
     if (stage->core.options.memory) status->flags |= WIRE_STATUS_MEMORY;
-    if (stage->links.gate != NULL)
+    if (stage->core.options.security.secrets != NULL)
         status->flags |= WIRE_STATUS_SEALS |
                          (stage->core.options.security.accepts_open ? 0 : WIRE_STATUS_ONLY_SEALED);
     if (raft_recovering(raft)) status->flags |= WIRE_STATUS_RECOVERING;
@@ -96,5 +96,5 @@ void consensus_answer_locally(struct stage_consensus *stage, uint64_t endpoint,
         reply.total = counters_total(stage->links.counters);
         bytes = write_counters(stage, request->skip, value);
     }
-    consensus_send_reply(stage, endpoint, &reply, 0, value, bytes);
+    comms_send_reply(stage->comms, endpoint, &reply, 0, value, bytes);
 }

@@ -28,7 +28,7 @@ static void set_stamping(struct stage_consensus *stage, bool on) {
 // False: the packet arrived before the port stage noted times. Its time is left over from an
 // earlier use.
 static bool current_is_stamped(const struct stage_consensus *stage) {
-    const struct packet *packet = consensus_current_packet(stage);
+    const struct packet *packet = comms_current_packet(stage->comms);
     return atomic_load_explicit(&packet->ticks, memory_order_relaxed) >= stage->trace.stamped_ticks;
 }
 
@@ -122,7 +122,7 @@ void consensus_trace_begin_round(struct stage_consensus *stage) {
 static struct trace *begin_trace(struct stage_consensus *stage) {
     struct consensus_trace *t = &stage->trace;
     struct trace *trace = &t->open[t->last++ % TRACE_OPEN];
-    const struct packet *packet = consensus_current_packet(stage);
+    const struct packet *packet = comms_current_packet(stage->comms);
     t->armed = false;
     t->due_ns = stage->core.now_ns + TRACE_EVERY_NS;
     *trace = (struct trace){.began_ns = stage->core.now_ns};
@@ -176,7 +176,7 @@ void consensus_trace_stepped(struct stage_consensus *stage) {
 // The packet with the last message to this endpoint. The port stage will note when it sends it.
 // NULL: there was no packet left for the message.
 static struct packet *watch_packet(struct stage_consensus *stage, uint64_t endpoint) {
-    struct packet *packet = consensus_packet_for(stage, endpoint);
+    struct packet *packet = comms_packet_for(stage->comms, endpoint);
     if (packet != NULL) atomic_store_explicit(&packet->ticks, 0, memory_order_relaxed);
     return packet;
 }
@@ -188,10 +188,10 @@ void consensus_trace_message(struct stage_consensus *stage, const struct raft_me
         uint64_t offset = trace->index - m->append.prev_index; // in an AppendEntries, from 1
         if (m->type == WIRE_APPEND && trace->op != 0 && trace->sent == NULL &&
             trace->ticks[TRACE_SENT] == 0 && offset - 1 < m->append.count)
-            trace->sent = watch_packet(stage, consensus_endpoint_of(stage, m->peer));
+            trace->sent = watch_packet(stage, comms_endpoint_of(stage->comms, m->peer));
         if (m->type == WIRE_APPEND_REPLY && trace->op == 0 && trace->answer == NULL &&
             trace->ticks[TRACE_ANSWERED] == 0 && m->append_reply.match >= trace->index)
-            trace->answer = watch_packet(stage, consensus_endpoint_of(stage, m->peer));
+            trace->answer = watch_packet(stage, comms_endpoint_of(stage->comms, m->peer));
     }
 }
 

@@ -39,7 +39,7 @@ static void expire_waits(struct stage_consensus *stage, uint64_t time_ns) {
 // ---------------------------------------------------------------- limits
 
 // A node that has been silent for an election timeout may have restarted with smaller limits.
-static bool has_our_limits(const struct stage_consensus *stage, const struct consensus_peer *peer) {
+static bool has_our_limits(const struct stage_consensus *stage, const struct peer *peer) {
     return peer->reported.limits == stage->core.limits_mark &&
            stage->core.now_ns - peer->reported.heard_ns <= stage->core.options.election_ns;
 }
@@ -50,7 +50,7 @@ static bool has_our_limits(const struct stage_consensus *stage, const struct con
 static void raise_limits(struct stage_consensus *stage) {
     const struct node_options *o = &stage->core.options;
     if (!machine_has_spare(stage->machine)) return;
-    EACH_MEMBER(stage, raft_members(stage->raft), member, peer) {
+    EACH_MEMBER(stage->comms, raft_members(stage->raft), member, peer) {
         if (!has_our_limits(stage, peer)) return;
     }
     struct wire_request *request =

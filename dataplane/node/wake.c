@@ -10,7 +10,7 @@
 
 uint64_t stage_consensus_wake_ns(const struct stage_consensus *stage) {
     if (stage->core.failure != NULL) return UINT64_MAX;
-    if (!rte_ring_empty(stage->links.from_port) || !rte_ring_empty(stage->links.from_wal) ||
+    if (comms_has_packets(stage->comms) || !rte_ring_empty(stage->links.from_wal) ||
         atomic_load_explicit(&stage->transfer_to, memory_order_relaxed) != 0 ||
         stage->core.event_count > 0 || consensus_persist_due(stage) || consensus_pace_due(stage) ||
         consensus_apply_due(stage) || consensus_reads_due(stage))

@@ -31,8 +31,8 @@ static void answer_with_moments(struct stage_consensus *stage, uint64_t endpoint
     const struct machine_reply reply = {.sequence = request->sequence,
                                         .op = WIRE_OP_WATCH,
                                         .revision = machine_number(stage->machine) + 1};
-    consensus_send_reply(stage, endpoint, &reply, machine_number(stage->machine), moments,
-                         count * (uint32_t)sizeof *moments);
+    comms_send_reply(stage->comms, endpoint, &reply, machine_number(stage->machine), moments,
+                     count * (uint32_t)sizeof *moments);
 }
 
 // Revision 1 means "from the beginning". If the numbers of this cluster begin later, this returns a
@@ -57,7 +57,7 @@ static bool refuse_over_quota(struct stage_consensus *stage, uint64_t endpoint,
                                         .status = WIRE_FULL,
                                         .detail = WIRE_TABLE_QUOTA + WIRE_QUOTA_WATCHES};
     core_count(&stage->core, CONSENSUS_COUNT_OVER_QUOTA, 1);
-    consensus_send_reply(stage, endpoint, &reply, 0, NULL, 0);
+    comms_send_reply(stage->comms, endpoint, &reply, 0, NULL, 0);
     return true;
 }
 
@@ -77,7 +77,7 @@ void consensus_watch(struct stage_consensus *stage, uint64_t endpoint,
                         stage->core.now_ns + wait_ms * MS_NS))
         return;
     core_count(&stage->core, CONSENSUS_COUNT_BUSY_WATCHES, 1);
-    consensus_refuse(stage, endpoint, request, WIRE_BUSY);
+    comms_refuse(stage->comms, endpoint, request, WIRE_BUSY);
 }
 
 static void send_watch_answer(struct stage_consensus *stage, const struct watch_answer *answer) {
@@ -91,8 +91,8 @@ static void send_watch_answer(struct stage_consensus *stage, const struct watch_
         : answer->status == WIRE_BUSY    ? CONSENSUS_COUNT_BUSY_ROLES
                                          : CONSENSUS_COUNT_WATCHES_ANSWERED;
     core_count(&stage->core, counter, 1);
-    consensus_send_reply(stage, answer->endpoint, &reply, machine_number(stage->machine),
-                         answer->value, answer->bytes);
+    comms_send_reply(stage->comms, answer->endpoint, &reply, machine_number(stage->machine),
+                     answer->value, answer->bytes);
 }
 
 uint32_t consensus_answer_watches(struct stage_consensus *stage) {
@@ -101,7 +101,7 @@ uint32_t consensus_answer_watches(struct stage_consensus *stage) {
     uint32_t work = watch_table_look(&stage->watches.table, applied, stage->core.now_ns),
              budget = WATCH_BUDGET;
     struct watch_answer answer;
-    while (stage->outbox.packets.free_count > PACKETS_RESERVED &&
+    while (comms_free_packets(stage->comms) > PACKETS_RESERVED &&
            watch_table_answer(&stage->watches.table, applied, &budget, &answer))
         send_watch_answer(stage, &answer);
     return work + WATCH_BUDGET - budget;

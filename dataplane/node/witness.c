@@ -45,7 +45,7 @@ static void read_tick(struct stage_consensus *stage, const struct wire_request *
     for (uint32_t i = 0; i < tick->value_length / sizeof(struct wire_seen); i++) {
         struct wire_seen seen;
         memcpy(&seen, (const uint8_t *)(tick + 1) + i * sizeof seen, sizeof seen);
-        struct consensus_peer *peer = peers_find(&stage->peers, seen.node);
+        struct peer *peer = comms_find_peer(stage->comms, seen.node);
         struct raft_log_end had = seen.index <= tick->applied
                                       ? (struct raft_log_end){seen.term, seen.index}
                                       : entry_at(stage->raft, tick->applied);
@@ -69,7 +69,7 @@ static void read_unapplied_ticks(struct stage_consensus *stage) {
 }
 
 struct raft_log_end witness_newest(struct stage_consensus *stage, uint16_t node) {
-    const struct consensus_peer *peer = peers_find(&stage->peers, node);
+    const struct peer *peer = comms_find_peer(stage->comms, node);
     struct raft_log_end newest = {0};
     (void)machine_acknowledged(stage->machine, node, &newest.term, &newest.index);
     read_unapplied_ticks(stage);

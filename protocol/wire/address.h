@@ -4,7 +4,7 @@
 //   bits 0 to 15    the port. Adding n gives the endpoint of group n
 //   bits 16 to 56   an IPv4 address, or a hash of an IPv6 address
 //                   In a node, bit 56 without bit 63: bits 0 to 55 are a client's sealed channel
-//   bits 57 to 61   in the leader: the follower that relays for this client (node/relay.c)
+//   bits 57 to 61   in the leader: the follower that relays for this client (node/comms/relay.c)
 //   bit 62          the path to it loses long frames (path.h)
 //   bit 63          IPv6
 //

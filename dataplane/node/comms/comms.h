@@ -1,0 +1,179 @@
+// How the consensus stage talks to clients and other nodes: the frames that arrive and leave, the
+// addresses of the other nodes, and the paths to them.
+//
+// This part owns the rings to the port stage, the packets that the node sends, and the list of peers.
+// It reads Raft and the state machine, and changes neither. It does not know what a request means.
+#ifndef CONCLAVE_NODE_COMMS_H
+#define CONCLAVE_NODE_COMMS_H
+
+#include "address.h"
+#include "core/core.h"
+#include "packet.h"
+#include "path.h"
+#include "wire.h"
+
+#define OUTBOX_PACKETS 1024u
+
+struct comms_links {
+    struct rte_ring *from_port, *to_port_empty; // received packets, and their way back
+    struct rte_ring *to_port, *from_port_empty; // packets to send, and their way back
+    struct gate *gate; // NULL: the node is open. Only for its functions "for any thread"
+};
+
+struct comms;
+
+// NULL: `error` says what to do.
+struct comms *comms_open(struct core *core, const struct raft *raft, const struct machine *machine,
+                         const struct comms_links *links, char error[256]);
+void comms_close(struct comms *comms);              // may be NULL
+const char *comms_check(const struct comms *comms); // see node_broken_invariant()
+
+// ---- Peers
+//
+// A node has up to three kinds of addresses: the one in the table of members, those in this node's
+// configuration, and the one that it was last heard from. The last one is in use.
+
+// The members, the nodes of the configuration, and those that this node's table does not have yet.
+#define PEERS_MAX 31u
+
+struct peer {
+    uint16_t id;
+    bool moved;          // it has changed its address, and the table does not have the new one yet
+    bool knows_target;   // its release accepts frames that name it
+    uint64_t endpoint;   // in use. 0: none is known
+    uint64_t heard_ns;   // from there. 0: never
+    uint64_t recorded;   // in the newest table that this node knows. 0: none
+    struct {             // from its replies to AppendEntries
+        uint32_t limits; // machine_limits_mark()
+        uint32_t room_kib;
+        uint64_t heard_ns;
+    } reported;
+    struct path path;
+    struct { // probes.c: at the last look
+        uint64_t received, last, probed_ns;
+    } seen;
+
+    // members/ writes the rest. It is stored here so that it is forgotten with the peer.
+    struct {                    // roll_call.c
+        uint64_t nonce;         // of the newest question
+        uint64_t open_until_ns; // it may be repeated until then
+        uint64_t asked_ns;      // 0: not asked yet
+        uint64_t heard_ns;      // when its last valid answer arrived from `endpoint`. 0: none yet
+        struct wire_hello said; // its last answer
+    } roll;
+    struct raft_log_end witnessed; // witness.c: it had this entry, by ticks that were not applied
+    struct { // changes.c: a learner has caught up if a round takes at most an election timeout
+        uint64_t index, began_ns;
+        bool short_enough;
+    } round;
+};
+
+void comms_begin(struct comms *comms);        // after the log has been read
+void comms_follow_table(struct comms *comms); // after raft_members() has changed
+// Any thread may call this. See node_set_addresses().
+void comms_set_addresses(struct comms *comms, uint16_t id, const uint64_t *endpoints,
+                         uint32_t count);
+
+struct peer *comms_find_peer(struct comms *comms, uint16_t id);   // NULL: not known, or this node
+struct peer *comms_add_peer(struct comms *comms, uint16_t id);    // or finds it
+struct peer *comms_peer_at(struct comms *comms, uint32_t number); // from 0. NULL: there are no more
+#define EACH_PEER(comms, peer)                                                                     \
+    for (uint32_t number_ = 0; comms_peer_at(comms, number_) != NULL; number_++)                   \
+        for (struct peer *peer = comms_peer_at(comms, number_); peer != NULL; peer = NULL)
+// Visits the other members of a table.
+#define EACH_MEMBER(comms, table, member, peer)                                                    \
+    for (const struct wire_member *member = (table)->list;                                         \
+         member < (table)->list + (table)->count; member++)                                        \
+        for (struct peer *peer = comms_find_peer(comms, member->id); peer != NULL; peer = NULL)
+
+bool comms_has_table(
+    const struct comms *comms); // then all members support tables, probes and halves
+bool comms_is_listed(const struct comms *comms, uint16_t id); // in the configuration
+bool comms_peer_is_silent(const struct comms *comms, const struct peer *peer);
+uint64_t comms_own_endpoint(const struct comms *comms);
+uint64_t comms_endpoint_of(const struct comms *comms, uint16_t node); // 0: there is no such node
+// Of this node's group. 0: the member has no address.
+uint64_t comms_member_endpoint(const struct comms *comms, const struct wire_member *member);
+// All addresses at which a node may be, the one in use first. Returns their number.
+#define PEER_ENDPOINTS_MAX (2 + NODE_ADDRESSES_MAX)
+uint32_t comms_peer_endpoints(const struct comms *comms, const struct peer *peer,
+                              uint64_t endpoints[PEER_ENDPOINTS_MAX]);
+struct node_misplaced comms_misplaced(const struct comms *comms);
+// Call this after each heartbeat. It probes the paths to members that receive no more entries (path.h).
+void comms_probe_paths(struct comms *comms);
+void comms_tell_gate_who_leads(const struct comms *comms); // only in a secure node
+
+// ---- Receiving
+
+void comms_begin_round(struct comms *comms);
+bool comms_has_packets(const struct comms *comms);
+// The next frame of this round. NULL: there is none, or the round has had PACKET_BURST.
+struct packet *comms_next_packet(struct comms *comms);
+const struct packet *comms_current_packet(const struct comms *comms); // the last one of these
+// The node that has sent this frame, whose first message is `first`. NULL: the frame must be dropped.
+struct peer *comms_admit_sender(struct comms *comms, const struct packet *packet,
+                                const struct wire_head *first);
+void comms_note_reported(struct comms *comms, struct peer *peer,
+                         const struct wire_append_reply *in);
+// Sends all frames, and gives the received ones back. Until then, events may point into them.
+void comms_end_round(struct comms *comms);
+
+// ---- Sending
+
+// Where a message goes. An address may lead to another node than the one that is meant, and a vote or
+// an acknowledgement must count for no other.
+struct route {
+    uint64_t endpoint; // 0: none is known
+    uint16_t node;     // 0: a client
+    bool named; // in the frame. A sealed frame does not need that: its channel ends at the node
+};
+
+static inline struct route peer_route(const struct peer *peer) {
+    return (struct route){peer->endpoint | (peer->path.narrow ? ENDPOINT_NARROW : 0), peer->id,
+                          peer->knows_target};
+}
+
+// Adds a message of `length` bytes to the frame for this client, and fills in its head. The
+// caller writes the rest. NULL: there is no packet left.
+void *comms_new_message(struct comms *comms, uint64_t endpoint, uint16_t type, uint32_t flags,
+                        uint32_t length);
+// The same for another node. Also NULL if the route has no endpoint.
+void *comms_node_message(struct comms *comms, struct route route, uint16_t type, uint32_t flags,
+                         uint32_t length);
+void comms_send_reply(struct comms *comms, uint64_t endpoint, const struct machine_reply *from,
+                      uint64_t index, const void *value, uint32_t bytes);
+// Replies with this status, and without a result. NOT_LEADER tells the client who leads.
+void comms_refuse(struct comms *comms, uint64_t endpoint, const struct wire_request *request,
+                  uint16_t status);
+// `room_kib` is what this node reports about its disk.
+void comms_send_raft_message(struct comms *comms, const struct raft_message *m, uint32_t room_kib);
+uint32_t comms_free_packets(const struct comms *comms);
+// Closes all frames and hands them to the port stage.
+void comms_flush(struct comms *comms);
+struct route comms_route_to(const struct comms *comms, uint16_t node);
+// The packet of the frame that is being filled for this endpoint. NULL: there is none.
+struct packet *comms_packet_for(struct comms *comms, uint64_t endpoint);
+
+// Log entries in a frame: each is a struct wire_entry and its data.
+static inline uint32_t comms_entry_bytes(uint32_t length) {
+    return (uint32_t)sizeof(struct wire_entry) + PADDED(length);
+}
+void comms_write_entry(uint8_t *at, const struct raft_entry *entry);
+
+// ---- Clients that can't reach the leader
+//
+// A follower passes their frames on, and the leader's replies back. Neither node keeps any state for
+// that: the frames between them contain the client's endpoint, and in the leader that endpoint also
+// names the follower (address.h).
+
+bool comms_can_relay(const struct comms *comms); // another node leads, and its address is known
+// For a client's frame with WIRE_FRAME_RELAY, and for the leader's.
+void comms_relay_to_leader(struct comms *comms, const struct packet *packet);
+void comms_relay_to_client(struct comms *comms, const struct packet *packet);
+// Leader: the endpoint of the client whose frame this follower has passed on.
+uint64_t comms_relayed_client(const struct comms *comms, const struct peer *follower,
+                              const struct packet *packet);
+// The address of a client, or of the follower that relays for it. 0: it is no longer known.
+uint64_t comms_client_address(const struct comms *comms, uint64_t endpoint);
+
+#endif
