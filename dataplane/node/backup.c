@@ -41,7 +41,7 @@ static void refuse_waiting(struct stage_consensus *stage, uint16_t status) {
 static void read_next_block(struct stage_consensus *stage) {
     struct consensus_backup *backup = &stage->backup;
     if (backup->reading != 0 || backup->waiting_count == 0) return;
-    struct store_request *request = consensus_take_snapshot_request(stage);
+    struct store_request *request = writer_lend(stage->writer);
     if (request == NULL) {
         refuse_waiting(stage, WIRE_BUSY);
         return;
@@ -51,7 +51,7 @@ static void read_next_block(struct stage_consensus *stage) {
         backup->waiting[0].offset / STORE_SNAPSHOT_BYTES * STORE_SNAPSHOT_BYTES;
     request->snapshot.peer = stage->core.options.id;
     backup->reading = backup->stream;
-    consensus_submit(stage, request);
+    writer_submit(stage->writer, request);
 }
 
 void consensus_backup_read(struct stage_consensus *stage, struct store_request *request) {
@@ -69,7 +69,7 @@ void consensus_backup_read(struct stage_consensus *stage, struct store_request *
     } else {
         refuse_waiting(stage, WIRE_COMPACTED);
     }
-    consensus_return_snapshot_request(stage, request);
+    writer_take_back(stage->writer, request);
     uint32_t kept = 0;
     for (uint32_t i = 0; i < backup->waiting_count; i++)
         if (block_covers(backup, backup->waiting[i].offset))

@@ -2,13 +2,14 @@
 inc_node = include_directories('.')
 node_lib = static_library('conclave_node',
   'apply.c', 'audit.c', 'backup.c', 'callers.c', 'chunk_window.c', 'member_changes.c', 'mend.c', 'node.c', 'open.c',
-  'pace.c', 'persist.c', 'propose.c', 'readmission.c', 'reads.c', 'receive.c', 'remnants.c', 'roll_call.c', 'scrub.c',
-  'seek.c', 'snapshot.c', 'snapshot_receive.c', 'snapshot_restore.c', 'snapshot_send.c', 'snapshot_take.c', 'space.c',
-  'stage_consensus.c', 'stage_wal.c', 'status.c', 'trace.c', 'upkeep.c', 'wake.c', 'watch.c', 'watch_index.c',
-  'watch_past.c', 'watch_table.c', 'witness.c',
+  'pace.c', 'propose.c', 'readmission.c', 'reads.c', 'receive.c', 'remnants.c', 'roll_call.c', 'scrub.c', 'seek.c',
+  'snapshot.c', 'snapshot_receive.c', 'snapshot_restore.c', 'snapshot_send.c', 'snapshot_take.c', 'space.c',
+  'stage_consensus.c', 'status.c', 'trace.c', 'upkeep.c', 'wake.c', 'watch.c', 'watch_index.c', 'watch_past.c',
+  'watch_table.c', 'witness.c',
   'comms/comms.c', 'comms/peers.c', 'comms/probes.c', 'comms/relay.c', 'comms/send.c',
   'core/consensus_counters.c', 'core/core.c', 'core/limits_text.c', 'core/node_memory.c',
   'edge/gate.c', 'edge/stage_port.c',
+  'persist/persist.c', 'persist/stage_wal.c',
   'rings/rings.c',
   include_directories: inc_port,
   dependencies: [raft_dep, machine_dep, storage_dep, security_dep, wire_dep, dpdk_dep])

@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "edge/edge.h"
+#include "persist/persist.h"
 #include "stage_consensus.h"
-#include "stage_wal.h"
 
 enum node_ring {
     PORT_TO_CONSENSUS,
@@ -143,15 +143,11 @@ static bool open_consensus(struct node *node, char error[256]) {
                   .to_port = node->rings[CONSENSUS_TO_PORT],
                   .from_port_empty = node->rings[PORT_TO_CONSENSUS_EMPTY],
                   .gate = node->port.gate},
-        .to_wal = node->rings[CONSENSUS_TO_WAL],
-        .from_wal = node->rings[WAL_TO_CONSENSUS],
-        .wal_used_percent = &node->wal.used_percent,
-        .wal_failed = &node->wal.failed,
-        .wal_urgent = &node->wal.urgent,
+        .wal = &node->wal,
         .port_traced = &node->port.traced,
         .counters = &node->counters,
     };
-    return stage_consensus_open(&node->consensus, &links, node->wal.store, &node->recovered, error);
+    return stage_consensus_open(&node->consensus, &links, &node->recovered, error);
 }
 
 struct node *node_create(const struct node_options *options, char error[256]) {
@@ -239,7 +235,7 @@ uint32_t node_send_port(struct node *node, uint64_t now_ns) {
     return stage_port_send(&node->port, now_ns);
 }
 uint32_t node_complete_consensus(struct node *node, uint64_t now_ns) {
-    if (rte_ring_empty(node->consensus.links.from_wal)) return 0;
+    if (rte_ring_empty(node->wal.to_consensus)) return 0;
     return stage_consensus_poll(&node->consensus, now_ns);
 }
 

@@ -95,40 +95,16 @@ static bool open_clients(struct stage_consensus *stage, char error[256]) {
            (reads->waiting = core_take(&stage->core, reads_bytes, error)) != NULL;
 }
 
-static bool open_writer(struct stage_consensus *stage, struct store *store, char error[256]) {
-    struct consensus_writer *writer = &stage->writer;
-    struct store_request *all[STAGE_WAL_REQUESTS];
-    for (uint32_t i = 0; i < STAGE_WAL_REQUESTS; i++) {
-        struct store_request *request = all[i] = &writer->requests[i];
-        bool append = i < STAGE_APPENDS;
-        bool hard = !append && i < STAGE_APPENDS + STAGE_HARD_STATES;
-        uint32_t bytes = hard ? STORE_BLOCK : STORE_BATCH_BYTES;
-        request->type = append ? STORE_APPEND : hard ? STORE_HARD_STATE : STORE_SNAPSHOT_WRITE;
-        request->data = core_take(&stage->core, bytes, error);
-        if (request->data == NULL) return false;
-        if (append)
-            writer->free_append[writer->free_append_count++] = request;
-        else if (hard)
-            writer->hard_state = request;
-        else
-            writer->free_snapshot[writer->free_snapshot_count++] = request;
-    }
-    int result = store_register_buffers(store, all, STAGE_WAL_REQUESTS);
-    if (result != 0)
-        snprintf(error, 256, "cannot register the buffers for disk writes: %s", strerror(-result));
-    return result == 0;
-}
-static_assert(STAGE_APPENDS + STAGE_HARD_STATES + STAGE_SNAPSHOTS == STAGE_WAL_REQUESTS,
-              "the wal rings hold every request there is");
-
 bool stage_consensus_open(struct stage_consensus *stage, const struct consensus_links *links,
-                          struct store *store, const struct store_recovered *found,
-                          char error[256]) {
+                          const struct store_recovered *found, char error[256]) {
+    struct core *core = &stage->core;
     stage->links = *links;
-    return open_clients(stage, error) && open_writer(stage, store, error) &&
-           open_raft(stage, found, error) &&
-           (stage->comms = comms_open(&stage->core, stage->raft, stage->machine, &links->comms,
-                                      error)) != NULL;
+    if (!open_clients(stage, error) || !open_raft(stage, found, error)) return false;
+    stage->comms = comms_open(core, stage->raft, stage->machine, &links->comms, error);
+    if (stage->comms == NULL) return false;
+    stage->writer = writer_open(core, stage->raft, links->wal, error);
+    if (stage->writer == NULL) return false;
+    return true;
 }
 
 void stage_consensus_provide_memory(struct stage_consensus *stage) {

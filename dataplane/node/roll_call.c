@@ -319,7 +319,7 @@ void consensus_learn_birth(struct stage_consensus *stage) {
     if (birth == stage->core.birth && founder == stage->core.founder) return;
     stage->core.birth = birth;
     stage->core.founder = founder;
-    consensus_save_birth(stage);
+    writer_save_birth(stage->writer);
 }
 
 void consensus_end_first_start(struct stage_consensus *stage) {

@@ -9,11 +9,11 @@ void consensus_scrub_begin(struct stage_consensus *stage) {
 
 uint32_t consensus_scrub(struct stage_consensus *stage) {
     stage->scrub.due_ns = stage->core.now_ns + stage->core.options.scrub_step_ns;
-    if (stage->snapshots.job != JOB_NONE || !consensus_has_snapshot_request(stage)) return 0;
-    struct store_request *request = consensus_take_snapshot_request(stage);
+    if (stage->snapshots.job != JOB_NONE || !writer_can_lend(stage->writer)) return 0;
+    struct store_request *request = writer_lend(stage->writer);
     request->type = STORE_SCRUB;
     stage->scrub.due_ns = UINT64_MAX;
-    consensus_submit(stage, request);
+    writer_submit(stage->writer, request);
     return 1;
 }
 
@@ -28,5 +28,5 @@ void consensus_scrubbed(struct stage_consensus *stage, struct store_request *req
         stage->scrub.wanted <= stage->snapshots.newest.index)
         stage->scrub.wanted = raft_last(stage->raft) + 1;
     if (request->status != 0 && !request->scrub.in_log) stage->snapshots.unreadable = true;
-    consensus_return_snapshot_request(stage, request);
+    writer_take_back(stage->writer, request);
 }

@@ -1,6 +1,4 @@
 // Decides when a snapshot is taken or sent, and which entries leave the log. See snapshot.h.
-#include <stdatomic.h>
-
 #include "stage_consensus.h"
 
 // Entries that leave the log in one round. They may have to be copied to the backlog.
@@ -11,7 +9,7 @@
 // How much of the log is taken by entries that no snapshot covers: on disk or in memory, whichever
 // is fuller.
 static uint32_t log_used_percent(const struct stage_consensus *stage) {
-    uint32_t wal = atomic_load_explicit(stage->links.wal_used_percent, memory_order_relaxed);
+    uint32_t wal = writer_used_percent(stage->writer);
     uint32_t log = raft_log_used(stage->raft, stage->snapshots.newest.index, 100);
     return wal > log ? wal : log;
 }
@@ -27,8 +25,13 @@ bool consensus_needs_snapshot(const struct stage_consensus *stage) {
            (log_used_percent(stage) >= stage->core.options.snapshot_percent || is_asked_for(stage));
 }
 
-bool consensus_waits_for_commit(const struct stage_consensus *stage) {
+static bool waits_for_commit(const struct stage_consensus *stage) {
     return machine_applied(stage->machine) <= stage->snapshots.newest.index;
+}
+
+struct writer_rules consensus_log_rules(const struct stage_consensus *stage) {
+    return (struct writer_rules){.log_is_replaced = stage->snapshots.job == JOB_INSTALL,
+                                 .waits_for_commit = waits_for_commit(stage)};
 }
 
 // Could a follower continue from the newest snapshot?
@@ -51,7 +54,7 @@ static bool take_wanted(const struct stage_consensus *stage) {
     // A whole snapshot would end a transfer. It waits as long as this node's own log has room.
     if (s->sending != 0 && machine_level(stage->machine) < MACHINE_LEVEL_DELTAS)
         limit += (100 - limit) / 2;
-    return log_used_percent(stage) >= limit && !consensus_waits_for_commit(stage);
+    return log_used_percent(stage) >= limit && !waits_for_commit(stage);
 }
 
 // A snapshot contains only entries that are durable in this node's own log (raft.h, duty 8).
@@ -85,7 +88,7 @@ void snapshot_submit(struct stage_consensus *stage, struct store_request *reques
     request->snapshot.time_ns = id->time_ns;
     request->snapshot.offset = offset;
     request->snapshot.final = final;
-    consensus_submit(stage, request);
+    writer_submit(stage->writer, request);
 }
 
 void snapshot_set_newest(struct stage_consensus *stage, const struct store_request *final) {
@@ -137,8 +140,11 @@ static void compact_log(struct stage_consensus *stage) {
 
 // ---------------------------------------------------------------- the round
 
-void consensus_snapshot_completed(struct stage_consensus *stage, struct store_request *request) {
-    if (request->snapshot.peer == stage->core.options.id)
+void consensus_snapshot_completed(void *context, struct store_request *request) {
+    struct stage_consensus *stage = context;
+    if (request->type == STORE_SCRUB)
+        consensus_scrubbed(stage, request);
+    else if (request->snapshot.peer == stage->core.options.id)
         consensus_backup_read(stage, request);
     else if (request->snapshot.peer != 0)
         snapshot_send_read(stage, request);

@@ -14,6 +14,7 @@
 #include "base.h"
 #include "chunk_window.h"
 #include "packet.h"
+#include "persist/persist.h"
 #include "store.h"
 
 enum snapshot_job { //  apply entries   write the log   begin to send
@@ -104,7 +105,7 @@ struct stage_consensus;
 
 // ---- for the rest of the stage, in the order of a round
 
-void consensus_snapshot_completed(struct stage_consensus *stage, struct store_request *request);
+void consensus_snapshot_completed(void *context, struct store_request *request);
 void consensus_keep_chunk(struct stage_consensus *stage, const struct wire_head *head,
                           uint16_t peer);
 void consensus_snapshot_stepped(struct stage_consensus *stage); // after raft_step()
@@ -113,9 +114,7 @@ uint32_t consensus_snapshot_step(struct stage_consensus *stage, bool busy);
 uint64_t consensus_snapshot_wake_ns(const struct stage_consensus *stage);
 // True: the log is so full, on disk or in memory, that it needs a snapshot. Or a backup or the scrub does.
 bool consensus_needs_snapshot(const struct stage_consensus *stage);
-// True: all applied entries are in the newest snapshot. Another one would free no room until more
-// entries are committed.
-bool consensus_waits_for_commit(const struct stage_consensus *stage);
+struct writer_rules consensus_log_rules(const struct stage_consensus *stage);
 
 // ---- for the files above. *_wake_ns() is when *_step() next has something to do
 

@@ -21,7 +21,7 @@ static void report_received(struct stage_consensus *stage, uint16_t peer, uint64
 
 static void end_receiving(struct stage_consensus *stage) {
     for (uint32_t i = 0; i < 2; i++)
-        consensus_return_snapshot_request(stage, stage->snapshots.receiver.blocks[i].request);
+        writer_take_back(stage->writer, stage->snapshots.receiver.blocks[i].request);
     stage->snapshots.receiver = (struct snapshot_receiver){0};
     stage->snapshots.job = JOB_NONE;
 }
@@ -118,7 +118,7 @@ static bool take_chunk(struct stage_consensus *stage, const struct wire_snapshot
     uint64_t bit = 1ull << (at / CHUNK_BYTES);
     if (ahead > 1 || (r->blocks[ahead].have & bit)) return false;
     struct received_block *block = &r->blocks[ahead];
-    if (block->request == NULL) block->request = consensus_take_snapshot_request(stage);
+    if (block->request == NULL) block->request = writer_lend(stage->writer);
     if (block->request == NULL) return false;
     memcpy(block->request->data + at, chunk + 1, chunk->bytes);
     block->have |= bit;
@@ -165,7 +165,7 @@ void snapshot_receive_written(struct stage_consensus *stage, struct store_reques
         core_count(&stage->core, CONSENSUS_COUNT_SNAPSHOTS_RECEIVED, 1);
         report_received(stage, r->peer, r->id.index, r->context, r->id.bytes);
     }
-    consensus_return_snapshot_request(stage, request);
+    writer_take_back(stage->writer, request);
     // A request is free again. The sender may have stopped because there was none.
     if (!r->failed && !installing)
         report_received(stage, r->peer, r->id.index, r->context, r->received);

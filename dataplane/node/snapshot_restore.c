@@ -21,11 +21,11 @@ static void refuse_snapshot(struct stage_consensus *stage) {
 }
 
 static void read_next_block(struct stage_consensus *stage) {
-    struct store_request *request = consensus_take_snapshot_request(stage);
+    struct store_request *request = writer_lend(stage->writer);
     request->type = STORE_SNAPSHOT_READ;
     request->snapshot.offset = stage->snapshots.restorer.asked;
     stage->snapshots.restorer.asked += STORE_SNAPSHOT_BYTES;
-    consensus_submit(stage, request);
+    writer_submit(stage->writer, request);
 }
 
 void snapshot_restore_read(struct stage_consensus *stage, struct store_request *request) {
@@ -37,7 +37,7 @@ void snapshot_restore_read(struct stage_consensus *stage, struct store_request *
     else if (!machine_restore_write(stage->machine, request->data, request->bytes))
         refuse_snapshot(stage);
     stage->snapshots.restorer.restored += request->bytes;
-    consensus_return_snapshot_request(stage, request);
+    writer_take_back(stage->writer, request);
 }
 
 static void finish_restore(struct stage_consensus *stage) {
@@ -56,7 +56,7 @@ static void finish_restore(struct stage_consensus *stage) {
 
 uint64_t snapshot_restore_wake_ns(const struct stage_consensus *stage) {
     const struct consensus_snapshots *s = &stage->snapshots;
-    bool reads = s->restorer.asked < s->newest.bytes && consensus_has_snapshot_request(stage);
+    bool reads = s->restorer.asked < s->newest.bytes && writer_can_lend(stage->writer);
     return reads || s->restorer.restored == s->newest.bytes ? 0 : UINT64_MAX;
 }
 

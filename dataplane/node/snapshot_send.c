@@ -35,7 +35,7 @@ static void end_transfers(struct stage_consensus *stage, uint32_t set) {
     struct snapshot_senders *senders = &stage->snapshots.senders;
     stage->snapshots.sending &= ~set;
     if (stage->snapshots.sending != 0 || senders->reading) return;
-    consensus_return_snapshot_request(stage, senders->reader);
+    writer_take_back(stage->writer, senders->reader);
     senders->reader = NULL;
 }
 
@@ -80,8 +80,7 @@ static uint64_t block_wanted(const struct snapshot_sender *s) {
 static uint32_t to_read_for(const struct stage_consensus *stage) {
     const struct snapshot_senders *senders = &stage->snapshots.senders;
     uint32_t set = 0;
-    if (senders->reading || (senders->reader == NULL && !consensus_has_snapshot_request(stage)))
-        return 0;
+    if (senders->reading || (senders->reader == NULL && !writer_can_lend(stage->writer))) return 0;
     for (uint32_t left = stage->snapshots.sending; left != 0; left &= left - 1) {
         const struct snapshot_sender *s = &senders->list[lowest(left)];
         if (!block_covers(s, s->window.acked)) set |= 1u << lowest(left);
@@ -99,13 +98,13 @@ static void read_block(struct stage_consensus *stage, uint32_t waiting) {
         struct snapshot_sender *s = &senders->list[lowest(left)];
         s->reading = block_wanted(s) == block_wanted(first);
     }
-    if (senders->reader == NULL) senders->reader = consensus_take_snapshot_request(stage);
+    if (senders->reader == NULL) senders->reader = writer_lend(stage->writer);
     senders->reader->type = STORE_SNAPSHOT_READ;
     senders->reader->status = 0;
     senders->reader->snapshot.offset = block_wanted(first);
     senders->reader->snapshot.peer = first->peer;
     senders->reading = true;
-    consensus_submit(stage, senders->reader);
+    writer_submit(stage->writer, senders->reader);
 }
 
 // A transfer that began after the read does not get the block: the stream may have been replaced.

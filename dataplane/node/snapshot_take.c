@@ -52,7 +52,7 @@ static void submit_filled(struct stage_consensus *stage, bool final) {
 // final.
 static void write_slice(struct stage_consensus *stage) {
     struct snapshot_taker *t = &stage->snapshots.taker;
-    if (t->filling == NULL) t->filling = consensus_take_snapshot_request(stage);
+    if (t->filling == NULL) t->filling = writer_lend(stage->writer);
     if (t->slice_bytes == 0) {
         t->slice_from = 0;
         t->slice_bytes = machine_snapshot_read(stage->machine, t->slice, sizeof t->slice);
@@ -72,7 +72,7 @@ static void write_slice(struct stage_consensus *stage) {
 }
 
 uint64_t snapshot_take_wake_ns(const struct stage_consensus *stage) {
-    bool room = stage->snapshots.taker.filling != NULL || consensus_has_snapshot_request(stage);
+    bool room = stage->snapshots.taker.filling != NULL || writer_can_lend(stage->writer);
     return room && machine_snapshot_active(stage->machine) ? 0 : UINT64_MAX;
 }
 
@@ -92,7 +92,7 @@ static void give_up(struct stage_consensus *stage, int32_t status) {
     struct snapshot_taker *t = &stage->snapshots.taker;
     bool too_long = status == -EFBIG && t->part != STORE_PART_WHOLE;
     machine_snapshot_end(stage->machine);
-    consensus_return_snapshot_request(stage, t->filling);
+    writer_take_back(stage->writer, t->filling);
     t->filling = NULL;
     t->failed = true;
     // If one file has used up its space, the next attempt begins a merge in the other one.
@@ -117,5 +117,5 @@ void snapshot_take_written(struct stage_consensus *stage, struct store_request *
     }
     if (--t->in_flight == 0 && !machine_snapshot_active(stage->machine))
         stage->snapshots.job = JOB_NONE;
-    consensus_return_snapshot_request(stage, request);
+    writer_take_back(stage->writer, request);
 }

@@ -49,7 +49,7 @@ uint32_t stage_consensus_poll(struct stage_consensus *stage, uint64_t now_ns) {
     comms_begin_round(stage->comms);
     if (trace_round_due(&stage->trace, now_ns)) consensus_trace_begin_round(stage);
 
-    uint32_t work = consensus_collect_completions(stage);
+    uint32_t work = writer_collect(stage->writer, consensus_snapshot_completed, stage);
     take_transfer_order(stage);
     consensus_upkeep(stage);
     if (stage->pace.holding || stage->snapshots.job == JOB_TAKE) consensus_pace_release(stage);
@@ -64,7 +64,7 @@ uint32_t stage_consensus_poll(struct stage_consensus *stage, uint64_t now_ns) {
     consensus_settle_proposals(stage);
     send_raft_messages(stage); // before this node's own write begins (thesis 10.2.1)
     comms_flush(stage->comms);
-    uint32_t writes = consensus_persist(stage);
+    uint32_t writes = writer_persist(stage->writer, consensus_log_rules(stage));
     consensus_snapshot_stepped(stage);
 
     uint32_t applied = consensus_apply(stage, writes + stage->core.effects.message_count > 0);

@@ -36,7 +36,7 @@
 #include "member_changes.h"
 #include "mend.h"
 #include "pace.h"
-#include "persist.h"
+#include "persist/persist.h"
 #include "propose.h"
 #include "reads.h"
 #include "receive.h"
@@ -52,9 +52,7 @@
 
 struct consensus_links { // to the other two stages, and to the node
     struct comms_links comms;
-    struct rte_ring *to_wal, *from_wal;
-    const _Atomic uint32_t *wal_used_percent, *wal_failed;
-    _Atomic uint32_t *wal_urgent;  // see term_start_is_urgent() in persist.c
+    struct stage_wal *wal;
     _Atomic uint32_t *port_traced; // the port stage notes when packets pass it
     const struct counters *counters;
 };
@@ -71,7 +69,7 @@ struct stage_consensus {
     struct consensus_waiter *waiters; // apply.c, by the slots of claims
     uint64_t warmed; // apply.c: the last entry that was prefetched before its commit
     struct consensus_mend mend;
-    struct consensus_writer writer;
+    struct writer *writer;
     struct consensus_upkeep upkeep;
     struct consensus_space space;
     struct consensus_scrub scrub;
@@ -104,8 +102,7 @@ struct store_loader stage_consensus_loader(struct stage_consensus *stage); // fo
 bool stage_consensus_index(struct stage_consensus *stage);                 // see node_help()
 // Takes all other memory that the stage will ever need.
 bool stage_consensus_open(struct stage_consensus *stage, const struct consensus_links *links,
-                          struct store *store, const struct store_recovered *found,
-                          char error[256]);
+                          const struct store_recovered *found, char error[256]);
 // Rebuilds log and state from the disk. The stage can then be polled.
 bool stage_consensus_recover(struct stage_consensus *stage, struct store *store,
                              const struct store_recovered *found, uint64_t now_ns, char error[256]);

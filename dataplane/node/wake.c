@@ -10,10 +10,10 @@
 
 uint64_t stage_consensus_wake_ns(const struct stage_consensus *stage) {
     if (stage->core.failure != NULL) return UINT64_MAX;
-    if (comms_has_packets(stage->comms) || !rte_ring_empty(stage->links.from_wal) ||
+    if (comms_has_packets(stage->comms) || writer_has_completions(stage->writer) ||
         atomic_load_explicit(&stage->transfer_to, memory_order_relaxed) != 0 ||
-        stage->core.event_count > 0 || consensus_persist_due(stage) || consensus_pace_due(stage) ||
-        consensus_apply_due(stage) || consensus_reads_due(stage))
+        stage->core.event_count > 0 || writer_is_due(stage->writer, consensus_log_rules(stage)) ||
+        consensus_pace_due(stage) || consensus_apply_due(stage) || consensus_reads_due(stage))
         return 0;
     uint64_t wake_ns = raft_wake_ns(stage->raft);
     wake_ns = min_u64(wake_ns, consensus_upkeep_wake_ns(stage));

@@ -12,7 +12,7 @@
 #include <cmocka.h>
 
 #include "disk_memory.h"
-#include "stage_wal.h"
+#include "persist/persist.h"
 #include "suite.h"
 
 static struct {
