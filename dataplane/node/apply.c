@@ -119,13 +119,13 @@ uint32_t consensus_apply(struct stage_consensus *stage, bool output_waits) {
         uint64_t endpoint = consensus_proposer(&stage->proposals, next, entry.term);
         if (audit_may_concern(&reply)) {
             if (endpoint != 0) consensus_excuse_old_stamp(stage, entry.data, &reply);
-            consensus_audit(stage, next, endpoint, entry.data, &reply);
+            audit_entry(stage->audit, next, endpoint, entry.data, &reply);
         }
         if (endpoint == 0) continue;
         consensus_remember_waiter(stage, &reply, endpoint);
         comms_send_reply(stage->comms, endpoint, &reply, reply.number, reply.value,
                          reply.value_length);
-        if (next == stage->trace.applying) consensus_trace_applied(stage, endpoint);
+        if (tracer_follows(stage->tracer, next)) tracer_applied(stage->tracer, endpoint);
     }
     core_count(&stage->core, CONSENSUS_COUNT_APPLIED, applied);
     return applied;

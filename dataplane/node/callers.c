@@ -74,7 +74,7 @@ bool consensus_admit_caller(struct stage_consensus *stage, uint64_t endpoint,
                                         .op = op,
                                         .status = WIRE_DENIED,
                                         .detail = denial};
-    consensus_audit_denial(stage, endpoint, request, denial, caller->sender);
+    audit_denial(stage->audit, endpoint, request, denial, caller->sender);
     comms_send_reply(stage->comms, endpoint, &reply, 0, NULL, 0);
     return false;
 }

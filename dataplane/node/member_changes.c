@@ -249,7 +249,7 @@ void consensus_change_members(struct stage_consensus *stage, uint64_t endpoint,
     bool proposed = stage->members.proposed;
     if (request->mode != WIRE_CHANGE_NOTHING)
         reply.status = try_change(stage, request, &reply.detail);
-    if (stage->members.proposed && !proposed) consensus_audit_members(stage, endpoint, request);
+    if (stage->members.proposed && !proposed) audit_members(stage->audit, endpoint, request);
     core_count(&stage->core, CONSENSUS_COUNT_CHANGES_REFUSED,
                reply.status != WIRE_OK && reply.status != WIRE_BUSY);
     if (reply.status == WIRE_OK)

@@ -1,16 +1,18 @@
 # The node and its stages. The only part of DPDK that they use is rte_ring, which works without EAL.
 inc_node = include_directories('.')
 node_lib = static_library('conclave_node',
-  'apply.c', 'audit.c', 'backup.c', 'callers.c', 'chunk_window.c', 'member_changes.c', 'mend.c', 'node.c', 'open.c',
-  'pace.c', 'propose.c', 'readmission.c', 'reads.c', 'receive.c', 'remnants.c', 'roll_call.c', 'scrub.c', 'seek.c',
+  'apply.c', 'backup.c', 'callers.c', 'chunk_window.c', 'member_changes.c', 'mend.c', 'node.c', 'open.c', 'pace.c',
+  'propose.c', 'readmission.c', 'reads.c', 'receive.c', 'remnants.c', 'roll_call.c', 'scrub.c', 'seek.c',
   'snapshot.c', 'snapshot_receive.c', 'snapshot_restore.c', 'snapshot_send.c', 'snapshot_take.c', 'space.c',
-  'stage_consensus.c', 'status.c', 'trace.c', 'upkeep.c', 'wake.c', 'watch.c', 'watch_index.c', 'watch_past.c',
-  'watch_table.c', 'witness.c',
+  'stage_consensus.c', 'status.c', 'upkeep.c', 'wake.c', 'watch.c', 'watch_index.c', 'watch_past.c', 'watch_table.c',
+  'witness.c',
+  'audit/audit.c',
   'comms/comms.c', 'comms/peers.c', 'comms/probes.c', 'comms/relay.c', 'comms/send.c',
   'core/consensus_counters.c', 'core/core.c', 'core/limits_text.c', 'core/node_memory.c',
   'edge/gate.c', 'edge/stage_port.c',
   'persist/persist.c', 'persist/stage_wal.c',
   'rings/rings.c',
+  'trace/trace.c',
   include_directories: inc_port,
   dependencies: [raft_dep, machine_dep, storage_dep, security_dep, wire_dep, dpdk_dep])
 node_dep = declare_dependency(link_with: [node_lib, conclave_port], include_directories: [inc_port, inc_node],

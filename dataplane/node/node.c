@@ -284,7 +284,7 @@ uint64_t node_state_bytes(const struct node *node) {
     return machine_state_bytes(node->consensus.machine);
 }
 bool node_next_audit(struct node *node, struct node_audit *audit) {
-    return stage_consensus_next_audit(&node->consensus, audit);
+    return audit_next(node->consensus.audit, audit);
 }
 bool node_take_stranger(struct node *node, uint64_t *endpoint, uint64_t *cluster) {
     *endpoint = atomic_exchange_explicit(&node->port.stranger, 0, memory_order_acquire);

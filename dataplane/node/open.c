@@ -104,6 +104,11 @@ bool stage_consensus_open(struct stage_consensus *stage, const struct consensus_
     if (stage->comms == NULL) return false;
     stage->writer = writer_open(core, stage->raft, links->wal, error);
     if (stage->writer == NULL) return false;
+    stage->audit = audit_open(core, stage->comms, stage->machine, error);
+    if (stage->audit == NULL) return false;
+    stage->tracer =
+        tracer_open(core, stage->comms, stage->raft, stage->machine, links->port_traced, error);
+    if (stage->tracer == NULL) return false;
     return true;
 }
 
@@ -231,7 +236,7 @@ bool stage_consensus_recover(struct stage_consensus *stage, struct store *store,
     raft_restore_hard_state(stage->raft, found->term, found->vote);
     if (on_disk && !recover_snapshot(stage, found, error)) return false;
     if (on_disk && !recover_log(stage, store, error)) return false;
-    stage->audit.old_until = raft_last(stage->raft);
+    audit_begin(stage->audit, raft_last(stage->raft));
     raft_start(stage->raft, now_ns);
     comms_begin(stage->comms);
     consensus_members_stepped(stage);

@@ -19,7 +19,8 @@ void consensus_propose(struct stage_consensus *stage, uint64_t endpoint,
     bool ready =
         raft_leader_ready(stage->raft) && !stage->core.restoring && !consensus_awaits_birth(stage);
     if (ready && !stage->pace.holding) {
-        if (stage->trace.armed) consensus_trace_request(stage, request, stage->proposals.count);
+        if (tracer_is_armed(stage->tracer))
+            tracer_request(stage->tracer, request, stage->proposals.count);
         consensus_add_proposal(stage, endpoint, request);
     } else if (ready && consensus_pace_hold(stage, endpoint, request)) {
         return;

@@ -105,7 +105,7 @@ static void answer_read(struct stage_consensus *stage, const struct consensus_re
     }
     if (reply.status == WIRE_DENIED) consensus_excuse_old_stamp(stage, request, &reply);
     if (reply.status == WIRE_DENIED)
-        consensus_audit_denial(stage, read->endpoint, request, reply.detail, NULL);
+        audit_denial(stage->audit, read->endpoint, request, reply.detail, NULL);
     consensus_remember_waiter(stage, &reply, read->endpoint);
     comms_send_reply(stage->comms, read->endpoint, &reply, machine_number(stage->machine), value,
                      bytes);

@@ -11,7 +11,7 @@ static void decode_append(struct stage_consensus *stage, const struct wire_appen
     struct consensus_inbox *inbox = &stage->inbox;
     uint32_t offset = 0;
     const struct wire_entry *entry;
-    audit_note_commit(&stage->audit, in->commit);
+    audit_note_commit(stage->audit, in->commit);
     m->append.prev_index = in->prev_index;
     m->append.prev_term = in->prev_term;
     m->append.commit = in->commit;
@@ -46,8 +46,8 @@ static bool decode_message(struct stage_consensus *stage, struct peer *peer,
     case WIRE_APPEND:
         m->term = ((const struct wire_append *)head)->term;
         decode_append(stage, (const struct wire_append *)head, m);
-        if (stage->trace.armed && m->append.count > 0)
-            consensus_trace_entries(stage, m->append.prev_index + m->append.count);
+        if (tracer_is_armed(stage->tracer) && m->append.count > 0)
+            tracer_entries(stage->tracer, m->append.prev_index + m->append.count);
         return true;
     case WIRE_APPEND_REPLY: {
         const struct wire_append_reply *in = (const struct wire_append_reply *)head;

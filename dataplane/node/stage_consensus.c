@@ -39,7 +39,7 @@ static void send_raft_messages(struct stage_consensus *stage) {
     for (uint32_t i = 0; i < stage->core.effects.message_count; i++) {
         const struct raft_message *message = &stage->core.effects.messages[i];
         comms_send_raft_message(stage->comms, message, space_room_kib(&stage->space));
-        if (trace_is_open(&stage->trace)) consensus_trace_message(stage, message);
+        if (tracer_is_open(stage->tracer)) tracer_message(stage->tracer, message);
     }
 }
 
@@ -47,7 +47,7 @@ uint32_t stage_consensus_poll(struct stage_consensus *stage, uint64_t now_ns) {
     if (stage->core.failure != NULL) return 0;
     set_clock(stage, now_ns);
     comms_begin_round(stage->comms);
-    if (trace_round_due(&stage->trace, now_ns)) consensus_trace_begin_round(stage);
+    if (tracer_round_due(stage->tracer, now_ns)) tracer_begin_round(stage->tracer);
 
     uint32_t work = writer_collect(stage->writer, consensus_snapshot_completed, stage);
     take_transfer_order(stage);
@@ -60,7 +60,7 @@ uint32_t stage_consensus_poll(struct stage_consensus *stage, uint64_t now_ns) {
     work += received + step_raft(stage);
     consensus_answer_seekers(stage);
     if (stage->core.options.security.secrets != NULL) comms_tell_gate_who_leads(stage->comms);
-    if (trace_is_open(&stage->trace)) consensus_trace_stepped(stage);
+    if (tracer_is_open(stage->tracer)) tracer_stepped(stage->tracer);
     consensus_settle_proposals(stage);
     send_raft_messages(stage); // before this node's own write begins (thesis 10.2.1)
     comms_flush(stage->comms);

@@ -28,7 +28,7 @@
 #include <stdatomic.h>
 
 #include "apply.h"
-#include "audit.h"
+#include "audit/audit.h"
 #include "backup.h"
 #include "callers.h"
 #include "comms/comms.h"
@@ -45,7 +45,7 @@
 #include "seek.h"
 #include "snapshot.h"
 #include "space.h"
-#include "trace.h"
+#include "trace/trace.h"
 #include "upkeep.h"
 #include "watch.h"
 #include "witness.h"
@@ -83,8 +83,8 @@ struct stage_consensus {
     struct consensus_watches watches;
     struct consensus_snapshots snapshots;
     struct consensus_seekers seekers;
-    struct consensus_audit audit;
-    struct consensus_trace trace;
+    struct audit *audit;
+    struct tracer *tracer;
     struct consensus_backup backup;
 
     uint64_t load_began_ns, load_ns;      // open.c: how long the snapshot took at the start
@@ -123,7 +123,6 @@ void stage_consensus_follow_members(struct stage_consensus *stage,
 void stage_consensus_reserve_space(struct stage_consensus *stage, struct store *store,
                                    uint64_t state_bytes);
 void stage_consensus_provide_memory(struct stage_consensus *stage);
-bool stage_consensus_next_audit(struct stage_consensus *stage, struct node_audit *record);
 void stage_consensus_transfer_leadership(struct stage_consensus *stage, uint16_t to);
 
 // ---- for all parts

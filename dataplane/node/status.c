@@ -64,7 +64,7 @@ static uint32_t write_members(const struct stage_consensus *stage, struct machin
 
 static uint32_t write_traces(struct stage_consensus *stage, uint64_t *from, void *value) {
     uint32_t max = WIRE_VALUE_MAX / sizeof(struct wire_trace);
-    return (uint32_t)sizeof(struct wire_trace) * consensus_trace_read(stage, from, value, max);
+    return (uint32_t)sizeof(struct wire_trace) * tracer_read(stage->tracer, from, value, max);
 }
 
 static uint32_t write_counters(const struct stage_consensus *stage, uint64_t skip, void *value) {

@@ -10,6 +10,9 @@
 // included.
 //
 // Times are values of the processor's time stamp counter: cheap to read, and equal on all CPUs.
+//
+// This part changes nothing in the node, except for the times in packets. Its struct is here only so
+// that the checks below are inline: other parts use the functions.
 #ifndef CONCLAVE_STAGE_TRACE_H
 #define CONCLAVE_STAGE_TRACE_H
 
@@ -17,8 +20,7 @@
 #include <stdint.h>
 
 #include "base.h"
-#include "conclave_ops.h"
-#include "packet.h"
+#include "comms/comms.h"
 
 #define TRACE_EVERY_NS  MS_NS
 #define TRACE_LINGER_NS (2 * SECOND_NS)
@@ -55,7 +57,13 @@ struct trace {
     struct packet *sent, *answer;
 };
 
-struct consensus_trace {
+struct tracer {
+    struct core *core;
+    struct comms *comms;
+    const struct raft *raft;
+    const struct machine *machine;
+    _Atomic uint32_t *port_traced; // makes the port stage note when packets pass it
+
     bool on;
     bool armed;                   // follow the next request or entry
     uint64_t until_ns;            // tracing ends at this time
@@ -71,30 +79,38 @@ struct consensus_trace {
     struct wire_trace kept[TRACE_KEPT]; // the last of them
 };
 
-struct stage_consensus;
-struct raft_message;
+// NULL: `error` says what to do.
+struct tracer *tracer_open(struct core *core, struct comms *comms, const struct raft *raft,
+                           const struct machine *machine, _Atomic uint32_t *port_traced,
+                           char error[256]);
 
-static inline bool trace_is_open(const struct consensus_trace *trace) {
-    return trace->first != trace->last;
+static inline bool tracer_is_open(const struct tracer *tracer) {
+    return tracer->first != tracer->last;
 }
-// True: consensus_trace_begin_round() has something to do.
-static inline bool trace_round_due(const struct consensus_trace *trace, uint64_t now_ns) {
-    return trace->on && (trace_is_open(trace) || now_ns >= trace->due_ns);
+static inline bool tracer_is_armed(const struct tracer *tracer) {
+    return tracer->armed;
+}
+static inline bool tracer_follows(const struct tracer *tracer,
+                                  uint64_t index) { // the next to be applied
+    return index == tracer->applying;
+}
+// True: tracer_begin_round() has something to do.
+static inline bool tracer_round_due(const struct tracer *tracer, uint64_t now_ns) {
+    return tracer->on && (tracer_is_open(tracer) || now_ns >= tracer->due_ns);
 }
 
-void consensus_trace_begin_round(struct stage_consensus *stage);
-// Begin a trace. Call these only while `armed` is set.
-void consensus_trace_request(struct stage_consensus *stage, const struct wire_request *request,
-                             uint32_t place); // place: its number among the proposals of this round
-void consensus_trace_entries(struct stage_consensus *stage, uint64_t last_index);
+void tracer_begin_round(struct tracer *tracer);
+// Begin a trace. Call these only while the tracer is armed.
+void tracer_request(struct tracer *tracer, const struct wire_request *request,
+                    uint32_t place); // place: its number among the proposals of this round
+void tracer_entries(struct tracer *tracer, uint64_t last_index);
 // Note the time of a step. Call these only while a trace is open.
-void consensus_trace_stepped(struct stage_consensus *stage);
-void consensus_trace_message(struct stage_consensus *stage, const struct raft_message *message);
-void consensus_trace_applied(struct stage_consensus *stage, uint64_t endpoint);
+void tracer_stepped(struct tracer *tracer);
+void tracer_message(struct tracer *tracer, const struct raft_message *message);
+void tracer_applied(struct tracer *tracer, uint64_t endpoint);
 
 // Switches tracing on. Writes the finished traces from number *from on, as far as they are still
 // kept. Returns their count, and sets *from to the number of the next question.
-uint32_t consensus_trace_read(struct stage_consensus *stage, uint64_t *from, struct wire_trace *out,
-                              uint32_t max);
+uint32_t tracer_read(struct tracer *tracer, uint64_t *from, struct wire_trace *out, uint32_t max);
 
 #endif

@@ -1,0 +1,33 @@
+// The audit trail: records of what operators have changed, and of requests that were denied. See
+// struct node_audit.
+//
+// This part owns a ring of records for another thread. It only reads the rest of the node.
+#ifndef CONCLAVE_NODE_AUDIT_H
+#define CONCLAVE_NODE_AUDIT_H
+
+#include "comms/comms.h"
+
+struct audit;
+
+// NULL: `error` says what to do.
+struct audit *audit_open(struct core *core, const struct comms *comms,
+                         const struct machine *machine, char error[256]);
+void audit_begin(struct audit *audit, uint64_t last_index); // of the log at the start
+// Call this with the commit index of each message from a leader.
+void audit_note_commit(struct audit *audit, uint64_t commit);
+
+static inline bool audit_may_concern(const struct machine_reply *reply) {
+    return reply->status >= WIRE_FULL || reply->op == WIRE_OP_FORCE_RELEASE ||
+           reply->op == WIRE_OP_ACCESS_CHANGE || reply->foreign || reply->by_token;
+}
+// In these three, `endpoint` is the client's, or 0. The first is for applied entries that may concern the audit.
+void audit_entry(struct audit *audit, uint64_t index, uint64_t endpoint,
+                 const struct wire_request *request, const struct machine_reply *reply);
+// `sender` may be NULL, and the stamp then says who it was.
+void audit_denial(struct audit *audit, uint64_t endpoint, const struct wire_request *request,
+                  uint16_t denial, const struct packet_sender *sender);
+void audit_members(struct audit *audit, uint64_t endpoint, const struct wire_request *request);
+
+bool audit_next(struct audit *audit, struct node_audit *record); // see node_next_audit()
+
+#endif
