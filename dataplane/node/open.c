@@ -60,25 +60,16 @@ static bool open_raft(struct stage_consensus *stage, const struct store_recovere
 bool stage_consensus_create(struct stage_consensus *stage, const struct node_options *o,
                             char error[256]) {
     core_create(&stage->core, o);
-    struct consensus_watches *watches = &stage->watches;
-    uint32_t history_bytes = o->history_bytes != 0 ? o->history_bytes : JOURNAL_BYTES_MIN;
     void *machine =
         node_memory_reserve(&stage->core.memory, machine_bytes(&o->limits), true, error);
     if (machine == NULL) return false;
-    void *history = core_take(&stage->core, history_bytes, error);
-    if (history == NULL) return false;
-    uint8_t *table = core_take(&stage->core, watch_table_bytes(o->watches), error);
-    if (table == NULL) return false;
     size_t waiters_bytes = o->limits.claims * sizeof *stage->waiters;
     stage->waiters = node_memory_reserve(&stage->core.memory, waiters_bytes, true, error);
     if (stage->waiters == NULL) return false;
     stage->machine = machine_create(machine, &o->limits);
     machine_set_notice(stage->machine, consensus_on_notice, stage);
-    journal_create(&watches->journal, history, history_bytes);
-    watch_table_create(&watches->table, o->watches, &watches->journal, &table);
-    stage->watches.table.machine = stage->machine;
-    machine_set_journal(stage->machine, &watches->journal);
-    return true;
+    stage->watches = watches_create(&stage->core, stage->machine, error);
+    return stage->watches != NULL;
 }
 
 // The clients that wait for a reply or an event.
@@ -102,6 +93,7 @@ bool stage_consensus_open(struct stage_consensus *stage, const struct consensus_
     if (!open_clients(stage, error) || !open_raft(stage, found, error)) return false;
     stage->comms = comms_open(core, stage->raft, stage->machine, &links->comms, error);
     if (stage->comms == NULL) return false;
+    watches_connect(stage->watches, stage->comms);
     stage->writer = writer_open(core, stage->raft, links->wal, error);
     if (stage->writer == NULL) return false;
     stage->audit = audit_open(core, stage->comms, stage->machine, error);

@@ -168,7 +168,7 @@ static void handle_request(struct stage_consensus *stage, struct wire_head *head
         if (!consensus_keep_seeker(stage, endpoint, request))
             consensus_answer_locally(stage, endpoint, request);
     } else if (request->op == WIRE_OP_WATCH && !stage->members.removed) {
-        consensus_watch(stage, endpoint, request);
+        watches_ask(stage->watches, endpoint, request);
     } else if (raft_role(stage->raft) != WIRE_ROLE_LEADER) {
         refuse_counted(stage, endpoint, request, WIRE_NOT_LEADER, CONSENSUS_COUNT_NOT_LEADER);
     } else if ((verdict = check_level(stage, request)) != WIRE_OK) {

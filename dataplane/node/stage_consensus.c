@@ -68,12 +68,12 @@ uint32_t stage_consensus_poll(struct stage_consensus *stage, uint64_t now_ns) {
     consensus_snapshot_stepped(stage);
 
     uint32_t applied = consensus_apply(stage, writes + stage->core.effects.message_count > 0);
-    if (applied > 0) consensus_note_past(stage);
+    if (applied > 0) watches_note_past(stage->watches, raft_last(stage->raft));
     work += writes + applied;
     if (stage->core.birth == 0 || stage->core.founder) consensus_learn_birth(stage);
     consensus_release_reads(stage);
     work += consensus_answer_reads(stage);
-    if (stage->watches.table.count > 0) work += consensus_answer_watches(stage);
+    work += watches_answer(stage->watches);
     if (work == 0) consensus_warm_ahead(stage);
     work += consensus_snapshot_step(stage, work > 0);
     if (roll_call_is_due(&stage->roll_call, &stage->core.effects, stage->core.now_ns))

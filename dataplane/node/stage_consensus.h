@@ -47,7 +47,7 @@
 #include "space.h"
 #include "trace/trace.h"
 #include "upkeep.h"
-#include "watch.h"
+#include "watch/watch.h"
 #include "witness.h"
 
 struct consensus_links { // to the other two stages, and to the node
@@ -80,7 +80,7 @@ struct stage_consensus {
     struct consensus_pace pace;
     struct consensus_inbox inbox;
     struct consensus_proposals proposals;
-    struct consensus_watches watches;
+    struct watches *watches;
     struct consensus_snapshots snapshots;
     struct consensus_seekers seekers;
     struct audit *audit;

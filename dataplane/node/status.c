@@ -26,7 +26,7 @@ void stage_consensus_status(const struct stage_consensus *stage, struct wire_sta
         .locks = sizes.locks,
         .claims = sizes.claims,
         .keys = sizes.keys,
-        .watches = stage->watches.table.count,
+        .watches = watches_count(stage->watches),
         .state_hash = machine_hash(stage->machine),
     };
     if (stage->core.options.memory) status->flags |= WIRE_STATUS_MEMORY;

@@ -8,7 +8,7 @@
 
 #include "machine/journal.h"
 #include "machine/machine.h"
-#include "watch_past.h"
+#include "watch/watch_past.h"
 
 #define FAKE_NODES    3u
 #define FAKE_LEASES   64u

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "suite.h"
-#include "watch_past.h"
+#include "watch/watch_past.h"
 
 #define MS      1000000ull
 #define SECOND  (1000 * MS)

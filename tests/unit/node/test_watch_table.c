@@ -12,7 +12,7 @@
 #include <cmocka.h>
 
 #include "suite.h"
-#include "watch_table.h"
+#include "watch/watch_table.h"
 
 #define NODES    2u
 #define WATCHERS 60u

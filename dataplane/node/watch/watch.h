@@ -1,0 +1,25 @@
+// Watches: clients that wait for events. Any node answers them from the entries that it has applied,
+// without asking the others.
+//
+// This part owns the history of events and the questions that wait. It reads the state machine, which
+// adds to that history, and it sends replies. It knows nothing of Raft.
+#ifndef CONCLAVE_NODE_WATCH_H
+#define CONCLAVE_NODE_WATCH_H
+
+#include "comms/comms.h"
+
+struct watches;
+
+// Call this before the state is loaded. NULL: `error` says what to do.
+struct watches *watches_create(struct core *core, struct machine *machine, char error[256]);
+void watches_connect(struct watches *watches, struct comms *comms); // before the first request
+
+void watches_ask(struct watches *watches, uint64_t endpoint, const struct wire_request *request);
+// Call this after a round has applied entries. `logged` is the end of the log.
+void watches_note_past(struct watches *watches, uint64_t logged);
+uint32_t watches_answer(struct watches *watches); // returns the work that was done
+uint64_t watches_wake_ns(const struct watches *watches);
+uint32_t watches_count(const struct watches *watches);    // of the questions that wait
+const char *watches_check(const struct watches *watches); // see node_broken_invariant()
+
+#endif
