@@ -1,5 +1,4 @@
 // See space.h.
-#include "members.h"
 #include "stage_consensus.h"
 
 // A file has the parts from one merge to the next. With room for so many packed states, merges are
@@ -9,8 +8,6 @@
 #define STEP_SHARE  8u // of the state
 #define STEP_MIN    (2u << 20)
 #define RESERVE_MIN (256u << 10) // at once
-
-// ---------------------------------------------------------------- this node's files
 
 static uint64_t grown(uint64_t state_bytes, uint32_t steps) {
     return state_bytes + steps * max_u64(state_bytes / STEP_SHARE, STEP_MIN);
@@ -80,53 +77,4 @@ void consensus_space_part_stored(struct consensus_space *space, enum store_part 
         part == STORE_PART_MERGE_BEGIN || (part == STORE_PART_DELTA && space->merge_bytes > 0);
     space->merge_bytes = merging ? space->merge_bytes + bytes : 0;
     space->snapshot_failed = false;
-}
-
-// ---------------------------------------------------------------- the cluster's limit
-
-static uint32_t unlimited_if_0(uint32_t room_kib) {
-    return room_kib != 0 ? room_kib : UINT32_MAX;
-}
-
-// The number of working voters that have at least this much room.
-static uint32_t voters_with_room(const struct stage_consensus *stage, uint32_t room_kib) {
-    uint32_t count = unlimited_if_0(space_room_kib(&stage->space)) >= room_kib;
-    EACH_MEMBER(stage->comms, raft_members(stage->raft), member, peer) {
-        count += member_votes(member) &&
-                 raft_peer_works(stage->raft, peer->id, stage->core.now_ns) &&
-                 unlimited_if_0(peer->reported.room_kib) >= room_kib;
-    }
-    return count;
-}
-
-// On a slow disk, a limit can take effect after the room has come back.
-static bool may_be_limited(struct stage_consensus *stage) {
-    struct consensus_space *space = &stage->space;
-    if (space->proposed) space->proposed_to = raft_last(stage->raft);
-    space->proposed = false;
-    return machine_room_kib(stage->machine) != 0 ||
-           machine_applied(stage->machine) < space->proposed_to;
-}
-
-bool consensus_limit_state(struct stage_consensus *stage) {
-    const struct wire_members *table = raft_members(stage->raft);
-    uint32_t own = unlimited_if_0(space_room_kib(&stage->space)), half = members_voters(table) / 2;
-    uint32_t limit =
-        voters_with_room(stage, own) > half ? own : 0; // the leader needs the room itself
-    uint16_t roomy = 0;
-    bool lacking = may_be_limited(stage) || own != UINT32_MAX;
-    EACH_MEMBER(stage->comms, table, member, peer) {
-        uint32_t room_kib = unlimited_if_0(peer->reported.room_kib);
-        lacking |= room_kib != UINT32_MAX;
-        if (!member_votes(member) || !raft_peer_works(stage->raft, peer->id, stage->core.now_ns) ||
-            voters_with_room(stage, room_kib) <= half)
-            continue;
-        if (room_kib == UINT32_MAX) roomy = peer->id;
-        if (room_kib > limit && room_kib < own) limit = room_kib;
-    }
-    if (own != UINT32_MAX && roomy != 0) consensus_hand_over(stage, roomy);
-    if (limit == 0 || limit == unlimited_if_0(machine_room_kib(stage->machine))) return lacking;
-    struct wire_request *request = consensus_propose_own(stage, WIRE_OP_LIMIT_STATE, 0);
-    if (request != NULL) request->room_kib = limit != UINT32_MAX ? limit : 0;
-    return stage->space.proposed = true;
 }

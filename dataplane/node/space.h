@@ -12,8 +12,6 @@
 #include "store.h"
 
 struct consensus_space {
-    bool proposed;        // a limit, in the last step
-    uint64_t proposed_to; // the log has all proposed limits up to this index
     bool snapshot_failed; // the last one, for lack of space
     // The consensus stage writes these.
     _Atomic uint64_t packed_bytes; // of the state, when the last part began
@@ -30,9 +28,6 @@ struct stage_consensus;
 void consensus_space_plan_part(struct stage_consensus *stage, struct machine_merging *rules);
 void consensus_space_part_stored(struct consensus_space *space, enum store_part part,
                                  uint64_t bytes);
-
-// Leader: proposes the limit, or hands over to a node with more space. True: some node lacks space.
-bool consensus_limit_state(struct stage_consensus *stage);
 
 static inline uint32_t space_room_kib(const struct consensus_space *space) {
     return atomic_load_explicit(&space->room_kib, memory_order_relaxed);

@@ -71,6 +71,7 @@ struct stage_consensus {
     struct consensus_mend mend;
     struct writer *writer;
     struct consensus_upkeep upkeep;
+    struct state_limit limit;
     struct consensus_space space;
     struct consensus_scrub scrub;
     struct consensus_members members;

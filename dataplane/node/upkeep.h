@@ -15,8 +15,15 @@ struct consensus_upkeep {
     bool level_is_newest;  // the cluster's feature level is the highest that this release knows
 };
 
+struct state_limit {
+    bool proposed;        // a limit, in the last step
+    uint64_t proposed_to; // the log has all proposed limits up to this index
+};
+
 struct stage_consensus;
 
+// Leader: proposes the limit, or hands over to a node with more space. True: some node lacks space.
+bool consensus_limit_state(struct stage_consensus *stage);
 void consensus_upkeep(struct stage_consensus *stage);
 uint64_t consensus_upkeep_wake_ns(const struct stage_consensus *stage);
 // True: the cluster has just begun, and its first command must be the one that sets the birth id
