@@ -67,7 +67,7 @@ static uint64_t apply_limit(const struct stage_consensus *stage) {
     // snapshot: the applied entries might no longer fit on the disk, and then it could never take
     // one.
     bool leads = raft_role(stage->raft) == WIRE_ROLE_LEADER;
-    if ((!leads || consensus_needs_snapshot(stage)) && last > raft_durable(stage->raft))
+    if ((!leads || snapshots_needed(stage->snapshots)) && last > raft_durable(stage->raft))
         last = raft_durable(stage->raft);
     return last;
 }

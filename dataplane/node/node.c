@@ -194,7 +194,7 @@ void node_provide_memory(struct node *node) {
 
 void node_reserve_space(struct node *node, uint64_t state_bytes) {
     if (!node->consensus.core.options.memory)
-        stage_consensus_reserve_space(&node->consensus, node->wal.store, state_bytes);
+        snapshots_reserve_space(node->consensus.snapshots, node->wal.store, state_bytes);
 }
 
 void node_set_addresses(struct node *node, uint16_t id, const uint64_t *endpoints, uint32_t count) {

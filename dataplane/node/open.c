@@ -96,6 +96,9 @@ bool stage_consensus_open(struct stage_consensus *stage, const struct consensus_
     watches_connect(stage->watches, stage->comms);
     stage->writer = writer_open(core, stage->raft, links->wal, error);
     if (stage->writer == NULL) return false;
+    stage->snapshots =
+        snapshots_open(core, stage->comms, stage->writer, stage->raft, stage->machine, error);
+    if (stage->snapshots == NULL) return false;
     stage->audit = audit_open(core, stage->comms, stage->machine, error);
     if (stage->audit == NULL) return false;
     stage->tracer =
@@ -171,8 +174,6 @@ static bool recover_snapshot(struct stage_consensus *stage, const struct store_r
     raft_restore_snapshot(stage->raft, found->snapshot_index, found->snapshot_term,
                           found->snapshot_time_ns);
     raft_restore_members(stage->raft, machine_members(stage->machine));
-    stage->snapshots.newest = (struct snapshot_id){found->snapshot_index, found->snapshot_term,
-                                                   found->snapshot_time_ns, found->snapshot_bytes};
     core_count(&stage->core, CONSENSUS_COUNT_LOAD_US,
                (stage->load_ns + read_clock(stage) - began_ns) / 1000);
     return true;
@@ -232,7 +233,7 @@ bool stage_consensus_recover(struct stage_consensus *stage, struct store *store,
     raft_start(stage->raft, now_ns);
     comms_begin(stage->comms);
     consensus_members_stepped(stage);
-    consensus_scrub_begin(stage);
+    snapshots_begin(stage->snapshots, found);
     consensus_roll_call_begin(stage, found);
     recover_remnants(stage, store);
     return true;

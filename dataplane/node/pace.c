@@ -4,43 +4,16 @@
 #include "base.h"
 #include "stage_consensus.h"
 
-#define SCALE       (1u << 20) // a full log, or a complete snapshot
-#define RELEASE_MAX 128u       // in one round, so that messages of other nodes have room too
-
-static uint32_t log_used(const struct stage_consensus *stage) {
-    return raft_log_used(stage->raft, stage->snapshots.newest.index, SCALE);
-}
-
-// A disk that keeps up needs less than half of the room that is left, so that half is not paced.
-void consensus_pace_begin(struct stage_consensus *stage) {
-    struct consensus_pace *pace = &stage->pace;
-    pace->top =
-        raft_log_usable(stage->raft, SCALE) / 16 * 15; // the rest: the leader's own commands
-    pace->began = log_used(stage);
-    pace->from = stage->core.options.memory ? SCALE : (pace->began + pace->top) / 2;
-}
-
-bool consensus_snapshot_lags(const struct stage_consensus *stage) {
-    const struct consensus_pace *pace = &stage->pace;
-    return pace->from >= pace->top ||
-           log_used(stage) >
-               pace->began + machine_snapshot_progress(stage->machine, pace->from - pace->began);
-}
-
-static bool log_is_ahead(const struct stage_consensus *stage) {
-    uint32_t from = stage->pace.from, top = stage->pace.top;
-    return stage->snapshots.job == JOB_TAKE && from < top &&
-           raft_role(stage->raft) == WIRE_ROLE_LEADER &&
-           log_used(stage) > from + machine_snapshot_progress(stage->machine, top - from);
-}
+#define RELEASE_MAX 128u // in one round, so that messages of other nodes have room too
 
 bool consensus_pace_due(const struct stage_consensus *stage) {
-    return stage->pace.first < stage->pace.end && !log_is_ahead(stage);
+    return stage->pace.first < stage->pace.end && !snapshots_log_is_ahead(stage->snapshots);
 }
 
 void consensus_pace_release(struct stage_consensus *stage) {
     struct consensus_pace *pace = &stage->pace;
-    bool ahead = log_is_ahead(stage);
+    bool ahead = snapshots_log_is_ahead(stage->snapshots);
+    if (!ahead && !pace->holding) return;
     // Only now: the proposals of a round point into the queue.
     if (pace->first >= pace->end - pace->first) {
         memcpy(pace->queue, pace->queue + pace->first, pace->end - pace->first);

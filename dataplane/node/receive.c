@@ -67,7 +67,7 @@ static bool decode_message(struct stage_consensus *stage, struct peer *peer,
         m->snapshot.last_index = in->last_index;
         m->snapshot.last_term = in->last_term;
         m->snapshot.context = in->context;
-        consensus_keep_chunk(stage, head, m->peer);
+        snapshots_keep_chunk(stage->snapshots, head, m->peer);
         return true;
     }
     case WIRE_SNAPSHOT_REPLY: {
@@ -75,7 +75,7 @@ static bool decode_message(struct stage_consensus *stage, struct peer *peer,
         m->term = in->term;
         m->snapshot.last_index = in->last_index;
         m->snapshot.context = in->context;
-        consensus_keep_chunk(stage, head, m->peer);
+        snapshots_keep_chunk(stage->snapshots, head, m->peer);
         return true;
     }
     default:
@@ -142,7 +142,7 @@ static void handle_read(struct stage_consensus *stage, uint64_t endpoint,
     if (request->op == WIRE_OP_MEMBER_CHANGE)
         consensus_change_members(stage, endpoint, request);
     else if (request->op == WIRE_OP_BACKUP)
-        consensus_backup(stage, endpoint, request);
+        snapshots_backup(stage->snapshots, endpoint, request);
     else
         consensus_queue_read(stage, endpoint, request);
 }

@@ -38,7 +38,7 @@ static uint32_t step_raft(struct stage_consensus *stage) {
 static void send_raft_messages(struct stage_consensus *stage) {
     for (uint32_t i = 0; i < stage->core.effects.message_count; i++) {
         const struct raft_message *message = &stage->core.effects.messages[i];
-        comms_send_raft_message(stage->comms, message, space_room_kib(&stage->space));
+        comms_send_raft_message(stage->comms, message, snapshots_room_kib(stage->snapshots));
         if (tracer_is_open(stage->tracer)) tracer_message(stage->tracer, message);
     }
 }
@@ -49,10 +49,10 @@ uint32_t stage_consensus_poll(struct stage_consensus *stage, uint64_t now_ns) {
     comms_begin_round(stage->comms);
     if (tracer_round_due(stage->tracer, now_ns)) tracer_begin_round(stage->tracer);
 
-    uint32_t work = writer_collect(stage->writer, consensus_snapshot_completed, stage);
+    uint32_t work = writer_collect(stage->writer, snapshots_completed, stage->snapshots);
     take_transfer_order(stage);
     consensus_upkeep(stage);
-    if (stage->pace.holding || stage->snapshots.job == JOB_TAKE) consensus_pace_release(stage);
+    consensus_pace_release(stage);
     uint32_t received = consensus_receive(stage);
     // Read the clock again after the last message was taken, see raft_step().
     if (received > 0 && stage->core.options.clock != NULL)
@@ -64,8 +64,8 @@ uint32_t stage_consensus_poll(struct stage_consensus *stage, uint64_t now_ns) {
     consensus_settle_proposals(stage);
     send_raft_messages(stage); // before this node's own write begins (thesis 10.2.1)
     comms_flush(stage->comms);
-    uint32_t writes = writer_persist(stage->writer, consensus_log_rules(stage));
-    consensus_snapshot_stepped(stage);
+    uint32_t writes = writer_persist(stage->writer, snapshots_log_rules(stage->snapshots));
+    snapshots_stepped(stage->snapshots);
 
     uint32_t applied = consensus_apply(stage, writes + stage->core.effects.message_count > 0);
     if (applied > 0) watches_note_past(stage->watches, raft_last(stage->raft));
@@ -75,7 +75,7 @@ uint32_t stage_consensus_poll(struct stage_consensus *stage, uint64_t now_ns) {
     work += consensus_answer_reads(stage);
     work += watches_answer(stage->watches);
     if (work == 0) consensus_warm_ahead(stage);
-    work += consensus_snapshot_step(stage, work > 0);
+    work += snapshots_step(stage->snapshots, work > 0);
     if (roll_call_is_due(&stage->roll_call, &stage->core.effects, stage->core.now_ns))
         work += consensus_roll_call(stage);
     if (stage->mend.active) work += consensus_mend(stage);
@@ -83,7 +83,7 @@ uint32_t stage_consensus_poll(struct stage_consensus *stage, uint64_t now_ns) {
         comms_probe_paths(stage->comms);
         stage->roll_call.due_ns = 0; // a member may have fallen silent
     }
-    if (stage->core.now_ns >= stage->scrub.due_ns) work += consensus_scrub(stage);
+    work += snapshots_scrub(stage->snapshots);
     comms_end_round(stage->comms);
     return work;
 }

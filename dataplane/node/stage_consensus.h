@@ -29,7 +29,6 @@
 
 #include "apply.h"
 #include "audit/audit.h"
-#include "backup.h"
 #include "callers.h"
 #include "comms/comms.h"
 #include "core/core.h"
@@ -41,10 +40,8 @@
 #include "reads.h"
 #include "receive.h"
 #include "roll_call.h"
-#include "scrub.h"
 #include "seek.h"
-#include "snapshot.h"
-#include "space.h"
+#include "snapshot/snapshot.h"
 #include "trace/trace.h"
 #include "upkeep.h"
 #include "watch/watch.h"
@@ -72,8 +69,6 @@ struct stage_consensus {
     struct writer *writer;
     struct consensus_upkeep upkeep;
     struct state_limit limit;
-    struct consensus_space space;
-    struct consensus_scrub scrub;
     struct consensus_members members;
     struct comms *comms;
     struct consensus_witness witness;
@@ -82,11 +77,10 @@ struct stage_consensus {
     struct consensus_inbox inbox;
     struct consensus_proposals proposals;
     struct watches *watches;
-    struct consensus_snapshots snapshots;
+    struct snapshots *snapshots;
     struct consensus_seekers seekers;
     struct audit *audit;
     struct tracer *tracer;
-    struct consensus_backup backup;
 
     uint64_t load_began_ns, load_ns;      // open.c: how long the snapshot took at the start
     bool loaded;                          // open.c: another thread may now index its objects
@@ -121,8 +115,6 @@ const struct wire_members *stage_consensus_members(const struct stage_consensus 
 // These are for other threads.
 void stage_consensus_follow_members(struct stage_consensus *stage,
                                     const struct wire_members *first);
-void stage_consensus_reserve_space(struct stage_consensus *stage, struct store *store,
-                                   uint64_t state_bytes);
 void stage_consensus_provide_memory(struct stage_consensus *stage);
 void stage_consensus_transfer_leadership(struct stage_consensus *stage, uint16_t to);
 

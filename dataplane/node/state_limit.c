@@ -13,7 +13,7 @@ static uint32_t unlimited_if_0(uint32_t room_kib) {
 static bool collect_rooms(const struct stage_consensus *stage, struct rooms *rooms) {
     const struct wire_members *table = raft_members(stage->raft);
     *rooms = (struct rooms){.voters = members_voters(table),
-                            .own_kib = unlimited_if_0(space_room_kib(&stage->space))};
+                            .own_kib = unlimited_if_0(snapshots_room_kib(stage->snapshots))};
     bool lacking = rooms->own_kib != ROOM_UNLIMITED;
     EACH_MEMBER(stage->comms, table, member, peer) {
         lacking |= peer->reported.room_kib != 0;

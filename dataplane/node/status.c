@@ -19,7 +19,7 @@ void stage_consensus_status(const struct stage_consensus *stage, struct wire_sta
         .applied = machine_applied(stage->machine),
         .durable = raft_durable(raft),
         .first = raft_first(raft),
-        .snapshot = stage->snapshots.newest.index,
+        .snapshot = snapshots_newest_index(stage->snapshots),
         .uptime_ms = (stage->core.now_ns - stage->core.started_ns) / MS_NS,
         .sessions = sizes.sessions,
         .leases = sizes.leases,
@@ -35,8 +35,7 @@ void stage_consensus_status(const struct stage_consensus *stage, struct wire_sta
                          (stage->core.options.security.accepts_open ? 0 : WIRE_STATUS_ONLY_SEALED);
     if (raft_recovering(raft)) status->flags |= WIRE_STATUS_RECOVERING;
     if (machine_has_spare(stage->machine)) status->flags |= WIRE_STATUS_SPARE;
-    if (space_room_kib(&stage->space) != 0 || stage->space.snapshot_failed)
-        status->flags |= WIRE_STATUS_DISK_FULL;
+    if (snapshots_disk_is_full(stage->snapshots)) status->flags |= WIRE_STATUS_DISK_FULL;
 }
 
 static uint32_t write_status(const struct stage_consensus *stage, void *value) {

@@ -12,14 +12,14 @@ uint64_t stage_consensus_wake_ns(const struct stage_consensus *stage) {
     if (stage->core.failure != NULL) return UINT64_MAX;
     if (comms_has_packets(stage->comms) || writer_has_completions(stage->writer) ||
         atomic_load_explicit(&stage->transfer_to, memory_order_relaxed) != 0 ||
-        stage->core.event_count > 0 || writer_is_due(stage->writer, consensus_log_rules(stage)) ||
+        stage->core.event_count > 0 ||
+        writer_is_due(stage->writer, snapshots_log_rules(stage->snapshots)) ||
         consensus_pace_due(stage) || consensus_apply_due(stage) || consensus_reads_due(stage))
         return 0;
     uint64_t wake_ns = raft_wake_ns(stage->raft);
     wake_ns = min_u64(wake_ns, consensus_upkeep_wake_ns(stage));
     wake_ns = min_u64(wake_ns, watches_wake_ns(stage->watches));
     wake_ns = min_u64(wake_ns, stage->roll_call.due_ns);
-    wake_ns = min_u64(wake_ns, stage->scrub.due_ns);
     if (stage->mend.active) wake_ns = min_u64(wake_ns, stage->mend.due_ns);
-    return min_u64(wake_ns, consensus_snapshot_wake_ns(stage));
+    return min_u64(wake_ns, snapshots_wake_ns(stage->snapshots));
 }

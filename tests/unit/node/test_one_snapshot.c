@@ -1,8 +1,8 @@
 // Snapshots that a node receives from its leader, or sends to a follower. The test plays the other
 // nodes.
-#include "chunk_window.h"
 #include "machine/machine_internal.h"
 #include "one_fixture.h"
+#include "snapshot/chunk_window.h"
 #include "suite.h"
 
 // ---------------------------------------------------------------- a snapshot received

@@ -2,56 +2,57 @@
 // arrive in any order. Each one is answered with the offset up to which all are here.
 #include <string.h>
 
-#include "stage_consensus.h"
+#include "snapshot_internal.h"
 
 #define BLOCK_CHUNKS ((STORE_SNAPSHOT_BYTES + CHUNK_BYTES - 1) / CHUNK_BYTES)
 static_assert(BLOCK_CHUNKS <= 64, "a block has a bit for each of its chunks");
 static_assert(WINDOW_CHUNKS <= BLOCK_CHUNKS, "no chunk is more than one block ahead");
 
-static void report_received(struct stage_consensus *stage, uint16_t peer, uint64_t last_index,
+static void report_received(struct snapshots *snapshots, uint16_t peer, uint64_t last_index,
                             uint64_t context, uint64_t offset) {
-    struct wire_snapshot_reply *reply = comms_node_message(
-        stage->comms, comms_route_to(stage->comms, peer), WIRE_SNAPSHOT_REPLY, 0, sizeof *reply);
+    struct wire_snapshot_reply *reply =
+        comms_node_message(snapshots->comms, comms_route_to(snapshots->comms, peer),
+                           WIRE_SNAPSHOT_REPLY, 0, sizeof *reply);
     if (reply == NULL) return;
-    reply->term = raft_term(stage->raft);
+    reply->term = raft_term(snapshots->raft);
     reply->last_index = last_index;
     reply->offset = offset;
     reply->context = context;
 }
 
-static void end_receiving(struct stage_consensus *stage) {
+static void end_receiving(struct snapshots *snapshots) {
     for (uint32_t i = 0; i < 2; i++)
-        writer_take_back(stage->writer, stage->snapshots.receiver.blocks[i].request);
-    stage->snapshots.receiver = (struct snapshot_receiver){0};
-    stage->snapshots.job = JOB_NONE;
+        writer_take_back(snapshots->writer, snapshots->receiver.blocks[i].request);
+    snapshots->receiver = (struct snapshot_receiver){0};
+    snapshots->job = JOB_NONE;
 }
 
-static bool may_begin(const struct stage_consensus *stage) {
-    enum snapshot_job job = stage->snapshots.job;
-    return job == JOB_NONE || (job == JOB_RECEIVE && stage->snapshots.receiver.in_flight == 0);
+static bool may_begin(const struct snapshots *snapshots) {
+    enum snapshot_job job = snapshots->job;
+    return job == JOB_NONE || (job == JOB_RECEIVE && snapshots->receiver.in_flight == 0);
 }
 
 // True: this chunk belongs to the snapshot that is being received. If there is none, any chunk
 // begins one. If there is another one, only a first chunk begins a new one, and only after all
 // writes of the old one are finished.
-static bool ready_for(struct stage_consensus *stage, const struct wire_snapshot *chunk,
+static bool ready_for(struct snapshots *snapshots, const struct wire_snapshot *chunk,
                       uint16_t peer) {
-    struct snapshot_receiver *r = &stage->snapshots.receiver;
+    struct snapshot_receiver *r = &snapshots->receiver;
     bool same = r->peer == peer && r->id.index == chunk->last_index &&
                 r->id.term == chunk->last_term && r->id.bytes == chunk->total && !r->failed;
     if (same) return true;
-    if (!may_begin(stage) || (r->peer != 0 && chunk->offset != 0)) return false;
-    end_receiving(stage);
-    stage->snapshots.job = JOB_RECEIVE;
+    if (!may_begin(snapshots) || (r->peer != 0 && chunk->offset != 0)) return false;
+    end_receiving(snapshots);
+    snapshots->job = JOB_RECEIVE;
     r->peer = peer;
     r->id = (struct snapshot_id){chunk->last_index, chunk->last_term, chunk->time_ns, chunk->total};
-    r->heard_ns = stage->core.now_ns;
+    r->heard_ns = snapshots->core->now_ns;
     return true;
 }
 
 // Writes the first block, which is complete.
-static void push_received(struct stage_consensus *stage, bool final) {
-    struct snapshot_receiver *r = &stage->snapshots.receiver;
+static void push_received(struct snapshots *snapshots, bool final) {
+    struct snapshot_receiver *r = &snapshots->receiver;
     struct store_request *request = r->blocks[0].request;
     uint64_t begin = (r->received - 1) / STORE_SNAPSHOT_BYTES * STORE_SNAPSHOT_BYTES;
     r->blocks[0] = r->blocks[1];
@@ -59,29 +60,29 @@ static void push_received(struct stage_consensus *stage, bool final) {
     request->bytes = (uint32_t)(r->received - begin);
     request->snapshot.install = true;
     r->in_flight++;
-    snapshot_submit(stage, request, &r->id, begin, final);
+    snapshot_submit(snapshots, request, &r->id, begin, final);
 }
 
 // The log on disk is about to restart after the snapshot. But meanwhile, the snapshot's last entry
 // may have arrived by AppendEntries. Then this node may have acknowledged entries after it, which
 // must not be lost, and it needs the snapshot no more.
-static bool overtaken(const struct stage_consensus *stage) {
-    const struct snapshot_receiver *r = &stage->snapshots.receiver;
-    return raft_commit(stage->raft) >= r->id.index ||
-           raft_term_at(stage->raft, r->id.index) == r->id.term;
+static bool overtaken(const struct snapshots *snapshots) {
+    const struct snapshot_receiver *r = &snapshots->receiver;
+    return raft_commit(snapshots->raft) >= r->id.index ||
+           raft_term_at(snapshots->raft, r->id.index) == r->id.term;
 }
 
 // All bytes have arrived. Log writes that are in flight belong to the old log: the wal stage
 // finishes them before the restart, or drops them. New ones wait until the restart is done, see
 // persist.c.
-static void finish_receiving(struct stage_consensus *stage) {
-    struct snapshot_receiver *r = &stage->snapshots.receiver;
-    if (overtaken(stage)) {
+static void finish_receiving(struct snapshots *snapshots) {
+    struct snapshot_receiver *r = &snapshots->receiver;
+    if (overtaken(snapshots)) {
         r->failed = true;
-        if (r->in_flight == 0) end_receiving(stage);
+        if (r->in_flight == 0) end_receiving(snapshots);
     } else {
-        stage->snapshots.job = JOB_INSTALL;
-        push_received(stage, true);
+        snapshots->job = JOB_INSTALL;
+        push_received(snapshots, true);
     }
 }
 
@@ -93,23 +94,23 @@ static uint32_t chunk_bytes(const struct snapshot_receiver *r, uint64_t offset) 
 }
 
 // Moves on to the first missing chunk, and writes the blocks that are complete.
-static void advance_received(struct stage_consensus *stage) {
-    struct snapshot_receiver *r = &stage->snapshots.receiver;
+static void advance_received(struct snapshots *snapshots) {
+    struct snapshot_receiver *r = &snapshots->receiver;
     for (;;) {
         uint64_t number = r->received % STORE_SNAPSHOT_BYTES / CHUNK_BYTES;
         if (!(r->blocks[0].have >> number & 1u)) return;
         r->received += chunk_bytes(r, r->received);
         if (r->received == r->id.bytes) {
-            finish_receiving(stage);
+            finish_receiving(snapshots);
             return;
         }
-        if (r->received % STORE_SNAPSHOT_BYTES == 0) push_received(stage, false);
+        if (r->received % STORE_SNAPSHOT_BYTES == 0) push_received(snapshots, false);
     }
 }
 
 // Returns false if the chunk is not needed, or there is no room for it.
-static bool take_chunk(struct stage_consensus *stage, const struct wire_snapshot *chunk) {
-    struct snapshot_receiver *r = &stage->snapshots.receiver;
+static bool take_chunk(struct snapshots *snapshots, const struct wire_snapshot *chunk) {
+    struct snapshot_receiver *r = &snapshots->receiver;
     uint32_t at = (uint32_t)(chunk->offset % STORE_SNAPSHOT_BYTES);
     if (chunk->offset < r->received || chunk->offset >= r->id.bytes || at % CHUNK_BYTES != 0 ||
         chunk->bytes != chunk_bytes(r, chunk->offset))
@@ -118,74 +119,76 @@ static bool take_chunk(struct stage_consensus *stage, const struct wire_snapshot
     uint64_t bit = 1ull << (at / CHUNK_BYTES);
     if (ahead > 1 || (r->blocks[ahead].have & bit)) return false;
     struct received_block *block = &r->blocks[ahead];
-    if (block->request == NULL) block->request = writer_lend(stage->writer);
+    if (block->request == NULL) block->request = writer_lend(snapshots->writer);
     if (block->request == NULL) return false;
     memcpy(block->request->data + at, chunk + 1, chunk->bytes);
     block->have |= bit;
-    r->heard_ns = stage->core.now_ns;
-    advance_received(stage);
+    r->heard_ns = snapshots->core->now_ns;
+    advance_received(snapshots);
     return true;
 }
 
-void snapshot_receive_chunk(struct stage_consensus *stage, const struct wire_snapshot *chunk,
+void snapshot_receive_chunk(struct snapshots *snapshots, const struct wire_snapshot *chunk,
                             uint16_t peer) {
-    struct snapshot_receiver *r = &stage->snapshots.receiver;
-    if (!raft_wants_snapshot(stage->raft, peer, chunk->term, chunk->last_index)) {
-        bool have =
-            chunk->term == raft_term(stage->raft) && raft_commit(stage->raft) >= chunk->last_index;
-        if (have) report_received(stage, peer, chunk->last_index, chunk->context, chunk->total);
-        if (!have) core_count(&stage->core, CONSENSUS_COUNT_CHUNKS_REFUSED, 1);
+    struct snapshot_receiver *r = &snapshots->receiver;
+    if (!raft_wants_snapshot(snapshots->raft, peer, chunk->term, chunk->last_index)) {
+        bool have = chunk->term == raft_term(snapshots->raft) &&
+                    raft_commit(snapshots->raft) >= chunk->last_index;
+        if (have) report_received(snapshots, peer, chunk->last_index, chunk->context, chunk->total);
+        if (!have) core_count(snapshots->core, CONSENSUS_COUNT_CHUNKS_REFUSED, 1);
         return;
     }
-    if (!ready_for(stage, chunk, peer)) {
-        core_count(&stage->core, CONSENSUS_COUNT_CHUNKS_REFUSED, 1);
+    if (!ready_for(snapshots, chunk, peer)) {
+        core_count(snapshots->core, CONSENSUS_COUNT_CHUNKS_REFUSED, 1);
         // A leader that sends from the middle does not know that this node has restarted.
-        if (may_begin(stage)) report_received(stage, peer, chunk->last_index, chunk->context, 0);
+        if (may_begin(snapshots))
+            report_received(snapshots, peer, chunk->last_index, chunk->context, 0);
         return;
     }
     r->context = chunk->context;
-    if (!take_chunk(stage, chunk)) core_count(&stage->core, CONSENSUS_COUNT_CHUNKS_REFUSED, 1);
+    if (!take_chunk(snapshots, chunk))
+        core_count(snapshots->core, CONSENSUS_COUNT_CHUNKS_REFUSED, 1);
     // The whole snapshot is acknowledged only when it is durable.
     if (r->peer != 0 && r->received < r->id.bytes)
-        report_received(stage, peer, r->id.index, r->context, r->received);
+        report_received(snapshots, peer, r->id.index, r->context, r->received);
 }
 
-void snapshot_receive_written(struct stage_consensus *stage, struct store_request *request) {
-    struct snapshot_receiver *r = &stage->snapshots.receiver;
-    bool installing = stage->snapshots.job == JOB_INSTALL;
+void snapshot_receive_written(struct snapshots *snapshots, struct store_request *request) {
+    struct snapshot_receiver *r = &snapshots->receiver;
+    bool installing = snapshots->job == JOB_INSTALL;
     r->in_flight--;
     if (request->status != 0) r->failed = true;
     if (request->status == 0 && request->snapshot.final) {
-        snapshot_set_newest(stage, request);
-        struct raft_event *event = core_add_event(&stage->core, RAFT_EVENT_SNAPSHOT_INSTALLED);
+        snapshot_set_newest(snapshots, request);
+        struct raft_event *event = core_add_event(snapshots->core, RAFT_EVENT_SNAPSHOT_INSTALLED);
         event->snapshot.index = r->id.index;
         event->snapshot.term = r->id.term;
         event->snapshot.time_ns = r->id.time_ns;
         event->snapshot.members_follow = true;
-        core_count(&stage->core, CONSENSUS_COUNT_SNAPSHOTS_RECEIVED, 1);
-        report_received(stage, r->peer, r->id.index, r->context, r->id.bytes);
+        core_count(snapshots->core, CONSENSUS_COUNT_SNAPSHOTS_RECEIVED, 1);
+        report_received(snapshots, r->peer, r->id.index, r->context, r->id.bytes);
     }
-    writer_take_back(stage->writer, request);
+    writer_take_back(snapshots->writer, request);
     // A request is free again. The sender may have stopped because there was none.
     if (!r->failed && !installing)
-        report_received(stage, r->peer, r->id.index, r->context, r->received);
+        report_received(snapshots, r->peer, r->id.index, r->context, r->received);
     if (r->in_flight == 0 && (r->failed || installing)) {
-        if (r->failed) core_count(&stage->core, CONSENSUS_COUNT_SNAPSHOTS_FAILED, 1);
-        end_receiving(stage);
+        if (r->failed) core_count(snapshots->core, CONSENSUS_COUNT_SNAPSHOTS_FAILED, 1);
+        end_receiving(snapshots);
     }
 }
 
 // A transfer that nobody continues, or that is needed no more, ends at once: another node leads, or
 // the entries have arrived by AppendEntries. Until it ends, this node can't take its own snapshots,
 // and its log could become full.
-uint64_t snapshot_receive_wake_ns(const struct stage_consensus *stage) {
-    const struct snapshot_receiver *r = &stage->snapshots.receiver;
-    uint16_t leader = raft_leader(stage->raft);
+uint64_t snapshot_receive_wake_ns(const struct snapshots *snapshots) {
+    const struct snapshot_receiver *r = &snapshots->receiver;
+    uint16_t leader = raft_leader(snapshots->raft);
     if (r->in_flight > 0) return UINT64_MAX;
-    if ((leader != 0 && leader != r->peer) || raft_commit(stage->raft) >= r->id.index) return 0;
+    if ((leader != 0 && leader != r->peer) || raft_commit(snapshots->raft) >= r->id.index) return 0;
     return r->heard_ns + SNAPSHOT_GIVE_UP_NS;
 }
 
-void snapshot_receive_step(struct stage_consensus *stage) {
-    if (stage->core.now_ns >= snapshot_receive_wake_ns(stage)) end_receiving(stage);
+void snapshot_receive_step(struct snapshots *snapshots) {
+    if (snapshots->core->now_ns >= snapshot_receive_wake_ns(snapshots)) end_receiving(snapshots);
 }

@@ -1,5 +1,7 @@
-// See space.h.
-#include "stage_consensus.h"
+// Disk space. The log has a fixed size, so only snapshots need more space over time. A node reserves
+// that space ahead of need. If it can't, it reports how large a state still fits, and the leader
+// limits the state (serve/state_limit.c).
+#include "snapshot_internal.h"
 
 // A file has the parts from one merge to the next. With room for so many packed states, merges are
 // rare enough and can go in small steps.
@@ -15,7 +17,7 @@ static uint64_t grown(uint64_t state_bytes, uint32_t steps) {
 
 // Of each file. Clients can make the state pack worse without enlarging it, even while the disks are
 // full. So a file must also hold the state once if it does not pack at all.
-static uint64_t file_bytes(const struct consensus_space *space, uint64_t state_bytes,
+static uint64_t file_bytes(const struct snapshot_space *space, uint64_t state_bytes,
                            uint32_t steps) {
     uint64_t packed = space->packed_bytes;
     packed += steps * packed / STEP_SHARE;
@@ -25,7 +27,7 @@ static uint64_t file_bytes(const struct consensus_space *space, uint64_t state_b
 }
 
 // On a disk that is almost full, take what there is.
-static void reserve(struct consensus_space *space, struct store *store, uint64_t enough,
+static void reserve(struct snapshot_space *space, struct store *store, uint64_t enough,
                     uint64_t wanted) {
     for (uint64_t more = wanted - space->reserved; space->reserved < enough; more /= 2) {
         if (store_reserve(store, space->reserved + more)) {
@@ -38,41 +40,50 @@ static void reserve(struct consensus_space *space, struct store *store, uint64_t
 
 // A state that packs badly could grow until it fills the file, but then each part would be whole. So
 // it gets one more step at most.
-static uint32_t room_kib_when_short(struct consensus_space *space, uint64_t state_bytes) {
+static uint32_t room_kib_when_short(struct snapshot_space *space, uint64_t state_bytes) {
     uint64_t fits = machine_state_bytes_max(space->reserved);
     if (space->most_bytes == 0) space->most_bytes = grown(state_bytes, 1);
     uint64_t room = min_u64(fits - min_u64(fits / 2, MACHINE_SPARE_BYTES), space->most_bytes);
     return (uint32_t)max_u64(room / 1024, 1);
 }
 
-void stage_consensus_reserve_space(struct stage_consensus *stage, struct store *store,
-                                   uint64_t state_bytes) {
-    struct consensus_space *space = &stage->space;
+void snapshots_reserve_space(struct snapshots *snapshots, struct store *store,
+                             uint64_t state_bytes) {
+    struct snapshot_space *space = &snapshots->space;
     uint64_t enough = file_bytes(space, state_bytes, 1);
     if (space->reserved < enough)
         reserve(space, store, enough, max_u64(enough, file_bytes(space, state_bytes, 2)));
     if (space->reserved >= enough) space->most_bytes = 0;
     uint32_t room_kib = space->reserved < enough ? room_kib_when_short(space, state_bytes) : 0;
-    if (atomic_exchange(&space->room_kib, room_kib) != room_kib) core_ask_for_review(&stage->core);
+    if (atomic_exchange(&space->room_kib, room_kib) != room_kib)
+        core_ask_for_review(snapshots->core);
+}
+
+uint32_t snapshots_room_kib(const struct snapshots *snapshots) {
+    return atomic_load_explicit(&snapshots->space.room_kib, memory_order_relaxed);
+}
+
+bool snapshots_disk_is_full(const struct snapshots *snapshots) {
+    return snapshots_room_kib(snapshots) != 0 || snapshots->space.snapshot_failed;
 }
 
 static uint64_t what_is_left(uint64_t reserved, uint64_t used) { // not 0, which means no limit
     return reserved > used ? reserved - used : 1;
 }
 
-void consensus_space_plan_part(struct stage_consensus *stage, struct machine_merging *rules) {
-    struct consensus_space *space = &stage->space;
-    uint64_t reserved = space->reserved, room = space_room_kib(space) * 1024ull;
-    if (stage->core.options.memory) return;
-    space->packed_bytes = machine_packed_bytes(stage->machine);
-    if (reserved > 0) rules->file_left = what_is_left(reserved, stage->snapshots.newest.bytes);
+void snapshot_space_plan_part(struct snapshots *snapshots, struct machine_merging *rules) {
+    struct snapshot_space *space = &snapshots->space;
+    uint64_t reserved = space->reserved, room = snapshots_room_kib(snapshots) * 1024ull;
+    if (snapshots->core->options.memory) return;
+    space->packed_bytes = machine_packed_bytes(snapshots->machine);
+    if (reserved > 0) rules->file_left = what_is_left(reserved, snapshots->newest.bytes);
     if (room == 0) return;
-    uint64_t largest = max_u64(room + MACHINE_SPARE_BYTES, machine_state_bytes(stage->machine));
+    uint64_t largest = max_u64(room + MACHINE_SPARE_BYTES, machine_state_bytes(snapshots->machine));
     rules->merge_room = what_is_left(reserved, machine_part_bytes_max(largest));
 }
 
-void consensus_space_part_stored(struct consensus_space *space, enum store_part part,
-                                 uint64_t bytes) {
+void snapshot_space_part_stored(struct snapshot_space *space, enum store_part part,
+                                uint64_t bytes) {
     bool merging =
         part == STORE_PART_MERGE_BEGIN || (part == STORE_PART_DELTA && space->merge_bytes > 0);
     space->merge_bytes = merging ? space->merge_bytes + bytes : 0;

@@ -1,0 +1,132 @@
+// Backups: a client reads the leader's snapshot from its disk. The node goes on as usual, but does not
+// merge the parts of that snapshot meanwhile.
+//
+// The node keeps one block of the stream. Questions for another block wait for the disk.
+#include <string.h>
+
+#include "base.h"
+#include "snapshot_internal.h"
+
+#define RUNS_NS (2 * SECOND_NS) // after the last request
+static_assert(WIRE_BACKUP_BLOCK == STORE_SNAPSHOT_BYTES && WIRE_BACKUP_BYTES <= WIRE_ANSWER_MAX,
+              "answers fit");
+
+bool snapshot_backup_runs(const struct snapshots *snapshots) {
+    return snapshots->backup.stream != 0 &&
+           snapshots->core->now_ns - snapshots->backup.heard_ns < RUNS_NS;
+}
+
+static void answer(struct snapshots *snapshots, const struct backup_question *question,
+                   uint16_t status) {
+    const struct snapshot_backup *backup = &snapshots->backup;
+    const struct machine_reply reply = {.sequence = question->sequence,
+                                        .op = WIRE_OP_BACKUP,
+                                        .status = status,
+                                        .stream = backup->stream};
+    uint64_t at = status == WIRE_OK ? question->offset - backup->block_offset : 0;
+    uint32_t bytes =
+        status == WIRE_OK ? (uint32_t)min_u64(backup->block_bytes - at, WIRE_BACKUP_BYTES) : 0;
+    comms_send_reply(snapshots->comms, question->endpoint, &reply, 0, backup->block + at, bytes);
+    core_count(snapshots->core,
+               status == WIRE_OK ? CONSENSUS_COUNT_BACKUP_BYTES : CONSENSUS_COUNT_BACKUP_REFUSED,
+               status == WIRE_OK ? bytes : 1);
+}
+
+static bool block_covers(const struct snapshot_backup *backup, uint64_t offset) {
+    return offset >= backup->block_offset && offset - backup->block_offset < backup->block_bytes;
+}
+
+static void refuse_waiting(struct snapshots *snapshots, uint16_t status) {
+    struct snapshot_backup *backup = &snapshots->backup;
+    for (uint32_t i = 0; i < backup->waiting_count; i++)
+        answer(snapshots, &backup->waiting[i], status);
+    backup->waiting_count = 0;
+}
+
+static void read_next_block(struct snapshots *snapshots) {
+    struct snapshot_backup *backup = &snapshots->backup;
+    if (backup->reading != 0 || backup->waiting_count == 0) return;
+    struct store_request *request = writer_lend(snapshots->writer);
+    if (request == NULL) {
+        refuse_waiting(snapshots, WIRE_BUSY);
+        return;
+    }
+    request->type = STORE_SNAPSHOT_READ;
+    request->snapshot.offset =
+        backup->waiting[0].offset / STORE_SNAPSHOT_BYTES * STORE_SNAPSHOT_BYTES;
+    request->snapshot.peer = snapshots->core->options.id;
+    backup->reading = backup->stream;
+    writer_submit(snapshots->writer, request);
+}
+
+void snapshot_backup_read(struct snapshots *snapshots, struct store_request *request) {
+    struct snapshot_backup *backup = &snapshots->backup;
+    bool current = backup->reading == backup->stream;
+    backup->reading = 0;
+    if (current && request->status != 0) {
+        snapshots->unreadable = true;
+        backup->stream = 0;
+    }
+    if (current && request->status == 0) {
+        backup->block_offset = request->snapshot.offset;
+        backup->block_bytes = request->bytes;
+        memcpy(backup->block, request->data, request->bytes);
+    } else {
+        refuse_waiting(snapshots, WIRE_COMPACTED);
+    }
+    writer_take_back(snapshots->writer, request);
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < backup->waiting_count; i++)
+        if (block_covers(backup, backup->waiting[i].offset))
+            answer(snapshots, &backup->waiting[i], WIRE_OK);
+        else
+            backup->waiting[kept++] = backup->waiting[i];
+    backup->waiting_count = kept;
+    read_next_block(snapshots);
+}
+
+// False: there is no such snapshot yet.
+static bool announce_stream(struct snapshots *snapshots, uint64_t endpoint,
+                            const struct wire_request *request) {
+    struct snapshot_backup *backup = &snapshots->backup;
+    uint64_t number = machine_number(snapshots->machine),
+             applied = machine_applied(snapshots->machine);
+    if (!raft_leader_ready(snapshots->raft) || snapshots->core->restoring ||
+        request->revision > number)
+        return false;
+    uint64_t index = applied - min_u64(number - request->revision, applied - 1);
+    if (index > backup->wanted) backup->wanted = index;
+    if (snapshots->newest.index < index || !snapshot_stream_stays(snapshots)) return false;
+    if (backup->stream == 0) {
+        backup->stream = core_random(snapshots->core);
+        backup->block_bytes = 0;
+    }
+    const struct machine_reply reply = {.sequence = request->sequence,
+                                        .op = WIRE_OP_BACKUP,
+                                        .stream = backup->stream,
+                                        .total = snapshots->newest.bytes};
+    comms_send_reply(snapshots->comms, endpoint, &reply, number - applied + snapshots->newest.index,
+                     NULL, 0);
+    return true;
+}
+
+void snapshots_backup(struct snapshots *snapshots, uint64_t endpoint,
+                      const struct wire_request *request) {
+    struct snapshot_backup *backup = &snapshots->backup;
+    const struct backup_question question = {endpoint, request->sequence, request->offset};
+    backup->heard_ns = snapshots->core->now_ns;
+    if (request->stream == 0) {
+        if (!announce_stream(snapshots, endpoint, request)) answer(snapshots, &question, WIRE_BUSY);
+    } else if (request->stream != backup->stream) {
+        answer(snapshots, &question, WIRE_COMPACTED);
+    } else if (request->offset >= snapshots->newest.bytes) {
+        answer(snapshots, &question, WIRE_BAD_REQUEST);
+    } else if (block_covers(backup, request->offset)) {
+        answer(snapshots, &question, WIRE_OK);
+    } else if (backup->waiting_count == BACKUP_WAITING_MAX) {
+        answer(snapshots, &question, WIRE_BUSY);
+    } else {
+        backup->waiting[backup->waiting_count++] = question;
+        read_next_block(snapshots);
+    }
+}

@@ -1,0 +1,69 @@
+// Rebuilds the state machine from a snapshot that was received. The node meanwhile answers its leader
+// and stores new entries, so each round does only a little.
+#include <string.h>
+
+#include "snapshot_internal.h"
+
+void snapshot_restore_begin(struct snapshots *snapshots) {
+    snapshots->job = JOB_RESTORE;
+    snapshots->core->restoring = true;
+    snapshots->restorer = (struct snapshot_restorer){0};
+    machine_restore_begin(snapshots->machine);
+}
+
+static void refuse_snapshot(struct snapshots *snapshots) {
+    char limits[LIMITS_TEXT_BYTES];
+    core_fail(snapshots->core, "this node cannot load the leader's snapshot: %s",
+              machine_restore_is_too_new(snapshots->machine) ? TOO_OLD_TEXT
+              : core_limits_text(snapshots->core, snapshots->machine, limits)
+                  ? limits
+                  : "the content is not valid. Please report this bug");
+}
+
+static void read_next_block(struct snapshots *snapshots) {
+    struct store_request *request = writer_lend(snapshots->writer);
+    request->type = STORE_SNAPSHOT_READ;
+    request->snapshot.offset = snapshots->restorer.asked;
+    snapshots->restorer.asked += STORE_SNAPSHOT_BYTES;
+    writer_submit(snapshots->writer, request);
+}
+
+void snapshot_restore_read(struct snapshots *snapshots, struct store_request *request) {
+    if (request->status != 0)
+        core_fail(snapshots->core,
+                  "cannot load the snapshot from the leader, because reading it from "
+                  "disk failed (%s). Check the disk, then start the node again",
+                  strerror(-request->status));
+    else if (!machine_restore_write(snapshots->machine, request->data, request->bytes))
+        refuse_snapshot(snapshots);
+    snapshots->restorer.restored += request->bytes;
+    writer_take_back(snapshots->writer, request);
+}
+
+static void finish_restore(struct snapshots *snapshots) {
+    if (!machine_restore_end(snapshots->machine) ||
+        machine_applied(snapshots->machine) != snapshots->newest.index) {
+        refuse_snapshot(snapshots);
+        return;
+    }
+    snapshots->needs_whole = false;
+    snapshots->job = JOB_NONE;
+    snapshots->core->restoring = false;
+    core_add_event(snapshots->core, RAFT_EVENT_MEMBERS_RESTORED)->members =
+        machine_members(snapshots->machine);
+}
+
+uint64_t snapshot_restore_wake_ns(const struct snapshots *snapshots) {
+    bool reads =
+        snapshots->restorer.asked < snapshots->newest.bytes && writer_can_lend(snapshots->writer);
+    return reads || snapshots->restorer.restored == snapshots->newest.bytes ? 0 : UINT64_MAX;
+}
+
+uint32_t snapshot_restore_step(struct snapshots *snapshots) {
+    if (snapshots->core->failure != NULL || snapshot_restore_wake_ns(snapshots) != 0) return 0;
+    if (snapshots->restorer.asked < snapshots->newest.bytes)
+        read_next_block(snapshots);
+    else if (!machine_restore_step(snapshots->machine))
+        finish_restore(snapshots);
+    return 1;
+}
