@@ -1,13 +1,14 @@
 # The node and its stages. The only part of DPDK that they use is rte_ring, which works without EAL.
 inc_node = include_directories('.')
 node_lib = static_library('conclave_node',
-  'apply.c', 'callers.c', 'member_changes.c', 'mend.c', 'node.c', 'open.c', 'pace.c', 'propose.c', 'readmission.c',
-  'reads.c', 'receive.c', 'remnants.c', 'roll_call.c', 'seek.c', 'space_limit.c', 'stage_consensus.c',
-  'state_limit.c', 'status.c', 'upkeep.c', 'wake.c', 'witness.c',
+  'apply.c', 'callers.c', 'node.c', 'open.c', 'pace.c', 'propose.c', 'reads.c', 'receive.c', 'seek.c',
+  'space_limit.c', 'stage_consensus.c', 'state_limit.c', 'status.c', 'upkeep.c', 'wake.c',
   'audit/audit.c',
   'comms/comms.c', 'comms/peers.c', 'comms/probes.c', 'comms/relay.c', 'comms/send.c',
   'core/consensus_counters.c', 'core/core.c', 'core/limits_text.c', 'core/node_memory.c',
   'edge/gate.c', 'edge/stage_port.c',
+  'members/changes.c', 'members/membership.c', 'members/mend.c', 'members/readmission.c', 'members/remnants.c',
+  'members/roll_call.c', 'members/witness.c',
   'persist/persist.c', 'persist/stage_wal.c',
   'rings/rings.c',
   'snapshot/backup.c', 'snapshot/chunk_window.c', 'snapshot/pace.c', 'snapshot/receive.c', 'snapshot/restore.c',

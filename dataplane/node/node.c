@@ -202,7 +202,7 @@ void node_set_addresses(struct node *node, uint16_t id, const uint64_t *endpoint
 }
 
 void node_follow_members(struct node *node, const struct wire_members *first) {
-    stage_consensus_follow_members(&node->consensus, first);
+    membership_follow(node->consensus.membership, first);
 }
 
 void node_rest(struct node *node) {
@@ -266,10 +266,10 @@ void node_status(const struct node *node, struct wire_status *status) {
     stage_consensus_status(&node->consensus, status);
 }
 void node_health(const struct node *node, struct wire_health *health) {
-    stage_consensus_health(&node->consensus, health);
+    membership_health(node->consensus.membership, health);
 }
 const struct wire_members *node_members(const struct node *node) {
-    return stage_consensus_members(&node->consensus);
+    return membership_table(node->consensus.membership);
 }
 uint64_t node_damages(const struct node *node) {
     return node->consensus.core.counters[CONSENSUS_COUNT_SCRUB_DAMAGE];

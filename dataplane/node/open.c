@@ -101,6 +101,9 @@ bool stage_consensus_open(struct stage_consensus *stage, const struct consensus_
     if (stage->snapshots == NULL) return false;
     stage->audit = audit_open(core, stage->comms, stage->machine, error);
     if (stage->audit == NULL) return false;
+    stage->membership =
+        membership_open(core, stage->comms, stage->audit, stage->raft, stage->machine, error);
+    if (stage->membership == NULL) return false;
     stage->tracer =
         tracer_open(core, stage->comms, stage->raft, stage->machine, links->port_traced, error);
     if (stage->tracer == NULL) return false;
@@ -212,15 +215,6 @@ static bool recover_log(struct stage_consensus *stage, struct store *store, char
     return result >= 0 && replay.stopped_at == 0;
 }
 
-// Reads the entries behind the damage that has cut the log, before new entries overwrite them. If
-// there is no memory for them, the node continues without them.
-static void recover_remnants(struct stage_consensus *stage, struct store *store) {
-    char ignored[256];
-    size_t bytes = consensus_mend_bytes(stage);
-    void *memory = bytes > 0 ? core_take(&stage->core, bytes, ignored) : NULL;
-    consensus_mend_begin(stage, store, memory);
-}
-
 bool stage_consensus_recover(struct stage_consensus *stage, struct store *store,
                              const struct store_recovered *found, uint64_t now_ns,
                              char error[256]) {
@@ -232,9 +226,9 @@ bool stage_consensus_recover(struct stage_consensus *stage, struct store *store,
     audit_begin(stage->audit, raft_last(stage->raft));
     raft_start(stage->raft, now_ns);
     comms_begin(stage->comms);
-    consensus_members_stepped(stage);
+    stage->core.birth = found->birth;
+    stage->core.founder = found->founder;
     snapshots_begin(stage->snapshots, found);
-    consensus_roll_call_begin(stage, found);
-    recover_remnants(stage, store);
+    membership_begin(stage->membership, store, found);
     return true;
 }

@@ -16,8 +16,8 @@ void consensus_add_proposal(struct stage_consensus *stage, uint64_t endpoint,
 
 void consensus_propose(struct stage_consensus *stage, uint64_t endpoint,
                        const struct wire_request *request) {
-    bool ready =
-        raft_leader_ready(stage->raft) && !stage->core.restoring && !consensus_awaits_birth(stage);
+    bool ready = raft_leader_ready(stage->raft) && !stage->core.restoring &&
+                 !membership_awaits_birth(stage->membership);
     if (ready && !stage->pace.holding) {
         if (tracer_is_armed(stage->tracer))
             tracer_request(stage->tracer, request, stage->proposals.count);

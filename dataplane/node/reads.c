@@ -12,7 +12,7 @@ void consensus_queue_read(struct stage_consensus *stage, uint64_t endpoint,
     struct consensus_reads *reads = &stage->reads;
     // While the cluster still awaits its first number, a read would report a number that is about
     // to change.
-    if (reads->last - reads->first == READS_MAX || consensus_awaits_birth(stage)) {
+    if (reads->last - reads->first == READS_MAX || membership_awaits_birth(stage->membership)) {
         core_count(&stage->core, CONSENSUS_COUNT_BUSY_READS, 1);
         comms_refuse(stage->comms, endpoint, request, WIRE_BUSY);
         return;
@@ -92,7 +92,7 @@ static void answer_read(struct stage_consensus *stage, const struct consensus_re
         return;
     }
     if (request->op == WIRE_OP_MEMBER_CHANGE) {
-        consensus_answer_member_list(stage, read->endpoint, request);
+        membership_send_list(stage->membership, read->endpoint, request);
         return;
     }
     _Alignas(8) uint8_t value[WIRE_ANSWER_MAX];

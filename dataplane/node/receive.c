@@ -88,15 +88,15 @@ static bool is_for_raft(struct stage_consensus *stage, struct peer *peer,
                         const struct wire_head *head) {
     switch (head->type) {
     case WIRE_VOTE:
-        return consensus_admit_vote(stage, (const struct wire_vote *)head, peer);
+        return membership_admit_vote(stage->membership, (const struct wire_vote *)head, peer);
     case WIRE_APPEND:
     case WIRE_SNAPSHOT:
-        return peer->roll.heard_ns != 0 || consensus_admit_unheard_leader(stage, peer);
+        return peer->roll.heard_ns != 0 || membership_admit_unheard_leader(stage->membership, peer);
     case WIRE_MEND:
-        consensus_on_mend(stage, (const struct wire_mend *)head, peer_route(peer));
+        membership_on_mend(stage->membership, (const struct wire_mend *)head, peer_route(peer));
         return false;
     case WIRE_MEMBERS:
-        consensus_on_members(stage, (const struct wire_members_message *)head);
+        membership_on_members(stage->membership, (const struct wire_members_message *)head);
         return false;
     case WIRE_PROBE:
         path_note_answer(&peer->path, comms_current_packet(stage->comms)->length);
@@ -139,11 +139,10 @@ static void refuse_counted(struct stage_consensus *stage, uint64_t endpoint,
 
 static void handle_read(struct stage_consensus *stage, uint64_t endpoint,
                         const struct wire_request *request) {
-    if (request->op == WIRE_OP_MEMBER_CHANGE)
-        consensus_change_members(stage, endpoint, request);
-    else if (request->op == WIRE_OP_BACKUP)
+    if (request->op == WIRE_OP_BACKUP)
         snapshots_backup(stage->snapshots, endpoint, request);
-    else
+    else if (request->op != WIRE_OP_MEMBER_CHANGE ||
+             membership_change(stage->membership, endpoint, request))
         consensus_queue_read(stage, endpoint, request);
 }
 
@@ -167,7 +166,7 @@ static void handle_request(struct stage_consensus *stage, struct wire_head *head
     } else if (wire_op_is_local(request->op)) {
         if (!consensus_keep_seeker(stage, endpoint, request))
             consensus_answer_locally(stage, endpoint, request);
-    } else if (request->op == WIRE_OP_WATCH && !stage->members.removed) {
+    } else if (request->op == WIRE_OP_WATCH && !membership_is_removed(stage->membership)) {
         watches_ask(stage->watches, endpoint, request);
     } else if (raft_role(stage->raft) != WIRE_ROLE_LEADER) {
         refuse_counted(stage, endpoint, request, WIRE_NOT_LEADER, CONSENSUS_COUNT_NOT_LEADER);
@@ -229,8 +228,8 @@ static void handle_node_frame(struct stage_consensus *stage, struct packet *pack
     if (head == NULL) return;
     struct peer *peer = comms_admit_sender(stage->comms, packet, head);
     if (head->type == WIRE_HELLO) {
-        consensus_on_hello(stage, (const struct wire_hello *)head, frame->source, packet->endpoint,
-                           peer);
+        membership_on_hello(stage->membership, (const struct wire_hello *)head, frame->source,
+                            packet->endpoint, peer);
     } else if (peer == NULL) {
         return;
     } else if (!(frame->flags & WIRE_FRAME_RELAY)) {

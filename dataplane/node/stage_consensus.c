@@ -30,8 +30,7 @@ static uint32_t step_raft(struct stage_consensus *stage) {
               &stage->core.effects);
     uint32_t work = stage->core.event_count + stage->core.effects.message_count;
     stage->core.event_count = 0; // events that are added from here on are for the next round
-    if (stage->core.effects.members_changed | stage->members.proposed)
-        consensus_members_stepped(stage);
+    membership_stepped(stage->membership);
     return work;
 }
 
@@ -41,6 +40,18 @@ static void send_raft_messages(struct stage_consensus *stage) {
         comms_send_raft_message(stage->comms, message, snapshots_room_kib(stage->snapshots));
         if (tracer_is_open(stage->tracer)) tracer_message(stage->tracer, message);
     }
+}
+
+// Notes the cluster's birth id once it is known, and the end of a founder's task.
+static void learn_birth(struct stage_consensus *stage) {
+    uint64_t birth = stage->core.birth != 0 ? stage->core.birth : machine_birth(stage->machine);
+    // After the founder has committed an entry of its own term, a majority has its state. A blank
+    // disk that appears later is one that has lost its data.
+    bool founder = stage->core.founder && !raft_leader_ready(stage->raft);
+    if (birth == stage->core.birth && founder == stage->core.founder) return;
+    stage->core.birth = birth;
+    stage->core.founder = founder;
+    writer_save_birth(stage->writer);
 }
 
 uint32_t stage_consensus_poll(struct stage_consensus *stage, uint64_t now_ns) {
@@ -70,19 +81,14 @@ uint32_t stage_consensus_poll(struct stage_consensus *stage, uint64_t now_ns) {
     uint32_t applied = consensus_apply(stage, writes + stage->core.effects.message_count > 0);
     if (applied > 0) watches_note_past(stage->watches, raft_last(stage->raft));
     work += writes + applied;
-    if (stage->core.birth == 0 || stage->core.founder) consensus_learn_birth(stage);
+    if (stage->core.birth == 0 || stage->core.founder) learn_birth(stage);
     consensus_release_reads(stage);
     work += consensus_answer_reads(stage);
     work += watches_answer(stage->watches);
     if (work == 0) consensus_warm_ahead(stage);
     work += snapshots_step(stage->snapshots, work > 0);
-    if (roll_call_is_due(&stage->roll_call, &stage->core.effects, stage->core.now_ns))
-        work += consensus_roll_call(stage);
-    if (stage->mend.active) work += consensus_mend(stage);
-    if (stage->core.effects.heartbeat) {
-        comms_probe_paths(stage->comms);
-        stage->roll_call.due_ns = 0; // a member may have fallen silent
-    }
+    work += membership_step(stage->membership);
+    if (stage->core.effects.heartbeat) comms_probe_paths(stage->comms);
     work += snapshots_scrub(stage->snapshots);
     comms_end_round(stage->comms);
     return work;

@@ -32,20 +32,17 @@
 #include "callers.h"
 #include "comms/comms.h"
 #include "core/core.h"
-#include "member_changes.h"
-#include "mend.h"
+#include "members/membership.h"
 #include "pace.h"
 #include "persist/persist.h"
 #include "propose.h"
 #include "reads.h"
 #include "receive.h"
-#include "roll_call.h"
 #include "seek.h"
 #include "snapshot/snapshot.h"
 #include "trace/trace.h"
 #include "upkeep.h"
 #include "watch/watch.h"
-#include "witness.h"
 
 struct consensus_links { // to the other two stages, and to the node
     struct comms_links comms;
@@ -65,14 +62,11 @@ struct stage_consensus {
     struct consensus_reads reads;
     struct consensus_waiter *waiters; // apply.c, by the slots of claims
     uint64_t warmed; // apply.c: the last entry that was prefetched before its commit
-    struct consensus_mend mend;
     struct writer *writer;
     struct consensus_upkeep upkeep;
     struct state_limit limit;
-    struct consensus_members members;
+    struct membership *membership;
     struct comms *comms;
-    struct consensus_witness witness;
-    struct consensus_roll_call roll_call;
     struct consensus_pace pace;
     struct consensus_inbox inbox;
     struct consensus_proposals proposals;
@@ -109,12 +103,7 @@ uint32_t stage_consensus_poll(struct stage_consensus *stage, uint64_t now_ns);
 uint64_t stage_consensus_wake_ns(const struct stage_consensus *stage);
 
 void stage_consensus_status(const struct stage_consensus *stage, struct wire_status *status);
-void stage_consensus_health(const struct stage_consensus *stage, struct wire_health *health);
-// The table that the operator's goals come from. NULL: there is none yet.
-const struct wire_members *stage_consensus_members(const struct stage_consensus *stage);
 // These are for other threads.
-void stage_consensus_follow_members(struct stage_consensus *stage,
-                                    const struct wire_members *first);
 void stage_consensus_provide_memory(struct stage_consensus *stage);
 void stage_consensus_transfer_leadership(struct stage_consensus *stage, uint16_t to);
 
@@ -122,11 +111,5 @@ void stage_consensus_transfer_leadership(struct stage_consensus *stage, uint16_t
 
 void consensus_answer_locally(struct stage_consensus *stage, uint64_t endpoint,
                               const struct wire_request *request); // wire_op_is_local()
-
-// True: the cluster has just begun. Its first command must set the birth id and the first number,
-// so requests of clients have to wait for it.
-static inline bool consensus_awaits_birth(const struct stage_consensus *stage) {
-    return stage->roll_call.first_start && consensus_may_set_birth(stage);
-}
 
 #endif

@@ -40,7 +40,7 @@ bool consensus_limit_state(struct stage_consensus *stage) {
     lacking |= may_be_limited(stage);
     const struct space_verdict verdict = space_limit(&rooms);
     uint32_t kib = verdict.limit_kib;
-    if (verdict.successor != 0) consensus_hand_over(stage, verdict.successor);
+    if (verdict.successor != 0) membership_hand_over(stage->membership, verdict.successor);
     if (kib == 0 || kib == unlimited_if_0(machine_room_kib(stage->machine))) return lacking;
     struct wire_request *request = consensus_propose_own(stage, WIRE_OP_LIMIT_STATE, 0);
     if (request != NULL) request->room_kib = kib != ROOM_UNLIMITED ? kib : 0;

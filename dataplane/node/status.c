@@ -42,20 +42,15 @@ static uint32_t write_status(const struct stage_consensus *stage, void *value) {
     struct wire_status *status = value;
     struct wire_health *health = (struct wire_health *)(status + 1);
     stage_consensus_status(stage, status);
-    stage_consensus_health(stage, health);
+    membership_health(stage->membership, health);
     return sizeof *status + sizeof *health;
-}
-
-// A removed node passes on the table that told it so.
-const struct wire_members *stage_consensus_members(const struct stage_consensus *stage) {
-    return stage->members.removed ? &stage->roll_call.other.members
-                                  : machine_members(stage->machine);
 }
 
 static uint32_t write_members(const struct stage_consensus *stage, struct machine_reply *reply,
                               void *value) {
-    const struct wire_members *table =
-        stage->members.removed ? stage_consensus_members(stage) : raft_members(stage->raft);
+    const struct wire_members *table = membership_is_removed(stage->membership)
+                                           ? membership_table(stage->membership)
+                                           : raft_members(stage->raft);
     if (table->version == 0) reply->status = WIRE_NOT_FOUND;
     *(struct wire_members *)value = members_for_clients(table);
     return table->version != 0 ? sizeof *table : 0;

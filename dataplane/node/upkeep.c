@@ -65,13 +65,10 @@ static void raise_limits(struct stage_consensus *stage) {
 // The leader proposes the level again after this time, in case the first proposal was lost.
 #define RAISE_AGAIN_NS (200 * MS_NS)
 
-bool consensus_may_set_birth(const struct stage_consensus *stage) {
-    return machine_level(stage->machine) == 0 && consensus_common_level(stage) > 0;
-}
-
 static uint64_t level_due_ns(const struct stage_consensus *stage) {
     const struct consensus_upkeep *upkeep = &stage->upkeep;
-    if (upkeep->level_is_newest || machine_level(stage->machine) >= consensus_common_level(stage))
+    if (upkeep->level_is_newest ||
+        machine_level(stage->machine) >= membership_common_level(stage->membership))
         return UINT64_MAX;
     return upkeep->raised_ns == 0 ? 0 : upkeep->raised_ns + RAISE_AGAIN_NS;
 }
@@ -81,13 +78,13 @@ static uint64_t level_due_ns(const struct stage_consensus *stage) {
 static void raise_level(struct stage_consensus *stage) {
     struct consensus_upkeep *upkeep = &stage->upkeep;
     upkeep->level_is_newest = machine_level(stage->machine) >= MACHINE_LEVEL_NEWEST;
-    if (machine_level(stage->machine) > 0) consensus_end_first_start(stage);
+    if (machine_level(stage->machine) > 0) membership_end_first_start(stage->membership);
     if (upkeep->level_is_newest) core_ask_for_review(&stage->core);
     if (stage->core.now_ns < level_due_ns(stage)) return;
     struct wire_level level = {core_random(&stage->core), stage->core.options.first_number};
     struct wire_request *request = consensus_propose_own(stage, WIRE_OP_RAISE_LEVEL, sizeof level);
     if (request == NULL) return;
-    request->level = consensus_common_level(stage);
+    request->level = membership_common_level(stage->membership);
     memcpy(request + 1, &level, sizeof level);
     upkeep->raised_ns = stage->core.now_ns;
     core_count(&stage->core, CONSENSUS_COUNT_LEVELS, 1);
@@ -123,7 +120,7 @@ static uint64_t tick_due(const struct stage_consensus *stage) {
 static void propose_tick(struct stage_consensus *stage, uint64_t time_ns) {
     struct wire_seen seen[WIRE_SEEN_MAX];
     raise_limits(stage);
-    uint32_t bytes = witness_list(stage, seen) * (uint32_t)sizeof seen[0];
+    uint32_t bytes = membership_list_seen(stage->membership, seen) * (uint32_t)sizeof seen[0];
     struct wire_request *request = consensus_propose_own(stage, WIRE_OP_TICK, bytes);
     if (request == NULL) return;
     memcpy(request + 1, seen, bytes);
@@ -150,14 +147,16 @@ void consensus_upkeep(struct stage_consensus *stage) {
         core_ask_for_review(&stage->core);
     }
     if (tick_due(stage) <= time_ns) propose_tick(stage, time_ns);
-    if (stage->core.now_ns >= consensus_members_due_ns(stage)) consensus_members_step(stage);
+    if (stage->core.now_ns < membership_review_due_ns(stage->membership)) return;
+    if (membership_review(stage->membership) && consensus_limit_state(stage))
+        core_ask_for_review(&stage->core);
 }
 
 uint64_t consensus_upkeep_wake_ns(const struct stage_consensus *stage) {
     const struct raft *raft = stage->raft;
     if (!raft_leader_ready(raft) || stage->core.restoring) return UINT64_MAX;
     uint64_t wake_ns = raft_local_time(raft, machine_next_due(stage->machine));
-    wake_ns = min_u64(wake_ns, consensus_members_due_ns(stage));
+    wake_ns = min_u64(wake_ns, membership_review_due_ns(stage->membership));
     // A full log takes neither a tick nor a level. An event wakes the stage when there is room
     // again.
     if (!raft_can_propose(raft, 1, sizeof(struct wire_request))) return wake_ns;

@@ -26,8 +26,5 @@ struct stage_consensus;
 bool consensus_limit_state(struct stage_consensus *stage);
 void consensus_upkeep(struct stage_consensus *stage);
 uint64_t consensus_upkeep_wake_ns(const struct stage_consensus *stage);
-// True: the cluster has just begun, and its first command must be the one that sets the birth id
-// and the first number. See consensus_awaits_birth().
-bool consensus_may_set_birth(const struct stage_consensus *stage);
 
 #endif

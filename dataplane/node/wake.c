@@ -19,7 +19,6 @@ uint64_t stage_consensus_wake_ns(const struct stage_consensus *stage) {
     uint64_t wake_ns = raft_wake_ns(stage->raft);
     wake_ns = min_u64(wake_ns, consensus_upkeep_wake_ns(stage));
     wake_ns = min_u64(wake_ns, watches_wake_ns(stage->watches));
-    wake_ns = min_u64(wake_ns, stage->roll_call.due_ns);
-    if (stage->mend.active) wake_ns = min_u64(wake_ns, stage->mend.due_ns);
+    wake_ns = min_u64(wake_ns, membership_wake_ns(stage->membership));
     return min_u64(wake_ns, snapshots_wake_ns(stage->snapshots));
 }

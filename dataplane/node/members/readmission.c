@@ -4,8 +4,7 @@
 // "All nodes" are the voters of this node's table. A copy of a directory may have an old table, and then
 // entries may have been committed by nodes that it does not know. But each change was committed by a
 // majority, so some voter of the old table has a newer one. Its voters have to answer as well.
-#include "members.h"
-#include "stage_consensus.h"
+#include "membership_internal.h"
 
 struct tally { // of the other voters
     uint32_t all, silent, whole, lost, blank, with_data, founders;
@@ -16,29 +15,29 @@ struct tally { // of the other voters
     uint16_t disagreement;       // enum wire_wait
 };
 
-static bool must_answer(const struct stage_consensus *stage, const struct peer *peer) {
-    const struct wire_members *newer = roll_call_newer_table(stage);
-    return member_votes(members_find(raft_members(stage->raft), peer->id)) ||
+static bool must_answer(const struct membership *membership, const struct peer *peer) {
+    const struct wire_members *newer = roll_call_newer_table(membership);
+    return member_votes(members_find(raft_members(membership->raft), peer->id)) ||
            (newer != NULL && member_votes(members_find(newer, peer->id)));
 }
 
 // Another table is no reason to wait if this node knows it, or if the other log is not newer than one
 // whose table this node has. If both end alike, the other node has named its floor: equal logs have
 // equal tables.
-static uint16_t find_disagreement(const struct stage_consensus *stage,
+static uint16_t find_disagreement(const struct membership *membership,
                                   const struct wire_hello *said) {
-    const struct wire_members *own = raft_members(stage->raft),
-                              *newer = roll_call_newer_table(stage);
-    const struct wire_members_message *other = &stage->roll_call.other;
+    const struct wire_members *own = raft_members(membership->raft),
+                              *newer = roll_call_newer_table(membership);
+    const struct wire_members_message *other = &membership->roll_call.other;
     uint32_t hash = roll_call_hash(own), newer_hash = newer != NULL ? roll_call_hash(newer) : hash;
-    if (said->birth != 0 && stage->core.birth != 0 && said->birth != stage->core.birth)
+    if (said->birth != 0 && membership->core->birth != 0 && said->birth != membership->core->birth)
         return WIRE_WAIT_BIRTH;
     if (said->members == 0 || said->members == hash || said->members == newer_hash)
         return WIRE_WAIT_NOTHING;
     if ((said->members ^ 1) == hash || (said->members ^ 1) == newer_hash) return WIRE_WAIT_ADDRESS;
     struct raft_log_end known = newer != NULL
                                     ? (struct raft_log_end){other->last_term, other->last_index}
-                                    : roll_call_log_end(stage);
+                                    : roll_call_log_end(membership);
     bool lags =
         !raft_log_end_before(known, (struct raft_log_end){said->last_term, said->last_index});
     return lags && (own->version != 0 || newer != NULL) ? WIRE_WAIT_NOTHING : WIRE_WAIT_MEMBERS;
@@ -57,12 +56,13 @@ static void count_answer(struct tally *tally, const struct wire_hello *said) {
 }
 
 // `recent`: ignore disagreements of nodes that have been silent since.
-static struct tally count_others(const struct stage_consensus *stage, bool recent) {
-    struct tally tally = {.term = raft_term(stage->raft), .newest = roll_call_own_newest(stage)};
-    EACH_PEER(stage->comms, peer) {
-        if (!must_answer(stage, peer)) continue;
-        bool fresh = roll_call_is_fresh(stage, peer);
-        uint16_t disagreement = find_disagreement(stage, &peer->roll.said);
+static struct tally count_others(const struct membership *membership, bool recent) {
+    struct tally tally = {.term = raft_term(membership->raft),
+                          .newest = roll_call_own_newest(membership)};
+    EACH_PEER(membership->comms, peer) {
+        if (!must_answer(membership, peer)) continue;
+        bool fresh = roll_call_is_fresh(membership, peer);
+        uint16_t disagreement = find_disagreement(membership, &peer->roll.said);
         tally.all++;
         tally.silent += !fresh;
         if (fresh) count_answer(&tally, &peer->roll.said);
@@ -75,35 +75,36 @@ static struct tally count_others(const struct stage_consensus *stage, bool recen
 
 // Empty nodes that have already joined the founder. They name the end of its log as their floor, but
 // have no data yet, and so no birth id.
-static uint32_t count_joined(const struct stage_consensus *stage, struct raft_log_end founder) {
+static uint32_t count_joined(const struct membership *membership, struct raft_log_end founder) {
     uint32_t joined = 0;
-    EACH_PEER(stage->comms, peer) {
+    EACH_PEER(membership->comms, peer) {
         const struct wire_hello *said = &peer->roll.said;
-        joined += must_answer(stage, peer) && roll_call_is_fresh(stage, peer) && said->birth == 0 &&
-                  !(said->head.flags & WIRE_HELLO_FOUNDER) && said->last_term == founder.term &&
-                  said->last_index == founder.index;
+        joined += must_answer(membership, peer) && roll_call_is_fresh(membership, peer) &&
+                  said->birth == 0 && !(said->head.flags & WIRE_HELLO_FOUNDER) &&
+                  said->last_term == founder.term && said->last_index == founder.index;
     }
     return joined;
 }
 
-bool readmission_is_due(struct stage_consensus *stage, struct raft_event *readmitted) {
-    uint16_t disk = roll_call_own_disk(stage);
-    if ((disk != WIRE_DISK_BLANK && disk != WIRE_DISK_MOVED) || stage->members.removed ||
-        stage->core.restoring)
+bool readmission_is_due(struct membership *membership, struct raft_event *readmitted) {
+    uint16_t disk = roll_call_own_disk(membership);
+    if ((disk != WIRE_DISK_BLANK && disk != WIRE_DISK_MOVED) || membership->changes.removed ||
+        membership->core->restoring)
         return false;
-    struct tally tally = count_others(stage, true);
-    bool has_data = roll_call_own_newest(stage).index > 0,
-         table_known = roll_call_newer_table(stage) != NULL;
+    struct tally tally = count_others(membership, true);
+    bool has_data = roll_call_own_newest(membership).index > 0,
+         table_known = roll_call_newer_table(membership) != NULL;
     bool all_new =
         !has_data && tally.with_data == 0 && !table_known; // no node has ever had an entry
     bool founded = tally.founders == 1 && !table_known &&
-                   has_data + tally.with_data == 1 + count_joined(stage, tally.founder);
+                   has_data + tally.with_data == 1 + count_joined(membership, tally.founder);
     bool none_blank =
         tally.silent == 0 && tally.blank == 0; // a whole disk without entries may vote
     if (tally.lost > 0 || tally.odd != 0) return false;
-    if (tally.silent > 0 && !(stage->core.options.all_new && disk == WIRE_DISK_BLANK)) return false;
+    if (tally.silent > 0 && !(membership->core->options.all_new && disk == WIRE_DISK_BLANK))
+        return false;
     if (!(disk == WIRE_DISK_BLANK ? all_new || founded : none_blank || all_new)) return false;
-    stage->roll_call.first_start = all_new;
+    membership->roll_call.first_start = all_new;
     readmitted->readmitted.term = tally.term;
     readmitted->readmitted.last_term = tally.newest.term;
     readmitted->readmitted.last_index = tally.newest.index;
@@ -113,21 +114,21 @@ bool readmission_is_due(struct stage_consensus *stage, struct raft_event *readmi
 // ---------------------------------------------------------------- for operators
 
 // What this node waits for: enum wire_wait.
-static uint16_t find_wait(const struct stage_consensus *stage, const struct tally *tally) {
-    const struct wire_members *newer = roll_call_newer_table(stage);
-    uint16_t disk = roll_call_own_disk(stage);
-    uint32_t half = members_voters(newer != NULL ? newer : raft_members(stage->raft)) / 2;
-    bool leaderless = raft_leader(stage->raft) == 0;
-    if (stage->members.removed) return WIRE_WAIT_REMOVED;
-    if (leaderless && newer != NULL && members_find(newer, stage->core.options.id) == NULL)
+static uint16_t find_wait(const struct membership *membership, const struct tally *tally) {
+    const struct wire_members *newer = roll_call_newer_table(membership);
+    uint16_t disk = roll_call_own_disk(membership);
+    uint32_t half = members_voters(newer != NULL ? newer : raft_members(membership->raft)) / 2;
+    bool leaderless = raft_leader(membership->raft) == 0;
+    if (membership->changes.removed) return WIRE_WAIT_REMOVED;
+    if (leaderless && newer != NULL && members_find(newer, membership->core->options.id) == NULL)
         return WIRE_WAIT_JOIN;
     if (tally->odd != 0 && leaderless) return tally->disagreement;
-    bool begins = raft_term(stage->raft) == 0; // the others have not yet said that they do too
-    if (!raft_recovering(stage->raft))
+    bool begins = raft_term(membership->raft) == 0; // the others have not yet said that they do too
+    if (!raft_recovering(membership->raft))
         return leaderless && !begins && tally->silent == 0 && tally->whole < half
                    ? WIRE_WAIT_OPERATOR
-               : consensus_mend_is_stuck(stage) ? WIRE_WAIT_ENTRIES
-                                                : WIRE_WAIT_NOTHING;
+               : mend_is_stuck(membership) ? WIRE_WAIT_ENTRIES
+                                           : WIRE_WAIT_NOTHING;
     if (!leaderless || tally->whole > half) return WIRE_WAIT_LEADER;
     if (tally->silent == 0 && (tally->with_data > 0 || tally->lost > 0 || tally->all == 0))
         return WIRE_WAIT_OPERATOR;
@@ -136,31 +137,31 @@ static uint16_t find_wait(const struct stage_consensus *stage, const struct tall
                                                             : WIRE_WAIT_LEADER;
 }
 
-static uint32_t closed_ms(const struct stage_consensus *stage) {
-    if (!raft_leader_ready(stage->raft)) return 0;
-    uint64_t until_ns = machine_closed_until(stage->machine),
-             time_ns = raft_time(stage->raft, stage->core.now_ns);
+static uint32_t closed_ms(const struct membership *membership) {
+    if (!raft_leader_ready(membership->raft)) return 0;
+    uint64_t until_ns = machine_closed_until(membership->machine),
+             time_ns = raft_time(membership->raft, membership->core->now_ns);
     return until_ns > time_ns ? (uint32_t)((until_ns - time_ns + MS_NS - 1) / MS_NS) : 0;
 }
 
-void stage_consensus_health(const struct stage_consensus *stage, struct wire_health *health) {
-    struct tally tally = count_others(stage, false);
+void membership_health(const struct membership *membership, struct wire_health *health) {
+    struct tally tally = count_others(membership, false);
     uint32_t on = 0, lost = 0;
-    *health = (struct wire_health){.birth = stage->core.birth,
-                                   .disk = stage->roll_call.disk_id,
-                                   .level = machine_level(stage->machine),
-                                   .state = roll_call_own_disk(stage),
-                                   .wait = find_wait(stage, &tally),
-                                   .closed_ms = closed_ms(stage)};
+    *health = (struct wire_health){.birth = membership->core->birth,
+                                   .disk = membership->roll_call.disk_id,
+                                   .level = machine_level(membership->machine),
+                                   .state = roll_call_own_disk(membership),
+                                   .wait = find_wait(membership, &tally),
+                                   .closed_ms = closed_ms(membership)};
     bool odd = tally.odd != 0 && health->wait == tally.disagreement;
     bool for_silent = !odd && health->wait != WIRE_WAIT_NOTHING &&
                       (health->wait < WIRE_WAIT_JOIN || health->wait == WIRE_WAIT_ENTRIES);
     if (odd) health->on[on++] = tally.odd;
-    EACH_PEER(stage->comms, peer) {
-        if (!must_answer(stage, peer)) continue;
-        if (raft_peer_recovering(stage->raft, peer->id) && lost < WIRE_HEALTH_NODES)
+    EACH_PEER(membership->comms, peer) {
+        if (!must_answer(membership, peer)) continue;
+        if (raft_peer_recovering(membership->raft, peer->id) && lost < WIRE_HEALTH_NODES)
             health->lost[lost++] = peer->id;
-        if (for_silent && !roll_call_is_fresh(stage, peer) && on < WIRE_HEALTH_NODES)
+        if (for_silent && !roll_call_is_fresh(membership, peer) && on < WIRE_HEALTH_NODES)
             health->on[on++] = peer->id;
     }
 }

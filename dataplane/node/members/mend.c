@@ -17,7 +17,7 @@
 // The appended entries overwrite the remnants on disk. If power fails meanwhile, the node still knows
 // its floor, and continues with what it has. To keep the other copies for that case, the nodes write one
 // after the other.
-#include "stage_consensus.h"
+#include "membership_internal.h"
 
 #define APPEND_EVENTS 64u // entries that a round appends
 // Each node has this many election timeouts to write its log and win an election, before the next node
@@ -27,10 +27,12 @@
 
 // ---------------------------------------------------------------- at start
 
-size_t consensus_mend_bytes(const struct stage_consensus *stage) {
-    const struct node_options *o = &stage->core.options;
-    uint64_t floor = raft_hard_state(stage->raft).floor_index, base = raft_first(stage->raft) - 1;
-    if (o->memory || !raft_below_floor(stage->raft) || floor <= base ||
+// Memory for the remnants. 0: the log was not cut, or can't be repaired.
+static size_t memory_wanted(const struct membership *membership) {
+    const struct node_options *o = &membership->core->options;
+    uint64_t floor = raft_hard_state(membership->raft).floor_index,
+             base = raft_first(membership->raft) - 1;
+    if (o->memory || !raft_below_floor(membership->raft) || floor <= base ||
         floor - base > o->log_entries)
         return 0;
     return remnants_bytes(floor - base, o->log_bytes);
@@ -40,48 +42,54 @@ static void keep_remnant(void *context, const struct store_remnant *remnant) {
     (void)remnants_add(context, remnant);
 }
 
-void consensus_mend_begin(struct stage_consensus *stage, struct store *store, void *memory) {
-    struct consensus_mend *mend = &stage->mend;
-    const struct raft_hard_state hard = raft_hard_state(stage->raft);
-    const struct wire_members *table = raft_members(stage->raft);
-    uint64_t base = raft_first(stage->raft) - 1, election_ns = stage->core.options.election_ns;
+// Reads the entries behind the damage that has cut the log, before new entries overwrite them. If
+// there is no memory for them, the node continues without them.
+void mend_begin(struct membership *membership, struct store *store) {
+    struct mend *mend = &membership->mend;
+    const struct raft_hard_state hard = raft_hard_state(membership->raft);
+    const struct wire_members *table = raft_members(membership->raft);
+    uint64_t base = raft_first(membership->raft) - 1,
+             election_ns = membership->core->options.election_ns;
     uint32_t place = 0;
-    while (place < table->count && table->list[place].id != stage->core.options.id) place++;
-    *mend = (struct consensus_mend){
-        .active = !stage->core.options.memory && raft_below_floor(stage->raft),
+    while (place < table->count && table->list[place].id != membership->core->options.id) place++;
+    *mend = (struct mend){
+        .active = !membership->core->options.memory && raft_below_floor(membership->raft),
         .next = hard.floor_index,
         .next_term = hard.floor_term,
-        .end = raft_last(stage->raft),
-        .due_ns = stage->core.now_ns + election_ns,
-        .turn_ns = stage->core.now_ns + (1 + TURN_ELECTIONS * place) * election_ns,
-        .progress_ns = stage->core.now_ns,
+        .end = raft_last(membership->raft),
+        .due_ns = membership->core->now_ns + election_ns,
+        .turn_ns = membership->core->now_ns + (1 + TURN_ELECTIONS * place) * election_ns,
+        .progress_ns = membership->core->now_ns,
     };
+    char ignored[256];
+    size_t bytes = memory_wanted(membership);
+    void *memory = bytes > 0 ? core_take(membership->core, bytes, ignored) : NULL;
     if (memory == NULL) return;
     remnants_create(&mend->remnants, memory, base, hard.floor_index - base,
-                    stage->core.options.log_bytes);
+                    membership->core->options.log_bytes);
     store_remnants(store, keep_remnant, &mend->remnants);
 }
 
 // ---------------------------------------------------------------- collecting
 
 // The term of the entry before this one of the wanted log. 0: not known.
-static uint64_t term_before(const struct stage_consensus *stage,
+static uint64_t term_before(const struct membership *membership,
                             const struct store_remnant *known) {
-    const struct store_remnant *before = remnants_at(&stage->mend.remnants, known->index - 1);
+    const struct store_remnant *before = remnants_at(&membership->mend.remnants, known->index - 1);
     uint64_t term = known->entry.term;
     if (known->prev_term != 0) return known->prev_term;
     if (before != NULL && (before->written == REMNANT_CONFIRMED || before->entry.term == term))
         return before->entry.term;
-    return raft_term_at(stage->raft, known->index - 1) == term ? term : 0;
+    return raft_term_at(membership->raft, known->index - 1) == term ? term : 0;
 }
 
 // Follows the wanted log backwards, as far as the remnants show it. True: up to the present log.
-static bool trace_back(struct stage_consensus *stage) {
-    struct consensus_mend *mend = &stage->mend;
-    while (raft_term_at(stage->raft, mend->next) != mend->next_term) {
+static bool trace_back(struct membership *membership) {
+    struct mend *mend = &membership->mend;
+    while (raft_term_at(membership->raft, mend->next) != mend->next_term) {
         const struct store_remnant *known = remnants_at(&mend->remnants, mend->next);
         if (known == NULL || known->entry.term != mend->next_term) return false;
-        uint64_t term = term_before(stage, known);
+        uint64_t term = term_before(membership, known);
         if (term == 0 && mend->next > 1) return false;
         mend->next--;
         mend->next_term = term;
@@ -90,25 +98,26 @@ static bool trace_back(struct stage_consensus *stage) {
 }
 
 // Asks all known nodes, because the damage can hide changes of the members.
-static void ask_for_gap(struct stage_consensus *stage) {
-    const struct consensus_mend *mend = &stage->mend;
+static void ask_for_gap(struct membership *membership) {
+    const struct mend *mend = &membership->mend;
     const struct remnants *remnants = &mend->remnants;
     uint64_t before = mend->next - 1;
     if (mend->next <= remnants->base) return; // the wanted log contradicts the snapshot
     while (before > remnants->base && remnants_at(remnants, before) == NULL) before--;
-    comms_flush(stage->comms); // each message gets its own frame
-    EACH_PEER(stage->comms, peer) {
-        struct route route = comms_route_to(stage->comms, peer->id);
-        struct wire_mend *out = comms_node_message(stage->comms, route, WIRE_MEND, 0, sizeof *out);
+    comms_flush(membership->comms); // each message gets its own frame
+    EACH_PEER(membership->comms, peer) {
+        struct route route = comms_route_to(membership->comms, peer->id);
+        struct wire_mend *out =
+            comms_node_message(membership->comms, route, WIRE_MEND, 0, sizeof *out);
         if (out == NULL) continue; // the next step asks again
         out->first = before + 1;
         out->prev_term = before > remnants->base ? remnants_term(remnants, before)
-                                                 : raft_term_at(stage->raft, before);
+                                                 : raft_term_at(membership->raft, before);
         out->next = mend->next;
         out->next_term = mend->next_term;
-        out->birth = stage->core.birth;
-        comms_flush(stage->comms);
-        core_count(&stage->core, CONSENSUS_COUNT_MENDS_ASKED, 1);
+        out->birth = membership->core->birth;
+        comms_flush(membership->comms);
+        core_count(membership->core, CONSENSUS_COUNT_MENDS_ASKED, 1);
     }
 }
 
@@ -135,70 +144,71 @@ static bool take_answer(struct remnants *remnants, const struct wire_mend *in) {
 // ---------------------------------------------------------------- writing
 
 // Without an entry: removes the one before `index`.
-static void repair(struct stage_consensus *stage, uint64_t index, uint64_t prev_term,
+static void repair(struct membership *membership, uint64_t index, uint64_t prev_term,
                    const struct raft_entry *entry) {
-    struct raft_event *event = core_add_event(&stage->core, RAFT_EVENT_REPAIR_LOG);
+    struct raft_event *event = core_add_event(membership->core, RAFT_EVENT_REPAIR_LOG);
     event->repair.index = index;
     event->repair.prev_term = prev_term;
     if (entry != NULL) event->repair.entry = *entry;
 }
 
-static void continue_log(struct stage_consensus *stage, uint64_t last) {
-    const struct consensus_mend *mend = &stage->mend;
-    uint64_t term = raft_term_at(stage->raft, last);
+static void continue_log(struct membership *membership, uint64_t last) {
+    const struct mend *mend = &membership->mend;
+    uint64_t term = raft_term_at(membership->raft, last);
     if (last > mend->next && remnants_term(&mend->remnants, last) != term) {
-        repair(stage, last + 1, term, NULL);
+        repair(membership, last + 1, term, NULL);
         return;
     }
     for (uint64_t i = last + 1; i <= last + APPEND_EVENTS && i <= mend->remnants.last; i++) {
         const struct raft_entry *entry = &remnants_at(&mend->remnants, i)->entry;
-        repair(stage, i, term, entry);
+        repair(membership, i, term, entry);
         term = entry->term;
     }
 }
 
 // The leader may be gone before it has sent everything. Then the repair begins again, with the same
 // remnants and the log as the leader has left it.
-static void leave_it_to_leader(struct stage_consensus *stage) {
-    struct consensus_mend *mend = &stage->mend;
-    const struct raft_hard_state hard = raft_hard_state(stage->raft);
+static void leave_it_to_leader(struct membership *membership) {
+    struct mend *mend = &membership->mend;
+    const struct raft_hard_state hard = raft_hard_state(membership->raft);
     mend->next = hard.floor_index;
     mend->next_term = hard.floor_term;
     mend->joined = false;
-    if (stage->core.now_ns < mend->due_ns) return;
-    mend->progress_ns = stage->core.now_ns;
-    mend->due_ns = stage->core.now_ns + stage->core.options.heartbeat_ns;
+    if (membership->core->now_ns < mend->due_ns) return;
+    mend->progress_ns = membership->core->now_ns;
+    mend->due_ns = membership->core->now_ns + membership->core->options.heartbeat_ns;
 }
 
-uint32_t consensus_mend(struct stage_consensus *stage) {
-    struct consensus_mend *mend = &stage->mend;
-    const struct raft *raft = stage->raft;
+uint32_t mend_step(struct membership *membership) {
+    struct mend *mend = &membership->mend;
+    const struct raft *raft = membership->raft;
     uint64_t last = raft_last(raft);
     if (!raft_below_floor(raft)) {
-        *mend = (struct consensus_mend){0};
+        *mend = (struct mend){0};
         return 0;
     }
     if (raft_leader(raft) != 0) {
-        leave_it_to_leader(stage);
+        leave_it_to_leader(membership);
         return 0;
     }
-    if (last == mend->end && stage->core.now_ns < mend->due_ns) return 0;
+    if (last == mend->end && membership->core->now_ns < mend->due_ns) return 0;
     mend->end = last;
-    mend->due_ns = stage->core.now_ns + stage->core.options.heartbeat_ns;
+    mend->due_ns = membership->core->now_ns + membership->core->options.heartbeat_ns;
     // A node that does not vote only offers its remnants to the others.
     if (raft_recovering(raft) || mend->remnants.slots == NULL) return 0;
-    mend->joined = mend->joined || trace_back(stage);
+    mend->joined = mend->joined || trace_back(membership);
     if (!mend->joined)
-        ask_for_gap(stage);
-    else if (stage->core.now_ns >= mend->turn_ns)
-        continue_log(stage, last);
+        ask_for_gap(membership);
+    else if (membership->core->now_ns >= mend->turn_ns)
+        continue_log(membership, last);
     return 1;
 }
 
-bool consensus_mend_is_stuck(const struct stage_consensus *stage) {
-    uint64_t turns = raft_members(stage->raft)->count + STUCK_TURNS;
-    return stage->mend.active && stage->core.now_ns - stage->mend.progress_ns >
-                                     turns * TURN_ELECTIONS * stage->core.options.election_ns;
+bool mend_is_stuck(const struct membership *membership) {
+    uint64_t turns = raft_members(membership->raft)->count + STUCK_TURNS;
+    return membership->mend.active &&
+           membership->core->now_ns - membership->mend.progress_ns >
+               turns * TURN_ELECTIONS * membership->core->options.election_ns;
 }
 
 // ---------------------------------------------------------------- answering
@@ -224,9 +234,9 @@ static void offer_entries(struct offer *offer, const struct wire_mend *in, uint6
     offer_term(offer, in, first - 1, prev_term);
 }
 
-static struct offer find_offer(const struct stage_consensus *stage, const struct wire_mend *in) {
-    const struct raft *raft = stage->raft;
-    const struct remnants *remnants = &stage->mend.remnants;
+static struct offer find_offer(const struct membership *membership, const struct wire_mend *in) {
+    const struct raft *raft = membership->raft;
+    const struct remnants *remnants = &membership->mend.remnants;
     struct offer offer = {0};
     uint64_t first = in->first > raft_first(raft) ? in->first : raft_first(raft);
     uint64_t newest = raft_last(raft) > remnants->last ? raft_last(raft) : remnants->last;
@@ -248,30 +258,32 @@ static struct offer find_offer(const struct stage_consensus *stage, const struct
     return offer;
 }
 
-static struct raft_entry offered_entry(const struct stage_consensus *stage,
+static struct raft_entry offered_entry(const struct membership *membership,
                                        const struct offer *offer, uint64_t index) {
-    return index <= offer->logged ? raft_entry_at(stage->raft, index)
-                                  : remnants_at(&stage->mend.remnants, index)->entry;
+    return index <= offer->logged ? raft_entry_at(membership->raft, index)
+                                  : remnants_at(&membership->mend.remnants, index)->entry;
 }
 
-static void answer_with_entries(struct stage_consensus *stage, const struct wire_mend *in,
+static void answer_with_entries(struct membership *membership, const struct wire_mend *in,
                                 struct route back) {
-    struct offer offer = in->birth == stage->core.birth ? find_offer(stage, in) : (struct offer){0};
+    struct offer offer =
+        in->birth == membership->core->birth ? find_offer(membership, in) : (struct offer){0};
     bool differs = offer.asked_term != 0 && offer.asked_term != in->prev_term;
     uint32_t bytes = 0, count = 0;
     if (offer.first == 0 && !differs) {
-        core_count(&stage->core, CONSENSUS_COUNT_MENDS_REFUSED, 1);
+        core_count(membership->core, CONSENSUS_COUNT_MENDS_REFUSED, 1);
         return;
     }
     for (; !differs && offer.first + count <= offer.last; count++) {
-        uint32_t more = comms_entry_bytes(offered_entry(stage, &offer, offer.first + count).length);
+        uint32_t more =
+            comms_entry_bytes(offered_entry(membership, &offer, offer.first + count).length);
         if (bytes + more > WIRE_APPEND_ENTRY_BYTES) break;
         bytes += more;
     }
-    if (comms_has_table(stage->comms))
+    if (comms_has_table(membership->comms))
         back.endpoint |= ENDPOINT_NARROW; // without a leader, nobody probes the path
-    comms_flush(stage->comms);            // the message gets its own frame
-    struct wire_mend *out = comms_node_message(stage->comms, back, WIRE_MEND, WIRE_MEND_ANSWER,
+    comms_flush(membership->comms);       // the message gets its own frame
+    struct wire_mend *out = comms_node_message(membership->comms, back, WIRE_MEND, WIRE_MEND_ANSWER,
                                                (uint32_t)sizeof *out + bytes);
     if (out == NULL) return; // the other node asks again
     out->first = differs ? in->first : offer.first;
@@ -282,25 +294,25 @@ static void answer_with_entries(struct stage_consensus *stage, const struct wire
     out->count = count;
     uint8_t *at = (uint8_t *)(out + 1);
     for (uint32_t i = 0; i < count; i++) {
-        struct raft_entry entry = offered_entry(stage, &offer, offer.first + i);
+        struct raft_entry entry = offered_entry(membership, &offer, offer.first + i);
         comms_write_entry(at, &entry);
         at += comms_entry_bytes(entry.length);
     }
-    comms_flush(stage->comms);
-    core_count(&stage->core, CONSENSUS_COUNT_MENDS_ANSWERED, 1);
+    comms_flush(membership->comms);
+    core_count(membership->core, CONSENSUS_COUNT_MENDS_ANSWERED, 1);
 }
 
-void consensus_on_mend(struct stage_consensus *stage, const struct wire_mend *in,
-                       struct route back) {
-    struct consensus_mend *mend = &stage->mend;
+void membership_on_mend(struct membership *membership, const struct wire_mend *in,
+                        struct route back) {
+    struct mend *mend = &membership->mend;
     if ((in->head.flags & WIRE_MEND_ANSWER) == 0) {
-        answer_with_entries(stage, in, back);
+        answer_with_entries(membership, in, back);
         return;
     }
     // Ignore answers that are not for this gap.
     if (!mend->active || mend->joined || in->next != mend->next ||
-        in->next_term != mend->next_term || in->birth != stage->core.birth ||
+        in->next_term != mend->next_term || in->birth != membership->core->birth ||
         !take_answer(&mend->remnants, in))
         return;
-    mend->progress_ns = mend->due_ns = stage->core.now_ns;
+    mend->progress_ns = mend->due_ns = membership->core->now_ns;
 }

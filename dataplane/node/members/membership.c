@@ -1,0 +1,71 @@
+// Opening, and the round. See membership.h.
+#include "membership_internal.h"
+
+struct membership *membership_open(struct core *core, struct comms *comms, struct audit *audit,
+                                   const struct raft *raft, const struct machine *machine,
+                                   char error[256]) {
+    struct membership *membership = core_take(core, sizeof *membership, error);
+    if (membership != NULL)
+        *membership = (struct membership){
+            .core = core, .comms = comms, .audit = audit, .raft = raft, .machine = machine};
+    return membership;
+}
+
+void membership_begin(struct membership *membership, struct store *store,
+                      const struct store_recovered *found) {
+    changes_follow_table(membership);
+    roll_call_begin(membership, found);
+    mend_begin(membership, store);
+}
+
+void membership_stepped(struct membership *membership) {
+    if (membership->core->effects.members_changed || membership->changes.proposed)
+        changes_follow_table(membership);
+}
+
+// Ask at once if this node's role has changed, if it has lost its leader, or if another node lacks entries that it had.
+static bool roll_call_is_due(const struct roll_call *roll_call, const struct raft_effects *effects,
+                             uint64_t now_ns) {
+    return now_ns >= roll_call->due_ns ||
+           (effects->role_changed | effects->leader_lost | effects->outdated_peers) != 0;
+}
+
+uint32_t membership_step(struct membership *membership) {
+    const struct core *core = membership->core;
+    uint32_t work = 0;
+    if (roll_call_is_due(&membership->roll_call, &core->effects, core->now_ns))
+        work += roll_call_step(membership);
+    if (membership->mend.active) work += mend_step(membership);
+    if (core->effects.heartbeat)
+        membership->roll_call.due_ns = 0; // a member may have fallen silent
+    return work;
+}
+
+uint64_t membership_wake_ns(const struct membership *membership) {
+    const struct mend *mend = &membership->mend;
+    return min_u64(membership->roll_call.due_ns, mend->active ? mend->due_ns : UINT64_MAX);
+}
+
+bool membership_is_removed(const struct membership *membership) {
+    return membership->changes.removed;
+}
+
+// A removed node passes on the table that told it so.
+const struct wire_members *membership_table(const struct membership *membership) {
+    return membership->changes.removed ? &membership->roll_call.other.members
+                                       : machine_members(membership->machine);
+}
+
+const char *membership_check(const struct membership *membership) {
+    const struct mend *mend = &membership->mend;
+    uint16_t id = membership->core->options.id;
+    if (membership->changes.proposed) return "a table of members has missed its step of Raft";
+    if (membership->changes.removed &&
+        !members_have_retired(&membership->roll_call.other.members, id))
+        return "the node counts as removed, but has no table that says so";
+    if (!mend->active && (mend->joined || mend->remnants.slots != NULL))
+        return "a repair of the log has outlasted its end";
+    if (raft_recovering(membership->raft) && raft_role(membership->raft) == WIRE_ROLE_LEADER)
+        return "a node leads although it may lack data";
+    return NULL;
+}

@@ -1,0 +1,80 @@
+// Who belongs to the cluster, and who may vote: changes of members, roll calls about what each disk
+// contains, the readmission of nodes whose disks are new or copied, and the repair of a damaged log.
+//
+// This part sends through comms, and keeps its notes about other nodes in struct peer. It reads Raft
+// and the state machine, and changes Raft only by events. It writes nothing to the disk itself.
+#ifndef CONCLAVE_NODE_MEMBERSHIP_H
+#define CONCLAVE_NODE_MEMBERSHIP_H
+
+#include "audit/audit.h"
+#include "comms/comms.h"
+#include "store.h"
+
+struct membership;
+
+// NULL: `error` says what to do.
+struct membership *membership_open(struct core *core, struct comms *comms, struct audit *audit,
+                                   const struct raft *raft, const struct machine *machine,
+                                   char error[256]);
+// After the log has been read. If damage has cut it, this reads the entries behind the damage.
+void membership_begin(struct membership *membership, struct store *store,
+                      const struct store_recovered *found);
+
+// ---- In the order of a round
+
+// A ready leader reviews the members at this time, and takes the next step towards the operator's goals.
+uint64_t membership_review_due_ns(const struct membership *membership);
+bool membership_review(struct membership *membership); // false: the cluster has no tables yet
+// Asks `to` to lead (0: any voter), unless that was just tried.
+void membership_hand_over(struct membership *membership, uint16_t to);
+
+// `peer` is NULL if this node does not accept the sender at this endpoint.
+void membership_on_hello(struct membership *membership, const struct wire_hello *hello,
+                         uint16_t source, uint64_t endpoint, struct peer *peer);
+void membership_on_members(struct membership *membership,
+                           const struct wire_members_message *message);
+// False: Raft must not see this vote yet. First, its sender and this node have to tell each other
+// what they know about the other one's disk.
+bool membership_admit_vote(struct membership *membership, const struct wire_vote *vote,
+                           struct peer *peer);
+// The same for entries and snapshots, from a node that has not answered the roll call yet.
+bool membership_admit_unheard_leader(struct membership *membership, struct peer *peer);
+void membership_on_mend(struct membership *membership, const struct wire_mend *in,
+                        struct route back);
+
+// Leader: answers a WIRE_OP_MEMBER_CHANGE. True: the table is already as requested. The caller then
+// confirms that this node still leads, as for a read, and has the list sent.
+bool membership_change(struct membership *membership, uint64_t endpoint,
+                       const struct wire_request *request);
+void membership_send_list(struct membership *membership, uint64_t endpoint,
+                          const struct wire_request *request);
+
+void membership_stepped(struct membership *membership);  // after raft_step()
+uint32_t membership_step(struct membership *membership); // roll calls and repairs. Returns the work
+uint64_t membership_wake_ns(const struct membership *membership); // for membership_step()
+
+// ---- The first start, and feature levels
+
+// The highest feature level that all nodes support; 0 if one of them has not said it recently.
+uint32_t membership_common_level(const struct membership *membership);
+void membership_end_first_start(struct membership *membership); // the cluster has its feature level
+// True: the cluster has just begun. Its first command must set the birth id and the first number,
+// so requests of clients have to wait for it.
+bool membership_awaits_birth(const struct membership *membership);
+
+// ---- Questions
+
+bool membership_is_removed(const struct membership *membership);
+// The table that the operator's goals come from. NULL: there is none yet.
+const struct wire_members *membership_table(const struct membership *membership);
+void membership_health(const struct membership *membership, struct wire_health *health);
+// For the leader's next tick: the newest entry that each voter has on its disk, the leader included.
+// Returns their number.
+uint32_t membership_list_seen(const struct membership *membership,
+                              struct wire_seen seen[WIRE_SEEN_MAX]);
+const char *membership_check(const struct membership *membership); // see node_broken_invariant()
+
+// For another thread. See node_follow_members().
+void membership_follow(struct membership *membership, const struct wire_members *first);
+
+#endif

@@ -1,0 +1,90 @@
+// The state of membership.h, and the files that share it:
+//
+//   changes.c      members that come and go
+//   roll_call.c    what the disks of all nodes contain
+//   readmission.c  whether this node may vote again, and what it waits for
+//   witness.c      what other nodes are known to have had
+//   mend.c         repair of a damaged log, with remnants.c
+#ifndef CONCLAVE_NODE_MEMBERSHIP_INTERNAL_H
+#define CONCLAVE_NODE_MEMBERSHIP_INTERNAL_H
+
+#include "members.h"
+#include "membership.h"
+#include "remnants.h"
+
+struct member_changes {
+    bool proposed;        // `next` is in an event of this round
+    bool own_is_recorded; // a table has had this node's address since its start
+    bool removed;
+    uint64_t due_ns;         // of the next step
+    uint64_t transferred_ns; // when this leader last tried to hand over
+    struct wire_members next;
+    // The table of the first group, for the others. Another thread writes `offered` while it is not full.
+    struct wire_members first, offered;
+    atomic_bool offered_is_full;
+};
+
+struct roll_call {
+    uint64_t due_ns;  // nothing to ask or to decide before this time
+    uint64_t disk_id; // of this node's disk
+    uint16_t disk;    // enum wire_disk: what the node found at its start, or learned since
+    bool first_start; // the cluster has begun since this node started, and has no feature level yet
+    // Of the nodes that have sent their table, the one with the newest log. Version 0: none.
+    struct wire_members_message other;
+};
+
+struct witness {
+    struct raft_log_end read; // the ticks in the log have been read up to this entry
+};
+
+struct mend {
+    bool active; // the log was below its floor at start, and no node has led since then
+    struct remnants remnants; // up to the floor. Without slots if they do not fit into memory
+    // The wanted log has an entry `next` of this term, and the remnants have all its later entries.
+    uint64_t next, next_term;
+    bool joined;          // the present log has that entry too, so nothing is missing
+    uint64_t end;         // end of the log after the last step
+    uint64_t due_ns;      // the time of the next step, if the log has not changed before
+    uint64_t turn_ns;     // the log does not change before this time
+    uint64_t progress_ns; // when the last missing entry arrived, or the start
+};
+
+struct membership {
+    struct core *core;
+    struct comms *comms;
+    struct audit *audit;
+    const struct raft *raft;
+    const struct machine *machine;
+    struct mend mend;
+    struct witness witness;
+    struct roll_call roll_call;
+    struct member_changes changes;
+};
+
+void changes_follow_table(struct membership *membership);
+
+void roll_call_begin(struct membership *membership, const struct store_recovered *found);
+uint32_t roll_call_step(struct membership *membership);
+// The members in a WIRE_HELLO. The lowest bit of an answer is inverted if the sender expects the
+// receiver at another address.
+uint32_t roll_call_hash(const struct wire_members *members);
+uint16_t roll_call_own_disk(const struct membership *membership);              // enum wire_disk
+struct raft_log_end roll_call_own_newest(const struct membership *membership); // or its floor
+struct raft_log_end roll_call_log_end(const struct membership *membership);
+bool roll_call_is_fresh(const struct membership *membership, const struct peer *peer);
+// The table of another node whose log is newer than this node's. NULL: none is known.
+const struct wire_members *roll_call_newer_table(const struct membership *membership);
+// Decides whether this node, whose disk is blank or moved, may vote from now on. `readmitted` gets the
+// term and the end of the newest log of all nodes: it votes only for logs that reach this end.
+bool readmission_is_due(struct membership *membership, struct raft_event *readmitted);
+
+// The newest entry that this other node is known to have had on its disk. Its log must never end
+// before that entry. Not while a snapshot is being restored: the state has the older ticks.
+struct raft_log_end witness_newest(struct membership *membership, uint16_t node);
+
+void mend_begin(struct membership *membership, struct store *store);
+uint32_t mend_step(struct membership *membership); // only while mend.active
+// For operators: all nodes have had the time to repair their logs, but this one still lacks entries.
+bool mend_is_stuck(const struct membership *membership);
+
+#endif
