@@ -35,7 +35,8 @@ MODULES: dict[str, tuple[str, str]] = {
     "dataplane/node/watch": ("watch.h", "consensus/containers consensus/machine dataplane/node/comms"),
     "dataplane/node/snapshot": ("snapshot.h", "dataplane/node/comms dataplane/node/persist"),
     "dataplane/node/members": ("membership.h", "protocol/wire storage dataplane/node/comms dataplane/node/audit"),
-    "dataplane/node": ("node.h", "dataplane/node/members dataplane/node/snapshot dataplane/node/watch dataplane/node/trace dataplane/node/audit dataplane/node/persist dataplane/node/comms dataplane/node/edge dataplane/node/core dataplane/node/rings protocol/wire dataplane/port consensus/containers consensus/raft "
+    "dataplane/node/serve": ("serve.h", "protocol/wire dataplane/node/members dataplane/node/snapshot dataplane/node/trace dataplane/node/watch"),
+    "dataplane/node": ("node.h", "dataplane/node/serve dataplane/node/members dataplane/node/snapshot dataplane/node/watch dataplane/node/trace dataplane/node/audit dataplane/node/persist dataplane/node/comms dataplane/node/edge dataplane/node/core dataplane/node/rings protocol/wire dataplane/port consensus/containers consensus/raft "
                                  "consensus/machine storage security"),
     "dataplane/salvage": ("salvage.h backup_file.h", "protocol/wire consensus/machine storage"),
     "dataplane/daemon": ("config.h dev.h", "protocol/wire protocol/names dataplane/port dataplane/node storage "

@@ -1,8 +1,7 @@
 # The node and its stages. The only part of DPDK that they use is rte_ring, which works without EAL.
 inc_node = include_directories('.')
 node_lib = static_library('conclave_node',
-  'apply.c', 'callers.c', 'node.c', 'open.c', 'pace.c', 'propose.c', 'reads.c', 'receive.c', 'seek.c',
-  'space_limit.c', 'stage_consensus.c', 'state_limit.c', 'status.c', 'upkeep.c', 'wake.c',
+  'node.c', 'open.c', 'receive.c', 'stage_consensus.c',
   'audit/audit.c',
   'comms/comms.c', 'comms/peers.c', 'comms/probes.c', 'comms/relay.c', 'comms/send.c',
   'core/consensus_counters.c', 'core/core.c', 'core/limits_text.c', 'core/node_memory.c',
@@ -11,6 +10,8 @@ node_lib = static_library('conclave_node',
   'members/roll_call.c', 'members/witness.c',
   'persist/persist.c', 'persist/stage_wal.c',
   'rings/rings.c',
+  'serve/apply.c', 'serve/callers.c', 'serve/hold.c', 'serve/propose.c', 'serve/reads.c', 'serve/requests.c',
+  'serve/seek.c', 'serve/serve.c', 'serve/space_limit.c', 'serve/state_limit.c', 'serve/status.c', 'serve/upkeep.c',
   'snapshot/backup.c', 'snapshot/chunk_window.c', 'snapshot/pace.c', 'snapshot/receive.c', 'snapshot/restore.c',
   'snapshot/scrub.c', 'snapshot/send.c', 'snapshot/snapshot.c', 'snapshot/space.c', 'snapshot/take.c',
   'trace/trace.c',

@@ -263,7 +263,7 @@ uint64_t node_requests(const struct node *node) {
     return node->consensus.core.counters[CONSENSUS_COUNT_REQUESTS];
 }
 void node_status(const struct node *node, struct wire_status *status) {
-    stage_consensus_status(&node->consensus, status);
+    service_status(node->consensus.service, status);
 }
 void node_health(const struct node *node, struct wire_health *health) {
     membership_health(node->consensus.membership, health);

@@ -59,62 +59,53 @@ static bool open_raft(struct stage_consensus *stage, const struct store_recovere
 
 bool stage_consensus_create(struct stage_consensus *stage, const struct node_options *o,
                             char error[256]) {
-    core_create(&stage->core, o);
-    void *machine =
-        node_memory_reserve(&stage->core.memory, machine_bytes(&o->limits), true, error);
-    if (machine == NULL) return false;
-    size_t waiters_bytes = o->limits.claims * sizeof *stage->waiters;
-    stage->waiters = node_memory_reserve(&stage->core.memory, waiters_bytes, true, error);
-    if (stage->waiters == NULL) return false;
-    stage->machine = machine_create(machine, &o->limits);
-    machine_set_notice(stage->machine, consensus_on_notice, stage);
-    stage->watches = watches_create(&stage->core, stage->machine, error);
-    return stage->watches != NULL;
+    struct core *core = &stage->core;
+    core_create(core, o);
+    stage->secure = o->security.secrets != NULL;
+    void *memory = node_memory_reserve(&core->memory, machine_bytes(&o->limits), true, error);
+    if (memory == NULL) return false;
+    stage->machine = machine_create(memory, &o->limits);
+    stage->watches = watches_create(core, stage->machine, error);
+    stage->service = service_create(core, stage->machine, error);
+    return stage->watches != NULL && stage->service != NULL;
 }
 
-// The clients that wait for a reply or an event.
-static bool open_clients(struct stage_consensus *stage, char error[256]) {
-    const struct node_options *o = &stage->core.options;
-    struct consensus_proposals *proposals = &stage->proposals;
-    struct consensus_reads *reads = &stage->reads;
-    size_t pending_bytes = o->log_entries * sizeof *proposals->pending;
-    size_t reads_bytes = READS_MAX * sizeof *reads->waiting;
-    proposals->pending_mask = o->log_entries - 1;
-    return (proposals->pending = core_take(&stage->core, pending_bytes, error)) != NULL &&
-           (stage->pace.queue = core_take(&stage->core, PACE_QUEUE_BYTES(o->log_bytes), error)) !=
-               NULL &&
-           (reads->waiting = core_take(&stage->core, reads_bytes, error)) != NULL;
+// From the lowest to the highest: each gets only parts that exist already.
+static bool open_parts(struct stage_consensus *stage, const struct consensus_links *links,
+                       char error[256]) {
+    struct core *core = &stage->core;
+    struct raft *raft = stage->raft;
+    struct machine *machine = stage->machine;
+    struct comms *comms = stage->comms = comms_open(core, raft, machine, &links->comms, error);
+    stage->writer = writer_open(core, raft, links->wal, error);
+    if (comms == NULL || stage->writer == NULL) return false;
+    stage->audit = audit_open(core, comms, machine, error);
+    stage->tracer = tracer_open(core, comms, raft, machine, links->port_traced, error);
+    if (stage->audit == NULL || stage->tracer == NULL) return false;
+    watches_connect(stage->watches, comms);
+    stage->snapshots = snapshots_open(core, comms, stage->writer, raft, machine, error);
+    stage->membership = membership_open(core, comms, stage->audit, raft, machine, error);
+    return stage->snapshots != NULL && stage->membership != NULL;
 }
 
 bool stage_consensus_open(struct stage_consensus *stage, const struct consensus_links *links,
                           const struct store_recovered *found, char error[256]) {
-    struct core *core = &stage->core;
-    stage->links = *links;
-    if (!open_clients(stage, error) || !open_raft(stage, found, error)) return false;
-    stage->comms = comms_open(core, stage->raft, stage->machine, &links->comms, error);
-    if (stage->comms == NULL) return false;
-    watches_connect(stage->watches, stage->comms);
-    stage->writer = writer_open(core, stage->raft, links->wal, error);
-    if (stage->writer == NULL) return false;
-    stage->snapshots =
-        snapshots_open(core, stage->comms, stage->writer, stage->raft, stage->machine, error);
-    if (stage->snapshots == NULL) return false;
-    stage->audit = audit_open(core, stage->comms, stage->machine, error);
-    if (stage->audit == NULL) return false;
-    stage->membership =
-        membership_open(core, stage->comms, stage->audit, stage->raft, stage->machine, error);
-    if (stage->membership == NULL) return false;
-    stage->tracer =
-        tracer_open(core, stage->comms, stage->raft, stage->machine, links->port_traced, error);
-    if (stage->tracer == NULL) return false;
-    return true;
+    if (!open_raft(stage, found, error) || !open_parts(stage, links, error)) return false;
+    const struct service_parts parts = {.raft = stage->raft,
+                                        .comms = stage->comms,
+                                        .audit = stage->audit,
+                                        .tracer = stage->tracer,
+                                        .watches = stage->watches,
+                                        .snapshots = stage->snapshots,
+                                        .membership = stage->membership,
+                                        .counters = links->counters};
+    return service_open(stage->service, &parts, error);
 }
 
 void stage_consensus_provide_memory(struct stage_consensus *stage) {
     struct machine_region regions[MACHINE_REGIONS + 1];
     uint32_t claims = machine_regions(stage->machine, AHEAD_BYTES, regions);
-    regions[MACHINE_REGIONS] =
-        (struct machine_region){stage->waiters, claims * sizeof *stage->waiters};
+    regions[MACHINE_REGIONS] = service_region(stage->service, claims);
     for (uint32_t i = 0; i <= MACHINE_REGIONS; i++)
         node_memory_provide(regions[i].start, regions[i].bytes, &stage->provided[i]);
 }

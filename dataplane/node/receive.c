@@ -1,7 +1,4 @@
-// Receiving. Messages of nodes become Raft events. Requests of clients become proposals, reads or
-// watches, or are refused.
-#include "members.h"
-#include "operations.h"
+// Gives each received message to the part that it concerns. Most messages of nodes become Raft events.
 #include "stage_consensus.h"
 
 // ---------------------------------------------------------------- from nodes
@@ -118,106 +115,7 @@ static void handle_node_message(struct stage_consensus *stage, struct peer *peer
     core_count(&stage->core, CONSENSUS_COUNT_DROP_TYPE, 1);
 }
 
-// ---------------------------------------------------------------- from clients
-
-// Refuses a command that needs a higher feature level than the cluster has. BUSY: this node has not
-// applied all committed entries yet, and one of them may raise the level.
-static uint16_t check_level(const struct stage_consensus *stage,
-                            const struct wire_request *request) {
-    if (machine_level_of(request) <= machine_level(stage->machine)) return WIRE_OK;
-    bool behind = !raft_leader_ready(stage->raft) || stage->core.restoring ||
-                  machine_applied(stage->machine) < raft_commit(stage->raft);
-    return behind ? WIRE_BUSY : WIRE_BAD_REQUEST;
-}
-
-static void refuse_counted(struct stage_consensus *stage, uint64_t endpoint,
-                           const struct wire_request *request, uint16_t status,
-                           enum consensus_counter counter) {
-    core_count(&stage->core, counter, 1);
-    comms_refuse(stage->comms, endpoint, request, status);
-}
-
-static void handle_read(struct stage_consensus *stage, uint64_t endpoint,
-                        const struct wire_request *request) {
-    if (request->op == WIRE_OP_BACKUP)
-        snapshots_backup(stage->snapshots, endpoint, request);
-    else if (request->op != WIRE_OP_MEMBER_CHANGE ||
-             membership_change(stage->membership, endpoint, request))
-        consensus_queue_read(stage, endpoint, request);
-}
-
-// `caller` is NULL if the request was not sealed.
-static void handle_request(struct stage_consensus *stage, struct wire_head *head, uint64_t endpoint,
-                           const struct caller_stamp *caller) {
-    struct wire_request *request = (struct wire_request *)head;
-    if (head->type != WIRE_REQUEST) {
-        core_count(&stage->core, CONSENSUS_COUNT_DROP_TYPE, 1);
-        return;
-    }
-    core_count(&stage->core, CONSENSUS_COUNT_REQUESTS, 1);
-    uint16_t verdict = wire_request_check(request, head->length, false);
-    if (verdict != WIRE_OK) {
-        refuse_counted(stage, endpoint, request, verdict, CONSENSUS_COUNT_BAD_REQUEST);
-    } else if (stage->core.options.group != 0 &&
-               !wire_request_is_of(request, stage->core.options.group)) {
-        refuse_counted(stage, endpoint, request, WIRE_OTHER_GROUP, CONSENSUS_COUNT_OTHER_GROUP);
-    } else if (caller != NULL && !consensus_admit_caller(stage, endpoint, request, caller)) {
-        return;
-    } else if (wire_op_is_local(request->op)) {
-        if (!consensus_keep_seeker(stage, endpoint, request))
-            consensus_answer_locally(stage, endpoint, request);
-    } else if (request->op == WIRE_OP_WATCH && !membership_is_removed(stage->membership)) {
-        watches_ask(stage->watches, endpoint, request);
-    } else if (raft_role(stage->raft) != WIRE_ROLE_LEADER) {
-        refuse_counted(stage, endpoint, request, WIRE_NOT_LEADER, CONSENSUS_COUNT_NOT_LEADER);
-    } else if ((verdict = check_level(stage, request)) != WIRE_OK) {
-        refuse_counted(stage, endpoint, request, verdict,
-                       verdict == WIRE_BUSY ? CONSENSUS_COUNT_BUSY_LOG
-                                            : CONSENSUS_COUNT_BAD_REQUEST);
-    } else if (wire_op_is_read(request->op)) {
-        handle_read(stage, endpoint, request);
-    } else if (request->op == WIRE_OP_SESSION_OPEN && (request->sequence & WIRE_SESSION_OPTIONAL) &&
-               machine_sessions_are_scarce(stage->machine)) {
-        refuse_counted(stage, endpoint, request, WIRE_FULL, CONSENSUS_COUNT_SESSIONS_SAVED);
-    } else {
-        consensus_propose(stage, endpoint, request);
-    }
-}
-
 // ---------------------------------------------------------------- frames
-
-static inline struct wire_head *next_message(struct packet *packet, uint32_t *offset) {
-    const struct wire_head *head = wire_next(packet->data, offset);
-    return head != NULL
-               ? (struct wire_head *)(packet->data + ((const uint8_t *)head - packet->data))
-               : NULL;
-}
-
-static void handle_requests(struct stage_consensus *stage, struct packet *packet) {
-    struct caller_stamp caller;
-    bool sealed = endpoint_is_channel(packet->endpoint);
-    uint32_t offset = 0;
-    if (sealed) caller = consensus_identify(stage, packet);
-    for (struct wire_head *head; (head = next_message(packet, &offset)) != NULL;)
-        handle_request(stage, head, packet->endpoint, sealed ? &caller : NULL);
-}
-
-// A follower that still serves unsealed frames may pass on requests without a stamp.
-static void handle_relayed_requests(struct stage_consensus *stage, struct packet *packet,
-                                    uint64_t endpoint) {
-    bool needs_stamp =
-        stage->core.options.security.secrets != NULL && !stage->core.options.security.accepts_open;
-    uint32_t offset = 0;
-    for (struct wire_head *head; (head = next_message(packet, &offset)) != NULL;) {
-        const struct caller_stamp caller = {.stamp = head->flags};
-        head->flags = 0;
-        if (head->type == WIRE_REQUEST && needs_stamp && caller.stamp == 0)
-            refuse_counted(stage, endpoint, (struct wire_request *)head, WIRE_UNAUTHENTICATED,
-                           CONSENSUS_COUNT_DENIED);
-        else
-            handle_request(stage, head, endpoint, caller.stamp != 0 ? &caller : NULL);
-    }
-}
 
 // HELLO is handled for every sender, even for one with a wrong address or birth id, because it shows
 // what is wrong with other nodes.
@@ -236,7 +134,8 @@ static void handle_node_frame(struct stage_consensus *stage, struct packet *pack
         do handle_node_message(stage, peer, head);
         while ((head = wire_next(packet->data, &offset)) != NULL);
     } else if (head->type == WIRE_REQUEST) {
-        handle_relayed_requests(stage, packet, comms_relayed_client(stage->comms, peer, packet));
+        service_take_relayed(stage->service, packet,
+                             comms_relayed_client(stage->comms, peer, packet));
     } else {
         comms_relay_to_client(stage->comms, packet);
     }
@@ -246,14 +145,11 @@ static void handle_frame(struct stage_consensus *stage, struct packet *packet) {
     const struct wire_frame *frame = (const struct wire_frame *)packet->data;
     if (frame->source != 0)
         handle_node_frame(stage, packet);
-    else if (frame->flags & WIRE_FRAME_RELAY && comms_can_relay(stage->comms) &&
-             consensus_stamp_frame(stage, packet))
-        comms_relay_to_leader(stage->comms, packet);
     else
-        handle_requests(stage, packet);
+        service_take_frame(stage->service, packet);
 }
 
-uint32_t consensus_receive(struct stage_consensus *stage) {
+uint32_t stage_consensus_receive(struct stage_consensus *stage) {
     uint32_t count = 0;
     stage->inbox.entry_count = 0;
     for (; stage->core.event_count + INBOX_FRAME_EVENTS <= RAFT_EVENTS_MAX; count++) {

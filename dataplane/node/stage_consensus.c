@@ -1,4 +1,4 @@
-// The round of the consensus stage, and what its parts share. See stage_consensus.h.
+// The round of the consensus stage. See stage_consensus.h.
 #include "stage_consensus.h"
 
 #include <stdatomic.h>
@@ -62,34 +62,48 @@ uint32_t stage_consensus_poll(struct stage_consensus *stage, uint64_t now_ns) {
 
     uint32_t work = writer_collect(stage->writer, snapshots_completed, stage->snapshots);
     take_transfer_order(stage);
-    consensus_upkeep(stage);
-    consensus_pace_release(stage);
-    uint32_t received = consensus_receive(stage);
+    service_upkeep(stage->service);
+    service_release_held(stage->service);
+    uint32_t received = stage_consensus_receive(stage);
     // Read the clock again after the last message was taken, see raft_step().
     if (received > 0 && stage->core.options.clock != NULL)
         set_clock(stage, stage->core.options.clock(stage->core.options.clock_context));
     work += received + step_raft(stage);
-    consensus_answer_seekers(stage);
-    if (stage->core.options.security.secrets != NULL) comms_tell_gate_who_leads(stage->comms);
+    if (stage->secure) comms_tell_gate_who_leads(stage->comms);
     if (tracer_is_open(stage->tracer)) tracer_stepped(stage->tracer);
-    consensus_settle_proposals(stage);
+    service_stepped(stage->service);
     send_raft_messages(stage); // before this node's own write begins (thesis 10.2.1)
     comms_flush(stage->comms);
     uint32_t writes = writer_persist(stage->writer, snapshots_log_rules(stage->snapshots));
     snapshots_stepped(stage->snapshots);
 
-    uint32_t applied = consensus_apply(stage, writes + stage->core.effects.message_count > 0);
+    uint32_t applied =
+        service_apply(stage->service, writes + stage->core.effects.message_count > 0);
     if (applied > 0) watches_note_past(stage->watches, raft_last(stage->raft));
     work += writes + applied;
     if (stage->core.birth == 0 || stage->core.founder) learn_birth(stage);
-    consensus_release_reads(stage);
-    work += consensus_answer_reads(stage);
+    work += service_answer_reads(stage->service);
     work += watches_answer(stage->watches);
-    if (work == 0) consensus_warm_ahead(stage);
     work += snapshots_step(stage->snapshots, work > 0);
     work += membership_step(stage->membership);
     if (stage->core.effects.heartbeat) comms_probe_paths(stage->comms);
     work += snapshots_scrub(stage->snapshots);
     comms_end_round(stage->comms);
     return work;
+}
+
+// Every part of the round that can continue by itself, or at a certain time, must report it here.
+// Too early is harmless, too late is a bug. `sim --check-wake` finds it: the simulator also polls
+// stages that are not due, and checks that nothing happens.
+uint64_t stage_consensus_wake_ns(const struct stage_consensus *stage) {
+    if (stage->core.failure != NULL) return UINT64_MAX;
+    if (comms_has_packets(stage->comms) || writer_has_completions(stage->writer) ||
+        atomic_load_explicit(&stage->transfer_to, memory_order_relaxed) != 0 ||
+        stage->core.event_count > 0 ||
+        writer_is_due(stage->writer, snapshots_log_rules(stage->snapshots)))
+        return 0;
+    uint64_t wake_ns = min_u64(raft_wake_ns(stage->raft), service_wake_ns(stage->service));
+    wake_ns = min_u64(wake_ns, watches_wake_ns(stage->watches));
+    wake_ns = min_u64(wake_ns, membership_wake_ns(stage->membership));
+    return min_u64(wake_ns, snapshots_wake_ns(stage->snapshots));
 }

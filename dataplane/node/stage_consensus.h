@@ -1,48 +1,18 @@
-// The consensus stage owns the Raft core and the state machine of a group.
+// The consensus stage owns the Raft core and the state machine of a group, and connects the parts that
+// work on them. Each part is a folder with one header. A part calls only parts in the rows below it:
 //
-// stage_consensus.c has the round that a poll makes. The other files are the parts of the stage:
+//   serve/                                  requests of clients, and committed entries
+//   members/   snapshot/   watch/           who votes; snapshots and backups; waiting for events
+//   audit/     trace/                       what the node records about itself
+//   comms/     persist/                     the ways to the port stage and to the wal stage
+//   core/                                   options, time, events and counters
 //
-//   receive.c    messages of nodes, requests of clients    send.c      frames to nodes and clients
-//   propose.c    commands for the log                      persist.c   writes to the disk
-//   apply.c      committed entries                         reads.c     linearizable reads
-//   upkeep.c     what the leader proposes by itself        watch.c     watches
-//   snapshot.c   snapshots: taken, sent and received       pace.c      commands that wait for room
-//   roll_call.c  what the disks of all nodes contain       mend.c      repair of a damaged log
-//   seek.c       clients that miss their leader            audit.c     forced releases
-//   trace.c      where requests spend their time           status.c    answers about this node
-//   open.c       memory, and recovery at the start         wake.c      when to poll again
-//   peers.c      addresses of the other nodes              probes.c    paths that lose long frames
-//   relay.c      clients that can't reach the leader       space.c     full disks
-//   backup.c     snapshots for clients                     scrub.c     damage on the disk
-//   member_changes.c  members that come and go              readmission.c  may this node vote again?
-//   witness.c    what other nodes are known to have had
-//
-// Each part has a header and a struct of its own. The rest of the stage uses it through functions.
-// After stage_consensus_open(), no part allocates memory, waits, or makes a system call.
-//
-// Functions that begin with stage_consensus_ are for node.c. Those that begin with consensus_ are
-// for the stage itself.
-#ifndef CONCLAVE_STAGE_CONSENSUS_H
-#define CONCLAVE_STAGE_CONSENSUS_H
+// open.c creates them, stage_consensus.c has the round that calls them, and receive.c gives them their
+// messages. After stage_consensus_recover(), no part allocates memory, waits, or makes a system call.
+#ifndef CONCLAVE_NODE_STAGE_CONSENSUS_H
+#define CONCLAVE_NODE_STAGE_CONSENSUS_H
 
-#include <stdatomic.h>
-
-#include "apply.h"
-#include "audit/audit.h"
-#include "callers.h"
-#include "comms/comms.h"
-#include "core/core.h"
-#include "members/membership.h"
-#include "pace.h"
-#include "persist/persist.h"
-#include "propose.h"
-#include "reads.h"
-#include "receive.h"
-#include "seek.h"
-#include "snapshot/snapshot.h"
-#include "trace/trace.h"
-#include "upkeep.h"
-#include "watch/watch.h"
+#include "serve/serve.h"
 
 struct consensus_links { // to the other two stages, and to the node
     struct comms_links comms;
@@ -51,37 +21,38 @@ struct consensus_links { // to the other two stages, and to the node
     const struct counters *counters;
 };
 
-struct stage_consensus {
-    struct core core;
-    struct raft *raft;
-    struct machine *machine;
-    _Atomic uint32_t transfer_to; // another thread asks for a leadership transfer. 0: no
-    struct consensus_links links;
+// A frame is taken only if all events that it can cause still fit into this round. The smallest
+// message has 16 bytes.
+#define INBOX_FRAME_EVENTS ((WIRE_FRAME_MAX - 48u) / 16u)
+// The log entries in a burst of frames. The smallest entry has 24 bytes.
+#define INBOX_ENTRIES (PACKET_BURST * (WIRE_APPEND_ENTRY_BYTES / 24u))
 
-    // Owned by one part each, the small ones first.
-    struct consensus_reads reads;
-    struct consensus_waiter *waiters; // apply.c, by the slots of claims
-    uint64_t warmed; // apply.c: the last entry that was prefetched before its commit
-    struct writer *writer;
-    struct consensus_upkeep upkeep;
-    struct state_limit limit;
-    struct membership *membership;
-    struct comms *comms;
-    struct consensus_pace pace;
-    struct consensus_inbox inbox;
-    struct consensus_proposals proposals;
-    struct watches *watches;
-    struct snapshots *snapshots;
-    struct consensus_seekers seekers;
-    struct audit *audit;
-    struct tracer *tracer;
-
-    uint64_t load_began_ns, load_ns;      // open.c: how long the snapshot took at the start
-    bool loaded;                          // open.c: another thread may now index its objects
-    size_t provided[MACHINE_REGIONS + 1]; // open.c: bytes that have pages, the last for `waiters`
+struct consensus_inbox { // of this round
+    uint32_t entry_count;
+    struct raft_entry entries[INBOX_ENTRIES];
 };
 
-// ---- for node.c
+struct stage_consensus {
+    struct raft *raft;
+    struct machine *machine;
+    struct comms *comms;
+    struct writer *writer;
+    struct audit *audit;
+    struct tracer *tracer;
+    struct watches *watches;
+    struct snapshots *snapshots;
+    struct membership *membership;
+    struct service *service;
+    bool secure;
+    _Atomic uint32_t transfer_to; // another thread asks for a leadership transfer. 0: no
+    struct core core;
+    struct consensus_inbox inbox;
+
+    // open.c
+    uint64_t load_began_ns, load_ns;      // how long the snapshot took at the start
+    bool loaded;                          // another thread may now index its objects
+    size_t provided[MACHINE_REGIONS + 1]; // bytes that have pages, the last for the service
+};
 
 // Creates the state machine. False, here and below: `error` says what to do. In either case, the
 // caller must close the stage.
@@ -102,14 +73,11 @@ uint32_t stage_consensus_poll(struct stage_consensus *stage, uint64_t now_ns);
 // UINT64_MAX: only a ring can bring work.
 uint64_t stage_consensus_wake_ns(const struct stage_consensus *stage);
 
-void stage_consensus_status(const struct stage_consensus *stage, struct wire_status *status);
-// These are for other threads.
+// These two are for other threads.
 void stage_consensus_provide_memory(struct stage_consensus *stage);
 void stage_consensus_transfer_leadership(struct stage_consensus *stage, uint16_t to);
 
-// ---- for all parts
-
-void consensus_answer_locally(struct stage_consensus *stage, uint64_t endpoint,
-                              const struct wire_request *request); // wire_op_is_local()
+// For the round: takes frames from the port stage, and returns their number.
+uint32_t stage_consensus_receive(struct stage_consensus *stage);
 
 #endif

@@ -1,32 +1,33 @@
 // Linearizable reads, in the order in which they arrived.
 #include <string.h>
 
-#include "stage_consensus.h"
+#include "serve_internal.h"
 
 // QUEUE and HOLDERS pass over the claims of earlier pages. A round passes over this many (about
 // 150 us), and over those of one more read. The other reads wait for the next round.
 #define CLAIMS_PASSED_MAX 32768u
 
-void consensus_queue_read(struct stage_consensus *stage, uint64_t endpoint,
-                          const struct wire_request *request) {
-    struct consensus_reads *reads = &stage->reads;
+void service_queue_read(struct service *service, uint64_t endpoint,
+                        const struct wire_request *request) {
+    struct reads *reads = &service->reads;
     // While the cluster still awaits its first number, a read would report a number that is about
     // to change.
-    if (reads->last - reads->first == READS_MAX || membership_awaits_birth(stage->membership)) {
-        core_count(&stage->core, CONSENSUS_COUNT_BUSY_READS, 1);
-        comms_refuse(stage->comms, endpoint, request, WIRE_BUSY);
+    if (reads->last - reads->first == READS_MAX || membership_awaits_birth(service->membership)) {
+        core_count(service->core, CONSENSUS_COUNT_BUSY_READS, 1);
+        comms_refuse(service->comms, endpoint, request, WIRE_BUSY);
         return;
     }
-    (void)core_add_event(&stage->core, RAFT_EVENT_READ);
-    struct consensus_read *read = &reads->waiting[reads->last++ % READS_MAX];
+    (void)core_add_event(service->core, RAFT_EVENT_READ);
+    struct waiting_read *read = &reads->waiting[reads->last++ % READS_MAX];
     read->endpoint = endpoint;
     read->asked.request = *request;
     memcpy(read->asked.text, request + 1, request->name_length + request->value_length);
 }
 
-void consensus_release_reads(struct stage_consensus *stage) {
-    struct consensus_reads *reads = &stage->reads;
-    const struct raft_effects *effects = &stage->core.effects;
+// Notes which reads the last raft_step() has confirmed, and refuses those that it has aborted.
+static void release_reads(struct service *service) {
+    struct reads *reads = &service->reads;
+    const struct raft_effects *effects = &service->core->effects;
     for (uint32_t i = 0; i < effects->read_count; i++) {
         reads->ready += effects->reads[i].count;
         reads->index = effects->reads[i].index; // never falls, because the commit index does not
@@ -35,34 +36,34 @@ void consensus_release_reads(struct stage_consensus *stage) {
     // node still led when Raft confirmed them.
     uint32_t aborted = effects->reads_aborted;
     for (uint32_t i = 0; i < aborted; i++) {
-        const struct consensus_read *read = &reads->waiting[(reads->ready + i) % READS_MAX];
-        comms_refuse(stage->comms, read->endpoint, &read->asked.request, WIRE_NOT_LEADER);
+        const struct waiting_read *read = &reads->waiting[(reads->ready + i) % READS_MAX];
+        comms_refuse(service->comms, read->endpoint, &read->asked.request, WIRE_NOT_LEADER);
     }
-    core_count(&stage->core, CONSENSUS_COUNT_READS_ABORTED, aborted);
+    core_count(service->core, CONSENSUS_COUNT_READS_ABORTED, aborted);
     if (aborted == 0) return;
     for (uint32_t k = reads->ready + aborted; k != reads->last; k++)
         reads->waiting[(k - aborted) % READS_MAX] = reads->waiting[k % READS_MAX];
     reads->last -= aborted;
 }
 
-static void prefetch_reads(const struct stage_consensus *stage) {
-    const struct consensus_reads *reads = &stage->reads;
+static void prefetch_reads(const struct service *service) {
+    const struct reads *reads = &service->reads;
     const struct wire_request *requests[MACHINE_WARM_MAX];
     uint32_t count = 0;
     for (uint32_t k = reads->first; k != reads->ready && count < MACHINE_WARM_MAX; k++)
         requests[count++] = &reads->waiting[k % READS_MAX].asked.request;
-    if (count > 1) machine_warm(stage->machine, requests, count);
+    if (count > 1) machine_warm(service->machine, requests, count);
 }
 
 // The cluster time of a read: what the leader would write into an entry now, or the time of the
 // last entry if this node does not lead any more. But a read that is answered before an entry is
 // applied comes before that entry, so its time must not be later. Otherwise the read could report a
 // lease as expired although its renewal is already in the log.
-static uint64_t read_time(const struct stage_consensus *stage) {
-    uint64_t next = machine_applied(stage->machine) + 1;
-    if (raft_role(stage->raft) != WIRE_ROLE_LEADER) return machine_time(stage->machine);
-    if (next <= raft_last(stage->raft)) return raft_entry_at(stage->raft, next).time_ns;
-    return raft_time(stage->raft, stage->core.now_ns);
+static uint64_t read_time(const struct service *service) {
+    uint64_t next = machine_applied(service->machine) + 1;
+    if (raft_role(service->raft) != WIRE_ROLE_LEADER) return machine_time(service->machine);
+    if (next <= raft_last(service->raft)) return raft_entry_at(service->raft, next).time_ns;
+    return raft_time(service->raft, service->core->now_ns);
 }
 
 // The holders or waiters on the pages before the one that this read asks for.
@@ -81,53 +82,54 @@ static bool expiry_is_uncommitted(const struct machine *machine, const struct wi
     return committed.status != reply->status;
 }
 
-static void answer_read(struct stage_consensus *stage, const struct consensus_read *read,
+static void answer_read(struct service *service, const struct waiting_read *read,
                         uint64_t time_ns) {
     const struct wire_request *request = &read->asked.request;
     // Page numbers refer to this node's table. The client asks the next leader for
     // the next page, so this node must not answer any more.
     bool paged = request->op == WIRE_OP_LEASE_LIST || request->op == WIRE_OP_PLACES;
-    if (paged && raft_role(stage->raft) != WIRE_ROLE_LEADER) {
-        comms_refuse(stage->comms, read->endpoint, request, WIRE_NOT_LEADER);
+    if (paged && raft_role(service->raft) != WIRE_ROLE_LEADER) {
+        comms_refuse(service->comms, read->endpoint, request, WIRE_NOT_LEADER);
         return;
     }
     if (request->op == WIRE_OP_MEMBER_CHANGE) {
-        membership_send_list(stage->membership, read->endpoint, request);
+        membership_send_list(service->membership, read->endpoint, request);
         return;
     }
     _Alignas(8) uint8_t value[WIRE_ANSWER_MAX];
     struct machine_reply reply;
-    uint32_t bytes = machine_query(stage->machine, time_ns, request, &reply, value);
-    if (expiry_is_uncommitted(stage->machine, request, &reply)) {
-        core_count(&stage->core, CONSENSUS_COUNT_BUSY_EXPIRING, 1);
-        comms_refuse(stage->comms, read->endpoint, request, WIRE_BUSY);
+    uint32_t bytes = machine_query(service->machine, time_ns, request, &reply, value);
+    if (expiry_is_uncommitted(service->machine, request, &reply)) {
+        core_count(service->core, CONSENSUS_COUNT_BUSY_EXPIRING, 1);
+        comms_refuse(service->comms, read->endpoint, request, WIRE_BUSY);
         return;
     }
-    if (reply.status == WIRE_DENIED) consensus_excuse_old_stamp(stage, request, &reply);
+    if (reply.status == WIRE_DENIED) service_excuse_old_stamp(service, request, &reply);
     if (reply.status == WIRE_DENIED)
-        audit_denial(stage->audit, read->endpoint, request, reply.detail, NULL);
-    consensus_remember_waiter(stage, &reply, read->endpoint);
-    comms_send_reply(stage->comms, read->endpoint, &reply, machine_number(stage->machine), value,
-                     bytes);
-    core_count(&stage->core, CONSENSUS_COUNT_READS, 1);
+        audit_denial(service->audit, read->endpoint, request, reply.detail, NULL);
+    service_remember_waiter(service, &reply, read->endpoint);
+    comms_send_reply(service->comms, read->endpoint, &reply, machine_number(service->machine),
+                     value, bytes);
+    core_count(service->core, CONSENSUS_COUNT_READS, 1);
 }
 
-bool consensus_reads_due(const struct stage_consensus *stage) {
-    const struct consensus_reads *reads = &stage->reads;
-    return reads->first != reads->ready && !stage->core.restoring &&
-           machine_applied(stage->machine) >= reads->index;
+bool service_reads_due(const struct service *service) {
+    const struct reads *reads = &service->reads;
+    return reads->first != reads->ready && !service->core->restoring &&
+           machine_applied(service->machine) >= reads->index;
 }
 
-uint32_t consensus_answer_reads(struct stage_consensus *stage) {
-    struct consensus_reads *reads = &stage->reads;
-    if (!consensus_reads_due(stage)) return 0;
-    uint64_t time_ns = read_time(stage), passed = 0;
+uint32_t service_answer_reads(struct service *service) {
+    struct reads *reads = &service->reads;
+    release_reads(service);
+    if (!service_reads_due(service)) return 0;
+    uint64_t time_ns = read_time(service), passed = 0;
     uint32_t answered = 0;
     for (; reads->first != reads->ready && passed < CLAIMS_PASSED_MAX; reads->first++, answered++) {
-        if (answered % MACHINE_WARM_MAX == 0) prefetch_reads(stage);
-        const struct consensus_read *read = &reads->waiting[reads->first % READS_MAX];
+        if (answered % MACHINE_WARM_MAX == 0) prefetch_reads(service);
+        const struct waiting_read *read = &reads->waiting[reads->first % READS_MAX];
         passed += claims_passed(&read->asked.request);
-        answer_read(stage, read, time_ns);
+        answer_read(service, read, time_ns);
     }
     return answered;
 }

@@ -1,0 +1,72 @@
+// Proposals. Raft accepts the first ones of a round and refuses the rest, for example when the log
+// is full. So the order of the proposals is the order of their events.
+#include <string.h>
+
+#include "base.h"
+#include "serve_internal.h"
+
+void service_add_proposal(struct service *service, uint64_t endpoint,
+                          const struct wire_request *request) {
+    struct proposals *proposals = &service->proposals;
+    struct raft_event *event = core_add_event(service->core, RAFT_EVENT_PROPOSE);
+    event->propose.data = request;
+    event->propose.length = request->head.length;
+    proposals->made[proposals->count++] = (struct proposal){endpoint, request};
+}
+
+void service_propose(struct service *service, uint64_t endpoint,
+                     const struct wire_request *request) {
+    bool ready = raft_leader_ready(service->raft) && !service->core->restoring &&
+                 !membership_awaits_birth(service->membership);
+    if (ready && !service->held.holding) {
+        if (tracer_is_armed(service->tracer))
+            tracer_request(service->tracer, request, service->proposals.count);
+        service_add_proposal(service, endpoint, request);
+    } else if (ready && service_hold(service, endpoint, request)) {
+        return;
+    } else if (ready && request->head.flags != 0 && request->op == WIRE_OP_LEASE_KEEPALIVE) {
+        service_add_proposal(service, endpoint,
+                             request); // others have filled the queue, but not the log
+    } else {
+        core_count(service->core, CONSENSUS_COUNT_BUSY_LOG, 1);
+        comms_refuse(service->comms, endpoint, request, WIRE_BUSY);
+    }
+}
+
+struct wire_request *service_propose_own(struct service *service, uint16_t op, uint32_t bytes) {
+    struct proposals *proposals = &service->proposals;
+    uint32_t length = (uint32_t)sizeof(struct wire_request) + PADDED(bytes);
+    if (proposals->own_count == OWN_COMMANDS_MAX || service->core->event_count == RAFT_EVENTS_MAX ||
+        !raft_can_propose(service->raft, 1, length))
+        return NULL;
+    struct wire_request *request = (struct wire_request *)proposals->own[proposals->own_count++];
+    memset(request, 0, length);
+    request->head.type = WIRE_REQUEST;
+    request->head.length = (uint16_t)length;
+    request->op = op;
+    request->value_length = (uint16_t)bytes;
+    service_add_proposal(service, 0, request);
+    return request;
+}
+
+void service_settle_proposals(struct service *service) {
+    const struct raft_effects *effects = &service->core->effects;
+    struct proposals *proposals = &service->proposals;
+    if (proposals->count == 0) return;
+    if (effects->proposed > 0) proposals->pending_term = effects->proposed_term;
+    for (uint32_t i = 0; i < proposals->count; i++) {
+        uint64_t endpoint = proposals->made[i].endpoint;
+        if (i < effects->proposed) {
+            uint64_t index = effects->proposed_first + i;
+            proposals->pending[index & proposals->pending_mask] = (struct pending_reply){
+                .index = index, .term = effects->proposed_term, .endpoint = endpoint};
+        } else if (endpoint != 0) {
+            bool leads = raft_role(service->raft) == WIRE_ROLE_LEADER;
+            core_count(service->core, leads ? CONSENSUS_COUNT_BUSY_LOG : CONSENSUS_COUNT_NOT_LEADER,
+                       1);
+            comms_refuse(service->comms, endpoint, proposals->made[i].request,
+                         leads ? WIRE_BUSY : WIRE_NOT_LEADER);
+        }
+    }
+    proposals->count = proposals->own_count = 0;
+}

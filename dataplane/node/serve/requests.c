@@ -1,0 +1,107 @@
+// Requests of clients become proposals, reads or watches, or are refused.
+#include "operations.h"
+#include "serve_internal.h"
+
+// Refuses a command that needs a higher feature level than the cluster has. BUSY: this node has not
+// applied all committed entries yet, and one of them may raise the level.
+static uint16_t check_level(const struct service *service, const struct wire_request *request) {
+    if (machine_level_of(request) <= machine_level(service->machine)) return WIRE_OK;
+    bool behind = !raft_leader_ready(service->raft) || service->core->restoring ||
+                  machine_applied(service->machine) < raft_commit(service->raft);
+    return behind ? WIRE_BUSY : WIRE_BAD_REQUEST;
+}
+
+static void refuse_counted(struct service *service, uint64_t endpoint,
+                           const struct wire_request *request, uint16_t status,
+                           enum consensus_counter counter) {
+    core_count(service->core, counter, 1);
+    comms_refuse(service->comms, endpoint, request, status);
+}
+
+static void handle_read(struct service *service, uint64_t endpoint,
+                        const struct wire_request *request) {
+    if (request->op == WIRE_OP_BACKUP)
+        snapshots_backup(service->snapshots, endpoint, request);
+    else if (request->op != WIRE_OP_MEMBER_CHANGE ||
+             membership_change(service->membership, endpoint, request))
+        service_queue_read(service, endpoint, request);
+}
+
+// `caller` is NULL if the request was not sealed.
+static void handle_request(struct service *service, struct wire_head *head, uint64_t endpoint,
+                           const struct caller_stamp *caller) {
+    struct wire_request *request = (struct wire_request *)head;
+    if (head->type != WIRE_REQUEST) {
+        core_count(service->core, CONSENSUS_COUNT_DROP_TYPE, 1);
+        return;
+    }
+    core_count(service->core, CONSENSUS_COUNT_REQUESTS, 1);
+    uint16_t verdict = wire_request_check(request, head->length, false);
+    if (verdict != WIRE_OK) {
+        refuse_counted(service, endpoint, request, verdict, CONSENSUS_COUNT_BAD_REQUEST);
+    } else if (service->core->options.group != 0 &&
+               !wire_request_is_of(request, service->core->options.group)) {
+        refuse_counted(service, endpoint, request, WIRE_OTHER_GROUP, CONSENSUS_COUNT_OTHER_GROUP);
+    } else if (caller != NULL && !service_admit_caller(service, endpoint, request, caller)) {
+        return;
+    } else if (wire_op_is_local(request->op)) {
+        if (!service_keep_seeker(service, endpoint, request))
+            service_answer_locally(service, endpoint, request);
+    } else if (request->op == WIRE_OP_WATCH && !membership_is_removed(service->membership)) {
+        watches_ask(service->watches, endpoint, request);
+    } else if (raft_role(service->raft) != WIRE_ROLE_LEADER) {
+        refuse_counted(service, endpoint, request, WIRE_NOT_LEADER, CONSENSUS_COUNT_NOT_LEADER);
+    } else if ((verdict = check_level(service, request)) != WIRE_OK) {
+        refuse_counted(service, endpoint, request, verdict,
+                       verdict == WIRE_BUSY ? CONSENSUS_COUNT_BUSY_LOG
+                                            : CONSENSUS_COUNT_BAD_REQUEST);
+    } else if (wire_op_is_read(request->op)) {
+        handle_read(service, endpoint, request);
+    } else if (request->op == WIRE_OP_SESSION_OPEN && (request->sequence & WIRE_SESSION_OPTIONAL) &&
+               machine_sessions_are_scarce(service->machine)) {
+        refuse_counted(service, endpoint, request, WIRE_FULL, CONSENSUS_COUNT_SESSIONS_SAVED);
+    } else {
+        service_propose(service, endpoint, request);
+    }
+}
+
+static inline struct wire_head *next_message(struct packet *packet, uint32_t *offset) {
+    const struct wire_head *head = wire_next(packet->data, offset);
+    return head != NULL
+               ? (struct wire_head *)(packet->data + ((const uint8_t *)head - packet->data))
+               : NULL;
+}
+
+static void handle_requests(struct service *service, struct packet *packet) {
+    struct caller_stamp caller;
+    bool sealed = endpoint_is_channel(packet->endpoint);
+    uint32_t offset = 0;
+    if (sealed) caller = service_identify(service, packet);
+    for (struct wire_head *head; (head = next_message(packet, &offset)) != NULL;)
+        handle_request(service, head, packet->endpoint, sealed ? &caller : NULL);
+}
+
+// A follower that still serves unsealed frames may pass on requests without a stamp.
+void service_take_relayed(struct service *service, struct packet *packet, uint64_t endpoint) {
+    bool needs_stamp = service->core->options.security.secrets != NULL &&
+                       !service->core->options.security.accepts_open;
+    uint32_t offset = 0;
+    for (struct wire_head *head; (head = next_message(packet, &offset)) != NULL;) {
+        const struct caller_stamp caller = {.stamp = head->flags};
+        head->flags = 0;
+        if (head->type == WIRE_REQUEST && needs_stamp && caller.stamp == 0)
+            refuse_counted(service, endpoint, (struct wire_request *)head, WIRE_UNAUTHENTICATED,
+                           CONSENSUS_COUNT_DENIED);
+        else
+            handle_request(service, head, endpoint, caller.stamp != 0 ? &caller : NULL);
+    }
+}
+
+void service_take_frame(struct service *service, struct packet *packet) {
+    const struct wire_frame *frame = (const struct wire_frame *)packet->data;
+    if (frame->flags & WIRE_FRAME_RELAY && comms_can_relay(service->comms) &&
+        service_stamp_frame(service, packet))
+        comms_relay_to_leader(service->comms, packet);
+    else
+        handle_requests(service, packet);
+}

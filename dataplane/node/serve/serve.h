@@ -1,0 +1,55 @@
+// What a node does for clients. It checks their requests and who has sent them, proposes commands,
+// applies committed entries, and answers reads and questions about the node. The leader's own commands
+// come from here too: expiries, ticks, limits and feature levels.
+//
+// This is the top part of the stage. It may call all the others, and none of them calls it. It is the
+// only part that applies entries to the state machine. It changes Raft only by events.
+#ifndef CONCLAVE_NODE_SERVE_H
+#define CONCLAVE_NODE_SERVE_H
+
+#include "members/membership.h"
+#include "snapshot/snapshot.h"
+#include "trace/trace.h"
+#include "watch/watch.h"
+
+struct service_parts {
+    const struct raft *raft;
+    struct comms *comms;
+    struct audit *audit;
+    struct tracer *tracer;
+    struct watches *watches;
+    struct snapshots *snapshots;
+    struct membership *membership;
+    const struct counters *counters; // of all stages
+};
+
+struct service;
+
+// Call the first before the state is loaded, and the second before the first round. NULL or false:
+// `error` says what to do.
+struct service *service_create(struct core *core, struct machine *machine, char error[256]);
+bool service_open(struct service *service, const struct service_parts *parts, char error[256]);
+// The memory that this many claims use here. Any thread may ask.
+struct machine_region service_region(const struct service *service, uint32_t claims);
+
+// ---- In the order of a round
+
+void service_upkeep(struct service *service);       // what a leader proposes by itself
+void service_release_held(struct service *service); // commands that have waited for a snapshot
+void service_take_frame(struct service *service, struct packet *packet); // from a client
+// For a frame that a follower has passed on. `endpoint` is from comms_relayed_client().
+void service_take_relayed(struct service *service, struct packet *packet, uint64_t endpoint);
+// After raft_step(): tells clients of a new leader, and refuses the proposals that are not in the log.
+void service_stepped(struct service *service);
+// These two return the work that was done. `output_waits`: this round has a disk write or messages
+// for the other stages.
+uint32_t service_apply(struct service *service, bool output_waits);
+uint32_t service_answer_reads(struct service *service);
+uint64_t service_wake_ns(const struct service *service);
+
+// ---- Questions
+
+void service_status(const struct service *service, struct wire_status *status);
+const char *service_check(const struct service *service); // see node_broken_invariant()
+
+#endif

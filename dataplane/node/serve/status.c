@@ -1,0 +1,95 @@
+// What a node answers about itself: its status, counters and traces.
+#include <string.h>
+
+#include "members.h"
+#include "serve_internal.h"
+
+void service_status(const struct service *service, struct wire_status *status) {
+    const struct raft *raft = service->raft;
+    struct machine_sizes sizes = machine_sizes(service->machine);
+    *status = (struct wire_status){
+        .cluster = service->core->options.cluster,
+        .node = service->core->options.id,
+        .leader = raft_leader(raft),
+        .role = (uint8_t)raft_role(raft),
+        .nodes = (uint16_t)members_voters(raft_members(raft)),
+        .leader_endpoint = comms_endpoint_of(service->comms, raft_leader(raft)),
+        .term = raft_term(raft),
+        .commit = raft_commit(raft),
+        .applied = machine_applied(service->machine),
+        .durable = raft_durable(raft),
+        .first = raft_first(raft),
+        .snapshot = snapshots_newest_index(service->snapshots),
+        .uptime_ms = (service->core->now_ns - service->core->started_ns) / MS_NS,
+        .sessions = sizes.sessions,
+        .leases = sizes.leases,
+        .locks = sizes.locks,
+        .claims = sizes.claims,
+        .keys = sizes.keys,
+        .watches = watches_count(service->watches),
+        .state_hash = machine_hash(service->machine),
+    };
+    if (service->core->options.memory) status->flags |= WIRE_STATUS_MEMORY;
+    if (service->core->options.security.secrets != NULL)
+        status->flags |=
+            WIRE_STATUS_SEALS |
+            (service->core->options.security.accepts_open ? 0 : WIRE_STATUS_ONLY_SEALED);
+    if (raft_recovering(raft)) status->flags |= WIRE_STATUS_RECOVERING;
+    if (machine_has_spare(service->machine)) status->flags |= WIRE_STATUS_SPARE;
+    if (snapshots_disk_is_full(service->snapshots)) status->flags |= WIRE_STATUS_DISK_FULL;
+}
+
+static uint32_t write_status(const struct service *service, void *value) {
+    struct wire_status *status = value;
+    struct wire_health *health = (struct wire_health *)(status + 1);
+    service_status(service, status);
+    membership_health(service->membership, health);
+    return sizeof *status + sizeof *health;
+}
+
+static uint32_t write_members(const struct service *service, struct machine_reply *reply,
+                              void *value) {
+    const struct wire_members *table = membership_is_removed(service->membership)
+                                           ? membership_table(service->membership)
+                                           : raft_members(service->raft);
+    if (table->version == 0) reply->status = WIRE_NOT_FOUND;
+    *(struct wire_members *)value = members_for_clients(table);
+    return table->version != 0 ? sizeof *table : 0;
+}
+
+static uint32_t write_traces(struct service *service, uint64_t *from, void *value) {
+    uint32_t max = WIRE_VALUE_MAX / sizeof(struct wire_trace);
+    return (uint32_t)sizeof(struct wire_trace) * tracer_read(service->tracer, from, value, max);
+}
+
+static uint32_t write_counters(const struct service *service, uint64_t skip, void *value) {
+    uint32_t max = WIRE_VALUE_MAX / sizeof(struct wire_counter);
+    uint32_t first = skip > UINT32_MAX ? UINT32_MAX : (uint32_t)skip;
+    return (uint32_t)sizeof(struct wire_counter) *
+           counters_read(service->counters, first, value, max);
+}
+
+void service_answer_locally(struct service *service, uint64_t endpoint,
+                            const struct wire_request *request) {
+    _Alignas(8) uint8_t value[WIRE_VALUE_MAX];
+    struct machine_reply reply = {
+        .session = request->session, .sequence = request->sequence, .op = request->op};
+    uint32_t bytes;
+    if (request->op == WIRE_OP_STATUS) {
+        bytes = write_status(service, value);
+    } else if (request->op == WIRE_OP_MEMBERS) {
+        bytes = write_members(service, &reply, value);
+    } else if (request->op == WIRE_OP_SETTINGS) {
+        const char *settings =
+            service->core->options.settings != NULL ? service->core->options.settings : "";
+        bytes = (uint32_t)strlen(settings);
+        memcpy(value, settings, bytes);
+    } else if (request->op == WIRE_OP_TRACES) {
+        reply.next_trace = request->first_trace;
+        bytes = write_traces(service, &reply.next_trace, value);
+    } else {
+        reply.total = counters_total(service->counters);
+        bytes = write_counters(service, request->skip, value);
+    }
+    comms_send_reply(service->comms, endpoint, &reply, 0, value, bytes);
+}

@@ -1,0 +1,166 @@
+// What a leader proposes by itself:
+//   - the end of leases and waits whose time is over
+//   - ticks, which carry cluster time forward while nothing else does. So the remaining time of a
+//     lease survives an election
+//   - larger limits and higher feature levels, when all nodes support them
+#include <string.h>
+
+#include "base.h"
+#include "members.h"
+#include "serve_internal.h"
+
+// ---------------------------------------------------------------- leases and waits
+
+static void expire_leases(struct service *service, uint64_t time_ns) {
+    struct wire_expiry due[WIRE_VALUE_MAX / sizeof(struct wire_expiry)];
+    uint32_t count =
+        machine_due_leases(service->machine, time_ns, due, (uint32_t)(sizeof due / sizeof due[0]));
+    if (count == 0) return;
+    for (uint32_t i = 0; i < count; i++) due[i].term = raft_term(service->raft);
+    uint32_t bytes = count * (uint32_t)sizeof due[0];
+    struct wire_request *request = service_propose_own(service, WIRE_OP_EXPIRE_LEASES, bytes);
+    if (request == NULL) return; // the machine returns them again after MACHINE_RETRY_NS
+    memcpy(request + 1, due, bytes);
+    core_count(service->core, CONSENSUS_COUNT_EXPIRIES, count);
+}
+
+static void expire_waits(struct service *service, uint64_t time_ns) {
+    struct wire_wait_expiry due[WIRE_VALUE_MAX / sizeof(struct wire_wait_expiry)];
+    uint32_t count =
+        machine_due_waits(service->machine, time_ns, due, (uint32_t)(sizeof due / sizeof due[0]));
+    if (count == 0) return;
+    uint32_t bytes = count * (uint32_t)sizeof due[0];
+    struct wire_request *request = service_propose_own(service, WIRE_OP_EXPIRE_WAITS, bytes);
+    if (request == NULL) return;
+    memcpy(request + 1, due, bytes);
+    core_count(service->core, CONSENSUS_COUNT_EXPIRIES, count);
+}
+
+// ---------------------------------------------------------------- limits
+
+// A node that has been silent for an election timeout may have restarted with smaller limits.
+static bool has_our_limits(const struct service *service, const struct peer *peer) {
+    return peer->reported.limits == service->core->limits_mark &&
+           service->core->now_ns - peer->reported.heard_ns <= service->core->options.election_ns;
+}
+
+// Larger tables take effect when all nodes have them. A node with smaller ones would have to stop.
+// So an operator raises [limits] on one node after the other, and nothing else is needed after the
+// last restart.
+static void raise_limits(struct service *service) {
+    const struct node_options *o = &service->core->options;
+    if (!machine_has_spare(service->machine)) return;
+    EACH_MEMBER(service->comms, raft_members(service->raft), member, peer) {
+        if (!has_our_limits(service, peer)) return;
+    }
+    struct wire_request *request =
+        service_propose_own(service, WIRE_OP_RAISE_LIMITS, sizeof o->limits);
+    if (request == NULL) return; // the next tick tries again
+    memcpy(request + 1, &o->limits, sizeof o->limits);
+    core_count(service->core, CONSENSUS_COUNT_LIMITS, 1);
+}
+
+// ---------------------------------------------------------------- feature level
+
+// The leader proposes the level again after this time, in case the first proposal was lost.
+#define RAISE_AGAIN_NS (200 * MS_NS)
+
+static uint64_t level_due_ns(const struct service *service) {
+    const struct upkeep *upkeep = &service->upkeep;
+    if (upkeep->level_is_newest ||
+        machine_level(service->machine) >= membership_common_level(service->membership))
+        return UINT64_MAX;
+    return upkeep->raised_ns == 0 ? 0 : upkeep->raised_ns + RAISE_AGAIN_NS;
+}
+
+// An older release stops at an entry that it does not know. So the level rises only after all nodes
+// have said that they support it.
+static void raise_level(struct service *service) {
+    struct upkeep *upkeep = &service->upkeep;
+    upkeep->level_is_newest = machine_level(service->machine) >= MACHINE_LEVEL_NEWEST;
+    if (machine_level(service->machine) > 0) membership_end_first_start(service->membership);
+    if (upkeep->level_is_newest) core_ask_for_review(service->core);
+    if (service->core->now_ns < level_due_ns(service)) return;
+    struct wire_level level = {core_random(service->core), service->core->options.first_number};
+    struct wire_request *request = service_propose_own(service, WIRE_OP_RAISE_LEVEL, sizeof level);
+    if (request == NULL) return;
+    request->level = membership_common_level(service->membership);
+    memcpy(request + 1, &level, sizeof level);
+    upkeep->raised_ns = service->core->now_ns;
+    core_count(service->core, CONSENSUS_COUNT_LEVELS, 1);
+}
+
+// ---------------------------------------------------------------- ticks
+
+#define TICK_NS      (250 * MS_NS) // while there are leases
+#define TICK_IDLE_NS SECOND_NS     // while there are none. Two reveal an old disk
+// Other entries carry time forward too, but not the rest of a tick. So a tick follows them after this
+// time.
+#define TICK_AFTER_ENTRY_NS (250 * MS_NS)
+
+// The cluster time of the next tick.
+static uint64_t tick_due(const struct service *service) {
+    const struct upkeep *upkeep = &service->upkeep;
+    uint64_t last_ns = machine_time(service->machine);
+    // A tick that was proposed but not applied yet counts as well. But if its time is in the
+    // future, it is from an earlier leadership of this node, whose time ran ahead of the present
+    // one.
+    if (upkeep->ticked_ns > last_ns &&
+        upkeep->ticked_ns <= raft_time(service->raft, service->core->now_ns))
+        last_ns = upkeep->ticked_ns;
+    bool leases = machine_sizes(service->machine).leases > 0;
+    uint64_t due_ns = last_ns + (leases ? TICK_NS : TICK_IDLE_NS);
+    if (machine_applied(service->machine) <= upkeep->ticked_index) return due_ns;
+    uint64_t first = upkeep->ticked_index + 1;
+    if (first < raft_first(service->raft))
+        return min_u64(due_ns, upkeep->ticked_ns + TICK_AFTER_ENTRY_NS);
+    return min_u64(due_ns, raft_entry_at(service->raft, first).time_ns + TICK_AFTER_ENTRY_NS);
+}
+
+static void propose_tick(struct service *service, uint64_t time_ns) {
+    struct wire_seen seen[WIRE_SEEN_MAX];
+    raise_limits(service);
+    uint32_t bytes = membership_list_seen(service->membership, seen) * (uint32_t)sizeof seen[0];
+    struct wire_request *request = service_propose_own(service, WIRE_OP_TICK, bytes);
+    if (request == NULL) return;
+    memcpy(request + 1, seen, bytes);
+    request->applied = machine_applied(service->machine);
+    request->state_hash = machine_hash(service->machine);
+    service->upkeep.ticked_ns = time_ns;
+    service->upkeep.ticked_index = machine_applied(service->machine) + 1; // the tick needs no tick
+    core_count(service->core, CONSENSUS_COUNT_TICKS, 1);
+}
+
+// ---------------------------------------------------------------- each round
+
+void service_upkeep(struct service *service) {
+    if (!raft_leader_ready(service->raft) || service->core->restoring) return;
+    uint64_t time_ns = raft_time(service->raft, service->core->now_ns);
+    if (!service->upkeep.level_is_newest) raise_level(service);
+    if (machine_next_due(service->machine) <= time_ns) {
+        expire_leases(service, time_ns);
+        expire_waits(service, time_ns);
+    }
+    if (service->upkeep.term != raft_term(service->raft)) { // other leaders may have left work
+        service->upkeep.term = raft_term(service->raft);
+        service->upkeep.ticked_index =
+            raft_commit(service->raft) - 1; // a tick follows its first entry
+        core_ask_for_review(service->core);
+    }
+    if (tick_due(service) <= time_ns) propose_tick(service, time_ns);
+    if (service->core->now_ns < membership_review_due_ns(service->membership)) return;
+    if (membership_review(service->membership) && service_limit_state(service))
+        core_ask_for_review(service->core);
+}
+
+uint64_t service_upkeep_wake_ns(const struct service *service) {
+    const struct raft *raft = service->raft;
+    if (!raft_leader_ready(raft) || service->core->restoring) return UINT64_MAX;
+    uint64_t wake_ns = raft_local_time(raft, machine_next_due(service->machine));
+    wake_ns = min_u64(wake_ns, membership_review_due_ns(service->membership));
+    // A full log takes neither a tick nor a level. An event wakes the stage when there is room
+    // again.
+    if (!raft_can_propose(raft, 1, sizeof(struct wire_request))) return wake_ns;
+    wake_ns = min_u64(wake_ns, level_due_ns(service));
+    return min_u64(wake_ns, raft_local_time(raft, tick_due(service)));
+}
