@@ -2,7 +2,7 @@
 //
 //   changes.c      members that come and go
 //   roll_call.c    what the disks of all nodes contain
-//   readmission.c  whether this node may vote again, and what it waits for
+//   readmission.c  whether this node may vote again (verdict.c decides), and what it waits for
 //   witness.c      what other nodes are known to have had
 //   mend.c         repair of a damaged log, with remnants.c
 #ifndef CONCLAVE_NODE_MEMBERSHIP_INTERNAL_H
@@ -74,9 +74,8 @@ struct raft_log_end roll_call_log_end(const struct membership *membership);
 bool roll_call_is_fresh(const struct membership *membership, const struct peer *peer);
 // The table of another node whose log is newer than this node's. NULL: none is known.
 const struct wire_members *roll_call_newer_table(const struct membership *membership);
-// Decides whether this node, whose disk is blank or moved, may vote from now on. `readmitted` gets the
-// term and the end of the newest log of all nodes: it votes only for logs that reach this end.
-bool readmission_is_due(struct membership *membership, struct raft_event *readmitted);
+// Lets this node vote from now on, if its disk is blank or moved and the answers allow it.
+bool readmit_if_due(struct membership *membership);
 
 // The newest entry that this other node is known to have had on its disk. Its log must never end
 // before that entry. Not while a snapshot is being restored: the state has the older ticks.

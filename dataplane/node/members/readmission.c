@@ -1,19 +1,10 @@
-// What a node concludes from its roll call: whether it may vote again without a leader, and what it
-// waits for. roll_call.c lists the cases.
+// Collects the answers to the roll call for verdict.h, and tells operators what this node waits for.
 //
 // "All nodes" are the voters of this node's table. A copy of a directory may have an old table, and then
 // entries may have been committed by nodes that it does not know. But each change was committed by a
 // majority, so some voter of the old table has a newer one. Its voters have to answer as well.
 #include "membership_internal.h"
-
-struct tally { // of the other voters
-    uint32_t all, silent, whole, lost, blank, with_data, founders;
-    uint64_t term;               // the highest
-    struct raft_log_end newest;  // including this node's
-    struct raft_log_end founder; // the end of its log
-    uint16_t odd;                // id of a node that disagrees with this one. 0: none
-    uint16_t disagreement;       // enum wire_wait
-};
+#include "verdict.h"
 
 static bool must_answer(const struct membership *membership, const struct peer *peer) {
     const struct wire_members *newer = roll_call_newer_table(membership);
@@ -43,71 +34,33 @@ static uint16_t find_disagreement(const struct membership *membership,
     return lags && (own->version != 0 || newer != NULL) ? WIRE_WAIT_NOTHING : WIRE_WAIT_MEMBERS;
 }
 
-static void count_answer(struct tally *tally, const struct wire_hello *said) {
-    struct raft_log_end end = {said->last_term, said->last_index};
-    tally->whole += said->state == WIRE_DISK_WHOLE;
-    tally->lost += said->state == WIRE_DISK_LOST;
-    tally->blank += said->state == WIRE_DISK_BLANK;
-    tally->with_data += end.index > 0;
-    tally->founders += (said->head.flags & WIRE_HELLO_FOUNDER) != 0;
-    if (said->head.flags & WIRE_HELLO_FOUNDER) tally->founder = end;
-    if (raft_log_end_before(tally->newest, end)) tally->newest = end;
-    if (said->term > tally->term) tally->term = said->term;
-}
-
-// `recent`: ignore disagreements of nodes that have been silent since.
-static struct tally count_others(const struct membership *membership, bool recent) {
-    struct tally tally = {.term = raft_term(membership->raft),
-                          .newest = roll_call_own_newest(membership)};
+static void collect_answers(const struct membership *membership, struct roll *roll) {
+    *roll = (struct roll){.disk = roll_call_own_disk(membership),
+                          .term = raft_term(membership->raft),
+                          .newest = roll_call_own_newest(membership),
+                          .table_known = roll_call_newer_table(membership) != NULL,
+                          .all_new = membership->core->options.all_new};
     EACH_PEER(membership->comms, peer) {
         if (!must_answer(membership, peer)) continue;
-        bool fresh = roll_call_is_fresh(membership, peer);
-        uint16_t disagreement = find_disagreement(membership, &peer->roll.said);
-        tally.all++;
-        tally.silent += !fresh;
-        if (fresh) count_answer(&tally, &peer->roll.said);
-        if (disagreement == WIRE_WAIT_NOTHING || (recent && !fresh)) continue;
-        tally.odd = peer->id;
-        tally.disagreement = disagreement;
+        roll->answers[roll->count++] =
+            (struct roll_answer){.id = peer->id,
+                                 .fresh = roll_call_is_fresh(membership, peer),
+                                 .disagreement = find_disagreement(membership, &peer->roll.said),
+                                 .said = &peer->roll.said};
     }
-    return tally;
 }
 
-// Empty nodes that have already joined the founder. They name the end of its log as their floor, but
-// have no data yet, and so no birth id.
-static uint32_t count_joined(const struct membership *membership, struct raft_log_end founder) {
-    uint32_t joined = 0;
-    EACH_PEER(membership->comms, peer) {
-        const struct wire_hello *said = &peer->roll.said;
-        joined += must_answer(membership, peer) && roll_call_is_fresh(membership, peer) &&
-                  said->birth == 0 && !(said->head.flags & WIRE_HELLO_FOUNDER) &&
-                  said->last_term == founder.term && said->last_index == founder.index;
-    }
-    return joined;
-}
-
-bool readmission_is_due(struct membership *membership, struct raft_event *readmitted) {
-    uint16_t disk = roll_call_own_disk(membership);
-    if ((disk != WIRE_DISK_BLANK && disk != WIRE_DISK_MOVED) || membership->changes.removed ||
-        membership->core->restoring)
-        return false;
-    struct tally tally = count_others(membership, true);
-    bool has_data = roll_call_own_newest(membership).index > 0,
-         table_known = roll_call_newer_table(membership) != NULL;
-    bool all_new =
-        !has_data && tally.with_data == 0 && !table_known; // no node has ever had an entry
-    bool founded = tally.founders == 1 && !table_known &&
-                   has_data + tally.with_data == 1 + count_joined(membership, tally.founder);
-    bool none_blank =
-        tally.silent == 0 && tally.blank == 0; // a whole disk without entries may vote
-    if (tally.lost > 0 || tally.odd != 0) return false;
-    if (tally.silent > 0 && !(membership->core->options.all_new && disk == WIRE_DISK_BLANK))
-        return false;
-    if (!(disk == WIRE_DISK_BLANK ? all_new || founded : none_blank || all_new)) return false;
-    membership->roll_call.first_start = all_new;
-    readmitted->readmitted.term = tally.term;
-    readmitted->readmitted.last_term = tally.newest.term;
-    readmitted->readmitted.last_index = tally.newest.index;
+bool readmit_if_due(struct membership *membership) {
+    struct roll roll;
+    if (membership->changes.removed || membership->core->restoring) return false;
+    collect_answers(membership, &roll);
+    const struct readmission verdict = readmission_verdict(&roll);
+    if (!verdict.votes) return false;
+    membership->roll_call.first_start = verdict.first_start;
+    struct raft_event *event = core_add_event(membership->core, RAFT_EVENT_READMITTED);
+    event->readmitted.term = verdict.term;
+    event->readmitted.last_term = verdict.newest.term;
+    event->readmitted.last_index = verdict.newest.index;
     return true;
 }
 
@@ -145,7 +98,9 @@ static uint32_t closed_ms(const struct membership *membership) {
 }
 
 void membership_health(const struct membership *membership, struct wire_health *health) {
-    struct tally tally = count_others(membership, false);
+    struct roll roll;
+    collect_answers(membership, &roll);
+    const struct tally tally = readmission_tally(&roll, false);
     uint32_t on = 0, lost = 0;
     *health = (struct wire_health){.birth = membership->core->birth,
                                    .disk = membership->roll_call.disk_id,
@@ -157,11 +112,10 @@ void membership_health(const struct membership *membership, struct wire_health *
     bool for_silent = !odd && health->wait != WIRE_WAIT_NOTHING &&
                       (health->wait < WIRE_WAIT_JOIN || health->wait == WIRE_WAIT_ENTRIES);
     if (odd) health->on[on++] = tally.odd;
-    EACH_PEER(membership->comms, peer) {
-        if (!must_answer(membership, peer)) continue;
-        if (raft_peer_recovering(membership->raft, peer->id) && lost < WIRE_HEALTH_NODES)
-            health->lost[lost++] = peer->id;
-        if (for_silent && !roll_call_is_fresh(membership, peer) && on < WIRE_HEALTH_NODES)
-            health->on[on++] = peer->id;
+    for (uint32_t i = 0; i < roll.count; i++) {
+        uint16_t id = roll.answers[i].id;
+        if (raft_peer_recovering(membership->raft, id) && lost < WIRE_HEALTH_NODES)
+            health->lost[lost++] = id;
+        if (for_silent && !roll.answers[i].fresh && on < WIRE_HEALTH_NODES) health->on[on++] = id;
     }
 }

@@ -305,11 +305,7 @@ uint32_t roll_call_step(struct membership *membership) {
         if (every_ns != UINT64_MAX)
             roll->due_ns = min_u64(roll->due_ns, peer->roll.asked_ns + every_ns);
     }
-    struct raft_event event = {.type = RAFT_EVENT_READMITTED};
-    if (raft_recovering(membership->raft) && readmission_is_due(membership, &event)) {
-        *core_add_event(membership->core, RAFT_EVENT_READMITTED) = event;
-        asked++;
-    }
+    if (raft_recovering(membership->raft) && readmit_if_due(membership)) asked++;
     return asked;
 }
 

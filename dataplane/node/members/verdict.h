@@ -1,0 +1,44 @@
+// May a node whose disk is blank or moved vote again without a leader? A pure decision from the answers
+// to its roll call. roll_call.c lists the cases.
+#ifndef CONCLAVE_NODE_VERDICT_H
+#define CONCLAVE_NODE_VERDICT_H
+
+#include "comms/comms.h"
+
+struct roll {      // what a node knows about itself and the other voters
+    uint16_t disk; // enum wire_disk
+    uint64_t term;
+    struct raft_log_end newest;
+    bool table_known; // another node has sent a newer table of members
+    bool all_new;     // node_options.all_new
+    uint32_t count;
+    struct roll_answer {
+        uint16_t id;
+        bool fresh;
+        uint16_t disagreement;         // enum wire_wait: what contradicts this node's knowledge
+        const struct wire_hello *said; // its last answer
+    } answers[PEERS_MAX];
+};
+
+struct tally { // of the other voters
+    uint32_t all, silent, whole, lost, blank, with_data, founders;
+    uint64_t term;               // the highest
+    struct raft_log_end newest;  // including this node's
+    struct raft_log_end founder; // the end of its log
+    uint16_t odd;                // id of a node that disagrees with this one. 0: none
+    uint16_t disagreement;       // enum wire_wait
+};
+
+// `recent`: ignore disagreements of nodes that have been silent since.
+struct tally readmission_tally(const struct roll *roll, bool recent);
+
+struct readmission {
+    bool votes;       // from now on. If not, the other fields are 0
+    bool first_start; // no node has ever had an entry
+    // The highest term and the newest log of all nodes. The node votes only for logs that reach this end.
+    uint64_t term;
+    struct raft_log_end newest;
+};
+struct readmission readmission_verdict(const struct roll *roll);
+
+#endif

@@ -1,0 +1,87 @@
+// The verdict on a roll call, for every combination of answers from up to four other voters.
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "members/verdict.h"
+#include "suite.h"
+
+#define OTHERS_MAX 4u
+
+enum kind { SILENT, EMPTY, JOINED, FOUNDER, WHOLE_EMPTY, WHOLE, COPY, LOST, ODD, KINDS };
+
+// A silent node has an old answer that would allow everything.
+static const struct wire_hello hellos[KINDS] = {
+    [SILENT] = {.state = WIRE_DISK_BLANK},
+    [EMPTY] = {.state = WIRE_DISK_BLANK},
+    [JOINED] = {.state = WIRE_DISK_WHOLE, .term = 9, .last_term = 9, .last_index = 50},
+    [FOUNDER] = {.head.flags = WIRE_HELLO_FOUNDER,
+                 .state = WIRE_DISK_WHOLE,
+                 .birth = 7,
+                 .term = 9,
+                 .last_term = 9,
+                 .last_index = 50},
+    [WHOLE_EMPTY] = {.state = WIRE_DISK_WHOLE, .term = 1},
+    [WHOLE] = {.state = WIRE_DISK_WHOLE, .birth = 7, .term = 12, .last_term = 4, .last_index = 90},
+    [COPY] = {.state = WIRE_DISK_MOVED, .birth = 7, .term = 5, .last_term = 5, .last_index = 20},
+    [LOST] = {.state = WIRE_DISK_LOST, .birth = 7, .term = 3},
+    [ODD] = {.state = WIRE_DISK_BLANK},
+};
+
+// The cases at the top of roll_call.c, in terms of how many nodes there are of each kind.
+static bool may_vote(const struct roll *roll, const uint32_t n[KINDS], bool *first_start) {
+    bool blank = roll->disk == WIRE_DISK_BLANK;
+    uint32_t other_data = (roll->newest.index > 0) + n[WHOLE] + n[COPY];
+    *first_start = other_data + n[FOUNDER] + n[JOINED] == 0 && !roll->table_known;
+    if (n[LOST] + n[ODD] > 0 || (n[SILENT] > 0 && !(blank && roll->all_new))) return false;
+    if (blank) return *first_start || (n[FOUNDER] == 1 && other_data == 0 && !roll->table_known);
+    return roll->disk == WIRE_DISK_MOVED && (*first_start || n[EMPTY] == 0);
+}
+
+// `number` has one digit for each other voter. Returns whether the node votes.
+static bool check_answers(struct roll *roll, uint32_t number) {
+    uint32_t n[KINDS] = {0};
+    for (uint32_t i = 0; i < roll->count; i++, number /= KINDS) {
+        enum kind kind = number % KINDS;
+        n[kind]++;
+        roll->answers[i] = (struct roll_answer){.id = (uint16_t)(2 + i),
+                                                .fresh = kind != SILENT,
+                                                .disagreement = kind == ODD ? WIRE_WAIT_MEMBERS
+                                                                            : WIRE_WAIT_NOTHING,
+                                                .said = &hellos[kind]};
+    }
+    bool first_start;
+    const struct readmission verdict = readmission_verdict(roll);
+    assert_int_equal(verdict.votes, may_vote(roll, n, &first_start));
+    if (!verdict.votes) return false;
+    assert_int_equal(verdict.first_start, first_start);
+    assert_true(verdict.term >= roll->term && !raft_log_end_before(verdict.newest, roll->newest));
+    for (uint32_t i = 0; i < roll->count; i++) {
+        const struct wire_hello *said = roll->answers[i].said;
+        assert_true(verdict.term >= said->term);
+        assert_false(raft_log_end_before(verdict.newest,
+                                         (struct raft_log_end){said->last_term, said->last_index}));
+    }
+    return true;
+}
+
+static void test_every_combination_of_answers(void **state) {
+    uint32_t readmitted = 0;
+    for (uint16_t disk = WIRE_DISK_WHOLE; disk <= WIRE_DISK_LOST; disk++)
+        for (uint32_t bits = 0; bits < 8; bits++) {
+            struct roll roll = {.disk = disk, .table_known = bits & 1, .all_new = bits & 2};
+            if (bits & 4) roll.newest = (struct raft_log_end){roll.term = 6, 30};
+            for (uint32_t numbers = 1; roll.count <= OTHERS_MAX; roll.count++, numbers *= KINDS)
+                for (uint32_t number = 0; number < numbers; number++)
+                    readmitted += check_answers(&roll, number);
+        }
+    assert_true(readmitted > 1000);
+}
+
+SUITE(node_readmission) {
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_every_combination_of_answers)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
