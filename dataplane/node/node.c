@@ -300,6 +300,9 @@ const struct counters *node_counters(const struct node *node) {
 const struct store_recovered *node_recovered(const struct node *node) {
     return &node->recovered;
 }
+const char *node_broken_invariant(const struct node *node) {
+    return stage_consensus_check(&node->consensus);
+}
 const struct raft *node_raft(const struct node *node) {
     return node->consensus.raft;
 }

@@ -107,6 +107,9 @@ const char *node_cipher(const struct node *node); // see cipher_name()
 const struct counters *node_counters(const struct node *node);
 // What node_open() found on the disk.
 const struct store_recovered *node_recovered(const struct node *node);
+// For tests, between two polls of consensus: each part checks its own state. Returns what is wrong,
+// or NULL.
+const char *node_broken_invariant(const struct node *node);
 const struct raft *node_raft(const struct node *node);       // for tests, and before the first poll
 const struct machine *node_machine(const struct node *node); // for tests
 

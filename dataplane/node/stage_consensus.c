@@ -107,3 +107,13 @@ uint64_t stage_consensus_wake_ns(const struct stage_consensus *stage) {
     wake_ns = min_u64(wake_ns, membership_wake_ns(stage->membership));
     return min_u64(wake_ns, snapshots_wake_ns(stage->snapshots));
 }
+
+const char *stage_consensus_check(const struct stage_consensus *stage) {
+    if (stage->core.failure != NULL) return NULL; // it has stopped in the middle of a round
+    const char *broken[] = {comms_check(stage->comms),           writer_check(stage->writer),
+                            watches_check(stage->watches),       snapshots_check(stage->snapshots),
+                            membership_check(stage->membership), service_check(stage->service)};
+    for (size_t i = 0; i < sizeof broken / sizeof *broken; i++)
+        if (broken[i] != NULL) return broken[i];
+    return NULL;
+}

@@ -73,6 +73,9 @@ uint32_t stage_consensus_poll(struct stage_consensus *stage, uint64_t now_ns);
 // UINT64_MAX: only a ring can bring work.
 uint64_t stage_consensus_wake_ns(const struct stage_consensus *stage);
 
+const char *
+stage_consensus_check(const struct stage_consensus *stage); // see node_broken_invariant()
+
 // These two are for other threads.
 void stage_consensus_provide_memory(struct stage_consensus *stage);
 void stage_consensus_transfer_leadership(struct stage_consensus *stage, uint16_t to);

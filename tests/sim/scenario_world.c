@@ -129,7 +129,7 @@ static void poll(struct scenario *s, struct sim_machine *machine) {
     node_poll_port(machine->node, sim_clock(s->sim, machine));
     node_poll_consensus(machine->node, sim_clock(s->sim, machine));
     node_poll_wal(machine->node, sim_clock(s->sim, machine));
-    sim_check_terms(s->sim, machine);
+    sim_check_node(s->sim, machine);
     const char *failure = node_failure(machine->node);
     if (failure != NULL && !s->may_fail[machine->id])
         scenario_broken(s, "node %u failed: %s", machine->id, failure);

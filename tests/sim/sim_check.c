@@ -45,8 +45,10 @@ static void check_first_start(struct sim *sim, const struct sim_machine *leader)
 }
 
 // Election safety (thesis 3.2).
-void sim_check_terms(struct sim *sim, const struct sim_machine *machine) {
+void sim_check_node(struct sim *sim, const struct sim_machine *machine) {
     const struct raft *raft = node_raft(machine->node);
+    const char *broken = node_broken_invariant(machine->node);
+    if (broken != NULL) sim_broken(sim, "in node %u, %s", machine->id, broken);
     sim_logs_check(sim, machine);
     if (raft_role(raft) != WIRE_ROLE_LEADER) return;
     uint16_t *leader = &sim->leaders[raft_term(raft) % SIM_TERMS];

@@ -367,7 +367,7 @@ bool sim_machine_whole(const struct sim_machine *machine);
 
 // sim_check.c
 void sim_check_hash(struct sim *sim, struct sim_machine *machine);
-void sim_check_terms(struct sim *sim, const struct sim_machine *machine);
+void sim_check_node(struct sim *sim, const struct sim_machine *machine);
 // For each datagram that leaves a node: its promises must be true. Some machines crash right after.
 void sim_check_sent(struct sim *sim, uint64_t from, uint64_t to, const void *bytes,
                     uint32_t length);

@@ -138,7 +138,7 @@ static void poll_machine(struct sim *sim, struct sim_machine *machine, enum stag
         enum wire_role before = raft_role(node_raft(machine->node));
         (void)poll_stage(sim, machine, stage);
         if (stage == STAGE_CONSENSUS) { // the other stages change neither log nor state
-            sim_check_terms(sim, machine);
+            sim_check_node(sim, machine);
             sim_check_hash(sim, machine);
         }
         sim_polled(sim, machine, before);

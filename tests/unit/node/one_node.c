@@ -303,6 +303,7 @@ static void round_once(uint64_t ns) {
     node_poll_port(f.node, f.now_ns);
     node_poll_consensus(f.node, f.now_ns);
     node_poll_wal(f.node, f.now_ns);
+    if (node_broken_invariant(f.node) != NULL) fail_msg("%s", node_broken_invariant(f.node));
     if (!f.hold) disk_memory_land_all(f.disk);
     if (node_failure(f.node) != NULL && !f.may_fail) fail_msg("%s", node_failure(f.node));
 }
