@@ -69,6 +69,7 @@ subdir('protocol/wire')
 subdir('protocol/names')
 subdir('security')
 if server
+  subdir('base')
   subdir('consensus')
   subdir('storage')
   subdir('dataplane')

@@ -25,6 +25,7 @@
 #include "disk_identity.h"
 #include "disk_threads.h"
 #include "late_writes.h"
+#include "logging.h"
 #include "read_ahead.h"
 
 #define FILL_BYTES       (1024u * 1024u) // per write when a file is created
@@ -69,10 +70,10 @@ static int open_direct(struct disk_uring *d, const char *name, int flags) {
     if (fd >= 0 || errno != EINVAL) return fd;
     fd = openat(d->directory_fd, name, flags | O_RDWR | O_CLOEXEC, 0600);
     if (fd >= 0 && !d->warned)
-        fprintf(stderr,
-                "WARNING: %s: the file system does not support O_DIRECT, so writes go through the "
-                "page cache\n",
-                d->directory);
+        log_line(LEVEL_WARNING,
+                 "%s: the file system does not support O_DIRECT, so writes go through the "
+                 "page cache",
+                 d->directory);
     d->warned |= fd >= 0;
     return fd;
 }
@@ -82,10 +83,9 @@ static void give_to_owner(const struct disk_uring *d, int fd) {
     struct stat directory;
     if (geteuid() == 0 && fstat(d->directory_fd, &directory) == 0 && directory.st_uid != 0 &&
         fchown(fd, directory.st_uid, directory.st_gid) != 0)
-        fprintf(stderr,
-                "WARNING: %s: cannot change the owner of a new file to the owner of the directory: "
-                "%s\n",
-                d->directory, strerror(errno));
+        log_line(LEVEL_WARNING,
+                 "%s: cannot change the owner of a new file to the owner of the directory: %s",
+                 d->directory, strerror(errno));
 }
 
 // Writes zeros from `from` to `bytes`, and syncs the file. Reports progress if that takes long.
@@ -105,8 +105,8 @@ static int fill_with_zeros(const struct disk_uring *d, int fd, const char *name,
             at += (uint64_t)wrote;
         if (seconds_now() - reported > 1.0) {
             reported = seconds_now();
-            fprintf(stderr, "preparing %s/%s: %llu of %llu MiB\n", d->directory, name,
-                    (unsigned long long)(at >> 20), (unsigned long long)(bytes >> 20));
+            log_line(LEVEL_INFO, "preparing %s/%s: %llu of %llu MiB", d->directory, name,
+                     (unsigned long long)(at >> 20), (unsigned long long)(bytes >> 20));
         }
     }
     if (result == 0 && fsync(fd) != 0) result = -errno;
@@ -429,13 +429,12 @@ static bool choose_ring_or_threads(struct disk_uring *d, char error[256]) {
     if (d->threads == NULL)
         snprintf(error, 256, "cannot start threads for the disk: %s", strerror(errno));
     else if (!warned)
-        fprintf(stderr,
-                "WARNING: the kernel refuses io_uring (%s), so threads write to the disk instead. "
-                "That is as safe, but "
-                "slower. To use io_uring, check sysctl kernel.io_uring_disabled, the container's "
-                "seccomp profile and the "
-                "limit of locked memory\n",
-                strerror(-result));
+        log_line(LEVEL_WARNING,
+                 "the kernel refuses io_uring (%s), so threads write to the disk instead. "
+                 "That is as safe, but slower. To use io_uring, check sysctl "
+                 "kernel.io_uring_disabled, the container's seccomp profile and the limit of "
+                 "locked memory",
+                 strerror(-result));
     warned = true;
     return d->threads != NULL;
 }

@@ -17,10 +17,11 @@
 #include <signal.h>
 #include <stdbool.h>
 #include <stdint.h>
-#include <stdio.h>
 #include <sys/vfs.h>
 #include <time.h>
 #include <unistd.h>
+
+#include "logging.h"
 
 #define PAUSE_MS 2u
 // The kernel needs some milliseconds to take down any ring. That is not worth a message.
@@ -68,11 +69,11 @@ int late_writes_await(int directory_fd, const char *directory, const char *name)
     for (uint64_t ms = 0; result == 0 && (is_announced(fd) || is_open_for_writing(fd));
          ms += PAUSE_MS) {
         if (ms % REPORT_MS == FIRST_REPORT_MS)
-            fprintf(stderr,
-                    "WARNING: waiting until earlier writes to %s/%s have ended. If this lasts, "
-                    "check the disk and its I/O limits, and whether another process has the file "
-                    "open\n",
-                    directory, name);
+            log_line(LEVEL_WARNING,
+                     "waiting until earlier writes to %s/%s have ended. If this lasts, "
+                     "check the disk and its I/O limits, and whether another process has the file "
+                     "open",
+                     directory, name);
         if (is_told_to_stop()) result = -EINTR;
         nanosleep(&pause, NULL);
     }

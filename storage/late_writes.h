@@ -6,7 +6,7 @@
 // 0 or -errno.
 int late_writes_announce(int fd);
 
-// Blocks until no other process can write to the file `name` in the directory, and says so on stderr
+// Blocks until no other process can write to the file `name` in the directory, and logs a warning
 // if that takes long. `directory` is only for that message. 0, or -EINTR if the process was told to
 // stop.
 int late_writes_await(int directory_fd, const char *directory, const char *name);

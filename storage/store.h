@@ -177,7 +177,7 @@ struct store_request {
 struct store;
 
 size_t store_bytes(const struct store_options *options);
-// Waits for the writes of earlier processes, and opens or creates all files. Reports progress on stderr
+// Waits for the writes of earlier processes, and opens or creates all files. Logs its progress
 // if that takes long. 0, or -errno with a message in `error` that says what happened and what to do.
 int store_open(void *memory, const struct store_options *options, struct store **store,
                struct store_recovered *recovered, char error[STORE_ERROR_BYTES]);

@@ -15,6 +15,7 @@
 #include "harden.h"
 #include "host_report.h"
 #include "host_security.h"
+#include "log.h"
 #include "port/dpdk_eal.h"
 #include "standard_files.h"
 
@@ -72,20 +73,20 @@ static const char help[] =
 
 // ---------------------------------------------------------------- running
 
-static void print_counters(const struct groups *groups, const struct topology *topology) {
+static void log_counters(const struct groups *groups, const struct topology *topology) {
     for (uint32_t i = 0; i < groups->count; i++) {
         bool alone = groups->count == 1;
-        fprintf(stderr, "%s%snon-zero counters:\n", alone ? "" : host_name(groups->hosts[i]),
-                alone ? "" : ", ");
-        host_print_counters(groups->hosts[i], stderr);
+        log_line(LEVEL_INFO, "%s%snon-zero counters:", alone ? "" : host_name(groups->hosts[i]),
+                 alone ? "" : ", ");
+        host_log_counters(groups->hosts[i]);
     }
     for (uint32_t l = 0; l < topology_lcores(topology); l++)
         for (uint32_t i = 0; i < TOPOLOGY_COUNTERS; i++) {
             char name[48];
             snprintf(name, sizeof name, "lcore%u.%s", l, topology_counter_name(i));
-            fprintf(stderr, "  %-40s %" PRIu64 "\n", name, topology_counter(topology, l, i));
+            log_line(LEVEL_INFO, "  %-40s %" PRIu64, name, topology_counter(topology, l, i));
         }
-    fprintf(stderr, "  %-40s %" PRIu64 "\n", "log.dropped", log_dropped());
+    log_line(LEVEL_INFO, "  %-40s %" PRIu64, "log.dropped", log_dropped());
 }
 
 // Role and leader also go to systemd, which shows them in `systemctl status`.
@@ -120,7 +121,7 @@ static int watch_groups(struct groups *groups, struct topology *topology,
     const struct timespec interval = {.tv_nsec = WATCH_NS};
     for (;;) {
         int number = sigtimedwait(signals, NULL, &interval);
-        if (number == SIGUSR1) print_counters(groups, topology);
+        if (number == SIGUSR1) log_counters(groups, topology);
         if (number == SIGHUP)
             log_line(LEVEL_INFO, "SIGHUP is ignored. Settings are read only at start: to apply a "
                                  "change, restart the node");
@@ -145,11 +146,11 @@ static int run_topology(struct groups *groups, struct topology *topology, const 
         log_line(LEVEL_ERROR, "cannot start: %s", error);
         return EXIT_START;
     }
-    for (uint32_t i = 0; i < groups->count; i++) host_print_start(groups->hosts[i], stderr);
+    for (uint32_t i = 0; i < groups->count; i++) host_log_start(groups->hosts[i]);
     for (uint32_t i = 0; i < topology_lcores(topology); i++) {
         char text[160];
         topology_describe(topology, i, text, sizeof text);
-        fprintf(stderr, "  %-11s %s\n", i == 0 ? "topology" : "", text);
+        log_line(LEVEL_INFO, "  %-11s %s", i == 0 ? "topology" : "", text);
     }
     if (!topology_start(topology, error)) {
         log_line(LEVEL_ERROR, "cannot start: %s", error);
@@ -229,6 +230,8 @@ static int run_node(struct config *config) {
 
     char error[256];
     log_begin();
+    static struct log_source dpdk = {dpdk_eal_log_level};
+    dpdk_eal_log_to(log_open_stream(&dpdk));
     log_line(LEVEL_INFO, "conclaved %s", CONCLAVE_VERSION_TEXT);
     int code = await_address(config, &signals);
     if (code >= 0) return code;

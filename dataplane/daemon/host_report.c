@@ -2,6 +2,7 @@
 #include "host_report.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "audit_text.h"
@@ -12,59 +13,70 @@
 
 // ---------------------------------------------------------------- at start
 
-static void print_durability(const struct host *host, FILE *out) {
-    if (!host->config.node.memory) {
-        fprintf(out, "  durability  disk, %s\n", host->config.data_dir);
-        return;
+// Logs the lines of a fixed text in a column, with the label before the first one.
+static void log_item(enum log_level level, const char *label, const char *text) {
+    for (; *text != 0; label = "") {
+        size_t length = strcspn(text, "\n");
+        log_line(level, "  %-11s %.*s", label, (int)length, text);
+        text += length + (text[length] != 0);
     }
-    fprintf(out, "  durability  MEMORY: the log is NOT on disk. A node that restarts has lost it\n"
-                 "              and votes again only after a leader has brought it up to date.\n"
-                 "              If most nodes stop at the same time, the state is lost and the\n"
-                 "              cluster stays down.\n");
-    if (node_recovered(host->node)->existed)
-        fprintf(out, "  RESTARTED   this node has lost its log and waits for a leader that has\n"
-                     "              it. If most nodes were stopped at the same time, no node\n"
-                     "              can lead, and the state is lost. To start a new cluster,\n"
-                     "              start all nodes with empty data directories.\n");
 }
 
-static void print_security(const struct host *host, FILE *out) {
+static void log_durability(const struct host *host) {
+    if (!host->config.node.memory) {
+        log_line(LEVEL_INFO, "  durability  disk, %s", host->config.data_dir);
+        return;
+    }
+    log_item(LEVEL_INFO, "durability",
+             "MEMORY: the log is NOT on disk. A node that restarts has lost it\n"
+             "and votes again only after a leader has brought it up to date.\n"
+             "If most nodes stop at the same time, the state is lost and the\n"
+             "cluster stays down.");
+    if (node_recovered(host->node)->existed)
+        log_item(LEVEL_WARNING, "RESTARTED",
+                 "this node has lost its log and waits for a leader that has\n"
+                 "it. If most nodes were stopped at the same time, no node\n"
+                 "can lead, and the state is lost. To start a new cluster,\n"
+                 "start all nodes with empty data directories.");
+}
+
+static void log_security(const struct host *host) {
     const struct config *c = &host->config;
     if (!config_is_secure(c))
-        fprintf(out,
-                "  security    OPEN: whoever reaches the port can read and change everything.\n"
-                "              To change that, see docs/operating/security.md.\n");
+        log_item(LEVEL_INFO, "security",
+                 "OPEN: whoever reaches the port can read and change everything.\n"
+                 "To change that, see docs/operating/security.md.");
     else
-        fprintf(out, "  security    %s; %s; AES-128-GCM by %s\n",
-                c->security.accept == CONFIG_BOTH ? "STILL OPEN (accept = both)" : "sealed",
-                c->security.credentials[0] != 0 ? "certificates and pre-shared keys"
-                                                : "pre-shared keys",
-                node_cipher(host->node));
+        log_line(LEVEL_INFO, "  security    %s; %s; AES-128-GCM by %s",
+                 c->security.accept == CONFIG_BOTH ? "STILL OPEN (accept = both)" : "sealed",
+                 c->security.credentials[0] != 0 ? "certificates and pre-shared keys"
+                                                 : "pre-shared keys",
+                 node_cipher(host->node));
 }
 
-static void print_recovered(const struct store_recovered *found, FILE *out) {
+static void log_recovered(const struct store_recovered *found) {
     if (found->trouble[0] != 0)
-        fprintf(out, "  %s     %s\n", found->condition == STORE_MOVED ? "COPIED " : "DAMAGED",
-                found->trouble);
+        log_line(LEVEL_WARNING, "  %-11s %s",
+                 found->condition == STORE_MOVED ? "COPIED" : "DAMAGED", found->trouble);
     if (!found->existed) {
-        fprintf(out, "  recovered   nothing: first start with this directory\n");
+        log_line(LEVEL_INFO, "  recovered   nothing: first start with this directory");
         return;
     }
-    fprintf(out, "  recovered   term %" PRIu64 ", %" PRIu64 " entries", found->term,
-            found->entries);
-    if (found->snapshot_index > 0) fprintf(out, ", snapshot at %" PRIu64, found->snapshot_index);
+    char snapshot[48] = "", torn[80] = "";
+    if (found->snapshot_index > 0)
+        snprintf(snapshot, sizeof snapshot, ", snapshot at %" PRIu64, found->snapshot_index);
     if (found->torn_bytes > 0)
-        fprintf(out, "; dropped %" PRIu64 " bytes of an unfinished write", found->torn_bytes);
-    fprintf(out, "\n");
+        snprintf(torn, sizeof torn, "; dropped %" PRIu64 " bytes of an unfinished write",
+                 found->torn_bytes);
+    log_line(LEVEL_INFO, "  recovered   term %" PRIu64 ", %" PRIu64 " entries%s%s", found->term,
+             found->entries, snapshot, torn);
     if (found->damaged)
-        fprintf(
-            out,
-            "              This node may lack entries that it has acknowledged. The other nodes\n"
-            "              send them as soon as most nodes run. If they cannot, this log says "
-            "so.\n");
+        log_item(LEVEL_WARNING, "",
+                 "This node may lack entries that it has acknowledged. The other nodes\n"
+                 "send them as soon as most nodes run. If they cannot, this log says so.");
 }
 
-void host_print_start(const struct host *host, FILE *out) {
+void host_log_start(const struct host *host) {
     const struct config *c = &host->config;
     struct wire_status status;
     node_status(host->node, &status);
@@ -72,31 +84,32 @@ void host_print_start(const struct host *host, FILE *out) {
     uint32_t group = wire_group_number(c->node.group);
     char endpoint[ENDPOINT_TEXT_BYTES];
     if (group == 0) {
-        fprintf(out, "  node        %u, in a cluster of %u that tolerates %u failure%s\n",
-                c->node.id, status.nodes, failures, failures == 1 ? "" : "s");
-        fprintf(out, "  cluster     0x%" PRIx64 "\n", c->node.cluster);
+        log_line(LEVEL_INFO, "  node        %u, in a cluster of %u that tolerates %u failure%s",
+                 c->node.id, status.nodes, failures, failures == 1 ? "" : "s");
+        log_line(LEVEL_INFO, "  cluster     0x%" PRIx64, c->node.cluster);
     }
     if (host_has_other_groups(host))
-        fprintf(out, "  group       %u of groups 0 to %u\n", group, c->groups - 1);
-    fprintf(out, "  port        %s %s\n", c->port.type == CONFIG_UDP ? "udp" : "dpdk",
-            endpoint_text(host->port->endpoint, endpoint));
-    if (c->listen != 0) fprintf(out, "  published   %s\n", endpoint_text(c->endpoint, endpoint));
-    if (group == 0) print_security(host, out);
-    print_durability(host, out);
-    print_recovered(node_recovered(host->node), out);
+        log_line(LEVEL_INFO, "  group       %u of groups 0 to %u", group, c->groups - 1);
+    log_line(LEVEL_INFO, "  port        %s %s", c->port.type == CONFIG_UDP ? "udp" : "dpdk",
+             endpoint_text(host->port->endpoint, endpoint));
+    if (c->listen != 0)
+        log_line(LEVEL_INFO, "  published   %s", endpoint_text(c->endpoint, endpoint));
+    if (group == 0) log_security(host);
+    log_durability(host);
+    log_recovered(node_recovered(host->node));
     // Later, report_other_nodes() compares with the table of members.
     if (node_recovered(host->node)->other_nodes[0] != 0 && !node_has_members(host->node))
-        fprintf(out, "  WARNING     %s\n", node_recovered(host->node)->other_nodes);
+        log_line(LEVEL_WARNING, "  WARNING     %s", node_recovered(host->node)->other_nodes);
 }
 
-void host_print_counters(const struct host *host, FILE *out) {
+void host_log_counters(const struct host *host) {
     const struct counters *counters = node_counters(host->node);
     struct wire_counter batch[32];
     uint32_t skip = 0, count;
     while ((count = counters_read(counters, skip, batch, 32)) > 0) {
         for (uint32_t i = 0; i < count; i++)
             if (batch[i].value != 0)
-                fprintf(out, "  %-40.40s %" PRIu64 "\n", batch[i].name, batch[i].value);
+                log_line(LEVEL_INFO, "  %-40.40s %" PRIu64, batch[i].name, batch[i].value);
         skip += count;
     }
 }

@@ -5,18 +5,16 @@
 #ifndef CONCLAVE_HOST_REPORT_H
 #define CONCLAVE_HOST_REPORT_H
 
-#include <stdio.h>
-
 #include "host.h"
-#include "log.h"
+#include "logging.h"
 
 // The longest line: a forced release with the longest name and identity, each byte written as \xNN.
 #define HOST_REPORT_BYTES 1920u
 
-// Several aligned lines, after host_open().
-void host_print_start(const struct host *host, FILE *out);
-// All counters that are not zero.
-void host_print_counters(const struct host *host, FILE *out);
+// Logs several aligned lines, after host_open().
+void host_log_start(const struct host *host);
+// Logs all counters that are not zero.
+void host_log_counters(const struct host *host);
 
 // The node's role, leader or term has changed.
 enum log_level host_report_role(struct host *host, char text[HOST_REPORT_BYTES]);

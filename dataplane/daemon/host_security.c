@@ -11,7 +11,7 @@
 
 #include "audit_text.h"
 #include "handshake.h"
-#include "log.h"
+#include "logging.h"
 
 #define DAY_S             86400u
 #define WARN_DAYS         30u // before the node's certificate ends

@@ -1,11 +1,12 @@
 // See log.h.
 #include "log.h"
 
+#include <assert.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
-#include <stdarg.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,7 +16,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#define TEXT_BYTES 2048 // a pipe takes such a line completely, or not at all
+#define LINE_BYTES (LOG_TEXT_BYTES + 80)
+static_assert(LINE_BYTES <= PIPE_BUF, "a pipe takes a line completely, or not at all");
 
 static struct {
     pthread_mutex_t mutex;
@@ -45,10 +47,10 @@ static int write_head(enum log_level level, char *line, size_t bytes) {
 }
 
 static bool write_line(enum log_level level, const char *text, size_t length) {
-    char line[TEXT_BYTES + 80] = "\n";
+    char line[LINE_BYTES] = "\n";
     size_t used = sink.cut;
     used += (size_t)write_head(level, line + used, sizeof line - used);
-    for (size_t i = 0; i < length && i < TEXT_BYTES; i++)
+    for (size_t i = 0; i < length && i < LOG_TEXT_BYTES; i++)
         line[used++] = (unsigned char)text[i] < ' ' && text[i] != '\t' ? '?' : text[i];
     line[used++] = '\n';
     struct pollfd room = {.fd = sink.fd, .events = POLLOUT};
@@ -73,12 +75,7 @@ static void log_text(enum log_level level, const char *text, size_t length) {
     pthread_mutex_unlock(&sink.mutex);
 }
 
-void log_line(enum log_level level, const char *format, ...) {
-    char text[TEXT_BYTES];
-    va_list list;
-    va_start(list, format);
-    vsnprintf(text, sizeof text, format, list);
-    va_end(list);
+static void log_string(enum log_level level, const char *text) {
     log_text(level, text, strlen(text));
 }
 
@@ -89,24 +86,31 @@ uint64_t log_dropped(void) {
     return dropped;
 }
 
-// ---------------------------------------------------------------- stderr
-
-static enum log_level level_of(const char *text, size_t length) {
-    static const char *const warnings[] = {"WARNING", "DAMAGED", "RESTARTED", "COPIED"};
-    for (size_t i = 0; i < sizeof warnings / sizeof *warnings; i++)
-        if (memmem(text, length, warnings[i], strlen(warnings[i])) != NULL) return LEVEL_WARNING;
-    return LEVEL_INFO;
-}
+// ---------------------------------------------------------------- streams for libraries
 
 static ssize_t write_stream(void *cookie, const char *bytes, size_t length) {
+    const struct log_source *source = cookie;
     for (const char *at = bytes, *end = bytes + length; at < end;) {
         const char *newline = memchr(at, '\n', (size_t)(end - at));
         size_t line = (size_t)((newline != NULL ? newline : end) - at);
-        if (line > 0) log_text(level_of(at, line), at, line);
+        if (line > 0) log_text(source->level(), at, line);
         at += line + (newline != NULL);
     }
     return (ssize_t)length;
 }
+
+FILE *log_open_stream(struct log_source *source) {
+    FILE *stream = fopencookie(source, "w", (cookie_io_functions_t){.write = write_stream});
+    if (stream != NULL) setvbuf(stream, NULL, _IOLBF, 0);
+    return stream;
+}
+
+// Libraries use stderr when something is wrong, such as an argument or an assertion.
+static enum log_level level_of_stderr(void) {
+    return LEVEL_WARNING;
+}
+
+// ---------------------------------------------------------------- the start
 
 // The variable is inherited, even by a program whose output goes elsewhere.
 static bool is_journal(const struct stat *file) {
@@ -129,8 +133,8 @@ void log_begin(void) {
     int own =
         may_block ? open("/proc/self/fd/2", O_WRONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC) : -1;
     if (own >= 0) sink.fd = own;
-    FILE *stream = fopencookie(NULL, "w", (cookie_io_functions_t){.write = write_stream});
-    if (stream == NULL) return;
-    setvbuf(stream, NULL, _IOLBF, 0);
-    stderr = stream;
+    log_set_writer(log_string);
+    static struct log_source libraries = {level_of_stderr};
+    FILE *stream = log_open_stream(&libraries);
+    if (stream != NULL) stderr = stream;
 }

@@ -9,13 +9,20 @@
 #define CONCLAVE_LOG_H
 
 #include <stdint.h>
+#include <stdio.h>
 
-enum log_level { LEVEL_NONE, LEVEL_INFO, LEVEL_WARNING, LEVEL_ERROR };
+#include "logging.h"
 
-// Call this before any thread is created. From then on, all that is written to `stderr` goes to the log
-// too, line by line: as a warning if it contains WARNING, DAMAGED, RESTARTED or COPIED, and otherwise as information.
+// Call this before any thread is created. From then on, log_line() writes to this log, and each line
+// that a library prints to `stderr` becomes a warning.
 void log_begin(void);
-__attribute__((format(printf, 2, 3))) void log_line(enum log_level level, const char *format, ...);
 uint64_t log_dropped(void); // lines so far
+
+// A library that logs to a stream, and can tell the level of the line that it is writing.
+struct log_source {
+    enum log_level (*level)(void);
+};
+// `source` must outlive the stream. NULL: not enough memory.
+FILE *log_open_stream(struct log_source *source);
 
 #endif

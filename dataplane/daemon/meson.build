@@ -16,12 +16,15 @@ topology_lib = static_library('conclave_topology', 'topology.c',
 topology_dep = declare_dependency(link_with: topology_lib, include_directories: [inc_daemon, inc_wire],
   dependencies: [threads, jemalloc_dep])
 
+log_lib = static_library('conclave_log', 'log.c', dependencies: [logging_dep, threads])
+log_dep = declare_dependency(link_with: log_lib, include_directories: inc_daemon, dependencies: [logging_dep, threads])
+
 host_lib = static_library('conclave_host', 'host.c', 'host_stages.c', 'host_status.c',
-  'host_report.c', 'host_security.c', 'audit_text.c', 'harden.c', 'health_text.c', 'log.c', 'groups.c', 'addresses.c',
+  'host_report.c', 'host_security.c', 'audit_text.c', 'harden.c', 'health_text.c', 'groups.c', 'addresses.c',
   include_directories: [inc_port, inc_node, inc_consensus, inc_storage, inc_security],
   dependencies: [names_dep, dependency('libseccomp'), dpdk_dep.partial_dependency(compile_args: true, includes: true)])
 host_dep = declare_dependency(link_with: host_lib,
-  dependencies: [config_dep, topology_dep, node_dep, storage_dep])
+  dependencies: [config_dep, topology_dep, log_dep, node_dep, storage_dep])
 
 # `conclave dev`: a whole cluster in one process.
 dev_lib = static_library('conclave_dev', 'dev.c',

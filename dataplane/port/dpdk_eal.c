@@ -158,3 +158,13 @@ void dpdk_eal_adopt_thread(void) {
     // This may fail. Memory pools then work without their caches.
     if (rte_lcore_id() == LCORE_ID_ANY) rte_thread_register();
 }
+
+void dpdk_eal_log_to(FILE *stream) {
+    rte_openlog_stream(stream);
+}
+
+enum log_level dpdk_eal_log_level(void) {
+    uint32_t level = (uint32_t)rte_log_cur_msg_loglevel();
+    if (level <= RTE_LOG_ERR) return LEVEL_ERROR;
+    return level == RTE_LOG_WARNING ? LEVEL_WARNING : LEVEL_INFO;
+}

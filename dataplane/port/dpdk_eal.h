@@ -3,6 +3,9 @@
 #define CONCLAVE_DPDK_EAL_H
 
 #include <stdbool.h>
+#include <stdio.h>
+
+#include "logging.h"
 
 // The first call starts EAL with these arguments. Later calls succeed if the arguments are the
 // same, or NULL. False: `error` says what to do.
@@ -20,5 +23,10 @@ bool dpdk_eal_start(const char *arguments, char error[256]);
 // Registers the calling thread with EAL. Only registered threads can use the caches of memory
 // pools. Only the first call in a thread does something.
 void dpdk_eal_adopt_thread(void);
+
+// DPDK writes its log to this stream from now on. NULL: to standard error and syslog, as by default.
+void dpdk_eal_log_to(FILE *stream);
+// The level of the message that DPDK is writing to that stream on this thread.
+enum log_level dpdk_eal_log_level(void);
 
 #endif

@@ -1,6 +1,6 @@
 program = executable('unit_daemon', 'test_config.c', 'test_config_page.c', 'test_topology.c', 'test_activity.c',
-  dependencies: [suite_dep, config_dep, topology_dep])
-foreach name : ['config', 'topology', 'activity']
+  'test_log.c', dependencies: [suite_dep, config_dep, topology_dep, log_dep])
+foreach name : ['config', 'topology', 'activity', 'log']
   test(name, program, args: name, suite: 'unit')
 endforeach
 test('config_page', program, args: ['config_page', meson.project_source_root() / 'docs' / 'configuration.md'],
