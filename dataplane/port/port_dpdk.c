@@ -248,7 +248,6 @@ static uint32_t receive_burst(struct port_dpdk *dpdk, struct dpdk_device *device
     if (received == 0) return 0;
     uint32_t filled = 0;
     for (uint32_t i = 0; i < received; i++) {
-        if (i + 1 < received) rte_prefetch0(rte_pktmbuf_mtod(mbufs[i + 1], const void *));
         struct net_parsed parsed;
         if (pass_on(dpdk, device, mbufs[i])) continue;
         enum net_verdict verdict =
