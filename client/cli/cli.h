@@ -34,6 +34,7 @@ struct cli {
     const char *group;     // from --group; NULL: the verb chooses it
     bool help;             // --help was given
     struct network network;
+    const struct verb_entry *verbs; // all verbs of the program
     const struct verb *verb;
     conclave_t *handle;        // of cli_open()
     struct kept_handles *kept; // NULL: each verb opens its own
@@ -43,6 +44,10 @@ struct cli {
 
 // The options of every verb. Their values are stored in struct cli and in output_manner.
 extern const struct option_spec cli_options[], output_options[];
+
+// Runs one command line. `words` are options and a verb with its arguments, without the program's name.
+// Returns the exit status.
+int cli_main(struct cli *cli, int count, char **words);
 
 // Reads the rest of a verb's command line: options into `into`, which holds the defaults, and as
 // many words as verb->words requires. Returns -1 to continue, or the exit status to end with.

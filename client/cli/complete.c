@@ -91,7 +91,7 @@ static void offer_paths(const struct completion *completion, bool files) {
 static void offer_verbs(const struct completion *completion, const char *first) {
     size_t length = strlen(first);
     char before[32] = "";
-    for (const struct verb_entry *entry = verbs; entry->verb; entry++) {
+    for (const struct verb_entry *entry = completion->cli->verbs; entry->verb; entry++) {
         const char *name = entry->verb->name;
         if (length && (strncmp(name, first, length) != 0 || name[length] != ' ')) continue;
         const char *rest = length ? name + length + 1 : name;
@@ -103,7 +103,8 @@ static void offer_verbs(const struct completion *completion, const char *first) 
     }
 }
 
-static const struct verb *find_verb(const char *first, const char *second) {
+static const struct verb *find_verb(const struct verb_entry *verbs, const char *first,
+                                    const char *second) {
     for (const struct verb_entry *entry = verbs; entry->verb; entry++) {
         char name[64];
         (void)snprintf(name, sizeof name, "%s%s%s", first, second ? " " : "", second ? second : "");
@@ -135,7 +136,8 @@ static const struct option_spec *read_before(struct completion *completion, char
             completion->names++;
         } else {
             const char *first = completion->first;
-            completion->verb = find_verb(first ? first : words[i], first ? words[i] : NULL);
+            completion->verb = find_verb(completion->cli->verbs, first ? first : words[i],
+                                         first ? words[i] : NULL);
             completion->first = words[i];
             if (completion->verb) completion->sets[0].specs = completion->verb->options;
         }

@@ -50,7 +50,7 @@ static void print_options(const struct option_spec *spec) {
 
 // ---------------------------------------------------------------- all
 
-void help_overview(void) {
+void help_overview(const struct verb_entry *verbs) {
     (void)puts("conclave: locks, leaders and shared values that survive machine failures.");
     for (const struct verb_entry *entry = verbs; entry->verb; entry++) {
         const struct verb *verb = entry->verb;
@@ -99,7 +99,7 @@ void help_verb(const struct verb *verb) {
     if (verb->example) (void)printf("\nExample\n%s", verb->example);
 }
 
-bool help_group(const char *first) {
+bool help_group(const struct verb_entry *verbs, const char *first) {
     size_t length = strlen(first);
     bool any = false;
     for (const struct verb_entry *entry = verbs; entry->verb; entry++) {
@@ -120,12 +120,12 @@ static int run_help(struct cli *cli, struct args *args) {
     int ends = cli_read(cli, args, NULL, &words);
     if (ends >= 0) return ends;
     if (words.count == 0) {
-        help_overview();
+        help_overview(cli->verbs);
         return EXIT_DONE;
     }
-    if (words.count == 1 && help_group(words.word[0])) return EXIT_DONE;
+    if (words.count == 1 && help_group(cli->verbs, words.word[0])) return EXIT_DONE;
     struct args named = {.count = words.count, .words = words.word};
-    const struct verb *verb = verb_find(&named);
+    const struct verb *verb = verb_find(cli->verbs, &named);
     if (!verb) return EXIT_USAGE;
     help_verb(verb);
     return EXIT_DONE;

@@ -6,9 +6,9 @@
 
 #include "verb.h"
 
-void help_overview(void);
+void help_overview(const struct verb_entry *verbs);
 void help_verb(const struct verb *verb);
 // Prints all verbs that begin with this word, such as "lease". False: there are none.
-bool help_group(const char *first);
+bool help_group(const struct verb_entry *verbs, const char *first);
 
 #endif

@@ -1,70 +1,76 @@
-// conclave: the command line of a Conclave cluster.
-//
-// This file reads the options before the verb, finds the verb (verbs.c) and runs it.
-#include "main.h"
-
-#include <stdio.h>
+// conclave: the command line of a Conclave cluster. This file lists the verbs of all its modules.
 #include <stdlib.h>
-#include <string.h>
 
-#include "help.h"
+#include "cli.h"
 #include "standard_files.h"
 
-// With -w json, errors are JSON too, including errors in the command line itself. So look for this
-// option before reading the others.
-static bool wants_json(int argc, char **argv) {
-    for (int i = 0; i < argc && strcmp(argv[i], "--") != 0; i++) {
-        if (strcmp(argv[i], "-wjson") == 0 || strcmp(argv[i], "--write-out=json") == 0) return true;
-        bool option = strcmp(argv[i], "-w") == 0 || strcmp(argv[i], "--write-out") == 0;
-        if (option && i + 1 < argc && strcmp(argv[i + 1], "json") == 0) return true;
-    }
-    return false;
-}
-
-static bool asks_for_help(const struct args *args) {
-    if (args->at + 1 >= args->count) return false;
-    const char *second = args->words[args->at + 1];
-    return strcmp(second, "--help") == 0 || strcmp(second, "-h") == 0;
-}
-
-static int end_output(void) {
-    return output_flush() ? EXIT_DONE : EXIT_SYSTEM;
-}
-
-int cli_main(struct cli *cli, int count, char **words) {
-    bool version = false;
-    static const struct option_spec own[] = {
-        {0, "version", NULL, OPTION_FLAG, 0, 0, 0, "print the version"},
-        {0},
-    };
-    struct args args = {
-        .count = count,
-        .words = words,
-        .sets = {{own, &version}, {cli_options, cli}, {output_options, &output_manner}},
-    };
-    if (wants_json(count, words)) output_manner.format = OUTPUT_JSON;
-    if (!args_read_options(&args)) return EXIT_USAGE;
-    if (version) {
-        (void)puts("conclave " CONCLAVE_VERSION);
-        return end_output();
-    }
-    if (cli->help) {
-        help_overview();
-        return end_output();
-    }
-    if (args.at == args.count) {
-        output_error("usage",
-                     "A verb is missing. Example: conclave lock NAME -- CMD. See conclave --help.");
-        return EXIT_USAGE;
-    }
-    if (asks_for_help(&args) && help_group(args.words[args.at])) return end_output();
-    const struct verb *verb = verb_find(&args);
-    return verb ? verb_run(verb, cli, &args) : EXIT_USAGE;
-}
+static const struct verb_entry verbs[] = {
+    {"Locks", &verb_lock},
+    {NULL, &verb_release},
+    {NULL, &verb_locks},
+    {NULL, &verb_holders},
+    {NULL, &verb_queue},
+    {NULL, &verb_check_token},
+    {NULL, &verb_force_release},
+    {"Elections", &verb_elect},
+    {NULL, &verb_elections},
+    {NULL, &verb_leader},
+    {NULL, &verb_observe},
+    {NULL, &verb_proclaim},
+    {NULL, &verb_resign},
+    {"Keys and decisions", &verb_put},
+    {NULL, &verb_get},
+    {NULL, &verb_del},
+    {NULL, &verb_cas},
+    {NULL, &verb_add},
+    {NULL, &verb_raise},
+    {NULL, &verb_txn},
+    {NULL, &verb_decide},
+    {NULL, &verb_decided},
+    {NULL, &verb_forget},
+    {NULL, &verb_watch},
+    {"Leases", &verb_lease_grant},
+    {NULL, &verb_lease_keepalive},
+    {NULL, &verb_lease_revoke},
+    {NULL, &verb_lease_ttl},
+    {NULL, &verb_lease_list},
+    {"The cluster", &verb_status},
+    {NULL, &verb_counters},
+    {NULL, &verb_trace},
+    {NULL, &verb_dev},
+    {"Members", &verb_member_list},
+    {NULL, &verb_member_add},
+    {NULL, &verb_member_remove},
+    {NULL, &verb_member_replace},
+    {NULL, &verb_member_move},
+    {NULL, &verb_member_promote},
+    {NULL, &verb_member_lead},
+    {"Security", &verb_cluster_new},
+    {NULL, &verb_credentials_new},
+    {NULL, &verb_credentials_node},
+    {NULL, &verb_credentials_secret},
+    {NULL, &verb_role_set},
+    {NULL, &verb_role_list},
+    {NULL, &verb_role_remove},
+    {NULL, &verb_identity_set},
+    {NULL, &verb_identity_list},
+    {NULL, &verb_identity_remove},
+    {NULL, &verb_identity_revoke},
+    {"Backups and disks", &verb_snapshot_save},
+    {NULL, &verb_snapshot_inspect},
+    {NULL, &verb_snapshot_restore},
+    {NULL, &verb_doctor},
+    {NULL, &verb_wal_inspect},
+    {NULL, &verb_cluster_inspect},
+    {NULL, &verb_cluster_recover},
+    {"This program", &verb_shell},
+    {NULL, &verb_help},
+    {NULL, NULL},
+};
 
 int main(int argc, char **argv) {
     standard_files_reserve();
     const char *endpoints = getenv("CONCLAVE_ENDPOINTS");
-    struct cli cli = {.endpoints = endpoints && *endpoints ? endpoints : NULL};
+    struct cli cli = {.verbs = verbs, .endpoints = endpoints && *endpoints ? endpoints : NULL};
     return cli_main(&cli, argc - 1, argv + 1);
 }

@@ -23,7 +23,6 @@
 #include "help.h"
 #include "input.h"
 #include "lexer.h"
-#include "main.h"
 #include "worker.h"
 
 #define JOBS_MAX    64
@@ -94,7 +93,9 @@ static _Noreturn void run_here(const struct shell *shell, char **words, int coun
     (void)prctl(PR_SET_PDEATHSIG, SIGTERM); // releases what the line holds, however the shell ends
     (void)signal(SIGINT, behind ? SIG_IGN : SIG_DFL);
     if (behind) take_input_away();
-    struct cli cli = {.endpoints = shell->cli->endpoints, .timeout_ms = shell->cli->timeout_ms};
+    struct cli cli = {.verbs = shell->cli->verbs,
+                      .endpoints = shell->cli->endpoints,
+                      .timeout_ms = shell->cli->timeout_ms};
     int status = cli_main(&cli, count, words);
     (void)fflush(stdout);
     _exit(status);

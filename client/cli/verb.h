@@ -1,7 +1,7 @@
 // Describes a verb of `conclave`. --help, completion, the shell and the dispatcher all use this
 // description.
 //
-// Each verb is a constant next to its code, and verbs.c lists them all. To run, a verb reads its
+// Each verb is a constant next to its code, and main.c lists them all. To run, a verb reads its
 // arguments, opens the cluster, does its work, prints the result in the requested format, and
 // returns its exit status.
 #ifndef CONCLAVE_CLI_VERB_H
@@ -40,11 +40,10 @@ struct verb_entry {
     const char *heading;     // heading before this verb in `conclave --help`, or NULL
     const struct verb *verb; // NULL ends the list
 };
-extern const struct verb_entry verbs[];
 
 // Finds the verb at args->at, which has one word or two, and moves args->at behind it. NULL: an
 // error was printed.
-const struct verb *verb_find(struct args *args);
+const struct verb *verb_find(const struct verb_entry *verbs, struct args *args);
 // Runs the verb. args->at must be behind its name. Returns the exit status.
 int verb_run(const struct verb *verb, struct cli *cli, struct args *args);
 

@@ -15,8 +15,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "main.h"
-
 static const struct verb *const quick[] = {
     &verb_holders, &verb_queue,      &verb_check_token, &verb_leader,       &verb_proclaim,
     &verb_resign,  &verb_put,        &verb_get,         &verb_del,          &verb_cas,
@@ -46,7 +44,8 @@ bool worker_takes(char **words, int count) {
 int worker_run_here(const struct cli *shell, struct kept_handles *kept, struct pipeline *pipeline,
                     char **words, int count) {
     const struct output_manner manner = output_manner; // a line can have output options of its own
-    struct cli cli = {.endpoints = shell->endpoints,
+    struct cli cli = {.verbs = shell->verbs,
+                      .endpoints = shell->endpoints,
                       .timeout_ms = shell->timeout_ms,
                       .kept = kept,
                       .pipeline = pipeline};

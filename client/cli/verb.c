@@ -1,73 +1,9 @@
-// The list of all verbs, and functions to find and run one.
+// Finds a verb in the list, and runs it. See verb.h.
 #include <stdio.h>
 #include <string.h>
 
 #include "cli.h"
 #include "suggest.h"
-
-const struct verb_entry verbs[] = {
-    {"Locks", &verb_lock},
-    {NULL, &verb_release},
-    {NULL, &verb_locks},
-    {NULL, &verb_holders},
-    {NULL, &verb_queue},
-    {NULL, &verb_check_token},
-    {NULL, &verb_force_release},
-    {"Elections", &verb_elect},
-    {NULL, &verb_elections},
-    {NULL, &verb_leader},
-    {NULL, &verb_observe},
-    {NULL, &verb_proclaim},
-    {NULL, &verb_resign},
-    {"Keys and decisions", &verb_put},
-    {NULL, &verb_get},
-    {NULL, &verb_del},
-    {NULL, &verb_cas},
-    {NULL, &verb_add},
-    {NULL, &verb_raise},
-    {NULL, &verb_txn},
-    {NULL, &verb_decide},
-    {NULL, &verb_decided},
-    {NULL, &verb_forget},
-    {NULL, &verb_watch},
-    {"Leases", &verb_lease_grant},
-    {NULL, &verb_lease_keepalive},
-    {NULL, &verb_lease_revoke},
-    {NULL, &verb_lease_ttl},
-    {NULL, &verb_lease_list},
-    {"The cluster", &verb_status},
-    {NULL, &verb_counters},
-    {NULL, &verb_trace},
-    {NULL, &verb_dev},
-    {"Members", &verb_member_list},
-    {NULL, &verb_member_add},
-    {NULL, &verb_member_remove},
-    {NULL, &verb_member_replace},
-    {NULL, &verb_member_move},
-    {NULL, &verb_member_promote},
-    {NULL, &verb_member_lead},
-    {"Security", &verb_cluster_new},
-    {NULL, &verb_credentials_new},
-    {NULL, &verb_credentials_node},
-    {NULL, &verb_credentials_secret},
-    {NULL, &verb_role_set},
-    {NULL, &verb_role_list},
-    {NULL, &verb_role_remove},
-    {NULL, &verb_identity_set},
-    {NULL, &verb_identity_list},
-    {NULL, &verb_identity_remove},
-    {NULL, &verb_identity_revoke},
-    {"Backups and disks", &verb_snapshot_save},
-    {NULL, &verb_snapshot_inspect},
-    {NULL, &verb_snapshot_restore},
-    {NULL, &verb_doctor},
-    {NULL, &verb_wal_inspect},
-    {NULL, &verb_cluster_inspect},
-    {NULL, &verb_cluster_recover},
-    {"This program", &verb_shell},
-    {NULL, &verb_help},
-    {NULL, NULL},
-};
 
 // Names that other programs use, for people who know those.
 static const struct {
@@ -119,7 +55,7 @@ static bool is_named(const struct verb *verb, const char *first, const char *sec
 }
 
 // `first` is the first word of a verb with two words. The second one is wrong or missing.
-static bool refuse_second(const char *first, const char *second) {
+static bool refuse_second(const struct verb_entry *verbs, const char *first, const char *second) {
     char list[160] = "";
     size_t length = strlen(first);
     for (const struct verb_entry *entry = verbs; entry->verb; entry++) {
@@ -138,8 +74,9 @@ static bool refuse_second(const char *first, const char *second) {
     return true;
 }
 
-static void report_unknown_verb(const char *first, const char *second) {
-    if (refuse_second(first, second)) return;
+static void report_unknown_verb(const struct verb_entry *verbs, const char *first,
+                                const char *second) {
+    if (refuse_second(verbs, first, second)) return;
     struct suggestion near = {.word = first};
     for (const struct verb_entry *entry = verbs; entry->verb; entry++) {
         suggest_consider(&near, entry->verb->name);
@@ -155,7 +92,7 @@ static void report_unknown_verb(const char *first, const char *second) {
     }
 }
 
-const struct verb *verb_find(struct args *args) {
+const struct verb *verb_find(const struct verb_entry *verbs, struct args *args) {
     const char *first = args->words[args->at];
     const char *second = args->at + 1 < args->count ? args->words[args->at + 1] : NULL;
     int used;
@@ -168,7 +105,7 @@ const struct verb *verb_find(struct args *args) {
         args->at++;
         return &verb_complete;
     }
-    report_unknown_verb(first, second);
+    report_unknown_verb(verbs, first, second);
     return NULL;
 }
 
