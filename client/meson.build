@@ -15,7 +15,8 @@ engine_dep = declare_dependency(link_with: conclave_engine, dependencies: wire_d
 
 # The command line needs these functions too. In an archive that is linked after libconclave.a, they don't clash with
 # its own, which stay visible after link-time optimization.
-conclave_announce = static_library('conclave_announce', 'library/announce.c', include_directories: inc_wire)
+conclave_announce = static_library('conclave_announce', 'announce/announce.c', dependencies: threads)
+inc_announce = include_directories('announce')
 
 # The library, with the engine and the codec in it. Both kinds show conclave_* and nothing else.
 conclave_whole = static_library('conclave_whole',
@@ -27,7 +28,7 @@ conclave_whole = static_library('conclave_whole',
   openssl.found() ? 'library/sealing.c' : 'library/without_openssl.c',
   'recipes/wait.c', 'recipes/guard.c', 'recipes/count.c', 'recipes/barrier.c', 'recipes/group.c',
   'recipes/rate.c', 'recipes/observer.c', 'recipes/follower.c',
-  include_directories: [inc_public, inc_wire, inc_engine, inc_security,
+  include_directories: [inc_public, inc_wire, inc_engine, inc_security, inc_announce,
     include_directories('library', 'recipes', '../protocol/names')],
   link_whole: [conclave_engine, conclave_announce, conclave_names, conclave_wire, conclave_operations]
     + (openssl.found() ? [conclave_security] : []), dependencies: threads,
@@ -91,7 +92,7 @@ endif
 if server or (not meson.is_subproject() and cli_deps[0].found() and cli_deps[1].found())
   conclave_cli = executable('conclave', cli_sources,
     c_args: '-DCONCLAVE_VERSION="' + meson.project_version() + '"', install: true,
-    dependencies: [cli_deps, names_dep, declare_dependency(link_with: conclave_announce)])
+    dependencies: [cli_deps, names_dep, declare_dependency(link_with: conclave_announce, include_directories: inc_announce)])
   install_data('../scripts/completion.bash', rename: 'conclave',
     install_dir: get_option('datadir') / 'bash-completion/completions')
 endif

@@ -42,11 +42,13 @@ MODULES: dict[str, tuple[str, str]] = {
     "dataplane/daemon": ("config.h dev.h", "protocol/wire protocol/names dataplane/port dataplane/node storage "
                                            "security"),
     "client/engine": ("engine.h", f"{PUBLIC} protocol/wire"),
+    "client/announce": ("announce.h", ""),
     "client/library": ("handle.h sized.h transport.h", f"{PUBLIC} protocol/wire protocol/names client/engine "
-                                                       "security"),
+                                                       "client/announce security"),
     "client/dpdk": ("", f"{PUBLIC} protocol/wire dataplane/port client/library"),
     "client/recipes": ("", f"{PUBLIC} client/library"),
-    "client/cli": ("", f"{PUBLIC} dataplane/daemon protocol/names dataplane/salvage protocol/wire storage security"),
+    "client/cli": ("", f"{PUBLIC} client/announce "
+                       "dataplane/daemon protocol/names dataplane/salvage protocol/wire storage security"),
 }
 
 

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "../library/announce.h"
+#include "announce.h"
 #include "answer.h"
 
 #define GUARD_PATIENCE_MS 5000 // for a guard that is stopped

@@ -4,7 +4,7 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
-#include "../library/announce.h"
+#include "announce.h"
 #include "descendants.h"
 
 #define BACKLOG 8

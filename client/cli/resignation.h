@@ -1,4 +1,4 @@
-// The guard's side of library/announce.h: it learns which names its own command gives up.
+// The guard's side of announce.h: it learns which names its own command gives up.
 #ifndef CONCLAVE_CLI_RESIGNATION_H
 #define CONCLAVE_CLI_RESIGNATION_H
 

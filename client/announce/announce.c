@@ -2,12 +2,11 @@
 #include "announce.h"
 
 #include <poll.h>
+#include <pthread.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
-
-#include "cancel.h"
 
 // A name can be longer than an address, so the address has its hash (FNV-1a).
 socklen_t announce_address(const char *name, uint64_t token, struct sockaddr_un *address) {
@@ -19,8 +18,7 @@ socklen_t announce_address(const char *name, uint64_t token, struct sockaddr_un 
     return (socklen_t)(offsetof(struct sockaddr_un, sun_path) + 1 + (size_t)length);
 }
 
-void announce_release(const char *name, uint64_t token, int patience_ms) {
-    POSTPONE_CANCEL();
+static void tell_guard(const char *name, uint64_t token, int patience_ms) {
     struct sockaddr_un address;
     socklen_t length = announce_address(name, token, &address);
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -28,6 +26,14 @@ void announce_release(const char *name, uint64_t token, int patience_ms) {
     if (connect(fd, (struct sockaddr *)&address, length) == 0)
         (void)poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, patience_ms);
     (void)close(fd);
+}
+
+// pthread_cancel() must not end the thread here: it has a socket open, and may be using a handle.
+void announce_release(const char *name, uint64_t token, int patience_ms) {
+    int before;
+    (void)pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
+    tell_guard(name, token, patience_ms);
+    (void)pthread_setcancelstate(before, &before);
 }
 
 uint64_t announce_guarded_token(void) {
