@@ -71,7 +71,7 @@ endif
 # The command line. `dev`, a whole cluster in one process, and the verbs for disks need the nodes' libraries.
 cli_text_sources = files('cli/values.c', 'cli/suggest.c', 'cli/lexer.c', 'cli/txn_text.c',
   'cli/args.c', 'cli/output.c') # what people write, and how it is answered: unit tests take them too
-cli_sources = cli_text_sources + files('cli/main.c', 'cli/cli.c', 'cli/exit_status.c', 'cli/verb.c',
+cli_sources = cli_text_sources + files('cli/main.c', 'cli/context.c', 'cli/exit_status.c', 'cli/verb.c',
   'cli/dispatch.c', 'cli/help.c',
   'cli/complete.c', 'cli/shell.c', 'cli/worker.c', 'cli/input.c', 'cli/change.c', 'cli/loop.c', 'cli/command.c',
   'cli/descendants.c', 'cli/guard.c', 'cli/hold.c', 'cli/hold_acquire.c', 'cli/hold_command.c', 'cli/fanout.c',
@@ -86,7 +86,7 @@ if server
     'cli/wal.c', 'cli/stored.c', 'cli/credentials.c')
   cli_deps += [client_dpdk_dep, dev_dep, salvage_dep]
 else
-  cli_sources += files('cli/without_server.c')
+  cli_sources += files('cli/without_server.c', 'cli/network_without_dpdk.c')
   cli_deps += client_dep
 endif
 if server or (not meson.is_subproject() and cli_deps[0].found() and cli_deps[1].found())

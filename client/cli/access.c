@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "cli.h"
+#include "verbs.h"
 
 #define PERMISSIONS "read, write, lock, force, monitor and admin"
 #define EXITS       (1u << EXIT_UNSURE | 1u << EXIT_UNREACHABLE | 1u << EXIT_REFUSED)

@@ -3,7 +3,7 @@
 #ifndef CONCLAVE_CLI_ANSWER_H
 #define CONCLAVE_CLI_ANSWER_H
 
-#include "cli.h"
+#include "context.h"
 
 struct answer {
     void (*read)(void *context,

@@ -6,7 +6,7 @@
 #ifndef CONCLAVE_CLI_CHANGE_H
 #define CONCLAVE_CLI_CHANGE_H
 
-#include "cli.h"
+#include "context.h"
 
 #define PIPELINE_DEPTH 31u  // with 32 operations, a handle would open more sessions
 #define CHANGE_PENDING (-2) // instead of an exit status: it will be in pipeline.status

@@ -5,9 +5,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "answer.h"
+#include "cli.h"
 #include "hold.h"
 #include "holder.h"
+#include "verbs.h"
 
 struct claims {
     bool election, yes;

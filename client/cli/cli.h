@@ -1,94 +1,24 @@
-// Functions that all verbs of `conclave` share: they read the arguments, open the cluster, and
-// print errors.
+// The interface of cli/base: what all verbs of `conclave` share. Other modules include only this header.
+//
+// Code belongs here if several modules need it: reading arguments, opening the cluster, waiting for it,
+// starting a command, printing results, help and completion. It uses only the public API of libconclave,
+// and libconclave-dpdk in network_dpdk.c. It knows the verbs only through the list in struct cli.
 #ifndef CONCLAVE_CLI_H
 #define CONCLAVE_CLI_H
 
-#include <stdbool.h>
-#include <stdint.h>
-
+#include "answer.h"
 #include "args.h"
-#include "conclave.h"
+#include "change.h"
+#include "command.h"
+#include "complete.h"
+#include "context.h"
 #include "exit_status.h"
+#include "help.h"
+#include "lexer.h"
+#include "loop.h"
 #include "network.h"
 #include "output.h"
 #include "values.h"
 #include "verb.h"
-
-#define CLI_ENDPOINTS_DEFAULT "127.0.0.1:7100,127.0.0.1:7101,127.0.0.1:7102"
-
-// Handles that the shell keeps open, so that the next line can use the same session.
-#define KEPT_HANDLES (2 * CONCLAVE_GROUPS_MAX)
-struct kept_handles {
-    uint32_t count;
-    struct {
-        conclave_t *handle;
-        char *endpoints;
-        uint32_t timeout_ms;
-    } list[KEPT_HANDLES];
-};
-void cli_close_kept(struct kept_handles *kept);
-
-struct cli {
-    const char *endpoints; // from -e or CONCLAVE_ENDPOINTS; NULL: the default
-    uint64_t timeout_ms;   // 0: the verb's default
-    const char *group;     // from --group; NULL: the verb chooses it
-    bool help;             // --help was given
-    struct network network;
-    const struct verb_entry *verbs; // all verbs of the program
-    const struct verb *verb;
-    conclave_t *handle;        // of cli_open()
-    struct kept_handles *kept; // NULL: each verb opens its own
-    struct pipeline *pipeline; // NULL: each write waits for its answer (change.h)
-    bool one_group;            // the prefix can only occur in the group that is open
-};
-
-// The options of every verb. Their values are stored in struct cli and in output_manner.
-extern const struct option_spec cli_options[], output_options[];
-
-// Runs one command line. `words` are options and a verb with its arguments, without the program's name.
-// Returns the exit status.
-int cli_main(struct cli *cli, int count, char **words);
-
-// Reads the rest of a verb's command line: options into `into`, which holds the defaults, and as
-// many words as verb->words requires. Returns -1 to continue, or the exit status to end with.
-int cli_read(struct cli *cli, struct args *args, void *into, struct words *words);
-
-// Opens cli->handle. Returns EXIT_DONE, or prints an error and returns the exit status. If the
-// cluster has several groups, cli_open() connects to the group that the user named, or else to the
-// first one ...
-enum exit_status cli_open(struct cli *cli);
-// ... cli_open_for() to the group of this name ...
-enum exit_status cli_open_for(struct cli *cli, const char *name);
-// ... and cli_open_prefix() to the groups that names with this prefix can belong to, one after the
-// other: cli_next_group() replaces cli->handle with a handle for the next group. False: there are
-// no more groups.
-enum exit_status cli_open_prefix(struct cli *cli, const char *prefix);
-bool cli_next_group(struct cli *cli);
-// As cli_open(), with the verb's own options. Endpoints, timeout and all options that are 0 are
-// filled in.
-enum exit_status cli_open_with(struct cli *cli, struct conclave_options options);
-bool cli_keeps_handle(const struct cli *cli); // does the shell keep cli->handle open?
-// Closes cli->handle, unless the shell keeps it.
-void cli_close(struct cli *cli);
-const char *cli_endpoints(const struct cli *cli);
-// Sets *group to the value of --group, if there is one. False: an error was printed.
-bool cli_take_group(const struct cli *cli, uint32_t *group);
-uint32_t cli_timeout_ms(const struct cli *cli, uint32_t otherwise);
-// Prints that `what` ("Lock 'demo'") failed, why, and what to do. Returns the exit status.
-enum exit_status cli_failed(const struct cli *cli, const char *what, enum conclave_status status);
-enum exit_status cli_failed_with(const struct cli *cli, const conclave_t *handle, const char *what,
-                                 enum conclave_status status);
-// The same for the calls of conclave/admin.h and access.h, which older clusters do not know.
-enum exit_status cli_admin_failed(const struct cli *cli, const char *what,
-                                  enum conclave_status status);
-// Prints that the cluster does not answer, and that the verb continues to wait for it.
-void cli_tell_waiting(const struct cli *cli);
-// Tells the user that the default endpoints were used, if so; "" otherwise.
-const char *cli_endpoints_hint(const struct cli *cli);
-// Prints the records in the requested format, and frees them. With JSON, they become the member
-// `key` of `object`. Without an object, one record is printed as an object, and several as a list.
-void cli_print(struct records *records, json_t *object, const char *key);
-// For streams: prints each record on its own line, without delay.
-void cli_print_lines(struct records *records);
 
 #endif

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "offline.h"
 #include "stored.h"
 
 static enum exit_status report_unusable(const char *directory, enum salvage_result result,

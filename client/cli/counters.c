@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "fanout.h"
+#include "verbs.h"
 
 static const struct column columns[] = {
     {"counter", "COUNTER", COLUMN_TEXT, false},

@@ -16,6 +16,7 @@
 #include "authority.h"
 #include "cli.h"
 #include "config.h"
+#include "offline.h"
 
 #define DAY_MS          86400000ull
 #define VALID_MS        (3650 * DAY_MS)

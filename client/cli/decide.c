@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "keys.h"
+#include "verbs.h"
 
 static const struct column columns[] = {
     {"name", "NAME", COLUMN_TEXT, false}, {"revision", "REVISION", COLUMN_NUMBER, false},

@@ -13,7 +13,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "output.h"
+#include "cli.h"
 
 #define KILL_PAUSES_US_MAX 1000000u
 

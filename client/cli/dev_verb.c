@@ -2,6 +2,7 @@
 // server.
 #include "cli.h"
 #include "dev.h"
+#include "offline.h"
 
 #define AT(field) offsetof(struct dev_options, field)
 static const struct option_spec options[] = {

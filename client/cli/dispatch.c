@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli.h"
+#include "context.h"
 #include "help.h"
 
 // With -w json, errors are JSON too, including errors in the command line itself. So look for this

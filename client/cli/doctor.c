@@ -1,6 +1,7 @@
 // conclave doctor: explains the data directory of a stopped node, and what to do about it.
 #include <stdio.h>
 
+#include "offline.h"
 #include "stored.h"
 
 enum verdict { HEALTHY, COPIED, REPAIRABLE, ONLY_COPY, UNFINISHED };

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "hold.h"
+#include "verbs.h"
 
 #define LOOK_EVERY_MS 50u // during --hold-off: whether the leader is still there
 

@@ -1,5 +1,6 @@
 // conclave get, del: read and delete one key, or all keys with a prefix. See keys.h.
 #include "keys.h"
+#include "verbs.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -20,10 +20,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "command.h"
+#include "cli.h"
 #include "descendants.h"
-#include "exit_status.h"
-#include "output.h"
 #include "relay.h"
 
 #define MESSAGE     SIGRTMIN

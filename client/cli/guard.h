@@ -22,7 +22,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "loop.h"
+#include "cli.h"
 
 #define GUARD_KILLED (-1)
 

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli.h"
+#include "context.h"
 
 #define WIDTH        79
 #define VERB_COLUMN  31 // where summaries begin in the overview

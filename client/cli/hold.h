@@ -1,4 +1,8 @@
-// Holds a lock or a leadership under a lease, while a command runs or until a signal.
+// The interface of cli/guard: holds a lock or a leadership under a lease, while a command runs or until a
+// signal.
+//
+// The promise of this module is that no process of the command outlives the lock. All code that this
+// promise depends on belongs here. It uses only cli/base, client/announce and the public API.
 //
 //   grant a lease --> get it --> run CMD ------ CMD ends -----> revoke the lease --> CMD's status
 //                                    |
@@ -19,7 +23,7 @@
 #include <sys/types.h>
 
 #include "cli.h"
-#include "loop.h"
+#include "descendants.h" // for verbs that run a command without a lock
 
 #define HOLD_DETACHED "(detached)" // the program that others see for a holder with --detach
 

@@ -7,7 +7,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "command.h"
+#include "cli.h"
 #include "descendants.h"
 #include "guard.h"
 #include "hold_internal.h"

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "answer.h"
+#include "cli.h"
 
 void holder_fill(struct cell *cells, const struct conclave_holder *holder) {
     if (*holder->host) cell_text(&cells[HOLDER_HOST], holder->host);

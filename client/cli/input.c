@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "output.h"
+#include "cli.h"
 
 #define READ_BYTES 65536u
 

@@ -3,8 +3,7 @@
 #ifndef CONCLAVE_CLI_KEYS_H
 #define CONCLAVE_CLI_KEYS_H
 
-#include "answer.h"
-#include "change.h"
+#include "cli.h"
 
 // Prints what was written or deleted.
 void key_written(const char *name, uint64_t version, uint64_t revision);

@@ -4,7 +4,8 @@
 #include <stdlib.h>
 
 #include "announce.h"
-#include "answer.h"
+#include "cli.h"
+#include "verbs.h"
 
 #define GUARD_PATIENCE_MS 5000 // for a guard that is stopped
 

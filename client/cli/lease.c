@@ -4,8 +4,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "answer.h"
-#include "loop.h"
+#include "cli.h"
+#include "verbs.h"
 
 static const struct column columns[] = {
     {"lease", "LEASE", COLUMN_NUMBER, true},

@@ -2,8 +2,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "command.h"
+#include "cli.h"
 #include "hold.h"
+#include "verbs.h"
 
 struct lock {
     struct hold hold;

@@ -2,7 +2,10 @@
 #include <stdlib.h>
 
 #include "cli.h"
+#include "offline.h"
+#include "shell.h"
 #include "standard_files.h"
+#include "verbs.h"
 
 static const struct verb_entry verbs[] = {
     {"Locks", &verb_lock},

@@ -7,7 +7,7 @@
 #include "addresses.h"
 #include "cli.h"
 #include "conclave/admin.h"
-#include "loop.h"
+#include "verbs.h"
 
 #define POLL_US     50000
 #define SETTLE_MS   2000 // without --wait. If all nodes run, a small cluster needs much less

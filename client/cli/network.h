@@ -21,7 +21,9 @@ enum exit_status network_open(struct network *network, const struct conclave_opt
 // container exists only while it runs.
 void network_await_names(const char *endpoints, uint64_t until_ms);
 
-// ---- network_dpdk.c, or without_server.c
+#define WITHOUT_SERVER "this conclave was built without the server. Build it with -Dserver=enabled."
+
+// ---- network_dpdk.c, or network_without_dpdk.c
 enum conclave_status network_open_dpdk(struct network *network,
                                        const struct conclave_options *options, conclave_t **handle,
                                        char *error);

@@ -2,8 +2,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "answer.h"
+#include "cli.h"
 #include "holder.h"
+#include "verbs.h"
 
 static const struct column columns[] = {
     {"name", "NAME", COLUMN_TEXT, true},

@@ -1,11 +1,12 @@
 // conclave put, add, cas: write keys. See keys.h.
 #include "keys.h"
+#include "verbs.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "answer.h"
+#include "cli.h"
 
 // What was written. In the simple format, the important number comes without a name, for $( ).
 static const struct column written_columns[] = {

@@ -19,10 +19,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "complete.h"
-#include "help.h"
+#include "cli.h"
 #include "input.h"
-#include "lexer.h"
+#include "shell.h"
 #include "worker.h"
 
 #define JOBS_MAX    64

@@ -5,9 +5,10 @@
 #include <unistd.h>
 
 #include "backup_file.h"
+#include "cli.h"
 #include "conclave/admin.h"
 #include "config.h"
-#include "loop.h"
+#include "offline.h"
 #include "stored.h"
 
 static const struct column columns[] = {

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "findings.h"
+#include "verbs.h"
 
 static const struct column columns[] = {
     {"endpoint", "ENDPOINT", COLUMN_TEXT, true},

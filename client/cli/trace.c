@@ -11,6 +11,7 @@
 
 #include "base.h"
 #include "cli.h"
+#include "verbs.h"
 
 #define TURN_MS     10u    // short enough: nodes keep traces for a second
 #define TTL_MS      10000u // of the lease, in case this program is killed
@@ -35,7 +36,7 @@ struct node {
     uint64_t next; // number of the next trace to request
 };
 
-struct answer {
+struct trace_answer {
     uint64_t index, whole_ns;
 };
 
@@ -46,8 +47,8 @@ struct tracer {
     uint32_t names;             // number of names tried
     char name[48];
     uint64_t asked_ns;
-    enum conclave_status status; // of the previous operation
-    struct answer *answers;      // by index
+    enum conclave_status status;  // of the previous operation
+    struct trace_answer *answers; // by index
     struct node nodes[CONCLAVE_ENDPOINTS_MAX];
     struct samples leader, follower;
 };
@@ -70,7 +71,7 @@ static void choose_name(struct tracer *tracer) {
 static void told_operation(void *context, const struct conclave_result *result) {
     struct tracer *tracer = context;
     tracer->answers[result->index % ANSWERS] =
-        (struct answer){.index = result->index, .whole_ns = now_ns() - tracer->asked_ns};
+        (struct trace_answer){.index = result->index, .whole_ns = now_ns() - tracer->asked_ns};
     tracer->status = result->status;
     // We talk to one group only, so try names until one belongs to it.
     if (result->status == CONCLAVE_OTHER_GROUP && tracer->names < NAMES_MAX) {
@@ -105,7 +106,7 @@ static uint64_t *add_sample(struct samples *samples) {
 }
 
 static void take_trace(struct tracer *tracer, const struct conclave_trace *trace) {
-    const struct answer *answer = &tracer->answers[trace->index % ANSWERS];
+    const struct trace_answer *answer = &tracer->answers[trace->index % ANSWERS];
     struct samples *samples = trace->follower ? &tracer->follower : &tracer->leader;
     bool own = !tracer->observe_ms && !trace->follower;
     if (own && answer->index != trace->index) return; // another client's

@@ -4,8 +4,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "answer.h"
+#include "cli.h"
 #include "txn_text.h"
+#include "verbs.h"
 
 #define TEXT_MAX 16384u // limit for standard input, far more than a transaction needs
 

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "values.h"
+#include "cli.h"
 
 struct reader {
     struct txn_text *text;

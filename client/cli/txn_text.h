@@ -17,8 +17,8 @@
 #ifndef CONCLAVE_CLI_TXN_TEXT_H
 #define CONCLAVE_CLI_TXN_TEXT_H
 
+#include "cli.h"
 #include "conclave.h"
-#include "lexer.h"
 
 #define TXN_PARTS 32 // maximum number of compares and actions together
 

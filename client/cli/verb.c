@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli.h"
+#include "context.h"
 #include "suggest.h"
 
 // Names that other programs use, for people who know those.

@@ -56,17 +56,6 @@ struct verb_word {
 bool verb_word(const struct verb *verb, int n, struct verb_word *word);
 bool verb_takes_command(const struct verb *verb);
 
-extern const struct verb verb_lock, verb_locks, verb_release, verb_elections, verb_holders,
-    verb_queue, verb_check_token, verb_force_release, verb_elect, verb_leader, verb_observe,
-    verb_proclaim, verb_resign, verb_put, verb_get, verb_del, verb_cas, verb_add, verb_raise,
-    verb_txn, verb_decide, verb_decided, verb_forget, verb_watch, verb_lease_list, verb_lease_grant,
-    verb_lease_keepalive, verb_lease_revoke, verb_lease_ttl, verb_status, verb_cluster_inspect,
-    verb_cluster_recover, verb_counters, verb_trace, verb_dev, verb_member_list, verb_member_add,
-    verb_member_remove, verb_member_replace, verb_member_move, verb_member_promote,
-    verb_member_lead, verb_snapshot_save, verb_snapshot_inspect, verb_snapshot_restore, verb_doctor,
-    verb_wal_inspect, verb_cluster_new, verb_credentials_new, verb_credentials_node,
-    verb_credentials_secret, verb_role_set, verb_role_list, verb_role_remove, verb_identity_set,
-    verb_identity_list, verb_identity_remove, verb_identity_revoke, verb_shell, verb_help,
-    verb_complete;
+extern const struct verb verb_help, verb_complete;
 
 #endif

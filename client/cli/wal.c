@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "offline.h"
 #include "operations.h"
 #include "store.h"
 #include "stored.h"

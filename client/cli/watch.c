@@ -10,9 +10,8 @@
 #include <sys/wait.h>
 
 #include "cli.h"
-#include "command.h"
-#include "descendants.h"
-#include "loop.h"
+#include "hold.h"
+#include "verbs.h"
 
 // A dead node delays a watch by about a second. This is longer than a minority of them can take.
 #define LOST_MS 6000u

@@ -1,12 +1,10 @@
-// For a build without the server's dependencies (-Dserver=disabled): what needs them only says so.
-#include <stdio.h>
-
+// For a build without the server's dependencies (-Dserver=disabled): these verbs only say so.
 #include "cli.h"
-
-#define ADVICE "this conclave was built without the server. Build it with -Dserver=enabled."
+#include "offline.h"
 
 static int refuse(struct cli *cli, struct args *args) {
-    output_error("unsupported", "conclave %s is not available, because " ADVICE, cli->verb->name);
+    output_error("unsupported", "conclave %s is not available, because " WITHOUT_SERVER,
+                 cli->verb->name);
     return EXIT_REFUSED;
 }
 
@@ -23,12 +21,3 @@ const struct verb verb_dev = MISSING("dev"), verb_doctor = MISSING("doctor"),
                   verb_snapshot_save = MISSING("snapshot save"),
                   verb_snapshot_inspect = MISSING("snapshot inspect"),
                   verb_snapshot_restore = MISSING("snapshot restore");
-
-enum conclave_status network_open_dpdk(struct network *network,
-                                       const struct conclave_options *options, conclave_t **handle,
-                                       char *error) {
-    (void)snprintf(error, CONCLAVE_ERROR_BYTES, "--eal is not available, because " ADVICE);
-    return CONCLAVE_BAD_REQUEST;
-}
-
-void network_end(struct network *network) {}

@@ -15,6 +15,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "verbs.h"
+
 static const struct verb *const quick[] = {
     &verb_holders, &verb_queue,      &verb_check_token, &verb_leader,       &verb_proclaim,
     &verb_resign,  &verb_put,        &verb_get,         &verb_del,          &verb_cas,

@@ -6,7 +6,7 @@
 
 #include <sys/types.h>
 
-#include "change.h"
+#include "cli.h"
 
 #define LINE_WORDS_MAX 256
 

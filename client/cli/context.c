@@ -1,5 +1,5 @@
-// See cli.h.
-#include "cli.h"
+// See context.h.
+#include "context.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,0 +1,15 @@
+// The interface of cli/offline: the verbs that need the server's code. They work with data directories,
+// backups and key files, or run nodes in this process.
+//
+// This is the only part of the command line that may use the server's modules. It may also use cli/base. A
+// build without the server has without_server.c instead of the other files, so list a new verb there too.
+#ifndef CONCLAVE_CLI_OFFLINE_H
+#define CONCLAVE_CLI_OFFLINE_H
+
+#include "cli.h"
+
+extern const struct verb verb_dev, verb_doctor, verb_wal_inspect, verb_cluster_inspect,
+    verb_cluster_recover, verb_cluster_new, verb_credentials_new, verb_credentials_node,
+    verb_credentials_secret, verb_snapshot_save, verb_snapshot_inspect, verb_snapshot_restore;
+
+#endif
