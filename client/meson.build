@@ -68,31 +68,36 @@ if server
     requires: 'conclave = ' + meson.project_version(), description: 'libconclave over a DPDK port')
 endif
 
-# The command line. `dev`, a whole cluster in one process, and the verbs for disks need the nodes' libraries.
-cli_text_sources = files('cli/values.c', 'cli/suggest.c', 'cli/lexer.c', 'cli/txn_text.c',
-  'cli/args.c', 'cli/output.c') # what people write, and how it is answered: unit tests take them too
-cli_sources = cli_text_sources + files('cli/main.c', 'cli/context.c', 'cli/exit_status.c', 'cli/verb.c',
-  'cli/dispatch.c', 'cli/help.c',
-  'cli/complete.c', 'cli/shell.c', 'cli/worker.c', 'cli/input.c', 'cli/change.c', 'cli/loop.c', 'cli/command.c',
-  'cli/descendants.c', 'cli/guard.c', 'cli/hold.c', 'cli/hold_acquire.c', 'cli/hold_command.c', 'cli/fanout.c',
-  'cli/hold_watch.c', 'cli/resignation.c', 'cli/relay.c', 'cli/addresses.c',
-  'cli/answer.c', 'cli/network.c', 'cli/lock.c', 'cli/elect.c', 'cli/claims.c', 'cli/holder.c', 'cli/places.c',
-  'cli/leader.c', 'cli/put.c', 'cli/get.c', 'cli/listing.c', 'cli/decide.c', 'cli/txn.c', 'cli/watch.c', 'cli/lease.c',
-  'cli/status.c', 'cli/findings.c', 'cli/health.c', 'cli/counters.c', 'cli/trace.c', 'cli/member.c',
-  'cli/access.c')
+# The command line. Only offline/ and the DPDK port need the server's libraries.
+inc_cli = include_directories('cli/base', 'cli/guard', 'cli/verbs', 'cli/shell', 'cli/offline')
+# What people write, and how it is answered: unit tests take these too.
+cli_text_sources = files('cli/base/args.c', 'cli/base/lexer.c', 'cli/base/output.c', 'cli/base/suggest.c', 'cli/base/values.c',
+  'cli/verbs/txn_text.c')
+cli_sources = cli_text_sources + files('cli/main.c',
+  'cli/base/answer.c', 'cli/base/change.c', 'cli/base/command.c', 'cli/base/complete.c', 'cli/base/context.c',
+  'cli/base/dispatch.c', 'cli/base/exit_status.c', 'cli/base/help.c', 'cli/base/loop.c', 'cli/base/network.c',
+  'cli/base/verb.c', 'cli/guard/descendants.c', 'cli/guard/guard.c', 'cli/guard/hold.c', 'cli/guard/hold_acquire.c',
+  'cli/guard/hold_command.c', 'cli/guard/hold_watch.c', 'cli/guard/relay.c', 'cli/guard/resignation.c',
+  'cli/verbs/access.c', 'cli/verbs/addresses.c', 'cli/verbs/claims.c', 'cli/verbs/counters.c', 'cli/verbs/decide.c',
+  'cli/verbs/elect.c', 'cli/verbs/fanout.c', 'cli/verbs/findings.c', 'cli/verbs/get.c', 'cli/verbs/health.c',
+  'cli/verbs/holder.c', 'cli/verbs/leader.c', 'cli/verbs/lease.c', 'cli/verbs/listing.c', 'cli/verbs/lock.c',
+  'cli/verbs/member.c', 'cli/verbs/places.c', 'cli/verbs/put.c', 'cli/verbs/status.c', 'cli/verbs/trace.c',
+  'cli/verbs/txn.c', 'cli/verbs/watch.c', 'cli/shell/input.c', 'cli/shell/shell.c', 'cli/shell/worker.c')
 cli_deps = [dependency('jansson', required: server), dependency('libedit', required: server)]
 if server
-  cli_sources += files('cli/network_dpdk.c', 'cli/dev_verb.c', 'cli/cluster.c', 'cli/snapshot.c', 'cli/doctor.c',
-    'cli/wal.c', 'cli/stored.c', 'cli/credentials.c')
+  cli_sources += files('cli/base/network_dpdk.c',
+    'cli/offline/cluster.c', 'cli/offline/credentials.c', 'cli/offline/dev_verb.c', 'cli/offline/doctor.c',
+    'cli/offline/snapshot.c', 'cli/offline/stored.c', 'cli/offline/wal.c')
   cli_deps += [client_dpdk_dep, dev_dep, salvage_dep]
 else
-  cli_sources += files('cli/without_server.c', 'cli/network_without_dpdk.c')
+  cli_sources += files('cli/base/network_without_dpdk.c', 'cli/offline/without_server.c')
   cli_deps += client_dep
 endif
 if server or (not meson.is_subproject() and cli_deps[0].found() and cli_deps[1].found())
-  conclave_cli = executable('conclave', cli_sources,
+  conclave_cli = executable('conclave', cli_sources, include_directories: inc_cli,
     c_args: '-DCONCLAVE_VERSION="' + meson.project_version() + '"', install: true,
-    dependencies: [cli_deps, names_dep, declare_dependency(link_with: conclave_announce, include_directories: inc_announce)])
+    dependencies: [cli_deps, names_dep,
+      declare_dependency(link_with: conclave_announce, include_directories: inc_announce)])
   install_data('../scripts/completion.bash', rename: 'conclave',
     install_dir: get_option('datadir') / 'bash-completion/completions')
 endif

@@ -47,8 +47,13 @@ MODULES: dict[str, tuple[str, str]] = {
                                                        "client/announce security"),
     "client/dpdk": ("", f"{PUBLIC} protocol/wire dataplane/port client/library"),
     "client/recipes": ("", f"{PUBLIC} client/library"),
-    "client/cli": ("", f"{PUBLIC} client/announce "
-                       "dataplane/daemon protocol/names dataplane/salvage protocol/wire storage security"),
+    "client/cli/base": ("cli.h", PUBLIC),
+    "client/cli/guard": ("hold.h", f"{PUBLIC} client/announce client/cli/base"),
+    "client/cli/verbs": ("verbs.h", f"{PUBLIC} protocol/names client/announce client/cli/base client/cli/guard"),
+    "client/cli/shell": ("shell.h", "client/cli/base client/cli/verbs"),
+    "client/cli/offline": ("offline.h", f"{PUBLIC} client/cli/base protocol/wire security storage dataplane/daemon "
+                                        "dataplane/salvage"),
+    "client/cli": ("", "client/cli/base client/cli/verbs client/cli/shell client/cli/offline"),
 }
 
 

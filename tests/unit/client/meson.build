@@ -13,7 +13,7 @@ endforeach
 
 # What people write on the command line.
 test('client_words', executable('test_client_words', 'test_words.c', cli_text_sources,
-  include_directories: [inc_wire, include_directories('../../../client/cli')],
+  include_directories: [inc_wire, inc_cli],
   dependencies: [client_dep, cmocka, dependency('jansson')]), suite: 'unit')
 
 # A recipe by itself, with the library played by the test.
@@ -22,8 +22,8 @@ test('client_observer', executable('test_client_observer', 'test_observer.c',
   include_directories: [inc_public, include_directories('../../../client/library')],
   dependencies: [cmocka, engine_dep, names_dep]), suite: 'unit')
 
-test('client_listing', executable('test_client_listing', 'test_listing.c', '../../../client/cli/listing.c',
-  include_directories: [inc_public, include_directories('../../../client/cli')],
+test('client_listing', executable('test_client_listing', 'test_listing.c', '../../../client/cli/verbs/listing.c',
+  include_directories: [inc_public, inc_cli],
   dependencies: [wire_dep, cmocka]), suite: 'unit', timeout: 60)
 
 # What a program sees of the library: exported names, headers by themselves, pkg-config's answer.
