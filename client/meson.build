@@ -71,13 +71,14 @@ endif
 # The command line. Only offline/ and the DPDK port need the server's libraries.
 inc_cli = include_directories('cli/base', 'cli/guard', 'cli/verbs', 'cli/shell', 'cli/offline')
 # What people write, and how it is answered: unit tests take these too.
-cli_text_sources = files('cli/base/args.c', 'cli/base/lexer.c', 'cli/base/output.c', 'cli/base/suggest.c', 'cli/base/values.c',
-  'cli/verbs/txn_text.c')
-cli_sources = cli_text_sources + files('cli/main.c',
+cli_text_sources = files('cli/base/args.c', 'cli/base/lexer.c', 'cli/base/output.c', 'cli/base/suggest.c',
+  'cli/base/values.c', 'cli/verbs/txn_text.c')
+guard_decision_sources = files('cli/guard/decisions.c', 'cli/guard/relay.c')
+cli_sources = cli_text_sources + guard_decision_sources + files('cli/main.c',
   'cli/base/answer.c', 'cli/base/change.c', 'cli/base/command.c', 'cli/base/complete.c', 'cli/base/context.c',
   'cli/base/dispatch.c', 'cli/base/exit_status.c', 'cli/base/help.c', 'cli/base/loop.c', 'cli/base/network.c',
   'cli/base/verb.c', 'cli/guard/descendants.c', 'cli/guard/guard.c', 'cli/guard/hold.c', 'cli/guard/hold_acquire.c',
-  'cli/guard/hold_command.c', 'cli/guard/hold_watch.c', 'cli/guard/relay.c', 'cli/guard/resignation.c',
+  'cli/guard/hold_command.c', 'cli/guard/hold_watch.c', 'cli/guard/resignation.c',
   'cli/verbs/access.c', 'cli/verbs/addresses.c', 'cli/verbs/claims.c', 'cli/verbs/counters.c', 'cli/verbs/decide.c',
   'cli/verbs/elect.c', 'cli/verbs/fanout.c', 'cli/verbs/findings.c', 'cli/verbs/get.c', 'cli/verbs/health.c',
   'cli/verbs/holder.c', 'cli/verbs/leader.c', 'cli/verbs/lease.c', 'cli/verbs/listing.c', 'cli/verbs/lock.c',

@@ -21,14 +21,11 @@
 #include <unistd.h>
 
 #include "cli.h"
+#include "decisions.h"
 #include "descendants.h"
 #include "relay.h"
 
 #define MESSAGE     SIGRTMIN
-#define NUMBER      0xff
-#define OF_REAPER   0x100
-#define QUESTION    0x200
-#define LEAVE       0x400
 #define REAPER_NAME "lock-reaper"
 
 static struct {
@@ -37,7 +34,7 @@ static struct {
     pid_t conclave, reaper;
     pid_t session;
     struct job job;
-    enum { WAITING, RUNNING, STAYING } phase;
+    enum guard_phase phase;
     struct relay relay;
     bool has_timer;
     timer_t timer;
@@ -99,17 +96,11 @@ static void let_go_of_the_rest(void) {
 
 static int read_signal(const struct signalfd_siginfo *info) {
     bool message = info->ssi_signo == (uint32_t)MESSAGE;
-    int value = message ? info->ssi_int : (int)info->ssi_signo, number = value & NUMBER;
-    if (value == 0) return guard.phase == STAYING ? 0 : SIGKILL;
-    if (number >= RELAY_SIGNALS) return 0; // not one of our messages
-    if (number == SIGCHLD || value & QUESTION) return number;
-    enum relay_witness witness = !message            ? RELAY_GUARD
-                                 : value & OF_REAPER ? RELAY_REAPER
-                                                     : RELAY_CONCLAVE;
-    if (guard.phase == STAYING && witness == RELAY_CONCLAVE) return 0; // it was for the command
-    if (guard.phase == WAITING) return witness == RELAY_REAPER ? 0 : number;
-    if (!message && !ancestors_include(info->ssi_pid)) witness = RELAY_STRANGER;
-    relay_note(&guard.relay, number, witness, loop_now_ms());
+    struct guard_signal came =
+        guard_sort_signal(guard.phase, message, message ? info->ssi_int : (int)info->ssi_signo);
+    if (!came.witness) return came.number;
+    if (!message && !ancestors_include(info->ssi_pid)) came.witness = RELAY_STRANGER;
+    relay_note(&guard.relay, came.number, came.witness, loop_now_ms());
     return 0;
 }
 
@@ -125,7 +116,7 @@ bool guard_loop_begin(struct loop *loop, conclave_t *handle) {
 static void leave_the_job(void) {
     sigset_t pending;
     (void)setsid();
-    guard.phase = RUNNING;
+    guard.phase = GUARD_RUNNING;
     (void)sigpending(&pending);
     for (int number = 1; number < RELAY_SIGNALS; number++)
         if (sigismember(&pending, number) && sigismember(&guard.passed_on, number))
@@ -143,7 +134,8 @@ int guard_start_command(char **words, pid_t *process) {
 uint64_t guard_ask_about_signals(void) {
     uint64_t next_ms;
     for (int number; (number = relay_next_question(&guard.relay, loop_now_ms(), &next_ms));)
-        send_message(guard.phase == STAYING ? guard.reaper : guard.conclave, number | QUESTION);
+        send_message(guard.phase == GUARD_STAYING ? guard.reaper : guard.conclave,
+                     number | MESSAGE_QUESTION);
     return next_ms;
 }
 
@@ -154,10 +146,8 @@ bool guard_has_signals(void) {
 void guard_pass_on(int number, pid_t command) {
     enum relay_lack lack = relay_decide(&guard.relay, number);
     if (lack == RELAY_NOBODY) return;
-    bool all = guard.phase == STAYING || (command && getsid(command) != guard.session);
-    enum descendants_reach reach = all                          ? REACH_ALL
-                                   : lack == RELAY_OTHER_GROUPS ? REACH_OTHER_GROUPS
-                                                                : REACH_SESSION;
+    enum descendants_reach reach =
+        guard_reach(guard.phase, lack, command && getsid(command) != guard.session);
     if (!descendants_signal(number, reach, &guard.job) && command && lack == RELAY_EVERYBODY)
         (void)kill(command, number);
 }
@@ -180,12 +170,12 @@ bool guard_can_stay(void) {
 void guard_let_return(int exit_status) {
     let_go_of_the_rest();
     output_manner.syslog = true;
-    guard.phase = STAYING;
+    guard.phase = GUARD_STAYING;
     send_message(guard.conclave, exit_status);
 }
 
 void guard_leave_processes(void) {
-    send_message(guard.reaper, LEAVE);
+    send_message(guard.reaper, MESSAGE_LEAVE);
 }
 
 static _Noreturn void be_guard(int (*work)(void *context), void *context) {
@@ -214,10 +204,10 @@ static void rename_process(void) {
 }
 
 static bool is_leave(const siginfo_t *info) {
-    return info->si_signo == MESSAGE && info->si_code == SI_QUEUE && info->si_int == LEAVE;
+    return info->si_signo == MESSAGE && info->si_code == SI_QUEUE && info->si_int == MESSAGE_LEAVE;
 }
 
-// Passes on signals and messages until the guard has ended. True: it has sent LEAVE.
+// Passes on signals and messages until the guard has ended. True: it has sent MESSAGE_LEAVE.
 static bool serve_guard(pid_t child, int *status) {
     sigset_t set = guard.passed_on;
     (void)sigaddset(&set, SIGCHLD);
@@ -232,7 +222,7 @@ static bool serve_guard(pid_t child, int *status) {
         else if (came == MESSAGE)
             send_message(child, info.si_code == SI_QUEUE ? info.si_int : 0);
         else
-            send_message(child, came | OF_REAPER);
+            send_message(child, came | MESSAGE_OF_REAPER);
     }
     while (sigtimedwait(&set, &info, &(struct timespec){0}) > 0) leaves |= is_leave(&info);
     return leaves;
@@ -280,7 +270,7 @@ static int wait_for_command(pid_t reaper, const sigset_t *set, guard_stays_fn st
             break;
         }
         bool message = came == MESSAGE && info.si_code == SI_QUEUE;
-        if (message && info.si_int & QUESTION) {
+        if (message && info.si_int & MESSAGE_QUESTION) {
             send_message(reaper, info.si_int);
         } else if (message) {
             exit_status = info.si_int;

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "cli.h"
+#include "decisions.h"
 #include "descendants.h"
 #include "guard.h"
 #include "hold_internal.h"
@@ -48,21 +49,12 @@ static void set_environment(const struct hold *hold) {
         output_no_memory();
 }
 
-// When to kill the command after a loss: shortly before the server can expire the lease, because
-// SIGKILL needs some time.
-static uint64_t kill_time_ms(const struct hold *hold) {
-    uint64_t reserve_ms = hold->grace_ms / 8;
-    if (reserve_ms < 1) reserve_ms = 1;
-    if (reserve_ms > 100) reserve_ms = 100;
-    return hold->deadline_ms + hold->grace_ms - reserve_ms;
-}
-
 static void note_deadline(struct hold *hold) {
     uint64_t remaining_ms = conclave_lease_remaining_ms(hold->cli->handle, hold->lease);
     if (remaining_ms == 0) return;
     hold->deadline_ms = loop_now_ms() + remaining_ms;
-    // Both terms were rounded down. A guard that was stopped should find the lease lost.
-    guard_wake_at(hold->deadline_ms + (hold->grace_ms > 8 ? 2 : 0), kill_time_ms(hold));
+    guard_wake_at(guard_wake_time_ms(hold->deadline_ms, hold->grace_ms),
+                  guard_kill_time_ms(hold->deadline_ms, hold->grace_ms));
 }
 
 // Reaps the processes that have ended. False: none is left.
@@ -90,11 +82,17 @@ static void stay_behind(struct hold *hold, struct run *run) {
 static bool supervise(struct hold *hold, struct run *run) {
     uint64_t return_ms = UINT64_MAX;
     while (any_left(run) && !hold->lost && !hold->ending) {
-        // A signal that is under way may end the remaining processes.
-        bool returns = !run->command && !run->stays && !guard_has_signals();
-        if (returns && (hold->closes || !guard_can_stay())) return hold->closes;
-        if (!returns) return_ms = UINT64_MAX;
-        if (returns && return_ms == UINT64_MAX) return_ms = loop_now_ms() + STRAGGLERS_MS;
+        enum guard_step step = guard_next_step((struct guard_situation){
+            .command_runs = run->command != 0,
+            .stays = run->stays,
+            .has_signals = guard_has_signals(),
+            .closes = hold->closes,
+            .can_stay = guard_can_stay(),
+        });
+        if (step == GUARD_LEAVE || step == GUARD_KILL) return step == GUARD_LEAVE;
+        if (step == GUARD_SUPERVISE) return_ms = UINT64_MAX;
+        if (step == GUARD_STAY && return_ms == UINT64_MAX)
+            return_ms = loop_now_ms() + STRAGGLERS_MS;
         if (loop_now_ms() >= return_ms) stay_behind(hold, run);
         note_deadline(hold);
         uint64_t ask_ms = guard_ask_about_signals();
@@ -110,9 +108,8 @@ static bool supervise(struct hold *hold, struct run *run) {
 
 // Gives the processes the time that is left after a loss.
 static void terminate_all(struct hold *hold, struct run *run) {
-    uint64_t kill_ms = kill_time_ms(hold);
-    bool lease_lives = hold->lost_reason == CONCLAVE_UNKNOWN; // else others may have the lock
-    if (!lease_lives || loop_now_ms() >= kill_ms) return;
+    uint64_t kill_ms = guard_kill_time_ms(hold->deadline_ms, hold->grace_ms);
+    if (!guard_gives_grace(hold->lost_reason, loop_now_ms(), kill_ms)) return;
     guard_wake_at(kill_ms, kill_ms);
     if (!descendants_signal(SIGTERM, REACH_ALL, NULL) && run->command)
         (void)kill(run->command, SIGTERM);

@@ -16,6 +16,9 @@ test('client_words', executable('test_client_words', 'test_words.c', cli_text_so
   include_directories: [inc_wire, inc_cli],
   dependencies: [client_dep, cmocka, dependency('jansson')]), suite: 'unit')
 
+test('client_guard', executable('test_client_guard', 'test_guard.c', guard_decision_sources,
+  include_directories: [inc_public, inc_cli], dependencies: cmocka), suite: 'unit')
+
 # A recipe by itself, with the library played by the test.
 test('client_observer', executable('test_client_observer', 'test_observer.c',
   '../../../client/recipes/observer.c',

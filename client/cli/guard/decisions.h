@@ -1,0 +1,60 @@
+// The decisions that keep a command from outliving its lock. They make no system call, so a test can try
+// all cases. relay.h has those about signals that several processes have got.
+#ifndef CONCLAVE_CLI_DECISIONS_H
+#define CONCLAVE_CLI_DECISIONS_H
+
+#include "conclave.h"
+#include "descendants.h"
+#include "relay.h"
+
+// ---- after a loss. The library reports it at deadline_ms, and the lease can expire grace_ms later.
+
+// When to kill the command: shortly before the lease can expire, because SIGKILL needs some time.
+uint64_t guard_kill_time_ms(uint64_t deadline_ms, uint64_t grace_ms);
+// When to continue a guard that was stopped, so that it finds the lease lost.
+uint64_t guard_wake_time_ms(uint64_t deadline_ms, uint64_t grace_ms);
+// May the command get SIGTERM, and run until kill_ms? Otherwise it gets SIGKILL at once.
+bool guard_gives_grace(enum conclave_status lost_reason, uint64_t now_ms, uint64_t kill_ms);
+
+// ---- while the names are held, and some processes still run
+
+struct guard_situation {
+    bool command_runs;
+    bool stays;       // conclave has returned
+    bool has_signals; // a signal has yet to be passed on
+    bool closes;      // --close
+    bool can_stay;    // guard_can_stay()
+};
+enum guard_step {
+    GUARD_SUPERVISE,
+    GUARD_STAY,  // conclave returns, and the guard holds the names for the remaining processes
+    GUARD_KILL,  // kill the remaining processes, and then release the names
+    GUARD_LEAVE, // release the names, and let the remaining processes run
+};
+enum guard_step guard_next_step(struct guard_situation situation);
+
+// ---- signals
+
+enum guard_phase {
+    GUARD_WAITING, // for the names
+    GUARD_RUNNING, // the command has been started
+    GUARD_STAYING, // conclave has returned
+};
+
+// The value of a message (guard.c) is a signal with these flags. 0: the parent has died.
+#define MESSAGE_NUMBER    0xff
+#define MESSAGE_OF_REAPER 0x100
+#define MESSAGE_QUESTION  0x200
+#define MESSAGE_LEAVE     0x400
+
+struct guard_signal {
+    int number;                 // 0: ignore it
+    enum relay_witness witness; // for relay_note(); 0: the loop returns the signal at once
+};
+// What to do with the value of a message, or else with a signal that the guard itself has got.
+struct guard_signal guard_sort_signal(enum guard_phase phase, bool message, int value);
+// The processes that a signal is passed on to. `lack` is not RELAY_NOBODY.
+enum descendants_reach guard_reach(enum guard_phase phase, enum relay_lack lack,
+                                   bool command_left_session);
+
+#endif
