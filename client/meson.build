@@ -1,14 +1,12 @@
 # The client: engine (pure), library (sockets, clock), recipes, command line. Below them is only the
 # wire format.
 inc_engine = include_directories('engine')
-# Otherwise gcc clears requests and results with `rep stos`, which takes long to start.
-client_args = cc.get_supported_arguments('-mstringop-strategy=libcall')
 conclave_engine = static_library('conclave_engine',
   'engine/engine.c', 'engine/request.c', 'engine/send.c', 'engine/reply.c', 'engine/receive.c',
   'engine/session.c', 'engine/route.c', 'engine/seek.c', 'engine/round_trip.c', 'engine/lease.c',
   'engine/claim.c', 'engine/orphan.c', 'engine/acquire_all.c', 'engine/grant.c', 'engine/watch.c', 'engine/call.c',
   'engine/admit.c', 'engine/retry.c', 'engine/timers.c', 'engine/train.c', 'engine/members.c', 'engine/paths.c',
-  include_directories: [inc_public, inc_wire], c_args: client_args)
+  include_directories: [inc_public, inc_wire])
 # For the simulator and the tests: the engine without the library.
 engine_dep = declare_dependency(link_with: conclave_engine, dependencies: wire_dep,
   include_directories: [inc_public, inc_engine])
@@ -32,7 +30,7 @@ conclave_whole = static_library('conclave_whole',
     include_directories('library', 'recipes', '../protocol/names')],
   link_whole: [conclave_engine, conclave_announce, conclave_names, conclave_wire, conclave_operations]
     + (openssl.found() ? [conclave_security] : []), dependencies: threads,
-  c_args: client_args + '-fno-exceptions') # or a cancelled thread would end its turn twice
+  c_args: '-fno-exceptions') # or a cancelled thread would end its turn twice
 libconclave_shared = shared_library('conclave', link_whole: conclave_whole,
   dependencies: threads, version: meson.project_version(), soversion: '0',
   link_args: '-Wl,--version-script=' + meson.current_source_dir() / 'conclave.map',

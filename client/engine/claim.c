@@ -348,7 +348,6 @@ uint16_t engine_acquire(struct engine *engine, uint64_t now_ns,
     }
     struct engine_name name;
     name_set(&name, options->space, options->name, options->name_length);
-    __builtin_prefetch(release_bucket(engine, options->name, options->name_length)); // for admit.c
     bool kept = engine_lease_remaining_ns(engine, engine->now_ns, options->lease) > 0;
     struct engine_grant *grant = kept ? grant_find(engine, &name, options->lease) : NULL;
     if (grant) return acquire_again(engine, options, grant, done, context);

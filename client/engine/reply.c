@@ -1,9 +1,6 @@
 // Replies to open requests.
 #include "engine_internal.h"
 
-#define PREFETCH_FROM  64u // open requests
-#define PREFETCH_AHEAD 5u
-
 static struct engine_request *find_open(struct engine *engine, uint32_t from,
                                         const struct wire_reply *reply) {
     // The reply that opens a session may name the new session.
@@ -74,33 +71,6 @@ static bool may_have_happened(const struct engine_request *request,
            request->attempts > request->redirects + 1;
 }
 
-static void prefetch(const void *object, size_t bytes) {
-    for (size_t at = 0; at < bytes; at += 64) __builtin_prefetch((const char *)object + at);
-}
-
-// Replies usually come in the order of the requests. With thousands in flight, the next requests have
-// left the cache. The nearer one is, the further its pointers are followed.
-static void prefetch_next(const struct engine *engine, const struct engine_request *request) {
-    const struct engine_request *next[PREFETCH_AHEAD];
-    if (engine->for_leader.count < PREFETCH_FROM) return;
-    for (uint32_t i = 0; i < PREFETCH_AHEAD; i++) {
-        next[i] = request = OBJECT_OF(request->for_leader.next, engine_request, for_leader);
-        if (!request) return;
-    }
-    prefetch(next[4], offsetof(struct engine_request, name) + 64);
-    prefetch(next[2]->context,
-             request_acquires(next[2]) ? offsetof(struct engine_claim, name) + 64 : 1);
-    __builtin_prefetch(next[2]->by_name.list);
-    __builtin_prefetch(next[2]->by_sequence.list);
-    __builtin_prefetch(next[2]->session);
-    if (request_acquires(next[0]) && !next[0]->settles) { // its context is a claim
-        const struct engine_claim *claim = next[0]->context;
-        __builtin_prefetch(claim->by_name.list);
-        __builtin_prefetch(claim->context);
-    }
-    __asm__ volatile(""); // or gcc removes the call
-}
-
 void request_reply(struct engine *engine, uint32_t from, const struct wire_reply *reply) {
     struct engine_request *request = find_open(engine, from, reply);
     if (!request) {
@@ -114,7 +84,6 @@ void request_reply(struct engine *engine, uint32_t from, const struct wire_reply
         return;
     }
     engine_count(engine, ENGINE_COUNT_REPLIES);
-    prefetch_next(engine, request);
     if (request->tests_train) train_test_answered(engine, request);
     if (reply->index > engine->newest) engine->newest = reply->index;
     if (reply->op == WIRE_OP_WATCH) { // shows neither who leads nor how long a packet takes

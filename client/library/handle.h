@@ -17,9 +17,8 @@
 
 // A longer batch is sent in portions. The cluster then works while the program starts the rest, and
 // the requests are still in the cache when they are sent.
-#define HANDLE_GATHERED_MAX  256u
-#define HANDLE_USER_BYTES    33u
-#define HANDLE_RECENT_CYCLES 20000u
+#define HANDLE_GATHERED_MAX 256u
+#define HANDLE_USER_BYTES   33u
 
 struct handle_call { // an operation of the caller, until its callback
     conclave_t *handle;
@@ -60,7 +59,6 @@ struct conclave {
     bool refused;      // a handshake has failed before the first ticket
     bool unread;       // the last round has left datagrams in the transport
     uint32_t gathered; // operations that were started since the last packet was sent
-    uint64_t recent_ns, recent_cycles;
     uint32_t call_count;
     struct handle_call *calls;
     struct handle_call *free_calls;
@@ -125,16 +123,6 @@ static inline void handle_end_callback(const struct handle_callback *callback) {
 __attribute__((visibility("hidden"))) extern atomic_bool handle_openssl_is_gone;
 
 uint64_t handle_now_ns(void);
-// For timers. It may be some microseconds old, and is cheaper: reading the clock waits for all earlier
-// accesses to memory. Replies, and questions whether a lock is held, need handle_now_ns().
-static inline uint64_t handle_recent_ns(conclave_t *handle) {
-#ifdef __x86_64__
-    uint64_t cycles = __builtin_ia32_rdtsc();
-    if (cycles - handle->recent_cycles < HANDLE_RECENT_CYCLES) return handle->recent_ns;
-    handle->recent_cycles = cycles;
-#endif
-    return handle->recent_ns = handle_now_ns();
-}
 // The caller flushes the transport.
 static inline void handle_transmit(conclave_t *handle, uint64_t now_ns,
                                    const struct engine_datagram *datagram) {

@@ -17,9 +17,9 @@ static enum conclave_status start_acquire(conclave_t *handle,
     if (!handle_take_name(name, &acquire->name_length)) return CONCLAVE_BAD_REQUEST;
     if (!handle_take_call(handle, done, context, &target)) return CONCLAVE_LIMIT;
     acquire->name = name;
-    return handle_started(handle, &target,
-                          engine_acquire(handle->engine, handle_recent_ns(handle), acquire,
-                                         target.done, target.call));
+    return handle_started(
+        handle, &target,
+        engine_acquire(handle->engine, handle_now_ns(), acquire, target.done, target.call));
 }
 
 static enum conclave_status start_release(conclave_t *handle, uint8_t space, const char *name,
@@ -32,9 +32,9 @@ static enum conclave_status start_release(conclave_t *handle, uint8_t space, con
     if (!handle_take_name(name, &release.name_length)) return CONCLAVE_BAD_REQUEST;
     if (token == handle->guarded_token) announce_release(name, token, GUARD_PATIENCE_MS);
     if (!handle_take_call(handle, done, context, &target)) return CONCLAVE_LIMIT;
-    return handle_started(handle, &target,
-                          engine_release(handle->engine, handle_recent_ns(handle), &release,
-                                         target.done, target.call));
+    return handle_started(
+        handle, &target,
+        engine_release(handle->engine, handle_now_ns(), &release, target.done, target.call));
 }
 
 static enum conclave_status cancel_wait(conclave_t *handle, uint8_t space, const char *name,

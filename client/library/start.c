@@ -36,9 +36,9 @@ enum conclave_status handle_start(conclave_t *handle, const struct engine_call *
     HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     struct handle_target target;
     if (!handle_take_call(handle, done, context, &target)) return CONCLAVE_LIMIT;
-    return handle_started(handle, &target,
-                          engine_start(handle->engine, handle_recent_ns(handle), engine_call,
-                                       target.done, target.call));
+    return handle_started(
+        handle, &target,
+        engine_start(handle->engine, handle_now_ns(), engine_call, target.done, target.call));
 }
 
 static void ignore_result(void *context, const struct conclave_result *result) {}
