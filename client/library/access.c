@@ -2,7 +2,7 @@
 #include <conclave/access.h>
 #include <string.h>
 
-#include "handle.h"
+#include "blocking.h"
 #include "operations.h"
 
 static_assert(CONCLAVE_IDENTITY_MAX == WIRE_IDENTITY_MAX && CONCLAVE_ROLE_MAX == WIRE_ROLE_MAX &&
@@ -53,7 +53,7 @@ static enum conclave_status change(conclave_t *handle, enum wire_access mode, co
                                .value = value ? value->bytes : NULL,
                                .value_length = value ? (uint16_t)value->length : 0,
                                .amount = before_s};
-    return (enum conclave_status)handle_await(handle, &call, NULL, 0).status;
+    return (enum conclave_status)blocking_request(handle, &call, NULL, 0).status;
 }
 
 enum conclave_status conclave_role_set(conclave_t *handle, const struct conclave_role *role) {
@@ -108,7 +108,7 @@ static enum conclave_status fetch_next(conclave_t *handle, enum wire_access kind
                                .mode = (uint8_t)kind,
                                .name = name,
                                .name_length = (uint8_t)strlen(name)};
-    struct engine_result result = handle_await(handle, &call, next, sizeof *next);
+    struct engine_result result = blocking_request(handle, &call, next, sizeof *next);
     if (result.status != WIRE_OK) return (enum conclave_status)result.status;
     if (result.value_length < sizeof next->head || result.value_length > sizeof *next ||
         result.value_length !=

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base.h"
-#include "handle.h"
+#include "blocking.h"
 
 #define BLOCK_PIECES ((WIRE_BACKUP_BLOCK + WIRE_BACKUP_BYTES - 1) / WIRE_BACKUP_BYTES)
 // A copy begins again after a change of leader, and when the parts of a snapshot had to be merged.
@@ -65,10 +65,10 @@ static bool write_block(conclave_t *handle, struct conclave_backup_sink *backup,
 static uint16_t copy_stream(conclave_t *handle, struct conclave_backup_sink *backup,
                             struct copy *copy) {
     // Any read tells a revision that contains all that was acknowledged before this call.
-    struct engine_result result = handle_await(
+    struct engine_result result = blocking_request(
         handle, &(struct engine_call){.op = WIRE_OP_LEASE_TTL, .lease = UINT64_MAX}, NULL, 0);
     if (result.index == 0) return result.status;
-    result = handle_await(
+    result = blocking_request(
         handle, &(struct engine_call){.op = WIRE_OP_BACKUP, .revision = result.index}, NULL, 0);
     copy->stream = result.stream;
     backup->bytes = result.total;

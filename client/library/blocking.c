@@ -41,6 +41,7 @@ void waiter_done(void *context, const struct conclave_result *result) {
     waiter->done = true;
     waiter->result = *result;
     if (result->node) waiter->node = *result->node;
+    if (result->name && waiter->name) strcpy(waiter->name, result->name);
     if (result->value) move_value(waiter, result);
     if (waiter->result.listed > waiter->max) waiter->result.listed = waiter->max;
     const struct {
@@ -101,12 +102,47 @@ enum conclave_status waiter_wait(conclave_t *handle, struct waiter *waiter,
     return waiter->too_small ? CONCLAVE_TOO_LARGE : waiter->result.status;
 }
 
+// ---------------------------------------------------------------- plain requests
+
+struct plain_waiter {
+    struct waiter waiter; // first, so that both have the same address
+    struct engine_result result;
+};
+
+// Takes the place of handle_tell().
+static void tell_plain(void *context, const struct engine_result *result) {
+    struct handle_call call = *(struct handle_call *)context;
+    handle_free_call(context);
+    struct plain_waiter *plain = call.context;
+    if (!plain) return; // see handle_drop_blocking()
+    plain->result = *result;
+    call.done(plain, &(struct conclave_result){.status = (enum conclave_status)result->status,
+                                               .value = result->value,
+                                               .value_length = result->value_length});
+}
+
+static enum conclave_status start_plain(conclave_t *handle, const struct engine_call *call,
+                                        conclave_done_fn done, void *context) {
+    struct handle_target target;
+    if (!handle_take_call(handle, done, context, &target)) return CONCLAVE_LIMIT;
+    return handle_started(
+        handle, &target,
+        engine_start(handle->engine, handle_now_ns(), call, tell_plain, target.call));
+}
+
+struct engine_result blocking_request(conclave_t *handle, const struct engine_call *call,
+                                      void *value, size_t room) {
+    struct plain_waiter plain = {.waiter = {.room = value, .room_bytes = room}};
+    enum conclave_status status = WAIT_FOR(&plain.waiter, start_plain, handle, call);
+    plain.result.status = (uint16_t)status;
+    return plain.result;
+}
+
 // ---------------------------------------------------------------- leases
 
 enum conclave_status conclave_lease_grant(conclave_t *handle, uint64_t ttl_ms, uint64_t *lease) {
     struct waiter waiter = {0};
-    enum conclave_status status =
-        WAIT_FOR(handle, conclave_lease_grant_start(handle, ttl_ms, waiter_done, &waiter));
+    enum conclave_status status = WAIT_FOR(&waiter, conclave_lease_grant_start, handle, ttl_ms);
     if (status == CONCLAVE_OK) store(lease, waiter.result.lease);
     return status;
 }
@@ -116,7 +152,7 @@ enum conclave_status conclave_lease_grant_with(conclave_t *handle,
                                                uint64_t *lease) {
     struct waiter waiter = {0};
     enum conclave_status status =
-        WAIT_FOR(handle, conclave_lease_grant_with_start(handle, options, waiter_done, &waiter));
+        WAIT_FOR(&waiter, conclave_lease_grant_with_start, handle, options);
     if (status == CONCLAVE_OK) store(lease, waiter.result.lease);
     return status;
 }
@@ -124,22 +160,20 @@ enum conclave_status conclave_lease_grant_with(conclave_t *handle,
 enum conclave_status conclave_lease_keepalive(conclave_t *handle, uint64_t lease,
                                               uint64_t *ttl_ms) {
     struct waiter waiter = {0};
-    enum conclave_status status =
-        WAIT_FOR(handle, conclave_lease_keepalive_start(handle, lease, waiter_done, &waiter));
+    enum conclave_status status = WAIT_FOR(&waiter, conclave_lease_keepalive_start, handle, lease);
     if (status == CONCLAVE_OK) store(ttl_ms, waiter.result.ttl_ms);
     return status;
 }
 
 enum conclave_status conclave_lease_revoke(conclave_t *handle, uint64_t lease) {
     struct waiter waiter = {0};
-    return WAIT_FOR(handle, conclave_lease_revoke_start(handle, lease, waiter_done, &waiter));
+    return WAIT_FOR(&waiter, conclave_lease_revoke_start, handle, lease);
 }
 
 enum conclave_status conclave_lease_ttl(conclave_t *handle, uint64_t lease, uint64_t *remaining_ms,
                                         uint64_t *ttl_ms) {
     struct waiter waiter = {0};
-    enum conclave_status status =
-        WAIT_FOR(handle, conclave_lease_ttl_start(handle, lease, waiter_done, &waiter));
+    enum conclave_status status = WAIT_FOR(&waiter, conclave_lease_ttl_start, handle, lease);
     if (status != CONCLAVE_OK) return status;
     store(remaining_ms, waiter.result.remaining_ms);
     store(ttl_ms, waiter.result.ttl_ms);
@@ -153,8 +187,7 @@ enum conclave_status conclave_lease_open(conclave_t *handle,
     struct waiter waiter = {0};
     // A lease that was lost while the program was busy frees its slot first.
     if (!handle_calls_back(handle)) conclave_process(handle);
-    enum conclave_status status =
-        WAIT_FOR(handle, conclave_lease_open_start(handle, options, waiter_done, &waiter));
+    enum conclave_status status = WAIT_FOR(&waiter, conclave_lease_open_start, handle, options);
     if (status == CONCLAVE_OK) store(lease, waiter.result.lease);
     return status;
 }
@@ -164,21 +197,21 @@ enum conclave_status conclave_lease_adopt(conclave_t *handle, uint64_t lease,
                                           uint64_t *ttl_ms) {
     struct waiter waiter = {0};
     enum conclave_status status =
-        WAIT_FOR(handle, conclave_lease_adopt_start(handle, lease, options, waiter_done, &waiter));
+        WAIT_FOR(&waiter, conclave_lease_adopt_start, handle, lease, options);
     if (status == CONCLAVE_OK) store(ttl_ms, waiter.result.ttl_ms);
     return status;
 }
 
 enum conclave_status conclave_lease_close(conclave_t *handle, uint64_t lease) {
     struct waiter waiter = {0};
-    return WAIT_FOR(handle, conclave_lease_close_start(handle, lease, waiter_done, &waiter));
+    return WAIT_FOR(&waiter, conclave_lease_close_start, handle, lease);
 }
 
 enum conclave_status conclave_lease_keepalive_many(conclave_t *handle, const uint64_t *leases,
                                                    uint32_t count, uint64_t renewed[2]) {
     struct waiter waiter = {0};
-    enum conclave_status status = WAIT_FOR(
-        handle, conclave_lease_keepalive_many_start(handle, leases, count, waiter_done, &waiter));
+    enum conclave_status status =
+        WAIT_FOR(&waiter, conclave_lease_keepalive_many_start, handle, leases, count);
     if (status == CONCLAVE_OK) memcpy(renewed, waiter.result.renewed, sizeof waiter.result.renewed);
     return status;
 }
@@ -187,8 +220,7 @@ enum conclave_status conclave_lease_list(conclave_t *handle, uint64_t *next,
                                          struct conclave_lease *leases, uint32_t max,
                                          uint32_t *listed, uint64_t *count) {
     struct waiter waiter = {.list = leases, .max = max};
-    enum conclave_status status =
-        WAIT_FOR(handle, conclave_lease_list_start(handle, *next, waiter_done, &waiter));
+    enum conclave_status status = WAIT_FOR(&waiter, conclave_lease_list_start, handle, *next);
     if (status != CONCLAVE_OK) return status;
     *next = waiter.result.next;
     store_list(&waiter, listed, count);
@@ -221,16 +253,16 @@ static enum conclave_status store_claims(const struct waiter *waiter, enum concl
 enum conclave_status conclave_lock_acquire(conclave_t *handle, const char *name, uint64_t lease,
                                            uint64_t wait_ms, uint64_t *token) {
     struct waiter waiter = {0};
-    enum conclave_status status = WAIT_FOR(
-        handle, conclave_lock_acquire_start(handle, name, lease, wait_ms, waiter_done, &waiter));
+    enum conclave_status status =
+        WAIT_FOR(&waiter, conclave_lock_acquire_start, handle, name, lease, wait_ms);
     return store_token(&waiter, status, token);
 }
 
 enum conclave_status conclave_lock_share(conclave_t *handle, const char *name, uint64_t lease,
                                          uint64_t wait_ms, uint64_t *token) {
     struct waiter waiter = {0};
-    enum conclave_status status = WAIT_FOR(
-        handle, conclave_lock_share_start(handle, name, lease, wait_ms, waiter_done, &waiter));
+    enum conclave_status status =
+        WAIT_FOR(&waiter, conclave_lock_share_start, handle, name, lease, wait_ms);
     return store_token(&waiter, status, token);
 }
 
@@ -239,8 +271,7 @@ enum conclave_status conclave_semaphore_acquire(conclave_t *handle, const char *
                                                 uint64_t *token) {
     struct waiter waiter = {0};
     enum conclave_status status =
-        WAIT_FOR(handle, conclave_semaphore_acquire_start(handle, name, permits, lease, wait_ms,
-                                                          waiter_done, &waiter));
+        WAIT_FOR(&waiter, conclave_semaphore_acquire_start, handle, name, permits, lease, wait_ms);
     return store_token(&waiter, status, token);
 }
 
@@ -249,8 +280,7 @@ enum conclave_status conclave_lock_acquire_all(conclave_t *handle, const char *c
                                                uint64_t *token, uint32_t *blocking) {
     struct waiter waiter = {0};
     enum conclave_status status =
-        WAIT_FOR(handle, conclave_lock_acquire_all_start(handle, names, count, lease, wait_ms,
-                                                         waiter_done, &waiter));
+        WAIT_FOR(&waiter, conclave_lock_acquire_all_start, handle, names, count, lease, wait_ms);
     bool blocked = status == CONCLAVE_WOULD_BLOCK || status == CONCLAVE_WAIT_TIMEOUT;
     if (blocked && blocking) *blocking = (uint32_t)waiter.result.count;
     return store_token(&waiter, status, token);
@@ -258,29 +288,27 @@ enum conclave_status conclave_lock_acquire_all(conclave_t *handle, const char *c
 
 enum conclave_status conclave_lock_release(conclave_t *handle, const char *name, uint64_t token) {
     struct waiter waiter = {0};
-    return WAIT_FOR(handle, conclave_lock_release_start(handle, name, token, waiter_done, &waiter));
+    return WAIT_FOR(&waiter, conclave_lock_release_start, handle, name, token);
 }
 
 enum conclave_status conclave_lock_release_under(conclave_t *handle, const char *name,
                                                  uint64_t token, uint64_t lease) {
     struct waiter waiter = {0};
-    return WAIT_FOR(handle, conclave_lock_release_under_start(handle, name, token, lease,
-                                                              waiter_done, &waiter));
+    return WAIT_FOR(&waiter, conclave_lock_release_under_start, handle, name, token, lease);
 }
 
 enum conclave_status conclave_lock_check(conclave_t *handle, const char *name, uint64_t token,
                                          uint64_t *newest) {
     struct waiter waiter = {0};
-    enum conclave_status status =
-        WAIT_FOR(handle, conclave_lock_check_start(handle, name, token, waiter_done, &waiter));
+    enum conclave_status status = WAIT_FOR(&waiter, conclave_lock_check_start, handle, name, token);
     return store_token(&waiter, status, newest);
 }
 
 enum conclave_status conclave_lock_force_release(conclave_t *handle, const char *name,
                                                  uint64_t token, uint64_t *lost) {
     struct waiter waiter = {0};
-    enum conclave_status status = WAIT_FOR(
-        handle, conclave_lock_force_release_start(handle, name, token, waiter_done, &waiter));
+    enum conclave_status status =
+        WAIT_FOR(&waiter, conclave_lock_force_release_start, handle, name, token);
     return store_count(&waiter, status, lost);
 }
 
@@ -288,8 +316,7 @@ enum conclave_status conclave_lock_holders(conclave_t *handle, const char *name,
                                            struct conclave_claim *claims, uint32_t max,
                                            uint32_t *listed, uint64_t *count) {
     struct waiter waiter = {.list = claims, .max = claims ? max : 0};
-    enum conclave_status status =
-        WAIT_FOR(handle, conclave_lock_holders_start(handle, name, waiter_done, &waiter));
+    enum conclave_status status = WAIT_FOR(&waiter, conclave_lock_holders_start, handle, name);
     return store_claims(&waiter, status, listed, count);
 }
 
@@ -297,8 +324,7 @@ enum conclave_status conclave_lock_queue(conclave_t *handle, const char *name, u
                                          struct conclave_claim *claims, uint32_t max,
                                          uint32_t *listed, uint64_t *count) {
     struct waiter waiter = {.list = claims, .max = claims ? max : 0};
-    enum conclave_status status =
-        WAIT_FOR(handle, conclave_lock_queue_start(handle, name, skip, waiter_done, &waiter));
+    enum conclave_status status = WAIT_FOR(&waiter, conclave_lock_queue_start, handle, name, skip);
     return store_claims(&waiter, status, listed, count);
 }
 
@@ -306,15 +332,15 @@ enum conclave_status conclave_election_check(conclave_t *handle, const char *nam
                                              uint64_t *newest) {
     struct waiter waiter = {0};
     enum conclave_status status =
-        WAIT_FOR(handle, conclave_election_check_start(handle, name, token, waiter_done, &waiter));
+        WAIT_FOR(&waiter, conclave_election_check_start, handle, name, token);
     return store_token(&waiter, status, newest);
 }
 
 enum conclave_status conclave_election_force_release(conclave_t *handle, const char *name,
                                                      uint64_t token, uint64_t *lost) {
     struct waiter waiter = {0};
-    enum conclave_status status = WAIT_FOR(
-        handle, conclave_election_force_release_start(handle, name, token, waiter_done, &waiter));
+    enum conclave_status status =
+        WAIT_FOR(&waiter, conclave_election_force_release_start, handle, name, token);
     return store_count(&waiter, status, lost);
 }
 
@@ -322,8 +348,7 @@ enum conclave_status conclave_election_holders(conclave_t *handle, const char *n
                                                struct conclave_claim *claims, uint32_t max,
                                                uint32_t *listed, uint64_t *count) {
     struct waiter waiter = {.list = claims, .max = claims ? max : 0};
-    enum conclave_status status =
-        WAIT_FOR(handle, conclave_election_holders_start(handle, name, waiter_done, &waiter));
+    enum conclave_status status = WAIT_FOR(&waiter, conclave_election_holders_start, handle, name);
     return store_claims(&waiter, status, listed, count);
 }
 
@@ -332,7 +357,7 @@ enum conclave_status conclave_election_queue(conclave_t *handle, const char *nam
                                              uint32_t *listed, uint64_t *count) {
     struct waiter waiter = {.list = claims, .max = claims ? max : 0};
     enum conclave_status status =
-        WAIT_FOR(handle, conclave_election_queue_start(handle, name, skip, waiter_done, &waiter));
+        WAIT_FOR(&waiter, conclave_election_queue_start, handle, name, skip);
     return store_claims(&waiter, status, listed, count);
 }
 
@@ -340,28 +365,26 @@ enum conclave_status conclave_campaign(conclave_t *handle, const char *name, uin
                                        const struct conclave_campaign_options *options,
                                        uint64_t *token) {
     struct waiter waiter = {0};
-    enum conclave_status status = WAIT_FOR(
-        handle, conclave_campaign_start(handle, name, lease, options, waiter_done, &waiter));
+    enum conclave_status status =
+        WAIT_FOR(&waiter, conclave_campaign_start, handle, name, lease, options);
     return store_token(&waiter, status, token);
 }
 
 enum conclave_status conclave_proclaim(conclave_t *handle, const char *name, uint64_t token,
                                        const void *value, uint32_t value_length) {
     struct waiter waiter = {0};
-    return WAIT_FOR(handle, conclave_proclaim_start(handle, name, token, value, value_length,
-                                                    waiter_done, &waiter));
+    return WAIT_FOR(&waiter, conclave_proclaim_start, handle, name, token, value, value_length);
 }
 
 enum conclave_status conclave_resign(conclave_t *handle, const char *name, uint64_t token) {
     struct waiter waiter = {0};
-    return WAIT_FOR(handle, conclave_resign_start(handle, name, token, waiter_done, &waiter));
+    return WAIT_FOR(&waiter, conclave_resign_start, handle, name, token);
 }
 
 enum conclave_status conclave_leader(conclave_t *handle, const char *name, uint64_t *token,
                                      uint64_t *lease, void *value, uint32_t *value_length) {
     struct waiter waiter = {.room = value, .room_bytes = value_length ? *value_length : 0};
-    enum conclave_status status =
-        WAIT_FOR(handle, conclave_leader_start(handle, name, waiter_done, &waiter));
+    enum conclave_status status = WAIT_FOR(&waiter, conclave_leader_start, handle, name);
     if (status != CONCLAVE_OK) return status;
     store(token, waiter.result.token);
     store(lease, waiter.result.lease);
@@ -374,8 +397,7 @@ enum conclave_status conclave_leader(conclave_t *handle, const char *name, uint6
 enum conclave_status conclave_node_status(conclave_t *handle, uint32_t endpoint,
                                           struct conclave_node *node) {
     struct waiter waiter = {0};
-    enum conclave_status status =
-        WAIT_FOR(handle, conclave_node_status_start(handle, endpoint, waiter_done, &waiter));
+    enum conclave_status status = WAIT_FOR(&waiter, conclave_node_status_start, handle, endpoint);
     if (status == CONCLAVE_OK && node) *node = waiter.node;
     return status;
 }
@@ -384,8 +406,8 @@ enum conclave_status conclave_node_counters(conclave_t *handle, uint32_t endpoin
                                             struct conclave_counter *counters, uint32_t max,
                                             uint32_t *listed, uint64_t *count) {
     struct waiter waiter = {.list = counters, .max = counters ? max : 0};
-    enum conclave_status status = WAIT_FOR(
-        handle, conclave_node_counters_start(handle, endpoint, skip, waiter_done, &waiter));
+    enum conclave_status status =
+        WAIT_FOR(&waiter, conclave_node_counters_start, handle, endpoint, skip);
     if (status == CONCLAVE_OK) store_list(&waiter, listed, count);
     return status;
 }
@@ -395,7 +417,7 @@ enum conclave_status conclave_node_traces(conclave_t *handle, uint32_t endpoint,
                                           uint32_t *listed, uint64_t *next) {
     struct waiter waiter = {.list = traces, .max = traces ? max : 0};
     enum conclave_status status =
-        WAIT_FOR(handle, conclave_node_traces_start(handle, endpoint, from, waiter_done, &waiter));
+        WAIT_FOR(&waiter, conclave_node_traces_start, handle, endpoint, from);
     if (status != CONCLAVE_OK) return status;
     store_list(&waiter, listed, NULL);
     // The caller can read the traces that did not fit with the next call.

@@ -6,33 +6,43 @@
 #include "handle.h"
 
 struct waiter {
+    // Set by the caller: where to copy what is valid only during the callback.
+    void *list; // room for at most `max` records
+    uint32_t max;
+    char *room; // room for the texts of the records, or for one value
+    size_t room_bytes;
+    char *name; // room for result.name, or NULL
+
     bool done;
-    bool too_small; // the caller's room was
+    bool too_small; // `room` was too small
     struct conclave_result result;
     struct conclave_node node;
-    void *list; // the caller's room for at most `max` records
-    uint32_t max;
-    char *room; // the caller's room for the texts of the records, or for one value
-    size_t room_bytes;
 };
 
 void waiter_done(void *context, const struct conclave_result *result);
 enum conclave_status waiter_wait(conclave_t *handle, struct waiter *waiter,
                                  enum conclave_status status);
-// Starts a call that reports to the local variable `waiter`, and waits for it. Inside a callback
-// this is an error: the call could never finish, because the handle is not driven until the
-// callback returns.
-#define WAIT_FOR(handle, start)                                                                    \
+// Every blocking call is built from this macro. It calls the _start function with the handle, the further
+// arguments and a callback that fills the waiter. Then it waits, and returns the status. Inside a callback
+// this is an error: the call could never finish, because the handle is not driven until the callback
+// returns.
+#define WAIT_FOR(waiter, start, handle, ...)                                                       \
     ({                                                                                             \
         struct handle_turn waiting = handle_take_turn(handle);                                     \
         enum conclave_status waited =                                                              \
-            waiting.refused ? CONCLAVE_OTHER_THREAD                                                \
-            : handle_calls_back(handle)                                                            \
-                ? CONCLAVE_BAD_REQUEST                                                             \
-                : waiter_wait(handle, &waiter, (handle->starts_blocking = true, start));           \
+            waiting.refused ? CONCLAVE_OTHER_THREAD : CONCLAVE_BAD_REQUEST;                        \
+        if (!waiting.refused && !handle_calls_back(handle)) {                                      \
+            (handle)->starts_blocking = true;                                                      \
+            waited = waiter_wait(handle, waiter, start(handle, __VA_ARGS__, waiter_done, waiter)); \
+        }                                                                                          \
         handle_end_turn(&waiting);                                                                 \
         waited;                                                                                    \
     })
+
+// For operations whose answers have no place in struct conclave_result: runs one request, and returns the
+// engine's result. Copies at most `room` bytes of its value.
+struct engine_result blocking_request(conclave_t *handle, const struct engine_call *call,
+                                      void *value, size_t room);
 
 // Stores the value if the caller wants it.
 static inline void store(uint64_t *to, uint64_t value) {

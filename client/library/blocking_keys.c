@@ -1,6 +1,4 @@
 // The blocking calls for keys, decisions and transactions.
-#include <string.h>
-
 #include "blocking.h"
 
 static enum conclave_status store_written(const struct waiter *waiter, enum conclave_status status,
@@ -16,54 +14,35 @@ enum conclave_status conclave_put(conclave_t *handle, const char *name, const vo
                                   uint64_t *revision, uint64_t *version) {
     struct waiter waiter = {0};
     enum conclave_status status =
-        WAIT_FOR(handle, conclave_put_start(handle, name, value, value_length, options, waiter_done,
-                                            &waiter));
+        WAIT_FOR(&waiter, conclave_put_start, handle, name, value, value_length, options);
     return store_written(&waiter, status, revision, version);
-}
-
-struct creation { // also copies the name of the new key, which is valid only during the callback
-    struct waiter waiter;
-    char *created;
-};
-
-static void on_created(void *context, const struct conclave_result *result) {
-    struct creation *creation = context;
-    waiter_done(&creation->waiter, result);
-    if (result->name && creation->created) strcpy(creation->created, result->name);
 }
 
 enum conclave_status conclave_put_sequential(conclave_t *handle, const char *prefix,
                                              const void *value, uint32_t value_length,
                                              uint64_t lease, char created[CONCLAVE_NAME_MAX + 1]) {
-    HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
-    struct creation creation = {.created = created};
+    struct waiter waiter = {.name = created};
     struct conclave_put_options options = {.how = CONCLAVE_PUT_SEQUENTIAL, .lease = lease};
-    if (handle_calls_back(handle)) return CONCLAVE_BAD_REQUEST;
-    handle->starts_blocking = true;
-    return waiter_wait(
-        handle, &creation.waiter,
-        conclave_put_start(handle, prefix, value, value_length, &options, on_created, &creation));
+    return WAIT_FOR(&waiter, conclave_put_start, handle, prefix, value, value_length, &options);
 }
 
 enum conclave_status conclave_get(conclave_t *handle, const char *name, struct conclave_key *key,
                                   void *room, size_t room_bytes) {
     struct waiter waiter = {.list = key, .max = 1, .room = room, .room_bytes = room_bytes};
-    return WAIT_FOR(handle, conclave_get_start(handle, name, waiter_done, &waiter));
+    return WAIT_FOR(&waiter, conclave_get_start, handle, name);
 }
 
 enum conclave_status conclave_delete(conclave_t *handle, const char *name, uint64_t version,
                                      uint64_t *revision) {
     struct waiter waiter = {0};
-    enum conclave_status status =
-        WAIT_FOR(handle, conclave_delete_start(handle, name, version, waiter_done, &waiter));
+    enum conclave_status status = WAIT_FOR(&waiter, conclave_delete_start, handle, name, version);
     return store_written(&waiter, status, revision, NULL);
 }
 
 enum conclave_status conclave_add(conclave_t *handle, const char *name, int64_t addend,
                                   int64_t *sum) {
     struct waiter waiter = {0};
-    enum conclave_status status =
-        WAIT_FOR(handle, conclave_add_start(handle, name, addend, waiter_done, &waiter));
+    enum conclave_status status = WAIT_FOR(&waiter, conclave_add_start, handle, name, addend);
     if (status == CONCLAVE_OK && sum) *sum = waiter.result.sum;
     return status;
 }
@@ -71,8 +50,7 @@ enum conclave_status conclave_add(conclave_t *handle, const char *name, int64_t 
 enum conclave_status conclave_raise(conclave_t *handle, const char *name, int64_t least,
                                     int64_t *number) {
     struct waiter waiter = {0};
-    enum conclave_status status =
-        WAIT_FOR(handle, conclave_raise_start(handle, name, least, waiter_done, &waiter));
+    enum conclave_status status = WAIT_FOR(&waiter, conclave_raise_start, handle, name, least);
     if (status == CONCLAVE_OK && number) *number = waiter.result.sum;
     return status;
 }
@@ -83,8 +61,8 @@ enum conclave_status conclave_range_with_revision(conclave_t *handle, const char
                                                   void *room, size_t room_bytes, uint32_t *listed,
                                                   uint64_t *count, uint64_t *revision) {
     struct waiter waiter = {.list = keys, .max = max, .room = room, .room_bytes = room_bytes};
-    enum conclave_status status = WAIT_FOR(
-        handle, conclave_range_start(handle, prefix, after, max, names_only, waiter_done, &waiter));
+    enum conclave_status status =
+        WAIT_FOR(&waiter, conclave_range_start, handle, prefix, after, max, names_only);
     if (status != CONCLAVE_OK) return status;
     store_list(&waiter, listed, count);
     store(revision, waiter.result.index);
@@ -105,8 +83,8 @@ enum conclave_status conclave_decide(conclave_t *handle, const char *name, const
                                      uint32_t value_length, void *decided, uint32_t *decided_length,
                                      bool *ours) {
     struct waiter waiter = {.room = decided, .room_bytes = decided_length ? *decided_length : 0};
-    enum conclave_status status = WAIT_FOR(
-        handle, conclave_decide_start(handle, name, value, value_length, waiter_done, &waiter));
+    enum conclave_status status =
+        WAIT_FOR(&waiter, conclave_decide_start, handle, name, value, value_length);
     if (status != CONCLAVE_OK) return status;
     if (decided_length) *decided_length = waiter.result.value_length;
     if (ours) *ours = waiter.result.ours;
@@ -116,15 +94,14 @@ enum conclave_status conclave_decide(conclave_t *handle, const char *name, const
 enum conclave_status conclave_decided(conclave_t *handle, const char *name, void *decided,
                                       uint32_t *decided_length) {
     struct waiter waiter = {.room = decided, .room_bytes = decided_length ? *decided_length : 0};
-    enum conclave_status status =
-        WAIT_FOR(handle, conclave_decided_start(handle, name, waiter_done, &waiter));
+    enum conclave_status status = WAIT_FOR(&waiter, conclave_decided_start, handle, name);
     if (status == CONCLAVE_OK && decided_length) *decided_length = waiter.result.value_length;
     return status;
 }
 
 enum conclave_status conclave_forget(conclave_t *handle, const char *name, uint64_t revision) {
     struct waiter waiter = {0};
-    return WAIT_FOR(handle, conclave_forget_start(handle, name, revision, waiter_done, &waiter));
+    return WAIT_FOR(&waiter, conclave_forget_start, handle, name, revision);
 }
 
 // ---------------------------------------------------------------- transactions
@@ -134,8 +111,7 @@ enum conclave_status conclave_txn_run(conclave_t *handle, const struct conclave_
                                       uint32_t max, void *room, size_t room_bytes,
                                       uint32_t *listed) {
     struct waiter waiter = {.list = results, .max = max, .room = room, .room_bytes = room_bytes};
-    enum conclave_status status =
-        WAIT_FOR(handle, conclave_txn_start(handle, txn, waiter_done, &waiter));
+    enum conclave_status status = WAIT_FOR(&waiter, conclave_txn_start, handle, txn);
     if (status != CONCLAVE_OK) return status;
     if (succeeded) *succeeded = waiter.result.succeeded;
     if (listed) *listed = waiter.result.listed;

@@ -178,9 +178,6 @@ enum conclave_status handle_started(conclave_t *handle, const struct handle_targ
 // Does all of this for engine_start(), and takes a turn.
 enum conclave_status handle_start(conclave_t *handle, const struct engine_call *engine_call,
                                   conclave_done_fn done, void *context);
-// Runs one request, and waits for its result. Copies at most `room` bytes of its value.
-struct engine_result handle_await(conclave_t *handle, const struct engine_call *call, void *value,
-                                  size_t room);
 // The thread does not return to its blocking call, and its stack gets reused. 0: all threads.
 void handle_drop_blocking(conclave_t *handle, pthread_t thread);
 // Ends the acquire that this thread waits for, if any, with CONCLAVE_CANCELLED. With leases_too, also a

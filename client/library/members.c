@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "handle.h"
+#include "blocking.h"
 
 static_assert(CONCLAVE_MEMBERS_MAX == WIRE_MEMBERS_MAX && CONCLAVE_VOTERS_MAX == WIRE_VOTERS_MAX &&
                   (int)CONCLAVE_GOAL_GONE == (int)WIRE_GOAL_GONE &&
@@ -15,7 +15,7 @@ static_assert(CONCLAVE_MEMBERS_MAX == WIRE_MEMBERS_MAX && CONCLAVE_VOTERS_MAX ==
 
 static enum conclave_status ask_for_list(conclave_t *handle, struct wire_member_list *list) {
     list->at_old_address = 0;
-    struct engine_result result = handle_await(
+    struct engine_result result = blocking_request(
         handle, &(struct engine_call){.op = WIRE_OP_MEMBER_CHANGE}, list, sizeof *list);
     if (result.status != WIRE_OK) return (enum conclave_status)result.status;
     bool sound = result.value_length >= offsetof(struct wire_member_list, at_old_address) &&
@@ -139,7 +139,7 @@ enum conclave_status conclave_member_change(conclave_t *handle,
                                .value = &value,
                                .value_length = sizeof value,
                                .version = change->version};
-    struct engine_result result = handle_await(handle, &call, NULL, 0);
+    struct engine_result result = blocking_request(handle, &call, NULL, 0);
     if (result.status == WIRE_MISMATCH) explain_refusal(handle, change, result.detail, error);
     return (enum conclave_status)result.status;
 }

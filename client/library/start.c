@@ -81,39 +81,6 @@ void conclave_resume(conclave_t *handle) {
     atomic_store(&handle->interrupted, false);
 }
 
-struct awaited {
-    bool done;
-    struct engine_result result;
-    void *value;
-    size_t room;
-};
-
-static void on_awaited(void *context, const struct engine_result *result) {
-    struct awaited *awaited = ((struct handle_call *)context)->context;
-    handle_free_call(context);
-    if (!awaited) return;
-    size_t bytes = result->value_length < awaited->room ? result->value_length : awaited->room;
-    if (bytes) memcpy(awaited->value, result->value, bytes);
-    awaited->result = *result;
-    awaited->done = true;
-}
-
-struct engine_result handle_await(conclave_t *handle, const struct engine_call *call, void *value,
-                                  size_t room) {
-    HANDLE_USE(handle, (struct engine_result){.status = CONCLAVE_OTHER_THREAD});
-    struct awaited awaited = {.value = value, .room = room};
-    if (handle_calls_back(handle)) return (struct engine_result){.status = WIRE_BAD_REQUEST};
-    struct handle_target target;
-    if (!handle_take_call(handle, ignore_result, &awaited, &target))
-        return (struct engine_result){.status = ENGINE_LIMIT};
-    target.call->waiter = pthread_self();
-    uint16_t status = engine_start(handle->engine, handle_now_ns(), call, on_awaited, target.call);
-    if (handle_started(handle, &target, status) != CONCLAVE_OK)
-        return (struct engine_result){.status = status};
-    while (!awaited.done) (void)handle_round(handle, HANDLE_ROUND_NS);
-    return awaited.result;
-}
-
 void conclave_batch_begin(conclave_t *handle) {
     HANDLE_USE(handle);
     handle->batching = true;
