@@ -7,6 +7,7 @@
 //     conclave/recipes.h   barriers, latches, membership, rate limits, guards for fenced resources
 //     conclave/trace.h     where a node spends the time of a request
 //     conclave/holders.h   who holds what: host, process, user and a note
+//     conclave/call.h      one function for most operations, for bindings and gateways
 //     conclave/admin.h     members and backups
 //     conclave/access.h    roles, identities and quotas
 //
@@ -681,6 +682,7 @@ enum conclave_status conclave_node_counters(conclave_t *handle, uint32_t endpoin
 }
 #endif
 
+#include "conclave/call.h"
 #include "conclave/election.h"
 #include "conclave/groups.h"
 #include "conclave/holders.h"

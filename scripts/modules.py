@@ -14,8 +14,8 @@ PUBLIC = "include include/conclave"
 # Module: (headers that others may include, modules that it may use). Lower layers come first.
 MODULES: dict[str, tuple[str, str]] = {
     "include": ("conclave.h", "include/conclave"),
-    "include/conclave": ("access.h admin.h dpdk.h election.h groups.h holders.h keys.h recipes.h trace.h watch.h",
-                         "include"),
+    "include/conclave": ("access.h admin.h call.h dpdk.h election.h groups.h holders.h keys.h recipes.h trace.h "
+                         "watch.h", "include"),
     "base": ("base.h clocks.h conclave_random.h logging.h standard_files.h", ""),
     "protocol/wire": ("address.h conclave_wire.h conclave_ops.h members.h operations.h path.h wire.h", ""),
     "protocol/names": ("names.h", "protocol/wire"),

@@ -185,6 +185,14 @@ void handle_drop_blocking(conclave_t *handle, pthread_t thread);
 void handle_give_up(conclave_t *handle, bool leases_too);
 bool handle_take_name(const char *name, uint32_t *length); // false: its length is invalid
 
+// ---- locks.c: like handle_start(), for locks and leaderships
+enum conclave_status handle_acquire(conclave_t *handle,
+                                    const struct engine_acquire_options *acquire,
+                                    conclave_done_fn done, void *context);
+enum conclave_status handle_release(conclave_t *handle, uint8_t space, const char *name,
+                                    uint64_t token, uint64_t lease, conclave_done_fn done,
+                                    void *context);
+
 // ---- blocking.c
 // A recipe that waits begins with RECIPE_INTERRUPTIBLE(). After conclave_interrupt(), all its blocking
 // calls together get a moment more, in which a cluster that works lets it clean up. Then they return

@@ -9,22 +9,28 @@
 // microseconds. The limit is short, because the handle renews no lease meanwhile.
 #define GUARD_PATIENCE_MS 100
 
-static enum conclave_status start_acquire(conclave_t *handle,
-                                          struct engine_acquire_options *acquire, const char *name,
-                                          conclave_done_fn done, void *context) {
+enum conclave_status handle_acquire(conclave_t *handle,
+                                    const struct engine_acquire_options *acquire,
+                                    conclave_done_fn done, void *context) {
     HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     struct handle_target target;
-    if (!handle_take_name(name, &acquire->name_length)) return CONCLAVE_BAD_REQUEST;
     if (!handle_take_call(handle, done, context, &target)) return CONCLAVE_LIMIT;
-    acquire->name = name;
     return handle_started(
         handle, &target,
         engine_acquire(handle->engine, handle_now_ns(), acquire, target.done, target.call));
 }
 
-static enum conclave_status start_release(conclave_t *handle, uint8_t space, const char *name,
-                                          uint64_t token, uint64_t lease, conclave_done_fn done,
-                                          void *context) {
+static enum conclave_status start_acquire(conclave_t *handle,
+                                          struct engine_acquire_options *acquire, const char *name,
+                                          conclave_done_fn done, void *context) {
+    if (!handle_take_name(name, &acquire->name_length)) return CONCLAVE_BAD_REQUEST;
+    acquire->name = name;
+    return handle_acquire(handle, acquire, done, context);
+}
+
+enum conclave_status handle_release(conclave_t *handle, uint8_t space, const char *name,
+                                    uint64_t token, uint64_t lease, conclave_done_fn done,
+                                    void *context) {
     HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     struct engine_release_options release = {
         .space = space, .name = name, .token = token, .lease = lease};
@@ -126,13 +132,13 @@ enum conclave_status conclave_lock_cancel(conclave_t *handle, const char *name, 
 enum conclave_status conclave_lock_release_start(conclave_t *handle, const char *name,
                                                  uint64_t token, conclave_done_fn done,
                                                  void *context) {
-    return start_release(handle, WIRE_SPACE_LOCK, name, token, 0, done, context);
+    return handle_release(handle, WIRE_SPACE_LOCK, name, token, 0, done, context);
 }
 
 enum conclave_status conclave_lock_release_under_start(conclave_t *handle, const char *name,
                                                        uint64_t token, uint64_t lease,
                                                        conclave_done_fn done, void *context) {
-    return start_release(handle, WIRE_SPACE_LOCK, name, token, lease, done, context);
+    return handle_release(handle, WIRE_SPACE_LOCK, name, token, lease, done, context);
 }
 
 enum conclave_status conclave_lock_check_start(conclave_t *handle, const char *name, uint64_t token,
@@ -204,7 +210,7 @@ enum conclave_status conclave_proclaim_start(conclave_t *handle, const char *nam
 
 enum conclave_status conclave_resign_start(conclave_t *handle, const char *name, uint64_t token,
                                            conclave_done_fn done, void *context) {
-    return start_release(handle, WIRE_SPACE_ELECTION, name, token, 0, done, context);
+    return handle_release(handle, WIRE_SPACE_ELECTION, name, token, 0, done, context);
 }
 
 enum conclave_status conclave_leader_start(conclave_t *handle, const char *name,
