@@ -179,7 +179,13 @@ static void hold_once(struct program *p) {
     }
 }
 
-static int run_process(struct board *board, const char *endpoints, time_t end) {
+static bool has_every_kind(struct board *board) {
+    for (uint32_t way = 0; way < WAYS; way++)
+        if (atomic_load(&board->grants[way]) == 0) return false;
+    return true;
+}
+
+static int run_process(struct board *board, const char *endpoints, time_t end, time_t latest_end) {
     char error[CONCLAVE_ERROR_BYTES];
     struct program program = {.board = board};
     struct conclave_options options = {.endpoints = endpoints, .timeout_ms = TIMEOUT_MS};
@@ -188,7 +194,7 @@ static int run_process(struct board *board, const char *endpoints, time_t end) {
         fprintf(stderr, "exclusion: %s\n", error);
         return 1;
     }
-    while (time(NULL) < end) {
+    while (time(NULL) < (has_every_kind(board) ? end : latest_end)) {
         if (program.lease != 0 && conclave_lease_remaining_ms(program.handle, program.lease) > 0) {
             hold_once(&program);
             continue;
@@ -203,9 +209,11 @@ static int run_process(struct board *board, const char *endpoints, time_t end) {
 
 int main(int argc, char **argv) {
     char *rest = NULL;
-    long seconds = argc == 3 ? strtol(argv[2], &rest, 10) : 0;
-    if (argc != 3 || *rest != 0 || seconds <= 0) {
-        fprintf(stderr, "usage: exclusion ADDRESS:PORT,... SECONDS\n");
+    long seconds = argc == 3 || argc == 4 ? strtol(argv[2], &rest, 10) : 0;
+    long more_seconds = argc == 4 && *rest == 0 ? strtol(argv[3], &rest, 10) : 0;
+    if (seconds <= 0 || more_seconds < 0 || *rest != 0) {
+        fprintf(stderr, "usage: exclusion ADDRESS:PORT,... SECONDS [MORE-SECONDS]\n"
+                        "Goes on for up to MORE-SECONDS until there was a grant of each kind.\n");
         return 2;
     }
     struct board *board =
@@ -218,16 +226,14 @@ int main(int argc, char **argv) {
     for (unsigned i = 1; i <= PROCESSES; i++) {
         if (fork() != 0) continue;
         srand(i);
-        _exit(run_process(board, argv[1], end));
+        _exit(run_process(board, argv[1], end, end + more_seconds));
     }
     bool good = true;
     for (int status; wait(&status) > 0;) good = good && status == 0;
-    uint64_t fewest = UINT64_MAX;
     for (uint32_t way = 0; way < WAYS; way++) {
         uint64_t grants = atomic_load(&board->grants[way]);
         printf("%s%s %" PRIu64, way == 0 ? "grants: " : ", ", way_names[way], grants);
-        if (grants < fewest) fewest = grants;
     }
     printf("; %" PRIu64 " unknown, %" PRIu64 " conflicts\n", board->unknown, board->conflicts);
-    return !good || board->conflicts != 0 || fewest == 0;
+    return !good || board->conflicts != 0 || !has_every_kind(board);
 }
