@@ -11,11 +11,13 @@
 #   memif    like mesh, but the cables are shared memory, without the kernel. A client can have such a port too,
 #            as number 0. Other clients have a veth to each node
 # With CLUSTER_SEALED=1 the cluster is secure, and clients are its administrator.
+# With CLUSTER_HUGEPAGES=0, DPDK ports neither reserve nor use hugepages.
 
 BIN=${BIN:-$PWD/build}
 CLUSTER_NODES=${CLUSTER_NODES:-3}
 CLUSTER_LINKS=${CLUSTER_LINKS:-bridge}
 CLUSTER_GROUPS=${CLUSTER_GROUPS:-1}
+CLUSTER_HUGEPAGES=${CLUSTER_HUGEPAGES:-1}
 CLUSTER_KEY=${CLUSTER_KEY:-$$} # makes ports and names differ from those of other clusters
 declare -A CLUSTER_PID
 
@@ -123,7 +125,7 @@ cluster_links() { # NODE: the interfaces that it polls
 # Reserves pages of 2 MiB for the nodes until cluster_remove. Without them, the nodes use --no-huge.
 cluster_hugepages() {
     local file=/sys/kernel/mm/hugepages/hugepages-2048kB/nr_hugepages wanted=192
-    [ -w $file ] || return 0
+    [ "$CLUSTER_HUGEPAGES" = 1 ] && [ -w $file ] || return 0
     CLUSTER_HUGE=$(cat $file)
     [ "$CLUSTER_HUGE" -ge $wanted ] || echo $wanted > $file 2>/dev/null || true
 }
@@ -151,7 +153,8 @@ cluster_vdevs() { # NODE: its devices with their arguments
 cluster_eal() {
     local memory="--in-memory" free
     free=$(awk '/HugePages_Free/ {print $2}' /proc/meminfo)
-    [ "${free:-0}" -ge 40 ] || memory="--no-huge -m 96 --file-prefix conclave-$CLUSTER_KEY-$1"
+    [ "$CLUSTER_HUGEPAGES" = 1 ] && [ "${free:-0}" -ge 40 ] ||
+        memory="--no-huge -m 96 --file-prefix conclave-$CLUSTER_KEY-$1"
     echo "$memory --no-pci --no-telemetry$(cluster_vdevs "$1" | sed 's/^/ --vdev /' | tr -d '\n')"
 }
 
@@ -272,7 +275,7 @@ wait_for() {
     done
 }
 cluster_has_leader() { [ -n "$(cluster_leader)" ]; }
-cluster_wait_leader() { wait_for 20 "a leader" cluster_has_leader; }
+cluster_wait_leader() { wait_for "${CLUSTER_PATIENCE:-20}" "a leader" cluster_has_leader; }
 cluster_leader_process() {
     local leader=''
     until [ -n "$leader" ]; do leader=$(cluster_leader); done
@@ -286,7 +289,7 @@ cluster_hold() { # NAME
     : > "$output"
     start_in_net "$BIN/client/conclave" lock "$1" --ttl 10m > "$output" 2>&1
     holder=$!
-    wait_for 10 "the lock $1" grep -q '^[0-9]' "$output"
+    wait_for "${CLUSTER_PATIENCE:-10}" "the lock $1" grep -q '^[0-9]' "$output"
     kill -KILL $holder
     wait $holder 2> /dev/null || true
 }
