@@ -15,4 +15,4 @@ endforeach
 dpdk_queue = executable('dpdk_queue', 'dpdk_queue.c', include_directories: inc_public,
   link_with: [libconclave_dpdk, libconclave_shared], dependencies: dpdk_dep)
 test('dpdk_client', find_program('../tests/cluster/dpdk_client.sh'), args: meson.project_build_root(),
-  depends: [conclaved, conclave_cli, dpdk_queue], suite: 'cluster', timeout: 120, is_parallel: false)
+  depends: [conclaved, conclave_cli, dpdk_queue], suite: 'cluster', timeout: 600, priority: 6)

@@ -25,16 +25,17 @@ newest_segment() { # NODE
     ls -t "$CLUSTER_DIR/data$1"/wal-*.seg | head -n 1
 }
 
-ledger_start 60
-sleep 2
+ledger_start
+wait_commits 1000
 node=$(a_follower)
+wait_caught_up "$node"
 say "node $node: the end of its log is damaged"
 cluster_kill "$node"
 segment=$(newest_segment "$node")
 at=$(last_block "$segment")
 overwrite "$segment" $((at + 100)) 64
 cluster_start "$node"
-wait_for 20 "node $node to catch up" caught_up "$node"
+wait_caught_up "$node"
 
 node=$(a_follower)
 say "node $node: the middle of its log is damaged"
@@ -43,22 +44,22 @@ segment=$(newest_segment "$node")
 at=$(($(last_block "$segment") / 2 / 4096 * 4096))
 overwrite "$segment" $((at + 40)) 200
 cluster_start "$node"
-wait_for 20 "node $node to catch up" caught_up "$node"
+wait_caught_up "$node"
 
 node=$(a_follower)
 say "node $node: one copy of term and vote is damaged"
 cluster_kill "$node"
 overwrite "$CLUSTER_DIR/data$node/hard-state" 16 64
 cluster_start "$node"
-wait_for 20 "node $node to catch up" caught_up "$node"
+wait_caught_up "$node"
 
 # Damage to the newest batch looks like an interrupted write, so the node drops that batch. No data is lost if
 # another node that votes has the batch. So this test waits until all logs are equal. docs/storage-format.md, "What a
 # disk cannot tell", explains the other case.
 say "the end of the leader's log is damaged, and all nodes restart"
-node=$(cluster_leader)
+node=$(a_leader)
 kill -STOP "$LEDGER"
-wait_for 10 "all nodes to have the same log" logs_are_equal
+eventually "all nodes to have the same log" logs_are_equal
 cluster_kill 1 2 3
 segment=$(newest_segment "$node")
 at=$(last_block "$segment")
@@ -66,7 +67,7 @@ overwrite "$segment" $((at + 100)) 64
 cluster_start 1 2 3
 cluster_wait_leader
 kill -CONT "$LEDGER"
-wait_for 20 "node $node to catch up" caught_up "$node"
+wait_caught_up "$node"
 
 ledger_stop
 states_equal

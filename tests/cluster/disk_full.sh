@@ -7,18 +7,18 @@
 # shellcheck disable=SC2034 # read by cluster_config
 CLUSTER_SEGMENT=1MiB CLUSTER_LOG=1MiB
 . "$(dirname "$0")/lib.sh"
-[ "$(id -u)" = 0 ] || skip "needs root to mount a small file system"
+needs_root "a small file system"
 cluster_test_prepare "$@"
 
 say "node 1: a disk of 3 MiB for a log of 4 MiB"
 small_disk 1 3
 status=0
-in_net timeout 20 "$BIN/dataplane/conclaved" --config "$CLUSTER_DIR/node1.ini" \
+in_net timeout $CLUSTER_PATIENCE "$BIN/dataplane/conclaved" --config "$CLUSTER_DIR/node1.ini" \
     > "$CLUSTER_DIR/too-small.log" 2>&1 || status=$?
 sed 's/^/    /' "$CLUSTER_DIR/too-small.log" | tail -n 3
 [ "$status" = 1 ] || die "exit status $status, expected 1"
 grep -qiE 'no space|full|free' "$CLUSTER_DIR/too-small.log" || die "the message does not say that the disk is full"
-umount "$CLUSTER_DIR/data1"
+unmount "$CLUSTER_DIR/data1"
 rm -rf "$CLUSTER_DIR/data1"
 
 small_disk 3 128
@@ -28,17 +28,17 @@ say "node 3's disk fills up"
 fill_disk 3
 put_values 8000 > /dev/null
 say "with 8,000 values, snapshots need more space than node 3 could reserve"
-ledger_start 90
+ledger_start
 failed_snapshots() { [ "$(counter 3 node.snapshots_failed)" -gt 0 ]; }
-wait_for 60 "a failed snapshot on node 3" failed_snapshots
+eventually "a failed snapshot on node 3" failed_snapshots
 running 3 || die "node 3 stopped"
 say "snapshots fail on node 3 ($(counter 3 wal.snapshots_failed) so far), and the cluster continues to work"
 rm "$CLUSTER_DIR/data3/filler"
 before=$(counter 3 node.snapshots)
 more_snapshots() { [ "$(counter 3 node.snapshots)" -gt "$before" ]; }
-wait_for 60 "a snapshot on node 3" more_snapshots
+eventually "a snapshot on node 3" more_snapshots
 say "after the filler was removed, node 3 has taken $(($(counter 3 node.snapshots) - before)) snapshots"
-wait_for 20 "node 3 to catch up" caught_up 3
+wait_caught_up 3
 ledger_stop
 states_equal
 cluster_test_end

@@ -4,7 +4,7 @@
 #
 #   tests/cluster/disk_space.sh BUILD udp
 # shellcheck disable=SC2034 # read by cluster_config
-CLUSTER_NODES=1 CLUSTER_SEGMENT=1MiB CLUSTER_LOG=1MiB CLUSTER_IDLE=sleep
+CLUSTER_NODES=1 CLUSTER_SEGMENT=1MiB CLUSTER_LOG=1MiB
 . "$(dirname "$0")/lib.sh"
 cluster_test_prepare "$@"
 cluster_start 1

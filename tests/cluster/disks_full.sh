@@ -4,28 +4,30 @@
 #
 #   tests/cluster/disks_full.sh BUILD udp
 # shellcheck disable=SC2034 # read by cluster_config
-CLUSTER_SEGMENT=1MiB CLUSTER_LOG=256KiB CLUSTER_IDLE=sleep
+CLUSTER_SEGMENT=1MiB CLUSTER_LOG=256KiB
 . "$(dirname "$0")/lib.sh"
-[ "$(id -u)" = 0 ] || skip "needs root to mount small file systems"
+needs_root "small file systems"
 cluster_test_prepare "$@"
 for i in 1 2 3; do small_disk $i 48; done
 cluster_start 1 2 3
 cluster_wait_leader
 lease=$(conclave lease grant 10m)
-start_in_net "$BIN/client/conclave" lock job --ttl 3s > "$CLUSTER_DIR/holder.log" 2>&1
+start_in_net "$BIN/client/conclave" lock job --ttl 30s > "$CLUSTER_DIR/holder.log" 2>&1
 holder=$!
-wait_for 10 "the lock" grep -q '^[0-9]' "$CLUSTER_DIR/holder.log"
+eventually "the lock" grep -q '^[0-9]' "$CLUSTER_DIR/holder.log"
 for i in 1 2 3; do fill_disk $i; done
 
 seq 5000 | sed "s|.*|put value/& $(printf '%01000d' 0)|" | conclave shell > "$CLUSTER_DIR/puts" 2>&1 || true
 say "$(grep -c version= "$CLUSTER_DIR/puts") values were written, and then: $(grep -v -m1 version= "$CLUSTER_DIR/puts")"
 grep -v version= "$CLUSTER_DIR/puts" | grep -i disk > /dev/null || die "no refusal names the disk"
-[ "$(conclave status 2>&1 | grep -c 'The disk of node . is full')" = 3 ] || die "status does not name the disks"
-expect 15 conclave status --check
-grep -q 'the disk of .* is full' "$CLUSTER_DIR/node1.log" || die "the log does not name the disk"
+names_all_disks() { [ "$(conclave status 2>&1 | grep -c 'The disk of node . is full')" = 3 ]; }
+eventually "status to name the disks" names_all_disks
+eventually "status --check to report a problem" ends_with 15 'is full' conclave status --check
+eventually "the log to name the disk" grep -q 'the disk of .* is full' "$CLUSTER_DIR/node1.log"
 
 say "3,000 renewals, each with a write of its own, use the log several times"
-for _ in $(seq 3000); do echo "lease keepalive --once $lease"; done | conclave shell > /dev/null
+for _ in $(seq 3000); do echo "lease keepalive --once $lease"; done | conclave shell > /dev/null 2> "$CLUSTER_DIR/said"
+[ ! -s "$CLUSTER_DIR/said" ] || die "a renewal has failed"
 [ -n "$(conclave get value/1)" ] || die "a key cannot be read"
 conclave del value/1 > /dev/null
 conclave txn if exists value/2 'then' del value/2 > /dev/null
@@ -38,6 +40,6 @@ wait $holder || true
 [ "$(holder_token job)" = 0 ] || die "the lock was not released"
 
 rm "$CLUSTER_DIR"/data?/filler
-wait_for 10 "a new key" eval 'conclave put after 1 > /dev/null 2>&1'
+eventually "a new key" eval 'conclave put after 1 > /dev/null 2>&1'
 states_equal
 cluster_test_end

@@ -3,13 +3,13 @@
 # its queue to the library.
 #
 #   dpdk_client.sh BUILD
+export CLUSTER_GROUPS=2
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/lib.sh"
-export CLUSTER_GROUPS=2
 cluster_test_begin "$1" dpdk
 
 eal="--no-huge -m 96 --no-shconf --no-pci --no-telemetry --vdev net_af_packet0,iface=d4"
-client=("$BIN/client/conclave" --timeout 20s --eal "$eal" --address 10.77.0.100)
+client=("$BIN/client/conclave" --timeout "${CLUSTER_PATIENCE}s" --eal "$eal" --address 10.77.0.100)
 out=$CLUSTER_DIR/client.log
 over_dpdk() { in_net "${client[@]}" "$@"; }
 same() { [ "$2" = "$3" ] || die "$1: '$3' instead of '$2'"; } # WHAT EXPECTED FOUND
@@ -20,7 +20,7 @@ same "output" "" "$(conclave get a --eal "--no-pci --wrong" --address 10.77.0.10
 grep -q "DPDK refused its arguments" "$out" || die "the error is not explained"
 
 say "keys, and the status of all groups"
-for name in a b c d; do conclave --timeout 20s put "key/$name" "$name" > "$out"; done
+for name in a b c d; do conclave put "key/$name" "$name" > "$out"; done
 over_dpdk --device net_af_packet0 put key/e e > "$out"
 same "keys" 5 "$(over_dpdk get --prefix key/ | grep -c key/)"
 same "nodes that answer" 6 "$(over_dpdk status -w json | jq '[.. | objects | select(.role?)] | length')"
@@ -33,10 +33,10 @@ say "a signal releases the lock; it does not end the process in a thread of DPDK
 : > "$out"
 start_in_net "${client[@]}" lock held --ttl 10m > "$out"
 holder=$!
-wait_for 30 "the lock" grep -q '^[0-9]' "$out"
+eventually "the lock" grep -q '^[0-9]' "$out"
 kill -TERM $holder
 wait $holder || true
-wait_for 20 "the release" is_free held
+eventually "the release" is_free held
 
 say "the example"
 # shellcheck disable=SC2086 # several arguments
@@ -46,10 +46,10 @@ grep -q '^holding orders' "$out" || die "the example did not get its lock"
 say "a watch continues after a node has been killed"
 start_in_net "${client[@]}" watch news > "$out"
 watcher=$!
-is_told() { conclave --timeout 20s put news "$1" > /dev/null && grep -q "$1" "$out"; }
-wait_for 30 "the first event" is_told before
-cluster_kill "$(cluster_leader | grep . || echo 1)"
-wait_for 30 "the second event" is_told after
+is_told() { conclave put news "$1" > /dev/null && grep -q "$1" "$out"; }
+eventually "the first event" is_told before
+cluster_kill "$(a_leader)"
+eventually "the second event" is_told after
 kill -TERM $watcher
 wait $watcher || true
 cluster_test_end

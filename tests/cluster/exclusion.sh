@@ -6,6 +6,6 @@
 . "$(dirname "$0")/lib.sh"
 cluster_test_begin "$@"
 
-in_net "$BIN/tests/cluster/exclusion" "$ENDPOINTS" "${EXCLUSION_SECONDS:-10}" | sed 's/^/  /'
+in_net "$BIN/tests/cluster/exclusion" "$ENDPOINTS" "${EXCLUSION_SECONDS:-10}" $CLUSTER_PATIENCE | sed 's/^/  /'
 states_equal
 cluster_test_end

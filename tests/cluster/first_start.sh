@@ -4,7 +4,7 @@
 #
 #   tests/cluster/first_start.sh BUILD udp|dpdk [DRIVER]
 # shellcheck disable=SC2034 # read by cluster_config
-CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB CLUSTER_IDLE=sleep
+CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB
 . "$(dirname "$0")/lib.sh"
 cluster_test_prepare "$@"
 
@@ -12,7 +12,7 @@ log_contains() { # NODE PATTERN
     grep -qE "$2" "$CLUSTER_DIR/node$1.log"
 }
 nobody_leads() { # WHY
-    sleep 1.5
+    give_time_to_elect 1 2
     [ -z "$(cluster_leader)" ] || die "node $(cluster_leader) leads: $1"
 }
 
@@ -20,7 +20,7 @@ headline "Two of three new nodes run"
 cluster_start 1 2
 nobody_leads "node 3 was never there"
 for node in 1 2; do
-    wait_for 5 "a message about node 3 in the log of node $node" log_contains "$node" 'aiting for node 3 '
+    eventually "a message about node 3 in the log of node $node" log_contains "$node" 'aiting for node 3 '
     say "node $node: $(grep -E 'aiting for node 3 ' "$CLUSTER_DIR/node$node.log" | tail -n 1)"
 done
 cluster_start 3
@@ -28,6 +28,7 @@ cluster_wait_leader
 conclave put paid yes > "$CLUSTER_DIR/put"
 for number in $(seq 20); do conclave put "filler$number" x > "$CLUSTER_DIR/put"; done
 token=$(conclave lock door -- printenv CONCLAVE_TOKEN)
+states_equal
 say "node 3 runs, and the cluster has started; token $token"
 
 headline "After the first start, two of three nodes are enough"
@@ -36,7 +37,7 @@ cluster_start 1 2
 cluster_wait_leader
 [ "$(conclave get paid)" = yes ] || die "the key is gone"
 cluster_start 3
-wait_for 20 "node 3 to catch up" caught_up 3
+wait_caught_up 3
 
 headline "Two of three nodes lose their directories"
 cluster_kill 1 2 3
@@ -44,7 +45,7 @@ rm -rf "$CLUSTER_DIR/data1" "$CLUSTER_DIR/data2"
 cluster_start 1 2
 nobody_leads "nodes 1 and 2 have lost their disks, and node 3 has data"
 cluster_start 3
-sleep 1.5
+give_time_to_elect 3
 status=0
 got=$(conclave get paid --timeout 1s 2> "$CLUSTER_DIR/error") || status=$?
 [ $status = 7 ] || [ "$got" = yes ] || die "the key should be 'yes': '$got', exit status $status"

@@ -6,29 +6,23 @@
 . "$(dirname "$0")/lib.sh"
 cluster_test_begin "$@"
 
-ledger_start 60
+ledger_start
 in_net python3 tests/cluster/garbage.py "$ENDPOINTS" 6000
 ledger_stop
 
-sum_of() { # NODE COUNTER...
-    local node=$1 sum=0 name
-    shift
-    for name in "$@"; do sum=$((sum + $(counter "$node" "$name"))); done
-    echo "$sum"
+has_counted() { # NODE COUNTER...: at least one of them is above 0
+    local name
+    for name in "${@:2}"; do counter_above "$1" "$name" 0 && return; done
 }
 for node in 1 2 3; do
     for name in frame.bad_magic frame.bad_version frame.bad_length frame.bad_checksum \
         frame.bad_cluster frame.bad_message; do
-        [ "$(counter "$node" "$name")" -gt 0 ] || die "node $node: $name is still 0"
+        eventually "$name of node $node to rise" has_counted "$node" "$name"
     done
-    short=$(sum_of "$node" frame.bad_short port.rx_drop_short)
-    [ "$short" -gt 0 ] || die "node $node: no short packet was counted"
-    long=$(sum_of "$node" port.rx_drop_oversize port.rx_drop_fragment)
-    [ "$long" -gt 0 ] || die "node $node: no oversized packet was counted"
-    refused=$(sum_of "$node" node.bad_request node.drop_source node.drop_type)
-    [ "$refused" -gt 0 ] || die "node $node: no invalid request was refused"
-    say "node $node counted: $short short, $long long, $(counter "$node" frame.bad_checksum) damaged," \
-        "$(counter "$node" frame.bad_cluster) of another cluster, $refused invalid requests"
+    eventually "node $node to count a short packet" has_counted "$node" frame.bad_short port.rx_drop_short
+    eventually "node $node to count an oversized packet" has_counted "$node" port.rx_drop_oversize port.rx_drop_fragment
+    eventually "node $node to refuse an invalid request" has_counted "$node" node.bad_request node.drop_source node.drop_type
+    say "node $node has counted each kind of bad packet"
 done
 states_equal
 cluster_test_end

@@ -7,36 +7,31 @@ export CLUSTER_GROUPS=2
 . "$(dirname "$0")/lib.sh"
 cluster_test_begin "$@"
 
-leader_of() { # GROUP
-    conclave status --timeout 1s -w json 2> /dev/null |
-        jq -r --argjson group "$1" '[.nodes[] | select(.role == "leader" and .group == $group) | .node][0] // empty'
-}
-both_lead() { [ -n "$(leader_of 0)" ] && [ -n "$(leader_of 1)" ]; }
-wait_for 20 "a leader of each group" both_lead
+both_commit() { wait_commits 100 0; wait_commits 100 1; }
 
-ledger_start 60 0
-ledger_start 60 1
+ledger_start 0
+ledger_start 1
 # One lock in each group, held until the end of the test.
 for name in b a; do
-    start_in_net "$BIN/client/conclave" lock "$name" --ttl 60s > "$CLUSTER_DIR/$name"
+    start_in_net "$BIN/client/conclave" lock "$name" --ttl 10m > "$CLUSTER_DIR/$name"
     HOLDERS="${HOLDERS:-} $!"
 done
 held() { grep -qs "name=$1" "$CLUSTER_DIR/$1"; }
-for name in b a; do wait_for 10 "a grant of $name" held "$name"; done
+for name in b a; do eventually "a grant of $name" held "$name"; done
 
 for group in 0 1; do
-    leader=$(leader_of $group)
+    leader=$(a_leader $group)
     say "killing the leader of group $group, node $leader"
     cluster_kill "$leader"
-    sleep 1
+    both_commit
     cluster_start "$leader"
-    wait_for 20 "a leader of each group" both_lead
+    wait_caught_up "$leader"
+    both_commit
 done
 say "killing all three nodes"
 cluster_kill 1 2 3
-sleep 0.5
 cluster_start 1 2 3
-wait_for 20 "a leader of each group" both_lead
+both_commit
 
 for name in b a; do
     status=0

@@ -4,7 +4,7 @@
 #
 #   tests/cluster/grown.sh BUILD udp|dpdk [DRIVER]
 # shellcheck disable=SC2034 # read by cluster_config
-CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB CLUSTER_IDLE=sleep
+CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB
 . "$(dirname "$0")/lib.sh"
 cluster_test_prepare "$@"
 
@@ -17,10 +17,10 @@ token=$(holder_token door)
 say "node 1 alone granted a lock with token $token"
 
 second_grant() { # NODE
-    conclave -e "$(cut -d, -f"$1" <<< "$ENDPOINTS")" lock door --try --timeout 1s -- printenv CONCLAVE_TOKEN 2> "$CLUSTER_DIR/error"
+    conclave -e "$(endpoint "$1")" lock door --try --timeout 1s -- printenv CONCLAVE_TOKEN 2> "$CLUSTER_DIR/error"
 }
 cluster_start 2 3
-sleep 1.5
+give_time_to_elect 2 3
 for node in 2 3; do
     got=$(second_grant "$node") && die "node $node granted the lock again, with token $got"
     say "node $node: $(tail -n 1 "$CLUSTER_DIR/node$node.log")"
@@ -30,7 +30,7 @@ say "node 1 restarts with the same configuration as the others"
 cluster_stop 1
 sed -i "s/^nodes = .*/$all/" "$CLUSTER_DIR/node1.ini"
 cluster_start 1
-sleep 1.5
+give_time_to_elect 1
 say "node 1: $(tail -n 1 "$CLUSTER_DIR/node1.log")"
 for node in 1 2 3; do
     got=$(second_grant "$node") && die "node $node granted the lock again, with token $got"

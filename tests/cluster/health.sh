@@ -2,53 +2,48 @@
 # What an operator is told: by `conclave status --check`, and by the log of a node.
 #
 #   tests/cluster/health.sh BUILD udp
-# shellcheck disable=SC2034 # cluster_config reads it
-CLUSTER_IDLE='sleep'
 . "$(dirname "$0")/lib.sh"
 cluster_test_begin "$@"
 healthy() { conclave status --check > /dev/null 2>&1; }
 says() { # STATUS TEXT [OPTION...]
-    expect "$1" conclave status --check "${@:3}"
-    grep -q "$2" "$CLUSTER_DIR/said" || die "no '$2' in: $(cat "$CLUSTER_DIR/said")"
+    eventually "exit status $1 and '$2'" ends_with "$1" "$2" conclave status --check "${@:3}"
 }
 logged() { grep -q "$2" "$CLUSTER_DIR/node$1.log"; }
-endpoint() { cut -d, -f"$1" <<< "$ENDPOINTS"; }
 change() { # SED-SCRIPT: restarts node 3 with this change to its first configuration
     cluster_stop 3
     sed "$1" "$CLUSTER_DIR/plain.ini" > "$CLUSTER_DIR/node3.ini"
     cluster_start 3
 }
 cp "$CLUSTER_DIR/node3.ini" "$CLUSTER_DIR/plain.ini"
-wait_for 20 "a healthy cluster" healthy
+eventually "a healthy cluster" healthy
 
 say "a node is down, even if the endpoints do not name it; status alone still succeeds"
 conclave lock old --detach > /dev/null
 conclave force-release old --yes > /dev/null 2>&1
-wait_for 5 "the forced release in the log" logged 3 '"old" was force-released'
+eventually "the forced release in the log" logged 3 '"old" was force-released'
 cluster_stop 3
-cluster_wait_settled
 says 15 "$(endpoint 3) does not answer"
 says 15 "Node 3 .* does not answer its leader" -e "$(endpoint 1),$(endpoint 2)"
-expect 0 conclave status --require-leader
+eventually "status to succeed" ends_with 0 role=leader conclave status --require-leader
 
 say "after a restart, old events are not logged"
 conclave lock meanwhile --detach > /dev/null
 conclave force-release meanwhile --yes > /dev/null 2>&1
 cluster_start 3
-wait_for 20 "a healthy cluster" healthy
+eventually "a healthy cluster" healthy
 conclave lock new --detach > /dev/null
 conclave force-release new --yes > /dev/null 2>&1
-wait_for 5 "the new release in the log" logged 3 '"new" was force-released'
+eventually "the new release in the log" logged 3 '"new" was force-released'
 [ "$(grep -c force-released "$CLUSTER_DIR/node3.log")" = 2 ] || die "old releases were logged as new"
 
 say "other settings"
 change 's/^profile.*/election = 200ms/'
-wait_for 20 "node 3 to catch up" caught_up 3
+wait_caught_up 3
 says 15 'election is 200ms on node 3, but 150ms on node 1'
 
 say "limits that are too small are named, without a list of counters"
 change '$a [limits]\nlocks = 5'
-wait_for 20 "the message" logged 3 ' error .*Set at least locks = 1048576$'
+eventually "the message" logged 3 ' error .*Set at least locks = 1048576$'
 if logged 3 'non-zero counters'; then die "the counters hide the message"; fi
 
 say "a mistyped address of a new node's peer is named"
@@ -61,7 +56,7 @@ for node in 1 2; do
     start_in_net "$BIN/dataplane/conclaved" --config "$CLUSTER_DIR/other/$node.ini" > "$CLUSTER_DIR/nodeother$node.log" 2>&1
     others[node]=$!
 done
-wait_for 20 "the message" logged other1 "refuses packets from 127.0.0.1:$((port + 1)), .* expects node 2 at 127.0.0.2"
+eventually "the message" logged other1 "refuses packets from 127.0.0.1:$((port + 1)), .* expects node 2 at 127.0.0.2"
 kill "${others[@]}"
 
 say "without io_uring, and with a log that nobody reads"
@@ -70,15 +65,23 @@ mkfifo "$CLUSTER_DIR/pipe"
 exec 8<> "$CLUSTER_DIR/pipe"
 python3 tests/cluster/without_io_uring.py "$BIN/dataplane/conclaved" --config "$CLUSTER_DIR/node3.ini" 2> "$CLUSTER_DIR/pipe" 8>&- &
 CLUSTER_PID[3]=$!
-timeout 20 grep -q 'warning .*refuses io_uring' <&8 || die "the node does not say that it has no io_uring"
-wait_for 20 "a healthy cluster" healthy
-for _ in $(seq 60); do kill -USR1 "${CLUSTER_PID[3]}" && sleep 0.02; done
+timeout $CLUSTER_PATIENCE grep -q 'warning .*refuses io_uring' <&8 || die "the node does not say that it has no io_uring"
+eventually "a healthy cluster" healthy
+# Each signal makes the node log its counters. Two signals that are pending together would count as one.
+has_taken_signals() { grep -q '^ShdPnd:.0*$' "/proc/${CLUSTER_PID[3]}/status"; }
+for _ in $(seq 60); do
+    kill -USR1 "${CLUSTER_PID[3]}"
+    eventually "node 3 to take the signal" has_taken_signals
+done
 cluster_stop 1
 cluster_wait_leader
 put_values 20000 > /dev/null # needs node 3, and makes it write snapshots
-timeout 0.5 cat <&8 > /dev/null || true
-kill -HUP "${CLUSTER_PID[3]}"
-timeout 20 grep -q 'lines of this log were dropped' <&8 || die "dropped lines are not reported"
+cat <&8 > "$CLUSTER_DIR/piped.log" &
+reader=$!
+reports_drops() { kill -HUP "${CLUSTER_PID[3]}" && grep -q 'lines of this log were dropped' "$CLUSTER_DIR/piped.log"; }
+eventually "a report of the dropped lines" reports_drops
+kill $reader
+wait $reader || true
 exec 8>&-
 kill -HUP "${CLUSTER_PID[3]}"
 conclave put last 1 > /dev/null
@@ -88,6 +91,6 @@ expect 0 conclave doctor "$CLUSTER_DIR/data3"
 
 say "no leader"
 leaderless() { ! conclave status --require-leader > /dev/null 2>&1; }
-wait_for 20 "the leader to step down" leaderless
+eventually "the leader to step down" leaderless
 says 13 "knows a leader"
 say "passed"

@@ -7,39 +7,39 @@
 . "$(dirname "$0")/lib.sh"
 cluster_test_begin "$@"
 
-ledger_start 60
-sleep 1
-leader=$(cluster_leader)
+restart() { # NODE...: the ledger works again when this returns
+    local node
+    cluster_start "$@"
+    for node in "$@"; do wait_caught_up "$node"; done
+    wait_commits 200
+}
+
+ledger_start
+leader=$(a_leader)
 say "killing the leader, node $leader"
 cluster_kill "$leader"
-sleep 1
-cluster_start "$leader"
-sleep 1
+wait_commits 200
+restart "$leader"
 
 follower=$(a_follower)
 say "killing a follower, node $follower"
 cluster_kill "$follower"
-sleep 1
-cluster_start "$follower"
-sleep 1
+wait_commits 200
+restart "$follower"
 
 say "killing all three nodes"
 cluster_kill 1 2 3
-sleep 0.5
-cluster_start 1 2 3
-cluster_wait_leader
-sleep 1
+restart 1 2 3
 
 say "killing two nodes at once, twice"
-for round in 1 2; do
-    leader=$(cluster_leader)
-    other=$(a_follower)
-    cluster_kill "$leader" "$other"
-    sleep 0.3
-    cluster_start "$leader" "$other"
-    cluster_wait_leader
-    sleep "0.$round"
-done
+leader=$(a_leader)
+other=$(node_after "$leader")
+cluster_kill "$leader" "$other"
+cluster_start "$leader" "$other"
+leader=$(a_leader) # the second time comes right after the election
+other=$(node_after "$leader")
+cluster_kill "$leader" "$other"
+restart "$leader" "$other"
 
 ledger_stop
 states_equal

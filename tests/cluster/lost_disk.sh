@@ -5,7 +5,7 @@
 #
 #   tests/cluster/lost_disk.sh BUILD udp|dpdk [DRIVER]
 # shellcheck disable=SC2034 # read by cluster_config
-CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB CLUSTER_IDLE=sleep
+CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB
 . "$(dirname "$0")/lib.sh"
 cluster_test_begin "$@"
 
@@ -22,17 +22,14 @@ check_two_nodes() { # WORD: two of three nodes must give right answers or none
     conclave lock "vault/$1" --try --timeout 1s -- true 2> "$CLUSTER_DIR/error" || status=$?
     [ $status = 3 ] || [ $status = 7 ] || die "the lock is held, so exit status 3 or 7 was expected, not $status"
 }
-has_recovered() { # NODE
-    conclave status -w json | jq -e --argjson node "$1" 'any(.nodes[]; .node == $node and .recovering == false)' \
-        > "$CLUSTER_DIR/whole.out" && caught_up "$1"
-}
+has_recovered() { [ "$(status_field "$1" recovering)" = no ]; } # NODE
 # Node $away is down. The other two acknowledge a key and a lock. Then node $victim loses its data.
 lose_and_repair() { # WORD, COMMAND that damages the directory of node $victim
     acknowledge "$1"
     cluster_kill "$victim" "$knows"
     "${@:2}"
     cluster_start "$victim" "$away"
-    sleep 1.5
+    give_time_to_elect "$victim" "$away"
     check_two_nodes "$1"
     say "the log of node $victim while only nodes $victim and $away run:"
     cluster_log "$victim"
@@ -40,15 +37,18 @@ lose_and_repair() { # WORD, COMMAND that damages the directory of node $victim
     cluster_wait_leader
     [ "$(conclave get acknowledged)" = "$1" ] || die "the key is not what was acknowledged"
     [ "$(holder_token "vault/$1")" = "$token" ] || die "the lock is no longer held with token $token"
-    wait_for 20 "node $victim to recover" has_recovered "$victim"
+    eventually "node $victim to recover" has_recovered "$victim"
+    wait_caught_up "$victim"
     next=$(conclave lock "next/$1" -- printenv CONCLAVE_TOKEN)
     [ "$next" -gt "$token" ] || die "token $next follows token $token"
     say "node $knows runs again, all data is there, and node $victim has recovered"
     states_equal
 }
 
-victim=$(a_follower) knows=$(cluster_leader)
-away=$((6 - victim - knows))
+knows=$(a_leader)
+victim=$(node_after "$knows")
+away=$(node_after "$victim")
+states_equal # all three nodes have joined the cluster
 cluster_kill "$away"
 replace_disk() { rm -rf "$CLUSTER_DIR/data$victim"; }
 headline "The disk of node $victim is replaced"
@@ -58,7 +58,7 @@ headline "The directory of node $victim is restored from an older copy"
 cluster_stop "$victim"
 cp -a "$CLUSTER_DIR/data$victim" "$CLUSTER_DIR/backup"
 cluster_start "$victim"
-wait_for 20 "node $victim to catch up" caught_up "$victim"
+wait_caught_up "$victim"
 cluster_kill "$away"
 cluster_wait_leader
 restore() { rm -rf "$CLUSTER_DIR/data$victim" && cp -a "$CLUSTER_DIR/backup" "$CLUSTER_DIR/data$victim"; }

@@ -6,38 +6,40 @@ ledger = executable('ledger', 'ledger.c', '../../bench/clients/wire_client.c',
 exclusion = executable('exclusion', 'exclusion.c', dependencies: client_dep,
   link_args: '-Wl,--wrap=sendto')
 witness = executable('witness', 'witness.c', dependencies: client_dep)
-# Each test starts a cluster of real processes and removes it: once over kernel UDP, once over DPDK on veth.
-cluster_tests = {
-  'kills': 120,
-  'groups': 120,
-  'pause': 60,
-  'exclusion': 60,
-  'garbage': 90,
-  'damage': 150,
-  'recover': 90,
-  'disk_full': 240,
-  'security': 120,
-}
-foreach name, seconds : cluster_tests
-  foreach port : ['udp', 'dpdk']
-    test(name + '_' + port, find_program(name + '.sh'),
-      args: [meson.project_build_root(), port], depends: [conclaved, conclave_cli, ledger, exclusion],
-      suite: 'cluster', timeout: seconds, is_parallel: false)
-  endforeach
+# Each test starts a cluster of real processes and removes it. The tests run side by side (isolate.sh). The number
+# beside a test is about its duration in seconds, so that long tests start first. Only `./scripts/test --full` runs
+# the suite 'full'.
+cluster_timeout = 600
+cluster_programs = [conclaved, conclave_cli, ledger, exclusion, witness]
+isolated = find_program('isolated')
+
+# These run over kernel UDP, and over DPDK on veth.
+foreach name, seconds : {'kills': 10, 'groups': 10, 'pause': 8, 'exclusion': 11, 'garbage': 4, 'damage': 7,
+    'recover': 22, 'disk_full': 5, 'security': 20}
+  test(name + '_udp', find_program(name + '.sh'), args: [meson.project_build_root(), 'udp'],
+    depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: seconds)
+  # Only one test uses hugepages, because such tests must wait for each other.
+  test(name + '_dpdk', find_program(name + '.sh'), args: [meson.project_build_root(), 'dpdk'],
+    env: {'CLUSTER_HUGEPAGES': name == 'kills' ? '1' : '0'}, depends: cluster_programs,
+    suite: name in ['kills', 'garbage', 'groups'] ? 'cluster' : ['cluster', 'full'],
+    timeout: cluster_timeout, priority: seconds + 2)
 endforeach
-# Disks, networks and new clusters. These do not depend on the port.
-foreach name, seconds : {'lost_disk': 120, 'first_start': 120, 'grown': 60, 'disks_full': 180, 'scrub': 120,
-    'disk_space': 120, 'networks': 180, 'health': 180, 'mistakes': 120}
-  test(name, find_program(name + '.sh'), args: [meson.project_build_root(), 'udp'],
-    depends: [conclaved, conclave_cli], suite: 'cluster', timeout: seconds, is_parallel: false)
-endforeach
-foreach page : ['addresses', 'backup', 'disks', 'members', 'recovering', 'upgrading', 'security', 'securing']
-  test('operating_' + page, find_program('operating.sh'), args: [meson.project_build_root(), page],
-    depends: [conclaved, conclave_cli, witness], suite: 'cluster', timeout: 120, is_parallel: false)
-endforeach
-test('damaged_disk', find_program('damaged_disk.py'), args: [meson.project_build_root(), '--trials', '12'],
-  depends: [conclaved, conclave_cli], suite: 'cluster', timeout: 300, is_parallel: false)
 # The same test with the other driver, and a link between every two nodes instead of a switch.
 test('kills_af_xdp_mesh', find_program('kills.sh'),
   args: [meson.project_build_root(), 'dpdk', 'net_af_xdp'], env: {'CLUSTER_LINKS': 'mesh'},
-  depends: [conclaved, conclave_cli, ledger], suite: 'cluster', timeout: 120, is_parallel: false)
+  depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: 12)
+
+# Disks, networks and new clusters. These do not depend on the port.
+foreach name, seconds : {'lost_disk': 11, 'first_start': 11, 'grown': 11, 'disks_full': 13, 'scrub': 6,
+    'disk_space': 19, 'networks': 40, 'health': 16, 'mistakes': 4}
+  test(name, find_program(name + '.sh'), args: [meson.project_build_root(), 'udp'], depends: cluster_programs,
+    suite: name == 'disk_space' ? ['cluster', 'full'] : 'cluster', timeout: cluster_timeout, priority: seconds)
+endforeach
+foreach page, seconds : {'addresses': 1, 'backup': 3, 'disks': 2, 'members': 4, 'recovering': 3, 'upgrading': 2,
+    'security': 14, 'securing': 3}
+  test('operating_' + page, find_program('operating.sh'), args: [meson.project_build_root(), page],
+    depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: seconds)
+endforeach
+test('damaged_disk', isolated,
+  args: [files('damaged_disk.py'), meson.project_build_root(), '--trials', '12', '--jobs', '2'],
+  depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: 16)

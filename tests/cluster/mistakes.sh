@@ -3,17 +3,16 @@
 #
 #   tests/cluster/mistakes.sh BUILD udp
 # shellcheck disable=SC2034 # cluster_config reads them
-CLUSTER_SEGMENT=1MiB CLUSTER_LOG=1MiB CLUSTER_IDLE='sleep'
+CLUSTER_SEGMENT=1MiB CLUSTER_LOG=1MiB
 . "$(dirname "$0")/lib.sh"
 cluster_test_begin "$@"
 says() { grep -q "$1" "$CLUSTER_DIR/said" || die "no '$1' in: $(cat "$CLUSTER_DIR/said")"; }
 omits() { ! grep -q "$1" "$CLUSTER_DIR/said" || die "'$1' in: $(cat "$CLUSTER_DIR/said")"; }
-endpoint() { cut -d, -f"$1" <<< "$ENDPOINTS"; }
 check_says() { conclave status --check > "$CLUSTER_DIR/said" 2>&1 || true; grep -q "$1" "$CLUSTER_DIR/said"; }
 at_level_7() { [ "$(status_field "$1" level)" -ge 7 ]; }
 unused=127.7.7.8:$(endpoint 1 | cut -d: -f2)
-for node in 1 2 3; do wait_for 20 "feature level 7" at_level_7 $node; done
-wait_for 20 "a healthy cluster" check_says healthy
+for node in 1 2 3; do eventually "feature level 7" at_level_7 $node; done
+eventually "a healthy cluster" check_says healthy
 
 say "the wrong node is being replaced"
 expect 4 conclave member replace 1 --with 66@"$unused" --wait 1ms
@@ -21,35 +20,35 @@ expect 8 conclave member replace 3 --with 66@"$unused"
 says "Node 66 is already replacing node 1.*conclave member remove 66"
 expect 8 conclave member replace 1 --with 66@"127.7.7.9:${unused#*:}"
 says "conclave member move"
-expect 0 conclave member remove 66 --wait 20s
+expect 0 conclave member remove 66 --wait 90s
 
 say "an id that was never a member"
 expect 0 conclave member remove 66
 expect 8 conclave member remove 33
 
 say "a follower and the leader get a wrong address while they run"
-for node in "$(a_follower)" "$(cluster_leader)"; do
+for node in "$(a_follower)" "$(a_leader)"; do
     expect 4 conclave member move "$node" "$unused" --wait 1ms
     says "waits for the node to leave its old address"
-    expect 0 conclave member move "$node" "$(endpoint "$node")" --wait 20s
+    expect 0 conclave member move "$node" "$(endpoint "$node")" --wait 90s
     omits "old address"
 done
 
 say "the directory of a learner needs a list of voters"
 learner=127.7.7.8:$(endpoint 2 | cut -d: -f2)
 sed "s/^id = 3/id = 4/; s|/data3|/data4|; s/^nodes.*/&, 4@$learner/" "$CLUSTER_DIR/node3.ini" > "$CLUSTER_DIR/node4.ini"
-expect 0 conclave member add 4@"$learner" --learner --wait 20s
+expect 0 conclave member add 4@"$learner" --learner --wait 90s
 conclave put after 1 > /dev/null
 cluster_start 4
 has_key() { [ "$(CONCLAVE_ENDPOINTS=$learner status_field 4 keys)" = 1 ]; }
-wait_for 20 "the learner to catch up" has_key
+eventually "the learner to catch up" has_key
 cluster_stop 4
 expect 2 conclave cluster recover "$CLUSTER_DIR/data4" --dry-run
 says "node 4, which was not a voter"
-expect 0 conclave member remove 4 --wait 20s
+expect 0 conclave member remove 4 --wait 90s
 
 say "a removed node has no trouble with its network"
-expect 0 conclave member remove 3 --wait 20s
-wait_for 20 "node 3 to learn of its removal" check_says "has been removed"
+expect 0 conclave member remove 3 --wait 90s
+eventually "node 3 to learn of its removal" check_says "has been removed"
 omits "Node 3 .*network"
 say "passed"

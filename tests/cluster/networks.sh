@@ -4,10 +4,9 @@
 #
 #   tests/cluster/networks.sh BUILD
 # shellcheck disable=SC2034 # read by cluster_config
-CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB CLUSTER_IDLE=sleep
+CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB
 . "$(dirname "$0")/lib.sh"
-[ "$(id -u)" = 0 ] || skip "needs root for its namespaces"
-[ -n "${INSIDE:-}" ] || INSIDE=1 exec unshare --net --mount tests/cluster/networks.sh "$@"
+needs_root "addresses and packet filters"
 cluster_test_prepare "$1" udp
 
 names() { # PREFIX: node-N resolves to PREFIX and N
@@ -28,20 +27,21 @@ CONCLAVE_ENDPOINTS=node-1:7100,node-2:7100,node-3:7100,unknown:7100
 
 say "node 3 gets its address late"
 cluster_start 1 2 3
-wait_for 10 "node 3 to say that it waits" grep -q 'waiting up to 60 s.*10.9.0.3' "$CLUSTER_DIR/node3.log"
+eventually "node 3 to say that it waits" grep -q 'waiting up to 60 s.*10.9.0.3' "$CLUSTER_DIR/node3.log"
 ip addr add 10.9.0.3/32 dev lo
 cluster_wait_leader
-conclave status 2>&1 | grep -c 'reachable=yes' | grep -qx 3 || die "status fails if one name does not resolve"
+all_answer() { conclave status 2>&1 | grep -c 'reachable=yes' | grep -qx 3; }
+eventually "status to show all nodes, although one name does not resolve" all_answer
 
-start_in_net "$BIN/client/conclave" lock job --ttl 10s > "$CLUSTER_DIR/holder.log" 2>&1
+start_in_net "$BIN/client/conclave" lock job --ttl 20s > "$CLUSTER_DIR/holder.log" 2>&1
 holder=$!
-wait_for 10 "the lock" grep -q '^[0-9]' "$CLUSTER_DIR/holder.log"
-start_in_net "$BIN/client/conclave" lock job --ttl 10s -- touch "$CLUSTER_DIR/ran" > "$CLUSTER_DIR/waiter.log" 2>&1
+eventually "the lock" grep -q '^[0-9]' "$CLUSTER_DIR/holder.log"
+start_in_net "$BIN/client/conclave" lock job --ttl 20s -- touch "$CLUSTER_DIR/ran" > "$CLUSTER_DIR/waiter.log" 2>&1
 start_in_net "$BIN/client/conclave" watch k --from "$(conclave put k first -w json | jq .revision)" > "$CLUSTER_DIR/watch.out" 2>&1
 long=$(printf '%01000d' 0)
 works() { # WORD
-    conclave put k "$1$long" --timeout 10s > /dev/null
-    wait_for 15 "the watch to report '$1'" grep -q "=$1" "$CLUSTER_DIR/watch.out"
+    conclave put k "$1$long" > /dev/null
+    eventually "the watch to report '$1'" grep -q "=$1" "$CLUSTER_DIR/watch.out"
     kill -0 $holder || die "the lock is lost: $(cat "$CLUSTER_DIR/holder.log")"
 }
 works start
@@ -52,16 +52,16 @@ for prefix in 10.9.1. fd00:: 10.9.0.; do
     names $prefix
     cluster_start 1 2 3
     works "at$prefix"
-    wait_for 10 "the table to have the addresses" eval "conclave member list | grep -F ${prefix}3 > /dev/null"
+    eventually "the table to have the addresses" eval "conclave member list | grep -F ${prefix}3 > /dev/null"
 done
 
 say "clients cannot reach the leader"
-leader=$(cluster_leader)
+leader=$(a_leader)
 nft add table ip path
 nft add chain ip path in '{ type filter hook input priority 0; }'
 nft add rule ip path in ip daddr "10.9.0.$leader" udp sport != 7100 drop
 works relayed
-sleep 11 # longer than the leases
+sleep 21 # longer than the leases
 works still_relayed
 nft flush chain ip path in
 
@@ -83,17 +83,17 @@ nft add chain ip path back '{ type nat hook postrouting priority 100; }'
 nft add rule ip path out ip daddr 10.9.0.1 udp dport 7100 dnat to 10.9.1.1:7200
 nft add rule ip path back ip saddr 10.9.1.1 udp sport 7200 snat to 10.9.0.1:7100
 cluster_start 1
-wait_for 20 "node 1 to lead" eval 'conclave member lead 1 > /dev/null 2>&1'
+eventually "node 1 to lead" eval 'conclave member lead 1 > /dev/null 2>&1'
 works published
 
 [ ! -e "$CLUSTER_DIR/ran" ] || die "the waiter got the lock too early"
 kill $holder
-wait_for 15 "the waiter to get the lock" test -e "$CLUSTER_DIR/ran"
+eventually "the waiter to get the lock" test -e "$CLUSTER_DIR/ran"
 
 say "the watch says when it has lost the cluster"
 said() { [ "$(tail -n 1 "$CLUSTER_DIR/watch.out" | grep -c "$1")" = 1 ]; }
 cluster_stop 1 2 3
-wait_for 30 "the watch to say that it has lost the cluster" said 'lost contact'
+eventually "the watch to say that it has lost the cluster" said 'lost contact'
 cluster_start 1 2 3
-wait_for 30 "the watch to say that the cluster is back" said 'answers again'
+eventually "the watch to say that the cluster is back" said 'answers again'
 cluster_test_end

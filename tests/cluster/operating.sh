@@ -6,7 +6,7 @@
 #
 #   tests/cluster/operating.sh BUILD PAGE
 # shellcheck disable=SC2034,SC2317 # cluster_config reads the variables, and the page calls the functions
-CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB CLUSTER_IDLE=sleep
+CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB
 . "$(dirname "$0")/lib.sh"
 cluster_test_prepare "$1" udp
 page=$PWD/docs/operating/$2.md
@@ -25,17 +25,17 @@ scp() {
     sed -i "s|/var/lib/conclave/|$CLUSTER_DIR/host$host/|" "$(cluster_config_file "$host")"
 }
 start_witness() {
-    conclave put before 1 --timeout 20s > /dev/null
+    conclave put before 1 > /dev/null
     "$BIN/tests/cluster/witness" "$CONCLAVE_ENDPOINTS" witness > "$CLUSTER_DIR/witness.out" 2> "$CLUSTER_DIR/witness.log" &
     LEDGER=$!
-    wait_for 10 "the witness" [ -s "$CLUSTER_DIR/witness.out" ]
+    eventually "the witness" [ -s "$CLUSTER_DIR/witness.out" ]
 }
 systemctl() { # VERB conclave. As with Type=notify, a start returns when the node answers.
     [[ $1 != restart || $page != */secur* || -n $LEDGER ]] || start_witness
     [ "$1" = start ] || cluster_stop "$HOST"
     [ "$1" != stop ] || return 0
     cluster_start "$HOST"
-    wait_for 20 "node $HOST" answers "$(grep -oE "\b$HOST@[^, ]+" "$(cluster_config_file "$HOST")" | cut -d@ -f2)"
+    eventually "node $HOST" answers "$(grep -oE "\b$HOST@[^, ]+" "$(cluster_config_file "$HOST")" | cut -d@ -f2)"
 }
 answers() { conclave status -e "$1" --timeout 500ms > /dev/null 2>&1 || [ $? = 8 ]; } # 8: it needs credentials
 members_work() { conclave member list -w json | jq -e '.members | length == 3 and all(.role == "voter" and (.state == "works" or .state == "leads"))' > /dev/null; }
@@ -49,8 +49,8 @@ done
 CONCLAVE_ENDPOINTS=${net}1:7100,${net}2:7100,${net}3:7100
 if [ "$2" != security ]; then # that page begins without a cluster
     cluster_start 1 2 3
-    conclave put before 1 --timeout 20s > /dev/null
-    wait_for 10 "all nodes to have the same log" logs_are_equal
+    conclave put before 1 > /dev/null
+    eventually "all nodes to have the same log" logs_are_equal
 fi
 
 sed -n '/^```sh$/,/^```$/ { /^```/d; p }' "$page" | sed "s/10\.0\.0\./$net/g" > "$CLUSTER_DIR/commands"
@@ -61,7 +61,7 @@ cd "$CLUSTER_DIR" || exit
 
 [ -z "$LEDGER" ] || { kill -TERM "$LEDGER" && wait "$LEDGER" && cat witness.log; } || die "the witness: $(cat witness.log)"
 [ "$(conclave get before)" = 1 ] || die "the key is lost"
-wait_for 20 "three voters that work" members_work
+eventually "three voters that work" members_work
 healthy() { conclave status --check -e "$(conclave member list -w json | jq -r '[.members[].address] | join(",")')" > /dev/null 2>&1; }
-[ "$2" != members ] || wait_for 20 "status --check to pass without a restart" healthy
+[ "$2" != members ] || eventually "status --check to pass without a restart" healthy
 cluster_test_end

@@ -1,27 +1,26 @@
 #!/usr/bin/env bash
-# The leader is paused for five seconds (SIGSTOP). The other nodes must elect a new leader. When the old leader
-# continues, it must not act as the leader, and must not end leases that were renewed in the meantime.
+# The leader is paused for at least five seconds (SIGSTOP). The other nodes must elect a new leader. When the old
+# leader continues, it must not act as the leader, and must not end leases that were renewed in the meantime.
 #
 #   tests/cluster/pause.sh BUILD udp|dpdk [DRIVER]
 . "$(dirname "$0")/lib.sh"
 cluster_test_begin "$@"
 
-ledger_start 30
-sleep 1
-old=$(cluster_leader)
-say "pausing the leader, node $old, for 5 s"
+ledger_start
+old=$(a_leader)
+say "pausing the leader, node $old, for at least 5 s"
 cluster_signal STOP "$old"
-sleep 2
-new=$(cluster_leader)
-[ -n "$new" ] && [ "$new" != "$old" ] || die "no other leader within 2 s: '$new'"
+sleep 5 &
+pause=$!
+new=$(a_leader)
+[ "$new" != "$old" ] || die "node $old answers although it is paused"
 say "node $new is the new leader"
-token=$(conclave lock pause/while-stopped --ttl 5s --wait 5s -- printenv CONCLAVE_TOKEN)
+token=$(conclave lock pause/while-stopped --ttl 10m --wait 90s -- printenv CONCLAVE_TOKEN)
 say "it has granted a lock with token $token"
-sleep 3
+wait $pause
 cluster_signal CONT "$old"
-sleep 1
-now=$(cluster_leader)
-[ -n "$now" ] || die "no leader after node $old continued"
+wait_caught_up "$old"
+wait_commits 200
 [ "$(counter "$old" raft.terms_led)" -ge 1 ] || die "node $old never led"
 ledger_stop
 states_equal

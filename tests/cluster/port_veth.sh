@@ -8,28 +8,23 @@
 # Needs root for namespaces and devices; otherwise exits with status 77, which means "skipped" to meson. Creates its
 # own namespaces and removes them. Uses hugepages if 64 of 2 MiB are free, but does not reserve any.
 set -u
+. "$(dirname "$0")/isolate.sh"
+needs_root "raw devices"
 pingpong=${1:?usage: port_veth.sh BUILD/bench/pingpong}
 rounds=${ROUNDS:-3000}
-id=$$
-a=cpv$id-a b=cpv$id-b
+a=side-a b=side-b
 scratch=$(mktemp -d)
 server=
 failures=0
 export LIBXDP_SKIP_DISPATCHER=1
 
-skip() { echo "SKIPPED: port_veth: $*" >&2; rm -rf "$scratch"; exit 77; }
-[ "$(id -u)" = 0 ] || skip "needs root (network namespaces, raw devices)"
-ip netns add "$a" 2>/dev/null || skip "cannot create network namespaces"
-
 clean_up() {
   [ -n "$server" ] && kill "$server" 2>/dev/null && wait "$server" 2>/dev/null
-  ip netns del "$a" 2>/dev/null
-  ip netns del "$b" 2>/dev/null
-  rm -rf "$scratch" "/var/run/dpdk/cpv$id"? # EAL leaves its run-time directories behind
+  rm -rf "$scratch"
 }
 trap clean_up EXIT
 
-ip netns add "$b" || exit 1
+ip netns add "$a" && ip netns add "$b" || exit 1
 ip link add va netns "$a" type veth peer name vb netns "$b" || exit 1
 for ns in "$a" "$b"; do
   # Without IPv6, the link carries no other packets. Offloads stay on, because they produce partial checksums.
@@ -53,10 +48,11 @@ check() { # DESCRIPTION COMMAND...
 
 # Starts a server on 10.77.0.1:7000 in $a, and waits until it is ready.
 start_server() { # EAL arguments
+  : > "$scratch/server" # the line of the previous server must not count
   ip netns exec "$a" "$pingpong" serve --port dpdk --listen 10.77.0.1:7000 --eal "$1" \
     2> "$scratch/server" &
   server=$!
-  for _ in $(seq 100); do
+  for _ in $(seq 900); do
     grep -q 'pingpong: serving' "$scratch/server" && return 0
     kill -0 "$server" 2>/dev/null || break
     sleep 0.1
@@ -78,7 +74,7 @@ measure() { ip netns exec "$b" "$pingpong" measure --peer 10.77.0.1:7000 --round
 # Without a ping program, Python sends the ICMP packet.
 ping_node() {
   if command -v ping > /dev/null; then
-    ip netns exec "$b" ping -q -c 2 -W 1 -s "$1" 10.77.0.1
+    ip netns exec "$b" ping -q -c 2 -i 0.2 -w 60 -s "$1" 10.77.0.1
     return
   fi
   ip netns exec "$b" python3 - "$1" <<'PING'
@@ -89,7 +85,7 @@ def checksum(data):
     while total >> 16: total = (total & 0xffff) + (total >> 16)
     return ~total & 0xffff
 s = socket.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_ICMP)
-s.settimeout(1)
+s.settimeout(60)
 body = os.urandom(size)
 head = struct.pack("!BBHHH", 8, 0, 0, os.getpid() & 0xffff, 1)
 head = struct.pack("!BBHHH", 8, 0, checksum(head + body), os.getpid() & 0xffff, 1)
@@ -157,11 +153,13 @@ all_devices() { # LABEL EAL-ARGUMENTS, in which @ becomes a or b
     "${base//@/b} --vdev net_memif0,role=client,$memif"
 }
 
-nohuge="--no-huge -m 64 --no-pci --no-telemetry --file-prefix cpv$id@"
+nohuge="--no-huge -m 64 --no-pci --no-telemetry --file-prefix side-@"
 all_devices "no hugepages" "$nohuge"
 restart_after_kill "af_xdp" "${nohuge//@/a} --vdev net_af_xdp0,iface=va"
 restart_after_kill "af_packet" "${nohuge//@/a} --vdev net_af_packet0,iface=va"
-free=$(cat /sys/kernel/mm/hugepages/hugepages-2048kB/free_hugepages 2>/dev/null || echo 0)
+free_hugepages() { cat /sys/kernel/mm/hugepages/hugepages-2048kB/free_hugepages 2>/dev/null || echo 0; }
+[ "$(free_hugepages)" -lt 64 ] || lock_hugepages
+free=$(free_hugepages)
 if [ "$free" -ge 64 ]; then
   all_devices "2 MiB hugepages" "--in-memory -m 64 --no-pci --no-telemetry"
 else

@@ -14,9 +14,9 @@ conclave decide who me > /dev/null
 conclave lock held --ttl 10s -- sleep 600 > "$CLUSTER_DIR/holder.log" 2>&1 &
 holder=$!
 is_held() { [ "$(holder_token held)" != 0 ]; }
-wait_for 10 "the lock" is_held
+eventually "the lock" is_held
 token=$(conclave lock other -- sh -c 'echo $CONCLAVE_TOKEN')
-wait_for 10 "all nodes to have the same log" logs_are_equal
+eventually "all nodes to have the same log" logs_are_equal
 kept=$(a_follower)
 lost=$(seq 3 | grep -v "^$kept$")
 data=$CLUSTER_DIR/data$kept
@@ -39,7 +39,7 @@ sed 's/^/  /' "$CLUSTER_DIR/said"
 say "all nodes start, two of them with empty directories"
 cluster_start 1 2 3
 cluster_wait_leader
-wait_for 10 "the keys" keys_there
+eventually "the keys" keys_there
 [ "$(conclave get key50)" = "value 50" ] || die "key50 has another value"
 [ "$(conclave decided who)" = me ] || die "the decision is missing"
 now=$(conclave lock other -- sh -c 'echo $CONCLAVE_TOKEN')
@@ -47,7 +47,7 @@ now=$(conclave lock other -- sh -c 'echo $CONCLAVE_TOKEN')
 states_equal
 
 say "the old holder loses its lock, and the next one gets it only afterwards"
-conclave lock held --wait 30s -- grep -q lost "$CLUSTER_DIR/holder.log" ||
+conclave lock held --wait 90s -- grep -q lost "$CLUSTER_DIR/holder.log" ||
     die "the lock was not granted again, or its old holder had not stopped: $(cat "$CLUSTER_DIR/holder.log")"
 wait "$holder" && die "the old holder has ended with status 0"
 
@@ -57,7 +57,7 @@ cluster_stop "$node"
 mv "$CLUSTER_DIR/data$node" "$CLUSTER_DIR/new$node"
 mv "$CLUSTER_DIR/old$node" "$CLUSTER_DIR/data$node"
 cluster_start "$node"
-sleep 2
+give_time_to_elect "$node"
 conclave put key51 new > /dev/null
 [ "$(status_field "$node" leader)" = 0 ] || die "node $node has joined the new cluster with its old disk"
 cluster_stop "$node"
@@ -75,7 +75,8 @@ cluster_wait_leader
 [ "$(conclave get key51)" = new ] || die "the newest key is missing"
 conclave lock other --try -- true 2> "$CLUSTER_DIR/said" && die "a lock was granted during the lock-delay"
 grep -q 'closed after a restore' "$CLUSTER_DIR/said" || die "the refusal names no cause: $(cat "$CLUSTER_DIR/said")"
-expect 4 conclave lock other --wait 100ms -- true
+expect 4 conclave lock other --wait 2s -- true
 grep -q 'closed after a restore' "$CLUSTER_DIR/said" || die "the end of the wait names no cause: $(cat "$CLUSTER_DIR/said")"
-conclave status -w json | jq -e 'any(.problems[]; .kind == "locks_closed")' > /dev/null || die "status does not show the lock-delay"
+shows_delay() { conclave status -w json | jq -e 'any(.problems[]; .kind == "locks_closed")' > /dev/null; }
+eventually "status to show the lock-delay" shows_delay
 cluster_test_end

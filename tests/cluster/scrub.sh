@@ -4,7 +4,7 @@
 #
 #   tests/cluster/scrub.sh BUILD udp
 # shellcheck disable=SC2034 # read by cluster_config
-CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB CLUSTER_IDLE=sleep
+CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB
 . "$(dirname "$0")/lib.sh"
 cluster_test_prepare "$@"
 data=$CLUSTER_DIR/data3
@@ -18,16 +18,17 @@ repaired() { [ "$(counter 3 node.snapshots)" -gt "$snapshots" ] && [ "$(counter 
 must_repair() { # COMMAND that damages
     snapshots=$(counter 3 node.snapshots) found=$(counter 3 node.scrub_damage)
     "$@"
-    wait_for 20 "the repair" repaired
+    eventually "the repair" repaired
     cluster_stop 3
     expect 0 conclave doctor "$data"
     cluster_start 3
-    wait_for 20 "node 3 to catch up" caught_up 3
+    wait_caught_up 3
 }
 # The block of a batch in the middle of node 3's newest entries.
 damage_log() {
     local file end
     for i in $(seq 20); do conclave put late "$i" > /dev/null; done
+    eventually "all nodes to have the same log" logs_are_equal
     file=$(find "$data" -name 'wal-*' -printf '%T@ %p\n' | sort -n | tail -n 1 | cut -d' ' -f2)
     end=$({ conclave wal inspect "$file" -w json 2> /dev/null || true; } |
         jq '[.runs[] | select(.state == "intact")][-1] | (.offset + .bytes) / 4096')
@@ -37,7 +38,9 @@ damage_log() {
 damage_snapshots() { for file in "$data"/snapshot-?; do [ ! -s "$file" ] || damage "$file" 2; done; }
 
 put_values 600 > /dev/null
-[ "$(counter 3 node.scrub_passes)" -gt 0 ] && [ "$(counter 3 node.scrub_damage)" = 0 ] || die "the scrub does not run, or reports intact files"
+eventually "a snapshot on node 3" counter_above 3 node.snapshots 0
+eventually "a pass of the scrub" counter_above 3 node.scrub_passes "$(counter 3 node.scrub_passes)"
+[ "$(counter 3 node.scrub_damage)" = 0 ] || die "the scrub reports intact files"
 say "damage in the snapshot"
 must_repair damage_snapshots
 say "damage in the log"
@@ -49,7 +52,7 @@ expect 8 conclave doctor "$data"
 sed -i 's/^scrub = .*/scrub = 0s/' "$CLUSTER_DIR/node3.ini"
 cluster_stop 3
 cluster_start 3
-wait_for 20 "node 3 to catch up" caught_up 3
+wait_caught_up 3
 damage_log
 cluster_stop 3
 before=$(bytes_of "$data")
@@ -69,6 +72,8 @@ backup=$CLUSTER_DIR/backup
 cluster_hold door
 start_in_net "$BIN/client/conclave" watch late > "$CLUSTER_DIR/watch.out" 2>&1
 watcher=$!
+is_watched() { conclave put late 20 > /dev/null && grep -q late "$CLUSTER_DIR/watch.out"; }
+eventually "the watch to begin" is_watched
 expect 0 conclave snapshot save "$backup"
 expect 1 conclave snapshot save "$CLUSTER_DIR"
 expect 1 conclave snapshot save "$CLUSTER_DIR/absent/backup"
@@ -86,8 +91,8 @@ rm -r "$CLUSTER_DIR"/data?
 expect 14 conclave snapshot restore "$backup.damaged" --config "$CLUSTER_DIR/node1.ini"
 expect 0 conclave snapshot restore "$backup" --config "$CLUSTER_DIR/node1.ini" --drop-leases
 cluster_start 1 2 3
-[ "$(conclave get late --timeout 20s)" = 20 ] && [ "$(holder_token door)" = 0 ] || die "the key is missing, or the lock is there"
-wait_for 20 "the watch to end" eval "! kill -0 $watcher 2> /dev/null"
+[ "$(conclave get late)" = 20 ] && [ "$(holder_token door)" = 0 ] || die "the key is missing, or the lock is there"
+eventually "the watch to end" eval "! kill -0 $watcher 2> /dev/null"
 expect 12 wait $watcher
 states_equal
 cluster_test_end

@@ -14,7 +14,7 @@ denied() { # PERMISSION ARGUMENT...
     said "permission.*$1"
 }
 audited() { cat "$CLUSTER_DIR"/node*.log | grep -q -- "audit: $1"; }
-total() { conclave counters -w json | jq --arg name "$1" '[.nodes[].counters[$name] // 0] | add'; }
+total() { conclave counters --timeout "${CLUSTER_PATIENCE}s" -w json | jq --arg name "$1" '[.nodes[].counters[$name] // 0] | add'; }
 
 headline "a client without credentials is told how to get them"
 CONCLAVE_CREDENTIALS='' expect 8 conclave get x
@@ -54,11 +54,11 @@ for _ in 1 2 3 4; do # more than the three nodes have room for
     CONCLAVE_CREDENTIALS=$keys/alice.pem start_in_net "$BIN/client/conclave" watch team-a/1 2>> "$CLUSTER_DIR/watches"
     watchers+=($!)
 done
-wait_for 10 "the quota of watches" grep -q quota "$CLUSTER_DIR/watches"
+eventually "the quota of watches" grep -q quota "$CLUSTER_DIR/watches"
 kill "${watchers[@]}" 2> /dev/null || true
-wait_for 5 "the audit line of a denial" audited '"alice" at .* was denied put "team-b/1"'
+eventually "the audit line of a denial" audited '"alice" at .* was denied put "team-b/1"'
 conclave force-release team-b/lock --yes > /dev/null
-wait_for 5 "the audit line of a forced release" audited '"admin" at .*team-b/lock'
+eventually "the audit line of a forced release" audited '"admin" at .*team-b/lock'
 
 headline "certificates of another authority, with an intermediate one"
 (
@@ -74,28 +74,34 @@ headline "certificates of another authority, with an intermediate one"
 )
 conclave identity set spiffe://example.org/app team-a
 expect 8 as foreign get team-a/1
-wait_for 5 "the audit line of a handshake" audited 'refused the handshake of "spiffe://example.org/app"'
+eventually "the audit line of a handshake" audited 'refused the handshake of "spiffe://example.org/app"'
 for node in 1 2 3; do cat "$keys/root.crt" >> "$keys/node-$node/node.pem"; done # for the next start
 
 headline "a greedy client costs nobody a lease"
 conclave identity set greedy team-a --quota requests=200,keys=10
-CONCLAVE_CREDENTIALS=$keys/greedy.pem start_in_net "$BIN/client/conclave" lock team-a/own --ttl 1s -- sleep 4
+holds() { [ "$(holder_token "$1")" != 0 ]; }
+CONCLAVE_CREDENTIALS=$keys/greedy.pem start_in_net "$BIN/client/conclave" lock team-a/own --ttl 6s > "$CLUSTER_DIR/own.log"
 own=$!
-CONCLAVE_CREDENTIALS=$keys/alice.pem start_in_net "$BIN/client/conclave" lock team-a/lock --ttl 1s -- sleep 4
+CONCLAVE_CREDENTIALS=$keys/alice.pem start_in_net "$BIN/client/conclave" lock team-a/lock --ttl 6s > "$CLUSTER_DIR/other.log"
 other=$!
-seq -f 'put team-a/greedy%g x' 100000 |
-    CONCLAVE_CREDENTIALS=$keys/greedy.pem in_net timeout 3 "$BIN/client/conclave" shell > "$CLUSTER_DIR/said" 2>&1 || true
-said "quota"
-wait $own && wait $other || die "a lease was lost"
+for name in own other; do eventually "the lock in $name.log" grep -q '^[0-9]' "$CLUSTER_DIR/$name.log"; done
+seq -f 'put team-a/greedy%g x' 100000 > "$CLUSTER_DIR/flood"
+# shellcheck disable=SC2016 # without a redirection of its own, a background command reads /dev/null
+CONCLAVE_CREDENTIALS=$keys/greedy.pem start_in_net sh -c 'exec "$0" shell < "$1"' "$BIN/client/conclave" "$CLUSTER_DIR/flood" \
+    > "$CLUSTER_DIR/flood.log" 2>&1
+flood=$!
+eventually "the quota of keys" grep -q quota "$CLUSTER_DIR/flood.log"
+sleep 7 # longer than the leases
+kill -KILL $flood
+kill $own $other && wait $own && wait $other || die "a lease was lost"
 [ "$(total security.over_rate)" -gt 0 ] || die "the rate was not limited"
 
 headline "revoked credentials stop at once"
-CONCLAVE_CREDENTIALS=$keys/alice.pem start_in_net "$BIN/client/conclave" lock team-a/held --ttl 1s -- sleep 60 2> /dev/null
+CONCLAVE_CREDENTIALS=$keys/alice.pem start_in_net "$BIN/client/conclave" lock team-a/held --ttl 5s -- sleep 600 2> /dev/null
 holder=$!
-holds() { [ "$(holder_token team-a/held)" != 0 ]; }
-wait_for 10 "alice's lock" holds
+eventually "alice's lock" holds team-a/held
 conclave identity revoke alice
-conclave lock team-a/held --wait 10s -- true
+conclave lock team-a/held --wait 90s -- true
 ! wait $holder || die "the holder has not noticed it"
 expect 8 as alice get team-a/1
 said "revoked"
@@ -103,7 +109,7 @@ said "revoked"
 headline "roles survive a restart of all nodes, and garbage changes nothing"
 cluster_kill 1 2 3
 cluster_start 1 2 3
-[ "$(as greedy get team-a/2 --timeout 20s)" = "value of team-a/2" ] || die "the role is gone"
+[ "$(as greedy get team-a/2)" = "value of team-a/2" ] || die "the role is gone"
 expect 8 as alice get team-a/1
 expect 0 as foreign get team-a/1
 in_net python3 - "${ENDPOINTS%%,*}" << 'END'
@@ -114,7 +120,8 @@ for _ in range(3000):
     kind, length = chance.choice([(1, 200), (3, 48), (4, 280), (5, 80), (6, 24), (8, 32), (10, 1024), (12, 16)])
     out.sendto(b"CNCL\2" + bytes([kind, 0, 0]) + chance.randbytes(length - 8), (host, int(port)))
 END
-[ "$(total security.bad_ticket)" -gt 0 ] || die "the garbage has not arrived"
+garbage_has_arrived() { [ "$(total security.bad_ticket)" -gt 0 ]; }
+eventually "the garbage to arrive" garbage_has_arrived
 states_equal
 
 headline "secrets stay in their files"

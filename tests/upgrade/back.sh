@@ -8,7 +8,7 @@ upgrade_prepare "$@"
 
 old_start 1 2 3
 cluster_wait_leader
-ledger_start 80
+ledger_start
 for node in 1 2; do replace_node "$node" new; done
 many_operations "$NEW" there
 # The old nodes know no notes, so the client must do without.

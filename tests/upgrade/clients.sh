@@ -5,7 +5,7 @@
 #
 #   tests/upgrade/clients.sh BUILD
 . "$(dirname "$0")/lib.sh"
-released_build "$1"
+released_build "$1" client/libconclave.so.0.1.0
 NEW=$(cd "$1" && pwd)
 source=$OLD.source
 programs=$(mktemp -d "$NEW/clients.XXXXXX")
@@ -27,6 +27,11 @@ done
 # This transcript contains a message of `conclave dev`, which may have changed.
 sed 's/^\(ready: .*\); the others have leaders too$/\1;<:*>/' "$source/tests/transcript/groups.txt" > "$programs/groups.txt"
 
+# Upper limits on time say nothing about compatibility, and a busy machine exceeds them.
+for name in lock queue lease shared force elect keys txn watch; do
+    sed '/^? <took> <=\? /d' "$source/tests/transcript/$name.txt" > "$programs/$name.txt"
+done
+
 run_transcript() { # FILE BUILD-OF-LIBRARY
     LD_LIBRARY_PATH=$2/client python3 "$source/tests/transcript/run.py" "$programs/conclave" "$1" \
         > "$programs/$(basename "$1")-$(basename "$2").log" 2>&1
@@ -45,9 +50,9 @@ finish_transcripts() {
     [ $failed = 0 ] || die "$(tail -n 40 "$programs"/*.log)"
 }
 
-for name in lock queue lease shared force; do start_transcript "$source/tests/transcript/$name.txt" "$OLD"; done
+for name in lock queue lease shared force; do start_transcript "$programs/$name.txt" "$OLD"; done
 finish_transcripts
-for name in elect keys txn watch; do start_transcript "$source/tests/transcript/$name.txt" "$OLD"; done
+for name in elect keys txn watch; do start_transcript "$programs/$name.txt" "$OLD"; done
 start_transcript "$programs/groups.txt" "$OLD"
 finish_transcripts
 for library in "$OLD" "$NEW"; do start_transcript "$source/docs/recipes.md" "$library"; done

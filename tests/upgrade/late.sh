@@ -14,7 +14,7 @@ cluster_wait_leader
 put_many 4000 300
 old_start 3
 has_snapshot() { [ "$(counter 3 node.snapshots_received)" -gt 0 ]; }
-wait_for 30 "a snapshot for the old node" has_snapshot
+eventually "a snapshot for the old node" has_snapshot
 many_operations "$NEW" after
 states_equal
 cluster_test_end

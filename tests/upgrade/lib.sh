@@ -1,52 +1,49 @@
 # Functions for the upgrade tests; sourced by each of them. They run programs of the released commit, built from the
 # repository's history, together with those of this source tree.
 # shellcheck shell=bash disable=SC2034 # cluster_config reads these variables
-CLUSTER_SEGMENT=4MiB CLUSTER_LOG=512KiB CLUSTER_IDLE=sleep
+CLUSTER_SEGMENT=4MiB CLUSTER_LOG=512KiB
 . "$(dirname "${BASH_SOURCE[0]}")/../cluster/lib.sh"
-. scripts/lib.sh
 
 # Data directories, nodes and clients of these commits must always work with the current ones. Each has its
 # feature level. UPGRADE_FROM chooses one.
 declare -A RELEASES=([d195fb6e975a]=0 [abd53bb4f37a]=6)
 RELEASED=${UPGRADE_FROM:-d195fb6e975a}
 
-# Sets OLD to the build directory of the released commit. Builds it the first time, without optimization, in half a
-# minute.
-released_build() { # BUILD
+# Sets OLD to the build directory of the released commit. Builds its two programs and these targets, without
+# optimization, unless an earlier test has done that.
+released_build() { # BUILD [TARGET...]
     local home
     home=$(cd "$1" && pwd)/released
     OLD=$home/$RELEASED
     git cat-file -e "$RELEASED^{commit}" 2> /dev/null ||
         skip "this repository does not contain commit $RELEASED"
     mkdir -p "$home"
-    [ -e "$OLD/ready" ] || say "building commit $RELEASED"
     (
         flock 9
-        [ ! -e "$OLD/ready" ] || exit 0
-        rm -rf "$OLD.source" "$OLD"
-        mkdir "$OLD.source"
-        git archive "$RELEASED" | tar x -C "$OLD.source"
-        meson setup "$OLD" "$OLD.source" -Dpeers=disabled -Doptimization=0 -Ddebug=false &&
-            nice ninja -C "$OLD" dataplane/conclaved client/conclave client/libconclave.so.0.1.0 bench/load \
-                tests/cluster/ledger tests/cluster/exclusion &&
-            touch "$OLD/ready"
-    ) 9> "$home/lock" > "$home/log" 2>&1 || {
-        tail -n 20 "$home/log" >&2
-        die "commit $RELEASED could not be built: see $home/log"
+        if [ ! -e "$OLD/build.ninja" ]; then
+            rm -rf "$OLD.source" "$OLD"
+            mkdir "$OLD.source"
+            git archive "$RELEASED" | tar x -C "$OLD.source"
+            meson setup "$OLD" "$OLD.source" -Dpeers=disabled -Dbench=false -Doptimization=0 -Ddebug=false || exit
+        fi
+        ninja -C "$OLD" -j "$(nproc)" dataplane/conclaved client/conclave "${@:2}"
+    ) 9> "$OLD.lock" >> "$OLD.log" 2>&1 || {
+        tail -n 20 "$OLD.log" >&2
+        die "commit $RELEASED could not be built: see $OLD.log"
     }
 }
 
-upgrade_prepare() { # BUILD
-    released_build "$1"
+upgrade_prepare() { # BUILD [TARGET...]
+    released_build "$@"
     cluster_test_prepare "$1" udp
     NEW=$BIN
 }
 old_start() { BIN=$OLD cluster_start "$@"; }
-old_conclave() { in_net "$OLD/client/conclave" "$@"; }
+old_conclave() { BIN=$OLD conclave "$@"; }
 replace_node() { # NODE old|new: restarts it with the other release
     cluster_stop "$1"
     if [ "$2" = old ]; then old_start "$1"; else cluster_start "$1"; fi
-    wait_for 20 "node $1 to catch up" caught_up "$1"
+    wait_caught_up "$1"
 }
 
 # The feature level that each node reports. Nodes of level 0 don't report it.
@@ -64,7 +61,7 @@ level_has_risen() { conclave status -w json | jq -e "all(.nodes[]; (.level // 0)
 # Runs every kind of command that changes the state.
 many_operations() { # BUILD-OF-CLIENT WORD, which is part of all names
     sed "s/WORD/$2/g" tests/upgrade/operations.txt |
-        in_net "$1/client/conclave" shell > "$CLUSTER_DIR/operations.$2" 2>&1 || true
+        BIN=$1 conclave shell > "$CLUSTER_DIR/operations.$2" 2>&1 || true
     grep -q "^end of $2" "$CLUSTER_DIR/operations.$2" || {
         cat "$CLUSTER_DIR/operations.$2" >&2
         die "the client did not finish its operations"

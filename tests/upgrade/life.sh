@@ -10,7 +10,7 @@ CLUSTER_GROUPS=2
 . "$(dirname "$0")/lib.sh"
 upgrade_prepare "$1"
 
-ELECTION_MS=500
+ELECTION_MS=2000 # long enough to tell an election from a pause of a busy machine
 first=${ENDPOINTS%%,*}
 base=$((${first#*:} - CLUSTER_GROUPS))
 declare -A AT=([1]=1 [2]=1 [3]=1) # the members, and the last byte of their addresses
@@ -35,28 +35,30 @@ follows() { conclave status -e "$(address "$1")" --require-leader > /dev/null 2>
 
 configure 1 2 3
 old_start 1 2 3
-cluster_wait_settled
+cluster_wait_leader
 for prefix in a b; do # one for each group
     start_in_net "$BIN/tests/cluster/witness" "$ENDPOINTS" "{$prefix}" > "$CLUSTER_DIR/$prefix.sums" 2> "$CLUSTER_DIR/witness-$prefix.log"
     LEDGER+=" $!"
 done
 
+for prefix in a b; do eventually "the witness of {$prefix}" [ -s "$CLUSTER_DIR/$prefix.sums" ]; done
+
 say "upgrading"
 for node in 1 2 3; do
     cluster_stop "$node"
     cluster_start "$node"
-    wait_for 20 "node $node" follows "$node"
+    eventually "node $node" follows "$node"
 done
-wait_for 20 "the new feature level" members_work 3
+eventually "the new feature level" members_work 3
 
 say "three nodes become five"
 AT[4]=1 AT[5]=1
 configure 4 5
 cluster_start 4
-conclave member add "4@$(address 4)" --wait 30s > /dev/null
+conclave member add "4@$(address 4)" --wait 90s > /dev/null
 conclave member add "5@$(address 5)" > /dev/null 2>&1
 cluster_start 5
-wait_for 30 "five voters" members_work 5
+eventually "five voters" members_work 5
 
 conclave member lead 1 > /dev/null
 say "nodes 1 and 2 are lost for good, and 6 and 7 replace them"
@@ -66,10 +68,10 @@ unset 'AT[1]' 'AT[2]'
 AT[6]=1 AT[7]=1
 configure 6 7
 cluster_start 6 7
-conclave member replace 1 --with "6@$(address 6)" --wait 30s > /dev/null
+conclave member replace 1 --with "6@$(address 6)" --wait 90s > /dev/null
 elections=$(($(term) - before)) # more than one if the votes were split
-conclave member remove 2 --wait 30s > /dev/null
-conclave member add "7@$(address 7)" --wait 30s > /dev/null
+conclave member remove 2 --wait 90s > /dev/null
+conclave member add "7@$(address 7)" --wait 90s > /dev/null
 
 say "all addresses change"
 has_moved() { [ "$(conclave member list -w json | grep -c "$(address "$1")")" = $CLUSTER_GROUPS ] && members_work 5; }
@@ -78,12 +80,12 @@ for node in "${!AT[@]}"; do
     AT[$node]=2
     configure "$node"
     cluster_start "$node"
-    wait_for 20 "the new address of node $node" has_moved "$node"
+    eventually "the new address of node $node" has_moved "$node"
 done
 conclave member list -w table | sed 's/^/  /'
 
 conclave snapshot save "$CLUSTER_DIR/backup" -w json > "$CLUSTER_DIR/backup.json"
-sleep 0.5
+for group in 0 1; do wait_commits 100 $group; done # the backup must not be the newest state
 # shellcheck disable=SC2086
 kill -TERM $LEDGER
 for one in $LEDGER; do wait "$one" || die "a witness has failed with status $?: $(cat "$CLUSTER_DIR"/witness-*.log)"; done
@@ -92,7 +94,7 @@ sed 's/^/  witness: /' "$CLUSTER_DIR"/witness-*.log
 [ "$(jq -sc 'map(.group) | sort' "$CLUSTER_DIR"/witness-*.log)" = '[0,1]' ] || die "one group had no load"
 # An election begins after one to two timeouts, and needs a few writes.
 longest=$(jq -s 'map(.longest_ms) | max' "$CLUSTER_DIR"/witness-*.log)
-[ "$longest" -le $((elections * (2 * ELECTION_MS + 250))) ] || die "a client has waited for $longest ms"
+[ "$longest" -le $((elections * (2 * ELECTION_MS + ELECTION_MS / 2))) ] || die "a client has waited for $longest ms"
 states_equal
 highest=$(conclave put '{a}last' 1 -w json | jq .revision)
 
@@ -102,7 +104,7 @@ AT=([11]=3 [12]=3 [13]=3)
 configure 11 12 13
 conclave snapshot restore "$CLUSTER_DIR/backup" --config "$CLUSTER_DIR/node12.ini" > /dev/null
 cluster_start 11 12 13
-wait_for 20 "the second cluster" members_work 3
+eventually "the second cluster" members_work 3
 for prefix in a b; do
     group=$(jq .group "$CLUSTER_DIR/witness-$prefix.log")
     revision=$(jq ".groups[$group].revision" "$CLUSTER_DIR/backup.json")

@@ -1,24 +1,20 @@
-# Programs and data of the released commit work with those of this source tree. The first test builds that commit from
-# the repository's history, in half a minute. Without the history, all tests are skipped.
+# Programs and data of released commits work with those of this source tree. A test builds what it needs of such a
+# commit from the repository's history. Without the history, all tests are skipped.
+# Name: commit, seconds (with the build), whether only `./scripts/test --full` runs it, script, arguments.
 upgrade_tests = {
-  'clients': ['clients.sh'],
-  'back': ['back.sh'],
-  'opens': ['opens.sh'],
-  'life': ['life.sh'],
-  'late': ['late.sh'],
-  'followers_first': ['rolling.sh', 'followers'],
-  'leader_first': ['rolling.sh', 'leader'],
+  'followers_first': ['d195fb6e975a', 45, false, 'rolling.sh', ['followers']],
+  'leader_first': ['d195fb6e975a', 10, true, 'rolling.sh', ['leader']],
+  'clients': ['d195fb6e975a', 30, true, 'clients.sh', []],
+  'back': ['d195fb6e975a', 5, true, 'back.sh', []],
+  'opens': ['d195fb6e975a', 14, true, 'opens.sh', []],
+  'life': ['d195fb6e975a', 25, true, 'life.sh', []],
+  'late': ['d195fb6e975a', 10, true, 'late.sh', []],
+  'abd53bb_leader_first': ['abd53bb4f37a', 50, false, 'rolling.sh', ['leader']],
+  'abd53bb_followers_first': ['abd53bb4f37a', 10, true, 'rolling.sh', ['followers']],
+  'abd53bb_opens': ['abd53bb4f37a', 10, true, 'opens.sh', []],
 }
-foreach name, command : upgrade_tests
-  test('upgrade_' + name, find_program(command[0]),
-    args: [meson.project_build_root()] + (command.length() > 1 ? [command[1]] : []),
-    depends: [conclaved, conclave_cli, ledger, exclusion, witness, libconclave_shared],
-    suite: 'upgrade', timeout: 300, is_parallel: false)
-endforeach
-foreach name : ['opens', 'followers_first', 'leader_first']
-  command = upgrade_tests[name]
-  test('upgrade_abd53bb_' + name, find_program(command[0]),
-    args: [meson.project_build_root()] + (command.length() > 1 ? [command[1]] : []),
-    env: {'UPGRADE_FROM': 'abd53bb4f37a'}, depends: [conclaved, conclave_cli, ledger, exclusion],
-    suite: 'upgrade', timeout: 300, is_parallel: false)
+foreach name, row : upgrade_tests
+  test('upgrade_' + name, find_program(row[3]), args: [meson.project_build_root()] + row[4],
+    env: {'UPGRADE_FROM': row[0]}, depends: cluster_programs + [libconclave_shared],
+    suite: row[2] ? ['upgrade', 'full'] : 'upgrade', timeout: 900, priority: row[1])
 endforeach

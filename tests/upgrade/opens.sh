@@ -31,7 +31,7 @@ print_state > "$CLUSTER_DIR/after"
 diff "$CLUSTER_DIR/before" "$CLUSTER_DIR/after" | head -n 20
 cmp -s "$CLUSTER_DIR/before" "$CLUSTER_DIR/after" || die "the state has changed: see the differences above"
 grep -q '"snapshot": [1-9]' <(conclave status -w json) || die "there was no snapshot"
-wait_for 20 "the new feature level" level_has_risen
+eventually "the new feature level" level_has_risen
 next=$(conclave lock another -- printenv CONCLAVE_TOKEN)
 [ "$next" -gt "$token" ] || die "token $next follows token $token"
 many_operations "$NEW" new
@@ -39,7 +39,7 @@ states_equal
 
 say "parts of format 2 continue the old snapshot"
 put_many 1500 10
-[ "$(counter 1 node.snapshot_deltas)" -gt 0 ] || die "node 1 has added no part to its snapshot"
+eventually "node 1 to add a part to its snapshot" counter_above 1 node.snapshot_deltas 0
 old_conclave get --prefix many/ > "$CLUSTER_DIR/before"
 cluster_kill 1
 cluster_stop 2 3

@@ -5,11 +5,13 @@
 #
 #   tests/upgrade/rolling.sh BUILD followers|leader
 . "$(dirname "$0")/lib.sh"
-upgrade_prepare "$1"
+# With the followers first, the ledger and the lossy clients are those of the released commit.
+old_clients=()
+[ "$2" != followers ] || old_clients=(tests/cluster/ledger tests/cluster/exclusion)
+upgrade_prepare "$1" "${old_clients[@]}"
 
 old_start 1 2 3
-cluster_wait_leader
-leader=$(cluster_leader)
+leader=$(a_leader)
 mapfile -t order < <(printf '%s\n' 1 2 3 | grep -v "$leader")
 case $2 in
 followers) order+=("$leader") LEDGER_BUILD=$OLD ;;
@@ -17,7 +19,7 @@ leader) order=("$leader" "${order[@]}") LEDGER_BUILD=$NEW ;;
 *) die "the order is followers or leader, not '$2'" ;;
 esac
 
-BIN=$LEDGER_BUILD ledger_start 80
+BIN=$LEDGER_BUILD ledger_start
 many_operations "$OLD" before
 for node in "${order[@]}"; do
     say "upgrading node $node; node $(cluster_leader) leads"
@@ -28,7 +30,7 @@ for node in "${order[@]}"; do
     [ "$node" = "${order[-1]}" ] || ! level_has_risen || die "the level has risen while an old node runs: $(levels)"
     compare_states
 done
-wait_for 20 "the new feature level" level_has_risen
+eventually "the new feature level" level_has_risen
 say "feature levels: $(levels)"
 many_operations "$OLD" after
 lossy_clients "$LEDGER_BUILD"

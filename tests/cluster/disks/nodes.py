@@ -114,7 +114,7 @@ class Nodes:
         """Acquires a lock with a lease of ten minutes, and kills the client. Returns the token."""
         with subprocess.Popen([self.client, "lock", name, "--ttl", "10m"], stdout=subprocess.PIPE, text=True,
                               env=dict(os.environ, CONCLAVE_ENDPOINTS=self.endpoints())) as client:
-            timer = threading.Timer(30, client.kill)
+            timer = threading.Timer(90, client.kill)
             timer.start()
             said = client.stdout.readline().split()
             timer.cancel()

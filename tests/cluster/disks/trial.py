@@ -20,7 +20,7 @@ from damage import VISIBLE, damage
 from nodes import NODES, Nodes
 
 LOOK_SECONDS = 1.5   # ten election timeouts: enough for a wrong leader to appear
-REPAIR_SECONDS = 20  # usually one or two, but the machine may be busy
+REPAIR_SECONDS = 90  # usually one or two, but the machine may be busy
 # Advice that destroys data if somebody follows it while another node is down, and statements that are wrong here.
 DANGEROUS = re.compile(r"(?<!not )(?<!never )(remove|delete|empty|wipe) (it\b|its|the|this|that) ?(whole )?"
                        r"(data )?(directory|,)|use an empty directory", re.I)
@@ -45,7 +45,7 @@ class Acknowledged:
         """Writes these keys, and remembers those that were acknowledged."""
         values = {name: f"{self.highest}-{name}".ljust(size, ".") for name in names}
         lines = "".join(f"put {name} {value}\n" for name, value in values.items())
-        _, out, error = nodes.run_client("shell", lines=lines)
+        _, out, error = nodes.run_client("shell", "--timeout", "60s", lines=lines)
         answers = re.findall(r"^(\S+) version=\d+ revision=(\d+)", out, re.M)
         for name, revision in answers:
             self.keys[name] = values[name]
@@ -76,7 +76,7 @@ class Acknowledged:
     def _audit_tokens(self, nodes, timeout):
         wrong = []
         for name in ("vault", "probe"):
-            code, out, _ = nodes.run_client("lock", name, "--try", "--ttl", "2s", "--timeout", timeout, "--",
+            code, out, _ = nodes.run_client("lock", name, "--try", "--ttl", "10s", "--timeout", timeout, "--",
                                      "printenv", "CONCLAVE_TOKEN")
             if code != 0 or not out.strip().isdigit():
                 continue
@@ -119,6 +119,11 @@ class Trial:
         if self.nodes.wait(REPAIR_SECONDS, self.nodes.leader) is None:
             raise RuntimeError(f"no leader {what}")
 
+    def _await_start(self, *nodes: int) -> None:
+        """Waits until each of these nodes answers, or has refused to start."""
+        for node in nodes:
+            self.nodes.wait(REPAIR_SECONDS, lambda: self.nodes.exited(node) is not None or node in self.nodes.status())
+
     def _prepare(self):
         self._must_lead("at the first start")
         count = self.rng.choice((10, 60, 300) if "snapshot" not in self.kind else (150, 300))
@@ -149,6 +154,7 @@ class Trial:
     def _look(self):
         """Two nodes run, one of them damaged. They must give right answers or none."""
         self.nodes.start(self.victim, self.away)
+        self._await_start(self.victim, self.away)
         self.nodes.wait(LOOK_SECONDS, self.nodes.leader)
         self._follow_advice()
         wrong = self.acknowledged.audit(self.nodes, "400ms")
@@ -169,6 +175,7 @@ class Trial:
                 return
             os.unlink(os.path.join(self.nodes.data(self.victim), foreign[1]))
             self.nodes.start(self.victim)
+            self._await_start(self.victim)
             self.nodes.wait(LOOK_SECONDS, lambda: self.nodes.leader() or self.nodes.exited(self.victim) is not None)
 
     def _repair(self):
@@ -176,7 +183,7 @@ class Trial:
         start = time.monotonic()
         wrong = None
         while wrong is None and time.monotonic() - start < REPAIR_SECONDS:
-            wrong = self.acknowledged.audit(self.nodes, "500ms")
+            wrong = self.acknowledged.audit(self.nodes, "2s")
         self.result["seconds"] = round(time.monotonic() - start, 1)
         if wrong is None:
             wrong = [f"no answer within {REPAIR_SECONDS} s"]

@@ -1,7 +1,8 @@
 test('port_veth', find_program('../../cluster/port_veth.sh'), args: pingpong,
-  suite: 'cluster', timeout: 120, is_parallel: false)
-test('bench_growth', find_program('growth.sh'), args: meson.project_build_root(),
-  depends: [growth_client, conclaved, conclave_cli], suite: 'cluster', timeout: 300, is_parallel: false)
+  suite: 'cluster', timeout: 600, priority: 8)
+test('bench_growth', find_program('../../cluster/isolated'),
+  args: [files('growth.sh'), meson.project_build_root()],
+  depends: [growth_client, conclaved, conclave_cli], suite: ['cluster', 'full'], timeout: 600, priority: 10)
 test('bench_micro', find_program('micro.sh'), args: micro,
   suite: 'unit', timeout: 120)
 fake_node = executable('fake_node', 'fake_node.c',
