@@ -9,6 +9,7 @@ subdir('porcupine')
 subdir('fuzz')
 subdir('cluster')
 subdir('upgrade')
+subdir('formats')
 test('python', find_program('python/run.sh'), args: meson.project_build_root(),
   depends: [conclave_cli, python_native], suite: 'python', timeout: 180)
 test('pip', find_program('python/pip.sh'), args: meson.project_build_root(), suite: 'install', timeout: 400)

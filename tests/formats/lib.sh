@@ -1,0 +1,28 @@
+# The node that write.sh and opens.sh run; sourced by them after they have set FORMAT.
+# shellcheck shell=bash disable=SC2034 # cluster_config reads these variables
+CLUSTER_NODES=1 CLUSTER_SEGMENT=1MiB CLUSTER_LOG=64KiB
+# Objects have an owner only in a secure cluster. Each run makes new keys, so none are stored.
+[ "$FORMAT" -lt 5 ] || CLUSTER_SEALED=1
+. "$(dirname "${BASH_SOURCE[0]}")/../cluster/lib.sh"
+
+STORED=tests/formats/$FORMAT
+
+# Prints "FORMAT COMMIT" for each row of the first table in docs/storage-format.md.
+documented_formats() { sed -nE 's/^\| ([0-9]+) \| commit ([0-9a-f]{12}).*/\1 \2/p' docs/storage-format.md; }
+
+# Reads one command line from each line of the input, and prints {"ask": the line, "answer": its output} for each.
+answers() {
+    local line answer
+    while read -r line; do
+        # shellcheck disable=SC2086 # several arguments
+        answer=$(conclave $line -w json < /dev/null) || die "'conclave $line' has failed"
+        printf '{"ask": "%s", "answer": %s}\n' "$line" "$answer"
+    done
+}
+
+# Writes 20 values of 400 bytes. A few calls fill the log, so that the node takes a snapshot.
+put_filler() { # NUMBER: the first key
+    local number
+    for number in $(seq "$1" $(($1 + 19))); do printf 'put filler/%d %0400d\n' "$number" "$number"; done |
+        conclave shell > /dev/null
+}

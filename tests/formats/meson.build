@@ -1,0 +1,8 @@
+# Stored data of every format, written by the commit that introduced it (docs/storage-format.md).
+formats = ['1', '2', '3', '4', '5', '6']
+foreach format : formats
+  test('format_' + format, find_program('opens.sh'), args: [meson.project_build_root(), format],
+    depends: [conclaved, conclave_cli], suite: 'upgrade', timeout: 600, priority: 4)
+endforeach
+test('formats_complete', find_program('complete.sh'), args: [meson.project_build_root()] + formats,
+  depends: [conclaved, conclave_cli], suite: 'upgrade', timeout: 600)
