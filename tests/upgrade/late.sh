@@ -11,7 +11,8 @@ replace_node 1 new
 replace_node 2 new
 cluster_stop 3
 cluster_wait_leader
-put_many 4000 300
+# The old shell opens a connection for each line, and would often wait for the stopped node first.
+CONCLAVE_ENDPOINTS=$(endpoint 1),$(endpoint 2) put_many 4000 300
 old_start 3
 has_snapshot() { [ "$(counter 3 node.snapshots_received)" -gt 0 ]; }
 eventually "a snapshot for the old node" has_snapshot
