@@ -27,11 +27,13 @@ claim_ports() {
 [ $ISOLATED = 1 ] || claim_ports
 . scripts/cluster.sh
 
-# The command line, with a generous --timeout unless it has one. Verbs that ask every node keep their short default,
-# because they wait for nodes that are down.
+# The command line, with a generous --timeout unless it has one. Verbs that ask every node wait only STATUS_PATIENCE
+# seconds, because they also wait for nodes that are down.
+STATUS_PATIENCE=1
 conclave() {
     local patience=(--timeout "${CLUSTER_PATIENCE}s")
-    [[ $1 != status && $1 != counters && " $* " != *" --timeout "* ]] || patience=()
+    [[ $1 != status && $1 != counters ]] || patience=(--timeout "${STATUS_PATIENCE}s")
+    [[ " $* " != *" --timeout "* ]] || patience=()
     in_net "$BIN/client/conclave" "${patience[@]}" "$@"
 }
 eventually() { wait_for $CLUSTER_PATIENCE "$@"; } # DESCRIPTION COMMAND...

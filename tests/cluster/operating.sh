@@ -9,6 +9,7 @@
 CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB
 . "$(dirname "$0")/lib.sh"
 cluster_test_prepare "$1" udp
+STATUS_PATIENCE=10 # the pages ask only once
 page=$PWD/docs/operating/$2.md
 net=127.$((1 + $$ % 250)).$(($$ / 250 % 250)).
 
