@@ -11,7 +11,7 @@ witness = executable('witness', 'witness.c', dependencies: client_dep)
 # the suite 'full'.
 cluster_timeout = 600
 cluster_programs = [conclaved, conclave_cli, ledger, exclusion, witness]
-isolated = find_program('isolated')
+isolated = find_program('run_isolated.sh')
 
 # These run over kernel UDP, and over DPDK on veth.
 foreach name, seconds : {'kills': 10, 'groups': 10, 'pause': 8, 'exclusion': 11, 'garbage': 4, 'damage': 7,

@@ -3,6 +3,7 @@
 # the feature level of this source tree, because a new level can store new things.
 #
 #   tests/formats/complete.sh BUILD TESTED-FORMAT...
+# shellcheck disable=SC2034 # read by lib.sh
 FORMAT=0
 . "$(dirname "$0")/lib.sh"
 advice='see "Testing the formats" in docs/storage-format.md'

@@ -1,6 +1,6 @@
 test('port_veth', find_program('../../cluster/port_veth.sh'), args: pingpong,
   suite: 'cluster', timeout: 600, priority: 8)
-test('bench_growth', find_program('../../cluster/isolated'),
+test('bench_growth', find_program('../../cluster/run_isolated.sh'),
   args: [files('growth.sh'), meson.project_build_root()],
   depends: [growth_client, conclaved, conclave_cli], suite: ['cluster', 'full'], timeout: 600, priority: 10)
 test('bench_micro', find_program('micro.sh'), args: micro,
