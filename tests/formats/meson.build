@@ -2,7 +2,7 @@
 formats = ['1', '2', '3', '4', '5', '6']
 foreach format : formats
   test('format_' + format, find_program('opens.sh'), args: [meson.project_build_root(), format],
-    depends: [conclaved, conclave_cli], suite: 'upgrade', timeout: 600, priority: 4)
+    depends: [conclaved, conclave_cli], suite: 'upgrade', timeout: 600, priority: format.to_int() < 5 ? 4 : 10)
 endforeach
 test('formats_complete', find_program('complete.sh'), args: [meson.project_build_root()] + formats,
   depends: [conclaved, conclave_cli], suite: 'upgrade', timeout: 600)

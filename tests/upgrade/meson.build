@@ -8,7 +8,7 @@ upgrade_tests = {
   'back': ['d195fb6e975a', 5, true, 'back.sh', []],
   'opens': ['d195fb6e975a', 14, true, 'opens.sh', []],
   'life': ['d195fb6e975a', 25, true, 'life.sh', []],
-  'late': ['d195fb6e975a', 10, true, 'late.sh', []],
+  'late': ['d195fb6e975a', 20, true, 'late.sh', []],
   'abd53bb_leader_first': ['abd53bb4f37a', 50, false, 'rolling.sh', ['leader']],
   'abd53bb_followers_first': ['abd53bb4f37a', 10, true, 'rolling.sh', ['followers']],
   'abd53bb_opens': ['abd53bb4f37a', 10, true, 'opens.sh', []],
