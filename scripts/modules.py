@@ -17,7 +17,8 @@ MODULES: dict[str, tuple[str, str]] = {
     "include/conclave": ("access.h admin.h call.h dpdk.h election.h groups.h holders.h keys.h recipes.h trace.h "
                          "watch.h", "include"),
     "base": ("base.h clocks.h conclave_random.h logging.h standard_files.h", ""),
-    "protocol/wire": ("address.h conclave_wire.h conclave_ops.h members.h operations.h path.h wire.h", ""),
+    "protocol/wire": ("address.h conclave_wire.h conclave_ops.h feature_levels.h members.h operations.h path.h "
+                      "wire.h", ""),
     "protocol/names": ("names.h", "protocol/wire"),
     "security": ("acceptor.h authority.h cleanup.h dialer.h handshake.h", "protocol/wire"),
     "consensus/containers": ("carve.h index.h pack.h pool.h tree.h wheel.h", "protocol/wire"),

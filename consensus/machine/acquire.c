@@ -295,7 +295,7 @@ void lock_acquire_all(struct machine *m, const struct wire_request *request,
     if (reply->status != WIRE_OK) return;
     read_names(m, request, lease, &all);
     if ((reply->token = token_of_all(m, &all)) != 0) return;
-    uint32_t waiting = m->cluster.level > 0 ? find_waiting_together(m, &all) : 0;
+    uint32_t waiting = machine_has(m, FEATURE_WAIT_FOR_ALL) ? find_waiting_together(m, &all) : 0;
     if (waiting != 0) {
         repeat_request_for_all(m, &all, waiting, reply);
         return;

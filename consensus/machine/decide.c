@@ -24,7 +24,7 @@ static uint32_t seconds_of(uint64_t time_ns) { // never 0, which means "not forg
 // to know about decisions.
 void decision_set_limits(struct machine *m) {
     const struct machine_limits *agreed = &m->head.agreed;
-    bool own = m->cluster.level > 0;
+    bool own = machine_has(m, FEATURE_FORGET);
     m->pools[TABLE_KEY].limit =
         agreed->keys + (own ? min_u32(m->decisions, decisions_max(agreed->keys)) : 0);
     m->pools[TABLE_PIECE].limit =
@@ -82,7 +82,7 @@ uint16_t decision_reserve(struct machine *m, const struct key_change *change) {
     const struct machine_limits *agreed = &m->head.agreed;
     uint32_t pieces = label_pieces(change->name_length) + text_pieces(change->value_length);
     uint32_t tries = GO_AT_ONCE;
-    if (m->cluster.level == 0) return 0;
+    if (!machine_has(m, FEATURE_FORGET)) return 0;
     while (m->decisions >= decisions_max(agreed->keys) ||
            m->decided_pieces + pieces > decisions_max(agreed->pieces))
         if (tries-- == 0 || !drop_oldest_forgotten(m)) return WIRE_TABLE_DECISION;
@@ -123,8 +123,8 @@ bool restore_check_decision(const struct machine *m, const struct key *key) {
     if (key->version != 1 || key->lease != 0) return false;
     if (key->forgotten_s == 0)
         return key->modified == key->created && key->lease_prev == 0 && key->lease_next == 0;
-    return m->cluster.level > 0 && key->modified > key->created && key->value_length == 0 &&
-           key->forgotten_s <= seconds_of(m->in.header.head.time_ns);
+    return machine_has(m, FEATURE_FORGET) && key->modified > key->created &&
+           key->value_length == 0 && key->forgotten_s <= seconds_of(m->in.header.head.time_ns);
 }
 
 // Is the list of forgotten decisions intact, and does it contain all of them?

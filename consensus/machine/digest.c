@@ -14,7 +14,7 @@ static uint64_t session_digest(const struct machine *m, uint32_t slot) {
         digest = hash_bytes(digest, value, cached->value_length);
         cached->value = 0;
     }
-    if (m->cluster.level >= MACHINE_LEVEL_7)
+    if (machine_has(m, FEATURE_RETRY_NUMBERS))
         digest = hash_bytes(digest, session.executed, sizeof session.executed);
     return hash_bytes(digest + session.owner, &session, offsetof(struct session, owner));
 }
@@ -75,7 +75,7 @@ static uint64_t principal_digest(const struct machine *m, const struct principal
 
 uint64_t machine_digest(const struct machine *m) {
     uint64_t digest = hash_bytes(TABLES_FIRST, &m->head, sizeof m->head);
-    if (m->cluster.level > 0) digest = hash_bytes(digest, &m->cluster, sizeof m->cluster);
+    if (machine_has(m, FEATURE_BIRTH)) digest = hash_bytes(digest, &m->cluster, sizeof m->cluster);
     digest += m->closed_until_ns;
     if (m->members.version > 0) digest = hash_bytes(digest, &m->members, sizeof m->members);
     for (uint32_t t = 0; t < TABLES; t++) {

@@ -68,7 +68,8 @@ enum verdict { EXECUTE, EXECUTE_WITH_FULL_TABLES, REFUSE };
 
 static enum verdict judge(const struct machine *m, const struct wire_request *request) {
     if (!has_reached(m, 0)) return EXECUTE;
-    if (m->cluster.level < MACHINE_LEVEL_7) return frees_or_renews(request->op) ? EXECUTE : REFUSE;
+    if (!machine_has(m, FEATURE_GROWTH_RULES))
+        return frees_or_renews(request->op) ? EXECUTE : REFUSE;
     switch (request->op) {
     case WIRE_OP_ACCESS_CHANGE: // an operator must be able to lock out whoever has filled the disks
     case WIRE_OP_TXN:           // asks growth_allows_txn() when it knows its branch
@@ -101,7 +102,7 @@ void growth_open_session(struct machine *m, const struct wire_request *request,
     bool optional = (request->sequence & WIRE_SESSION_OPTIONAL) != 0;
     bool spare = !has_reached(m, optional ? MACHINE_SPARE_BYTES / 2 : MACHINE_SPARE_BYTES) ||
                  (!optional && m->pools[TABLE_SESSION].used < FEW_SESSIONS);
-    if (spare || m->cluster.level < MACHINE_LEVEL_7)
+    if (spare || !machine_has(m, FEATURE_GROWTH_RULES))
         session_open(m, request, reply);
     else
         execute_with_full_tables(m, request, reply, session_open);
@@ -109,7 +110,7 @@ void growth_open_session(struct machine *m, const struct wire_request *request,
 
 bool growth_allows_txn(struct machine *m, int64_t keys, int64_t pieces, uint32_t result_pieces) {
     int64_t more = keys * (int64_t)sizeof(struct key) + pieces * (int64_t)sizeof(struct piece);
-    if (m->cluster.level < MACHINE_LEVEL_7 || !has_reached(m, 0)) return true;
+    if (!machine_has(m, FEATURE_GROWTH_RULES) || !has_reached(m, 0)) return true;
     if (more > 0) return false;
     if (more + result_pieces * (int64_t)sizeof(struct piece) <= 0) return true;
     // One session frees more than the results of one transaction take.

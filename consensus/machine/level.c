@@ -10,6 +10,9 @@
 uint32_t machine_level(const struct machine *m) {
     return m->cluster.level;
 }
+bool machine_has(const struct machine *m, enum feature feature) {
+    return m->cluster.level >= feature;
+}
 uint64_t machine_birth(const struct machine *m) {
     return m->cluster.birth;
 }
@@ -24,7 +27,7 @@ uint64_t machine_number(const struct machine *m) {
 }
 
 uint32_t machine_level_of(const struct wire_request *request) {
-    if (request->head.flags != 0) return MACHINE_LEVEL_ACCESS;
+    if (request->head.flags != 0) return FEATURE_ACCESS;
     switch (request->op) { // operations with fields that need a higher level than the others
     case WIRE_OP_RANGE:
         return (request->mode & WIRE_RANGE_DECISIONS) != 0;
@@ -32,7 +35,7 @@ uint32_t machine_level_of(const struct wire_request *request) {
         return request->wait_ms != 0;
     case WIRE_OP_LEASE_GRANT:
     case WIRE_OP_LEASE_KEEPALIVE:
-        return request->value_length > 0 ? MACHINE_LEVEL_NOTES : 0;
+        return request->value_length > 0 ? FEATURE_NOTES : 0;
     case WIRE_OP_TICK:
         return request->value_length > 0;
     default:
@@ -41,12 +44,12 @@ uint32_t machine_level_of(const struct wire_request *request) {
 }
 
 enum machine_fault level_check(const struct wire_request *request) {
-    return request->level <= MACHINE_LEVEL_NEWEST ? MACHINE_FAULT_NONE : MACHINE_FAULT_LEVEL;
+    return request->level <= FEATURE_LEVEL_NEWEST ? MACHINE_FAULT_NONE : MACHINE_FAULT_LEVEL;
 }
 
 enum machine_fault level_check_members(const struct machine *m, uint8_t type, const void *data,
                                        uint32_t length) {
-    bool valid = type == RAFT_ENTRY_MEMBERS && m->cluster.level >= MACHINE_LEVEL_MEMBERS &&
+    bool valid = type == RAFT_ENTRY_MEMBERS && machine_has(m, FEATURE_MEMBERS) &&
                  members_are_sound(data, length);
     return valid ? MACHINE_FAULT_NONE : MACHINE_FAULT_ENTRY;
 }
@@ -55,7 +58,7 @@ enum machine_fault level_check_members(const struct machine *m, uint8_t type, co
 // before it asks for anything else, and at level 0 the last session is never removed. So without a
 // session no client has a number.
 static bool no_numbers_given(const struct machine *m) {
-    return m->cluster.level == 0 && m->pools[TABLE_SESSION].used == 0;
+    return !machine_has(m, FEATURE_BIRTH) && m->pools[TABLE_SESSION].used == 0;
 }
 
 void level_skip_numbers(struct machine *m, uint64_t skip, uint64_t complete_from) {
@@ -116,7 +119,6 @@ bool machine_acknowledged(const struct machine *m, uint16_t node, uint64_t *term
 }
 
 bool level_is_valid(const struct machine_cluster *cluster) {
-    return cluster->level > 0 && cluster->level <= MACHINE_LEVEL_NEWEST &&
-           (cluster->room_kib == 0 || cluster->level >= MACHINE_LEVEL_MEMBERS) &&
-           cluster->birth != 0;
+    return cluster->level >= FEATURE_BIRTH && cluster->level <= FEATURE_LEVEL_NEWEST &&
+           (cluster->room_kib == 0 || cluster->level >= FEATURE_STATE_LIMIT) && cluster->birth != 0;
 }

@@ -126,7 +126,7 @@ static enum machine_fault check_entry(struct machine *m, uint64_t index, uint64_
     if (!limits_known(m) || !command_valid(data, length)) return MACHINE_FAULT_ENTRY;
     const struct wire_request *request = data;
     // The cluster's feature level is too low for this request: older nodes could not apply it.
-    if (m->cluster.level < MACHINE_LEVEL_NEWEST && machine_level_of(request) > m->cluster.level)
+    if (m->cluster.level < FEATURE_LEVEL_NEWEST && machine_level_of(request) > m->cluster.level)
         return MACHINE_FAULT_ENTRY;
     if (wire_op_is_logged(request->op)) return MACHINE_FAULT_NONE;
     switch (request->op) {
@@ -296,9 +296,9 @@ void machine_apply(struct machine *m, uint64_t index, uint64_t term, uint64_t ti
     m->head.time_ns = time_ns;
     m->term = term;
     bool stamped = type == RAFT_ENTRY_COMMAND && ((const struct wire_head *)data)->flags != 0;
-    m->entry_hash = stamped                ? session_hash_stamped(data)
-                    : m->cluster.level > 0 ? hash_bytes(0, data, length)
-                                           : 0;
+    m->entry_hash = stamped                                 ? session_hash_stamped(data)
+                    : machine_has(m, FEATURE_COMMAND_MARKS) ? hash_bytes(0, data, length)
+                                                            : 0;
     if (type == RAFT_ENTRY_COMMAND) {
         execute_command(m, data, reply);
     } else if (type == RAFT_ENTRY_MEMBERS) {

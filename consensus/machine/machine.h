@@ -23,6 +23,7 @@
 
 #include "base.h"
 #include "conclave_ops.h"
+#include "feature_levels.h"
 
 // Clock rates differ by at most 1/1000 (e in docs/semantics.md). The cluster adds this to each TTL.
 #define MACHINE_DRIFT_DIVISOR 1000u
@@ -50,16 +51,12 @@ static_assert(sizeof(struct machine_limits) == WIRE_LIMITS_BYTES, "the value of 
 
 struct machine; // opaque
 
-// The feature level is the version of the replicated state. At level 0 the state machine behaves
-// exactly like the first release. RAISE_LEVEL raises the level when all nodes support the new one.
-// Until then, each node behaves exactly like an older one.
-#define MACHINE_LEVEL_NEWEST  7u
-#define MACHINE_LEVEL_DELTAS  3u // from here on, snapshots are packed and can have several parts
-#define MACHINE_LEVEL_MEMBERS 4u // from here on, the log has tables of members
-#define MACHINE_LEVEL_NOTES   5u // from here on, leases can have notes
-#define MACHINE_LEVEL_ACCESS                                                                       \
-    6u                     // from here on, there are roles and identities, and requests have stamps
-#define MACHINE_LEVEL_7 7u // several corrections, which docs/operating/upgrading.md lists
+// Older names for feature_levels.h, which dataplane/ and some tests still use.
+#define MACHINE_LEVEL_NEWEST  FEATURE_LEVEL_NEWEST
+#define MACHINE_LEVEL_DELTAS  FEATURE_SNAPSHOT_PARTS
+#define MACHINE_LEVEL_MEMBERS FEATURE_MEMBERS
+#define MACHINE_LEVEL_ACCESS  FEATURE_ACCESS
+#define MACHINE_LEVEL_7       FEATURE_UNHEARD_MEMBERS
 
 enum machine_fault {
     MACHINE_FAULT_NONE = 0,
@@ -193,7 +190,7 @@ struct machine_rebuild {
     uint64_t
         skip; // numbers continue so much higher, above all that the lost entries have given out
     // Nothing is granted for this time, because clients may hold locks that the state does not have.
-    // Unless it is 0, the cluster gets MACHINE_LEVEL_7.
+    // Unless it is 0, the cluster gets the level of FEATURE_CLOSED_LOCKS.
     uint32_t closed_ms;
 };
 void machine_rebuild_cluster(struct machine *machine, const struct machine_rebuild *rebuild);
@@ -232,7 +229,8 @@ uint64_t machine_applied(const struct machine *machine);     // log index of the
 // numbers. If a cluster is set up again, it gets a first number above all tokens that it has used
 // before.
 uint64_t machine_number(const struct machine *machine);
-uint32_t machine_level(const struct machine *machine);    // the cluster's feature level
+uint32_t machine_level(const struct machine *machine); // the cluster's feature level
+bool machine_has(const struct machine *machine, enum feature feature);
 uint64_t machine_birth(const struct machine *machine);    // the cluster's birth id; 0: none yet
 uint32_t machine_room_kib(const struct machine *machine); // see WIRE_OP_LIMIT_STATE
 const struct wire_members *machine_members(const struct machine *machine); // NULL: none yet

@@ -64,8 +64,8 @@ struct session {
     uint64_t last_index; // number of its newest command, including retries
     uint64_t last_ns;
     struct cached_reply replies[WIRE_SESSION_WINDOW]; // by sequence % window
-    uint64_t owner; // see WIRE_OWNER_BITS. Snapshots have it from MACHINE_LEVEL_ACCESS on
-    // Number of the entry that executed each of these commands. 0: that was before MACHINE_LEVEL_7.
+    uint64_t owner; // see WIRE_OWNER_BITS. Snapshots have it from FEATURE_ACCESS on
+    // Number of the entry that executed each of these commands. 0: that was before FEATURE_RETRY_NUMBERS.
     uint64_t executed[WIRE_SESSION_WINDOW];
 };
 static_assert(sizeof(struct session) == 48 + 48 * WIRE_SESSION_WINDOW, "no padding");
@@ -269,7 +269,7 @@ enum machine_table { // snapshots contain the tables in this order
 #define SNAPSHOT_CLOSED   0x54554853u
 #define SNAPSHOT_FORMAT_0 5u // at level 0
 #define SNAPSHOT_FORMAT_1 6u // from level 1 on
-#define SNAPSHOT_PACKED   7u // from MACHINE_LEVEL_DELTAS on
+#define SNAPSHOT_PACKED   7u // from FEATURE_SNAPSHOT_PARTS on
 #define SNAPSHOT_UNIT_MAX 16384u
 
 // A snapshot contains this much of the journal's newest events, so that clients can continue their
@@ -457,9 +457,9 @@ static inline const struct principal *principal_at(const struct machine *m, uint
 }
 // The part of a table's objects that snapshots have at this level.
 static inline uint32_t stored_bytes(const struct machine *m, uint32_t table, uint32_t level) {
-    if (table != TABLE_SESSION || level >= MACHINE_LEVEL_7) return m->pools[table].item_bytes;
-    return level < MACHINE_LEVEL_ACCESS ? (uint32_t)offsetof(struct session, owner)
-                                        : (uint32_t)offsetof(struct session, executed);
+    if (table != TABLE_SESSION || level >= FEATURE_RETRY_NUMBERS) return m->pools[table].item_bytes;
+    return level < FEATURE_ACCESS ? (uint32_t)offsetof(struct session, owner)
+                                  : (uint32_t)offsetof(struct session, executed);
 }
 
 // Functions take slots of objects, and return 0 if there is no such object. *_index() adds a
@@ -693,7 +693,7 @@ bool restore_admit_principal(struct machine *m, uint32_t slot);
 void principal_link_roles(struct machine *m); // of all identities, after roles have come or gone
 // Checks the owner of a restored object.
 static inline bool restore_check_owner(const struct machine *m, uint64_t owner) {
-    if (owner < WIRE_OWNER_FIRST) return owner == 0 || m->cluster.level >= MACHINE_LEVEL_ACCESS;
+    if (owner < WIRE_OWNER_FIRST) return owner == 0 || machine_has(m, FEATURE_ACCESS);
     return owner < WIRE_OWNER_FIRST + m->pools[TABLE_PRINCIPAL].limit && m->owners[owner].slot != 0;
 }
 static inline const struct owner *owner_of_stamp(const struct machine *m, uint32_t stamp) {

@@ -65,7 +65,7 @@ bool restore_admit_principal(struct machine *m, uint32_t slot) {
                   one->value_length == 0
             : one->kind <= WIRE_ACCESS_IDENTITY && one->value_length <= WIRE_VALUE_MAX &&
                   wire_principal_fits(one->kind, one->name_length, one->value, one->value_length);
-    if (!sound || m->cluster.level < MACHINE_LEVEL_ACCESS || number < WIRE_OWNER_FIRST ||
+    if (!sound || !machine_has(m, FEATURE_ACCESS) || number < WIRE_OWNER_FIRST ||
         number >= WIRE_OWNER_FIRST + m->pools[TABLE_PRINCIPAL].limit ||
         m->owners[number].slot != 0 ||
         principal_find(m, is_role(one), one->name, one->name_length) != 0)

@@ -23,7 +23,7 @@ static void disown_leases(struct machine *m) {
 
 void machine_rebuild_cluster(struct machine *m, const struct machine_rebuild *rebuild) {
     struct machine_cluster *cluster = &m->cluster;
-    uint32_t level = rebuild->closed_ms != 0 ? MACHINE_LEVEL_7 : 1;
+    uint32_t level = rebuild->closed_ms != 0 ? FEATURE_CLOSED_LOCKS : FEATURE_BIRTH;
     assert(rebuild->skip > m->pools[TABLE_LEASE].used &&
            rebuild->closed_ms <= MACHINE_CLOSED_MS_MAX);
     if (cluster->level < level) cluster->level = level;
@@ -51,6 +51,6 @@ uint64_t machine_closed_until(const struct machine *m) {
 
 bool restore_closed_until(struct machine *m, uint64_t until_ns) {
     m->closed_until_ns = until_ns;
-    return m->cluster.level >= MACHINE_LEVEL_7 && until_ns != 0 &&
+    return machine_has(m, FEATURE_CLOSED_LOCKS) && until_ns != 0 &&
            until_ns <= lease_deadline(m->in.header.head.time_ns, MACHINE_CLOSED_MS_MAX) + 1;
 }

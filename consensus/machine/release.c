@@ -56,7 +56,7 @@ __attribute__((noinline)) static void release_from_other_session(struct machine 
                                                                  uint32_t holder,
                                                                  struct machine_reply *reply) {
     struct lease *lease = lease_edit(m, claim_at(m, holder)->lease);
-    bool tells = m->cluster.level >= MACHINE_LEVEL_7;
+    bool tells = machine_has(m, FEATURE_RELEASE_NOTICES);
     reply->foreign = access_is_foreign(m->owner, lease->owner);
     reply->by_token = request->lease == 0;
     if (tells && reply->foreign) {

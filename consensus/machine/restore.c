@@ -37,7 +37,7 @@ static bool take_header(struct machine *m, const struct snapshot_stream_header *
 
 static bool take_cluster(struct machine *m, const struct machine_cluster *cluster) {
     m->in.expected = m->in.header.format == SNAPSHOT_PACKED ? SNAPSHOT_LINK : 0;
-    m->in.too_new = cluster->level > MACHINE_LEVEL_NEWEST;
+    m->in.too_new = cluster->level > FEATURE_LEVEL_NEWEST;
     m->cluster = *cluster;
     m->number = m->restored_number = m->in.header.head.applied + cluster->first_number;
     decision_set_max_limits(m); // until all decisions are here and their room is known
@@ -54,7 +54,7 @@ static bool take_link(struct snapshot_in *in, const struct snapshot_link *link) 
 
 static bool take_members(struct machine *m, const struct wire_members *members) {
     m->members = *members;
-    return m->cluster.level >= MACHINE_LEVEL_MEMBERS && members_are_sound(members, sizeof *members);
+    return machine_has(m, FEATURE_MEMBERS) && members_are_sound(members, sizeof *members);
 }
 
 static bool take_object(struct machine *m, const struct snapshot_mark *mark) {
@@ -62,7 +62,7 @@ static bool take_object(struct machine *m, const struct snapshot_mark *mark) {
     if (restore_is_live(m, mark->what, mark->slot) || !pool_put(pool, mark->slot, true))
         return false;
     memcpy(memset(pool_at(pool, mark->slot), 0, pool->item_bytes), mark + 1,
-           stored_bytes(m, mark->what, 0));
+           stored_bytes(m, mark->what, FEATURE_ORIGINAL));
     return true;
 }
 
@@ -90,7 +90,8 @@ static uint32_t unit_bytes(const struct machine *m, const struct snapshot_mark *
                  mark->what == SNAPSHOT_LINK;
     bool packed = in->header.format == SNAPSHOT_PACKED;
     if (in->expected != (opens ? mark->what : 0)) return 0;
-    if (mark->what < TABLES_FIRST) return packed ? 0 : bytes + stored_bytes(m, mark->what, 0);
+    if (mark->what < TABLES_FIRST)
+        return packed ? 0 : bytes + stored_bytes(m, mark->what, FEATURE_ORIGINAL);
     switch (mark->what) {
     case SNAPSHOT_HEAD:
         return bytes + (uint32_t)sizeof(struct snapshot_stream_header);

@@ -51,7 +51,7 @@ static bool admit_lease(struct machine *m, uint32_t slot) {
     bool valid = l->id > 0 && l->id <= m->number && l->ttl_ms >= WIRE_TTL_MS_MIN &&
                  l->ttl_ms <= WIRE_TTL_MS_MAX && l->delay_ms <= WIRE_DELAY_MS_MAX &&
                  l->deadline_ns <= lease_deadline(m->in.header.head.time_ns, l->ttl_ms) &&
-                 l->note_length <= (m->cluster.level >= MACHINE_LEVEL_NOTES ? WIRE_NOTE_MAX : 0) &&
+                 l->note_length <= (machine_has(m, FEATURE_NOTES) ? WIRE_NOTE_MAX : 0) &&
                  restore_check_text(m, l->note, text_pieces(l->note_length)) &&
                  lease_find(m, l->id) == 0 && restore_check_owner(m, l->owner);
     if (!valid) return false;

@@ -115,7 +115,7 @@ static bool cached_reply_is_valid(struct machine *m, const struct cached_reply *
                restore_check_text(m, cached->value, text_pieces(cached->value_length));
     if (cached->value_length != 0) return false;
     if (cached->op != WIRE_OP_DECIDE || cached->status != WIRE_OK) return cached->value == 0;
-    if (m->cluster.level > 0) return true; // from level 1 on, nothing uses `value`
+    if (machine_has(m, FEATURE_COMMAND_MARKS)) return true; // from level 1 on, nothing uses `value`
     return restore_is_live(m, TABLE_KEY, cached->value) &&
            key_at(m, cached->value)->label.space == WIRE_SPACE_DECISION &&
            key_at(m, cached->value)->created == cached->token;

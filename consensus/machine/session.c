@@ -176,7 +176,8 @@ static void add_current_claim(const struct machine *m, const struct wire_request
 
 static void cache_value(struct machine *m, const struct wire_request *request,
                         const struct machine_reply *reply, struct cached_reply *cached) {
-    if (request->op == WIRE_OP_DECIDE && reply->status == WIRE_OK && m->cluster.level == 0)
+    if (request->op == WIRE_OP_DECIDE && reply->status == WIRE_OK &&
+        !machine_has(m, FEATURE_COMMAND_MARKS))
         cached->value = key_find(m, WIRE_SPACE_DECISION, request + 1, request->name_length);
     if (request->op != WIRE_OP_TXN) return;
     cached->value = text_store(m, reply->value, reply->value_length);
@@ -188,7 +189,7 @@ static void cache_value(struct machine *m, const struct wire_request *request,
 static void reply_decision(struct machine *m, const struct wire_request *request,
                            const struct cached_reply *cached, struct machine_reply *reply) {
     uint32_t slot = cached->value;
-    if (m->cluster.level > 0)
+    if (machine_has(m, FEATURE_COMMAND_MARKS))
         slot = key_find(m, WIRE_SPACE_DECISION, request + 1, request->name_length);
     const struct key *key = slot != 0 ? key_at(m, slot) : NULL;
     if (key == NULL || key->created != cached->token || key->forgotten_s != 0)
@@ -280,6 +281,6 @@ void session_run(struct machine *m, const struct wire_request *request, struct m
         .detail = reply->detail,
         .command = command_mark(m),
     };
-    if (m->cluster.level >= MACHINE_LEVEL_7) *executed = m->number;
+    if (machine_has(m, FEATURE_RETRY_NUMBERS)) *executed = m->number;
     cache_value(m, request, reply, cached);
 }

@@ -9,8 +9,8 @@
 #define BYTES_PER_SLOT 64u
 
 static uint32_t format_of(uint32_t level) {
-    if (level >= MACHINE_LEVEL_DELTAS) return SNAPSHOT_PACKED;
-    return level > 0 ? SNAPSHOT_FORMAT_1 : SNAPSHOT_FORMAT_0;
+    if (level >= FEATURE_SNAPSHOT_PARTS) return SNAPSHOT_PACKED;
+    return level >= FEATURE_BIRTH ? SNAPSHOT_FORMAT_1 : SNAPSHOT_FORMAT_0;
 }
 
 struct machine_part machine_snapshot_begin(struct machine *m, const struct machine_merging *rules) {
@@ -66,7 +66,7 @@ static uint32_t write_object(struct machine *m, uint8_t *at, uint32_t room, uint
     struct pool_object object = next_object(&m->out, pool, budget);
     if (object.slot == 0) return 0;
     return write_unit(&m->out, at, m->out.table, object.slot, object.item,
-                      stored_bytes(m, m->out.table, 0));
+                      stored_bytes(m, m->out.table, FEATURE_ORIGINAL));
 }
 
 static uint32_t write_blocks(struct machine *m, uint8_t *at, uint32_t room, uint32_t *budget) {
@@ -132,7 +132,7 @@ uint32_t machine_snapshot_read(struct machine *m, void *buffer, uint32_t capacit
     if (out->ended) return 0;
     if (!out->begun) {
         written = write_unit(out, at, SNAPSHOT_HEAD, 0, &out->header, sizeof out->header);
-        if (out->cluster.level > 0)
+        if (out->cluster.level >= FEATURE_BIRTH)
             written += write_unit(out, at + written, SNAPSHOT_CLUSTER, 0, &out->cluster,
                                   sizeof out->cluster);
         if (out->header.format == SNAPSHOT_PACKED)

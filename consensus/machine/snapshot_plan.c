@@ -63,7 +63,7 @@ struct machine_part snapshot_plan(struct machine *m, const struct machine_mergin
     uint64_t events = out->events_end - out->events_first, whole_weight = state + events;
     uint64_t least = state / SMALLEST_SHARE + 1;
 
-    bool whole = rules == NULL || link->previous == 0 || m->cluster.level < MACHINE_LEVEL_DELTAS;
+    bool whole = rules == NULL || link->previous == 0 || !machine_has(m, FEATURE_SNAPSHOT_PARTS);
     if (whole || !rules->postpone || link->weight >= MERGE_AT_LATEST * whole_weight) {
         whole = whole || (rules->bytes > 0 && state <= changed + rules->bytes);
         uint64_t step = whole ? EVERYTHING : merge_step(m, rules, least);

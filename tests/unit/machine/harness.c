@@ -201,7 +201,7 @@ struct machine_reply lab_apply(struct lab *lab, const struct ask *ask) {
 }
 
 void lab_raise(struct lab *lab, uint64_t first_number) {
-    lab_raise_to(lab, MACHINE_LEVEL_NEWEST, first_number);
+    lab_raise_to(lab, FEATURE_LEVEL_NEWEST, first_number);
 }
 
 void lab_raise_to(struct lab *lab, uint32_t to, uint64_t first_number) {

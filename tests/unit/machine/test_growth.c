@@ -32,11 +32,11 @@ static int set_up_at(uint32_t level) {
 }
 
 static int set_up(void **state) {
-    return set_up_at(MACHINE_LEVEL_7);
+    return set_up_at(FEATURE_GROWTH_RULES);
 }
 
 static int set_up_older(void **state) {
-    return set_up_at(MACHINE_LEVEL_7 - 1);
+    return set_up_at(FEATURE_GROWTH_RULES - 1);
 }
 
 static int tear_down(void **state) {

@@ -81,7 +81,7 @@ static struct ask raise(uint64_t level, const struct wire_level *given) {
 static void a_level_that_this_release_does_not_know_stops_it(void **state) {
     static const struct wire_level given = {.birth = 5};
     struct lab *lab = lab_open(&limits);
-    struct ask ask = raise(MACHINE_LEVEL_NEWEST + 1, &given);
+    struct ask ask = raise(FEATURE_LEVEL_NEWEST + 1, &given);
     assert_stops(lab, &ask, MACHINE_FAULT_LEVEL);
     lab_close(lab);
 }
@@ -92,7 +92,7 @@ static void the_first_to_raise_it_gives_the_birth_id(void **state) {
     assert_int_equal(machine_birth(lab->machine), 0);
     lab_raise(lab, 0);
     uint64_t digest = machine_digest(lab->machine);
-    struct ask again = raise(MACHINE_LEVEL_NEWEST, &given);
+    struct ask again = raise(FEATURE_LEVEL_NEWEST, &given);
     lab_apply(lab, &again);
     assert_int_equal(machine_birth(lab->machine), LAB_BIRTH);
     assert_int_equal(machine_number(lab->machine), lab->index);

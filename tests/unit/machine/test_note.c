@@ -75,7 +75,7 @@ static void notes_need_their_level_and_have_a_limit(void **state) {
         ask->value = longest;
         ask->value_length = sizeof longest;
         command_build(&command, ask);
-        assert_int_equal(machine_level_of(&command.request), MACHINE_LEVEL_NOTES);
+        assert_int_equal(machine_level_of(&command.request), FEATURE_NOTES);
         assert_int_equal(wire_request_check(&command.request, command.request.head.length, false),
                          WIRE_BAD_REQUEST);
     }

@@ -61,7 +61,7 @@ static void older_nodes_get_what_they_can_read(void **state) {
     uint32_t whole = parts.stored;
     write_keys(1);
     assert_int_equal(store_part(lab), whole + PARTS_PADDING);
-    lab_raise_to(lab, MACHINE_LEVEL_DELTAS - 1, 0);
+    lab_raise_to(lab, FEATURE_SNAPSHOT_PARTS - 1, 0);
     assert_true(store_part(lab) > whole);
 }
 

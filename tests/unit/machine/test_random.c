@@ -817,7 +817,7 @@ static void end_life(struct life *l) {
 
 static void raise_level(struct life *l) {
     static const struct wire_level given = {.birth = LAB_BIRTH};
-    struct ask ask = {.op = WIRE_OP_RAISE_LEVEL, .amount = MACHINE_LEVEL_NEWEST, .value = &given};
+    struct ask ask = {.op = WIRE_OP_RAISE_LEVEL, .amount = FEATURE_LEVEL_NEWEST, .value = &given};
     ask.value_length = sizeof given;
     settle(l, lab_apply(l->lab, &ask));
 }

@@ -112,7 +112,7 @@ static struct lab *original(void) {
 // them free, and some decisions are forgotten.
 static struct lab *newer_original(void) {
     struct lab *lab = original();
-    lab_raise_to(lab, MACHINE_LEVEL_DELTAS - 1, 0);
+    lab_raise_to(lab, FEATURE_SNAPSHOT_PARTS - 1, 0);
     struct client client = client_open(lab);
     uint64_t lease = grant(lab, &client, 2000);
     struct ask ask = {.op = WIRE_OP_ACQUIRE_ALL,

@@ -215,7 +215,7 @@ static void a_release_by_another_client_is_told(void **state) {
 
 static void below_level_7_such_a_release_is_only_logged(void **state) {
     struct party *s = *state;
-    lab_raise_to(s->lab, MACHINE_LEVEL_7 - 1, 0);
+    lab_raise_to(s->lab, FEATURE_RELEASE_NOTICES - 1, 0);
     struct client other = client_open(s->lab);
     uint64_t token = must_hold(s->lab, &s->client, "x", s->lease[0]);
     assert_true(release(s->lab, &other, "x", token).by_token);

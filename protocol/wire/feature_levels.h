@@ -1,0 +1,41 @@
+// The features of the replicated state, and the feature level at which each one begins.
+//
+// During an upgrade, nodes of two releases apply the same log, and their states must stay equal. So
+// a feature takes effect only when the cluster has its level: ask machine_has(). The leader raises
+// the level when all nodes support it. The features of one release share a level, and the level of
+// a feature never changes. docs/operating/upgrading.md lists the levels for operators.
+#ifndef CONCLAVE_FEATURE_LEVELS_H
+#define CONCLAVE_FEATURE_LEVELS_H
+
+enum feature {
+    FEATURE_ORIGINAL = 0, // everything that the first release has
+
+    FEATURE_BIRTH = 1,         // the cluster stores its level, birth id and first number
+    FEATURE_ACKNOWLEDGED = 1,  // a TICK names the newest entry that each voter has acknowledged
+    FEATURE_WAIT_FOR_ALL = 1,  // ACQUIRE_ALL can wait
+    FEATURE_FORGET = 1,        // decisions have their own room, and can be listed and forgotten
+    FEATURE_SESSION_CLOSE = 1, // a client can close its session
+    FEATURE_COMMAND_MARKS = 1, // a session distinguishes commands that have the same sequence
+
+    FEATURE_RAISE = 2, // the operation RAISE
+
+    FEATURE_SNAPSHOT_PARTS = 3, // snapshots are packed, and can have several parts
+
+    FEATURE_MEMBERS = 4,     // the log has tables of members, and frames can have flags
+    FEATURE_STATE_LIMIT = 4, // the leader limits the state while disks are full
+
+    FEATURE_NOTES = 5, // leases can have notes
+
+    FEATURE_ACCESS = 6, // roles, identities and quotas; requests have stamps
+
+    FEATURE_RETRY_NUMBERS = 7,       // a retry gets the number of the entry that executed it
+    FEATURE_CLOSED_LOCKS = 7,        // a restored cluster can grant nothing for some time
+    FEATURE_RELEASE_NOTICES = 7,     // a holder learns that another client has released its grant
+    FEATURE_GROWTH_RULES = 7,        // full disks stop only what enlarges the state
+    FEATURE_EXACT_DECISION_ROOM = 7, // a refused decision adds no room for keys
+    FEATURE_UNHEARD_MEMBERS = 7,     // the id of a member that never ran stays free
+};
+
+#define FEATURE_LEVEL_NEWEST 7u // the highest level that this release supports
+
+#endif
