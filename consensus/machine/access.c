@@ -221,13 +221,3 @@ uint16_t machine_denial(const struct machine *m, const struct wire_request *requ
                ? 0
                : check_lease(m, stamp, request->lease);
 }
-
-// A command that needs a permission for its own name has no names in its value.
-__attribute__((flatten)) uint16_t access_command_denial(const struct machine *m,
-                                                        const struct wire_request *request) {
-    uint32_t stamp = request->head.flags, needs = wire_operation(request->op)->needs;
-    if (needs == 0) return machine_denial(m, request);
-    uint16_t denial = missing(m, stamp, needs, wire_request_space(request),
-                              (struct prefix){wire_request_name(request), request->name_length});
-    return denial != 0 || request->lease == 0 ? denial : check_lease(m, stamp, request->lease);
-}

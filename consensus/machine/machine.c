@@ -207,7 +207,7 @@ static void execute_client_command(struct machine *m, const struct wire_request 
 
 static void execute_if_allowed(struct machine *m, const struct wire_request *request,
                                struct machine_reply *reply) {
-    uint16_t denial = m->owner >= WIRE_OWNER_FIRST ? access_command_denial(m, request) : 0;
+    uint16_t denial = m->owner >= WIRE_OWNER_FIRST ? machine_denial(m, request) : 0;
     if (denial != 0) {
         access_deny(reply, denial);
     } else if (m->cluster.room_kib != 0) {

@@ -723,8 +723,6 @@ static inline uint16_t access_check_stamp(const struct machine *m, uint32_t stam
                  owner_of_stamp(m, stamp)->stamp == stamp;
     return valid ? 0 : WIRE_DENIED_IDENTITY;
 }
-// Like machine_denial(), but faster. For a command with the valid stamp of an identity with roles.
-uint16_t access_command_denial(const struct machine *m, const struct wire_request *request);
 // Objects from unsealed requests belong to all identities, and such requests may use all objects.
 static inline bool access_is_foreign(uint32_t caller, uint64_t owner) {
     return caller != owner && caller != 0 && owner != 0;
