@@ -9,22 +9,9 @@ static bool is_limited(uint32_t stamp) {
     return stamp != 0 && wire_stamp_owner(stamp) != WIRE_OWNER_ADMINISTRATOR;
 }
 
-static inline bool same_part(const uint8_t *a, const uint8_t *b, uint32_t at, uint32_t bytes) {
-    return memcmp(a + at, b + at, bytes) == 0; // `bytes` is constant, so this is no call
-}
-
-// Every node does this for every command. A call of memcmp() would cost more than the comparison.
-static inline bool begins_with(struct prefix text, struct prefix prefix) {
-    const uint8_t *a = text.bytes, *b = prefix.bytes;
-    uint32_t length = prefix.length, at = 0;
-    if (text.length < length) return false;
-    if (length >= 8) {
-        while (at < length - 8 && same_part(a, b, at, 8)) at += 8;
-        return at >= length - 8 && same_part(a, b, length - 8, 8);
-    }
-    if (length >= 4) return same_part(a, b, 0, 4) && same_part(a, b, length - 4, 4);
-    while (at < length && a[at] == b[at]) at++;
-    return at == length;
+static bool has_prefix(struct prefix text, struct prefix prefix) {
+    return prefix.length == 0 ||
+           (text.length >= prefix.length && memcmp(text.bytes, prefix.bytes, prefix.length) == 0);
 }
 
 static struct prefix prefix_of(const struct wire_rule *rule) {
@@ -50,7 +37,7 @@ static uint32_t permissions_of(const struct wire_rule *rule, uint8_t space) {
 static uint16_t missing(const struct machine *m, uint32_t stamp, uint32_t needed, uint8_t space,
                         struct prefix name) {
     EACH_RULE(m, stamp, rule) {
-        if (begins_with(name, prefix_of(rule)) && (needed &= ~permissions_of(rule, space)) == 0)
+        if (has_prefix(name, prefix_of(rule)) && (needed &= ~permissions_of(rule, space)) == 0)
             return 0;
     }
     return (uint16_t)(needed & -needed);
@@ -73,9 +60,9 @@ bool machine_may_read(const struct machine *m, uint32_t stamp, uint8_t space, co
 static uint32_t add_part(struct prefix *parts, uint32_t count, struct prefix part) {
     uint32_t at = 0, kept = 0;
     for (uint32_t i = 0; i < count; i++)
-        if (begins_with(part, parts[i])) return count;
+        if (has_prefix(part, parts[i])) return count;
     for (uint32_t i = 0; i < count; i++) {
-        if (begins_with(parts[i], part)) continue;
+        if (has_prefix(parts[i], part)) continue;
         at += memcmp(parts[i].bytes, part.bytes,
                      part.length < parts[i].length ? part.length : parts[i].length) < 0;
         parts[kept++] = parts[i];
@@ -91,7 +78,7 @@ uint32_t access_readable(const struct machine *m, uint32_t stamp, uint8_t space,
     parts[0] = prefix;
     if (machine_may_read(m, stamp, space, prefix.bytes, prefix.length)) return 1;
     EACH_RULE(m, stamp, rule) {
-        if (permissions_of(rule, space) & WIRE_MAY_READ && begins_with(prefix_of(rule), prefix))
+        if (permissions_of(rule, space) & WIRE_MAY_READ && has_prefix(prefix_of(rule), prefix))
             count = add_part(parts, count, prefix_of(rule));
     }
     return count;
@@ -102,7 +89,7 @@ static uint16_t missing_for_prefix(const struct machine *m, uint32_t stamp, uint
                                    struct prefix prefix) {
     EACH_RULE(m, stamp, rule) {
         if (permissions_of(rule, space) & WIRE_MAY_READ &&
-            (begins_with(prefix, prefix_of(rule)) || begins_with(prefix_of(rule), prefix)))
+            (has_prefix(prefix, prefix_of(rule)) || has_prefix(prefix_of(rule), prefix)))
             return 0;
     }
     return WIRE_MAY_READ;

@@ -4,28 +4,6 @@
 #include "machine/hash.h"
 #include "machine/machine_internal.h"
 
-// Copies the first and the last `size` bytes. They may overlap.
-static inline void copy_ends(uint8_t *to, const uint8_t *from, size_t length, size_t size) {
-    memcpy(to, from, size);
-    memcpy(to + length - size, from + length - size, size);
-}
-
-// For up to 64 bytes. That takes fewer instructions than a call of memcpy().
-static inline void copy_short(uint8_t *to, const uint8_t *from, size_t length) {
-    if (length >= 32)
-        copy_ends(to, from, length, 32);
-    else if (length >= 16)
-        copy_ends(to, from, length, 16);
-    else if (length >= 8)
-        copy_ends(to, from, length, 8);
-    else if (length >= 4)
-        copy_ends(to, from, length, 4);
-    else if (length >= 2)
-        copy_ends(to, from, length, 2);
-    else if (length == 1)
-        *to = *from;
-}
-
 static const struct piece *piece_at(const struct machine *m, uint32_t slot) {
     return pool_at(&m->pools[TABLE_PIECE], slot);
 }
@@ -37,8 +15,7 @@ uint32_t text_store(struct machine *m, const void *bytes, uint32_t length) {
         assert(slot != 0 && "the caller has checked that there is room");
         struct piece *piece = pool_at(&m->pools[TABLE_PIECE], slot);
         *piece = (struct piece){0};
-        copy_short(piece->bytes, (const uint8_t *)bytes + done,
-                   min_u32(length - done, PIECE_BYTES));
+        memcpy(piece->bytes, (const uint8_t *)bytes + done, min_u32(length - done, PIECE_BYTES));
         *link = slot;
         link = &piece->next;
     }
@@ -57,8 +34,7 @@ uint32_t text_replace(struct machine *m, uint32_t first, const void *bytes, uint
     uint32_t *link = &first, done = 0;
     for (; done < length && *link != 0; done += PIECE_BYTES) {
         struct piece *piece = pool_edit(&m->pools[TABLE_PIECE], *link);
-        copy_short(piece->bytes, (const uint8_t *)bytes + done,
-                   min_u32(length - done, PIECE_BYTES));
+        memcpy(piece->bytes, (const uint8_t *)bytes + done, min_u32(length - done, PIECE_BYTES));
         link = &piece->next;
     }
     text_free(m, *link);
@@ -80,7 +56,7 @@ bool text_equals(const struct machine *m, uint32_t first, const void *bytes, uin
 void text_copy(const struct machine *m, uint32_t first, void *out, uint32_t length) {
     for (uint32_t done = 0; done < length; done += PIECE_BYTES) {
         const struct piece *piece = piece_at(m, first);
-        copy_short((uint8_t *)out + done, piece->bytes, min_u32(length - done, PIECE_BYTES));
+        memcpy((uint8_t *)out + done, piece->bytes, min_u32(length - done, PIECE_BYTES));
         first = piece->next;
     }
 }
@@ -125,12 +101,12 @@ void label_store(struct machine *m, struct label *label, uint64_t hash, uint8_t 
     label->hash = (uint32_t)hash;
     label->space = space;
     label->length = (uint8_t)length;
-    copy_short(label->bytes, name, here);
+    memcpy(label->bytes, name, here);
     if (length > here) label->more = text_store(m, (const uint8_t *)name + here, length - here);
 }
 
 void label_copy(const struct machine *m, const struct label *label, uint8_t out[WIRE_NAME_MAX]) {
     uint32_t here = label_here(label->length);
-    copy_short(out, label->bytes, here);
+    memcpy(out, label->bytes, here);
     if (label->more != 0) text_copy(m, label->more, out + here, label->length - here);
 }
