@@ -94,12 +94,6 @@ static inline uint32_t index_distance(uint32_t hash) {
     return hash * 0x9e3779b1u >> 7 | 1;
 }
 
-// Loads the second bucket of a search into the cache, if there may be one.
-static inline void index_prefetch_beside(const struct index *index, uint32_t hash) {
-    if (index_home(index, hash)->words[0] >= INDEX_PASSED)
-        prefetch(index_home(index, hash + index_distance(hash)));
-}
-
 // For objects that are not at their preferred place: see index.c.
 struct index_at index_beside(const struct index *index, uint32_t hash, struct index_at after);
 void index_add_beside(struct index *index, uint32_t hash, uint32_t slot);

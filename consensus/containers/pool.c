@@ -3,10 +3,6 @@
 
 #include "containers/carve.h"
 
-// A scan loads objects into the cache this many groups ahead. Changed objects are far apart, so the
-// CPU does not do that by itself.
-#define PREFETCH_GROUPS 4u
-
 static size_t groups_up_to(uint32_t slot) {
     return (size_t)slot / POOL_GROUP + 1;
 }
@@ -104,12 +100,6 @@ bool pool_select_more(struct pool *pool, uint32_t *group, uint64_t *bytes, uint6
     return true;
 }
 
-static void prefetch_group(const struct pool *pool, size_t group) {
-    if (group * POOL_GROUP >= pool->scan_end || pool->selected[group].any == UINT64_MAX) return;
-    for (uint64_t bits = pool->selected[group].any; bits != 0; bits &= bits - 1)
-        pool_prefetch(pool, group * POOL_GROUP + (size_t)__builtin_ctzll(bits));
-}
-
 static struct pool_object object_of(const struct pool *pool, uint32_t slot, const void *item) {
     return (struct pool_object){
         slot, (pool->selected[slot / POOL_GROUP].whole & pool_bit(slot)) != 0, item};
@@ -126,7 +116,6 @@ struct pool_object pool_scan(struct pool *pool, uint32_t *budget) {
         // A slot that has changed during this scan was returned as a copy.
         uint64_t bits = (pool->selected[group].any & ~pool->groups[group].changed.any) >> skip;
         --*budget;
-        if (skip == 0) prefetch_group(pool, group + PREFETCH_GROUPS);
         if (bits != 0) {
             uint32_t slot = pool->scan_next + (uint32_t)__builtin_ctzll(bits);
             pool->scan_next = slot + 1;

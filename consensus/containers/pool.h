@@ -77,18 +77,6 @@ static inline bool pool_is_live(const struct pool *pool, uint32_t slot) {
     return pool->groups[slot / POOL_GROUP].live >> slot % POOL_GROUP & 1;
 }
 
-// gcc removes calls of functions that only prefetch. The empty statement prevents that.
-static inline void prefetch(const void *memory) {
-    __builtin_prefetch(memory);
-    __asm__ volatile("");
-}
-
-// Loads an object into the cache. Slot 0 does no harm.
-static inline void pool_prefetch(const struct pool *pool, size_t slot) {
-    prefetch(pool->items + slot * pool->item_bytes);
-    prefetch(pool->items + (slot + 1) * pool->item_bytes - 1);
-}
-
 static inline void pool_set_high(struct pool *pool, uint32_t slot) {
     __atomic_store_n(&pool->high, slot, __ATOMIC_RELAXED);
 }

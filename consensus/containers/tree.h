@@ -106,9 +106,8 @@ struct tree_builder {
 
 // A few bytes of a name, from byte `from` on, as a number that sorts like the name.
 uint64_t tree_window(const void *name, uint32_t length, uint32_t from);
-// Returns tree_window() of the name in `slot`. It may prefetch the name in slot `soon`.
-typedef uint64_t (*tree_window_fn)(const void *context, uint32_t slot, uint32_t from,
-                                   uint32_t soon);
+// Returns tree_window() of the name in `slot`.
+typedef uint64_t (*tree_window_fn)(const void *context, uint32_t slot, uint32_t from);
 void tree_build_begin(struct tree_builder *builder, struct tree *tree, struct tree_entry *entries,
                       uint32_t count);
 // Handles ranges with `budget` entries in total, but at least one range. False: the tree is complete.

@@ -8,7 +8,6 @@
 #include "containers/tree.h"
 
 #define WINDOW_BYTES 7u // with 9 bits each, see tree_side()
-#define NAMES_AHEAD  8u
 
 uint64_t tree_window(const void *name, uint32_t length, uint32_t from) {
     uint64_t window = 0;
@@ -44,11 +43,9 @@ static void next_window(struct tree_range *range, tree_window_fn window, const v
     struct tree_entry *entries = range->entries;
     range->from += WINDOW_BYTES;
     assert(range->from < TREE_DEPTH && "all names are different");
-    range->used.window = window(context, range->used.slot, range->from, range->used.slot);
-    for (uint32_t i = 0; i < range->count; i++) {
-        uint32_t soon = i + NAMES_AHEAD < range->count ? i + NAMES_AHEAD : i;
-        entries[i].window = window(context, entries[i].slot, range->from, entries[soon].slot);
-    }
+    range->used.window = window(context, range->used.slot, range->from);
+    for (uint32_t i = 0; i < range->count; i++)
+        entries[i].window = window(context, entries[i].slot, range->from);
 }
 
 // Moves the entries without this bit to the front, and returns their number. The loop has no branch,

@@ -67,7 +67,6 @@ bool block_read(struct machine *m, const struct snapshot_block *block, uint32_t 
         if (!pool_put(pool, slot, live)) return false;
         if (extends) memset(pool_at(pool, slot), 0, pool->item_bytes);
         records[i] = (uint8_t *)pool_at(pool, slot) + block->offset;
-        pool_prefetch(pool, slot);
     }
     end = unpack_objects(end, records, block->records, block->bytes);
     return (end - (const uint8_t *)block + 7) / 8 * 8 == length;

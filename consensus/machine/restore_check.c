@@ -5,8 +5,7 @@
 // hash is right, but the damage must not spread to this node.
 #include "machine/machine_internal.h"
 
-#define STEP_SLOTS  2048u // about 100 us
-#define SLOTS_AHEAD 16u   // distance of prefetches
+#define STEP_SLOTS 2048u // about 100 us
 
 // ---------------------------------------------------------------- single objects
 
@@ -174,19 +173,6 @@ static const struct pass {
 };
 #define PASSES (sizeof passes / sizeof passes[0])
 
-// What the check of this object will read apart from the object.
-static void prefetch_related(const struct machine *m, enum machine_table table, uint32_t slot) {
-    if (table == TABLE_KEY) {
-        const struct key *key = key_at(m, slot);
-        prefetch(index_home(&m->keys, key->label.hash));
-        if (key->value <= m->pools[TABLE_PIECE].high)
-            prefetch(m->pools[TABLE_PIECE].items + key->value * sizeof(struct piece));
-    }
-    if (table == TABLE_LOCK) prefetch(index_home(&m->locks, lock_at(m, slot)->label.hash));
-    if (table == TABLE_CLAIM)
-        prefetch(index_home(&m->claims, index_hash_id(&m->claims, claim_at(m, slot)->id)));
-}
-
 // Returns the number of slots that it has seen, at most `budget`.
 static uint32_t continue_pass(struct machine *m, uint32_t budget) {
     struct snapshot_in *in = &m->in;
@@ -195,10 +181,6 @@ static uint32_t continue_pass(struct machine *m, uint32_t budget) {
     uint32_t seen = 0;
     for (; seen < budget && in->checked < pool->high && !in->bad; seen++) {
         uint32_t slot = ++in->checked;
-        if (slot + 2 * SLOTS_AHEAD <= pool->high) {
-            pool_prefetch(pool, slot + 2 * SLOTS_AHEAD);
-            prefetch_related(m, pass->table, slot + SLOTS_AHEAD);
-        }
         in->bad = pool_is_live(pool, slot) && !pass->check(m, slot);
     }
     if (in->checked == pool->high) {

@@ -66,10 +66,9 @@ static struct tree_entry *unsorted_names(const struct machine *m) {
     return (void *)m->pools[TABLE_KEY].copies;
 }
 
-static uint64_t window_of(const void *machine, uint32_t slot, uint32_t from, uint32_t soon) {
+static uint64_t window_of(const void *machine, uint32_t slot, uint32_t from) {
     const struct label *label = &key_at(machine, slot)->label;
     uint8_t buffer[WIRE_NAME_MAX];
-    prefetch(key_at(machine, soon)->label.bytes);
     return tree_window(name_of(machine, label, buffer), label->length, from);
 }
 
@@ -80,7 +79,7 @@ bool restore_admit_key(struct machine *m, uint32_t slot) {
     key_index(m, slot);
     m->in.keys_with_lease += key->lease != 0;
     if (key->label.space == WIRE_SPACE_KEY) {
-        unsorted_names(m)[m->in.names++] = (struct tree_entry){window_of(m, slot, 0, slot), slot};
+        unsorted_names(m)[m->in.names++] = (struct tree_entry){window_of(m, slot, 0), slot};
         return true;
     }
     key_sort(m, slot);

@@ -25,12 +25,24 @@ struct ahead {
     uint32_t branch;           // of the tree of names; 0: the tree is not searched
 };
 
-// The object, and the bits that say whether it is live and whether it has changed. The bits are really read,
-// which paces the loop: with prefetches alone, the CPU drops some of them.
-static inline void prefetch_item(const struct pool *pool, uint32_t slot) {
+// gcc removes calls of functions that only prefetch. The empty statement prevents that.
+static inline void prefetch(const void *memory) {
+    __builtin_prefetch(memory);
+    __asm__ volatile("");
+}
+
+// The object, and the bits that say whether it is live and whether it has changed.
+static inline void prefetch_item(const struct pool *pool, size_t slot) {
     if (slot == 0) return;
-    pool_prefetch(pool, slot);
-    (void)*(const volatile uint64_t *)&pool->groups[slot / POOL_GROUP].live;
+    prefetch(pool->items + slot * pool->item_bytes);
+    prefetch(pool->items + (slot + 1) * pool->item_bytes - 1);
+    prefetch(&pool->groups[slot / POOL_GROUP]);
+}
+
+// Loads the second bucket of a search into the cache, if there may be one.
+static inline void prefetch_beside(const struct index *index, uint32_t hash) {
+    if (index_home(index, hash)->words[0] >= INDEX_PASSED)
+        prefetch(index_home(index, hash + index_distance(hash)));
 }
 
 // Step 1: the buckets of the indexes.
@@ -56,7 +68,7 @@ static inline void fetch_buckets(const struct machine *m, struct ahead *one,
 
 // Step 2: the next bucket, if the first one has been full.
 static inline void fetch_beside(const struct ahead *one) {
-    if (one->index != NULL) index_prefetch_beside(one->index, one->hash);
+    if (one->index != NULL) prefetch_beside(one->index, one->hash);
 }
 
 // Step 3: the records that the buckets contain.

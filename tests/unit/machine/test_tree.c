@@ -125,7 +125,7 @@ static void assert_found(const struct name *name) {
     assert_int_equal(span.keys, alike);
 }
 
-static uint64_t window_of(const void *context, uint32_t slot, uint32_t from, uint32_t soon) {
+static uint64_t window_of(const void *context, uint32_t slot, uint32_t from) {
     return tree_window(names[slot].bytes, names[slot].length, from);
 }
 
@@ -135,7 +135,7 @@ static void rebuild(void) {
     struct tree_builder builder;
     for (uint32_t slot = 1, i = 0; slot <= ITEMS; slot++)
         if (names[slot].length != 0)
-            entries[i++] = (struct tree_entry){window_of(NULL, slot, 0, 0), slot};
+            entries[i++] = (struct tree_entry){window_of(NULL, slot, 0), slot};
     memset(memory, 0, tree_bytes(ITEMS));
     tree_build_begin(&builder, &tree, entries, count);
     while (tree_build_step(&builder, window_of, NULL, 100)) continue;
