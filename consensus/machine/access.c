@@ -1,7 +1,7 @@
 // What a request may do. An identity may do only what a rule of one of its roles allows. Administrators and
 // unsealed requests may do everything.
 //
-// operations.def names the permission for an operation's own name. The names in its value are checked here:
+// operations.def says what an operation refers to, and what it needs. The names in its value are checked here:
 // in a transaction those of both branches, so that the answer does not depend on the state.
 #include "machine/machine_internal.h"
 
@@ -168,43 +168,48 @@ static uint16_t check_txn(const struct machine *m, uint32_t stamp, const struct 
 
 // ---------------------------------------------------------------- requests
 
+// The switch has no default, so the compiler demands a case for each kind of names.
 static uint16_t check_names(const struct machine *m, uint32_t stamp,
                             const struct wire_request *request) {
+    const struct wire_operation *operation = wire_operation(request->op);
     struct prefix name = {wire_request_name(request), request->name_length};
-    uint32_t needs = wire_operation(request->op)->needs;
-    uint8_t space = request->mode & (uint8_t)~WIRE_WATCH_PREFIX;
-    switch (request->op) {
-    case WIRE_OP_KEEPALIVE_MANY:
-        return check_leases(m, stamp, request);
-    case WIRE_OP_ACQUIRE_ALL:
-        return check_wanted(m, stamp, request);
-    case WIRE_OP_TXN:
-        return check_txn(m, stamp, wire_request_value(request));
-    case WIRE_OP_RANGE:
-        return missing_for_prefix(m, stamp, WIRE_SPACE_KEY, name);
-    case WIRE_OP_PLACES:
-        return missing_for_prefix(m, stamp, space, name);
-    case WIRE_OP_WATCH:
-        return missing_for_watch(m, stamp, request->mode, name);
-    case WIRE_OP_MEMBER_CHANGE:
+    uint32_t needs = operation->needs;
+    uint16_t denial = WIRE_MAY_ADMIN;
+    switch ((enum wire_names)operation->names) {
+    case WIRE_CLUSTER:
+        return needs == 0 ? 0 : missing_for_cluster(m, stamp, needs);
+    case WIRE_MEMBER_TABLE:
         return missing_for_cluster(m, stamp,
                                    request->mode == WIRE_CHANGE_NOTHING ? WIRE_MAY_MONITOR : needs);
-    default:
-        return needs == 0 ? 0 : missing(m, stamp, needs, wire_request_space(request), name);
+    case WIRE_OWN_LEASES:
+        return check_leases(m, stamp, request);
+    case WIRE_TXN_PARTS:
+        return check_txn(m, stamp, wire_request_value(request));
+    case WIRE_KEY_PREFIX:
+        return missing_for_prefix(m, stamp, WIRE_SPACE_KEY, name);
+    case WIRE_CLAIM_PREFIX:
+        return missing_for_prefix(m, stamp, request->mode, name);
+    case WIRE_WATCHED:
+        return missing_for_watch(m, stamp, request->mode, name);
+    case WIRE_INSPECTED_LEASE: // who may list leases may also read each one
+        if (missing_for_cluster(m, stamp, WIRE_MAY_MONITOR) == 0) return 0;
+        return check_lease(m, stamp, request->lease);
+    case WIRE_OWN_LEASE:
+        return check_lease(m, stamp, request->lease);
+    case WIRE_ONE_NAME:
+    case WIRE_NAME_OR_SEQUENCE:
+        denial = missing(m, stamp, needs, wire_request_space(request), name);
+        break;
+    case WIRE_WANTED_LOCKS:
+        denial = check_wanted(m, stamp, request);
+        break;
     }
+    return denial != 0 ? denial : check_lease(m, stamp, request->lease);
 }
 
 uint16_t machine_denial(const struct machine *m, const struct wire_request *request) {
     uint32_t stamp = request->head.flags;
     if (!is_limited(stamp)) return 0;
     uint16_t denial = access_check_stamp(m, stamp);
-    if (denial == 0) denial = check_names(m, stamp, request);
-    // In a watch and a backup the field is something else. Who may list leases may also read each one.
-    if (denial != 0 || request->lease == 0 || request->op == WIRE_OP_WATCH ||
-        request->op == WIRE_OP_BACKUP)
-        return denial;
-    bool inspects = request->op == WIRE_OP_LEASE_TTL || request->op == WIRE_OP_LEASE_NOTE;
-    return inspects && missing_for_cluster(m, stamp, WIRE_MAY_MONITOR) == 0
-               ? 0
-               : check_lease(m, stamp, request->lease);
+    return denial != 0 ? denial : check_names(m, stamp, request);
 }

@@ -18,7 +18,13 @@ static_assert(FEW_SESSIONS * sizeof(struct session) + sizeof(struct piece) * FEW
               "they fit into the spare room");
 
 static bool has_reached(const struct machine *m, uint64_t beyond_limit) {
-    return machine_state_bytes(m) >= (uint64_t)m->cluster.room_kib * 1024 + beyond_limit;
+    return m->cluster.room_kib != 0 &&
+           machine_state_bytes(m) >= (uint64_t)m->cluster.room_kib * 1024 + beyond_limit;
+}
+
+void growth_set_limit(struct machine *m, const struct wire_request *request,
+                      struct machine_reply *reply) {
+    m->cluster.room_kib = (uint32_t)request->room_kib;
 }
 
 static void refuse(struct machine_reply *reply) {
@@ -33,7 +39,7 @@ static bool is_shared_table(uint16_t table) {
 
 // The command must not change the limits of the pools itself.
 static void execute_with_full_tables(struct machine *m, const struct wire_request *request,
-                                     struct machine_reply *reply, session_execute_fn execute) {
+                                     struct machine_reply *reply, command_fn *execute) {
     uint32_t limits[TABLES];
     for (uint32_t t = 0; t < TABLES; t++) {
         limits[t] = m->pools[t].limit;
@@ -46,45 +52,30 @@ static void execute_with_full_tables(struct machine *m, const struct wire_reques
 
 // ---------------------------------------------------------------- commands
 
-// Before level 7, only these continue.
-static bool frees_or_renews(uint16_t op) {
-    switch (op) {
-    case WIRE_OP_LEASE_KEEPALIVE:
-    case WIRE_OP_KEEPALIVE_MANY:
-    case WIRE_OP_LEASE_REVOKE:
-    case WIRE_OP_RELEASE:
-    case WIRE_OP_FORCE_RELEASE:
-    case WIRE_OP_CANCEL:
-    case WIRE_OP_DELETE:
-    case WIRE_OP_FORGET:
-    case WIRE_OP_ACCESS_CHANGE:
-        return true;
-    default:
-        return false;
-    }
-}
-
 enum verdict { EXECUTE, EXECUTE_WITH_FULL_TABLES, REFUSE };
 
 static enum verdict judge(const struct machine *m, const struct wire_request *request) {
     if (!has_reached(m, 0)) return EXECUTE;
-    if (!machine_has(m, FEATURE_GROWTH_RULES))
-        return frees_or_renews(request->op) ? EXECUTE : REFUSE;
-    switch (request->op) {
-    case WIRE_OP_ACCESS_CHANGE: // an operator must be able to lock out whoever has filled the disks
-    case WIRE_OP_TXN:           // asks growth_allows_txn() when it knows its branch
-    case WIRE_OP_FORGET:        // decisions have their own room in the pools
+    bool exact = machine_has(m, FEATURE_GROWTH_RULES);
+    switch ((enum wire_growth)wire_operation(request->op)->growth) {
+    case WIRE_MAY_GROW:
+        return exact ? EXECUTE_WITH_FULL_TABLES : REFUSE;
+    case WIRE_FREES:
+        return exact ? EXECUTE_WITH_FULL_TABLES : EXECUTE;
+    case WIRE_CHECKS_GROWTH:
+        return exact ? EXECUTE : REFUSE;
+    case WIRE_GROWS_IF_UNDECIDED:
+        return exact && key_find(m, WIRE_SPACE_DECISION, request + 1, request->name_length) != 0
+                   ? EXECUTE
+                   : REFUSE;
+    case WIRE_IGNORES_LIMIT:
         return EXECUTE;
-    case WIRE_OP_DECIDE:
-        return key_find(m, WIRE_SPACE_DECISION, request + 1, request->name_length) != 0 ? EXECUTE
-                                                                                        : REFUSE;
-    default:
-        return EXECUTE_WITH_FULL_TABLES;
     }
+    return REFUSE;
 }
 
 void growth_execute(struct machine *m, const struct wire_request *request,
-                    struct machine_reply *reply, session_execute_fn execute) {
+                    struct machine_reply *reply, command_fn *execute) {
     enum verdict verdict = judge(m, request);
     if (verdict == EXECUTE)
         execute(m, request, reply);

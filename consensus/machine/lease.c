@@ -111,8 +111,10 @@ void lease_revoke(struct machine *m, const struct wire_request *request,
     lease_end(m, slot, WIRE_NO_LEASE);
 }
 
-void lease_expire(struct machine *m, const struct wire_expiry *expiries, uint32_t count) {
-    for (uint32_t i = 0; i < count; i++) {
+void lease_expire(struct machine *m, const struct wire_request *request,
+                  struct machine_reply *reply) {
+    const struct wire_expiry *expiries = wire_request_value(request);
+    for (uint32_t i = 0; i < request->value_length / sizeof *expiries; i++) {
         struct wire_expiry expiry;
         memcpy(&expiry, &expiries[i], sizeof expiry);
         uint32_t slot = lease_find(m, expiry.lease);

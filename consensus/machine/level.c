@@ -27,20 +27,8 @@ uint64_t machine_number(const struct machine *m) {
 }
 
 uint32_t machine_level_of(const struct wire_request *request) {
-    if (request->head.flags != 0) return FEATURE_ACCESS;
-    switch (request->op) { // operations with fields that need a higher level than the others
-    case WIRE_OP_RANGE:
-        return (request->mode & WIRE_RANGE_DECISIONS) != 0;
-    case WIRE_OP_ACQUIRE_ALL:
-        return request->wait_ms != 0;
-    case WIRE_OP_LEASE_GRANT:
-    case WIRE_OP_LEASE_KEEPALIVE:
-        return request->value_length > 0 ? FEATURE_NOTES : 0;
-    case WIRE_OP_TICK:
-        return request->value_length > 0;
-    default:
-        return wire_operation(request->op)->level;
-    }
+    if (request->head.flags != 0) return max_u32(FEATURE_ACCESS, wire_request_level(request));
+    return wire_request_level(request);
 }
 
 enum machine_fault level_check(const struct wire_request *request) {
@@ -68,7 +56,8 @@ void level_skip_numbers(struct machine *m, uint64_t skip, uint64_t complete_from
         journal_clear(m->journal, (struct journal_place){.revision = complete_from});
 }
 
-void level_raise(struct machine *m, const struct wire_request *request) {
+void level_raise(struct machine *m, const struct wire_request *request,
+                 struct machine_reply *reply) {
     struct machine_cluster *cluster = &m->cluster;
     struct wire_level given;
     memcpy(&given, request + 1, sizeof given);
@@ -98,7 +87,8 @@ static struct wire_seen *acknowledged_place(struct machine_cluster *cluster, uin
     return least;
 }
 
-void level_store_acknowledged(struct machine *m, const struct wire_request *request) {
+void level_store_acknowledged(struct machine *m, const struct wire_request *request,
+                              struct machine_reply *reply) {
     for (uint32_t i = 0; i < request->value_length / sizeof(struct wire_seen); i++) {
         struct wire_seen told;
         memcpy(&told, (const uint8_t *)(request + 1) + i * sizeof told, sizeof told);

@@ -90,7 +90,9 @@ uint32_t machine_limits_mark(const struct machine_limits *limits) {
 
 // Tables never shrink. A leader that does not know the newest limits may propose smaller ones,
 // which have no effect.
-static void raise_limits(struct machine *m, const struct machine_limits *limits) {
+static void raise_limits(struct machine *m, const struct wire_request *request,
+                         struct machine_reply *reply) {
+    const struct machine_limits *limits = wire_request_value(request);
     if (limits_fit(&m->head.agreed, limits)) machine_set_limits(m, limits);
 }
 
@@ -142,123 +144,49 @@ static enum machine_fault check_entry(struct machine *m, uint64_t index, uint64_
     }
 }
 
-static void execute_client_command(struct machine *m, const struct wire_request *request,
-                                   struct machine_reply *reply) {
-    switch (request->op) {
-    case WIRE_OP_LEASE_GRANT:
-        lease_grant(m, request, reply);
-        return;
-    case WIRE_OP_LEASE_KEEPALIVE:
-        lease_keepalive(m, request, reply);
-        return;
-    case WIRE_OP_KEEPALIVE_MANY:
-        lease_keepalive_many(m, request, reply);
-        return;
-    case WIRE_OP_LEASE_REVOKE:
-        lease_revoke(m, request, reply);
-        return;
-    case WIRE_OP_LOCK_ACQUIRE:
-        lock_acquire(m, request, reply);
-        return;
-    case WIRE_OP_CANCEL:
-        lock_cancel(m, request, reply);
-        return;
-    case WIRE_OP_FORCE_RELEASE:
-        lock_force_release(m, request, reply);
-        return;
-    case WIRE_OP_ACQUIRE_ALL:
-        lock_acquire_all(m, request, reply);
-        return;
-    case WIRE_OP_CAMPAIGN:
-        lock_campaign(m, request, reply);
-        return;
-    case WIRE_OP_PROCLAIM:
-        lock_proclaim(m, request, reply);
-        return;
-    case WIRE_OP_PUT:
-        key_put(m, request, reply);
-        return;
-    case WIRE_OP_ADD:
-        key_add(m, request, reply);
-        return;
-    case WIRE_OP_RAISE:
-        key_raise(m, request, reply);
-        return;
-    case WIRE_OP_TXN:
-        txn_run(m, request, reply);
-        return;
-    case WIRE_OP_DECIDE:
-        key_decide(m, request, reply);
-        return;
-    case WIRE_OP_DELETE:
-        key_delete(m, request, reply);
-        return;
-    case WIRE_OP_ACCESS_CHANGE:
-        principal_change(m, request, reply);
-        return;
-    case WIRE_OP_FORGET:
-        decision_forget(m, request, reply);
-        return;
-    default:
-        assert(request->op == WIRE_OP_RELEASE && "check_entry() accepts no other operation");
-        lock_release(m, request, reply);
-    }
+// A new role or identity can take the number of a removed one, whose sessions must end first.
+static void change_access(struct machine *m, const struct wire_request *request,
+                          struct machine_reply *reply) {
+    principal_change(m, request, reply, session_close_all_of);
 }
+
+// The column `run` of operations.def. A row has one of the three functions, or none.
+static const struct run {
+    command_fn *in_session, *direct;
+    query_fn *query;
+} runs[256] = {
+#define IN_SESSION(function, growth, retry) .in_session = function
+#define DIRECT(function)                    .direct = function
+#define QUERY(function)                     .query = function
+#define IN_NODE                             NULL
+#define OPERATION(symbol, number, name, feature, served_by, run, ...)                              \
+    [WIRE_OPERATION_ROW(number)] = {run},
+#include "operations.def"
+};
 
 static void execute_if_allowed(struct machine *m, const struct wire_request *request,
                                struct machine_reply *reply) {
     uint16_t denial = m->owner >= WIRE_OWNER_FIRST ? machine_denial(m, request) : 0;
-    if (denial != 0) {
+    if (denial != 0)
         access_deny(reply, denial);
-    } else if (m->cluster.room_kib != 0) {
-        growth_execute(m, request, reply, execute_client_command);
-    } else {
-        execute_client_command(m, request, reply);
-    }
+    else
+        growth_execute(m, request, reply, runs[WIRE_OPERATION_ROW(request->op)].in_session);
 }
 
 static void execute_command(struct machine *m, const struct wire_request *request,
                             struct machine_reply *reply) {
-    const void *value = request + 1; // internal commands have no name in front of the value
+    const struct run *run = &runs[WIRE_OPERATION_ROW(request->op)];
     reply->session = request->session;
     reply->sequence = request->sequence;
     reply->op = request->op;
     m->owner = wire_stamp_owner(request->head.flags);
-    if (request->head.flags != 0 && access_check_stamp(m, request->head.flags) != 0) {
+    bool unlimited = m->cluster.room_kib == 0 && m->owner < WIRE_OWNER_FIRST;
+    if (request->head.flags != 0 && access_check_stamp(m, request->head.flags) != 0)
         access_deny(reply, WIRE_DENIED_IDENTITY);
-        return;
-    }
-    switch (request->op) {
-    case WIRE_OP_SESSION_OPEN:
-        (m->cluster.room_kib == 0 ? session_open : growth_open_session)(m, request, reply);
-        return;
-    case WIRE_OP_SESSION_CLOSE:
-        session_close(m, request, reply);
-        return;
-    case WIRE_OP_EXPIRE_LEASES:
-        lease_expire(m, value, request->value_length / (uint32_t)sizeof(struct wire_expiry));
-        return;
-    case WIRE_OP_EXPIRE_WAITS:
-        lock_expire_waits(m, value,
-                          request->value_length / (uint32_t)sizeof(struct wire_wait_expiry));
-        return;
-    case WIRE_OP_TICK:
-        level_store_acknowledged(m, request);
-        return;
-    case WIRE_OP_RAISE_LIMITS:
-        raise_limits(m, value);
-        return;
-    case WIRE_OP_RAISE_LEVEL:
-        level_raise(m, request);
-        return;
-    case WIRE_OP_LIMIT_STATE:
-        m->cluster.room_kib = (uint32_t)request->room_kib;
-        return;
-    default:
-        session_run(m, request, reply,
-                    m->cluster.room_kib == 0 && m->owner < WIRE_OWNER_FIRST ? execute_client_command
-                                                                            : execute_if_allowed);
-    }
+    else if (run->direct != NULL)
+        run->direct(m, request, reply);
+    else
+        session_run(m, request, reply, unlimited ? run->in_session : execute_if_allowed);
 }
 
 static void roll_hash(struct machine *m, uint8_t type, const void *data, uint32_t length,
@@ -309,6 +237,24 @@ void machine_apply(struct machine *m, uint64_t index, uint64_t term, uint64_t ti
         machine_set_limits(m, &limits);
     }
     roll_hash(m, type, data, length, reply);
+}
+
+uint32_t machine_query(const struct machine *m, uint64_t time_ns,
+                       const struct wire_request *request, struct machine_reply *reply,
+                       void *value) {
+    query_fn *query =
+        wire_operation_exists(request->op) ? runs[WIRE_OPERATION_ROW(request->op)].query : NULL;
+    *reply = (struct machine_reply){.session = request->session,
+                                    .sequence = request->sequence,
+                                    .op = request->op,
+                                    .claim_slot = UINT32_MAX};
+    if (request->head.flags != 0 && (reply->detail = machine_denial(m, request)) != 0) {
+        reply->status = WIRE_DENIED;
+        return 0;
+    }
+    if (query != NULL) return query(m, time_ns, request, reply, value);
+    reply->status = WIRE_BAD_REQUEST;
+    return 0;
 }
 
 // ---------------------------------------------------------------- observing

@@ -463,20 +463,28 @@ static inline uint32_t stored_bytes(const struct machine *m, uint32_t table, uin
 }
 
 // Functions take slots of objects, and return 0 if there is no such object. *_index() adds a
-// restored object to the indexes and wheels. The functions that execute a request set `reply`,
-// whose status is WIRE_OK before.
+// restored object to the indexes and wheels.
+
+// The functions that operations.def names. They set `reply`, whose status is WIRE_OK before. A query
+// writes at most WIRE_ANSWER_MAX bytes to `out`, and returns their number.
+typedef void command_fn(struct machine *m, const struct wire_request *request,
+                        struct machine_reply *reply);
+typedef uint32_t query_fn(const struct machine *m, uint64_t time_ns,
+                          const struct wire_request *request, struct machine_reply *reply,
+                          void *out);
 
 // session.c
 // Calls `execute` for a new command. A retry gets the cached reply. Commands of an unknown session,
 // or with a sequence below the session's window, are refused.
-typedef void (*session_execute_fn)(struct machine *m, const struct wire_request *request,
-                                   struct machine_reply *reply);
 void session_run(struct machine *m, const struct wire_request *request, struct machine_reply *reply,
-                 session_execute_fn execute);
-void session_open(struct machine *m, const struct wire_request *request,
-                  struct machine_reply *reply);
-void session_close(struct machine *m, const struct wire_request *request,
-                   struct machine_reply *reply);
+                 command_fn *execute);
+command_fn session_open;
+command_fn session_close;
+// `op` is 0 in an unused place of the cache, and can be any number in a damaged snapshot.
+static inline enum wire_retry session_retry_of(const struct cached_reply *cached) {
+    return wire_operation_exists(cached->op) ? wire_operation(cached->op)->retry
+                                             : WIRE_RETRY_NUMBERS;
+}
 uint64_t session_hash_stamped(const struct wire_request *request); // for entry_hash
 bool session_evict_idle(struct machine *m); // false: no session has been idle for long enough
 void session_close_all_of(struct machine *m, uint32_t owner);
@@ -495,15 +503,11 @@ static inline bool lease_alive(const struct lease *lease, uint64_t time_ns) {
 }
 // Finds a lease that is alive. WIRE_OK with *slot, WIRE_NO_LEASE or WIRE_LEASE_EXPIRED.
 uint16_t lease_check(const struct machine *m, uint64_t id, uint64_t time_ns, uint32_t *slot);
-void lease_grant(struct machine *m, const struct wire_request *request,
-                 struct machine_reply *reply);
-void lease_keepalive(struct machine *m, const struct wire_request *request,
-                     struct machine_reply *reply);
-void lease_keepalive_many(struct machine *m, const struct wire_request *request,
-                          struct machine_reply *reply);
-void lease_revoke(struct machine *m, const struct wire_request *request,
-                  struct machine_reply *reply);
-void lease_expire(struct machine *m, const struct wire_expiry *expiries, uint32_t count);
+command_fn lease_grant;
+command_fn lease_keepalive;
+command_fn lease_keepalive_many;
+command_fn lease_revoke;
+command_fn lease_expire;
 void lease_end(struct machine *m, uint32_t slot, uint16_t status); // its waiters get `status`
 void lease_index(struct machine *m, uint32_t slot);
 
@@ -567,23 +571,16 @@ uint32_t claim_first_together(const struct machine *m, uint32_t slot);
 bool restore_check_together(const struct machine *m, const struct claim *claim);
 
 // acquire.c
-void lock_acquire(struct machine *m, const struct wire_request *request,
-                  struct machine_reply *reply);
-void lock_acquire_all(struct machine *m, const struct wire_request *request,
-                      struct machine_reply *reply);
-void lock_campaign(struct machine *m, const struct wire_request *request,
-                   struct machine_reply *reply);
+command_fn lock_acquire;
+command_fn lock_acquire_all;
+command_fn lock_campaign;
 
 // release.c
-void lock_release(struct machine *m, const struct wire_request *request,
-                  struct machine_reply *reply);
-void lock_cancel(struct machine *m, const struct wire_request *request,
-                 struct machine_reply *reply);
-void lock_force_release(struct machine *m, const struct wire_request *request,
-                        struct machine_reply *reply);
-void lock_proclaim(struct machine *m, const struct wire_request *request,
-                   struct machine_reply *reply);
-void lock_expire_waits(struct machine *m, const struct wire_wait_expiry *waits, uint32_t count);
+command_fn lock_release;
+command_fn lock_cancel;
+command_fn lock_force_release;
+command_fn lock_proclaim;
+command_fn lock_expire_waits;
 // Ends all claims of a lease. The clients of waiting ones get `status`.
 void lock_end_all_of_lease(struct machine *m, uint32_t lease, uint16_t status);
 
@@ -652,12 +649,12 @@ struct key_room key_room(const struct machine *m);
 uint16_t key_reserve(const struct machine *m, const struct key_change *change,
                      struct key_room *room);
 void key_change(struct machine *m, struct key_change *change);
-void key_put(struct machine *m, const struct wire_request *request, struct machine_reply *reply);
-void key_add(struct machine *m, const struct wire_request *request, struct machine_reply *reply);
-void key_raise(struct machine *m, const struct wire_request *request, struct machine_reply *reply);
-void key_decide(struct machine *m, const struct wire_request *request, struct machine_reply *reply);
+command_fn key_put;
+command_fn key_add;
+command_fn key_raise;
+command_fn key_decide;
 void key_reply_value(struct machine *m, uint32_t slot, struct machine_reply *reply);
-void key_delete(struct machine *m, const struct wire_request *request, struct machine_reply *reply);
+command_fn key_delete;
 void key_delete_all_of_lease(struct machine *m, uint32_t lease);
 void key_index(struct machine *m, uint32_t slot);
 void key_sort(struct machine *m, uint32_t slot); // adds the key to the tree of names
@@ -670,25 +667,33 @@ void decision_set_max_limits(struct machine *m); // during a restore: enough for
 void decision_count_new(struct machine *m, uint32_t slot);
 // Makes room for a new decision. Returns 0 or WIRE_TABLE_DECISION.
 uint16_t decision_reserve(struct machine *m, const struct key_change *change);
-void decision_forget(struct machine *m, const struct wire_request *request,
-                     struct machine_reply *reply);
+command_fn decision_forget;
 bool restore_check_decision(const struct machine *m, const struct key *key);
 bool restore_check_forgotten(struct machine *m);
 
+// query.c
+query_fn lease_read_ttl;
+query_fn lease_list;
+query_fn lease_read_note;
+query_fn lock_list_places;
+query_fn lock_list_claims;
+query_fn lock_read_claim;
+query_fn lock_check_token;
+query_fn lock_read_leader;
+
 // read_key.c
-uint32_t key_get(const struct machine *m, const struct wire_request *request,
-                 struct machine_reply *reply, uint8_t *out);
-uint32_t key_range(const struct machine *m, const struct wire_request *request,
-                   struct machine_reply *reply, uint8_t *out);
+query_fn key_get;
+query_fn key_range;
 
 // txn.c
-void txn_run(struct machine *m, const struct wire_request *request, struct machine_reply *reply);
+command_fn txn_run;
 
 // principal.c
+// Calls `end_sessions` for a removed identity before it gives its number to another principal.
+typedef void end_sessions_fn(struct machine *m, uint32_t owner);
 void principal_change(struct machine *m, const struct wire_request *request,
-                      struct machine_reply *reply);
-uint32_t principal_list(const struct machine *m, const struct wire_request *request,
-                        struct machine_reply *reply, uint8_t *out);
+                      struct machine_reply *reply, end_sessions_fn *end_sessions);
+query_fn principal_list;
 bool restore_admit_principal(struct machine *m, uint32_t slot);
 void principal_link_roles(struct machine *m); // of all identities, after roles have come or gone
 // Checks the owner of a restored object.
@@ -821,11 +826,11 @@ bool restore_check_replies(struct machine *m, uint32_t slot); // the cached repl
 // After all passes: builds the tree of names, in steps. False: it is complete.
 bool restore_sort_names(struct machine *m);
 
-// growth.c. Call these only if there is a room_kib.
+// growth.c
+command_fn growth_set_limit;
 void growth_execute(struct machine *m, const struct wire_request *request,
-                    struct machine_reply *reply, session_execute_fn execute);
-void growth_open_session(struct machine *m, const struct wire_request *request,
-                         struct machine_reply *reply);
+                    struct machine_reply *reply, command_fn *execute);
+command_fn growth_open_session;
 // For a branch that adds so many keys and pieces, or frees them. It may remove an idle session.
 bool growth_allows_txn(struct machine *m, int64_t keys, int64_t pieces, uint32_t result_pieces);
 
@@ -833,8 +838,8 @@ bool growth_allows_txn(struct machine *m, int64_t keys, int64_t pieces, uint32_t
 enum machine_fault level_check(const struct wire_request *request); // checks a RAISE_LEVEL
 enum machine_fault level_check_members(const struct machine *m, uint8_t type, const void *data,
                                        uint32_t length);
-void level_raise(struct machine *m, const struct wire_request *request);
-void level_store_acknowledged(struct machine *m, const struct wire_request *request);
+command_fn level_raise;
+command_fn level_store_acknowledged;
 // Later numbers are `skip` higher. A watch from a revision before `complete_from` may have missed
 // events, so its client gets WIRE_COMPACTED.
 void level_skip_numbers(struct machine *m, uint64_t skip, uint64_t complete_from);

@@ -90,14 +90,14 @@ static bool can_be_forgotten(const struct machine *m, const struct owner *owner)
 }
 
 // The lowest free number, or else that of a removed identity. 0: there is none.
-static uint32_t take_number(struct machine *m) {
+static uint32_t take_number(struct machine *m, end_sessions_fn *end_sessions) {
     uint32_t end = WIRE_OWNER_FIRST + m->pools[TABLE_PRINCIPAL].limit, removed = 0;
     for (uint32_t number = WIRE_OWNER_FIRST; number < end; number++) {
         if (m->owners[number].slot == 0) return number;
         if (removed == 0 && can_be_forgotten(m, &m->owners[number])) removed = number;
     }
     if (removed == 0) return 0;
-    session_close_all_of(m, removed);
+    end_sessions(m, removed);
     principal_destroy(m, m->owners[removed].slot);
     return removed;
 }
@@ -108,8 +108,9 @@ static uint32_t new_stamp(const struct machine *m, uint32_t number) {
 }
 
 // An identity begins as a removed one. Returns the slot, or 0 if there is no room.
-static uint32_t principal_create(struct machine *m, bool role, const struct wire_request *request) {
-    uint32_t number = take_number(m);
+static uint32_t principal_create(struct machine *m, bool role, const struct wire_request *request,
+                                 end_sessions_fn *end_sessions) {
+    uint32_t number = take_number(m, end_sessions);
     if (number == 0) return 0;
     uint32_t slot = pool_take(&m->pools[TABLE_PRINCIPAL]);
     struct principal *one = pool_at(&m->pools[TABLE_PRINCIPAL], slot);
@@ -136,12 +137,12 @@ static void principal_edit(struct machine *m, uint32_t slot, const struct wire_r
 }
 
 void principal_change(struct machine *m, const struct wire_request *request,
-                      struct machine_reply *reply) {
+                      struct machine_reply *reply, end_sessions_fn *end_sessions) {
     bool role = request->mode == WIRE_ACCESS_ROLE || request->mode == WIRE_ACCESS_REMOVE_ROLE;
     bool removes =
         request->mode == WIRE_ACCESS_REMOVE_ROLE || request->mode == WIRE_ACCESS_REMOVE_IDENTITY;
     uint32_t had = principal_find(m, role, wire_request_name(request), request->name_length);
-    uint32_t slot = had == 0 && !removes ? principal_create(m, role, request) : had;
+    uint32_t slot = had == 0 && !removes ? principal_create(m, role, request, end_sessions) : had;
     if (removes && (slot == 0 || principal_at(m, slot)->kind == WIRE_ACCESS_REMOVE_IDENTITY)) {
         reply->status = WIRE_NOT_FOUND;
     } else if (slot == 0) {
@@ -162,8 +163,9 @@ static bool comes_before(const void *a, uint32_t a_length, const void *b, uint32
     return order != 0 ? order < 0 : a_length < b_length;
 }
 
-uint32_t principal_list(const struct machine *m, const struct wire_request *request,
-                        struct machine_reply *reply, uint8_t *out) {
+uint32_t principal_list(const struct machine *m, uint64_t time_ns,
+                        const struct wire_request *request, struct machine_reply *reply,
+                        void *out) {
     const struct principal *next = NULL;
     for (uint32_t slot = 1; slot <= m->pools[TABLE_PRINCIPAL].high; slot++) {
         const struct principal *one = principal_at(m, slot);
@@ -182,8 +184,9 @@ uint32_t principal_list(const struct machine *m, const struct wire_request *requ
                                   .value_length = next->value_length};
     memcpy(told.used, m->owners[wire_stamp_owner(next->stamp)].used, sizeof told.used);
     memcpy(out, &told, sizeof told);
-    memcpy(out + sizeof told, next->name, next->name_length);
-    memcpy(out + sizeof told + next->name_length, next->value, next->value_length);
+    uint8_t *name = (uint8_t *)out + sizeof told;
+    memcpy(name, next->name, next->name_length);
+    memcpy(name + next->name_length, next->value, next->value_length);
     return (uint32_t)sizeof told + next->name_length + next->value_length;
 }
 

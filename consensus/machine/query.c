@@ -24,14 +24,16 @@ static struct wire_claim describe_claim(const struct machine *m, uint64_t time_n
                                .mode = candidate ? lock->policy : claim->mode};
 }
 
-static void query_lease_ttl(const struct machine *m, uint64_t time_ns,
-                            const struct wire_request *request, struct machine_reply *reply) {
+uint32_t lease_read_ttl(const struct machine *m, uint64_t time_ns,
+                        const struct wire_request *request, struct machine_reply *reply,
+                        void *out) {
     uint32_t slot;
     reply->status = lease_check(m, request->lease, time_ns, &slot);
-    if (reply->status != WIRE_OK) return;
+    if (reply->status != WIRE_OK) return 0;
     const struct lease *lease = lease_at(m, slot);
     reply->granted_ms = lease->ttl_ms;
     reply->remaining_ms = (lease->deadline_ns - time_ns) / MS_NS;
+    return 0;
 }
 
 // The next page begins at a slot, and slots differ between nodes. So the number of a page also
@@ -46,9 +48,9 @@ static uint32_t first_slot_of_page(const struct machine *m, const struct wire_re
     return 0;
 }
 
-static uint32_t query_leases(const struct machine *m, uint64_t time_ns,
-                             const struct wire_request *request, struct machine_reply *reply,
-                             struct wire_lease *out) {
+uint32_t lease_list(const struct machine *m, uint64_t time_ns, const struct wire_request *request,
+                    struct machine_reply *reply, void *value) {
+    struct wire_lease *out = value;
     const struct pool *pool = &m->pools[TABLE_LEASE];
     uint32_t slot = first_slot_of_page(m, request, reply), listed = 0, budget = LEASES_LOOKED_AT;
     reply->total = pool->used;
@@ -70,9 +72,9 @@ static uint32_t query_leases(const struct machine *m, uint64_t time_ns,
     return listed * (uint32_t)sizeof *out;
 }
 
-static uint32_t query_note(const struct machine *m, uint64_t time_ns,
-                           const struct wire_request *request, struct machine_reply *reply,
-                           void *out) {
+uint32_t lease_read_note(const struct machine *m, uint64_t time_ns,
+                         const struct wire_request *request, struct machine_reply *reply,
+                         void *out) {
     uint32_t slot;
     reply->status = lease_check(m, request->lease, time_ns, &slot);
     if (reply->status != WIRE_OK) return 0;
@@ -111,9 +113,10 @@ static uint32_t write_place(const struct machine *m, uint64_t time_ns, uint32_t 
     return bytes;
 }
 
-static uint32_t query_places(const struct machine *m, uint64_t time_ns,
-                             const struct wire_request *request, struct machine_reply *reply,
-                             uint8_t *out) {
+uint32_t lock_list_places(const struct machine *m, uint64_t time_ns,
+                          const struct wire_request *request, struct machine_reply *reply,
+                          void *value) {
+    uint8_t *out = value;
     const struct pool *pool = &m->pools[TABLE_CLAIM];
     uint32_t slot = first_slot_of_page(m, request, reply), end = slot + CLAIMS_LOOKED_AT, bytes = 0;
     if (slot == 0) return 0;
@@ -128,9 +131,10 @@ static uint32_t query_places(const struct machine *m, uint64_t time_ns,
 }
 
 // Lists holders or waiters. Leaves out the first `skip`, and lists as many as fit into the answer.
-static uint32_t query_claims(const struct machine *m, uint64_t time_ns,
-                             const struct wire_request *request, struct machine_reply *reply,
-                             struct wire_claim *out) {
+uint32_t lock_list_claims(const struct machine *m, uint64_t time_ns,
+                          const struct wire_request *request, struct machine_reply *reply,
+                          void *value) {
+    struct wire_claim *out = value;
     uint32_t slot = lock_find(m, request->mode, request + 1, request->name_length), listed = 0;
     if (slot == 0) return 0;
     const struct lock *lock = lock_at(m, slot);
@@ -151,11 +155,12 @@ static uint32_t query_claims(const struct machine *m, uint64_t time_ns,
 // Answers like a repeated LOCK_ACQUIRE: the token of a holder, QUEUED for a waiter, or WAIT_TIMEOUT
 // if the claim has ended. A holder may send its token instead of the claim's id: if it missed the
 // reply with the id, and then acquired the lock again, it knows only the token.
-static void query_claim_state(const struct machine *m, uint64_t time_ns,
-                              const struct wire_request *request, struct machine_reply *reply) {
+uint32_t lock_read_claim(const struct machine *m, uint64_t time_ns,
+                         const struct wire_request *request, struct machine_reply *reply,
+                         void *out) {
     uint32_t lease;
     reply->status = lease_check(m, request->lease, time_ns, &lease);
-    if (reply->status != WIRE_OK) return;
+    if (reply->status != WIRE_OK) return 0;
     uint32_t lock = lock_find(m, request->mode, request + 1, request->name_length);
     uint32_t slot = lock != 0 ? claim_find_on_lock(m, request->claim, lock) : 0;
     if (lock != 0 && slot == 0) slot = lock_find_by_lease(m, lock, lease);
@@ -165,22 +170,25 @@ static void query_claim_state(const struct machine *m, uint64_t time_ns,
         claim_reply(m, slot, reply);
     else
         reply->status = WIRE_WAIT_TIMEOUT;
+    return 0;
 }
 
-static void query_token(const struct machine *m, uint64_t time_ns,
-                        const struct wire_request *request, struct machine_reply *reply) {
+uint32_t lock_check_token(const struct machine *m, uint64_t time_ns,
+                          const struct wire_request *request, struct machine_reply *reply,
+                          void *out) {
     uint32_t slot = lock_find(m, request->mode, request + 1, request->name_length);
-    if (slot != 0 && lock_holds(m, slot, request->token, time_ns)) return;
+    if (slot != 0 && lock_holds(m, slot, request->token, time_ns)) return 0;
     reply->status = WIRE_STALE_TOKEN;
     uint32_t newest = slot != 0 ? lock_at(m, slot)->first_holder : 0;
     while (newest != 0 && !claim_alive(m, newest, time_ns)) newest = claim_at(m, newest)->next;
     if (newest != 0) reply->token = claim_at(m, newest)->token;
+    return 0;
 }
 
 // There is no leader if its lease is past its deadline, or has ended and the lock-delay still runs.
-static uint32_t query_leader(const struct machine *m, uint64_t time_ns,
-                             const struct wire_request *request, struct machine_reply *reply,
-                             void *out) {
+uint32_t lock_read_leader(const struct machine *m, uint64_t time_ns,
+                          const struct wire_request *request, struct machine_reply *reply,
+                          void *out) {
     uint32_t slot = lock_find(m, WIRE_SPACE_ELECTION, request + 1, request->name_length);
     uint32_t leader = slot != 0 ? lock_at(m, slot)->first_holder : 0;
     if (leader == 0 || !claim_alive(m, leader, time_ns)) {
@@ -192,48 +200,4 @@ static uint32_t query_leader(const struct machine *m, uint64_t time_ns,
     reply->leader_lease = lease_at(m, claim->lease)->id;
     text_copy(m, claim->value, out, claim->value_length);
     return claim->value_length;
-}
-
-uint32_t machine_query(const struct machine *m, uint64_t time_ns,
-                       const struct wire_request *request, struct machine_reply *reply,
-                       void *value) {
-    *reply = (struct machine_reply){.session = request->session,
-                                    .sequence = request->sequence,
-                                    .op = request->op,
-                                    .claim_slot = UINT32_MAX};
-    if (request->head.flags != 0 && (reply->detail = machine_denial(m, request)) != 0) {
-        reply->status = WIRE_DENIED;
-        return 0;
-    }
-    switch (request->op) {
-    case WIRE_OP_ACCESS_LIST:
-        return principal_list(m, request, reply, value);
-    case WIRE_OP_LEASE_TTL:
-        query_lease_ttl(m, time_ns, request, reply);
-        return 0;
-    case WIRE_OP_HOLDERS:
-    case WIRE_OP_QUEUE:
-        return query_claims(m, time_ns, request, reply, value);
-    case WIRE_OP_CLAIM:
-        query_claim_state(m, time_ns, request, reply);
-        return 0;
-    case WIRE_OP_CHECK:
-        query_token(m, time_ns, request, reply);
-        return 0;
-    case WIRE_OP_LEASE_LIST:
-        return query_leases(m, time_ns, request, reply, value);
-    case WIRE_OP_LEASE_NOTE:
-        return query_note(m, time_ns, request, reply, value);
-    case WIRE_OP_PLACES:
-        return query_places(m, time_ns, request, reply, value);
-    case WIRE_OP_LEADER:
-        return query_leader(m, time_ns, request, reply, value);
-    case WIRE_OP_GET:
-        return key_get(m, request, reply, value);
-    case WIRE_OP_RANGE:
-        return key_range(m, request, reply, value);
-    default:
-        reply->status = WIRE_BAD_REQUEST;
-        return 0;
-    }
 }

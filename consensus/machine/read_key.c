@@ -22,8 +22,8 @@ static uint32_t write_key(const struct machine *m, uint32_t slot, bool with_valu
     return PADDED(bytes);
 }
 
-uint32_t key_get(const struct machine *m, const struct wire_request *request,
-                 struct machine_reply *reply, uint8_t *out) {
+uint32_t key_get(const struct machine *m, uint64_t time_ns, const struct wire_request *request,
+                 struct machine_reply *reply, void *out) {
     uint32_t slot = key_find(m, request->mode, request + 1, request->name_length);
     if (slot == 0) {
         reply->status = WIRE_NOT_FOUND;
@@ -92,8 +92,8 @@ static uint32_t list_prefix(const struct machine *m, const struct wire_request *
     return span.keys;
 }
 
-uint32_t key_range(const struct machine *m, const struct wire_request *request,
-                   struct machine_reply *reply, uint8_t *out) {
+uint32_t key_range(const struct machine *m, uint64_t time_ns, const struct wire_request *request,
+                   struct machine_reply *reply, void *out) {
     struct prefix asked = {wire_request_name(request), request->name_length},
                   parts[ACCESS_PREFIXES_MAX];
     struct page page = {.out = out, .left = request->count != 0 ? request->count : UINT32_MAX};

@@ -185,8 +185,10 @@ static void expire_wait(struct machine *m, const struct wire_wait_expiry *wait, 
     lock_settle(m, lock);
 }
 
-void lock_expire_waits(struct machine *m, const struct wire_wait_expiry *waits, uint32_t count) {
-    for (uint32_t i = 0; i < count; i++) {
+void lock_expire_waits(struct machine *m, const struct wire_request *request,
+                       struct machine_reply *reply) {
+    const struct wire_wait_expiry *waits = wire_request_value(request);
+    for (uint32_t i = 0; i < request->value_length / sizeof *waits; i++) {
         struct wire_wait_expiry wait;
         memcpy(&wait, &waits[i], sizeof wait);
         // Locks that were acquired by one ACQUIRE_ALL have the same claim id, and their lock-delays

@@ -109,11 +109,12 @@ bool restore_check_keys_of_lease(struct machine *m, uint32_t slot) {
 }
 
 static bool cached_reply_is_valid(struct machine *m, const struct cached_reply *cached) {
-    if (cached->op == WIRE_OP_TXN)
+    if (session_retry_of(cached) == WIRE_RETRY_VALUE)
         return cached->value_length <= WIRE_VALUE_MAX &&
                restore_check_text(m, cached->value, text_pieces(cached->value_length));
     if (cached->value_length != 0) return false;
-    if (cached->op != WIRE_OP_DECIDE || cached->status != WIRE_OK) return cached->value == 0;
+    if (session_retry_of(cached) != WIRE_RETRY_DECISION || cached->status != WIRE_OK)
+        return cached->value == 0;
     if (machine_has(m, FEATURE_COMMAND_MARKS)) return true; // from level 1 on, nothing uses `value`
     return restore_is_live(m, TABLE_KEY, cached->value) &&
            key_at(m, cached->value)->label.space == WIRE_SPACE_DECISION &&

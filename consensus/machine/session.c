@@ -45,7 +45,7 @@ static inline struct session *session_touch(struct machine *m, uint32_t slot) {
 }
 
 static void free_cached_value(struct machine *m, const struct cached_reply *cached) {
-    if (cached->op == WIRE_OP_TXN) text_free(m, cached->value);
+    if (session_retry_of(cached) == WIRE_RETRY_VALUE) text_free(m, cached->value);
 }
 
 static void session_destroy(struct machine *m, uint32_t slot) {
@@ -157,15 +157,15 @@ void session_open(struct machine *m, const struct wire_request *request,
 
 // Adds the claim to the reply to a retry. Its slot differs between nodes, so it can't be cached.
 static void add_current_claim(const struct machine *m, const struct wire_request *request,
-                              struct machine_reply *reply) {
+                              const struct cached_reply *cached, struct machine_reply *reply) {
     struct machine_reply now = *reply;
     uint32_t slot = 0;
-    if (reply->op == WIRE_OP_ACQUIRE_ALL && reply->status == WIRE_QUEUED) {
+    enum wire_retry retry = session_retry_of(cached);
+    if (retry == WIRE_RETRY_CLAIMS && reply->status == WIRE_QUEUED) {
         slot = claim_find(m, reply->token, 0);
-    } else if ((reply->op == WIRE_OP_LOCK_ACQUIRE || reply->op == WIRE_OP_CAMPAIGN) &&
-               reply->status <= WIRE_QUEUED) {
-        uint8_t space = reply->op == WIRE_OP_CAMPAIGN ? WIRE_SPACE_ELECTION : WIRE_SPACE_LOCK;
-        uint32_t lock = lock_find(m, space, request + 1, request->name_length);
+    } else if (retry == WIRE_RETRY_CLAIM && reply->status <= WIRE_QUEUED) {
+        uint32_t lock =
+            lock_find(m, wire_operation(cached->op)->space, request + 1, request->name_length);
         slot = lock != 0 ? claim_find_on_lock(m, reply->token, lock) : 0;
     }
     if (slot == 0) return;
@@ -176,10 +176,12 @@ static void add_current_claim(const struct machine *m, const struct wire_request
 
 static void cache_value(struct machine *m, const struct wire_request *request,
                         const struct machine_reply *reply, struct cached_reply *cached) {
-    if (request->op == WIRE_OP_DECIDE && reply->status == WIRE_OK &&
+    uint8_t retry = wire_operation(request->op)->retry;
+    assert(reply->value_length == 0 || retry == WIRE_RETRY_VALUE || retry == WIRE_RETRY_DECISION);
+    if (retry == WIRE_RETRY_DECISION && reply->status == WIRE_OK &&
         !machine_has(m, FEATURE_COMMAND_MARKS))
         cached->value = key_find(m, WIRE_SPACE_DECISION, request + 1, request->name_length);
-    if (request->op != WIRE_OP_TXN) return;
+    if (retry != WIRE_RETRY_VALUE) return;
     cached->value = text_store(m, reply->value, reply->value_length);
     cached->value_length = (uint16_t)reply->value_length;
 }
@@ -200,9 +202,9 @@ static void reply_decision(struct machine *m, const struct wire_request *request
 
 static void reply_cached_value(struct machine *m, const struct wire_request *request,
                                const struct cached_reply *cached, struct machine_reply *reply) {
-    if (cached->op == WIRE_OP_DECIDE && cached->status == WIRE_OK)
+    if (session_retry_of(cached) == WIRE_RETRY_DECISION && cached->status == WIRE_OK)
         reply_decision(m, request, cached, reply);
-    if (cached->op != WIRE_OP_TXN) return;
+    if (session_retry_of(cached) != WIRE_RETRY_VALUE) return;
     text_copy(m, cached->value, m->answer, cached->value_length);
     reply->value = m->answer;
     reply->value_length = cached->value_length;
@@ -240,12 +242,12 @@ static void reply_from_cache(struct machine *m, const struct wire_request *reque
     reply->amount = cached->amount;
     reply->op = cached->op;
     reply->duplicate = true;
-    add_current_claim(m, request, reply);
+    add_current_claim(m, request, cached, reply);
     reply_cached_value(m, request, cached, reply);
 }
 
 void session_run(struct machine *m, const struct wire_request *request, struct machine_reply *reply,
-                 session_execute_fn execute) {
+                 command_fn *execute) {
     uint32_t slot = session_find(m, request->session);
     if (slot == 0) {
         reply->status = WIRE_NO_SESSION;

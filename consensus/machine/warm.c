@@ -7,7 +7,7 @@
 // Spreading the steps between the entries is slower: a prefetch that misses the TLB holds up what follows it.
 //
 // This changes nothing, and its results are not used. Each command searches again, and then finds
-// the data in the cache.
+// the data in the cache. So this file may name operations: a new one works without an entry here.
 #include "machine/machine_internal.h"
 
 // How many levels of the tree of names to follow. With a million names, the tree has about 20. It

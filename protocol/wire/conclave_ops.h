@@ -605,11 +605,8 @@ struct wire_principal { // a role or an identity; followed by its name, then its
 };
 static_assert(sizeof(struct wire_principal) == 56, "no padding");
 
-// Renewals and releases. They have room of their own when a node refuses other requests.
-static inline int wire_op_is_vital(uint16_t op) {
-    return op == WIRE_OP_LEASE_KEEPALIVE || op == WIRE_OP_KEEPALIVE_MANY || op == WIRE_OP_RELEASE ||
-           op == WIRE_OP_LEASE_REVOKE || op == WIRE_OP_CANCEL;
-}
+// Does its row say VITAL? `op` may be any number.
+int wire_op_is_vital(uint16_t op);
 
 // ---------------------------------------------------------------- what a node reports of itself
 

@@ -65,22 +65,28 @@ static bool parts_belong_to(const struct wire_request *request, uint32_t group) 
 
 bool wire_request_is_of(const struct wire_request *request, uint32_t group) {
     const char *name = wire_request_name(request), *tag;
-    switch (request->op) {
-    case WIRE_OP_ACQUIRE_ALL:
-        return wanted_belong_to(request, group);
-    case WIRE_OP_TXN:
-        return parts_belong_to(request, group);
-    case WIRE_OP_RANGE:
-    case WIRE_OP_PLACES:
-    case WIRE_OP_ACCESS_CHANGE:
-    case WIRE_OP_ACCESS_LIST:
+    switch ((enum wire_names)wire_operation(request->op)->names) {
+    case WIRE_CLUSTER:
+    case WIRE_MEMBER_TABLE:
+    case WIRE_OWN_LEASE:
+    case WIRE_OWN_LEASES:
+    case WIRE_INSPECTED_LEASE:
+    case WIRE_KEY_PREFIX:
+    case WIRE_CLAIM_PREFIX:
         return true;
-    case WIRE_OP_WATCH:
+    case WIRE_WANTED_LOCKS:
+        return wanted_belong_to(request, group);
+    case WIRE_TXN_PARTS:
+        return parts_belong_to(request, group);
+    case WIRE_WATCHED:
         if (request->mode & WIRE_WATCH_PREFIX) return true;
         break;
-    case WIRE_OP_PUT: // the digits of a sequential key must not change its group
+    case WIRE_NAME_OR_SEQUENCE: // the digits of a sequential key must not change its group
         if (request->mode == WIRE_PUT_SEQUENTIAL && find_tag(name, request->name_length, &tag) == 0)
             return false;
+        break;
+    case WIRE_ONE_NAME:
+        break;
     }
     return request->name_length == 0 || belongs_to(name, request->name_length, group);
 }

@@ -40,6 +40,8 @@ enum {
     FORCE = WIRE_MAY_FORCE,
     MONITOR = WIRE_MAY_MONITOR,
     ADMIN = WIRE_MAY_ADMIN,
+    PER_NAME = 0,
+    NO_PERMISSION = 0,
 };
 #define IN_MODE      WIRE_IN_MODE
 #define CLAIM_SPACES 2u // modes that are a space with claims: locks or elections
@@ -165,12 +167,29 @@ static bool access_fits(const struct wire_request *r, const uint8_t *value) {
 
 // ---------------------------------------------------------------- the table
 
+// Each column is pasted or converted, so a row that lacks one does not compile.
+#define IN_SESSION(function, growth_, retry_) .growth = WIRE_##growth_, .retry = WIRE_##retry_,
+#define DIRECT(function)
+#define QUERY(function)
+#define IN_NODE
+#define OPERATION(symbol, number, text, feature_, by, run, names_, needs_, urgency_, audit_,       \
+                  call_, ...)                                                                      \
+    [WIRE_OPERATION_ROW(number)] = {.name = text,                                                  \
+                                    .feature = (feature_),                                         \
+                                    .served_by = WIRE_##by,                                        \
+                                    .names = WIRE_##names_,                                        \
+                                    .needs = (needs_),                                             \
+                                    .urgency = WIRE_##urgency_,                                    \
+                                    .audit = WIRE_##audit_,                                        \
+                                    .call = WIRE_##call_,                                          \
+                                    run __VA_ARGS__},
 const struct wire_operation wire_operations[256] = {
-#define OPERATION(symbol, number, text, ...)                                                       \
-    [WIRE_OPERATION_ROW(number)] = {.name = text, __VA_ARGS__},
 #include "operations.def"
-#undef OPERATION
 };
+
+int wire_op_is_vital(uint16_t op) {
+    return wire_operation_exists(op) && wire_operation(op)->urgency == WIRE_VITAL;
+}
 
 const char *wire_operation_name(uint16_t op) {
     return wire_operation_exists(op) ? wire_operation(op)->name : "unknown";

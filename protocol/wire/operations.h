@@ -8,6 +8,7 @@
 
 #include "base.h"
 #include "conclave_ops.h"
+#include "feature_levels.h"
 
 enum wire_field { // of a request: present means not 0 and not empty
     WIRE_FIELD_SESSION = 1,
@@ -50,6 +51,65 @@ enum wire_tells { // what a field of a successful reply is
     TELL_NOTE,
 };
 
+enum wire_served_by {
+    WIRE_BY_LOG = 1,       // the leader proposes it, and all nodes apply it
+    WIRE_BY_READ,          // the leader confirms that it leads, and asks the state machine
+    WIRE_BY_MEMBERS,       // the leader's code that changes members
+    WIRE_BY_BACKUP,        // the leader's code that reads snapshots
+    WIRE_BY_WATCH,         // any member, from its journal
+    WIRE_BY_NODE,          // any node, from its own memory
+    WIRE_BY_NODE_FOR_ALL,  // the same, even for a denied caller: clients find the leader with it
+    WIRE_BY_LEADER_ITSELF, // the leader proposes it; it is refused if it comes from the network
+};
+
+enum wire_growth {      // what a command may do while the disks are full (WIRE_OP_LIMIT_STATE)
+    WIRE_MAY_GROW = 1,  // it runs as if all tables were full. Refused before FEATURE_GROWTH_RULES
+    WIRE_FREES,         // it frees or renews: the same, but it also runs before that feature
+    WIRE_CHECKS_GROWTH, // its function decides. Refused before FEATURE_GROWTH_RULES
+    WIRE_GROWS_IF_UNDECIDED, // it runs if its decision exists. Refused before FEATURE_GROWTH_RULES
+    WIRE_IGNORES_LIMIT,      // it always runs, and has all the room of the tables
+};
+
+enum wire_retry {           // what the answer to a retry has apart from the status and the numbers
+    WIRE_RETRY_NUMBERS = 1, // nothing, so the first answer must not have a value
+    WIRE_RETRY_CLAIM,       // the client's claim on the name
+    WIRE_RETRY_CLAIMS,      // the first of the claims that wait together
+    WIRE_RETRY_VALUE,       // the value, which the session stores
+    WIRE_RETRY_DECISION,    // the value of the decision, which is read again
+};
+
+enum wire_names {          // what a request refers to
+    WIRE_CLUSTER = 1,      // no name in a space, and no lease. Every group serves it
+    WIRE_MEMBER_TABLE,     // the same, but WIRE_CHANGE_NOTHING needs only `monitor`
+    WIRE_OWN_LEASE,        // a lease of the caller
+    WIRE_OWN_LEASES,       // leases of the caller, in the value
+    WIRE_INSPECTED_LEASE,  // a lease of the caller, or with `monitor` any lease
+    WIRE_ONE_NAME,         // its name; and a lease of the caller, if it has one
+    WIRE_NAME_OR_SEQUENCE, // the same, but with WIRE_PUT_SEQUENTIAL digits are appended
+    WIRE_WANTED_LOCKS,     // the locks in the value, which need `lock`; and a lease of the caller
+    WIRE_TXN_PARTS,        // the names and leases of a transaction's comparisons and actions
+    WIRE_KEY_PREFIX,       // the keys with a prefix that the caller may read
+    WIRE_CLAIM_PREFIX,     // the same for the space in `mode`
+    WIRE_WATCHED,          // a name or a prefix, as `mode` says, that the caller may read
+};
+
+enum wire_urgency {
+    WIRE_ORDINARY = 1,
+    WIRE_VITAL, // renewals and releases have room of their own when a node refuses other requests
+};
+
+enum wire_audit {
+    WIRE_UNAUDITED = 1, // only denials, and what the node's code or the reply asks for
+    WIRE_AUDITED,       // each time that it is applied
+};
+
+enum wire_call {
+    WIRE_PLAIN_CALL = 1, // one request, which a program starts with engine_start()
+    WIRE_ACQUIRING_CALL, // it may wait, and results in a grant
+    WIRE_ENGINE_CALL,    // the engine sends it as a step of its own work
+    WIRE_NO_CALL,        // clients don't send it
+};
+
 #define WIRE_IN_MODE 0xffu // the field `mode` contains the space of the name
 
 struct wire_operation { // a row of operations.def, which explains the fields
@@ -57,9 +117,20 @@ struct wire_operation { // a row of operations.def, which explains the fields
     uint8_t must, may; // enum wire_field
     uint8_t modes;
     uint8_t space; // of a name that must be there: enum wire_space, or WIRE_IN_MODE
-    uint8_t level;
     uint8_t unit;
-    uint8_t needs; // enum wire_permission
+    uint8_t feature;       // enum feature
+    uint8_t served_by;     // enum wire_served_by
+    uint8_t growth, retry; // enum wire_growth and enum wire_retry; 0 unless it runs in a session
+    uint8_t names;         // enum wire_names
+    uint8_t needs;         // enum wire_permission
+    uint8_t urgency;       // enum wire_urgency
+    uint8_t audit;         // enum wire_audit
+    uint8_t call;          // enum wire_call
+    struct {
+        uint8_t feature;
+        uint8_t fields; // enum wire_field
+        uint8_t mode_bits;
+    } later;
     struct {
         uint8_t token, amount, value; // enum wire_tells
     } tells;
@@ -81,6 +152,17 @@ static inline bool wire_operation_exists(uint16_t op) {
 const char *wire_operation_name(uint16_t op); // "unknown" if there is none
 bool wire_operation_by_name(const char *name, uint16_t *op);
 
+// Do nodes that do not lead serve it too? This and the next function take an existing operation.
+static inline bool wire_op_is_for_any_node(uint16_t op) {
+    uint8_t by = wire_operation(op)->served_by;
+    return by == WIRE_BY_WATCH || by == WIRE_BY_NODE || by == WIRE_BY_NODE_FOR_ALL;
+}
+// Does the state machine execute it, and check its permissions? Otherwise the node must check them.
+static inline bool wire_op_runs_in_machine(uint16_t op) {
+    uint8_t by = wire_operation(op)->served_by;
+    return by == WIRE_BY_LOG || by == WIRE_BY_READ || by == WIRE_BY_LEADER_ITSELF;
+}
+
 // The space of the request's name, or WIRE_SPACES if it has none. The request has been checked.
 static inline uint8_t wire_request_space(const struct wire_request *request) {
     const struct wire_operation *operation = wire_operation(request->op);
@@ -100,6 +182,14 @@ static inline uint32_t wire_request_fields(const struct wire_request *r) {
     absent = 2 * absent + (r->value_length == 0);
     absent = 2 * absent + (r->name_length == 0);
     return 2 * (absent ^ 0x3f);
+}
+
+// The feature level that the operation and the fields of a checked request need.
+static inline uint32_t wire_request_level(const struct wire_request *request) {
+    const struct wire_operation *operation = wire_operation(request->op);
+    bool later = (wire_request_fields(request) & operation->later.fields) != 0 ||
+                 (request->mode & operation->later.mode_bits) != 0;
+    return later ? operation->later.feature : operation->feature;
 }
 
 // Are all fields of this request as the table demands, apart from the session? The operation

@@ -1,0 +1,94 @@
+// The columns of each row of operations.def agree with each other.
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#include "operations.h"
+#include "suite.h"
+
+enum run { RUNS_IN_SESSION, RUNS_DIRECTLY, RUNS_AS_QUERY, RUNS_IN_NODE };
+
+static const struct row {
+    uint16_t op;
+    enum run run;
+} rows[] = {
+#define IN_SESSION(...)                                               RUNS_IN_SESSION
+#define DIRECT(function)                                              RUNS_DIRECTLY
+#define QUERY(function)                                               RUNS_AS_QUERY
+#define IN_NODE                                                       RUNS_IN_NODE
+#define OPERATION(symbol, number, name, feature, served_by, run, ...) {symbol, run},
+#include "operations.def"
+};
+
+#define EACH_ROW(row)                                                                              \
+    for (const struct row *row = rows; row < rows + sizeof rows / sizeof *rows; row++)
+#define DEMAND(row, condition)                                                                     \
+    do {                                                                                           \
+        if (!(condition))                                                                          \
+            fail_msg("%s: not true: %s", wire_operation_name((row)->op), #condition);              \
+    } while (0)
+
+static void the_number_says_who_serves_it(void **state) {
+    EACH_ROW(row) {
+        uint8_t by = wire_operation(row->op)->served_by;
+        DEMAND(row, wire_op_is_logged(row->op) == (by == WIRE_BY_LOG));
+        DEMAND(row, wire_op_is_read(row->op) ==
+                        (by == WIRE_BY_READ || by == WIRE_BY_MEMBERS || by == WIRE_BY_BACKUP));
+        DEMAND(row,
+               wire_op_is_local(row->op) == (by == WIRE_BY_NODE || by == WIRE_BY_NODE_FOR_ALL));
+        DEMAND(row, wire_op_is_internal(row->op) == (by == WIRE_BY_LEADER_ITSELF));
+        DEMAND(row,
+               wire_op_is_internal(row->op) == (wire_operation(row->op)->call == WIRE_NO_CALL));
+    }
+}
+
+static void the_machine_has_a_function_for_what_it_serves(void **state) {
+    EACH_ROW(row) {
+        const struct wire_operation *o = wire_operation(row->op);
+        DEMAND(row, wire_op_runs_in_machine(row->op) == (row->run != RUNS_IN_NODE));
+        DEMAND(row, (o->served_by == WIRE_BY_READ) == (row->run == RUNS_AS_QUERY));
+        DEMAND(row, row->run != RUNS_IN_SESSION || o->must & WIRE_FIELD_SESSION);
+    }
+}
+
+static void no_permission_goes_unchecked(void **state) {
+    EACH_ROW(row) {
+        const struct wire_operation *o = wire_operation(row->op);
+        bool named = o->names == WIRE_ONE_NAME || o->names == WIRE_NAME_OR_SEQUENCE;
+        bool of_cluster = o->names == WIRE_CLUSTER || o->names == WIRE_MEMBER_TABLE;
+        DEMAND(row, named == ((o->must & WIRE_FIELD_NAME) != 0));
+        DEMAND(row, of_cluster || named == (o->needs != 0));
+        DEMAND(row, !of_cluster || !(o->must & WIRE_FIELD_LEASE));
+        if (row->run == RUNS_DIRECTLY || o->served_by == WIRE_BY_NODE_FOR_ALL)
+            DEMAND(row, o->names == WIRE_CLUSTER && o->needs == 0);
+    }
+}
+
+static void later_fields_are_optional_and_newer(void **state) {
+    EACH_ROW(row) {
+        const struct wire_operation *o = wire_operation(row->op);
+        DEMAND(row, o->feature <= FEATURE_LEVEL_NEWEST && o->later.feature <= FEATURE_LEVEL_NEWEST);
+        DEMAND(row, (o->later.fields & ~o->may) == 0);
+        DEMAND(row,
+               ((o->later.fields | o->later.mode_bits) != 0) == (o->later.feature > o->feature));
+    }
+}
+
+static void a_number_without_a_row_is_not_vital(void **state) {
+    assert_true(wire_op_is_vital(WIRE_OP_RELEASE));
+    for (uint32_t op = 0; op <= UINT16_MAX; op++)
+        assert_true(wire_operation_exists((uint16_t)op) || !wire_op_is_vital((uint16_t)op));
+}
+
+SUITE(operations) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_number_says_who_serves_it),
+        cmocka_unit_test(the_machine_has_a_function_for_what_it_serves),
+        cmocka_unit_test(no_permission_goes_unchecked),
+        cmocka_unit_test(later_fields_are_optional_and_newer),
+        cmocka_unit_test(a_number_without_a_row_is_not_vital),
+    };
+    return cmocka_run_group_tests_name("operations", tests, NULL, NULL);
+}
