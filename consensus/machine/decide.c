@@ -15,28 +15,6 @@
 // pieces, these names were short, and deleting more of them would not help much.
 #define GO_AT_ONCE 32u
 
-static uint32_t seconds_of(uint64_t time_ns) { // never 0, which means "not forgotten"
-    return 1 + (uint32_t)(time_ns / SECOND_NS);
-}
-
-// Keys and decisions are in the same pools. The limit of a pool is the agreed limit of keys plus
-// the room that decisions use now. So other code can compare `used` with `limit`, and does not have
-// to know about decisions.
-void decision_set_limits(struct machine *m) {
-    const struct machine_limits *agreed = &m->head.agreed;
-    bool own = machine_has(m, FEATURE_FORGET);
-    m->pools[TABLE_KEY].limit =
-        agreed->keys + (own ? min_u32(m->decisions, decisions_max(agreed->keys)) : 0);
-    m->pools[TABLE_PIECE].limit =
-        agreed->pieces + (own ? min_u32(m->decided_pieces, decisions_max(agreed->pieces)) : 0);
-}
-
-void decision_set_max_limits(struct machine *m) {
-    const struct machine_limits *agreed = &m->head.agreed;
-    m->pools[TABLE_KEY].limit = agreed->keys + decisions_max(agreed->keys);
-    m->pools[TABLE_PIECE].limit = agreed->pieces + decisions_max(agreed->pieces);
-}
-
 static uint32_t decision_pieces(const struct key *key) {
     return label_pieces(key->label.length) + text_pieces(key->value_length);
 }
@@ -63,7 +41,7 @@ static bool drop_oldest_forgotten(struct machine *m) {
     uint32_t slot = m->forgotten;
     if (slot == 0) return false;
     const struct key *key = key_at(m, slot);
-    if (seconds_of(m->head.time_ns) - key->forgotten_s < FORGOTTEN_KEPT_S) return false;
+    if (decision_seconds(m->head.time_ns) - key->forgotten_s < FORGOTTEN_KEPT_S) return false;
     m->forgotten = key->lease_next;
     if (m->forgotten != 0)
         key_edit(m, m->forgotten)->lease_prev = 0;
@@ -112,34 +90,7 @@ void decision_forget(struct machine *m, const struct wire_request *request,
     owner_charge_key(m, key, -1);
     key->value = key->value_length = key->owner = 0;
     key->modified = m->number;
-    key->forgotten_s = seconds_of(m->head.time_ns);
+    key->forgotten_s = decision_seconds(m->head.time_ns);
     append_forgotten(m, slot);
     decision_set_limits(m);
-}
-
-// ---------------------------------------------------------------- restoring
-
-bool restore_check_decision(const struct machine *m, const struct key *key) {
-    if (key->version != 1 || key->lease != 0) return false;
-    if (key->forgotten_s == 0)
-        return key->modified == key->created && key->lease_prev == 0 && key->lease_next == 0;
-    return machine_has(m, FEATURE_FORGET) && key->modified > key->created &&
-           key->value_length == 0 && key->forgotten_s <= seconds_of(m->in.header.head.time_ns);
-}
-
-// Is the list of forgotten decisions intact, and does it contain all of them?
-bool restore_check_forgotten(struct machine *m) {
-    const struct pool *keys = &m->pools[TABLE_KEY];
-    uint32_t left = m->in.forgotten, prev = 0;
-    for (uint32_t at = m->forgotten; at != 0; at = key_at(m, at)->lease_next) {
-        if (!restore_is_live(m, TABLE_KEY, at) || left-- == 0) return false;
-        const struct key *key = key_at(m, at);
-        if (key->forgotten_s == 0 || key->lease_prev != prev) return false;
-        if (prev != 0 && key->modified <= key_at(m, prev)->modified) return false;
-        prev = at;
-    }
-    m->forgotten_last = prev;
-    decision_set_limits(m);
-    return left == 0 && keys->used <= keys->limit &&
-           m->pools[TABLE_PIECE].used <= m->pools[TABLE_PIECE].limit;
 }

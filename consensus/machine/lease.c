@@ -10,22 +10,11 @@
 // that it has seen. So a delayed proposal can't end a lease that has been renewed since.
 #include "machine/machine_internal.h"
 
-uint16_t lease_check(const struct machine *m, uint64_t id, uint64_t time_ns, uint32_t *slot) {
-    *slot = lease_find(m, id);
-    if (*slot == 0) return WIRE_NO_LEASE;
-    return lease_alive(lease_at(m, *slot), time_ns) ? WIRE_OK : WIRE_LEASE_EXPIRED;
-}
-
 void lease_index(struct machine *m, uint32_t slot) {
     const struct lease *lease = lease_at(m, slot);
     index_add(&m->leases, index_hash_id(&m->leases, lease->id), slot);
     wheel_put_by(&m->lease_wheel, slot, lease->deadline_ns);
     owner_charge(m, lease->owner, WIRE_QUOTA_LEASES, 1);
-}
-
-uint64_t lease_deadline(uint64_t time_ns, uint32_t ttl_ms) {
-    uint64_t ttl_ns = ttl_ms * MS_NS;
-    return time_ns + ttl_ns + ttl_ns / MACHINE_DRIFT_DIVISOR;
 }
 
 // A note is only information for people, so a full table does not make the request fail.

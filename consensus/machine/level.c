@@ -7,25 +7,6 @@
 #include "members.h"
 #include "raft/raft.h"
 
-uint32_t machine_level(const struct machine *m) {
-    return m->cluster.level;
-}
-bool machine_has(const struct machine *m, enum feature feature) {
-    return m->cluster.level >= feature;
-}
-uint64_t machine_birth(const struct machine *m) {
-    return m->cluster.birth;
-}
-const struct wire_members *machine_members(const struct machine *m) {
-    return m->members.version != 0 ? &m->members : NULL;
-}
-uint32_t machine_room_kib(const struct machine *m) {
-    return m->cluster.room_kib;
-}
-uint64_t machine_number(const struct machine *m) {
-    return m->number;
-}
-
 uint32_t machine_level_of(const struct wire_request *request) {
     if (request->head.flags != 0) return max_u32(FEATURE_ACCESS, wire_request_level(request));
     return wire_request_level(request);
@@ -106,9 +87,4 @@ bool machine_acknowledged(const struct machine *m, uint16_t node, uint64_t *term
         return true;
     }
     return false;
-}
-
-bool level_is_valid(const struct machine_cluster *cluster) {
-    return cluster->level >= FEATURE_BIRTH && cluster->level <= FEATURE_LEVEL_NEWEST &&
-           (cluster->room_kib == 0 || cluster->level >= FEATURE_STATE_LIMIT) && cluster->birth != 0;
 }

@@ -1,92 +1,7 @@
-// machine_apply(), which executes committed entries.
+// machine_apply() executes committed entries, and machine_query() answers reads.
 #include "machine/hash.h"
 #include "machine/machine_internal.h"
 #include "raft/raft.h"
-
-void machine_set_notice(struct machine *m, machine_notice_fn notice, void *context) {
-    m->notice = notice;
-    m->notice_context = context;
-}
-
-void machine_set_journal(struct machine *m, struct journal *journal) {
-    m->journal = journal;
-}
-
-void machine_clear(struct machine *m) {
-    // Most of the time goes into the indexes, and those of an unused pool are empty.
-    if (m->pools[TABLE_LEASE].high > 0) index_clear(&m->leases);
-    if (m->pools[TABLE_LOCK].high > 0) index_clear(&m->locks);
-    if (m->pools[TABLE_CLAIM].high > 0) index_clear(&m->claims);
-    if (m->pools[TABLE_KEY].high > 0) index_clear(&m->keys);
-    if (m->pools[TABLE_PRINCIPAL].high > 0) index_clear(&m->principals);
-    memset(m->owners, 0,
-           (WIRE_OWNER_FIRST +
-            (m->pools[TABLE_PRINCIPAL].high > 0 ? m->pools[TABLE_PRINCIPAL].capacity : 0)) *
-               sizeof *m->owners);
-    index_clear(&m->sessions);
-    index_clear(&m->nonces);
-    for (uint32_t t = 0; t < TABLES; t++) pool_clear(&m->pools[t]);
-    m->restored_number = 0;
-    m->names.root = m->decided.root = 0;
-    m->decisions = m->decided_pieces = m->forgotten = m->forgotten_last = 0;
-    wheel_clear(&m->lease_wheel, 0);
-    wheel_clear(&m->wait_wheel, 0);
-    m->head = (struct machine_head){0};
-    m->cluster = (struct machine_cluster){0};
-    m->members = (struct wire_members){0};
-    m->number = m->closed_until_ns = 0;
-    m->fault = MACHINE_FAULT_NONE;
-    m->hashes[0] = 0;
-    m->hashes_from = 0;
-    m->out = (struct snapshot_out){0};
-    m->unstored = false;
-    m->stored = (struct snapshot_link){0};
-    if (m->journal != NULL) journal_clear(m->journal, (struct journal_place){0});
-}
-
-// ---------------------------------------------------------------- applying
-
-void machine_set_limits(struct machine *m, const struct machine_limits *limits) {
-    m->head.agreed = *limits;
-    m->pools[TABLE_SESSION].limit = limits->sessions;
-    m->pools[TABLE_LEASE].limit = limits->leases;
-    m->pools[TABLE_LOCK].limit = limits->locks;
-    m->pools[TABLE_CLAIM].limit = limits->claims;
-    m->pools[TABLE_PRINCIPAL].limit = principals_max(limits->sessions);
-    decision_set_limits(m);
-}
-
-static bool limits_fit(const struct machine_limits *limits, const struct machine_limits *have) {
-    return limits->sessions <= have->sessions && limits->leases <= have->leases &&
-           limits->locks <= have->locks && limits->claims <= have->claims &&
-           limits->keys <= have->keys && limits->pieces <= have->pieces;
-}
-
-bool machine_limits_fit(const struct machine *m, const struct machine_limits *limits) {
-    return limits_fit(limits, &m->capacity);
-}
-
-bool machine_admit_limits(struct machine *m, const struct machine_limits *limits) {
-    bool fit = machine_limits_fit(m, limits);
-    if (!fit) m->refused = *limits;
-    return fit;
-}
-
-struct machine_limits machine_limits_refused(const struct machine *m) {
-    return m->refused;
-}
-
-static bool limits_known(const struct machine *m) {
-    return m->head.agreed.sessions != 0;
-}
-
-bool machine_has_spare(const struct machine *m) {
-    return limits_known(m) && !limits_fit(&m->capacity, &m->head.agreed);
-}
-
-uint32_t machine_limits_mark(const struct machine_limits *limits) {
-    return (uint32_t)hash_bytes(0, limits, sizeof *limits) | 1u;
-}
 
 // Tables never shrink. A leader that does not know the newest limits may propose smaller ones,
 // which have no effect.
@@ -255,33 +170,4 @@ uint32_t machine_query(const struct machine *m, uint64_t time_ns,
     if (query != NULL) return query(m, time_ns, request, reply, value);
     reply->status = WIRE_BAD_REQUEST;
     return 0;
-}
-
-// ---------------------------------------------------------------- observing
-
-enum machine_fault machine_fault(const struct machine *m) {
-    return m->fault;
-}
-uint64_t machine_applied(const struct machine *m) {
-    return m->head.applied;
-}
-uint64_t machine_time(const struct machine *m) {
-    return m->head.time_ns;
-}
-uint64_t machine_hash(const struct machine *m) {
-    return m->head.hash;
-}
-struct machine_sizes machine_sizes(const struct machine *m) {
-    return (struct machine_sizes){.sessions = m->pools[TABLE_SESSION].used,
-                                  .leases = m->pools[TABLE_LEASE].used,
-                                  .locks = m->pools[TABLE_LOCK].used,
-                                  .claims = m->pools[TABLE_CLAIM].used,
-                                  .keys = m->pools[TABLE_KEY].used,
-                                  .pieces = m->pools[TABLE_PIECE].used};
-}
-uint64_t machine_next_due(const struct machine *m) {
-    uint64_t waits = wheel_next(&m->wait_wheel);
-    if (m->pools[TABLE_LEASE].used == 0) return waits; // the wheel has only leases that have ended
-    uint64_t leases = wheel_next(&m->lease_wheel);
-    return leases < waits ? leases : waits;
 }

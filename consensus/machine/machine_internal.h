@@ -568,7 +568,6 @@ bool lock_grant_together(struct machine *m, uint32_t slot);
 uint32_t lock_next_unsettled(struct machine *m);
 // The first of the claims that wait together with this one; itself if it waits alone.
 uint32_t claim_first_together(const struct machine *m, uint32_t slot);
-bool restore_check_together(const struct machine *m, const struct claim *claim);
 
 // acquire.c
 command_fn lock_acquire;
@@ -660,16 +659,14 @@ void key_index(struct machine *m, uint32_t slot);
 void key_sort(struct machine *m, uint32_t slot); // adds the key to the tree of names
 
 // decide.c
-// Sets the limits of the pools that keys and decisions share. Call this when the agreed limits have
-// changed, or the room that decisions use.
-void decision_set_limits(struct machine *m);
-void decision_set_max_limits(struct machine *m); // during a restore: enough for all decisions
+// A time as in key.forgotten_s. It is never 0, which means "not forgotten".
+static inline uint32_t decision_seconds(uint64_t time_ns) {
+    return 1 + (uint32_t)(time_ns / SECOND_NS);
+}
 void decision_count_new(struct machine *m, uint32_t slot);
 // Makes room for a new decision. Returns 0 or WIRE_TABLE_DECISION.
 uint16_t decision_reserve(struct machine *m, const struct key_change *change);
 command_fn decision_forget;
-bool restore_check_decision(const struct machine *m, const struct key *key);
-bool restore_check_forgotten(struct machine *m);
 
 // query.c
 query_fn lease_read_ttl;
@@ -694,13 +691,8 @@ typedef void end_sessions_fn(struct machine *m, uint32_t owner);
 void principal_change(struct machine *m, const struct wire_request *request,
                       struct machine_reply *reply, end_sessions_fn *end_sessions);
 query_fn principal_list;
-bool restore_admit_principal(struct machine *m, uint32_t slot);
+bool principal_restore(struct machine *m, uint32_t slot); // checks and indexes it; false: not valid
 void principal_link_roles(struct machine *m); // of all identities, after roles have come or gone
-// Checks the owner of a restored object.
-static inline bool restore_check_owner(const struct machine *m, uint64_t owner) {
-    if (owner < WIRE_OWNER_FIRST) return owner == 0 || machine_has(m, FEATURE_ACCESS);
-    return owner < WIRE_OWNER_FIRST + m->pools[TABLE_PRINCIPAL].limit && m->owners[owner].slot != 0;
-}
 static inline const struct owner *owner_of_stamp(const struct machine *m, uint32_t stamp) {
     uint32_t number = wire_stamp_owner(stamp);
     return &m->owners[number < WIRE_OWNER_FIRST + m->pools[TABLE_PRINCIPAL].limit ? number : 0];
@@ -745,6 +737,14 @@ struct prefix {
 };
 uint32_t access_readable(const struct machine *m, uint32_t stamp, uint8_t space,
                          struct prefix prefix, struct prefix parts[ACCESS_PREFIXES_MAX]);
+
+// state.c
+void machine_clear(struct machine *m);
+// The next page begins at a slot, and slots differ between nodes. So the number of a page also
+// contains the term, and is only valid while the same node leads. Returns the slot, or 0 if the page
+// is not valid.
+uint32_t first_slot_of_page(const struct machine *m, const struct wire_request *request,
+                            struct machine_reply *reply);
 
 // text.c
 // The number of pieces that a value needs. Before it stores anything, the caller checks with
@@ -819,10 +819,16 @@ bool restore_is_live(const struct machine *m, enum machine_table table, uint32_t
 // only once for each text.
 bool restore_check_text(struct machine *m, uint32_t first, uint32_t pieces);
 bool restore_check_label(struct machine *m, const struct label *label);
+// Checks the owner of a restored object.
+static inline bool restore_check_owner(const struct machine *m, uint64_t owner) {
+    if (owner < WIRE_OWNER_FIRST) return owner == 0 || machine_has(m, FEATURE_ACCESS);
+    return owner < WIRE_OWNER_FIRST + m->pools[TABLE_PRINCIPAL].limit && m->owners[owner].slot != 0;
+}
 // These are steps of the passes in restore_check.c.
 bool restore_admit_key(struct machine *m, uint32_t slot);
 bool restore_check_keys_of_lease(struct machine *m, uint32_t slot);
 bool restore_check_replies(struct machine *m, uint32_t slot); // the cached replies of a session
+bool restore_check_forgotten(struct machine *m);              // after all passes
 // After all passes: builds the tree of names, in steps. False: it is complete.
 bool restore_sort_names(struct machine *m);
 
@@ -843,17 +849,18 @@ command_fn level_store_acknowledged;
 // Later numbers are `skip` higher. A watch from a revision before `complete_from` may have missed
 // events, so its client gets WIRE_COMPACTED.
 void level_skip_numbers(struct machine *m, uint64_t skip, uint64_t complete_from);
-bool level_is_valid(const struct machine_cluster *cluster); // checks a restored struct
 
-// rebuild.c
-bool restore_closed_until(struct machine *m, uint64_t until_ns); // false: it is not valid
-
-// machine.c
+// limits.c
+bool limits_known(const struct machine *m); // has the first NOOP set them?
+bool limits_fit(const struct machine_limits *limits, const struct machine_limits *have);
+// Sets the limits of the pools that keys and decisions share. Call this when the agreed limits have
+// changed, or the room that decisions use.
+void decision_set_limits(struct machine *m);
+void decision_set_max_limits(struct machine *m); // during a restore: enough for all decisions
 // Like machine_limits_fit(), but remembers limits that do not fit.
 bool machine_admit_limits(struct machine *m, const struct machine_limits *limits);
 void machine_set_limits(struct machine *m, const struct machine_limits *limits);
 // Does this node have enough memory for these limits?
 bool machine_limits_fit(const struct machine *m, const struct machine_limits *limits);
-void machine_clear(struct machine *m);
 
 #endif

@@ -5,6 +5,6 @@ machine_lib = static_library('conclave_machine',
   'together.c', 'acquire.c', 'release.c', 'key.c', 'decide.c', 'txn.c', 'text.c',
   'query.c', 'read_key.c', 'snapshot.c', 'snapshot_plan.c', 'restore.c', 'restore_check.c',
   'restore_key.c', 'block.c', 'digest.c', 'journal.c', 'room.c', 'rebuild.c', 'warm.c',
-  'growth.c', 'footprint.c',
+  'state.c', 'limits.c', 'read_lease.c', 'growth.c', 'footprint.c',
   dependencies: [containers_dep, operations_dep, machine_hash])
 machine_dep = declare_dependency(link_with: machine_lib, dependencies: [containers_dep, operations_dep])

@@ -56,7 +56,7 @@ static void principal_index(struct machine *m, uint32_t slot) {
     *owner_of(m, slot) = (struct owner){.slot = (uint16_t)slot};
 }
 
-bool restore_admit_principal(struct machine *m, uint32_t slot) {
+bool principal_restore(struct machine *m, uint32_t slot) {
     const struct principal *one = principal_at(m, slot);
     uint32_t number = wire_stamp_owner(one->stamp);
     bool sound =

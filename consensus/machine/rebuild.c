@@ -44,13 +44,3 @@ void machine_drop_leases(struct machine *m) {
     for (uint32_t slot = 1; slot <= pool->high; slot++)
         if (pool_is_live(pool, slot)) lease_end(m, slot, WIRE_NO_LEASE);
 }
-
-uint64_t machine_closed_until(const struct machine *m) {
-    return m->closed_until_ns;
-}
-
-bool restore_closed_until(struct machine *m, uint64_t until_ns) {
-    m->closed_until_ns = until_ns;
-    return machine_has(m, FEATURE_CLOSED_LOCKS) && until_ns != 0 &&
-           until_ns <= lease_deadline(m->in.header.head.time_ns, MACHINE_CLOSED_MS_MAX) + 1;
-}

@@ -35,6 +35,11 @@ static bool take_header(struct machine *m, const struct snapshot_stream_header *
     return true;
 }
 
+static bool level_is_valid(const struct machine_cluster *cluster) {
+    return cluster->level >= FEATURE_BIRTH && cluster->level <= FEATURE_LEVEL_NEWEST &&
+           (cluster->room_kib == 0 || cluster->level >= FEATURE_STATE_LIMIT) && cluster->birth != 0;
+}
+
 static bool take_cluster(struct machine *m, const struct machine_cluster *cluster) {
     m->in.expected = m->in.header.format == SNAPSHOT_PACKED ? SNAPSHOT_LINK : 0;
     m->in.too_new = cluster->level > FEATURE_LEVEL_NEWEST;
@@ -55,6 +60,12 @@ static bool take_link(struct snapshot_in *in, const struct snapshot_link *link) 
 static bool take_members(struct machine *m, const struct wire_members *members) {
     m->members = *members;
     return machine_has(m, FEATURE_MEMBERS) && members_are_sound(members, sizeof *members);
+}
+
+static bool restore_closed_until(struct machine *m, uint64_t until_ns) {
+    m->closed_until_ns = until_ns;
+    return machine_has(m, FEATURE_CLOSED_LOCKS) && until_ns != 0 &&
+           until_ns <= lease_deadline(m->in.header.head.time_ns, MACHINE_CLOSED_MS_MAX) + 1;
 }
 
 static bool take_object(struct machine *m, const struct snapshot_mark *mark) {

@@ -135,6 +135,13 @@ static bool lease_is_valid(struct machine *m, uint32_t slot) {
     return count == lease->claim_count && restore_check_keys_of_lease(m, slot);
 }
 
+static bool restore_check_together(const struct machine *m, const struct claim *claim) {
+    if (claim->together == 0) return claim->token != 0 || claim->place == 0;
+    uint32_t next = claim_find(m, claim->id, (claim->place + 1u) % claim->together);
+    return next != 0 && claim_at(m, next)->together == claim->together &&
+           claim_at(m, next)->lease == claim->lease;
+}
+
 static bool claim_is_linked(struct machine *m, uint32_t slot) {
     m->in.claims_with_lease += claim_at(m, slot)->lease != 0;
     return restore_check_together(m, claim_at(m, slot));
@@ -160,16 +167,11 @@ static const struct pass {
     enum machine_table table;
     bool (*check)(struct machine *m, uint32_t slot);
 } passes[] = {
-    {TABLE_PRINCIPAL, restore_admit_principal},
-    {TABLE_SESSION, admit_session},
-    {TABLE_LEASE, admit_lease},
-    {TABLE_LOCK, admit_lock},
-    {TABLE_CLAIM, admit_claim},
-    {TABLE_KEY, restore_admit_key},
-    {TABLE_LOCK, lock_is_valid},
-    {TABLE_LEASE, lease_is_valid},
-    {TABLE_CLAIM, claim_is_linked},
-    {TABLE_SESSION, restore_check_replies},
+    {TABLE_PRINCIPAL, principal_restore}, {TABLE_SESSION, admit_session},
+    {TABLE_LEASE, admit_lease},           {TABLE_LOCK, admit_lock},
+    {TABLE_CLAIM, admit_claim},           {TABLE_KEY, restore_admit_key},
+    {TABLE_LOCK, lock_is_valid},          {TABLE_LEASE, lease_is_valid},
+    {TABLE_CLAIM, claim_is_linked},       {TABLE_SESSION, restore_check_replies},
 };
 #define PASSES (sizeof passes / sizeof passes[0])
 

@@ -50,6 +50,15 @@ static bool name_is_unique(const struct machine *m, const struct label *label) {
            key_find(m, label->space, name_of(m, label, buffer), label->length) == 0;
 }
 
+static bool restore_check_decision(const struct machine *m, const struct key *key) {
+    if (key->version != 1 || key->lease != 0) return false;
+    if (key->forgotten_s == 0)
+        return key->modified == key->created && key->lease_prev == 0 && key->lease_next == 0;
+    return machine_has(m, FEATURE_FORGET) && key->modified > key->created &&
+           key->value_length == 0 &&
+           key->forgotten_s <= decision_seconds(m->in.header.head.time_ns);
+}
+
 static bool key_is_valid(struct machine *m, const struct key *key) {
     if (key->created == 0 || key->created > key->modified || key->version == 0 ||
         key->modified > m->number || key->value_length > WIRE_VALUE_MAX)
@@ -87,6 +96,23 @@ bool restore_admit_key(struct machine *m, uint32_t slot) {
     m->in.forgotten += key->forgotten_s != 0;
     if (key->forgotten_s != 0 && key->lease_prev == 0) m->forgotten = slot;
     return true;
+}
+
+// Is the list of forgotten decisions intact, and does it contain all of them?
+bool restore_check_forgotten(struct machine *m) {
+    const struct pool *keys = &m->pools[TABLE_KEY];
+    uint32_t left = m->in.forgotten, prev = 0;
+    for (uint32_t at = m->forgotten; at != 0; at = key_at(m, at)->lease_next) {
+        if (!restore_is_live(m, TABLE_KEY, at) || left-- == 0) return false;
+        const struct key *key = key_at(m, at);
+        if (key->forgotten_s == 0 || key->lease_prev != prev) return false;
+        if (prev != 0 && key->modified <= key_at(m, prev)->modified) return false;
+        prev = at;
+    }
+    m->forgotten_last = prev;
+    decision_set_limits(m);
+    return left == 0 && keys->used <= keys->limit &&
+           m->pools[TABLE_PIECE].used <= m->pools[TABLE_PIECE].limit;
 }
 
 bool restore_sort_names(struct machine *m) {

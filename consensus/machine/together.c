@@ -67,10 +67,3 @@ bool lock_grant_together(struct machine *m, uint32_t slot) {
     claim_notify(m, all[0], WIRE_OK);
     return true;
 }
-
-bool restore_check_together(const struct machine *m, const struct claim *claim) {
-    if (claim->together == 0) return claim->token != 0 || claim->place == 0;
-    uint32_t next = claim_find(m, claim->id, (claim->place + 1u) % claim->together);
-    return next != 0 && claim_at(m, next)->together == claim->together &&
-           claim_at(m, next)->lease == claim->lease;
-}
