@@ -11,6 +11,12 @@ from pathlib import Path, PurePosixPath
 
 ROOT = Path(__file__).resolve().parent.parent
 PUBLIC = "include include/conclave"
+
+
+def machine_parts(names: str) -> str:
+    return " ".join(f"consensus/machine/{name}" for name in names.split())
+
+
 # Module: (headers that others may include, modules that it may use). Lower layers come first.
 MODULES: dict[str, tuple[str, str]] = {
     "include": ("conclave.h", "include/conclave"),
@@ -23,7 +29,18 @@ MODULES: dict[str, tuple[str, str]] = {
     "security": ("acceptor.h authority.h cleanup.h dialer.h handshake.h", "protocol/wire"),
     "consensus/containers": ("carve.h index.h pack.h pool.h tree.h wheel.h", "protocol/wire"),
     "consensus/raft": ("raft.h", "protocol/wire"),
-    "consensus/machine": ("machine.h journal.h", "protocol/wire consensus/containers consensus/raft"),
+    "consensus/machine": ("machine.h journal.h", "protocol/wire"),
+    "consensus/machine/format": ("hash.h records.h snapshot_format.h", "consensus/containers consensus/machine"),
+    "consensus/machine/state": ("state.h", "protocol/wire consensus/containers consensus/machine "
+                                           "consensus/machine/format"),
+    "consensus/machine/access": ("access.h", machine_parts("format state")),
+    "consensus/machine/locks": ("locks.h", machine_parts("state access")),
+    "consensus/machine/keys": ("keys.h", machine_parts("state access")),
+    "consensus/machine/sessions": ("sessions.h", machine_parts("format state access locks keys")),
+    "consensus/machine/snapshot": ("", "protocol/wire consensus/raft "
+                                   + machine_parts("format state access locks keys sessions")),
+    "consensus/machine/apply": ("", "protocol/wire consensus/raft "
+                                + machine_parts("format state access locks keys sessions")),
     "storage": ("store.h disk.h", "protocol/wire consensus/raft"),
     "dataplane/port": ("port.h packet.h counters.h dpdk_eal.h", "protocol/wire protocol/names"),
     "dataplane/node/rings": ("rings.h", "dataplane/port"),

@@ -14,6 +14,8 @@
 //
 // The caller provides all memory when it creates the machine. If a table is full, the reply is
 // WIRE_FULL with the table in `detail`.
+//
+// This folder has the interface. The code is in its subfolders, which state/state.h lists.
 #ifndef CONCLAVE_MACHINE_H
 #define CONCLAVE_MACHINE_H
 

@@ -1,10 +1,15 @@
 # xxhash is used as headers only: nothing is linked.
 machine_hash = dependency('libxxhash').partial_dependency(compile_args: true, includes: true)
 machine_lib = static_library('conclave_machine',
-  'machine.c', 'memory.c', 'level.c', 'principal.c', 'access.c', 'session.c', 'lease.c', 'claim.c', 'lock.c',
-  'together.c', 'acquire.c', 'release.c', 'key.c', 'decide.c', 'txn.c', 'text.c',
-  'query.c', 'read_key.c', 'snapshot.c', 'snapshot_plan.c', 'restore.c', 'restore_check.c',
-  'restore_key.c', 'block.c', 'digest.c', 'journal.c', 'room.c', 'rebuild.c', 'warm.c',
-  'state.c', 'limits.c', 'read_lease.c', 'growth.c', 'footprint.c',
+  'state/state.c', 'state/limits.c', 'state/memory.c', 'state/text.c', 'state/journal.c',
+  'access/access.c', 'access/principal.c',
+  'locks/lock.c', 'locks/claim.c', 'locks/acquire.c', 'locks/release.c', 'locks/together.c',
+  'locks/read_lock.c',
+  'keys/key.c', 'keys/decide.c', 'keys/read_key.c',
+  'sessions/session.c', 'sessions/lease.c', 'sessions/read_lease.c',
+  'snapshot/snapshot.c', 'snapshot/snapshot_plan.c', 'snapshot/block.c', 'snapshot/footprint.c',
+  'snapshot/restore.c', 'snapshot/restore_check.c', 'snapshot/restore_key.c', 'snapshot/room.c',
+  'apply/machine.c', 'apply/level.c', 'apply/growth.c', 'apply/txn.c', 'apply/rebuild.c',
+  'apply/digest.c', 'apply/warm.c',
   dependencies: [containers_dep, operations_dep, machine_hash])
 machine_dep = declare_dependency(link_with: machine_lib, dependencies: [containers_dep, operations_dep])

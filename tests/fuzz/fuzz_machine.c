@@ -13,7 +13,7 @@
 #include <string.h>
 
 #include "fuzz.h"
-#include "machine/machine_internal.h"
+#include "machine/state/state.h"
 #include "raft/raft.h"
 
 #define MS          1000000ull

@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <string.h>
 
-#include "machine/machine_internal.h"
+#include "machine/state/state.h"
 
 static uint64_t some_amount(void) {
     static const uint64_t amounts[] = {

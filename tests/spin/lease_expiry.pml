@@ -11,7 +11,7 @@
  *   - The client considers the lease lost before the server ends it.
  *   - A lease that is not renewed ends, however often the leader changes.
  *
- * The state machine compares term, renewals and deadline (consensus/machine/lease.c). Everything still holds
+ * The state machine compares term, renewals and deadline (consensus/machine/sessions/lease.c). Everything still holds
  * without one of them (-DNO_TERM, -DNO_RENEWALS, -DNO_DEADLINE): renewals alone or deadline alone would be enough,
  * and the term is an additional check.
  *

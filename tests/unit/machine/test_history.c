@@ -2,9 +2,9 @@
 // except for those that the ring dropped while the stream was read. An impossible event is refused,
 // even if the hash is right.
 #include "harness.h"
-#include "machine/hash.h"
+#include "machine/format/hash.h"
 #include "machine/journal.h"
-#include "machine/machine_internal.h"
+#include "machine/state/state.h"
 #include "suite.h"
 
 static const struct machine_limits limits = {

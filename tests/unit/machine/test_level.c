@@ -1,7 +1,7 @@
 // Feature levels. At level 0 the machine does exactly what the first release does, because both
 // work in one cluster during an upgrade. Later features begin with an entry.
 #include "harness.h"
-#include "machine/hash.h"
+#include "machine/format/hash.h"
 #include "suite.h"
 
 static const struct machine_limits limits = {

@@ -1,6 +1,6 @@
 // Snapshots of several parts. test_random.c restores such snapshots after all kinds of commands.
 #include "harness.h"
-#include "machine/machine_internal.h"
+#include "machine/state/state.h"
 #include "suite.h"
 
 #define KEYS 3000u

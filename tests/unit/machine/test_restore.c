@@ -3,8 +3,8 @@
 // stream, or become a complete machine: all leases can end, and then only keys without a lease are
 // left.
 #include "harness.h"
-#include "machine/hash.h"
-#include "machine/machine_internal.h"
+#include "machine/format/hash.h"
+#include "machine/state/state.h"
 #include "suite.h"
 
 static const struct machine_limits limits = {

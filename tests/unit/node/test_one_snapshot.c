@@ -1,6 +1,6 @@
 // Snapshots that a node receives from its leader, or sends to a follower. The test plays the other
 // nodes.
-#include "machine/machine_internal.h"
+#include "machine/state/state.h"
 #include "one_fixture.h"
 #include "snapshot/chunk_window.h"
 #include "suite.h"

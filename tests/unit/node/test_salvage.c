@@ -2,7 +2,7 @@
 // is left when power goes meanwhile.
 #include <stdio.h>
 
-#include "machine/machine_internal.h"
+#include "machine/state/state.h"
 #include "one_fixture.h"
 #include "salvage.h"
 #include "salvage_state.h"

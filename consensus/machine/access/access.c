@@ -1,0 +1,215 @@
+// What a request may do. An identity may do only what a rule of one of its roles allows. Administrators and
+// unsealed requests may do everything.
+//
+// operations.def says what an operation refers to, and what it needs. The names in its value are checked here:
+// in a transaction those of both branches, so that the answer does not depend on the state.
+#include "machine/access/access.h"
+
+static bool is_limited(uint32_t stamp) {
+    return stamp != 0 && wire_stamp_owner(stamp) != WIRE_OWNER_ADMINISTRATOR;
+}
+
+static bool has_prefix(struct prefix text, struct prefix prefix) {
+    return prefix.length == 0 ||
+           (text.length >= prefix.length && memcmp(text.bytes, prefix.bytes, prefix.length) == 0);
+}
+
+static struct prefix prefix_of(const struct wire_rule *rule) {
+    return (struct prefix){(const uint8_t *)(rule + 1), rule->length};
+}
+
+static uint32_t permissions_of(const struct wire_rule *rule, uint8_t space) {
+    bool reads_claims = rule->permissions & WIRE_MAY_LOCK && space <= WIRE_SPACE_ELECTION;
+    return rule->permissions | (reads_claims ? WIRE_MAY_READ : 0);
+}
+
+// Visits the rules of a valid stamp.
+#define EACH_RULE(m, stamp, rule)                                                                  \
+    for (const uint16_t *role_ = (m)->owners[wire_stamp_owner(stamp)].roles,                       \
+                        *last_ = role_ + (m)->owners[wire_stamp_owner(stamp)].role_count;          \
+         role_ < last_; role_++)                                                                   \
+        for (const struct wire_rule *rule = (const void *)principal_at(m, *role_)->value,          \
+                                    *end_ = (const void *)((const uint8_t *)rule +                 \
+                                                           principal_at(m, *role_)->value_length); \
+             rule < end_; rule = wire_next_rule(rule))
+
+// The first of the needed permissions that is missing, or 0.
+static uint16_t missing(const struct machine *m, uint32_t stamp, uint32_t needed, uint8_t space,
+                        struct prefix name) {
+    EACH_RULE(m, stamp, rule) {
+        if (has_prefix(name, prefix_of(rule)) && (needed &= ~permissions_of(rule, space)) == 0)
+            return 0;
+    }
+    return (uint16_t)(needed & -needed);
+}
+
+static uint16_t missing_for_cluster(const struct machine *m, uint32_t stamp, uint32_t needed) {
+    return missing(m, stamp, needed, WIRE_SPACES, (struct prefix){0});
+}
+
+bool machine_may_read(const struct machine *m, uint32_t stamp, uint8_t space, const void *name,
+                      uint32_t length) {
+    return !is_limited(stamp) ||
+           (access_check_stamp(m, stamp) == 0 &&
+            missing(m, stamp, WIRE_MAY_READ, space, (struct prefix){name, length}) == 0);
+}
+
+// ---------------------------------------------------------------- prefixes
+
+// Keeps the list sorted, and without a part that lies within another one.
+static uint32_t add_part(struct prefix *parts, uint32_t count, struct prefix part) {
+    uint32_t at = 0, kept = 0;
+    for (uint32_t i = 0; i < count; i++)
+        if (has_prefix(part, parts[i])) return count;
+    for (uint32_t i = 0; i < count; i++) {
+        if (has_prefix(parts[i], part)) continue;
+        at += memcmp(parts[i].bytes, part.bytes,
+                     part.length < parts[i].length ? part.length : parts[i].length) < 0;
+        parts[kept++] = parts[i];
+    }
+    memmove(parts + at + 1, parts + at, (kept - at) * sizeof *parts);
+    parts[at] = part;
+    return kept + 1;
+}
+
+uint32_t access_readable(const struct machine *m, uint32_t stamp, uint8_t space,
+                         struct prefix prefix, struct prefix parts[ACCESS_PREFIXES_MAX]) {
+    uint32_t count = 0;
+    parts[0] = prefix;
+    if (machine_may_read(m, stamp, space, prefix.bytes, prefix.length)) return 1;
+    EACH_RULE(m, stamp, rule) {
+        if (permissions_of(rule, space) & WIRE_MAY_READ && has_prefix(prefix_of(rule), prefix))
+            count = add_part(parts, count, prefix_of(rule));
+    }
+    return count;
+}
+
+// A list or a watch is allowed if any name with the prefix is. It then leaves out the others.
+static uint16_t missing_for_prefix(const struct machine *m, uint32_t stamp, uint8_t space,
+                                   struct prefix prefix) {
+    EACH_RULE(m, stamp, rule) {
+        if (permissions_of(rule, space) & WIRE_MAY_READ &&
+            (has_prefix(prefix, prefix_of(rule)) || has_prefix(prefix_of(rule), prefix)))
+            return 0;
+    }
+    return WIRE_MAY_READ;
+}
+
+static uint16_t missing_for_watch(const struct machine *m, uint32_t stamp, uint8_t mode,
+                                  struct prefix name) {
+    uint8_t space = mode & (uint8_t)~WIRE_WATCH_PREFIX;
+    return mode & WIRE_WATCH_PREFIX ? missing_for_prefix(m, stamp, space, name)
+                                    : missing(m, stamp, WIRE_MAY_READ, space, name);
+}
+
+bool machine_may_watch(const struct machine *m, uint32_t stamp, uint8_t mode, const void *name,
+                       uint32_t length) {
+    return !is_limited(stamp) ||
+           (access_check_stamp(m, stamp) == 0 &&
+            missing_for_watch(m, stamp, mode, (struct prefix){name, length}) == 0);
+}
+
+// ---------------------------------------------------------------- leases
+
+bool access_may_use(const struct machine *m, uint32_t stamp, uint32_t owner) {
+    return !is_limited(stamp) || !access_is_foreign(wire_stamp_owner(stamp), owner) ||
+           missing_for_cluster(m, stamp, WIRE_MAY_ADMIN) == 0;
+}
+
+static uint16_t check_lease(const struct machine *m, uint32_t stamp, uint64_t id) {
+    uint32_t slot = id != 0 ? lease_find(m, id) : 0;
+    return slot == 0 || access_may_use(m, stamp, lease_at(m, slot)->owner) ? 0 : WIRE_DENIED_OWNER;
+}
+
+static uint16_t check_leases(const struct machine *m, uint32_t stamp,
+                             const struct wire_request *request) {
+    uint16_t denial = 0;
+    for (uint32_t at = 0; at < request->value_length && denial == 0; at += sizeof(uint64_t)) {
+        uint64_t id;
+        memcpy(&id, (const uint8_t *)wire_request_value(request) + at, sizeof id);
+        denial = check_lease(m, stamp, id);
+    }
+    return denial;
+}
+
+// ---------------------------------------------------------------- names in values
+
+static uint16_t check_wanted(const struct machine *m, uint32_t stamp,
+                             const struct wire_request *request) {
+    const uint8_t *at = wire_request_value(request), *end = at + request->value_length;
+    uint16_t denial = 0;
+    for (struct wire_wanted one; at < end && denial == 0; at += sizeof one + one.name_length) {
+        memcpy(&one, at, sizeof one);
+        denial = missing(m, stamp, WIRE_MAY_LOCK, WIRE_SPACE_LOCK,
+                         (struct prefix){at + sizeof one, one.name_length});
+    }
+    return denial;
+}
+
+static uint16_t check_txn(const struct machine *m, uint32_t stamp, const struct wire_txn *txn) {
+    const uint8_t *at = (const uint8_t *)(txn + 1);
+    uint16_t denial = 0;
+    for (uint32_t i = 0; i < txn->compares && denial == 0; i++) {
+        const struct wire_compare *compare = (const void *)at;
+        uint8_t space = compare->what >= WIRE_COMPARE_LOCK ? WIRE_SPACE_LOCK : WIRE_SPACE_KEY;
+        denial = missing(m, stamp, WIRE_MAY_READ, space,
+                         (struct prefix){at + sizeof *compare, compare->name_length});
+        at += wire_part_bytes(at, sizeof *compare);
+    }
+    for (uint32_t i = 0; i < (uint32_t)txn->thens + txn->elses && denial == 0; i++) {
+        const struct wire_action *action = (const void *)at;
+        denial = missing(m, stamp, wire_operation(action->op)->needs, WIRE_SPACE_KEY,
+                         (struct prefix){at + sizeof *action, action->name_length});
+        if (denial == 0) denial = check_lease(m, stamp, action->lease);
+        at += wire_part_bytes(at, sizeof *action);
+    }
+    return denial;
+}
+
+// ---------------------------------------------------------------- requests
+
+// The switch has no default, so the compiler demands a case for each kind of names.
+static uint16_t check_names(const struct machine *m, uint32_t stamp,
+                            const struct wire_request *request) {
+    const struct wire_operation *operation = wire_operation(request->op);
+    struct prefix name = {wire_request_name(request), request->name_length};
+    uint32_t needs = operation->needs;
+    uint16_t denial = WIRE_MAY_ADMIN;
+    switch ((enum wire_names)operation->names) {
+    case WIRE_CLUSTER:
+        return needs == 0 ? 0 : missing_for_cluster(m, stamp, needs);
+    case WIRE_MEMBER_TABLE:
+        return missing_for_cluster(m, stamp,
+                                   request->mode == WIRE_CHANGE_NOTHING ? WIRE_MAY_MONITOR : needs);
+    case WIRE_OWN_LEASES:
+        return check_leases(m, stamp, request);
+    case WIRE_TXN_PARTS:
+        return check_txn(m, stamp, wire_request_value(request));
+    case WIRE_KEY_PREFIX:
+        return missing_for_prefix(m, stamp, WIRE_SPACE_KEY, name);
+    case WIRE_CLAIM_PREFIX:
+        return missing_for_prefix(m, stamp, request->mode, name);
+    case WIRE_WATCHED:
+        return missing_for_watch(m, stamp, request->mode, name);
+    case WIRE_INSPECTED_LEASE: // who may list leases may also read each one
+        if (missing_for_cluster(m, stamp, WIRE_MAY_MONITOR) == 0) return 0;
+        return check_lease(m, stamp, request->lease);
+    case WIRE_OWN_LEASE:
+        return check_lease(m, stamp, request->lease);
+    case WIRE_ONE_NAME:
+    case WIRE_NAME_OR_SEQUENCE:
+        denial = missing(m, stamp, needs, wire_request_space(request), name);
+        break;
+    case WIRE_WANTED_LOCKS:
+        denial = check_wanted(m, stamp, request);
+        break;
+    }
+    return denial != 0 ? denial : check_lease(m, stamp, request->lease);
+}
+
+uint16_t machine_denial(const struct machine *m, const struct wire_request *request) {
+    uint32_t stamp = request->head.flags;
+    if (!is_limited(stamp)) return 0;
+    uint16_t denial = access_check_stamp(m, stamp);
+    return denial != 0 ? denial : check_names(m, stamp, request);
+}

@@ -1,0 +1,64 @@
+// Who may do what: roles and identities (principal.c), the permissions of requests (access.c), and
+// quotas.
+//
+// This part changes the table of principals, its index and m->owners. It reads the owners of leases.
+// Other parts report what an identity uses with owner_charge(), and sessions/ sets its busy_until_ns.
+#ifndef CONCLAVE_MACHINE_ACCESS_H
+#define CONCLAVE_MACHINE_ACCESS_H
+
+#include "machine/state/state.h"
+
+// principal.c
+// Calls `end_sessions` for a removed identity before it gives its number to another principal.
+typedef void end_sessions_fn(struct machine *m, uint32_t owner);
+void principal_change(struct machine *m, const struct wire_request *request,
+                      struct machine_reply *reply, end_sessions_fn *end_sessions);
+query_fn principal_list;
+bool principal_restore(struct machine *m, uint32_t slot); // checks and indexes it; false: not valid
+void principal_link_roles(struct machine *m); // of all identities, after roles have come or gone
+static inline const struct owner *owner_of_stamp(const struct machine *m, uint32_t stamp) {
+    uint32_t number = wire_stamp_owner(stamp);
+    return &m->owners[number < WIRE_OWNER_FIRST + m->pools[TABLE_PRINCIPAL].limit ? number : 0];
+}
+static inline void owner_charge(struct machine *m, uint64_t owner, enum wire_quota quota,
+                                int64_t amount) {
+    if (owner != 0) m->owners[owner].used[quota] += (uint64_t)amount;
+}
+static inline void owner_charge_key(struct machine *m, const struct key *key, int64_t sign) {
+    owner_charge(m, key->owner, WIRE_QUOTA_KEYS, sign);
+    owner_charge(m, key->owner, WIRE_QUOTA_BYTES, sign * (key->label.length + key->value_length));
+}
+// Would this much more exceed the quota?
+static inline bool owner_exceeds(const struct machine *m, uint32_t owner, enum wire_quota quota,
+                                 int64_t more) {
+    const struct owner *own = &m->owners[owner];
+    return owner != 0 && own->quotas[quota] != 0 && more > 0 &&
+           own->used[quota] + (uint64_t)more > own->quotas[quota];
+}
+
+// access.c
+// 0 if the stamp is still valid, else WIRE_DENIED_IDENTITY.
+static inline uint16_t access_check_stamp(const struct machine *m, uint32_t stamp) {
+    bool valid = stamp == 0 || wire_stamp_owner(stamp) == WIRE_OWNER_ADMINISTRATOR ||
+                 owner_of_stamp(m, stamp)->stamp == stamp;
+    return valid ? 0 : WIRE_DENIED_IDENTITY;
+}
+// Objects from unsealed requests belong to all identities, and such requests may use all objects.
+static inline bool access_is_foreign(uint32_t caller, uint64_t owner) {
+    return caller != owner && caller != 0 && owner != 0;
+}
+bool access_may_use(const struct machine *m, uint32_t stamp, uint32_t owner); // its lease
+static inline void access_deny(struct machine_reply *reply, uint16_t detail) {
+    reply->status = WIRE_DENIED;
+    reply->detail = detail;
+}
+// The parts of a prefix that a stamp may read: sorted, and none within another. Returns their number.
+#define ACCESS_PREFIXES_MAX (WIRE_ROLES_MAX * WIRE_RULES_MAX)
+struct prefix {
+    const uint8_t *bytes;
+    uint32_t length;
+};
+uint32_t access_readable(const struct machine *m, uint32_t stamp, uint8_t space,
+                         struct prefix prefix, struct prefix parts[ACCESS_PREFIXES_MAX]);
+
+#endif

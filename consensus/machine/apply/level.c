@@ -1,0 +1,90 @@
+// Feature levels, and what a cluster stores about itself from level 1 on (struct machine_cluster).
+//
+// During an upgrade, nodes of two releases work in one cluster, and their states must be equal. So
+// the additions of a release take effect with a log entry, RAISE_LEVEL. The leader proposes it when
+// all nodes support the new level.
+#include "machine/apply/apply.h"
+#include "members.h"
+#include "raft/raft.h"
+
+uint32_t machine_level_of(const struct wire_request *request) {
+    if (request->head.flags != 0) return max_u32(FEATURE_ACCESS, wire_request_level(request));
+    return wire_request_level(request);
+}
+
+enum machine_fault level_check(const struct wire_request *request) {
+    return request->level <= FEATURE_LEVEL_NEWEST ? MACHINE_FAULT_NONE : MACHINE_FAULT_LEVEL;
+}
+
+enum machine_fault level_check_members(const struct machine *m, uint8_t type, const void *data,
+                                       uint32_t length) {
+    bool valid = type == RAFT_ENTRY_MEMBERS && machine_has(m, FEATURE_MEMBERS) &&
+                 members_are_sound(data, length);
+    return valid ? MACHINE_FAULT_NONE : MACHINE_FAULT_ENTRY;
+}
+
+// Numbers may jump only before the cluster has given any to a client. A client opens a session
+// before it asks for anything else, and at level 0 the last session is never removed. So without a
+// session no client has a number.
+static bool no_numbers_given(const struct machine *m) {
+    return !machine_has(m, FEATURE_BIRTH) && m->pools[TABLE_SESSION].used == 0;
+}
+
+void level_skip_numbers(struct machine *m, uint64_t skip, uint64_t complete_from) {
+    m->cluster.first_number += skip;
+    m->number += skip;
+    if (m->journal != NULL)
+        journal_clear(m->journal, (struct journal_place){.revision = complete_from});
+}
+
+void level_raise(struct machine *m, const struct wire_request *request,
+                 struct machine_reply *reply) {
+    struct machine_cluster *cluster = &m->cluster;
+    struct wire_level given;
+    memcpy(&given, request + 1, sizeof given);
+    if (request->level <= cluster->level) return;
+    if (no_numbers_given(m) && given.first_number != 0)
+        level_skip_numbers(m, given.first_number, given.first_number + 1);
+    if (cluster->birth == 0) cluster->birth = given.birth;
+    cluster->level = (uint32_t)request->level;
+    decision_set_limits(m);
+}
+
+// ---------------------------------------------------------------- newest acknowledged entries
+
+static bool is_newer(const struct wire_seen *a, const struct wire_seen *b) {
+    return a->term > b->term || (a->term == b->term && a->index > b->index);
+}
+
+// The node's place in the table. A new node gets the place with the oldest entry: a free one, or
+// that of a voter that was replaced long ago.
+static struct wire_seen *acknowledged_place(struct machine_cluster *cluster, uint16_t node) {
+    struct wire_seen *least = &cluster->seen[0];
+    for (uint32_t i = 0; i < WIRE_SEEN_MAX; i++) {
+        struct wire_seen *seen = &cluster->seen[i];
+        if (seen->node == node) return seen;
+        if (is_newer(least, seen)) least = seen;
+    }
+    return least;
+}
+
+void level_store_acknowledged(struct machine *m, const struct wire_request *request,
+                              struct machine_reply *reply) {
+    for (uint32_t i = 0; i < request->value_length / sizeof(struct wire_seen); i++) {
+        struct wire_seen told;
+        memcpy(&told, (const uint8_t *)(request + 1) + i * sizeof told, sizeof told);
+        struct wire_seen *seen = acknowledged_place(&m->cluster, told.node);
+        if (seen->node != told.node || is_newer(&told, seen)) *seen = told;
+    }
+}
+
+bool machine_acknowledged(const struct machine *m, uint16_t node, uint64_t *term, uint64_t *index) {
+    for (uint32_t i = 0; i < WIRE_SEEN_MAX; i++) {
+        const struct wire_seen *seen = &m->cluster.seen[i];
+        if (node == 0 || seen->node != node) continue;
+        *term = seen->term;
+        *index = seen->index;
+        return true;
+    }
+    return false;
+}

@@ -1,0 +1,177 @@
+// machine_apply() executes committed entries, and machine_query() answers reads.
+#include "machine/access/access.h"
+#include "machine/apply/apply.h"
+#include "machine/format/hash.h"
+#include "machine/keys/keys.h"
+#include "machine/locks/locks.h"
+#include "machine/sessions/sessions.h"
+#include "raft/raft.h"
+
+// Tables never shrink. A leader that does not know the newest limits may propose smaller ones,
+// which have no effect.
+static void raise_limits(struct machine *m, const struct wire_request *request,
+                         struct machine_reply *reply) {
+    const struct machine_limits *limits = wire_request_value(request);
+    if (limits_fit(&m->head.agreed, limits)) machine_set_limits(m, limits);
+}
+
+static enum machine_fault check_noop(struct machine *m, const void *data, uint32_t length) {
+    struct machine_limits wanted;
+    if (limits_known(m)) return MACHINE_FAULT_NONE; // only the first NOOP sets the limits
+    if (length != sizeof wanted) return MACHINE_FAULT_ENTRY;
+    memcpy(&wanted, data, sizeof wanted);
+    if (wanted.sessions == 0 || wanted.leases == 0 || wanted.locks == 0 || wanted.claims == 0 ||
+        wanted.keys == 0 || wanted.pieces == 0)
+        return MACHINE_FAULT_ENTRY;
+    return machine_admit_limits(m, &wanted) ? MACHINE_FAULT_NONE : MACHINE_FAULT_LIMITS;
+}
+
+static enum machine_fault check_tick(const struct machine *m, uint64_t index,
+                                     const struct wire_request *request) {
+    if (request->applied >= index) return MACHINE_FAULT_ENTRY;
+    if (request->applied < m->hashes_from) return MACHINE_FAULT_NONE; // this node lacks that hash
+    uint64_t ours = m->hashes[request->applied % MACHINE_HASHES];
+    return ours == request->state_hash ? MACHINE_FAULT_NONE : MACHINE_FAULT_DIVERGED;
+}
+
+static bool command_valid(const struct wire_request *request, uint32_t length) {
+    return wire_request_check(request, length, true) == WIRE_OK && wire_op_is_command(request->op);
+}
+
+// Finds everything that can be wrong with an entry, before the entry changes anything.
+static enum machine_fault check_entry(struct machine *m, uint64_t index, uint64_t time_ns,
+                                      uint8_t type, const void *data, uint32_t length) {
+    if (index != m->head.applied + 1 || time_ns < m->head.time_ns) return MACHINE_FAULT_ENTRY;
+    if (type == RAFT_ENTRY_NOOP) return check_noop(m, data, length);
+    if (type != RAFT_ENTRY_COMMAND) return level_check_members(m, type, data, length);
+    if (!limits_known(m) || !command_valid(data, length)) return MACHINE_FAULT_ENTRY;
+    const struct wire_request *request = data;
+    // The cluster's feature level is too low for this request: older nodes could not apply it.
+    if (m->cluster.level < FEATURE_LEVEL_NEWEST && machine_level_of(request) > m->cluster.level)
+        return MACHINE_FAULT_ENTRY;
+    if (wire_op_is_logged(request->op)) return MACHINE_FAULT_NONE;
+    switch (request->op) {
+    case WIRE_OP_RAISE_LIMITS:
+        return machine_admit_limits(m, (const void *)(request + 1)) ? MACHINE_FAULT_NONE
+                                                                    : MACHINE_FAULT_LIMITS;
+    case WIRE_OP_RAISE_LEVEL:
+        return level_check(request);
+    case WIRE_OP_TICK:
+        return check_tick(m, index, request);
+    default:
+        return MACHINE_FAULT_NONE;
+    }
+}
+
+// A new role or identity can take the number of a removed one, whose sessions must end first.
+static void change_access(struct machine *m, const struct wire_request *request,
+                          struct machine_reply *reply) {
+    principal_change(m, request, reply, session_close_all_of);
+}
+
+// The column `run` of operations.def. A row has one of the three functions, or none.
+static const struct run {
+    command_fn *in_session, *direct;
+    query_fn *query;
+} runs[256] = {
+#define IN_SESSION(function, growth, retry) .in_session = function
+#define DIRECT(function)                    .direct = function
+#define QUERY(function)                     .query = function
+#define IN_NODE                             NULL
+#define OPERATION(symbol, number, name, feature, served_by, run, ...)                              \
+    [WIRE_OPERATION_ROW(number)] = {run},
+#include "operations.def"
+};
+
+static void execute_if_allowed(struct machine *m, const struct wire_request *request,
+                               struct machine_reply *reply) {
+    uint16_t denial = m->owner >= WIRE_OWNER_FIRST ? machine_denial(m, request) : 0;
+    if (denial != 0)
+        access_deny(reply, denial);
+    else
+        growth_execute(m, request, reply, runs[WIRE_OPERATION_ROW(request->op)].in_session);
+}
+
+static void execute_command(struct machine *m, const struct wire_request *request,
+                            struct machine_reply *reply) {
+    const struct run *run = &runs[WIRE_OPERATION_ROW(request->op)];
+    reply->session = request->session;
+    reply->sequence = request->sequence;
+    reply->op = request->op;
+    m->owner = wire_stamp_owner(request->head.flags);
+    bool unlimited = m->cluster.room_kib == 0 && m->owner < WIRE_OWNER_FIRST;
+    if (request->head.flags != 0 && access_check_stamp(m, request->head.flags) != 0)
+        access_deny(reply, WIRE_DENIED_IDENTITY);
+    else if (run->direct != NULL)
+        run->direct(m, request, reply);
+    else
+        session_run(m, request, reply, unlimited ? run->in_session : execute_if_allowed);
+}
+
+static void roll_hash(struct machine *m, uint8_t type, const void *data, uint32_t length,
+                      const struct machine_reply *reply) {
+    // Whole words only: if a word is stored in parts and read at once, the read has to wait until
+    // all parts are in the cache.
+    uint64_t kind = type | (uint64_t)reply->status << 32 | (uint64_t)reply->detail << 48, hash;
+    uint64_t facts[] = {m->head.applied, m->term, m->head.time_ns, reply->token,
+                        reply->amount,   kind,    m->entry_hash};
+    if (m->entry_hash != 0) {
+        hash = hash_bytes(m->head.hash, facts, sizeof facts);
+    } else { // at level 0
+        hash = hash_bytes(m->head.hash, facts, sizeof facts - sizeof facts[0]);
+        hash = hash_bytes(hash, data, length);
+    }
+    if (reply->value_length > 0) hash = hash_bytes(hash, reply->value, reply->value_length);
+    m->head.hash = hash;
+    m->hashes[m->head.applied % MACHINE_HASHES] = m->head.hash;
+    if (m->head.applied - m->hashes_from >= MACHINE_HASHES)
+        m->hashes_from = m->head.applied - MACHINE_HASHES + 1;
+}
+
+void machine_apply(struct machine *m, uint64_t index, uint64_t term, uint64_t time_ns, uint8_t type,
+                   const void *data, uint32_t length, struct machine_reply *reply) {
+    *reply = (struct machine_reply){.claim_slot = UINT32_MAX};
+    if (m->fault == MACHINE_FAULT_NONE)
+        m->fault = check_entry(m, index, time_ns, type, data, length);
+    if (m->fault != MACHINE_FAULT_NONE) {
+        reply->status = WIRE_BAD_REQUEST;
+        return;
+    }
+    m->head.applied = index;
+    m->number = index + m->cluster.first_number;
+    reply->number = m->number;
+    m->head.time_ns = time_ns;
+    m->term = term;
+    bool stamped = type == RAFT_ENTRY_COMMAND && ((const struct wire_head *)data)->flags != 0;
+    m->entry_hash = stamped                                 ? session_hash_stamped(data)
+                    : machine_has(m, FEATURE_COMMAND_MARKS) ? hash_bytes(0, data, length)
+                                                            : 0;
+    if (type == RAFT_ENTRY_COMMAND) {
+        execute_command(m, data, reply);
+    } else if (type == RAFT_ENTRY_MEMBERS) {
+        memcpy(&m->members, data, sizeof m->members);
+    } else if (!limits_known(m)) {
+        struct machine_limits limits;
+        memcpy(&limits, data, sizeof limits);
+        machine_set_limits(m, &limits);
+    }
+    roll_hash(m, type, data, length, reply);
+}
+
+uint32_t machine_query(const struct machine *m, uint64_t time_ns,
+                       const struct wire_request *request, struct machine_reply *reply,
+                       void *value) {
+    query_fn *query =
+        wire_operation_exists(request->op) ? runs[WIRE_OPERATION_ROW(request->op)].query : NULL;
+    *reply = (struct machine_reply){.session = request->session,
+                                    .sequence = request->sequence,
+                                    .op = request->op,
+                                    .claim_slot = UINT32_MAX};
+    if (request->head.flags != 0 && (reply->detail = machine_denial(m, request)) != 0) {
+        reply->status = WIRE_DENIED;
+        return 0;
+    }
+    if (query != NULL) return query(m, time_ns, request, reply, value);
+    reply->status = WIRE_BAD_REQUEST;
+    return 0;
+}

@@ -1,0 +1,47 @@
+// The state of a new cluster that an operator starts from a backup, or from one node's disk.
+//
+// Clients of the old cluster may still run. They may have acquired, released and renewed things that
+// this state does not know, so none of them may keep a lease. But until its lease runs out, such a
+// client may rightly believe that it holds its locks. So each lease gets a new id, which its client
+// does not know, and a whole TTL.
+#include "machine/apply/apply.h"
+#include "machine/sessions/sessions.h"
+
+// The new ids are the last of the skipped numbers, which no cluster has given out.
+static void disown_leases(struct machine *m) {
+    const struct pool *pool = &m->pools[TABLE_LEASE];
+    uint64_t id = m->number - pool->used;
+    for (uint32_t slot = 1; slot <= pool->high; slot++) {
+        if (!pool_is_live(pool, slot)) continue;
+        struct lease *lease = lease_edit(m, slot);
+        index_remove(&m->leases, index_hash_id(&m->leases, lease->id), slot);
+        lease->id = ++id;
+        index_add(&m->leases, index_hash_id(&m->leases, lease->id), slot);
+        if (lease_alive(lease, m->head.time_ns))
+            lease->deadline_ns = lease_deadline(m->head.time_ns, lease->ttl_ms);
+    }
+}
+
+void machine_rebuild_cluster(struct machine *m, const struct machine_rebuild *rebuild) {
+    struct machine_cluster *cluster = &m->cluster;
+    uint32_t level = rebuild->closed_ms != 0 ? FEATURE_CLOSED_LOCKS : FEATURE_BIRTH;
+    assert(rebuild->skip > m->pools[TABLE_LEASE].used &&
+           rebuild->closed_ms <= MACHINE_CLOSED_MS_MAX);
+    if (cluster->level < level) cluster->level = level;
+    decision_set_limits(m);
+    cluster->birth = rebuild->birth;
+    memset(cluster->seen, 0, sizeof cluster->seen);
+    m->members = (struct wire_members){0};
+    cluster->room_kib = 0;
+    level_skip_numbers(m, rebuild->skip, m->number + rebuild->skip + 1);
+    disown_leases(m);
+    // The delay of an earlier restore ends now, but its waiters are still due when the locks open.
+    if (rebuild->closed_ms != 0 || m->closed_until_ns > m->head.time_ns)
+        m->closed_until_ns = lease_deadline(m->head.time_ns, rebuild->closed_ms) + 1;
+}
+
+void machine_drop_leases(struct machine *m) {
+    const struct pool *pool = &m->pools[TABLE_LEASE];
+    for (uint32_t slot = 1; slot <= pool->high; slot++)
+        if (pool_is_live(pool, slot)) lease_end(m, slot, WIRE_NO_LEASE);
+}

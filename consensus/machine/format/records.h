@@ -1,0 +1,173 @@
+// The records of the replicated state, as they are in memory and in snapshots.
+//
+// This folder defines what nodes store and compare: these records, the stream of a snapshot
+// (snapshot_format.h) and the hash function (hash.h). It has no state. A change here is a change of
+// the disk format, and needs a feature level. Records refer to each other by slot number; 0 means none.
+#ifndef CONCLAVE_MACHINE_RECORDS_H
+#define CONCLAVE_MACHINE_RECORDS_H
+
+#include "machine/machine.h"
+
+struct cached_reply { // to one command of a session
+    uint64_t sequence;
+    uint64_t token;
+    uint64_t amount;
+    uint16_t op;
+    uint16_t status;
+    uint16_t detail;
+    uint16_t value_length;
+    uint32_t value;   // TXN: first piece of its results; DECIDE at level 0: slot of the decision
+    uint32_t command; // hash of the command, which distinguishes it from others; 0 at level 0
+};
+static_assert(sizeof(struct cached_reply) == 40, "no padding: it is written to snapshots");
+
+struct session {
+    uint64_t id; // number of the entry that opened it
+    uint64_t nonce;
+    uint64_t highest;    // highest sequence so far
+    uint64_t last_index; // number of its newest command, including retries
+    uint64_t last_ns;
+    struct cached_reply replies[WIRE_SESSION_WINDOW]; // by sequence % window
+    uint64_t owner; // see WIRE_OWNER_BITS. Snapshots have it from FEATURE_ACCESS on
+    // Number of the entry that executed each of these commands. 0: that was before FEATURE_RETRY_NUMBERS.
+    uint64_t executed[WIRE_SESSION_WINDOW];
+};
+static_assert(sizeof(struct session) == 48 + 48 * WIRE_SESSION_WINDOW, "no padding");
+
+struct lease {
+    uint64_t id; // number of the entry that granted it
+    uint64_t deadline_ns;
+    uint64_t renewals : 48;
+    uint64_t released : 16; // how many of its grants another session has released. Wraps around
+    uint32_t ttl_ms;
+    uint32_t claims; // list of its claims, newest first
+    uint32_t claim_count;
+    uint32_t keys; // list of its keys, newest first
+    uint32_t key_count : 32 - WIRE_OWNER_BITS;
+    uint32_t owner : WIRE_OWNER_BITS;
+    uint32_t taken;    // how many of its grants others have taken: forced or preempted
+    uint16_t delay_ms; // lock-delay
+    uint16_t note_length;
+    uint32_t note; // first piece
+};
+static_assert(WIRE_DELAY_MS_MAX <= UINT16_MAX, "a lock-delay fits its field");
+static_assert(sizeof(struct lease) == 56, "no padding");
+
+// A client's place at a lock, as a holder or in the queue. Each claim is in two lists: the holders
+// or the queue of its lock, and the claims of its lease.
+struct claim {
+    uint64_t id;                     // number of the entry that requested it
+    uint64_t token;                  // fencing token of a holder; 0: the client waits
+    uint64_t session;                // session that requested it
+    uint64_t since_ns;               // when the client began to hold or to wait
+    uint64_t until_ns;               // end of the wait or of the lock-delay; UINT64_MAX: none
+    uint32_t lock;                   // slot
+    uint32_t lease;                  // slot; 0: the lease has ended, and the lock-delay still runs
+    uint32_t prev, next;             // in the list of the lock
+    uint32_t lease_prev, lease_next; // in the list of the lease
+    uint32_t priority;               // of a candidate
+    uint32_t value;                  // of a candidate: first piece
+    uint16_t value_length;
+    uint8_t mode;      // enum wire_mode
+    uint8_t place;     // ACQUIRE_ALL makes one claim for each name, all with the same id: which one
+    uint32_t together; // how many claims of an ACQUIRE_ALL wait together; 0: this one waits alone,
+                       // or holds
+};
+static_assert(sizeof(struct claim) == 80, "no padding");
+
+struct piece {     // part of a value or of a long name
+    uint32_t next; // 0: this is the last one
+    uint8_t bytes[60];
+};
+static_assert(sizeof(struct piece) == 64, "one cache line, no padding");
+#define PIECE_BYTES 60u
+
+// The name of a lock or key. Most names fit into the label. The end of a longer one is in pieces.
+#define LABEL_INLINE 38u
+struct label {
+    uint32_t hash; // of space and name
+    uint32_t more; // first piece of the end; 0: the whole name is here
+    uint8_t space; // enum wire_space
+    uint8_t length;
+    uint8_t bytes[LABEL_INLINE];
+};
+static_assert(sizeof(struct label) == 48, "no padding");
+
+// A lock, a semaphore or an election: a name that clients hold or wait for. All three have holders
+// and a queue. An election has label.space WIRE_SPACE_ELECTION; its holder is the leader, and its
+// waiters are the candidates. A semaphore has a limit. The record exists only while it has holders
+// or waiters.
+struct lock {
+    uint64_t created;      // number of the entry that created this record
+    uint32_t first_holder; // list of claims, newest first
+    uint32_t holders;
+    uint32_t first_waiter, last_waiter; // the queue, a list of claims
+    uint32_t waiters;
+    uint16_t limit; // total permits of a semaphore; else 0
+    uint8_t policy; // enum wire_policy, of an election
+    uint8_t reserved;
+    struct label label;
+};
+static_assert(sizeof(struct lock) == 80, "no padding");
+
+// A key or a decision; label.space tells which.
+struct key {
+    uint64_t created;                // number of the entry
+    uint64_t modified;               // number of the entry
+    uint64_t version;                // 1 after creation; each change adds 1
+    uint32_t lease;                  // slot; 0: none
+    uint32_t lease_prev, lease_next; // list of the lease, or of the forgotten decisions
+    uint32_t value;                  // first piece
+    uint16_t value_length;
+    uint16_t owner;       // who has written it last
+    uint32_t forgotten_s; // decisions: cluster time when it was forgotten; 0: it was not
+    struct label label;
+};
+static_assert(sizeof(struct key) == 96, "no padding");
+
+// A role or an identity. A removed identity stays until its room is needed and it owns nothing.
+struct principal {
+    uint64_t before_s; // see WIRE_ACCESS_REVOKE
+    uint32_t stamp;    // roles have a number too
+    uint8_t kind;      // WIRE_ACCESS_ROLE, _IDENTITY or _REMOVE_IDENTITY
+    uint8_t name_length;
+    uint16_t value_length;
+    uint8_t value[WIRE_VALUE_MAX]; // as in the request
+    char name[WIRE_IDENTITY_MAX];
+};
+static_assert(sizeof(struct principal) == 16 + WIRE_VALUE_MAX + WIRE_IDENTITY_MAX, "no padding");
+
+// The part of the replicated state that is not in the pools.
+struct machine_head {
+    struct machine_limits agreed; // limits of the cluster; all 0 before the first NOOP
+    uint64_t applied;             // log index of the last applied entry
+    uint64_t time_ns;             // its cluster time
+    uint64_t hash;                // machine_hash() after it
+};
+static_assert(sizeof(struct machine_head) == 48, "no padding: it is written to snapshots");
+
+// What the cluster stores about itself, also replicated. All 0 at level 0; snapshots of that level
+// do not contain it.
+struct machine_cluster {
+    uint32_t level;                       // feature level
+    uint32_t room_kib;                    // see WIRE_OP_LIMIT_STATE
+    uint64_t birth;                       // birth id
+    uint64_t first_number;                // added to log indices to get numbers
+    struct wire_seen seen[WIRE_SEEN_MAX]; // newest acknowledged entry of each voter; node 0: unused
+};
+static_assert(sizeof(struct machine_cluster) == 24 + 24 * WIRE_SEEN_MAX, "no padding");
+
+enum machine_table { // snapshots contain the tables in this order
+    TABLE_PIECE,
+    TABLE_SESSION,
+    TABLE_LEASE,
+    TABLE_LOCK,
+    TABLE_CLAIM,
+    TABLE_KEY,
+    TABLE_PRINCIPAL,
+    TABLES
+};
+#define TABLES_FIRST                                                                               \
+    ((uint32_t)TABLE_PRINCIPAL) // of the first release, and of the head of a snapshot
+
+#endif

@@ -1,0 +1,97 @@
+// Decisions: how much room they have, and how they are forgotten. key.c makes them.
+//
+// At level 0, decisions share the room of keys and can't be removed. From level 1 on, they have
+// room in addition to the [limits]. So keys can't fill the room of decisions, and decisions can't
+// fill the room of keys.
+//
+// FORGET frees the value of a decision, but the name stays closed. Otherwise a late proposal could
+// make a second, different decision. A closed name is deleted only when a new decision needs the
+// room: the oldest one first, and none within FORGOTTEN_KEPT_S after its FORGET. (Databases keep
+// tombstones of deleted rows for the same reason.)
+#include "machine/access/access.h"
+#include "machine/keys/keys.h"
+
+#define FORGOTTEN_KEPT_S 60u
+// At most this many closed names are deleted for one new decision. If that does not free enough
+// pieces, these names were short, and deleting more of them would not help much.
+#define GO_AT_ONCE 32u
+
+static uint32_t decision_pieces(const struct key *key) {
+    return label_pieces(key->label.length) + text_pieces(key->value_length);
+}
+
+void decision_count_new(struct machine *m, uint32_t slot) {
+    m->decisions++;
+    m->decided_pieces += decision_pieces(key_at(m, slot));
+}
+
+// ---------------------------------------------------------------- list of forgotten decisions
+
+static void append_forgotten(struct machine *m, uint32_t slot) {
+    struct key *key = key_edit(m, slot);
+    key->lease_prev = m->forgotten_last;
+    key->lease_next = 0;
+    if (m->forgotten_last != 0)
+        key_edit(m, m->forgotten_last)->lease_next = slot;
+    else
+        m->forgotten = slot;
+    m->forgotten_last = slot;
+}
+
+static bool drop_oldest_forgotten(struct machine *m) {
+    uint32_t slot = m->forgotten;
+    if (slot == 0) return false;
+    const struct key *key = key_at(m, slot);
+    if (decision_seconds(m->head.time_ns) - key->forgotten_s < FORGOTTEN_KEPT_S) return false;
+    m->forgotten = key->lease_next;
+    if (m->forgotten != 0)
+        key_edit(m, m->forgotten)->lease_prev = 0;
+    else
+        m->forgotten_last = 0;
+    m->decisions--;
+    m->decided_pieces -= decision_pieces(key);
+    index_remove(&m->keys, key->label.hash, slot);
+    label_free(m, &key->label);
+    pool_free(&m->pools[TABLE_KEY], slot);
+    decision_set_limits(m);
+    return true;
+}
+
+uint16_t decision_reserve(struct machine *m, const struct key_change *change) {
+    const struct machine_limits *agreed = &m->head.agreed;
+    uint32_t pieces = label_pieces(change->name_length) + text_pieces(change->value_length);
+    uint32_t tries = GO_AT_ONCE;
+    if (!machine_has(m, FEATURE_FORGET)) return 0;
+    while (m->decisions >= decisions_max(agreed->keys) ||
+           m->decided_pieces + pieces > decisions_max(agreed->pieces))
+        if (tries-- == 0 || !drop_oldest_forgotten(m)) return WIRE_TABLE_DECISION;
+    m->pools[TABLE_KEY].limit++; // like decision_set_limits() after the decision has been made
+    m->pools[TABLE_PIECE].limit += pieces;
+    return 0;
+}
+
+void decision_forget(struct machine *m, const struct wire_request *request,
+                     struct machine_reply *reply) {
+    const uint8_t *name = (const uint8_t *)request + sizeof *request;
+    uint32_t slot = key_find(m, WIRE_SPACE_DECISION, name, request->name_length);
+    if (slot == 0 || key_at(m, slot)->forgotten_s != 0) {
+        reply->status = WIRE_NOT_FOUND;
+        return;
+    }
+    struct key *key = key_edit(m, slot);
+    reply->revision = key->created;
+    if (request->revision != 0 && request->revision != key->created) {
+        reply->status = WIRE_CONFLICT;
+        return;
+    }
+    journal_write(m, WIRE_WHAT_DELETED, &key->label, 0, key->version, 0, 0);
+    tree_remove(&m->decided, name, request->name_length, slot);
+    m->decided_pieces -= text_pieces(key->value_length);
+    text_free(m, key->value);
+    owner_charge_key(m, key, -1);
+    key->value = key->value_length = key->owner = 0;
+    key->modified = m->number;
+    key->forgotten_s = decision_seconds(m->head.time_ns);
+    append_forgotten(m, slot);
+    decision_set_limits(m);
+}

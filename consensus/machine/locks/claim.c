@@ -1,0 +1,209 @@
+// Claims: the places of clients at locks, as holders or waiters. Each claim is in the list of its
+// lock's holders or in its lock's queue, and in the list of its lease. If the lease of a holder
+// ends and has a lock-delay, the claim stays for that time, without a lease.
+//
+// The index of claims finds them by id. An exclusive holder that got its lock at once is not in the
+// index, because it can be found through the lock. Most claims are of this kind, so this saves
+// time. A restored machine has all claims of the snapshot in the index, since the restore must
+// check that no id occurs twice.
+#include "machine/access/access.h"
+#include "machine/locks/locks.h"
+
+static bool is_indexed(const struct machine *m, const struct claim *claim) {
+    return claim->token != claim->id || claim->mode != WIRE_MODE_EXCLUSIVE || claim->lease == 0 ||
+           claim->id <= m->restored_number;
+}
+
+void claim_index_if_needed(struct machine *m, uint32_t slot) {
+    const struct claim *claim = claim_at(m, slot);
+    if (is_indexed(m, claim)) index_add(&m->claims, index_hash_id(&m->claims, claim->id), slot);
+}
+
+uint32_t claim_find(const struct machine *m, uint64_t id, uint32_t place) {
+    uint32_t hash = index_hash_id(&m->claims, id);
+    for (struct index_at at = index_first(&m->claims, hash); at.slot != 0;
+         at = index_next(&m->claims, hash, at))
+        if (claim_at(m, at.slot)->id == id && claim_at(m, at.slot)->place == place) return at.slot;
+    return 0;
+}
+
+uint32_t claim_find_on_lock(const struct machine *m, uint64_t id, uint32_t lock) {
+    uint32_t holder = lock_at(m, lock)->first_holder;
+    if (holder != 0 && claim_at(m, holder)->id == id) return holder;
+    uint32_t hash = index_hash_id(&m->claims, id);
+    for (struct index_at at = index_first(&m->claims, hash); at.slot != 0;
+         at = index_next(&m->claims, hash, at))
+        if (claim_at(m, at.slot)->id == id && claim_at(m, at.slot)->lock == lock) return at.slot;
+    return 0;
+}
+
+bool claim_alive(const struct machine *m, uint32_t slot, uint64_t time_ns) {
+    uint32_t lease = claim_at(m, slot)->lease;
+    return lease != 0 && lease_alive(lease_at(m, lease), time_ns);
+}
+
+uint16_t claim_wait_status(const struct machine *m, uint32_t slot) {
+    if (!claim_alive(m, slot, m->head.time_ns)) return WIRE_LEASE_EXPIRED;
+    return claim_at(m, slot)->until_ns <= m->head.time_ns ? WIRE_WAIT_TIMEOUT : WIRE_OK;
+}
+
+void claim_time_wait(struct machine *m, uint32_t slot) {
+    if (claim_at(m, slot)->until_ns != UINT64_MAX)
+        wheel_put(&m->wait_wheel, slot, claim_at(m, slot)->until_ns);
+    else
+        wheel_remove(&m->wait_wheel, slot);
+}
+
+// A claim that began to wait while locks were closed is also due when they open.
+static void time_opening(struct machine *m, uint32_t slot) {
+    const struct claim *claim = claim_at(m, slot);
+    if (claim->since_ns < m->closed_until_ns && claim->token == 0 && claim->place == 0 &&
+        claim->until_ns > m->closed_until_ns)
+        wheel_put(&m->wait_wheel, slot, m->closed_until_ns);
+}
+
+void claim_index(struct machine *m, uint32_t slot) {
+    const struct claim *claim = claim_at(m, slot);
+    index_add(&m->claims, index_hash_id(&m->claims, claim->id), slot);
+    if (claim->until_ns != UINT64_MAX) wheel_put(&m->wait_wheel, slot, claim->until_ns);
+    time_opening(m, slot);
+}
+
+void claim_set_value(struct machine *m, uint32_t slot, const void *value, uint16_t length) {
+    struct claim *claim = claim_edit(m, slot);
+    text_free(m, claim->value);
+    claim->value = text_store(m, value, length);
+    claim->value_length = length;
+}
+
+uint32_t claim_create(struct machine *m, const struct claim_request *request, uint32_t lock) {
+    uint32_t slot = pool_take(&m->pools[TABLE_CLAIM]);
+    assert(slot != 0 && "the caller has checked that there is room");
+    struct claim *claim = claim_at(m, slot);
+    struct lease *lease = lease_edit(m, request->lease);
+    *claim = (struct claim){
+        .id = m->number,
+        .session = request->session,
+        .since_ns = m->head.time_ns,
+        .until_ns = UINT64_MAX,
+        .lock = lock,
+        .lease = request->lease,
+        .lease_next = lease->claims,
+        .priority = request->priority,
+        .mode = request->mode,
+        .place = request->place,
+    };
+    if (request->value_length > 0) claim_set_value(m, slot, request->value, request->value_length);
+    if (lease->claims != 0) claim_edit_links(m, lease->claims)->lease_prev = slot;
+    lease->claims = slot;
+    lease->claim_count++;
+    owner_charge(m, lease->owner, WIRE_QUOTA_CLAIMS, 1);
+    return slot;
+}
+
+static inline void unlink_from_lease(struct machine *m, const struct claim *claim) {
+    struct lease *lease = lease_edit(m, claim->lease);
+    if (claim->lease_prev != 0)
+        claim_edit_links(m, claim->lease_prev)->lease_next = claim->lease_next;
+    else
+        lease->claims = claim->lease_next;
+    if (claim->lease_next != 0)
+        claim_edit_links(m, claim->lease_next)->lease_prev = claim->lease_prev;
+    lease->claim_count--;
+    owner_charge(m, lease->owner, WIRE_QUOTA_CLAIMS, -1);
+}
+
+void claim_unbind(struct machine *m, uint32_t slot) {
+    struct claim *claim = claim_edit(m, slot);
+    bool was_indexed = is_indexed(m, claim);
+    unlink_from_lease(m, claim);
+    claim->lease = claim->lease_prev = claim->lease_next = 0;
+    if (!was_indexed) claim_index_if_needed(m, slot);
+}
+
+void claim_destroy(struct machine *m, uint32_t slot) {
+    const struct claim *claim = claim_at(m, slot);
+    if (claim->lease != 0) unlink_from_lease(m, claim);
+    if (claim->value != 0) text_free(m, claim->value);
+    if (is_indexed(m, claim)) index_remove(&m->claims, index_hash_id(&m->claims, claim->id), slot);
+    // Most claims are not in the wheel. This check avoids a cache miss in wheel_remove().
+    if (claim->until_ns != UINT64_MAX || claim->token == 0) wheel_remove(&m->wait_wheel, slot);
+    pool_free(&m->pools[TABLE_CLAIM], slot);
+}
+
+// The waiter after which a candidate with this priority joins the queue; 0: it becomes the first.
+// The search starts from both ends, since usually many candidates have the same priority.
+static uint32_t find_predecessor(const struct machine *m, const struct lock *lock,
+                                 uint32_t priority) {
+    uint32_t back = lock->last_waiter, front = lock->first_waiter;
+    while (back != 0 && claim_at(m, back)->priority < priority) {
+        if (claim_at(m, front)->priority < priority) return claim_at(m, front)->prev;
+        back = claim_at(m, back)->prev;
+        front = claim_at(m, front)->next;
+    }
+    return back;
+}
+
+void claim_enqueue(struct machine *m, uint32_t slot) {
+    struct claim *claim = claim_edit(m, slot);
+    struct lock *lock = lock_edit(m, claim->lock);
+    bool ranked = lock->policy != WIRE_POLICY_FIFO;
+    claim->prev = ranked ? find_predecessor(m, lock, claim->priority) : lock->last_waiter;
+    claim->next = claim->prev != 0 ? claim_at(m, claim->prev)->next : lock->first_waiter;
+    if (claim->prev != 0)
+        claim_edit(m, claim->prev)->next = slot;
+    else
+        lock->first_waiter = slot;
+    if (claim->next != 0)
+        claim_edit(m, claim->next)->prev = slot;
+    else
+        lock->last_waiter = slot;
+    lock->waiters++;
+}
+
+void claim_dequeue(struct machine *m, uint32_t slot) {
+    struct claim *claim = claim_edit(m, slot);
+    struct lock *lock = lock_edit(m, claim->lock);
+    if (claim->prev != 0)
+        claim_edit(m, claim->prev)->next = claim->next;
+    else
+        lock->first_waiter = claim->next;
+    if (claim->next != 0)
+        claim_edit(m, claim->next)->prev = claim->prev;
+    else
+        lock->last_waiter = claim->prev;
+    lock->waiters--;
+    claim->prev = claim->next = 0;
+}
+
+void claim_set_wait(struct machine *m, uint32_t slot, uint64_t wait_ms) {
+    struct claim *claim = claim_edit(m, slot);
+    bool bounded = wait_ms != WIRE_WAIT_FOREVER;
+    claim->until_ns = bounded ? m->head.time_ns + wait_ms * MS_NS : UINT64_MAX;
+    claim_time_wait(m, slot);
+    time_opening(m, slot);
+}
+
+void claim_reply(const struct machine *m, uint32_t slot, struct machine_reply *reply) {
+    const struct claim *claim = claim_at(m, slot);
+    bool waits = claim->token == 0;
+    reply->status = waits ? WIRE_QUEUED : WIRE_OK;
+    reply->token = waits ? claim->id : claim->token;
+    if (!waits && lock_at(m, claim->lock)->label.space != WIRE_SPACE_ELECTION) return;
+    reply->claim = claim->id;
+    reply->claim_slot = claim_first_together(m, slot) - 1;
+}
+
+void claim_notify(struct machine *m, uint32_t slot, uint16_t status) {
+    if (m->notice == NULL) return;
+    const struct claim *claim = claim_at(m, slot);
+    struct machine_notice notice = {
+        .session = claim->session,
+        .claim = claim->id,
+        .lease = lease_at(m, claim->lease)->id,
+        .token = claim->token,
+        .status = status,
+        .claim_slot = slot - 1,
+    };
+    m->notice(m->notice_context, &notice);
+}

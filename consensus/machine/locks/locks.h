@@ -1,0 +1,132 @@
+// Locks, semaphores and elections, and the claims of their holders and waiters.
+//
+// This part changes the tables of locks and claims, their indexes, the wheel of waits and the list of
+// unsettled locks. In a lease it changes only the list of claims and the counts `taken` and `released`.
+// It uses access/, and knows nothing of keys or of the table of sessions.
+#ifndef CONCLAVE_MACHINE_LOCKS_H
+#define CONCLAVE_MACHINE_LOCKS_H
+
+#include "machine/state/state.h"
+
+// What a client requests for one name, from LOCK_ACQUIRE, ACQUIRE_ALL or CAMPAIGN.
+struct claim_request {
+    const void *name;  // in the wire_request, like the value
+    const void *value; // of a candidate
+    uint64_t hash;     // of space and name
+    uint64_t session;
+    uint64_t wait_ms;
+    uint32_t lease; // slot
+    uint32_t priority;
+    uint16_t value_length;
+    uint16_t limit; // total permits
+    uint8_t space, name_length, mode, policy, place;
+};
+
+// lock.c
+// `hash` is label_hash() of the name.
+uint32_t lock_search(const struct machine *m, uint64_t hash, uint8_t space, const void *name,
+                     uint32_t length);
+static inline uint32_t lock_find(const struct machine *m, uint8_t space, const void *name,
+                                 uint32_t length) {
+    return lock_search(m, label_hash(space, name, length), space, name, length);
+}
+static inline uint32_t lock_find_requested(const struct machine *m,
+                                           const struct claim_request *request) {
+    return lock_search(m, request->hash, request->space, request->name, request->name_length);
+}
+// The caller has checked that there is room. The same applies to claim_create().
+uint32_t lock_create(struct machine *m, const struct claim_request *request);
+void lock_index(struct machine *m, uint32_t slot);
+static inline bool locks_are_closed(const struct machine *m) {
+    return m->head.time_ns < m->closed_until_ns;
+}
+// Could a client hold the lock in this mode, together with its current holders?
+bool lock_admits(const struct machine *m, const struct lock *lock, uint8_t mode);
+// The claim of this lease on the lock. A lease has at most one.
+uint32_t lock_find_by_lease(const struct machine *m, uint32_t slot, uint32_t lease_slot);
+// The first holder with this token, even if its lease has ended. Holders that were granted by the
+// same entry have the same token, and are next to each other in the list.
+uint32_t lock_find_by_token(const struct machine *m, uint32_t slot, uint64_t token);
+// Does this token hold the lock, with a lease that is alive?
+bool lock_holds(const struct machine *m, uint32_t slot, uint64_t token, uint64_t time_ns);
+// Makes the claim a holder. It is not in the queue, or not any more.
+void lock_grant(struct machine *m, uint32_t slot);
+// Reports to watches what happened to the lock of this claim.
+void lock_journal_event(struct machine *m, uint32_t slot, enum wire_what what);
+static inline void lock_write_event(struct machine *m, uint32_t slot, enum wire_what what) {
+    if (m->journal != NULL) lock_journal_event(m, slot, what);
+}
+// These functions end a claim. After them, the caller must call lock_settle().
+void lock_drop_holder(struct machine *m, uint32_t slot); // without a notice to its client
+// `what` is FORCED or PREEMPTED. The client gets a notice, and learns it again from the reply to
+// the next keepalive of its lease, in case the notice is lost.
+void lock_take_away(struct machine *m, uint32_t slot, enum wire_what what);
+void lock_end_waiter(struct machine *m, uint32_t slot, uint16_t status); // its client gets `status`
+// Grants the lock to the next waiters that can have it. Deletes the lock if it has no claims left.
+void lock_settle(struct machine *m, uint32_t slot);
+
+// together.c
+// Ends this claim and all that wait together with it. The caller must call lock_settle() for the
+// lock of this claim, which also settles the locks of the others.
+void lock_end_together(struct machine *m, uint32_t slot, uint16_t status);
+// This claim is the first in its queue and admitted. If that is true for all that wait together
+// with it, they are granted, or end because their wait or lease is over. False: they continue to
+// wait.
+bool lock_grant_together(struct machine *m, uint32_t slot);
+// Removes a lock from the list of unsettled ones, which must not be empty.
+uint32_t lock_next_unsettled(struct machine *m);
+// The first of the claims that wait together with this one; itself if it waits alone.
+uint32_t claim_first_together(const struct machine *m, uint32_t slot);
+
+// acquire.c
+command_fn lock_acquire;
+command_fn lock_acquire_all;
+command_fn lock_campaign;
+
+// release.c
+command_fn lock_release;
+command_fn lock_cancel;
+command_fn lock_force_release;
+command_fn lock_proclaim;
+command_fn lock_expire_waits;
+// Ends all claims of a lease. The clients of waiting ones get `status`.
+void lock_end_all_of_lease(struct machine *m, uint32_t lease, uint16_t status);
+
+// claim.c
+// `place` is 0, except for the claims of an ACQUIRE_ALL. Finds only claims in the index, see
+// claim.c.
+uint32_t claim_find(const struct machine *m, uint64_t id, uint32_t place);
+uint32_t claim_find_on_lock(const struct machine *m, uint64_t id, uint32_t lock);
+// Id of the claim's lease. 0: the lease has ended, and the lock-delay still runs.
+static inline uint64_t claim_lease_id(const struct machine *m, uint32_t slot) {
+    uint32_t lease = claim_at(m, slot)->lease;
+    return lease != 0 ? lease_at(m, lease)->id : 0;
+}
+bool claim_alive(const struct machine *m, uint32_t slot, uint64_t time_ns); // is its lease alive?
+// WIRE_OK, or the reason why this waiter can't get the lock any more.
+uint16_t claim_wait_status(const struct machine *m, uint32_t slot);
+// Adds the claim to the list of its lease. The caller then calls lock_grant() or claim_enqueue(),
+// and after that claim_index_if_needed().
+uint32_t claim_create(struct machine *m, const struct claim_request *request, uint32_t lock);
+void claim_index_if_needed(struct machine *m, uint32_t slot);
+void claim_set_value(struct machine *m, uint32_t slot, const void *value, uint16_t length);
+void claim_unbind(struct machine *m, uint32_t slot); // removes it from the list of its lease
+// Removes the claim everywhere but from the list of its lock, from which the caller has removed it.
+void claim_destroy(struct machine *m, uint32_t slot);
+void claim_enqueue(struct machine *m, uint32_t slot);
+void claim_dequeue(struct machine *m, uint32_t slot);
+void claim_time_wait(struct machine *m, uint32_t slot); // in the wheel, by its until_ns
+void claim_set_wait(struct machine *m, uint32_t slot, uint64_t wait_ms);
+// Replies with the current state of the claim: OK and the token, or QUEUED and the claim's id.
+void claim_reply(const struct machine *m, uint32_t slot, struct machine_reply *reply);
+void claim_notify(struct machine *m, uint32_t slot, uint16_t status); // sends its client a notice
+void claim_index(struct machine *m, uint32_t slot);
+
+// read_lock.c
+query_fn lock_list_places;
+query_fn lock_list_claims;
+query_fn lock_read_claim;
+query_fn lock_check_token;
+query_fn lock_read_leader;
+
+#endif

@@ -1,0 +1,134 @@
+// Leases: a client can hold things only while it renews its lease.
+//
+// The deadline is in cluster time (raft.h), so it is the same on every replica. A renewal changes
+// only the deadline and not the timer wheel, so it touches one cache line. When the wheel reaches
+// the old deadline, the lease gets its new place there. A lease that ends stays in the wheel, too,
+// and the next lease in its slot usually takes over that place.
+//
+// After its deadline, a lease is dead for every command. But other clients get its locks only when
+// EXPIRE_LEASES is applied. The leader proposes that entry with its term and the number of renewals
+// that it has seen. So a delayed proposal can't end a lease that has been renewed since.
+#include "machine/access/access.h"
+#include "machine/keys/keys.h"
+#include "machine/locks/locks.h"
+#include "machine/sessions/sessions.h"
+
+void lease_index(struct machine *m, uint32_t slot) {
+    const struct lease *lease = lease_at(m, slot);
+    index_add(&m->leases, index_hash_id(&m->leases, lease->id), slot);
+    wheel_put_by(&m->lease_wheel, slot, lease->deadline_ns);
+    owner_charge(m, lease->owner, WIRE_QUOTA_LEASES, 1);
+}
+
+// A note is only information for people, so a full table does not make the request fail.
+__attribute__((noinline)) static void set_note(struct machine *m, struct lease *lease,
+                                               const struct wire_request *request) {
+    text_free(m, lease->note);
+    lease->note_length =
+        text_room(m, text_pieces(request->value_length)) ? request->value_length : 0;
+    lease->note = text_store(m, wire_request_value(request), lease->note_length);
+}
+
+void lease_grant(struct machine *m, const struct wire_request *request,
+                 struct machine_reply *reply) {
+    bool exceeds = owner_exceeds(m, m->owner, WIRE_QUOTA_LEASES, 1);
+    uint32_t slot = exceeds ? 0 : pool_take(&m->pools[TABLE_LEASE]);
+    if (slot == 0) {
+        reply->status = WIRE_FULL;
+        reply->detail = exceeds ? WIRE_TABLE_QUOTA + WIRE_QUOTA_LEASES : WIRE_TABLE_LEASE;
+        return;
+    }
+    struct lease *lease = lease_at(m, slot);
+    *lease = (struct lease){
+        .id = m->number,
+        .deadline_ns = lease_deadline(m->head.time_ns, (uint32_t)request->ttl_ms),
+        .ttl_ms = (uint32_t)request->ttl_ms,
+        .delay_ms = (uint16_t)request->delay_ms,
+        .owner = m->owner,
+    };
+    if (request->value_length > 0) set_note(m, lease, request);
+    lease_index(m, slot);
+    reply->new_lease = lease->id;
+    reply->ttl_ms = lease->ttl_ms;
+}
+
+static void lease_renew(const struct machine *m, struct lease *lease) {
+    lease->deadline_ns = lease_deadline(m->head.time_ns, lease->ttl_ms);
+    lease->renewals++;
+}
+
+void lease_keepalive(struct machine *m, const struct wire_request *request,
+                     struct machine_reply *reply) {
+    uint32_t slot;
+    reply->status = lease_check(m, request->lease, m->head.time_ns, &slot);
+    if (reply->status != WIRE_OK) return;
+    struct lease *lease = lease_edit(m, slot);
+    lease_renew(m, lease);
+    reply->ttl_ms = lease->ttl_ms;
+    reply->taken = lease->taken;
+    reply->detail = lease->released;
+    if (request->value_length > 0) set_note(m, lease, request);
+}
+
+void lease_keepalive_many(struct machine *m, const struct wire_request *request,
+                          struct machine_reply *reply) {
+    uint64_t id, renewed[2] = {0};
+    const uint8_t *ids = (const uint8_t *)(request + 1);
+    for (uint32_t i = 0; i < request->value_length / sizeof id; i++) {
+        uint32_t slot;
+        memcpy(&id, ids + i * sizeof id, sizeof id);
+        if (lease_check(m, id, m->head.time_ns, &slot) != WIRE_OK) continue;
+        lease_renew(m, lease_edit(m, slot));
+        renewed[i / 64] |= 1ull << (i % 64);
+    }
+    reply->renewed = renewed[0];
+    reply->renewed_more = renewed[1];
+}
+
+void lease_end(struct machine *m, uint32_t slot, uint16_t status) {
+    lock_end_all_of_lease(m, slot, status);
+    key_delete_all_of_lease(m, slot);
+    text_free(m, lease_at(m, slot)->note);
+    owner_charge(m, lease_at(m, slot)->owner, WIRE_QUOTA_LEASES, -1);
+    index_remove(&m->leases, index_hash_id(&m->leases, lease_at(m, slot)->id), slot);
+    pool_free(&m->pools[TABLE_LEASE], slot);
+}
+
+void lease_revoke(struct machine *m, const struct wire_request *request,
+                  struct machine_reply *reply) {
+    uint32_t slot;
+    reply->status = lease_check(m, request->lease, m->head.time_ns, &slot);
+    if (reply->status != WIRE_OK) return;
+    reply->foreign = lease_at(m, slot)->owner != m->owner;
+    lease_end(m, slot, WIRE_NO_LEASE);
+}
+
+void lease_expire(struct machine *m, const struct wire_request *request,
+                  struct machine_reply *reply) {
+    const struct wire_expiry *expiries = wire_request_value(request);
+    for (uint32_t i = 0; i < request->value_length / sizeof *expiries; i++) {
+        struct wire_expiry expiry;
+        memcpy(&expiry, &expiries[i], sizeof expiry);
+        uint32_t slot = lease_find(m, expiry.lease);
+        if (slot == 0 || expiry.term != m->term) continue;
+        const struct lease *lease = lease_at(m, slot);
+        if (lease->renewals != expiry.renewals || lease_alive(lease, m->head.time_ns)) continue;
+        lease_end(m, slot, WIRE_LEASE_EXPIRED);
+    }
+}
+
+uint32_t machine_due_leases(struct machine *m, uint64_t time_ns, struct wire_expiry *out,
+                            uint32_t max) {
+    uint32_t count = 0, slot, budget = MACHINE_WHEEL_BUDGET;
+    while (count < max && (slot = wheel_pop(&m->lease_wheel, time_ns, &budget)) != 0) {
+        if (!pool_is_live(&m->pools[TABLE_LEASE], slot)) continue;
+        const struct lease *lease = lease_at(m, slot);
+        if (lease_alive(lease, time_ns)) { // it has been renewed
+            wheel_put(&m->lease_wheel, slot, lease->deadline_ns);
+            continue;
+        }
+        out[count++] = (struct wire_expiry){.lease = lease->id, .renewals = lease->renewals};
+        wheel_put(&m->lease_wheel, slot, time_ns + MACHINE_RETRY_NS);
+    }
+    return count;
+}

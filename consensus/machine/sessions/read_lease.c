@@ -1,0 +1,53 @@
+// Reads of leases. They don't change the state, and are not in the log.
+#include "machine/sessions/sessions.h"
+
+// One LEASE_LIST looks at no more than this many slots: about 10 us if most of them are empty.
+#define LEASES_LOOKED_AT 16384u
+
+uint32_t lease_read_ttl(const struct machine *m, uint64_t time_ns,
+                        const struct wire_request *request, struct machine_reply *reply,
+                        void *out) {
+    uint32_t slot;
+    reply->status = lease_check(m, request->lease, time_ns, &slot);
+    if (reply->status != WIRE_OK) return 0;
+    const struct lease *lease = lease_at(m, slot);
+    reply->granted_ms = lease->ttl_ms;
+    reply->remaining_ms = (lease->deadline_ns - time_ns) / MS_NS;
+    return 0;
+}
+
+uint32_t lease_list(const struct machine *m, uint64_t time_ns, const struct wire_request *request,
+                    struct machine_reply *reply, void *value) {
+    struct wire_lease *out = value;
+    const struct pool *pool = &m->pools[TABLE_LEASE];
+    uint32_t slot = first_slot_of_page(m, request, reply), listed = 0, budget = LEASES_LOOKED_AT;
+    reply->total = pool->used;
+    for (; slot != 0 && slot <= pool->high; slot++) {
+        if (listed == WIRE_ANSWER_MAX / sizeof *out || budget-- == 0) {
+            reply->next_page = m->term << 32 | slot;
+            break;
+        }
+        if (!pool_is_live(pool, slot)) continue;
+        const struct lease *lease = lease_at(m, slot);
+        uint64_t left_ns = lease_alive(lease, time_ns) ? lease->deadline_ns - time_ns : 0;
+        out[listed++] = (struct wire_lease){.lease = lease->id,
+                                            .remaining_ms = left_ns / MS_NS,
+                                            .ttl_ms = lease->ttl_ms,
+                                            .delay_ms = lease->delay_ms,
+                                            .claims = lease->claim_count,
+                                            .keys = lease->key_count};
+    }
+    return listed * (uint32_t)sizeof *out;
+}
+
+uint32_t lease_read_note(const struct machine *m, uint64_t time_ns,
+                         const struct wire_request *request, struct machine_reply *reply,
+                         void *out) {
+    uint32_t slot;
+    reply->status = lease_check(m, request->lease, time_ns, &slot);
+    if (reply->status != WIRE_OK) return 0;
+    const struct lease *lease = lease_at(m, slot);
+    reply->total = lease->claim_count + lease->key_count;
+    text_copy(m, lease->note, out, lease->note_length);
+    return lease->note_length;
+}

@@ -1,0 +1,231 @@
+// The second half of a restore: checks all objects and their references, and builds the indexes and
+// wheels. It does so in passes over the tables, a few slots at a time.
+//
+// The hash of the stream is not enough. If the node that wrote the snapshot had a damaged state, the
+// hash is right, but the damage must not spread to this node.
+#include "machine/access/access.h"
+#include "machine/locks/locks.h"
+#include "machine/sessions/sessions.h"
+#include "machine/snapshot/snapshot.h"
+
+#define STEP_SLOTS 2048u // about 100 us
+
+// ---------------------------------------------------------------- single objects
+
+// The id of an object must be new, and nothing in it may be later than the snapshot.
+
+static bool ends_by(uint64_t until_ns, uint64_t time_ns, uint64_t most_ms) {
+    return until_ns <= time_ns || until_ns - time_ns <= most_ms * MS_NS;
+}
+
+static bool claim_is_valid(const struct machine *m, const struct claim *c) {
+    uint64_t number = m->number, time_ns = m->in.header.head.time_ns;
+    if (c->id == 0 || c->id > number || c->token > number || c->since_ns > time_ns) return false;
+    if (c->value_length > WIRE_VALUE_MAX || claim_find(m, c->id, c->place) != 0) return false;
+    if (c->place >= WIRE_WANTED_MAX || c->together > WIRE_WANTED_MAX) return false;
+    if (c->together != 0 && (c->token != 0 || c->lease == 0 || c->place >= c->together ||
+                             (c->place != 0 && c->until_ns != UINT64_MAX)))
+        return false;
+    if (c->lease == 0)
+        return c->token != 0 && c->lease_prev == 0 && c->lease_next == 0 &&
+               ends_by(c->until_ns, time_ns, WIRE_DELAY_MS_MAX);
+    return c->until_ns == UINT64_MAX ||
+           (c->token == 0 && ends_by(c->until_ns, time_ns, WIRE_WAIT_MS_MAX));
+}
+
+static bool admit_claim(struct machine *m, uint32_t slot) {
+    if (!claim_is_valid(m, claim_at(m, slot))) return false;
+    claim_index(m, slot);
+    return true;
+}
+
+static bool admit_session(struct machine *m, uint32_t slot) {
+    const struct session *s = session_at(m, slot);
+    bool valid = s->id > 0 && s->id <= s->last_index && s->last_index <= m->number &&
+                 s->last_ns <= m->in.header.head.time_ns && session_is_unique(m, s) &&
+                 restore_check_owner(m, s->owner);
+    if (valid) session_index(m, slot);
+    return valid;
+}
+
+static bool admit_lease(struct machine *m, uint32_t slot) {
+    const struct lease *l = lease_at(m, slot);
+    bool valid = l->id > 0 && l->id <= m->number && l->ttl_ms >= WIRE_TTL_MS_MIN &&
+                 l->ttl_ms <= WIRE_TTL_MS_MAX && l->delay_ms <= WIRE_DELAY_MS_MAX &&
+                 l->deadline_ns <= lease_deadline(m->in.header.head.time_ns, l->ttl_ms) &&
+                 l->note_length <= (machine_has(m, FEATURE_NOTES) ? WIRE_NOTE_MAX : 0) &&
+                 restore_check_text(m, l->note, text_pieces(l->note_length)) &&
+                 lease_find(m, l->id) == 0 && restore_check_owner(m, l->owner);
+    if (!valid) return false;
+    lease_index(m, slot);
+    owner_charge(m, l->owner, WIRE_QUOTA_CLAIMS, l->claim_count);
+    return true;
+}
+
+static bool admit_lock(struct machine *m, uint32_t slot) {
+    const struct lock *lock = lock_at(m, slot);
+    bool valid =
+        lock->created <= m->number && lock->reserved == 0 && restore_check_label(m, &lock->label);
+    if (valid) lock_index(m, slot);
+    return valid;
+}
+
+// ---------------------------------------------------------------- references between objects
+
+// Does a search for the lock's name find this lock, and not another one with the same name?
+static bool lock_is_indexed(const struct machine *m, uint32_t slot) {
+    const struct label *label = &lock_at(m, slot)->label;
+    uint8_t name[WIRE_NAME_MAX];
+    label_copy(m, label, name);
+    return lock_find(m, label->space, name, label->length) == slot;
+}
+
+// Can this claim be in the lock's list of holders (`holds`) or in its queue?
+static bool claim_fits_lock(const struct lock *lock, const struct claim *claim, bool holds) {
+    if ((claim->token != 0) != holds) return false;
+    if (lock->limit != 0) return claim->mode == WIRE_MODE_PERMIT;
+    if (claim->mode == WIRE_MODE_SHARED) return lock->label.space == WIRE_SPACE_LOCK;
+    return claim->mode == WIRE_MODE_EXCLUSIVE && (!holds || lock->holders == 1);
+}
+
+// Checks the list of holders or the queue, which must have `count` claims. *last is the last one.
+static bool claim_list_is_valid(struct machine *m, uint32_t slot, uint32_t first, uint32_t count,
+                                bool holds, uint32_t *last) {
+    *last = 0;
+    for (uint32_t at = first; at != 0; at = claim_at(m, at)->next) {
+        if (!restore_is_live(m, TABLE_CLAIM, at) || count-- == 0) return false;
+        const struct claim *claim = claim_at(m, at);
+        if (claim->lock != slot || claim->prev != *last) return false;
+        if (!claim_fits_lock(lock_at(m, slot), claim, holds)) return false;
+        if (!restore_check_text(m, claim->value, text_pieces(claim->value_length))) return false;
+        *last = at;
+    }
+    return count == 0;
+}
+
+static bool lock_kind_is_valid(const struct lock *lock) {
+    if (lock->label.space == WIRE_SPACE_LOCK)
+        return lock->policy == 0 && (lock->limit == 0 || lock->holders <= lock->limit);
+    return lock->label.space == WIRE_SPACE_ELECTION && lock->policy < WIRE_POLICIES &&
+           lock->limit == 0;
+}
+
+static bool lock_is_valid(struct machine *m, uint32_t slot) {
+    const struct lock *lock = lock_at(m, slot);
+    uint32_t last;
+    m->in.claims_of_locks += (uint64_t)lock->holders + lock->waiters;
+    // A lock without a holder is valid only if its first waiter also waits for other locks,
+    // or if locks have been closed.
+    bool used = lock->holders > 0 ||
+                (restore_is_live(m, TABLE_CLAIM, lock->first_waiter) &&
+                 (claim_at(m, lock->first_waiter)->together != 0 || m->closed_until_ns != 0));
+    return used && lock_kind_is_valid(lock) &&
+           claim_list_is_valid(m, slot, lock->first_holder, lock->holders, true, &last) &&
+           claim_list_is_valid(m, slot, lock->first_waiter, lock->waiters, false, &last) &&
+           last == lock->last_waiter && lock_is_indexed(m, slot);
+}
+
+static bool lease_is_valid(struct machine *m, uint32_t slot) {
+    const struct lease *lease = lease_at(m, slot);
+    uint32_t count = 0, prev = 0;
+    for (uint32_t at = lease->claims; at != 0; at = claim_at(m, at)->lease_next) {
+        if (!restore_is_live(m, TABLE_CLAIM, at) || count++ == lease->claim_count) return false;
+        const struct claim *claim = claim_at(m, at);
+        if (claim->lease != slot || claim->lease_prev != prev) return false;
+        prev = at;
+    }
+    m->in.claims_of_leases += count;
+    return count == lease->claim_count && restore_check_keys_of_lease(m, slot);
+}
+
+static bool restore_check_together(const struct machine *m, const struct claim *claim) {
+    if (claim->together == 0) return claim->token != 0 || claim->place == 0;
+    uint32_t next = claim_find(m, claim->id, (claim->place + 1u) % claim->together);
+    return next != 0 && claim_at(m, next)->together == claim->together &&
+           claim_at(m, next)->lease == claim->lease;
+}
+
+static bool claim_is_linked(struct machine *m, uint32_t slot) {
+    m->in.claims_with_lease += claim_at(m, slot)->lease != 0;
+    return restore_check_together(m, claim_at(m, slot));
+}
+
+// Each claim must be in the list of exactly one lock. Each claim and key must be in the list of its
+// lease, if it has one. Each piece must belong to exactly one name or value. After the lists have
+// been checked, it is enough to compare the totals.
+static bool totals_are_equal(const struct machine *m) {
+    const struct snapshot_in *in = &m->in;
+    for (uint32_t t = 0; t < TABLES_FIRST; t++)
+        if (m->pools[t].used != in->header.counts[t]) return false;
+    return in->link.principals == m->pools[TABLE_PRINCIPAL].used &&
+           in->claims_of_locks == m->pools[TABLE_CLAIM].used &&
+           in->claims_of_leases == in->claims_with_lease &&
+           in->keys_of_leases == in->keys_with_lease &&
+           in->pieces_of_texts == m->pools[TABLE_PIECE].used;
+}
+
+// ---------------------------------------------------------------- passes
+
+static const struct pass {
+    enum machine_table table;
+    bool (*check)(struct machine *m, uint32_t slot);
+} passes[] = {
+    {TABLE_PRINCIPAL, principal_restore}, {TABLE_SESSION, admit_session},
+    {TABLE_LEASE, admit_lease},           {TABLE_LOCK, admit_lock},
+    {TABLE_CLAIM, admit_claim},           {TABLE_KEY, restore_admit_key},
+    {TABLE_LOCK, lock_is_valid},          {TABLE_LEASE, lease_is_valid},
+    {TABLE_CLAIM, claim_is_linked},       {TABLE_SESSION, restore_check_replies},
+};
+#define PASSES (sizeof passes / sizeof passes[0])
+
+// Returns the number of slots that it has seen, at most `budget`.
+static uint32_t continue_pass(struct machine *m, uint32_t budget) {
+    struct snapshot_in *in = &m->in;
+    const struct pass *pass = &passes[in->pass];
+    const struct pool *pool = &m->pools[pass->table];
+    uint32_t seen = 0;
+    for (; seen < budget && in->checked < pool->high && !in->bad; seen++) {
+        uint32_t slot = ++in->checked;
+        in->bad = pool_is_live(pool, slot) && !pass->check(m, slot);
+    }
+    if (in->checked == pool->high) {
+        in->pass++;
+        in->checked = 0;
+    }
+    return seen;
+}
+
+bool machine_restore_step(struct machine *m) {
+    struct snapshot_in *in = &m->in;
+    if (!in->active || !in->ended || in->buffered != 0) in->bad = true;
+    for (uint32_t budget = STEP_SLOTS; budget > 0 && in->pass < PASSES && !in->bad;)
+        budget -= continue_pass(m, budget);
+    return !in->bad && (in->pass < PASSES || restore_sort_names(m));
+}
+
+static void adopt_state(struct machine *m) {
+    const struct snapshot_in *in = &m->in;
+    for (uint32_t t = 0; t < TABLES; t++) pool_put_end(&m->pools[t]);
+    pool_unselect(&m->pools[TABLE_PIECE]); // see restore_check_text()
+    for (uint32_t slot = 1; slot <= m->pools[TABLE_SESSION].high; slot++)
+        if (!pool_is_live(&m->pools[TABLE_SESSION], slot)) m->session_last[slot] = UINT64_MAX;
+    principal_link_roles(m);
+    m->head = in->header.head;
+    m->hashes_from = m->head.applied;
+    m->hashes[m->head.applied % MACHINE_HASHES] = m->head.hash;
+    m->stored = in->link;
+    m->stored.previous = m->head.applied;
+    if (m->journal != NULL && !in->placed) // the node that wrote the snapshot had no journal
+        journal_clear(m->journal, (struct journal_place){.revision = m->number + 1});
+}
+
+bool machine_restore_end(struct machine *m) {
+    while (machine_restore_step(m)) continue;
+    bool good = !m->in.bad && totals_are_equal(m) && restore_check_forgotten(m);
+    if (good)
+        adopt_state(m);
+    else
+        machine_clear(m);
+    m->in.active = false;
+    return good;
+}

@@ -1,0 +1,35 @@
+// The limits that a machine needs for a given state. Programs that read the data of a node without
+// its configuration use this: snapshots and log entries contain the cluster's limits.
+#include "machine/snapshot/snapshot.h"
+#include "raft/raft.h"
+
+static void raise_to(struct machine_limits *room, const struct machine_limits *limits) {
+    room->sessions = max_u32(room->sessions, limits->sessions);
+    room->leases = max_u32(room->leases, limits->leases);
+    room->locks = max_u32(room->locks, limits->locks);
+    room->claims = max_u32(room->claims, limits->claims);
+    room->keys = max_u32(room->keys, limits->keys);
+    room->pieces = max_u32(room->pieces, limits->pieces);
+}
+
+bool machine_room_for_restore(const struct machine *m, struct machine_limits *room) {
+    raise_to(room, &m->in.header.head.agreed);
+    return !machine_limits_fit(m, &m->in.header.head.agreed);
+}
+
+void machine_room_for_entry(uint8_t type, const void *data, uint32_t length,
+                            struct machine_limits *room) {
+    struct machine_limits limits;
+    const uint8_t *at = data;
+    if (type != RAFT_ENTRY_NOOP) {
+        struct wire_request request;
+        if (length != sizeof request + sizeof limits) return;
+        memcpy(&request, at, sizeof request);
+        if (request.op != WIRE_OP_RAISE_LIMITS) return;
+        at += sizeof request;
+    } else if (length != sizeof limits) {
+        return;
+    }
+    memcpy(&limits, at, sizeof limits);
+    raise_to(room, &limits);
+}

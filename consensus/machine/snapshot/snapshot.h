@@ -1,0 +1,40 @@
+// Writes and restores snapshots, and estimates their size. Other parts call only the functions in
+// machine.h.
+//
+// This part owns m->out, m->in, m->stored and m->unstored. It reads all tables. A restore fills and
+// checks them, builds the tree of names, and calls the other parts to index their objects.
+#ifndef CONCLAVE_MACHINE_SNAPSHOT_H
+#define CONCLAVE_MACHINE_SNAPSHOT_H
+
+#include "machine/state/state.h"
+
+// block.c
+// Writes the objects of this kind as a block, and returns its length. 0: there are none.
+uint32_t block_write(const struct machine *m, enum block_kind kind,
+                     const struct pool_object *objects, uint32_t count, uint8_t *to);
+bool block_read(struct machine *m, const struct snapshot_block *block, uint32_t length);
+
+// snapshot_plan.c
+// Selects the objects of the part that begins now, and sets its link.
+struct machine_part snapshot_plan(struct machine *m, const struct machine_merging *rules);
+
+// restore_key.c
+bool restore_is_live(const struct machine *m, enum machine_table table, uint32_t slot);
+// Does this text have this number of pieces, none of which is also part of another text? Call it
+// only once for each text.
+bool restore_check_text(struct machine *m, uint32_t first, uint32_t pieces);
+bool restore_check_label(struct machine *m, const struct label *label);
+// Checks the owner of a restored object.
+static inline bool restore_check_owner(const struct machine *m, uint64_t owner) {
+    if (owner < WIRE_OWNER_FIRST) return owner == 0 || machine_has(m, FEATURE_ACCESS);
+    return owner < WIRE_OWNER_FIRST + m->pools[TABLE_PRINCIPAL].limit && m->owners[owner].slot != 0;
+}
+// These are steps of the passes in restore_check.c.
+bool restore_admit_key(struct machine *m, uint32_t slot);
+bool restore_check_keys_of_lease(struct machine *m, uint32_t slot);
+bool restore_check_replies(struct machine *m, uint32_t slot); // the cached replies of a session
+bool restore_check_forgotten(struct machine *m);              // after all passes
+// After all passes: builds the tree of names, in steps. False: it is complete.
+bool restore_sort_names(struct machine *m);
+
+#endif

@@ -1,0 +1,168 @@
+// The ring of the newest events, see journal.h.
+#include "machine/journal.h"
+
+#include <string.h>
+
+#include "machine/state/state.h"
+
+#define BLOCK JOURNAL_BLOCK_BYTES
+
+// journal_write() always copies LABEL_INLINE bytes of a name, even if the name is shorter. A fixed
+// length is faster. So after the last event of a block there must be room for these bytes.
+#define SPARE LABEL_INLINE
+static_assert(sizeof(struct journal_place) + 3 * JOURNAL_EVENT_MAX + SPARE <= BLOCK,
+              "a block has room for three of the largest events");
+
+void journal_create(struct journal *j, void *memory, size_t bytes) {
+    assert(bytes >= JOURNAL_BYTES_MIN && (bytes & (bytes - 1)) == 0);
+    *j = (struct journal){.bytes = memory, .mask = bytes - 1};
+    journal_clear(j, (struct journal_place){0});
+}
+
+void journal_clear(struct journal *j, struct journal_place from) {
+    j->first = j->last = (j->last / BLOCK + 1) * BLOCK;
+    j->next = from;
+}
+
+static void *journal_at(const struct journal *j, uint64_t offset) {
+    return j->bytes + (offset & j->mask);
+}
+
+static const struct journal_place *block_place(const struct journal *j, uint64_t block) {
+    return journal_at(j, block);
+}
+
+struct journal_place journal_floor(const struct journal *j) {
+    return j->first == j->last ? j->next : *block_place(j, j->first);
+}
+
+uint64_t journal_newest(const struct journal *j, uint64_t bytes, struct journal_place *from) {
+    uint64_t wanted = j->last > bytes ? (j->last - bytes + BLOCK - 1) / BLOCK * BLOCK : 0;
+    uint64_t offset = wanted > j->first && wanted < j->last ? wanted : j->first;
+    *from = offset == j->last ? j->next : *block_place(j, offset);
+    return offset;
+}
+
+// ---------------------------------------------------------------- adding
+
+static void begin_block(struct journal *j) {
+    uint64_t used = j->last % BLOCK;
+    if (used != 0) {
+        memset(journal_at(j, j->last), 0,
+               sizeof(uint64_t)); // no revision: the rest of the block is empty
+        j->last += BLOCK - used;
+    }
+    if (j->last - j->first > j->mask) j->first += BLOCK;
+    memcpy(journal_at(j, j->last), &j->next, sizeof j->next);
+    j->last += sizeof j->next;
+}
+
+// Reserves room for an event of this revision and sets its padding. Its number is j->next.number.
+static inline struct wire_happened *reserve_event(struct journal *j, uint64_t revision,
+                                                  uint32_t bytes) {
+    assert(revision >= j->next.revision);
+    uint64_t used = j->last % BLOCK;
+    if (used == 0 || used + bytes + SPARE > BLOCK) begin_block(j);
+    if (revision > j->next.revision) j->next = (struct journal_place){.revision = revision};
+    struct wire_happened *event = journal_at(j, j->last);
+    memset((uint8_t *)event + bytes - sizeof(uint64_t), 0, sizeof(uint64_t));
+    j->last += bytes;
+    return event;
+}
+
+struct wire_happened *journal_add(struct journal *j, uint64_t revision, uint32_t name_length,
+                                  uint32_t value_length) {
+    struct wire_happened *event =
+        reserve_event(j, revision, journal_event_bytes(name_length, value_length));
+    *event = (struct wire_happened){
+        .revision = revision,
+        .number = (uint32_t)j->next.number++,
+        .name_length = (uint8_t)name_length,
+        .value_length = (uint16_t)value_length,
+    };
+    return event;
+}
+
+void journal_write(struct machine *m, enum wire_what what, const struct label *label,
+                   uint64_t lease, uint64_t token, uint32_t value, uint32_t value_length) {
+    struct journal *j = m->journal;
+    if (j == NULL) return;
+    struct wire_happened *event =
+        reserve_event(j, m->number, journal_event_bytes(label->length, value_length));
+    *event = (struct wire_happened){
+        .revision = m->number,
+        .lease = lease,
+        .token = token,
+        .number = (uint32_t)j->next.number++,
+        .what = (uint8_t)what,
+        .space = label->space,
+        .name_length = label->length,
+        .value_length = (uint16_t)value_length,
+    };
+    uint8_t *text = (uint8_t *)(event + 1);
+    memcpy(text, label->bytes, LABEL_INLINE); // after a shorter name, the label contains zeros
+    if (label->more != 0)
+        text_copy(m, label->more, text + LABEL_INLINE, label->length - LABEL_INLINE);
+    if (value_length > 0) text_copy(m, value, text + label->length, value_length);
+}
+
+static bool event_is_valid(const struct wire_happened *event, uint32_t bytes) {
+    if (bytes != journal_event_bytes(event->name_length, event->value_length)) return false;
+    const uint8_t *text = (const uint8_t *)(event + 1);
+    for (uint32_t i = event->name_length + event->value_length; sizeof *event + i < bytes; i++)
+        if (text[i] != 0) return false;
+    return event->what > 0 && event->what < WIRE_WHATS && event->space < WIRE_SPACES &&
+           event->name_length > 0 && event->value_length <= WIRE_VALUE_MAX &&
+           event->reserved8 == 0 && event->reserved16 == 0 && event->reserved == 0;
+}
+
+bool journal_restore(struct journal *j, uint64_t applied, const struct wire_happened *event,
+                     uint32_t bytes) {
+    bool same = event->revision == j->next.revision;
+    if (!event_is_valid(event, bytes) || event->revision == 0 || event->revision > applied ||
+        event->revision < j->next.revision || event->number != (same ? j->next.number : 0))
+        return false;
+    memcpy(journal_add(j, event->revision, event->name_length, event->value_length), event, bytes);
+    return true;
+}
+
+// ---------------------------------------------------------------- reading
+
+const struct wire_happened *journal_next(const struct journal *j, uint64_t *offset) {
+    while (*offset < j->last) {
+        if (*offset % BLOCK == 0) *offset += sizeof(struct journal_place);
+        const struct wire_happened *event = journal_at(j, *offset);
+        if (event->revision != 0) {
+            *offset += journal_event_bytes(event->name_length, event->value_length);
+            return event;
+        }
+        *offset += BLOCK - *offset % BLOCK;
+    }
+    return NULL;
+}
+
+// The newest block whose first place is not after this one.
+static uint64_t find_block(const struct journal *j, struct journal_place place) {
+    uint64_t low = j->first / BLOCK, high = (j->last - 1) / BLOCK;
+    while (low < high) {
+        uint64_t middle = low + (high - low + 1) / 2;
+        if (journal_before(place, *block_place(j, middle * BLOCK)))
+            high = middle - 1;
+        else
+            low = middle;
+    }
+    return low * BLOCK;
+}
+
+uint64_t journal_seek(const struct journal *j, struct journal_place place) {
+    assert(!journal_before(place, journal_floor(j)));
+    if (!journal_before(place, j->next)) return j->last; // the usual case: nothing has happened
+    uint64_t offset = find_block(j, place), here;
+    const struct wire_happened *event;
+    do {
+        here = offset;
+        event = journal_next(j, &offset);
+    } while (event != NULL &&
+             journal_before((struct journal_place){event->revision, event->number}, place));
+    return here;
+}

@@ -1,0 +1,63 @@
+// The limits of the tables: those that the cluster has agreed on, and those of this node.
+#include "machine/format/hash.h"
+#include "machine/state/state.h"
+
+// Keys and decisions are in the same pools. The limit of a pool is the agreed limit of keys plus
+// the room that decisions use now. So other code can compare `used` with `limit`, and does not have
+// to know about decisions.
+void decision_set_limits(struct machine *m) {
+    const struct machine_limits *agreed = &m->head.agreed;
+    bool own = machine_has(m, FEATURE_FORGET);
+    m->pools[TABLE_KEY].limit =
+        agreed->keys + (own ? min_u32(m->decisions, decisions_max(agreed->keys)) : 0);
+    m->pools[TABLE_PIECE].limit =
+        agreed->pieces + (own ? min_u32(m->decided_pieces, decisions_max(agreed->pieces)) : 0);
+}
+
+void decision_set_max_limits(struct machine *m) {
+    const struct machine_limits *agreed = &m->head.agreed;
+    m->pools[TABLE_KEY].limit = agreed->keys + decisions_max(agreed->keys);
+    m->pools[TABLE_PIECE].limit = agreed->pieces + decisions_max(agreed->pieces);
+}
+
+void machine_set_limits(struct machine *m, const struct machine_limits *limits) {
+    m->head.agreed = *limits;
+    m->pools[TABLE_SESSION].limit = limits->sessions;
+    m->pools[TABLE_LEASE].limit = limits->leases;
+    m->pools[TABLE_LOCK].limit = limits->locks;
+    m->pools[TABLE_CLAIM].limit = limits->claims;
+    m->pools[TABLE_PRINCIPAL].limit = principals_max(limits->sessions);
+    decision_set_limits(m);
+}
+
+bool limits_fit(const struct machine_limits *limits, const struct machine_limits *have) {
+    return limits->sessions <= have->sessions && limits->leases <= have->leases &&
+           limits->locks <= have->locks && limits->claims <= have->claims &&
+           limits->keys <= have->keys && limits->pieces <= have->pieces;
+}
+
+bool machine_limits_fit(const struct machine *m, const struct machine_limits *limits) {
+    return limits_fit(limits, &m->capacity);
+}
+
+bool machine_admit_limits(struct machine *m, const struct machine_limits *limits) {
+    bool fit = machine_limits_fit(m, limits);
+    if (!fit) m->refused = *limits;
+    return fit;
+}
+
+struct machine_limits machine_limits_refused(const struct machine *m) {
+    return m->refused;
+}
+
+bool limits_known(const struct machine *m) {
+    return m->head.agreed.sessions != 0;
+}
+
+bool machine_has_spare(const struct machine *m) {
+    return limits_known(m) && !limits_fit(&m->capacity, &m->head.agreed);
+}
+
+uint32_t machine_limits_mark(const struct machine_limits *limits) {
+    return (uint32_t)hash_bytes(0, limits, sizeof *limits) | 1u;
+}

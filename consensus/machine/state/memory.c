@@ -1,0 +1,109 @@
+// The memory of a machine: where its tables are, and which parts of them are in use.
+//
+// Pools hand out low slots first, so each table is used from its beginning. Only the hash indexes
+// are used everywhere.
+#include "containers/carve.h"
+#include "machine/state/state.h"
+
+// Keys and decisions together, and the pieces of both.
+static uint32_t all_keys(const struct machine_limits *limits) {
+    return limits->keys + decisions_max(limits->keys);
+}
+static uint32_t all_pieces(const struct machine_limits *limits) {
+    return limits->pieces + decisions_max(limits->pieces);
+}
+
+static size_t owners_bytes(uint32_t principals) {
+    return carve_bytes((WIRE_OWNER_FIRST + principals) * sizeof(struct owner));
+}
+
+size_t machine_bytes(const struct machine_limits *l) {
+    uint32_t keys = all_keys(l), pieces = all_pieces(l), principals = principals_max(l->sessions);
+    return carve_bytes(sizeof(struct machine)) + pool_bytes(principals, sizeof(struct principal)) +
+           index_bytes(principals) + owners_bytes(principals) +
+           pool_bytes(l->sessions, sizeof(struct session)) +
+           pool_bytes(l->leases, sizeof(struct lease)) + pool_bytes(l->locks, sizeof(struct lock)) +
+           pool_bytes(l->claims, sizeof(struct claim)) + pool_bytes(keys, sizeof(struct key)) +
+           index_bytes(keys) + tree_bytes(keys) + pool_bytes(pieces, sizeof(struct piece)) +
+           2 * index_bytes(l->sessions) + index_bytes(l->leases) + index_bytes(l->locks) +
+           index_bytes(l->claims) + carve_bytes(((size_t)l->sessions + 1) * sizeof(uint64_t)) +
+           carve_bytes(((size_t)l->locks + 1) * sizeof(uint32_t)) + wheel_bytes(l->leases) +
+           wheel_bytes(l->claims);
+}
+
+struct machine *machine_create(void *memory, const struct machine_limits *limits) {
+    struct machine *m = memory;
+    uint8_t *at = (uint8_t *)memory + carve_bytes(sizeof *m);
+    m->capacity = *limits;
+    pool_create(&m->pools[TABLE_SESSION], limits->sessions, sizeof(struct session), &at);
+    pool_create(&m->pools[TABLE_LEASE], limits->leases, sizeof(struct lease), &at);
+    pool_create(&m->pools[TABLE_LOCK], limits->locks, sizeof(struct lock), &at);
+    pool_create(&m->pools[TABLE_CLAIM], limits->claims, sizeof(struct claim), &at);
+    pool_create(&m->pools[TABLE_KEY], all_keys(limits), sizeof(struct key), &at);
+    pool_create(&m->pools[TABLE_PIECE], all_pieces(limits), sizeof(struct piece), &at);
+    pool_set_fields(&m->pools[TABLE_CLAIM], offsetof(struct claim, lease_prev),
+                    offsetof(struct claim, priority));
+    pool_set_fields(&m->pools[TABLE_KEY], offsetof(struct key, modified),
+                    offsetof(struct key, label));
+    index_create(&m->sessions, limits->sessions, &at);
+    index_create(&m->nonces, limits->sessions, &at);
+    index_create(&m->leases, limits->leases, &at);
+    index_create(&m->locks, limits->locks, &at);
+    index_create(&m->claims, limits->claims, &at);
+    index_create(&m->keys, all_keys(limits), &at);
+    tree_create(&m->names, all_keys(limits), &at);
+    m->decided = m->names;
+    m->unsettled_next = carve(&at, ((size_t)limits->locks + 1) * sizeof(uint32_t));
+    m->session_last = carve(&at, ((size_t)limits->sessions + 1) * sizeof(uint64_t));
+    wheel_create(&m->lease_wheel, limits->leases, &at);
+    wheel_create(&m->wait_wheel, limits->claims, &at);
+    uint32_t principals = principals_max(limits->sessions);
+    pool_create(&m->pools[TABLE_PRINCIPAL], principals, sizeof(struct principal), &at);
+    index_create(&m->principals, principals, &at);
+    m->owners = carve(&at, owners_bytes(principals));
+    assert(at == (uint8_t *)memory + machine_bytes(limits));
+    return m;
+}
+
+// ---------------------------------------------------------------- what is in use
+
+static size_t slots_soon(const struct pool *pool, const uint32_t *high, size_t ahead_bytes,
+                         size_t at_least) {
+    size_t slots = __atomic_load_n(high, __ATOMIC_RELAXED) + ahead_bytes / pool->item_bytes;
+    if (slots < at_least) slots = at_least;
+    return (slots < pool->capacity ? slots : pool->capacity) + 1;
+}
+
+uint32_t machine_regions(struct machine *m, size_t ahead_bytes,
+                         struct machine_region regions[MACHINE_REGIONS]) {
+    const struct index *indexes[] = {&m->sessions, &m->nonces, &m->leases,
+                                     &m->locks,    &m->claims, &m->keys};
+    struct machine_region *next = regions;
+    size_t slots[TABLES_FIRST]; // roles and identities change too seldom to need pages ahead
+    *next++ = (struct machine_region){m, sizeof *m};
+    for (uint32_t i = 0; i < sizeof indexes / sizeof indexes[0]; i++)
+        *next++ = (struct machine_region){indexes[i]->buckets, sizeof(struct index_bucket)
+                                                                   << indexes[i]->bits};
+    for (uint32_t t = 0; t < TABLES_FIRST; t++) {
+        const struct pool *pool = &m->pools[t];
+        size_t maps = (size_t)(pool->items - (uint8_t *)pool->groups); // in front of the items
+        size_t copy_bytes = sizeof(struct pool_copy) + pool->item_bytes;
+        size_t expected = __atomic_load_n(&pool->expected, __ATOMIC_RELAXED);
+        // A restore sorts the keys in the room for their copies.
+        size_t sorting = t == TABLE_KEY ? expected * sizeof(struct tree_entry) / copy_bytes : 0;
+        size_t copies = slots_soon(pool, &pool->copies_high, ahead_bytes / 4, sorting);
+        slots[t] = slots_soon(pool, &pool->high, ahead_bytes, expected);
+        *next++ = (struct machine_region){pool->groups, maps + slots[t] * pool->item_bytes};
+        *next++ = (struct machine_region){pool->freed, slots[t] * sizeof *pool->freed};
+        *next++ = (struct machine_region){pool->copies, copies * copy_bytes};
+    }
+    *next++ = (struct machine_region){m->names.nodes, slots[TABLE_KEY] * sizeof *m->names.nodes};
+    *next++ = (struct machine_region){m->unsettled_next, slots[TABLE_LOCK] * sizeof(uint32_t)};
+    *next++ = (struct machine_region){m->session_last, slots[TABLE_SESSION] * sizeof(uint64_t)};
+    *next++ = (struct machine_region){m->lease_wheel.links,
+                                      slots[TABLE_LEASE] * sizeof(struct wheel_link)};
+    *next++ = (struct machine_region){m->wait_wheel.links,
+                                      slots[TABLE_CLAIM] * sizeof(struct wheel_link)};
+    assert(next == regions + MACHINE_REGIONS);
+    return (uint32_t)slots[TABLE_CLAIM] - 1;
+}

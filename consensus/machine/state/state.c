@@ -1,0 +1,116 @@
+// Empties the state, and answers simple questions about it.
+#include "machine/state/state.h"
+
+void machine_set_notice(struct machine *m, machine_notice_fn notice, void *context) {
+    m->notice = notice;
+    m->notice_context = context;
+}
+
+void machine_set_journal(struct machine *m, struct journal *journal) {
+    m->journal = journal;
+}
+
+void machine_clear(struct machine *m) {
+    // Most of the time goes into the indexes, and those of an unused pool are empty.
+    if (m->pools[TABLE_LEASE].high > 0) index_clear(&m->leases);
+    if (m->pools[TABLE_LOCK].high > 0) index_clear(&m->locks);
+    if (m->pools[TABLE_CLAIM].high > 0) index_clear(&m->claims);
+    if (m->pools[TABLE_KEY].high > 0) index_clear(&m->keys);
+    if (m->pools[TABLE_PRINCIPAL].high > 0) index_clear(&m->principals);
+    memset(m->owners, 0,
+           (WIRE_OWNER_FIRST +
+            (m->pools[TABLE_PRINCIPAL].high > 0 ? m->pools[TABLE_PRINCIPAL].capacity : 0)) *
+               sizeof *m->owners);
+    index_clear(&m->sessions);
+    index_clear(&m->nonces);
+    for (uint32_t t = 0; t < TABLES; t++) pool_clear(&m->pools[t]);
+    m->restored_number = 0;
+    m->names.root = m->decided.root = 0;
+    m->decisions = m->decided_pieces = m->forgotten = m->forgotten_last = 0;
+    wheel_clear(&m->lease_wheel, 0);
+    wheel_clear(&m->wait_wheel, 0);
+    m->head = (struct machine_head){0};
+    m->cluster = (struct machine_cluster){0};
+    m->members = (struct wire_members){0};
+    m->number = m->closed_until_ns = 0;
+    m->fault = MACHINE_FAULT_NONE;
+    m->hashes[0] = 0;
+    m->hashes_from = 0;
+    m->out = (struct snapshot_out){0};
+    m->unstored = false;
+    m->stored = (struct snapshot_link){0};
+    if (m->journal != NULL) journal_clear(m->journal, (struct journal_place){0});
+}
+
+// ---------------------------------------------------------------- observing
+
+enum machine_fault machine_fault(const struct machine *m) {
+    return m->fault;
+}
+uint64_t machine_applied(const struct machine *m) {
+    return m->head.applied;
+}
+uint64_t machine_time(const struct machine *m) {
+    return m->head.time_ns;
+}
+uint64_t machine_hash(const struct machine *m) {
+    return m->head.hash;
+}
+struct machine_sizes machine_sizes(const struct machine *m) {
+    return (struct machine_sizes){.sessions = m->pools[TABLE_SESSION].used,
+                                  .leases = m->pools[TABLE_LEASE].used,
+                                  .locks = m->pools[TABLE_LOCK].used,
+                                  .claims = m->pools[TABLE_CLAIM].used,
+                                  .keys = m->pools[TABLE_KEY].used,
+                                  .pieces = m->pools[TABLE_PIECE].used};
+}
+uint64_t machine_next_due(const struct machine *m) {
+    uint64_t waits = wheel_next(&m->wait_wheel);
+    if (m->pools[TABLE_LEASE].used == 0) return waits; // the wheel has only leases that have ended
+    uint64_t leases = wheel_next(&m->lease_wheel);
+    return leases < waits ? leases : waits;
+}
+uint32_t machine_level(const struct machine *m) {
+    return m->cluster.level;
+}
+bool machine_has(const struct machine *m, enum feature feature) {
+    return m->cluster.level >= feature;
+}
+uint64_t machine_birth(const struct machine *m) {
+    return m->cluster.birth;
+}
+const struct wire_members *machine_members(const struct machine *m) {
+    return m->members.version != 0 ? &m->members : NULL;
+}
+uint32_t machine_room_kib(const struct machine *m) {
+    return m->cluster.room_kib;
+}
+uint64_t machine_number(const struct machine *m) {
+    return m->number;
+}
+
+uint64_t machine_closed_until(const struct machine *m) {
+    return m->closed_until_ns;
+}
+
+// ---------------------------------------------------------------- leases and pages
+
+uint16_t lease_check(const struct machine *m, uint64_t id, uint64_t time_ns, uint32_t *slot) {
+    *slot = lease_find(m, id);
+    if (*slot == 0) return WIRE_NO_LEASE;
+    return lease_alive(lease_at(m, *slot), time_ns) ? WIRE_OK : WIRE_LEASE_EXPIRED;
+}
+
+uint64_t lease_deadline(uint64_t time_ns, uint32_t ttl_ms) {
+    uint64_t ttl_ns = ttl_ms * MS_NS;
+    return time_ns + ttl_ns + ttl_ns / MACHINE_DRIFT_DIVISOR;
+}
+
+uint32_t first_slot_of_page(const struct machine *m, const struct wire_request *request,
+                            struct machine_reply *reply) {
+    uint32_t slot = (uint32_t)request->page;
+    if (slot == 0) return 1;
+    if (request->page >> 32 == (uint32_t)m->term) return slot;
+    reply->status = WIRE_COMPACTED;
+    return 0;
+}

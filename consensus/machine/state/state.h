@@ -1,0 +1,291 @@
+// The state that all parts of the machine share: the tables, their memory and limits, the storage of
+// names and values, and the journal. The rules of operations do not belong here, and this part calls
+// no other one.
+//
+// The replicated state is in seven pools, in struct machine_head and in struct machine_cluster. It is
+// the same on all nodes, apart from the slot numbers. Each node builds its own indexes, wheels and
+// ring of hashes from it. The header of each part says what that part may change. A part uses only
+// those above it in this list:
+//
+//   format/     the stored structs
+//   state/      this part
+//   access/     roles, identities, permissions and quotas
+//   locks/      locks, semaphores and elections
+//   keys/       keys and decisions; does not use locks/
+//   sessions/   sessions and leases
+//   snapshot/   writes and restores snapshots
+//   apply/      executes entries and reads, and what spans several parts; does not use snapshot/
+#ifndef CONCLAVE_MACHINE_STATE_H
+#define CONCLAVE_MACHINE_STATE_H
+
+#include "containers/index.h"
+#include "containers/pool.h"
+#include "containers/tree.h"
+#include "containers/wheel.h"
+#include "machine/format/snapshot_format.h"
+#include "machine/journal.h"
+#include "operations.h"
+
+// The machine keeps the state hashes of this many entries. A TICK contains the leader's hash after
+// an earlier entry, and each node compares it with its own. A leader has fewer entries in flight.
+#define MACHINE_HASHES 16384u
+
+// One call looks at no more than this many entries of a timer wheel, even if thousands of leases
+// expire at the same time. Each entry can cause a cache miss, so this takes about 50 us. The next
+// call continues.
+#define MACHINE_WHEEL_BUDGET 512u
+
+// What each node derives for the number of a principal.
+struct owner {
+    uint32_t stamp; // of an identity that is not removed; else 0
+    uint16_t slot;  // 0: the number is free
+    uint16_t role_count;
+    uint16_t roles[WIRE_ROLES_MAX]; // slots of those that exist
+    uint64_t used[WIRE_QUOTAS_COUNTED];
+    uint64_t quotas[WIRE_QUOTAS];
+    uint64_t busy_until_ns; // none of its sessions is idle before this time
+};
+
+// Only snapshot/ uses these two structs.
+struct snapshot_out { // the snapshot that is being written
+    bool active;
+    bool begun;            // the header has been written
+    bool ended;            // the end has been written
+    uint32_t table;        // the one that is being written
+    uint64_t sum;          // hash of all units so far
+    uint64_t event;        // offset of the next event in the journal; 0: none has been written yet
+    uint64_t events_first; // offset of the first event of the snapshot
+    struct journal_place events_from;       // from here on, no event is missing
+    uint64_t events_end;                    // offset after the last event of the snapshot
+    struct journal_place events_next;       // place after it
+    uint64_t selected_bytes, scanned_bytes; // of objects: in this part, and written so far
+    // The state when the snapshot began.
+    struct snapshot_link link;
+    struct snapshot_stream_header header;
+    struct machine_cluster cluster;
+    struct wire_members members;
+    uint64_t closed_until_ns;
+};
+
+struct snapshot_in { // the snapshot that is being restored
+    bool active;
+    bool bad;          // the stream is damaged
+    bool too_new;      // it is bad because this release does not know its format or level
+    bool ended;        // the end of a part was the last thing read
+    bool placed;       // a journal_place of this part has been read
+    uint32_t expected; // the unit that must come next; 0: any content of a part
+    uint32_t buffered; // bytes of an incomplete unit in the buffer
+    uint64_t sum;      // hash of this part's units so far
+    uint64_t previous; // applied index of the previous part; 0: there was none
+    struct snapshot_stream_header header;
+    struct snapshot_link link;
+
+    // restore_check.c
+    uint32_t pass, checked; // the current pass, and the last slot that it has seen
+    uint64_t claims_of_locks, claims_of_leases, claims_with_lease;
+    uint64_t keys_of_leases, keys_with_lease, pieces_of_texts;
+    uint32_t forgotten, names;
+    struct tree_builder tree;
+
+    _Alignas(8) uint8_t buffer[SNAPSHOT_UNIT_MAX];
+};
+static_assert(sizeof(struct snapshot_mark) + JOURNAL_EVENT_MAX <= SNAPSHOT_UNIT_MAX,
+              "an event fits the buffer");
+
+struct machine {
+    struct machine_limits capacity; // limits of this node, for which it has memory
+    struct machine_head head;
+    struct machine_cluster cluster;
+    uint64_t number;          // of the last applied entry: its log index + cluster.first_number
+    uint64_t closed_until_ns; // replicated: see machine_closed_until()
+    enum machine_fault fault;
+    struct machine_limits refused; // see machine_limits_refused()
+    machine_notice_fn notice;
+    void *notice_context;
+    struct journal *journal; // NULL: there is none
+
+    struct pool pools[TABLES];
+    // List of locks whose next waiters may be able to get them now, see together.c.
+    uint32_t *unsettled_next; // by slot of the lock; UINT32_MAX: the last one
+    uint32_t unsettled;       // the first one; 0 between entries
+    struct index sessions, nonces, leases, locks, claims, keys, principals;
+    struct owner *owners;     // by number
+    uint64_t restored_number; // `number` of the restored snapshot: older claims are all indexed
+    struct tree names;        // keys in the order of their names
+    struct tree decided;      // the same for decisions that are not forgotten; shares the nodes
+    uint32_t decisions, decided_pieces; // number of all decisions, and pieces that they use
+    uint32_t forgotten, forgotten_last; // list of the forgotten decisions, oldest first
+    uint64_t *session_last; // by slot: last_index of the session; UINT64_MAX: the slot is free
+    struct wheel lease_wheel, wait_wheel;
+
+    uint64_t hashes[MACHINE_HASHES]; // head.hash after each entry, by log index % MACHINE_HASHES
+    uint64_t hashes_from;            // log index of the oldest one
+
+    // The entry that is being applied.
+    uint64_t term;
+    uint32_t owner;                             // of its stamp
+    uint64_t entry_hash;                        // of its bytes; 0 at level 0
+    _Alignas(8) uint8_t answer[WIRE_VALUE_MAX]; // value of the reply
+    struct snapshot_link stored; // of the last stored part, with its own index as `previous`
+    bool unstored;               // another part has begun since then
+    struct wire_members members; // version 0: there are none
+    struct snapshot_out out;
+    struct snapshot_in in;
+};
+
+// *_at() is for reading, and for objects that were created by this entry. Before any other change,
+// call *_edit(): only then does the next snapshot contain the change.
+static inline struct session *session_at(const struct machine *m, uint32_t slot) {
+    return pool_at(&m->pools[TABLE_SESSION], slot);
+}
+static inline struct lease *lease_at(const struct machine *m, uint32_t slot) {
+    return pool_at(&m->pools[TABLE_LEASE], slot);
+}
+static inline struct lock *lock_at(const struct machine *m, uint32_t slot) {
+    return pool_at(&m->pools[TABLE_LOCK], slot);
+}
+static inline struct claim *claim_at(const struct machine *m, uint32_t slot) {
+    return pool_at(&m->pools[TABLE_CLAIM], slot);
+}
+static inline struct key *key_at(const struct machine *m, uint32_t slot) {
+    return pool_at(&m->pools[TABLE_KEY], slot);
+}
+static inline struct lease *lease_edit(struct machine *m, uint32_t slot) {
+    return pool_edit(&m->pools[TABLE_LEASE], slot);
+}
+static inline struct lock *lock_edit(struct machine *m, uint32_t slot) {
+    return pool_edit(&m->pools[TABLE_LOCK], slot);
+}
+static inline struct claim *claim_edit(struct machine *m, uint32_t slot) {
+    return pool_edit(&m->pools[TABLE_CLAIM], slot);
+}
+// For a change of nothing but lease_prev and lease_next.
+static inline struct claim *claim_edit_links(struct machine *m, uint32_t slot) {
+    return pool_edit_fields(&m->pools[TABLE_CLAIM], slot);
+}
+// The label of a key and `created` never change.
+static inline struct key *key_edit(struct machine *m, uint32_t slot) {
+    return pool_edit_fields(&m->pools[TABLE_KEY], slot);
+}
+
+static inline const struct principal *principal_at(const struct machine *m, uint32_t slot) {
+    return pool_at(&m->pools[TABLE_PRINCIPAL], slot);
+}
+// The part of a table's objects that snapshots have at this level.
+static inline uint32_t stored_bytes(const struct machine *m, uint32_t table, uint32_t level) {
+    if (table != TABLE_SESSION || level >= FEATURE_RETRY_NUMBERS) return m->pools[table].item_bytes;
+    return level < FEATURE_ACCESS ? (uint32_t)offsetof(struct session, owner)
+                                  : (uint32_t)offsetof(struct session, executed);
+}
+
+// Functions take slots of objects, and return 0 if there is no such object. *_index() adds a
+// restored object to the indexes and wheels.
+
+// The functions that operations.def names. They set `reply`, whose status is WIRE_OK before. A query
+// writes at most WIRE_ANSWER_MAX bytes to `out`, and returns their number.
+typedef void command_fn(struct machine *m, const struct wire_request *request,
+                        struct machine_reply *reply);
+typedef uint32_t query_fn(const struct machine *m, uint64_t time_ns,
+                          const struct wire_request *request, struct machine_reply *reply,
+                          void *out);
+
+// state.c
+void machine_clear(struct machine *m);
+static inline uint32_t lease_find(const struct machine *m, uint64_t id) {
+    return index_find(&m->leases, &m->pools[TABLE_LEASE], id);
+}
+// Deadline of a lease that is granted or renewed at time_ns.
+uint64_t lease_deadline(uint64_t time_ns, uint32_t ttl_ms);
+static inline bool lease_alive(const struct lease *lease, uint64_t time_ns) {
+    return lease->deadline_ns > time_ns;
+}
+// Finds a lease that is alive. WIRE_OK with *slot, WIRE_NO_LEASE or WIRE_LEASE_EXPIRED.
+uint16_t lease_check(const struct machine *m, uint64_t id, uint64_t time_ns, uint32_t *slot);
+// The next page begins at a slot, and slots differ between nodes. So the number of a page also
+// contains the term, and is only valid while the same node leads. Returns the slot, or 0 if the page
+// is not valid.
+uint32_t first_slot_of_page(const struct machine *m, const struct wire_request *request,
+                            struct machine_reply *reply);
+
+// text.c
+#define TEXT_NUMBER_MAX 20u // a decimal of 64 bits with its sign
+// The number of pieces that a value needs. Before it stores anything, the caller checks with
+// text_room() that there are enough. So storing cannot fail.
+static inline uint32_t text_pieces(uint32_t value_length) {
+    return (value_length + PIECE_BYTES - 1) / PIECE_BYTES;
+}
+static inline uint32_t label_here(uint32_t name_length) { // bytes of the name in the label itself
+    return name_length < LABEL_INLINE ? name_length : LABEL_INLINE;
+}
+static inline uint32_t label_pieces(uint32_t name_length) {
+    return name_length > LABEL_INLINE ? text_pieces(name_length - LABEL_INLINE) : 0;
+}
+static inline bool text_room(const struct machine *m, uint32_t pieces) {
+    return m->pools[TABLE_PIECE].limit - m->pools[TABLE_PIECE].used >= pieces;
+}
+// Returns the first piece, or 0 if length is 0.
+uint32_t text_store(struct machine *m, const void *bytes, uint32_t length);
+// Replaces a text. Uses its pieces again, and takes or frees some if the new length needs that.
+// Returns the first piece.
+uint32_t text_replace(struct machine *m, uint32_t first, const void *bytes, uint32_t length);
+void text_free_chain(struct machine *m, uint32_t first);
+static inline void text_free(struct machine *m, uint32_t first) {
+    if (first != 0) text_free_chain(m, first);
+}
+bool text_equals(const struct machine *m, uint32_t first, const void *bytes, uint32_t length);
+void text_copy(const struct machine *m, uint32_t first, void *out, uint32_t length);
+void text_digits(uint64_t number, uint8_t out[WIRE_SEQUENTIAL_DIGITS]); // with leading zeros
+uint32_t text_number(int64_t number, uint8_t out[TEXT_NUMBER_MAX]);     // returns the length
+// Reads a number as text_number() writes it. False: the text is something else.
+bool text_read_number(const struct machine *m, uint32_t first, uint32_t length, int64_t *number);
+uint64_t label_hash(uint8_t space, const void *name, uint32_t length);
+void label_store(struct machine *m, struct label *label, uint64_t hash, uint8_t space,
+                 const void *name, uint32_t length);
+static inline bool label_equals(const struct machine *m, const struct label *label, uint64_t hash,
+                                uint8_t space, const void *name, uint32_t length) {
+    uint32_t here = label_here(length);
+    return label->hash == (uint32_t)hash && label->length == length && label->space == space &&
+           memcmp(label->bytes, name, here) == 0 &&
+           (length == here ||
+            text_equals(m, label->more, (const uint8_t *)name + here, length - here));
+}
+static inline void label_free(struct machine *m, const struct label *label) {
+    text_free(m, label->more);
+}
+void label_copy(const struct machine *m, const struct label *label, uint8_t out[WIRE_NAME_MAX]);
+
+// journal.c
+// Reports an event to watches. Call this once for each event, in the order in which watches should
+// get them, and before the label is freed. `lease` is an id, or 0. `token` is the token of the
+// grant or the version of the key. `value` is the first piece of the value of a leader, key or
+// decision.
+void journal_write(struct machine *m, enum wire_what what, const struct label *label,
+                   uint64_t lease, uint64_t token, uint32_t value, uint32_t value_length);
+// Adds an event from a snapshot. False: it is malformed, does not follow the newest event, or is
+// newer than the snapshot (`applied`).
+bool journal_restore(struct journal *journal, uint64_t applied, const struct wire_happened *event,
+                     uint32_t bytes);
+
+// limits.c
+// From level 1 on, decisions have this much room in addition to the limit of keys or pieces.
+static inline uint32_t decisions_max(uint32_t limit) {
+    return limit / 8 + 32;
+}
+
+static inline uint32_t principals_max(uint32_t sessions) {
+    return sessions < 64 ? 64 : sessions < WIRE_PRINCIPALS_MAX ? sessions : WIRE_PRINCIPALS_MAX;
+}
+
+bool limits_known(const struct machine *m); // has the first NOOP set them?
+bool limits_fit(const struct machine_limits *limits, const struct machine_limits *have);
+// Sets the limits of the pools that keys and decisions share. Call this when the agreed limits have
+// changed, or the room that decisions use.
+void decision_set_limits(struct machine *m);
+void decision_set_max_limits(struct machine *m); // during a restore: enough for all decisions
+// Like machine_limits_fit(), but remembers limits that do not fit.
+bool machine_admit_limits(struct machine *m, const struct machine_limits *limits);
+void machine_set_limits(struct machine *m, const struct machine_limits *limits);
+// Does this node have enough memory for these limits?
+bool machine_limits_fit(const struct machine *m, const struct machine_limits *limits);
+
+#endif
