@@ -34,6 +34,7 @@ enum feature {
     FEATURE_GROWTH_RULES = 7,        // full disks stop only what enlarges the state
     FEATURE_EXACT_DECISION_ROOM = 7, // a refused decision adds no room for keys
     FEATURE_UNHEARD_MEMBERS = 7,     // the id of a member that never ran stays free
+    FEATURE_FRAME_TARGETS = 7, // frames and hellos between nodes name the node that they are for
 };
 
 #define FEATURE_LEVEL_NEWEST 7u // the highest level that this release supports
