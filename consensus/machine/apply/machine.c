@@ -86,10 +86,13 @@ static const struct run {
 static void execute_if_allowed(struct machine *m, const struct wire_request *request,
                                struct machine_reply *reply) {
     uint16_t denial = m->owner >= WIRE_OWNER_FIRST ? machine_denial(m, request) : 0;
+    command_fn *execute = runs[WIRE_OPERATION_ROW(request->op)].in_session;
     if (denial != 0)
         access_deny(reply, denial);
+    else if (m->cluster.room_kib != 0)
+        growth_execute(m, request, reply, execute);
     else
-        growth_execute(m, request, reply, runs[WIRE_OPERATION_ROW(request->op)].in_session);
+        execute(m, request, reply);
 }
 
 static void execute_command(struct machine *m, const struct wire_request *request,

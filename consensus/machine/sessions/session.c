@@ -48,7 +48,7 @@ static inline struct session *session_touch(struct machine *m, uint32_t slot) {
 }
 
 static void free_cached_value(struct machine *m, const struct cached_reply *cached) {
-    if (session_retry_of(cached) == WIRE_RETRY_VALUE) text_free(m, cached->value);
+    if (cached->value_length != 0) text_free(m, cached->value); // else `value` is no piece
 }
 
 static void session_destroy(struct machine *m, uint32_t slot) {
