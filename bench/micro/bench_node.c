@@ -157,7 +157,7 @@ static bool elect(struct cluster *c) {
         poll_nodes(c);
         for (c->leader = 0; c->leader < NODES; c->leader++)
             if (raft_leader_ready(node_raft(c->nodes[c->leader])) &&
-                machine_level(node_machine(c->nodes[c->leader])) == MACHINE_LEVEL_NEWEST)
+                machine_level(node_machine(c->nodes[c->leader])) == FEATURE_LEVEL_NEWEST)
                 return true;
     }
     fprintf(stderr, "node: no leader was elected\n");

@@ -82,7 +82,7 @@ static void raise_level(struct burst *b) {
     } command = {.request = {.head = {.type = WIRE_REQUEST, .length = sizeof command},
                              .op = WIRE_OP_RAISE_LEVEL,
                              .value_length = sizeof command.level,
-                             .amount = MACHINE_LEVEL_NEWEST},
+                             .amount = FEATURE_LEVEL_NEWEST},
                  .level = {.birth = 1}};
     (void)apply(b, &command, sizeof command, RAFT_ENTRY_COMMAND);
 }

@@ -9,12 +9,11 @@
 
 #include "engine_internal.h"
 
-#define ASK_NS           SECOND_NS
-#define ASK_SOON_NS      (200 * MS_NS)
-#define ASK_OLDER_NS     (10 * SECOND_NS) // a cluster without a table may have been upgraded
-#define MOVING_NS        (5 * SECOND_NS)  // a member that has been silent for longer is just down
-#define TRY_AGAIN_NS     (5 * SECOND_NS)
-#define LEVEL_WITH_TABLE 4u
+#define ASK_NS       SECOND_NS
+#define ASK_SOON_NS  (200 * MS_NS)
+#define ASK_OLDER_NS (10 * SECOND_NS) // a cluster without a table may have been upgraded
+#define MOVING_NS    (5 * SECOND_NS)  // a member that has been silent for longer is just down
+#define TRY_AGAIN_NS (5 * SECOND_NS)
 
 static bool member_may_be_moving(const struct engine *engine) {
     for (uint32_t i = 0; i < engine->endpoint_count; i++) {
@@ -56,7 +55,7 @@ void members_note_status(struct engine *engine, const struct wire_status *status
     // A node that has lost its data tells level 0, but a cluster that has had a table keeps one.
     engine->members.supported =
         engine->members.version != 0 ||
-        (bytes >= sizeof *status + sizeof *health && health->level >= LEVEL_WITH_TABLE);
+        (bytes >= sizeof *status + sizeof *health && health->level >= FEATURE_MEMBERS);
     if (status->nodes > engine->options.endpoint_count) members_suspect(engine);
 }
 

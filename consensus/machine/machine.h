@@ -53,13 +53,6 @@ static_assert(sizeof(struct machine_limits) == WIRE_LIMITS_BYTES, "the value of 
 
 struct machine; // opaque
 
-// Older names for feature_levels.h, which dataplane/ and some tests still use.
-#define MACHINE_LEVEL_NEWEST  FEATURE_LEVEL_NEWEST
-#define MACHINE_LEVEL_DELTAS  FEATURE_SNAPSHOT_PARTS
-#define MACHINE_LEVEL_MEMBERS FEATURE_MEMBERS
-#define MACHINE_LEVEL_ACCESS  FEATURE_ACCESS
-#define MACHINE_LEVEL_7       FEATURE_UNHEARD_MEMBERS
-
 enum machine_fault {
     MACHINE_FAULT_NONE = 0,
     MACHINE_FAULT_LIMITS,   // this node's [limits] are lower than the cluster's

@@ -294,7 +294,8 @@ static uint64_t highest_term(const struct salvage_state *state) {
 void salvage_rebuild(struct salvage_state *state, uint64_t birth, const struct salvage_plan *plan,
                      uint64_t first) {
     // Such a state is from before the old cluster chose its first number from the time.
-    bool unused = machine_level(state->machine) == 0 && machine_sizes(state->machine).sessions == 0;
+    bool unused =
+        !machine_has(state->machine, FEATURE_BIRTH) && machine_sizes(state->machine).sessions == 0;
     if (unused && first < plan->fresh + SALVAGE_SKIP) first = plan->fresh + SALVAGE_SKIP;
     if (first < plan->above + SALVAGE_SKIP) first = plan->above + SALVAGE_SKIP;
     const struct machine_rebuild rebuild = {birth, first - machine_number(state->machine),

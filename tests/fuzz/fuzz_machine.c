@@ -289,7 +289,7 @@ static void tick(void) {
 static void newer(void) {
     static const struct wire_level given = {.birth = 1};
     const struct wire_request raise = {
-        .op = WIRE_OP_RAISE_LEVEL, .amount = MACHINE_LEVEL_NEWEST, .value_length = sizeof given};
+        .op = WIRE_OP_RAISE_LEVEL, .amount = FEATURE_LEVEL_NEWEST, .value_length = sizeof given};
     if (machine_level(f.first.machine) == 0) {
         commit_entry(RAFT_ENTRY_COMMAND, compose(&f.log[f.last + 1].command, &raise, NULL, &given));
         return;

@@ -186,7 +186,7 @@ static void note_misplaced(struct comms *comms, uint16_t id, uint64_t endpoint) 
 static void note_release(const struct comms *comms, struct peer *peer,
                          const struct wire_frame *frame, const struct wire_head *first) {
     if (first->type == WIRE_HELLO)
-        peer->knows_target = ((const struct wire_hello *)first)->level >= MACHINE_LEVEL_7;
+        peer->knows_target = ((const struct wire_hello *)first)->level >= FEATURE_FRAME_TARGETS;
     else if (comms->core->birth == 0 && frame->target == 0)
         peer->knows_target = false;
 }

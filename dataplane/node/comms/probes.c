@@ -16,7 +16,7 @@ void comms_probe_paths(struct comms *comms) {
     EACH_MEMBER(comms, raft_members(comms->raft), member, peer) {
         // Older nodes know neither probes nor halves. The cluster's level can't tell: after a start, it
         // is only known when entries have got through.
-        if (!comms->peers.have_table && peer->roll.said.level < MACHINE_LEVEL_MEMBERS) {
+        if (!comms->peers.have_table && peer->roll.said.level < FEATURE_MEMBERS) {
             peer->path = (struct path){0};
             continue;
         }

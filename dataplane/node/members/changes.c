@@ -162,7 +162,7 @@ bool membership_review(struct membership *membership) {
     // Entries that are not applied yet may raise the level, or limit the state.
     atomic_store(&membership->core->review_due,
                  machine_applied(membership->machine) < raft_commit(membership->raft));
-    if (machine_level(membership->machine) < MACHINE_LEVEL_MEMBERS) return false;
+    if (!machine_has(membership->machine, FEATURE_MEMBERS)) return false;
     EACH_MEMBER(membership->comms, table, member, peer) {
         if (!member_votes(member)) time_round(membership, peer);
     }
@@ -239,7 +239,7 @@ static uint16_t try_change(struct membership *membership, const struct wire_requ
         return WIRE_BUSY;
     const struct members_rules rules = {
         .groups = wire_group_count(membership->core->options.group),
-        .marks_unheard = machine_level(membership->machine) >= MACHINE_LEVEL_7,
+        .marks_unheard = machine_has(membership->machine, FEATURE_UNHEARD_MEMBERS),
         .overtaken = request->version != 0 && request->version != table->version};
     const struct members_view view = view_of(membership, table);
     *refusal = members_apply_change(&next, request->mode, &change, rules);

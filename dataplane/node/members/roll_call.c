@@ -74,7 +74,7 @@ const struct wire_members *roll_call_newer_table(const struct membership *member
 // A node that has been silent for a while may come back with an older release, so only recent
 // answers count. On the first start of the cluster, all answers count.
 uint32_t membership_common_level(const struct membership *membership) {
-    uint32_t level = MACHINE_LEVEL_NEWEST;
+    uint32_t level = FEATURE_LEVEL_NEWEST;
     EACH_MEMBER(membership->comms, raft_members(membership->raft), member, peer) {
         if (membership->core->options.all_new && peer->roll.heard_ns == 0) continue;
         bool heard = membership->roll_call.first_start ? peer->roll.heard_ns != 0
@@ -106,7 +106,7 @@ static void send_hello(struct membership *membership, struct route route, uint32
     hello->seen_term = known.term;
     hello->seen_index = known.index;
     hello->members = roll_call_hash(raft_members(membership->raft)) ^ misplaced;
-    hello->level = MACHINE_LEVEL_NEWEST;
+    hello->level = FEATURE_LEVEL_NEWEST;
     hello->state = roll_call_own_disk(membership);
     comms_flush(membership->comms);
 }
@@ -147,7 +147,7 @@ static void answer_question(struct membership *membership, const struct wire_hel
                             uint16_t source, uint64_t endpoint, bool admitted) {
     const struct wire_members *table = raft_members(membership->raft);
     bool member = members_find(table, source) != NULL;
-    struct route back = {endpoint, source, hello->level >= MACHINE_LEVEL_7};
+    struct route back = {endpoint, source, hello->level >= FEATURE_FRAME_TARGETS};
     send_hello(membership, back, WIRE_HELLO_ANSWER, hello->nonce, member && !admitted);
     // A moved disk also has to know up to which entry its table is the newest.
     if (table->version != 0 &&
@@ -191,7 +191,7 @@ static void check_for_loss(struct membership *membership, const struct wire_hell
 
 // Such a question is still answered: that shows its sender who has this address now.
 static bool asks_another_node(const struct membership *membership, const struct wire_hello *hello) {
-    return !(hello->head.flags & WIRE_HELLO_ANSWER) && hello->level >= MACHINE_LEVEL_7 &&
+    return !(hello->head.flags & WIRE_HELLO_ANSWER) && hello->level >= FEATURE_FRAME_TARGETS &&
            (uint16_t)hello->nonce != membership->core->options.id;
 }
 
@@ -266,7 +266,7 @@ bool membership_admit_unheard_leader(struct membership *membership, struct peer 
 static uint64_t ask_every_ns(const struct membership *membership, const struct peer *peer) {
     bool waits = raft_recovering(membership->raft) || raft_leader(membership->raft) == 0;
     bool leads = raft_role(membership->raft) == WIRE_ROLE_LEADER;
-    if (waits || (leads && machine_level(membership->machine) < MACHINE_LEVEL_NEWEST))
+    if (waits || (leads && machine_level(membership->machine) < FEATURE_LEVEL_NEWEST))
         return roll_call_is_fresh(membership, peer) ? ANSWER_FRESH_NS / 2
                                                     : membership->core->options.election_ns;
     // A member may have moved, and need not know this leader.
@@ -312,8 +312,8 @@ uint32_t roll_call_step(struct membership *membership) {
 // ---------------------------------------------------------------- beginning
 
 bool membership_awaits_birth(const struct membership *membership) {
-    return membership->roll_call.first_start && machine_level(membership->machine) == 0 &&
-           membership_common_level(membership) > 0;
+    return membership->roll_call.first_start && !machine_has(membership->machine, FEATURE_BIRTH) &&
+           membership_common_level(membership) >= FEATURE_BIRTH;
 }
 
 void membership_end_first_start(struct membership *membership) {

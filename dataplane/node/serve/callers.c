@@ -20,7 +20,7 @@ static uint32_t administrator_stamp(const struct node_security *security,
 }
 
 static bool has_roles(const struct service *service) {
-    return machine_level(service->machine) >= MACHINE_LEVEL_ACCESS;
+    return machine_has(service->machine, FEATURE_ACCESS);
 }
 
 struct caller_stamp service_identify(struct service *service, const struct packet *packet) {

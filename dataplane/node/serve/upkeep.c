@@ -77,8 +77,9 @@ static uint64_t level_due_ns(const struct service *service) {
 // have said that they support it.
 static void raise_level(struct service *service) {
     struct upkeep *upkeep = &service->upkeep;
-    upkeep->level_is_newest = machine_level(service->machine) >= MACHINE_LEVEL_NEWEST;
-    if (machine_level(service->machine) > 0) membership_end_first_start(service->membership);
+    upkeep->level_is_newest = machine_level(service->machine) >= FEATURE_LEVEL_NEWEST;
+    if (machine_has(service->machine, FEATURE_BIRTH))
+        membership_end_first_start(service->membership);
     if (upkeep->level_is_newest) core_ask_for_review(service->core);
     if (service->core->now_ns < level_due_ns(service)) return;
     struct wire_level level = {core_random(service->core), service->core->options.first_number};

@@ -75,7 +75,7 @@ static bool take_wanted(const struct snapshots *snapshots) {
                raft_snapshot_awaited(snapshots->raft) && !newest_is_useful(snapshots);
     uint32_t limit = snapshots->core->options.snapshot_percent;
     // A whole snapshot would end a transfer. It waits as long as this node's own log has room.
-    if (snapshots->sending != 0 && machine_level(snapshots->machine) < MACHINE_LEVEL_DELTAS)
+    if (snapshots->sending != 0 && !machine_has(snapshots->machine, FEATURE_SNAPSHOT_PARTS))
         limit += (100 - limit) / 2;
     return log_used_percent(snapshots) >= limit && !waits_for_commit(snapshots);
 }

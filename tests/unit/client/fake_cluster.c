@@ -103,7 +103,7 @@ void fake_open(struct fake_cluster *fake, uint64_t first_number) {
     apply_entry(fake, RAFT_ENTRY_NOOP, &limits, sizeof limits, &reply);
     (void)apply_command(fake,
                         (struct wire_request){.op = WIRE_OP_RAISE_LEVEL,
-                                              .amount = MACHINE_LEVEL_NEWEST,
+                                              .amount = FEATURE_LEVEL_NEWEST,
                                               .value_length = sizeof level},
                         NULL, &level);
     fake->session =

@@ -123,11 +123,11 @@ static void receive_later_snapshot(uint32_t format, uint32_t level) {
 }
 
 static void a_snapshot_of_a_later_level_needs_a_later_release(void **state) {
-    receive_later_snapshot(SNAPSHOT_PACKED, MACHINE_LEVEL_NEWEST + 1);
+    receive_later_snapshot(SNAPSHOT_PACKED, FEATURE_LEVEL_NEWEST + 1);
 }
 
 static void a_snapshot_of_a_later_format_needs_a_later_release(void **state) {
-    receive_later_snapshot(SNAPSHOT_PACKED + 1, MACHINE_LEVEL_NEWEST);
+    receive_later_snapshot(SNAPSHOT_PACKED + 1, FEATURE_LEVEL_NEWEST);
 }
 
 // The write fails that restarts the log after a received snapshot. The node must stop at once,

@@ -354,8 +354,8 @@ static void a_state_without_numbers_begins_with_the_time(void **state) {
 }
 
 static void a_later_level_is_told_from_damage(void **state) {
-    assert_true(is_called_too_old(MACHINE_LEVEL_NEWEST + 1));
-    assert_false(is_called_too_old(MACHINE_LEVEL_NEWEST));
+    assert_true(is_called_too_old(FEATURE_LEVEL_NEWEST + 1));
+    assert_false(is_called_too_old(FEATURE_LEVEL_NEWEST));
 }
 
 SUITE(salvage) {
