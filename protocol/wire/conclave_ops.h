@@ -605,7 +605,7 @@ struct wire_principal { // a role or an identity; followed by its name, then its
 };
 static_assert(sizeof(struct wire_principal) == 56, "no padding");
 
-// Does its row say VITAL? `op` may be any number.
+// Does its row say VITAL or RENEWAL? `op` may be any number.
 int wire_op_is_vital(uint16_t op);
 
 // ---------------------------------------------------------------- what a node reports of itself

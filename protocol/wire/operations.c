@@ -170,7 +170,7 @@ static bool access_fits(const struct wire_request *r, const uint8_t *value) {
 // Each column is pasted or converted, so a row that lacks one does not compile.
 #define IN_SESSION(function, growth_, retry_) .growth = WIRE_##growth_, .retry = WIRE_##retry_,
 #define DIRECT(function)
-#define QUERY(function)
+#define QUERY(function, reading_) .reading = WIRE_##reading_,
 #define IN_NODE
 #define OPERATION(symbol, number, text, feature_, by, run, names_, needs_, urgency_, audit_,       \
                   call_, ...)                                                                      \
@@ -188,7 +188,7 @@ const struct wire_operation wire_operations[256] = {
 };
 
 int wire_op_is_vital(uint16_t op) {
-    return wire_operation_exists(op) && wire_operation(op)->urgency == WIRE_VITAL;
+    return wire_operation_exists(op) && wire_operation(op)->urgency != WIRE_ORDINARY;
 }
 
 const char *wire_operation_name(uint16_t op) {

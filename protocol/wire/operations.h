@@ -78,6 +78,13 @@ enum wire_retry {           // what the answer to a retry has apart from the sta
     WIRE_RETRY_DECISION,    // the value of the decision, which is read again
 };
 
+enum wire_reading {      // what the node must know about a read
+    WIRE_TIMED = 1,      // its status may depend on whether a lease has expired
+    WIRE_TIMELESS,       // its status never does
+    WIRE_PAGES_BY_COUNT, // timed, and it passes over `skip` claims, which takes time
+    WIRE_PAGES_BY_SLOT,  // timed, and its pages are numbered by the slots of one node's tables
+};
+
 enum wire_names {          // what a request refers to
     WIRE_CLUSTER = 1,      // no name in a space, and no lease. Every group serves it
     WIRE_MEMBER_TABLE,     // the same, but WIRE_CHANGE_NOTHING needs only `monitor`
@@ -95,7 +102,8 @@ enum wire_names {          // what a request refers to
 
 enum wire_urgency {
     WIRE_ORDINARY = 1,
-    WIRE_VITAL, // renewals and releases have room of their own when a node refuses other requests
+    WIRE_VITAL,   // it has room of its own when a node refuses other requests
+    WIRE_RENEWAL, // vital, and it need not wait if the queue for a slow snapshot is full
 };
 
 enum wire_audit {
@@ -121,6 +129,7 @@ struct wire_operation { // a row of operations.def, which explains the fields
     uint8_t feature;       // enum feature
     uint8_t served_by;     // enum wire_served_by
     uint8_t growth, retry; // enum wire_growth and enum wire_retry; 0 unless it runs in a session
+    uint8_t reading;       // enum wire_reading; 0 unless it is a query
     uint8_t names;         // enum wire_names
     uint8_t needs;         // enum wire_permission
     uint8_t urgency;       // enum wire_urgency

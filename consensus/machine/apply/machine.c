@@ -76,7 +76,7 @@ static const struct run {
 } runs[256] = {
 #define IN_SESSION(function, growth, retry) .in_session = function
 #define DIRECT(function)                    .direct = function
-#define QUERY(function)                     .query = function
+#define QUERY(function, reading)            .query = function
 #define IN_NODE                             NULL
 #define OPERATION(symbol, number, name, feature, served_by, run, ...)                              \
     [WIRE_OPERATION_ROW(number)] = {run},

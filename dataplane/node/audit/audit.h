@@ -6,6 +6,7 @@
 #define CONCLAVE_NODE_AUDIT_H
 
 #include "comms/comms.h"
+#include "operations.h"
 
 struct audit;
 
@@ -17,8 +18,8 @@ void audit_begin(struct audit *audit, uint64_t last_index); // of the log at the
 void audit_note_commit(struct audit *audit, uint64_t commit);
 
 static inline bool audit_may_concern(const struct machine_reply *reply) {
-    return reply->status >= WIRE_FULL || reply->op == WIRE_OP_FORCE_RELEASE ||
-           reply->op == WIRE_OP_ACCESS_CHANGE || reply->foreign || reply->by_token;
+    return reply->status >= WIRE_FULL || wire_operation(reply->op)->audit == WIRE_AUDITED ||
+           reply->foreign || reply->by_token;
 }
 // In these three, `endpoint` is the client's, or 0. The first is for applied entries that may concern the audit.
 void audit_entry(struct audit *audit, uint64_t index, uint64_t endpoint,

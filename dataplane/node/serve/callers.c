@@ -57,12 +57,11 @@ static bool may_be_behind(const struct service *service) {
 bool service_admit_caller(struct service *service, uint64_t endpoint, struct wire_request *request,
                           const struct caller_stamp *caller) {
     uint16_t op = request->op, denial = caller->denial;
-    bool at_any_node = wire_op_is_local(op) || op == WIRE_OP_WATCH;
-    if (op == WIRE_OP_STATUS || op == WIRE_OP_MEMBERS ||
-        (!at_any_node && raft_role(service->raft) != WIRE_ROLE_LEADER))
-        return true; // clients need these two to find the leader, and the others get NOT_LEADER
+    if (wire_operation(op)->served_by == WIRE_BY_NODE_FOR_ALL) return true;
+    if (!wire_op_is_for_any_node(op) && raft_role(service->raft) != WIRE_ROLE_LEADER)
+        return true; // it gets NOT_LEADER
     request->head.flags = has_roles(service) ? caller->stamp : 0;
-    if (denial == 0 && (at_any_node || op == WIRE_OP_MEMBER_CHANGE || op == WIRE_OP_BACKUP))
+    if (denial == 0 && !wire_op_runs_in_machine(op))
         denial = machine_denial(service->machine, request);
     if (denial == 0) return true;
     // A follower that has stamped the request may be behind too.

@@ -24,7 +24,8 @@ void service_propose(struct service *service, uint64_t endpoint,
         service_add_proposal(service, endpoint, request);
     } else if (ready && service_hold(service, endpoint, request)) {
         return;
-    } else if (ready && request->head.flags != 0 && request->op == WIRE_OP_LEASE_KEEPALIVE) {
+    } else if (ready && request->head.flags != 0 &&
+               wire_operation(request->op)->urgency == WIRE_RENEWAL) {
         service_add_proposal(service, endpoint,
                              request); // others have filled the queue, but not the log
     } else {

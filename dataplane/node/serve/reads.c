@@ -68,14 +68,15 @@ static uint64_t read_time(const struct service *service) {
 
 // The holders or waiters on the pages before the one that this read asks for.
 static uint64_t claims_passed(const struct wire_request *request) {
-    return request->op == WIRE_OP_HOLDERS || request->op == WIRE_OP_QUEUE ? request->skip : 0;
+    return wire_operation(request->op)->reading == WIRE_PAGES_BY_COUNT ? request->skip : 0;
 }
 
 // True: the reply says that a lease has ended, but no committed entry has reached its deadline. The
 // next leader's time can be earlier than this one's, so it could still renew the lease.
 static bool expiry_is_uncommitted(const struct machine *machine, const struct wire_request *request,
                                   const struct machine_reply *reply) {
-    if (reply->status == WIRE_OK || request->op == WIRE_OP_GET) return false;
+    if (reply->status == WIRE_OK || wire_operation(request->op)->reading == WIRE_TIMELESS)
+        return false;
     _Alignas(8) uint8_t value[WIRE_ANSWER_MAX];
     struct machine_reply committed;
     (void)machine_query(machine, machine_time(machine), request, &committed, value);
@@ -87,12 +88,12 @@ static void answer_read(struct service *service, const struct waiting_read *read
     const struct wire_request *request = &read->asked.request;
     // Page numbers refer to this node's table. The client asks the next leader for
     // the next page, so this node must not answer any more.
-    bool paged = request->op == WIRE_OP_LEASE_LIST || request->op == WIRE_OP_PLACES;
+    bool paged = wire_operation(request->op)->reading == WIRE_PAGES_BY_SLOT;
     if (paged && raft_role(service->raft) != WIRE_ROLE_LEADER) {
         comms_refuse(service->comms, read->endpoint, request, WIRE_NOT_LEADER);
         return;
     }
-    if (request->op == WIRE_OP_MEMBER_CHANGE) {
+    if (wire_operation(request->op)->served_by == WIRE_BY_MEMBERS) {
         membership_send_list(service->membership, read->endpoint, request);
         return;
     }

@@ -1,5 +1,4 @@
 // Requests of clients become proposals, reads or watches, or are refused.
-#include "operations.h"
 #include "serve_internal.h"
 
 // Refuses a command that needs a higher feature level than the cluster has. BUSY: this node has not
@@ -18,13 +17,61 @@ static void refuse_counted(struct service *service, uint64_t endpoint,
     comms_refuse(service->comms, endpoint, request, status);
 }
 
-static void handle_read(struct service *service, uint64_t endpoint,
-                        const struct wire_request *request) {
-    if (request->op == WIRE_OP_BACKUP)
-        snapshots_backup(service->snapshots, endpoint, request);
-    else if (request->op != WIRE_OP_MEMBER_CHANGE ||
-             membership_change(service->membership, endpoint, request))
+// False: this node can't act as the leader for the request, and has refused it.
+static bool leads_for(struct service *service, uint64_t endpoint,
+                      const struct wire_request *request) {
+    if (raft_role(service->raft) != WIRE_ROLE_LEADER) {
+        refuse_counted(service, endpoint, request, WIRE_NOT_LEADER, CONSENSUS_COUNT_NOT_LEADER);
+        return false;
+    }
+    uint16_t verdict = check_level(service, request);
+    if (verdict != WIRE_OK)
+        refuse_counted(service, endpoint, request, verdict,
+                       verdict == WIRE_BUSY ? CONSENSUS_COUNT_BUSY_LOG
+                                            : CONSENSUS_COUNT_BAD_REQUEST);
+    return verdict == WIRE_OK;
+}
+
+static void take_command(struct service *service, uint64_t endpoint,
+                         const struct wire_request *request) {
+    if (request->op == WIRE_OP_SESSION_OPEN && (request->sequence & WIRE_SESSION_OPTIONAL) &&
+        machine_sessions_are_scarce(service->machine))
+        refuse_counted(service, endpoint, request, WIRE_FULL, CONSENSUS_COUNT_SESSIONS_SAVED);
+    else
+        service_propose(service, endpoint, request);
+}
+
+static void route_request(struct service *service, uint64_t endpoint,
+                          const struct wire_request *request) {
+    if (!wire_op_is_for_any_node(request->op) && !leads_for(service, endpoint, request)) return;
+    switch ((enum wire_served_by)wire_operation(request->op)->served_by) {
+    case WIRE_BY_LOG:
+        take_command(service, endpoint, request);
+        return;
+    case WIRE_BY_READ:
         service_queue_read(service, endpoint, request);
+        return;
+    case WIRE_BY_MEMBERS:
+        if (membership_change(service->membership, endpoint, request))
+            service_queue_read(service, endpoint, request);
+        return;
+    case WIRE_BY_BACKUP:
+        snapshots_backup(service->snapshots, endpoint, request);
+        return;
+    case WIRE_BY_WATCH:
+        if (membership_is_removed(service->membership))
+            refuse_counted(service, endpoint, request, WIRE_NOT_LEADER, CONSENSUS_COUNT_NOT_LEADER);
+        else
+            watches_ask(service->watches, endpoint, request);
+        return;
+    case WIRE_BY_NODE:
+    case WIRE_BY_NODE_FOR_ALL:
+        if (!service_keep_seeker(service, endpoint, request))
+            service_answer_locally(service, endpoint, request);
+        return;
+    case WIRE_BY_LEADER_ITSELF: // wire_request_check() has refused it
+        return;
+    }
 }
 
 // `caller` is NULL if the request was not sealed.
@@ -42,26 +89,8 @@ static void handle_request(struct service *service, struct wire_head *head, uint
     } else if (service->core->options.group != 0 &&
                !wire_request_is_of(request, service->core->options.group)) {
         refuse_counted(service, endpoint, request, WIRE_OTHER_GROUP, CONSENSUS_COUNT_OTHER_GROUP);
-    } else if (caller != NULL && !service_admit_caller(service, endpoint, request, caller)) {
-        return;
-    } else if (wire_op_is_local(request->op)) {
-        if (!service_keep_seeker(service, endpoint, request))
-            service_answer_locally(service, endpoint, request);
-    } else if (request->op == WIRE_OP_WATCH && !membership_is_removed(service->membership)) {
-        watches_ask(service->watches, endpoint, request);
-    } else if (raft_role(service->raft) != WIRE_ROLE_LEADER) {
-        refuse_counted(service, endpoint, request, WIRE_NOT_LEADER, CONSENSUS_COUNT_NOT_LEADER);
-    } else if ((verdict = check_level(service, request)) != WIRE_OK) {
-        refuse_counted(service, endpoint, request, verdict,
-                       verdict == WIRE_BUSY ? CONSENSUS_COUNT_BUSY_LOG
-                                            : CONSENSUS_COUNT_BAD_REQUEST);
-    } else if (wire_op_is_read(request->op)) {
-        handle_read(service, endpoint, request);
-    } else if (request->op == WIRE_OP_SESSION_OPEN && (request->sequence & WIRE_SESSION_OPTIONAL) &&
-               machine_sessions_are_scarce(service->machine)) {
-        refuse_counted(service, endpoint, request, WIRE_FULL, CONSENSUS_COUNT_SESSIONS_SAVED);
-    } else {
-        service_propose(service, endpoint, request);
+    } else if (caller == NULL || service_admit_caller(service, endpoint, request, caller)) {
+        route_request(service, endpoint, request);
     }
 }
 

@@ -8,6 +8,7 @@
 #ifndef CONCLAVE_NODE_SERVE_INTERNAL_H
 #define CONCLAVE_NODE_SERVE_INTERNAL_H
 
+#include "operations.h"
 #include "serve.h"
 
 struct caller_stamp {

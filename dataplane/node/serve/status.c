@@ -88,6 +88,7 @@ void service_answer_locally(struct service *service, uint64_t endpoint,
         reply.next_trace = request->first_trace;
         bytes = write_traces(service, &reply.next_trace, value);
     } else {
+        assert(request->op == WIRE_OP_COUNTERS && "each operation that is BY_NODE needs a branch");
         reply.total = counters_total(service->counters);
         bytes = write_counters(service, request->skip, value);
     }

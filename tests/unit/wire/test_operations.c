@@ -16,7 +16,7 @@ static const struct row {
 } rows[] = {
 #define IN_SESSION(...)                                               RUNS_IN_SESSION
 #define DIRECT(function)                                              RUNS_DIRECTLY
-#define QUERY(function)                                               RUNS_AS_QUERY
+#define QUERY(...)                                                    RUNS_AS_QUERY
 #define IN_NODE                                                       RUNS_IN_NODE
 #define OPERATION(symbol, number, name, feature, served_by, run, ...) {symbol, run},
 #include "operations.def"
