@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base.h"
+#include "operations.h"
 #include "wire.h"
 
 // The least time between two OPENs for one address. It grows only if frames go out unsealed meanwhile:
@@ -207,9 +208,7 @@ static bool is_only_for_leader(const void *frame) {
     uint32_t offset = 0;
     for (const struct wire_head *head; (head = wire_next(frame, &offset)) != NULL;) {
         const struct wire_request *request = (const struct wire_request *)head;
-        if (head->type != WIRE_REQUEST || wire_op_is_local(request->op) ||
-            request->op == WIRE_OP_WATCH)
-            return false;
+        if (head->type != WIRE_REQUEST || wire_op_is_for_any_node(request->op)) return false;
     }
     return true;
 }

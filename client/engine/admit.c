@@ -8,8 +8,8 @@
 static struct list *queue_for(struct engine *engine, const struct engine_request *request) {
     if (!request_needs_session(request)) return &engine->waiting.reads;
     if (!request->urgent) return &engine->waiting.changes;
-    return request->wire.op == WIRE_OP_LEASE_KEEPALIVE ? &engine->waiting.renewals
-                                                       : &engine->waiting.urgent;
+    return wire_operation(request->wire.op)->urgency == WIRE_RENEWAL ? &engine->waiting.renewals
+                                                                     : &engine->waiting.urgent;
 }
 
 void admit_enqueue(struct engine *engine, struct engine_request *request) {

@@ -150,14 +150,10 @@ static inline void request_describe(const struct engine_request *request,
 // and keeps sending until the cluster confirms it. False: another request already does so.
 bool request_release_in_background(struct engine *engine, struct engine_request *request);
 static inline bool request_acquires(const struct engine_request *request) {
-    uint16_t op = request->wire.op;
-    return op == WIRE_OP_LOCK_ACQUIRE || op == WIRE_OP_CAMPAIGN || op == WIRE_OP_ACQUIRE_ALL;
-}
-static inline bool request_is_for_one_node(uint16_t op) { // not for the leader
-    return wire_op_is_local(op) || op == WIRE_OP_WATCH;
+    return wire_operation(request->wire.op)->call == WIRE_ACQUIRING_CALL;
 }
 static inline bool request_needs_session(const struct engine_request *request) {
-    return wire_op_is_logged(request->wire.op) && request->wire.op != WIRE_OP_SESSION_OPEN;
+    return (wire_operation(request->wire.op)->must & WIRE_FIELD_SESSION) != 0;
 }
 static inline struct engine_request *request_in_queue(struct link *link) {
     return OBJECT_OF(link, engine_request, queue);

@@ -9,7 +9,7 @@ static struct engine_request *find_open(struct engine *engine, uint32_t from,
         if (request->wire.session != session || request->wire.sequence != reply->sequence) continue;
         if (request->wire.op != reply->op || request->attempts == 0) continue;
         // The node answers only for itself, so the reply must come from the node that was asked.
-        bool own = request_is_for_one_node(reply->op) || reply->status == WIRE_NOT_LEADER ||
+        bool own = wire_op_is_for_any_node(reply->op) || reply->status == WIRE_NOT_LEADER ||
                    reply->status == WIRE_BUSY;
         if (own && request->target != from) continue;
         return request;

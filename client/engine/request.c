@@ -167,7 +167,7 @@ static void request_init(struct engine *engine, struct engine_request *request,
     request->owned = owned;
     request->urgent = call->urgent;
     request->endpoint = ROUTE_MAX;
-    if (request_is_for_one_node(call->op)) choose_node(engine, request, call->endpoint);
+    if (wire_op_is_for_any_node(call->op)) choose_node(engine, request, call->endpoint);
     request->order = ++engine->order;
     request->deadline_ns = time_add(engine->now_ns, timeout_ns);
     request->wire.op = call->op;

@@ -155,7 +155,7 @@ bool session_admit(struct engine *engine, struct engine_request *request, bool o
     if (!window_has_room(engine, session))
         session = only_first ? NULL : find_further_session(engine);
     if (!session) return false;
-    if (request->wire.op == WIRE_OP_LEASE_KEEPALIVE) skip_sequences(engine, session);
+    if (wire_operation(request->wire.op)->urgency == WIRE_RENEWAL) skip_sequences(engine, session);
     enter_session(engine, session, request);
     return true;
 }
@@ -290,7 +290,8 @@ void engine_forked(struct engine *engine, uint64_t now_ns, uint64_t seed) {
 static bool any_change_is_open(const struct engine_session *session) {
     EACH(engine_request, request, &session->requests, in_session) {
         if (request->settles) continue;
-        if (request->attempts > 0 && request->wire.op != WIRE_OP_LEASE_KEEPALIVE) return true;
+        if (request->attempts > 0 && wire_operation(request->wire.op)->urgency != WIRE_RENEWAL)
+            return true;
     }
     return false;
 }
