@@ -2,8 +2,9 @@
 """Checks which headers each module includes. Exit status 1 if one breaks the rules below.
 
 A module is a folder. Others may include only its interface: the headers named here. All other
-headers are internal. Every module may use base/. Tests may include any header.
+headers are internal. Every module may use base/. Tests and benchmarks may include any header of the product.
 """
+import posixpath
 import re
 import subprocess
 import sys
@@ -17,7 +18,13 @@ def machine_parts(names: str) -> str:
     return " ".join(f"consensus/machine/{name}" for name in names.split())
 
 
-# Module: (headers that others may include, modules that it may use). Lower layers come first.
+def node_parts(names: str) -> str:
+    return " ".join(f"dataplane/node/{name}" for name in names.split())
+
+
+# A top-level folder may include only those before it, so they can't form a circle.
+TOP_LEVEL = "base include protocol security consensus storage dataplane client python examples fakes bench tests".split()
+# Module: (headers that others may include, modules that it may use). It may use only modules above it.
 MODULES: dict[str, tuple[str, str]] = {
     "include": ("conclave.h", "include/conclave"),
     "include/conclave": ("access.h admin.h call.h dpdk.h election.h groups.h holders.h keys.h recipes.h trace.h "
@@ -44,18 +51,19 @@ MODULES: dict[str, tuple[str, str]] = {
     "storage": ("store.h disk.h", "protocol/wire consensus/raft"),
     "dataplane/port": ("port.h packet.h counters.h dpdk_eal.h", "protocol/wire protocol/names"),
     "dataplane/node/rings": ("rings.h", "dataplane/port"),
-    "dataplane/node/core": ("core.h options.h", "protocol/wire dataplane/port consensus/raft consensus/machine security"),
-    "dataplane/node/edge": ("edge.h", "protocol/wire dataplane/port security dataplane/node/core dataplane/node/rings"),
-    "dataplane/node/comms": ("comms.h", "protocol/wire dataplane/port dataplane/node/core dataplane/node/rings dataplane/node/edge"),
-    "dataplane/node/persist": ("persist.h", "protocol/wire dataplane/port storage dataplane/node/core dataplane/node/rings"),
-    "dataplane/node/audit": ("audit.h", "protocol/wire dataplane/node/comms"),
-    "dataplane/node/trace": ("trace.h", "dataplane/node/comms dataplane/node/edge"),
-    "dataplane/node/watch": ("watch.h", "consensus/containers consensus/machine dataplane/node/comms"),
-    "dataplane/node/snapshot": ("snapshot.h", "dataplane/node/comms dataplane/node/persist"),
-    "dataplane/node/members": ("membership.h", "protocol/wire storage dataplane/node/comms dataplane/node/audit"),
-    "dataplane/node/serve": ("serve.h", "protocol/wire dataplane/node/members dataplane/node/snapshot dataplane/node/trace dataplane/node/watch"),
-    "dataplane/node": ("node.h", "dataplane/node/serve dataplane/node/members dataplane/node/snapshot dataplane/node/watch dataplane/node/trace dataplane/node/audit dataplane/node/persist dataplane/node/comms dataplane/node/edge dataplane/node/core dataplane/node/rings protocol/wire dataplane/port consensus/containers consensus/raft "
-                                 "consensus/machine storage security"),
+    "dataplane/node/core": ("core.h options.h", "protocol/wire dataplane/port consensus/raft consensus/machine "
+                                                "security"),
+    "dataplane/node/edge": ("edge.h", "protocol/wire dataplane/port security " + node_parts("rings core")),
+    "dataplane/node/comms": ("comms.h", "protocol/wire dataplane/port " + node_parts("rings core edge")),
+    "dataplane/node/persist": ("persist.h", "dataplane/port storage " + node_parts("rings core")),
+    "dataplane/node/audit": ("audit.h", "protocol/wire " + node_parts("comms")),
+    "dataplane/node/trace": ("trace.h", node_parts("edge comms")),
+    "dataplane/node/watch": ("watch.h", "protocol/wire consensus/containers consensus/machine " + node_parts("comms")),
+    "dataplane/node/snapshot": ("snapshot.h", node_parts("comms persist")),
+    "dataplane/node/members": ("membership.h", "protocol/wire storage " + node_parts("comms audit")),
+    "dataplane/node/serve": ("serve.h", "protocol/wire " + node_parts("trace watch snapshot members")),
+    "dataplane/node": ("node.h", "protocol/wire dataplane/port consensus/machine storage "
+                       + node_parts("core edge persist serve")),
     "dataplane/salvage": ("salvage.h backup_file.h", "protocol/wire consensus/machine storage"),
     "dataplane/daemon": ("config.h dev.h", "protocol/wire protocol/names dataplane/port dataplane/node storage "
                                            "security"),
@@ -83,8 +91,9 @@ def headers_included(source: str) -> list[str]:
 def module_of(source: str, include: str, headers: list[str]) -> str | None:
     """The module of an included header. The same folder comes first, as for the compiler."""
     folder = str(PurePosixPath(source).parent)
-    if f"{folder}/{include}" in headers:
-        return folder
+    beside = posixpath.normpath(f"{folder}/{include}")
+    if beside in headers:
+        return posixpath.dirname(beside)
     found = [h for h in headers if h.endswith(f"/{include}")]
     usable = [h for h in found if str(PurePosixPath(h).parent) in MODULES[folder][1].split()]
     return str(PurePosixPath((usable or found)[0]).parent) if found else None
@@ -102,6 +111,27 @@ def trouble(source: str, include: str, headers: list[str]) -> str | None:
     return None
 
 
+def wrong_order() -> list[str]:
+    """Modules that may use a later one could form a circle. The public headers count as one module."""
+    order = list(MODULES)
+    return [f"{module} may use {used}, which is not above it in scripts/modules.py"
+            for at, module in enumerate(order) for used in MODULES[module][1].split()
+            if used not in order[:at] and used not in PUBLIC.split()]
+
+
+def upward_includes(source: str, headers: list[str]) -> list[str]:
+    top = source.split("/")[0]
+    if top not in TOP_LEVEL:
+        return [f"{top} is not among the top-level folders in scripts/modules.py"]
+    allowed = set(TOP_LEVEL[:TOP_LEVEL.index(top) + 1])
+    found = []
+    for include in headers_included(source):
+        owners = {h.split("/")[0] for h in headers if f"/{h}".endswith("/" + include.replace("../", ""))}
+        if owners and not owners & allowed:
+            found.append(f"{source} includes {include}, but {top} may not use {min(owners)}")
+    return found
+
+
 def main() -> int:
     listed = subprocess.run(["git", "ls-files", "*.c", "*.h"], cwd=ROOT, capture_output=True, text=True,
                             check=True).stdout.split()
@@ -109,6 +139,7 @@ def main() -> int:
     product = [f for f in listed if f.split("/")[0] in {name.split("/")[0] for name in MODULES}]
     strangers = sorted({str(PurePosixPath(f).parent) for f in product} - set(MODULES))
     found = [f"{folder} is not in scripts/modules.py" for folder in strangers]
+    found += wrong_order() + sorted({text for source in listed for text in upward_includes(source, headers)})
     for source in (f for f in product if str(PurePosixPath(f).parent) in MODULES):
         found += filter(None, (trouble(source, include, headers) for include in headers_included(source)))
     print("\n".join(found), end="\n" if found else "")
