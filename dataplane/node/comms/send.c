@@ -213,6 +213,6 @@ void comms_send_raft_message(struct comms *comms, const struct raft_message *m, 
         return;
     }
     default:
-        return; // snapshot_send.c sends snapshots
+        return; // snapshot/send.c sends snapshots
     }
 }
