@@ -4,6 +4,7 @@
 #
 #   tests/install.sh BUILD
 set -euo pipefail
+[ -n "${OWN_NETWORK:-}" ] || exec "$(dirname "$0")/own_network.sh" "$0" "$@"
 build=$(cd "$1" && pwd)
 cd "$(dirname "$0")/.."
 . scripts/lib.sh
@@ -32,7 +33,8 @@ run_example "$prefix/bin/conclave" lock backup --wait 30s -- sh -c "$token"
 
 # A repository with the files of this checkout, even if they are not committed.
 mkdir "$work/repository"
-tar -c README.md meson.build meson_options.txt client dataplane docs examples include python scripts security | tar -x -C "$work/repository"
+tar -c README.md meson.build meson_options.txt base client dataplane docs examples include protocol python scripts security |
+    tar -x -C "$work/repository"
 git -C "$work/repository" init -q -b main
 git -C "$work/repository" add .
 git -C "$work/repository" -c user.name=test -c user.email=test@example.com commit -q -m all

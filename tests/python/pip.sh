@@ -15,8 +15,8 @@ fi
 
 # A repository with the files of this checkout, even if they are not committed.
 mkdir "$work/repository" "$work/pc"
-tar -C "$source" -c --exclude __pycache__ README.md pyproject.toml meson.build meson_options.txt client dataplane docs \
-    examples include python scripts security tests/mutants/README.md | tar -x -C "$work/repository"
+tar -C "$source" -c --exclude __pycache__ README.md pyproject.toml meson.build meson_options.txt base client dataplane docs \
+    examples include protocol python scripts security tests/mutants/README.md | tar -x -C "$work/repository"
 git -C "$work/repository" init -q -b main
 git -C "$work/repository" add .
 git -C "$work/repository" -c user.name=test -c user.email=test@example.com commit -q -m all
@@ -30,5 +30,5 @@ if ldd "$work"/venv/lib/*/site-packages/conclave/_conclave.so | grep -E 'rte_|ur
     exit 1
 fi
 cd "$source/tests/python"
-CONCLAVE_CLI=$build/client/conclave "$work/venv/bin/python" -B -m unittest test_manual test_package.Secure \
-    test_operations.Keys.test_version
+CONCLAVE_CLI=$build/client/conclave "$source/tests/own_network.sh" "$work/venv/bin/python" -B -m unittest \
+    test_manual test_package.Secure test_operations.Keys.test_version
