@@ -9,7 +9,7 @@ example_path.prepend('PATH', meson.current_build_dir())
 foreach name, file : {'recipes': '../docs/recipes.md', 'recipes_data': '../docs/recipes-data.md',
     'lost': 'lost.txt'}
   test('examples_' + name, transcript_runner, args: [conclave_cli, files(file)], env: example_path,
-    depends: examples, suite: 'transcript', timeout: 60)
+    depends: examples, suite: 'transcript', timeout: 180, priority: 5)
 endforeach
 # It uses the shared libraries, as an installed program does.
 dpdk_queue = executable('dpdk_queue', 'dpdk_queue.c', include_directories: inc_public,

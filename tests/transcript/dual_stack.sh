@@ -11,4 +11,4 @@ hosts=$(mktemp)
 printf '%s\n' '127.0.0.1 both' '127.0.0.2 both' '::1 both' > "$hosts"
 mount --bind "$hosts" /etc/hosts
 rm "$hosts"
-PATH=$(dirname "$(realpath "$2")"):$PATH RESOLV_MULTI=on exec "$here/run.py" "$1" "$here/dual_stack.txt"
+PATH=$(dirname "$(realpath "$2")"):$PATH RESOLV_MULTI=on OWN_NETWORK=1 exec "$here/run.py" "$1" "$here/dual_stack.txt"

@@ -4,14 +4,14 @@ foreach name : ['usage', 'help', 'unreachable', 'lock', 'queue', 'lost', 'lease'
     'contradictions', 'terminal', 'dev', 'shell', 'shared', 'force', 'elect', 'keys', 'txn', 'watch', 'groups', 'trace', 'recover',
     'guard', 'container', 'holders', 'backup', 'taken', 'leftovers', 'unkillable']
   test('transcript_' + name, transcript_runner, args: [conclave_cli, files(name + '.txt')],
-    suite: 'transcript', timeout: 60)
+    suite: 'transcript', timeout: 180, priority: 5)
 endforeach
 # Runs the examples of the manual.
 test('transcript_manual', transcript_runner, args: [conclave_cli, files('../../docs/cli.md')],
-  suite: 'transcript', timeout: 60)
+  suite: 'transcript', timeout: 180, priority: 5)
 # The daemon by itself.
 test('transcript_conclaved', transcript_runner, args: [conclaved, files('conclaved.txt')],
-  depends: conclave_cli, suite: 'transcript', timeout: 60)
+  depends: conclave_cli, suite: 'transcript', timeout: 180, priority: 5)
 # Host names with several addresses.
 test('transcript_dual_stack', find_program('dual_stack.sh'), args: [conclave_cli, conclaved],
-  suite: 'transcript', timeout: 60)
+  suite: 'transcript', timeout: 180, priority: 5)

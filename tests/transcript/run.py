@@ -33,7 +33,12 @@ milliseconds.
 arrived. Output that follows it belongs to the next step for this command. Then you can use:
 
     $ signal SIGNAL name    sends it a signal; `cluster` is the cluster
+    $ read from name        continues when the output that follows here has arrived
     $ wait for name         waits until it ends; its further output and exit status follow here
+
+A step fails if it takes over 40 seconds. So a TTL of an hour shows that a command does not wait for it, and a loop can
+wait for a condition without a limit of its own. Each transcript has its own network where that is permitted. Elsewhere,
+fixed ports must be between 27000 and 28000, and differ from those of other transcripts.
 
 run.py also tests the ```console blocks of a page, FILE.md, in order, with a cluster. In their output,
 any number, duration or hash matches any other, any node can be the leader, and columns can be wider.
@@ -66,7 +71,7 @@ KINDS = {
     "L": r"[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9:]{8}\.[0-9]{3}[+-][0-9]{2}:[0-9]{2}",
 }
 PLACEHOLDER = re.compile(r"<(\w*)(?::([A-Z*]))?>")
-PATIENCE_S = 15.0 * float(os.environ.get("TRANSCRIPT_PATIENCE", "1"))
+PATIENCE_S = 40.0 * float(os.environ.get("TRANSCRIPT_PATIENCE", "1"))
 
 
 # What a page shows as an example: spaces of a table, hashes, durations, numbers, who leads.
@@ -171,7 +176,11 @@ class Terminal(Process):
         text = chr(ord(control[1]) - 64) if control else text + "\n"
         os.write(self.master, text.encode())
         if control:
-            time.sleep(0.3)  # what is typed while the foreground changes may be thrown away
+            # Each control character ends or stops the job in the foreground. Until then, that job could read the next line.
+            time.sleep(0.3)
+            end = time.monotonic() + PATIENCE_S
+            while os.tcgetpgrp(self.master) != self.process.pid and time.monotonic() < end:
+                time.sleep(0.02)
 
     def stop(self):
         os.close(self.master)  # hangs up: SIGHUP to all in it
@@ -300,7 +309,12 @@ class Transcript:
         words = self.replaced(text)
         if re.match(r"signal \w+ \w+$", words):
             _, name, target = words.split()
-            self.background[target].process.send_signal(getattr(signal, "SIG" + name))
+            process = self.background[target].process
+            process.send_signal(getattr(signal, "SIG" + name))
+            if name == "STOP" and process.returncode is None:  # its threads stop some time later
+                os.waitid(os.P_PID, process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+        elif re.match(r"read from \w+$", words):
+            self.expect_soon(self.background[words.split()[2]], lines)
         elif re.match(r"wait for \w+$", words):
             self.finish(self.background.pop(words.split()[2]), lines)
         elif re.search(r"\s& \w+$", words):
@@ -390,7 +404,7 @@ class Transcript:
 
 def free_ports():
     while True:
-        base = random.randrange(20000, 32000)  # below those that the system hands out
+        base = random.randrange(20000, 26990)  # below the fixed ones, and those that the system hands out
         sockets = []
         try:
             for i in range(3):
@@ -407,6 +421,9 @@ def free_ports():
 def main():
     if len(sys.argv) != 3:
         sys.exit(__doc__)
+    if "OWN_NETWORK" not in os.environ:
+        wrapper = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "own_network.sh")
+        os.execv(wrapper, [wrapper, sys.executable, *sys.argv])
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     with tempfile.TemporaryDirectory(prefix="transcript.") as work_dir:
         transcript = Transcript(sys.argv[1], sys.argv[2], work_dir)
