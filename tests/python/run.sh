@@ -9,4 +9,5 @@ trap 'rm -rf "$work"' EXIT
 "$work/venv/bin/python" -m pip install --quiet --no-index --ignore-installed "$("$source/scripts/wheel" "$work" "$build")"
 cd "$source/tests/python"
 # Python ignores SIGINT if its parent does, and one test needs it.
-CONCLAVE_CLI=$build/client/conclave env --default-signal=INT "$work/venv/bin/python" -B -m unittest "${@:2}"
+CONCLAVE_CLI=$build/client/conclave env --default-signal=INT "$source/tests/own_network.sh" \
+    "$work/venv/bin/python" -B -m unittest "${@:2}"

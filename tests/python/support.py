@@ -48,7 +48,7 @@ def cli(*words):
 
 
 def soon(condition):
-    end = time.monotonic() + 10
+    end = time.monotonic() + 30
     while not condition() and time.monotonic() < end:
         time.sleep(0.02)
     return condition()

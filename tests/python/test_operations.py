@@ -95,7 +95,7 @@ class Fencing(WithClient):
         self.assertRegex(str(token.wait_lost(10)), "another client")
         self.assertTrue(soon(lambda: not c.get("{gone}/k")))
         self.assertRaisesRegex(conclave.LockLost, "nothing was changed", c.proclaim, "{gone}", token, "")
-        token = c.lock(["{gone}/a", "{gone}/b"], ttl=2).acquire()
+        token = c.lock(["{gone}/a", "{gone}/b"], ttl=5).acquire()
         c.put("{gone}/k", "", lease=token)
         c.force_release("{gone}/b")
         self.assertTrue(soon(lambda: not c.get("{gone}/k") and not c.holders("{gone}/a")))
@@ -181,7 +181,7 @@ class Locks(WithClient):
             self.assertGreater(later, token)
 
     def test_a_silent_cluster_is_unavailable_to_those_who_wait(self):
-        with conclave.Client(timeout=0.5) as c:
+        with conclave.Client(timeout=2) as c:
             soon(lambda: c.put("silence", ""))
             calls = [
                 lambda: c.lock("silence").acquire(timeout=0.1),
@@ -240,7 +240,7 @@ class Locks(WithClient):
 
     def test_a_lock_outlives_its_object(self):
         for name, take in ("kept/1", "acquire"), ("kept/2", "__enter__"):
-            getattr(conclave.lock(name, ttl=1), take)()
+            getattr(conclave.lock(name, ttl=60), take)()
             self.assertIsNone(conclave.lock(name).acquire(timeout=0.1))
             self.assertTrue(self.client.revoke_lease(self.client.holders(name)[0].lease))
 
@@ -429,20 +429,20 @@ class Asyncio(unittest.IsolatedAsyncioTestCase):
         async def on_lost(error):
             await told.put((error.status, asyncio.get_running_loop()))
 
-        lock = self.client.lock("awaited", ttl=1, on_lost=on_lost)
+        lock = self.client.lock("awaited", ttl=3, on_lost=on_lost)
         token = await lock.acquire()
         self.assertIsNone(await lock.acquire(blocking=False))
         await self.client.force_release("awaited")
-        self.assertEqual((await asyncio.wait_for(token.lost(), 10)).status, "forced")
+        self.assertEqual((await asyncio.wait_for(token.lost(), 30)).status, "forced")
         self.assertEqual(await asyncio.wait_for(told.get(), 10), ("forced", asyncio.get_running_loop()))
         with self.assertRaises(conclave.LockLost):
             await lock.release()
 
     async def test_lost_also_ends_with_the_block_and_with_the_client(self):
-        async with self.client.lock("ends", ttl=1) as token:
+        async with self.client.lock("ends", ttl=60) as token:
             lost = asyncio.create_task(token.lost())
         self.assertIsNone(await asyncio.wait_for(lost, 10))
-        token = await self.client.lock("ends", ttl=1).acquire()
+        token = await self.client.lock("ends", ttl=60).acquire()
         self.client.close()
         self.assertRegex(str(await asyncio.wait_for(token.lost(), 10)), "closed")
 

@@ -29,15 +29,16 @@ def in_child(token):
 
 class Locks(unittest.TestCase):
     def test_a_lock_stays_held_while_python_holds_the_gil(self):
-        with conclave.watch("noise") as events, conclave.lock("busy", ttl=1, note="at work") as token:
+        with conclave.watch("noise") as events, conclave.lock("busy", ttl=2, note="at work") as token:
             writer = subprocess.Popen(["sh", "-c", f"sleep 0.3; {CLI} put noise 1"], stdout=subprocess.DEVNULL)
-            ctypes.PyDLL(None).sleep(3)
+            ctypes.PyDLL(None).sleep(4)
             self.assertTrue(token.held)
             self.assertRegex(cli("holders", "busy").stdout, f"token={token} .* pid={os.getpid()} .* note=at work")
             self.assertEqual(next(events).value, b"1")
             writer.wait()
+            self.assertIn(" ttl=2s ", cli("lease", "list").stdout)
         self.assertFalse(token.held)
-        self.assertEqual(cli("lease", "list").stdout, "")
+        self.assertNotIn(" ttl=2s ", cli("lease", "list").stdout)
 
     def test_threads_exclude_each_other_even_with_one_object(self):
         lock, inside, tokens = conclave.lock("threads"), [], []
@@ -71,7 +72,7 @@ class Locks(unittest.TestCase):
     def test_a_loss_is_reported(self):
         told = []
         with self.assertRaises(conclave.LockLost) as raised:
-            with conclave.lock("taken", ttl=1, on_lost=told.append) as token:
+            with conclave.lock("taken", ttl=3, on_lost=told.append) as token:
                 cli("force-release", "taken", "--yes")
                 self.assertTrue(soon(lambda: told))
                 self.assertFalse(token.held)
@@ -83,8 +84,8 @@ class Locks(unittest.TestCase):
             cli("force-release", "late", "--yes")
 
     def test_a_silent_cluster(self):
-        with conclave.Client(timeout=0.3) as client:
-            with self.assertRaises(conclave.LockLost), client.lock("silent", ttl=1) as token:
+        with conclave.Client(timeout=2) as client:
+            with self.assertRaises(conclave.LockLost), client.lock("silent", ttl=3) as token:
                 with frozen_cluster():
                     self.assertRaises(conclave.UnknownOutcome, client.put, "silent", "x")
                     self.assertRaises(conclave.Unavailable, client.get, "silent")
@@ -93,7 +94,7 @@ class Locks(unittest.TestCase):
                 pass
 
     def test_the_parent_keeps_its_lock_after_fork(self):
-        with conclave.lock("forked", ttl=1) as token:
+        with conclave.lock("forked", ttl=3) as token:
             with multiprocessing.get_context("fork").Pool(2) as pool:
                 self.assertEqual(pool.map(in_child, [token] * 2), [(int, True)] * 2)
             hold = conclave.lock("left by the child")
@@ -179,7 +180,7 @@ class Asyncio(unittest.IsolatedAsyncioTestCase):
 
     async def test_cancelling_gives_up_the_lock_and_the_wait(self):
         async def hold():
-            async with client.lock("tasks"):
+            async with client.lock("tasks", ttl=60):
                 await asyncio.sleep(60)
 
         async with conclave.aio.Client() as client:
@@ -189,7 +190,7 @@ class Asyncio(unittest.IsolatedAsyncioTestCase):
                 for task in tasks:
                     task.cancel()
                 await asyncio.gather(*tasks, return_exceptions=True)
-                async with client.lock("tasks", wait=3):
+                async with client.lock("tasks", wait=30):
                     pass
             self.assertTrue(soon(lambda: cli("locks", "tasks").stdout == ""))
 

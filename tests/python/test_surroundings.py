@@ -110,7 +110,7 @@ class Destructors(unittest.TestCase):
                 f"""
                 import conclave
                 def hold():
-                    with conclave.lock("at exit", shared=True, ttl=1):
+                    with conclave.lock("at exit", shared=True, ttl=60):
                         yield
                 holding = hold()
                 next(holding)
@@ -243,9 +243,9 @@ class Limits(unittest.TestCase):
             await asyncio.sleep(0)
             told.put(error.status)
 
-        with self.assertRaises(conclave.LockLost), conclave.lock("no loop", ttl=1, on_lost=on_lost):
+        with self.assertRaises(conclave.LockLost), conclave.lock("no loop", ttl=3, on_lost=on_lost):
             cli("force-release", "no loop", "--yes")
-            self.assertEqual(told.get(timeout=10), "forced")
+            self.assertEqual(told.get(timeout=30), "forced")
 
 
 GREEN_PROGRAM = """
@@ -278,7 +278,7 @@ GREEN_PROGRAM = """
         client.add("green")
         assert finish(reader).what == "put"
 
-    client.lock("green", ttl=1, wait=10, on_lost=lambda error: told.append(client.add("green"))).acquire()
+    client.lock("green", ttl=3, wait=10, on_lost=lambda error: told.append(client.add("green"))).acquire()
     client.force_release("green")
     while not told:
         green.sleep(0.01)

@@ -48,7 +48,7 @@ serve() {
     "$fake_node" "$1" < "$work/hold" > "$work/at" 2> "$work/node.err" &
     nodes=$!
     exec 9> "$work/hold"
-    for _ in $(seq 100); do [ -s "$work/at" ] && break; sleep 0.05; done
+    for _ in $(seq 600); do [ -s "$work/at" ] && break; sleep 0.05; done
     at=$(cat "$work/at")
 }
 unserve() {

@@ -4,6 +4,7 @@
 #
 #   load.sh PATH-OF-LOAD PATH-OF-CONCLAVE
 set -euo pipefail
+[ -n "${OWN_NETWORK:-}" ] || exec "$(dirname "$0")/../../own_network.sh" "$0" "$@"
 load=$1 conclave=$2
 work=$(mktemp -d "$(dirname "$load")/load-test.XXXXXX")
 server=''
@@ -52,7 +53,7 @@ unserve() {
     rm -f "$work/hold" "$work/words"
 }
 wait_for() { # PATTERN
-    for _ in $(seq 200); do
+    for _ in $(seq 800); do
         grep -q "$1" "$work/words" && return
         sleep 0.05
     done
@@ -74,7 +75,7 @@ measured put -d conclave -e "$at" -c 200
 measured lock -d conclave -e "$at" -c 40 --bare
 measured holder -d conclave -e "$at" -c 8
 "$load" -d conclave -e "$at" -m try -c 8 -t 0.3 --warm 0 | grep -Eq 'held by others [1-9]' || fail "no try was refused"
-for _ in $(seq 100); do # followers learn that an entry is committed with the next message
+for _ in $(seq 600); do # followers learn that an entry is committed with the next message
     left=$("$conclave" -e "$at" status -w json | jq '[.. | objects | .leases? // empty | numbers] | max')
     [ "$left" != 0 ] || break
     sleep 0.05

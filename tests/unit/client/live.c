@@ -17,18 +17,16 @@ uint32_t live_groups = 1;
 static pid_t cluster;
 static char endpoints[100];
 
-int live_start(void **state) {
-    (void)state;
+// False if the cluster has ended before it was ready, as it does when a port is in use.
+static bool start_at(int port) {
     int out[2];
-    int port = 20000 + (int)(getpid() % 8000) * 3; // so that parallel tests use different ports
-    if (live_groups > 1) port = 44000 + (int)(getpid() % 3500) * 6;
     char base[8], groups[8];
     int apart = (int)live_groups;
     (void)snprintf(base, sizeof base, "%d", port);
     (void)snprintf(groups, sizeof groups, "%d", apart);
     (void)snprintf(endpoints, sizeof endpoints, "127.0.0.1:%d,127.0.0.1:%d,127.0.0.1:%d", port,
                    port + apart, port + 2 * apart);
-    if (pipe(out) != 0) return -1;
+    if (pipe(out) != 0) return false;
     cluster = fork();
     if (cluster == 0) {
         (void)prctl(PR_SET_PDEATHSIG, SIGTERM);
@@ -42,7 +40,18 @@ int live_start(void **state) {
     FILE *said = fdopen(out[0], "r"); // stays open, because the cluster continues to print
     char line[256];
     while (said && fgets(line, sizeof line, said)) {
-        if (strncmp(line, "ready:", 6) == 0) return 0;
+        if (strncmp(line, "ready:", 6) == 0) return true;
+    }
+    if (said) (void)fclose(said);
+    if (cluster > 0) (void)waitpid(cluster, NULL, 0);
+    return false;
+}
+
+// The ports are below the fixed ones of the transcripts, and below those that the kernel hands out.
+int live_start(void **state) {
+    (void)state;
+    for (int attempt = 0; attempt < 20; attempt++) {
+        if (start_at(20000 + (int)((getpid() + attempt * 37) % 690) * 10)) return 0;
     }
     return -1;
 }

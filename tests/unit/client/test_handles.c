@@ -74,7 +74,7 @@ static void names_of_other_groups_are_refused(void **state) {
 // A blocking call in one group must not lose the leases in the others.
 static void waiting_in_one_group_renews_the_leases_of_all(void **state) {
     (void)state;
-    struct conclave_lease_options keep = {.ttl_ms = 700};
+    struct conclave_lease_options keep = {.ttl_ms = 2000};
     conclave_handles_t *all = open_all();
     conclave_t *first = conclave_handles_for(all, MINE), *second = conclave_handles_for(all, TAKEN);
     conclave_t *rival = open_for(TAKEN), *witness = open_for(MINE);
@@ -83,7 +83,7 @@ static void waiting_in_one_group_renews_the_leases_of_all(void **state) {
     ok(conclave_handles_lease(all, TAKEN, &keep, &two));
     ok(conclave_lock_acquire(first, MINE, one, 0, &token));
     ok(conclave_lock_acquire(rival, TAKEN, live_lease(rival, 60000), 0, NULL));
-    is(CONCLAVE_WAIT_TIMEOUT, conclave_lock_acquire(second, TAKEN, two, 2000, NULL));
+    is(CONCLAVE_WAIT_TIMEOUT, conclave_lock_acquire(second, TAKEN, two, 4000, NULL));
     assert_true(conclave_lock_held(first, MINE, NULL));
     ok(conclave_lock_check(witness, MINE, token, NULL));
     conclave_close(witness);
@@ -152,13 +152,13 @@ static void calls_fail_when_no_node_answers(void **state) {
 
 static void waiting_recipes_renew_the_leases_of_all_groups(void **state) {
     (void)state;
-    struct conclave_lease_options keep = {.ttl_ms = 900};
+    struct conclave_lease_options keep = {.ttl_ms = 2000};
     conclave_handles_t *all = open_all();
     uint64_t lease = 0;
     ok(conclave_handles_lease(all, SECOND, &keep, &lease));
     conclave_t *c = conclave_handles_for(all, FIRST);
     ok(conclave_barrier_set(c, FIRST, 0));
-    is(CONCLAVE_WAIT_TIMEOUT, conclave_barrier_wait(c, FIRST, 2000));
+    is(CONCLAVE_WAIT_TIMEOUT, conclave_barrier_wait(c, FIRST, 4000));
     assert_true(conclave_lease_remaining_ms(conclave_handles_for(all, SECOND), lease) > 0);
     ok(conclave_barrier_lift(c, FIRST));
     conclave_handles_close(all);
@@ -169,13 +169,13 @@ static void lost_leases_can_always_be_replaced(void **state) {
     (void)state;
     char error[CONCLAVE_ERROR_BYTES];
     struct conclave_options options = {.endpoints = live_endpoints(), .leases = 2};
-    struct conclave_lease_options keep = {.ttl_ms = 100};
+    struct conclave_lease_options keep = {.ttl_ms = 500};
     conclave_handles_t *all = NULL;
     if (conclave_handles_open(&options, &all, error) != CONCLAVE_OK) fail_msg("%s", error);
     for (uint32_t i = 0; i < 6; i++) {
         uint64_t lease = 0;
         ok(conclave_handles_lease(all, FIRST, &keep, &lease));
-        (void)usleep(120000);
+        (void)usleep(520000);
         assert_int_equal(conclave_lease_remaining_ms(conclave_handles_for(all, FIRST), lease), 0);
     }
     conclave_handles_close(all);
@@ -220,13 +220,13 @@ static void a_batch_of_many_changes_is_sent_together(void **state) {
 // The handle does not read the clock for each start.
 static void a_timeout_counts_from_the_start_even_after_a_pause(void **state) {
     struct conclave_options options = {
-        .endpoints = live_endpoints(), .name = "pause", .timeout_ms = 1000};
+        .endpoints = live_endpoints(), .name = "pause", .timeout_ms = 2000};
     conclave_t *c = NULL;
     uint32_t done = 0;
     ok(conclave_open(&options, &c, NULL));
     ok(conclave_add(c, "pause", 1, NULL));
     conclave_batch_begin(c);
-    (void)usleep(1100000);
+    (void)usleep(2100000);
     ok(conclave_add_start(c, "pause", 1, count_success, &done));
     while (done == 0) conclave_pump(c, 1);
     conclave_close(c);

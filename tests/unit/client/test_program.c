@@ -32,7 +32,7 @@
 #define UNTIL(condition)                                                                           \
     while (!(condition)) usleep(1000)
 
-#if defined(__SANITIZE_THREAD__) || defined(__SANITIZE_ADDRESS__)
+#ifdef LIVE_SANITIZED
 #define SKIP_IF_SANITIZED() skip() // their own locks and stacks do not survive this
 #else
 #define SKIP_IF_SANITIZED() (void)0

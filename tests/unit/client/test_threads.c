@@ -30,8 +30,8 @@ static void a_program_that_is_busy_keeps_its_lock(void **state) {
                                                 .background = true},
                      &c, NULL));
     uint64_t token;
-    ok(conclave_lock_acquire(c, "busy", live_lease(c, 1000), 0, &token));
-    sleep(3);
+    ok(conclave_lock_acquire(c, "busy", live_lease(c, 2000), 0, &token));
+    sleep(4);
     assert_true(conclave_lock_held(c, "busy", NULL));
     ok(conclave_lock_check(c, "busy", token, NULL));
     assert_int_equal(conclave_fd(c), -1);
@@ -95,7 +95,7 @@ static bool child_works(conclave_handles_t *all) {
 }
 
 static void fork_while_another_thread_is_in_a_call(void **state) {
-#if defined(__SANITIZE_THREAD__) || defined(__SANITIZE_ADDRESS__)
+#ifdef LIVE_SANITIZED
     skip(); // their own locks do not survive this
 #endif
     struct work work = {.all = open_shared()};

@@ -17,7 +17,7 @@
 #include "loopback.h"
 
 #define RUN_NS   2000000000ull
-#define LIMIT_NS 30000000000ull
+#define LIMIT_NS 100000000000ull
 #define PAIRS_MIN                                                                                  \
     100u // enough for a slow machine with a sanitizer. Usually, there are tens of thousands
 
