@@ -45,8 +45,9 @@ if meson.is_subproject()
 endif
 
 if get_option('fuzz')
-  # Every library needs coverage for libFuzzer. The programs in tests/fuzz contain its main().
-  add_project_arguments('-fsanitize=fuzzer-no-link', language: 'c')
+  # The libraries need coverage for libFuzzer. The programs in tests/fuzz contain its main().
+  add_project_arguments('-fsanitize=fuzzer-no-link',
+    '-fsanitize-coverage-ignorelist=' + meson.current_source_dir() / 'tests/fuzz/uncovered.txt', language: 'c')
   add_project_link_arguments('-fsanitize=fuzzer-no-link', language: 'c')
 endif
 

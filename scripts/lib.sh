@@ -30,19 +30,25 @@ show_progress() {
     done
 }
 
+# configure DIR [MESON-OPTION...]: does nothing if DIR is configured already.
+configure() {
+    local dir=$1
+    shift
+    [ ! -f "$dir/build.ninja" ] || return 0
+    say "configuring $dir"
+    if ! meson setup "$dir" "$@" > "$dir.log" 2>&1; then
+        tail -n 20 "$dir.log" >&2
+        die "meson could not configure $dir: see the lines above; the whole output is in $dir.log"
+    fi
+}
+
 # build [DIR] [MESON-OPTION...]: configures DIR if that has not been done, then compiles what has changed. The
 # variable build_targets can name the targets; by default it builds all.
 build() {
     local dir=${1:-$BUILD_DIR}
     [ $# -gt 0 ] && shift
     local started=$SECONDS
-    if [ ! -f "$dir/build.ninja" ]; then
-        say "configuring $dir"
-        if ! meson setup "$dir" "$@" > "$dir.log" 2>&1; then
-            tail -n 20 "$dir.log" >&2
-            die "meson could not configure $dir: see the lines above; the whole output is in $dir.log"
-        fi
-    fi
+    configure "$dir" "$@"
     say "compiling $dir"
     # shellcheck disable=SC2086 # a list of names
     if ! (set -o pipefail; NINJA_STATUS='[%f of %t] ' ninja -C "$dir" ${build_targets:-} 2>&1 | tee "$dir.log" | show_progress); then
@@ -50,4 +56,12 @@ build() {
         die "$dir could not be compiled: see the lines above; the whole output is in $dir.log"
     fi
     say "${DIM}done in $((SECONDS - started)) s${PLAIN}"
+}
+
+# The second build of the tests: clang with AddressSanitizer, UBSan and libFuzzer, and flags that compile quickly.
+build_sanitized() {
+    local linker=bfd
+    if command -v ld.lld > /dev/null; then linker=lld; fi
+    CC=clang CC_LD=$linker build build-sanitized -Dfuzz=true -Dbench=false -Db_sanitize=address,undefined \
+        -Db_lundef=false -Db_pie=false -Doptimization=1 -Ddebug=false -Dc_args=-gline-tables-only
 }

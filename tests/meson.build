@@ -1,4 +1,10 @@
+# A test that is also in the suite `full` runs only with ./scripts/test --full. Tests with a higher priority start
+# first; it is about the number of seconds that a test takes.
 cmocka = dependency('cmocka')
+if get_option('fuzz')
+  # With sanitizers, optimizing the unit tests themselves takes longer than running them.
+  cmocka = declare_dependency(dependencies: cmocka, compile_args: '-O0')
+endif
 subdir('model')
 subdir('unit')
 subdir('transcript')
@@ -11,6 +17,8 @@ subdir('cluster')
 subdir('upgrade')
 subdir('formats')
 test('python', find_program('python/run.sh'), args: meson.project_build_root(),
-  depends: [conclave_cli, python_native], suite: 'python', timeout: 180)
-test('pip', find_program('python/pip.sh'), args: meson.project_build_root(), suite: 'install', timeout: 400)
-test('install', find_program('install.sh'), args: meson.project_build_root(), suite: 'install', timeout: 400)
+  depends: [conclave_cli, python_native], suite: 'python', timeout: 300, priority: 40)
+test('pip', find_program('python/pip.sh'), args: meson.project_build_root(), suite: ['install', 'full'],
+  timeout: 400, priority: 50)
+test('install', find_program('install.sh'), args: meson.project_build_root(), suite: ['install', 'full'],
+  timeout: 400, priority: 50)

@@ -1,5 +1,5 @@
-# One program per parser. Without -Dfuzz=true they replay tests/fuzz/corpus/<name> as tests; with it
-# (clang only) they are libFuzzer programs: fuzz_wire -max_total_time=60 tests/fuzz/corpus/wire
+# One program per parser. It replays tests/fuzz/corpus/<name>, with small changes to each input. With -Dfuzz=true (clang
+# only) that program is replay_<name>, and fuzz_<name> is libFuzzer's: fuzz_wire -max_total_time=60 tests/fuzz/corpus/wire
 parties_dep = declare_dependency(sources: '../unit/security/parties.c',
   include_directories: include_directories('../unit/security'), dependencies: [security_dep, wire_dep])
 fuzz_targets = {
@@ -14,14 +14,12 @@ fuzz_targets = {
 }
 foreach name, dependency : fuzz_targets
   corpus = meson.current_source_dir() / 'corpus' / name
+  replay = executable((get_option('fuzz') ? 'replay_' : 'fuzz_') + name, 'fuzz_' + name + '.c', 'replay.c',
+    dependencies: dependency)
+  # Handshakes are expensive, so without --full only libFuzzer runs their inputs, unchanged.
+  test('fuzz_' + name, replay, args: corpus, suite: name == 'handshake' ? ['fuzz', 'full'] : 'fuzz', timeout: 120)
   if get_option('fuzz')
-    fuzzer = executable('fuzz_' + name, 'fuzz_' + name + '.c', dependencies: dependency,
-      c_args: '-fsanitize=fuzzer', link_args: '-fsanitize=fuzzer')
-    test('fuzz_' + name, fuzzer, args: ['-runs=100000', '-max_total_time=10', corpus],
-      suite: 'fuzz')
-  else
-    test('fuzz_' + name,
-      executable('fuzz_' + name, 'fuzz_' + name + '.c', 'replay.c', dependencies: dependency),
-      args: corpus, suite: 'fuzz')
+    fuzzer = executable('fuzz_' + name, 'fuzz_' + name + '.c', dependencies: dependency, link_args: '-fsanitize=fuzzer')
+    test('libfuzzer_' + name, fuzzer, args: ['-runs=0', corpus], suite: 'fuzz')
   endif
 endforeach

@@ -9,11 +9,14 @@ sim = executable('sim', 'main.c', 'sim_runs.c', 'sim_shrink.c', 'sim_world.c', '
   'scenario_snapshot.c', 'scenario_wal.c', 'scenario_disks.c', 'scenario_set_back.c', 'scenario_lock.c', 'scenario_service.c', 'scenario_engine.c', 'scenario_handover.c', 'scenario_members.c', '../disk/durable_names.c',
   link_args: '-Wl,--wrap=wire_request_is_of,--wrap=gate_seal,--wrap=gate_receive,--wrap=gate_admits_plain',
   link_with: checkers, include_directories: [inc_test_disk], dependencies: [model_dep, node_dep, engine_dep, salvage_dep])
-# About 40 s on one core. Sanitizers make each life five times slower.
-seeds = get_option('b_sanitize') == 'none' ? '900' : '100'
-test('sim', sim, args: ['--seeds', seeds], suite: 'sim', timeout: 480)
+# A hundred lives take about 6 s on one core. Sanitizers make each life five times slower.
+first = get_option('b_sanitize') == 'none' ? 300 : 20
+last = get_option('b_sanitize') == 'none' ? 900 : 100
+test('sim', sim, args: ['--seeds', first.to_string()], suite: 'sim', timeout: 480, priority: 20)
+test('sim_more', sim, args: ['--seeds', (last - first).to_string(), '--from', (first + 1).to_string()],
+  suite: ['sim', 'full'], timeout: 480, priority: 40)
 # Each scenario reproduces the situation of a published bug (scenario.h).
-test('scenarios', sim, args: '--scenarios', suite: 'sim', timeout: 240)
+test('scenarios', sim, args: '--scenarios', suite: 'sim', timeout: 240, priority: 10)
 # Seeds that once broke a rule.
 test('sim_regressions', sim, args: ['--regressions', files('regressions.txt')], suite: 'sim', timeout: 120)
 # The same seed must give the same life.
