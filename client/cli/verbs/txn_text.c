@@ -219,8 +219,8 @@ static bool read_conditions(struct reader *reader) {
 
 bool txn_text_read(struct txn_text *text, const struct tokens *tokens, bool hex) {
     *text = (struct txn_text){0};
-    struct reader reader = {
-        .text = text, .at = tokens->list, .end = tokens->list + tokens->count, .hex = hex};
+    struct reader reader = {.text = text, .at = tokens->list, .end = tokens->list, .hex = hex};
+    if (tokens->count > 0) reader.end += tokens->count; // an empty list is NULL
     if (take_word(&reader, "if") && !read_conditions(&reader)) return false;
     (void)take_word(&reader, "then");
     if (!read_actions(&reader, text->thens, &text->then_count)) return false;
