@@ -198,7 +198,8 @@ static void round_of(struct side *side, uint32_t lost_of_10) {
         if (draw(10) < lost_of_10 || answer.sequence != w->sequence) continue;
         hear(w, &answer);
         w->sequence++;
-        assert_true(ask(&sides[draw(NODES)], answer.endpoint, w, draw(50) * 1000000ull));
+        uint64_t wait_ns = draw(50) * 1000000ull; // compilers evaluate arguments in any order
+        assert_true(ask(&sides[draw(NODES)], answer.endpoint, w, wait_ns));
     }
 }
 
