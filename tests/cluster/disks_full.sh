@@ -12,7 +12,7 @@ for i in 1 2 3; do small_disk $i 48; done
 cluster_start 1 2 3
 cluster_wait_leader
 lease=$(conclave lease grant 10m)
-start_in_net "$BIN/client/conclave" lock job --ttl 30s > "$CLUSTER_DIR/holder.log" 2>&1
+start_in_net "$BIN/client/conclave" lock job --ttl 10s > "$CLUSTER_DIR/holder.log" 2>&1
 holder=$!
 eventually "the lock" grep -q '^[0-9]' "$CLUSTER_DIR/holder.log"
 for i in 1 2 3; do fill_disk $i; done
@@ -24,6 +24,7 @@ names_all_disks() { [ "$(conclave status 2>&1 | grep -c 'The disk of node . is f
 eventually "status to name the disks" names_all_disks
 eventually "status --check to report a problem" ends_with 15 'is full' conclave status --check
 eventually "the log to name the disk" grep -q 'the disk of .* is full' "$CLUSTER_DIR/node1.log"
+full_since=$SECONDS
 
 say "3,000 renewals, each with a write of its own, use the log several times"
 for _ in $(seq 3000); do echo "lease keepalive --once $lease"; done | conclave shell > /dev/null 2> "$CLUSTER_DIR/said"
@@ -35,6 +36,7 @@ say "values of the same size that cannot be packed replace the others, several t
 for _ in 1 2 3 4; do put_values 3000 > "$CLUSTER_DIR/puts" 2>&1 || true; done
 [ "$(grep -c version= "$CLUSTER_DIR/puts")" -ge 2998 ] || die "$(grep -v -m1 version= "$CLUSTER_DIR/puts")"
 for i in 1 2 3; do [ "$(counter $i node.snapshots_failed)" = 0 ] || die "a snapshot has failed on node $i"; done
+while [ $((SECONDS - full_since)) -le 10 ]; do sleep 0.5; done # only renewals keep the lock for longer
 kill $holder || die "the lock is lost: $(cat "$CLUSTER_DIR/holder.log")"
 wait $holder || true
 [ "$(holder_token job)" = 0 ] || die "the lock was not released"
