@@ -52,8 +52,16 @@ static bool is_offered(enum conclave_operation operation) {
     return false;
 }
 
+// The protocol has these fields, but only the library fills them: a holder's note, and a lost leader.
+static bool has_private_field(const struct conclave_request *request) {
+    if (request->operation == CONCLAVE_OP_NODE_STATUS) return request->token != 0;
+    return request->value_length != 0 && (request->operation == CONCLAVE_OP_LEASE_GRANT ||
+                                          request->operation == CONCLAVE_OP_LEASE_KEEPALIVE);
+}
+
 static bool is_sound(const struct conclave_request *request) {
-    if (!SIZED_FITS(request) || !is_offered(request->operation)) return false;
+    if (!SIZED_FITS(request) || !is_offered(request->operation) || has_private_field(request))
+        return false;
     if (request->name_length > CONCLAVE_NAME_MAX) return false;
     if (request->name_length && (!request->name || memchr(request->name, 0, request->name_length)))
         return false;
