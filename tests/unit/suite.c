@@ -21,7 +21,7 @@ int main(int argc, char **argv) {
     static char filter[200];
     const char *wanted = getenv("TEST_CASE");
     if (wanted != NULL && wanted[0] != '\0') {
-        (void)snprintf(filter, sizeof filter, "test_%s", wanted);
+        (void)snprintf(filter, sizeof filter, "*%s", wanted);
         cmocka_set_test_filter(filter);
     }
     for (const struct suite *suite = suites; suite != NULL; suite = suite->next) {

@@ -2,7 +2,7 @@
 //
 //   build/tests/unit/raft/unit_raft                 lists the suites
 //   build/tests/unit/raft/unit_raft raft_append     runs one
-//   TEST_CASE='completion_*' unit_raft raft_append  runs only the functions test_completion_*
+//   TEST_CASE='completion_*' unit_raft raft_append  runs only the functions whose names end like that
 //
 // A process runs one suite, so suites can't disturb each other.
 #ifndef TESTS_SUITE_H
