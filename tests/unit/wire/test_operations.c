@@ -13,12 +13,13 @@ enum run { RUNS_IN_SESSION, RUNS_DIRECTLY, RUNS_AS_QUERY, RUNS_IN_NODE };
 static const struct row {
     uint16_t op;
     enum run run;
+    const char *text; // of the columns after `run`
 } rows[] = {
 #define IN_SESSION(...)                                               RUNS_IN_SESSION
 #define DIRECT(function)                                              RUNS_DIRECTLY
 #define QUERY(...)                                                    RUNS_AS_QUERY
 #define IN_NODE                                                       RUNS_IN_NODE
-#define OPERATION(symbol, number, name, feature, served_by, run, ...) {symbol, run},
+#define OPERATION(symbol, number, name, feature, served_by, run, ...) {symbol, run, #__VA_ARGS__},
 #include "operations.def"
 };
 
@@ -76,6 +77,28 @@ static void later_fields_are_optional_and_newer(void **state) {
     }
 }
 
+// Without the column, the name would be in the space of locks, where other permissions apply.
+static void a_name_has_a_stated_space(void **state) {
+    EACH_ROW(row) {
+        bool named = (wire_operation(row->op)->must & WIRE_FIELD_NAME) != 0;
+        DEMAND(row, !named || strstr(row->text, ".space") != NULL);
+    }
+}
+
+static void a_retry_keeps_the_value_of_the_answer(void **state) {
+    EACH_ROW(row) {
+        const struct wire_operation *o = wire_operation(row->op);
+        DEMAND(row, o->retry != WIRE_RETRY_NUMBERS || o->tells.value == TELL_NOTHING ||
+                        o->tells.value == TELL_NAME);
+    }
+}
+
+static void no_operation_is_added_to_the_first_release(void **state) {
+    uint32_t original = 0;
+    EACH_ROW(row) original += wire_operation(row->op)->feature == FEATURE_ORIGINAL;
+    assert_int_equal(original, 40); // a new operation needs a feature of its own
+}
+
 static void a_number_without_a_row_is_not_vital(void **state) {
     assert_true(wire_op_is_vital(WIRE_OP_RELEASE));
     for (uint32_t op = 0; op <= UINT16_MAX; op++)
@@ -88,6 +111,9 @@ SUITE(operations) {
         cmocka_unit_test(the_machine_has_a_function_for_what_it_serves),
         cmocka_unit_test(no_permission_goes_unchecked),
         cmocka_unit_test(later_fields_are_optional_and_newer),
+        cmocka_unit_test(a_name_has_a_stated_space),
+        cmocka_unit_test(a_retry_keeps_the_value_of_the_answer),
+        cmocka_unit_test(no_operation_is_added_to_the_first_release),
         cmocka_unit_test(a_number_without_a_row_is_not_vital),
     };
     return cmocka_run_group_tests_name("operations", tests, NULL, NULL);
