@@ -123,11 +123,19 @@ void audit_text(const struct node_audit *record, char *text, size_t bytes) {
     }
     say(&line, "audit: ");
     say_who(&line, record);
-    if (op == 0) say_denial(&line, record);
-    if (takes) say(&line, ": ");
-    if (takes) say_taken(&line, record);
-    if (op == WIRE_OP_ACCESS_CHANGE) say_access(&line, record);
-    if (op == WIRE_OP_MEMBER_CHANGE) say_members(&line, record);
-    if (op == WIRE_OP_LEASE_REVOKE)
+    if (op == 0) {
+        say_denial(&line, record);
+    } else if (takes) {
+        say(&line, ": ");
+        say_taken(&line, record);
+    } else if (op == WIRE_OP_ACCESS_CHANGE) {
+        say_access(&line, record);
+    } else if (op == WIRE_OP_MEMBER_CHANGE) {
+        say_members(&line, record);
+    } else if (op == WIRE_OP_LEASE_REVOKE) {
         say(&line, " revoked lease %" PRIu64 " of another identity", record->request.lease);
+    } else { // any other operation whose row says AUDITED
+        say(&line, " ran %s %s", wire_operation_name(op),
+            quote(&line, record->text, record->request.name_length));
+    }
 }
