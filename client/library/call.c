@@ -59,14 +59,21 @@ static bool has_private_field(const struct conclave_request *request) {
                                           request->operation == CONCLAVE_OP_LEASE_KEEPALIVE);
 }
 
+// In the protocol, the space and the mode share one field.
+static bool takes_space(const struct conclave_request *request) {
+    const struct wire_operation *row = wire_operation((uint16_t)request->operation);
+    return row->space == WIRE_IN_MODE || row->names == WIRE_CLAIM_PREFIX;
+}
+
 static bool is_sound(const struct conclave_request *request) {
     if (!SIZED_FITS(request) || !is_offered(request->operation) || has_private_field(request))
         return false;
+    if ((takes_space(request) ? request->mode : request->space) != 0) return false;
     if (request->name_length > CONCLAVE_NAME_MAX) return false;
     if (request->name_length && (!request->name || memchr(request->name, 0, request->name_length)))
         return false;
-    return (request->value || request->value_length == 0) && request->mode <= UINT8_MAX &&
-           request->count <= UINT16_MAX &&
+    return (request->value || request->value_length == 0) &&
+           (request->mode | request->space) <= UINT8_MAX && request->count <= UINT16_MAX &&
            (request->txn != NULL) == (request->operation == CONCLAVE_OP_TXN) &&
            (request->endpoint == 0 || wire_op_is_local((uint16_t)request->operation));
 }
@@ -109,7 +116,7 @@ enum conclave_status conclave_call(conclave_t *handle, const struct conclave_req
     if (request->value_length > CONCLAVE_VALUE_MAX) return CONCLAVE_TOO_LARGE;
     struct engine_call call = {
         .op = (uint16_t)request->operation,
-        .mode = (uint8_t)request->mode,
+        .mode = (uint8_t)(request->mode | request->space),
         .count = (uint16_t)request->count,
         .endpoint = request->endpoint,
         .name = request->name_length ? request->name : "",

@@ -69,10 +69,8 @@ struct conclave_txn; // conclave/keys.h
 struct conclave_request {
     size_t size;        // see "Structs" in conclave.h
     uint32_t operation; // enum conclave_operation
-    union {
-        uint32_t mode;
-        uint32_t space; // enum conclave_space
-    };
+    uint16_t mode;
+    uint16_t space;   // enum conclave_space. Only for the operations that list it
     const char *name; // must not contain a zero byte, because results have their names as C strings
     size_t name_length;
     const void *value;
@@ -101,7 +99,8 @@ struct conclave_request {
 
 // Starts the operation, like a _start function, and copies all that the request points to. CONCLAVE_OK:
 // `done` will receive the result. Otherwise `done` is never called: CONCLAVE_BAD_REQUEST (the operation is
-// unknown, or a field is missing, out of range or not expected), _TOO_LARGE (the value is too long), _LIMIT.
+// unknown, or a field is missing, out of range or not expected), _TOO_LARGE (the value is too long), or
+// what the _start function of the operation returns, such as _LIMIT, _BUSY, _OTHER_THREAD or _CLOSED.
 enum conclave_status conclave_call(conclave_t *handle, const struct conclave_request *request,
                                    conclave_done_fn done, void *context)
     CONCLAVE_SIZED(conclave_call);

@@ -152,6 +152,8 @@ static void bad_requests_are_not_started(void **state) {
         {.operation = CONCLAVE_OP_PUT, NAME("k"), .endpoint = 1},
         {.operation = CONCLAVE_OP_GET, NAME("k")},
         {.operation = CONCLAVE_OP_TXN},
+        {.operation = CONCLAVE_OP_PUT, NAME("k"), .space = CONCLAVE_SPACE_KEY},
+        {.operation = CONCLAVE_OP_GET, NAME("k"), .mode = CONCLAVE_SPACE_KEY},
         {.operation = CONCLAVE_OP_LEASE_GRANT, .ttl_ms = 60000, VALUE("a note, as bytes")},
         {.operation = CONCLAVE_OP_LEASE_KEEPALIVE, .lease = 1, VALUE("a note, as bytes")},
         {.operation = CONCLAVE_OP_NODE_STATUS, .token = 1},
