@@ -31,7 +31,7 @@ MODULES: dict[str, tuple[str, str]] = {
                          "watch.h", "include"),
     "base": ("base.h clocks.h conclave_random.h logging.h standard_files.h", ""),
     "protocol/wire": ("address.h conclave_wire.h conclave_ops.h feature_levels.h members.h operations.h path.h "
-                      "wire.h", ""),
+                      "operations.def wire.h", ""),
     "protocol/names": ("names.h", "protocol/wire"),
     "security": ("acceptor.h authority.h cleanup.h dialer.h handshake.h", "protocol/wire"),
     "consensus/containers": ("carve.h index.h pack.h pool.h tree.h wheel.h", "protocol/wire"),
@@ -85,7 +85,7 @@ MODULES: dict[str, tuple[str, str]] = {
 
 def headers_included(source: str) -> list[str]:
     text = (ROOT / source).read_text(encoding="utf-8")
-    return re.findall(r'^\s*#\s*include\s+"([^"]+)"', text, re.M)
+    return re.findall(r'^\s*#\s*include\s*["<]([^">]+)[">]', text, re.M)
 
 
 def module_of(source: str, include: str, headers: list[str]) -> str | None:
@@ -94,7 +94,7 @@ def module_of(source: str, include: str, headers: list[str]) -> str | None:
     beside = posixpath.normpath(f"{folder}/{include}")
     if beside in headers:
         return posixpath.dirname(beside)
-    found = [h for h in headers if h.endswith(f"/{include}")]
+    found = [h for h in headers if f"/{h}".endswith(f"/{include}")]
     usable = [h for h in found if str(PurePosixPath(h).parent) in MODULES[folder][1].split()]
     return str(PurePosixPath((usable or found)[0]).parent) if found else None
 
@@ -133,9 +133,9 @@ def upward_includes(source: str, headers: list[str]) -> list[str]:
 
 
 def main() -> int:
-    listed = subprocess.run(["git", "ls-files", "*.c", "*.h"], cwd=ROOT, capture_output=True, text=True,
-                            check=True).stdout.split()
-    headers = [f for f in listed if f.endswith(".h")]
+    command = ["git", "ls-files", "--cached", "--others", "--exclude-standard", "*.c", "*.cc", "*.h", "*.def"]
+    names = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout.split()
+    headers = listed = [name for name in names if (ROOT / name).is_file()]  # any of them could be included
     product = [f for f in listed if f.split("/")[0] in {name.split("/")[0] for name in MODULES}]
     strangers = sorted({str(PurePosixPath(f).parent) for f in product} - set(MODULES))
     found = [f"{folder} is not in scripts/modules.py" for folder in strangers]
