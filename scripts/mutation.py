@@ -36,9 +36,13 @@ class Mutant:
 def fields_of(path: Path) -> list[tuple[int, str, str]]:
     """Line number, key and value of each field. The key of a heading is "[", and its value is the rest of the line."""
     found: list[tuple[int, str, str]] = []
-    for number, line in enumerate(path.read_text(encoding="utf-8-sig").splitlines(), 1):
+    try:
+        lines = path.read_text(encoding="utf-8-sig").splitlines()
+    except UnicodeDecodeError as error:
+        raise MutantError(f"{path} is not in UTF-8: save it again with that encoding") from error
+    for number, line in enumerate(lines, 1):
         key, colon, value = line.partition(":")
-        if not line.strip() or line.startswith("#"):
+        if not line.strip() or re.match(r"#|\s+# ", line):
             continue
         if line[0].isspace() and found:
             first, key, value = found.pop()
@@ -78,7 +82,7 @@ def read_layer(path: Path) -> list[Mutant]:
 def read_mutants(directory: Path) -> list[Mutant]:
     """All mutants, sorted by name."""
     by_name: dict[str, Mutant] = {}
-    for path in sorted(directory.glob("*.txt")):
+    for path in sorted(directory.glob("*.[tT][xX][tT]")):
         for mutant in read_layer(path):
             if by_name.setdefault(mutant.name, mutant) is not mutant:
                 raise MutantError(f"{path}: the name {mutant.name} is used twice")
@@ -160,6 +164,8 @@ class Product:
             source = self.files[path]
             begin, end = source.spans[first][0], source.spans[first + len(Source(edit.find).words) - 1][1]
             text = texts.get(path, source.text)
+            if Source(edit.replace).words == Source(edit.find).words:
+                raise MutantError(f"{mutant.name} (tests/mutants/{mutant.layer}.txt) replaces some code by itself")
             texts[path] = text[:begin] + edit.replace + text[end:]
         return texts
 
