@@ -12,6 +12,7 @@
 #ifndef CONCLAVE_STORE_INTERNAL_H
 #define CONCLAVE_STORE_INTERNAL_H
 
+#include "base.h"
 #include "disk.h"
 #include "store.h"
 #include "wal_format.h"
@@ -222,7 +223,7 @@ struct store {
 #define STORE_COUNT(store, name, n) ((store)->counters[STORE_COUNT_##name] += (n))
 
 static inline uint64_t store_padded(uint64_t bytes) {
-    return (bytes + STORE_BLOCK - 1) & ~(uint64_t)(STORE_BLOCK - 1);
+    return ROUND_UP(bytes, STORE_BLOCK);
 }
 uint32_t store_crc(const void *bytes, uint32_t length);
 void store_finish(struct store *store, struct store_request *request, int32_t status);

@@ -8,6 +8,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "base.h"
+
 // Requests read the tables at random places. With huge pages, each such read misses one cache less.
 #define HUGE_PAGE_BYTES (2u << 20)
 
@@ -33,7 +35,7 @@ static void *add_block(struct node_memory *memory, void *start, size_t mapped, c
 void *node_memory_take(struct node_memory *memory, size_t bytes, char error[256]) {
     struct node_lender *lender = memory->lender;
     size_t page = lender == NULL && bytes >= HUGE_PAGE_BYTES ? HUGE_PAGE_BYTES : 4096u;
-    size_t rounded = (bytes + page - 1) & ~(page - 1);
+    size_t rounded = ROUND_UP(bytes, page);
     void *block = lender != NULL ? lender->lend(lender, rounded) : allocate_zeroed(rounded, page);
     return add_block(memory, block, 0, error);
 }
@@ -41,7 +43,7 @@ void *node_memory_take(struct node_memory *memory, size_t bytes, char error[256]
 void *node_memory_reserve(struct node_memory *memory, size_t bytes, bool huge, char error[256]) {
     if (memory->lender != NULL || bytes < HUGE_PAGE_BYTES)
         return node_memory_take(memory, bytes, error);
-    bytes = (bytes + HUGE_PAGE_BYTES - 1) / HUGE_PAGE_BYTES * HUGE_PAGE_BYTES;
+    bytes = ROUND_UP(bytes, HUGE_PAGE_BYTES);
     void *block = mmap(NULL, bytes, PROT_READ | PROT_WRITE,
                        MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
     if (block == MAP_FAILED) return add_block(memory, NULL, 0, error);
