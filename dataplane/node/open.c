@@ -61,7 +61,6 @@ bool stage_consensus_create(struct stage_consensus *stage, const struct node_opt
                             char error[256]) {
     struct core *core = &stage->core;
     core_create(core, o);
-    stage->secure = o->security.secrets != NULL;
     void *memory = node_memory_reserve(&core->memory, machine_bytes(&o->limits), true, error);
     if (memory == NULL) return false;
     stage->machine = machine_create(memory, &o->limits);

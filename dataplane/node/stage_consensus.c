@@ -69,7 +69,7 @@ uint32_t stage_consensus_poll(struct stage_consensus *stage, uint64_t now_ns) {
     if (received > 0 && stage->core.options.clock != NULL)
         set_clock(stage, stage->core.options.clock(stage->core.options.clock_context));
     work += received + step_raft(stage);
-    if (stage->secure) comms_tell_gate_who_leads(stage->comms);
+    if (stage->core.options.security.secrets != NULL) comms_tell_gate_who_leads(stage->comms);
     if (tracer_is_open(stage->tracer)) tracer_stepped(stage->tracer);
     service_stepped(stage->service);
     send_raft_messages(stage); // before this node's own write begins (thesis 10.2.1)

@@ -43,7 +43,6 @@ struct stage_consensus {
     struct snapshots *snapshots;
     struct membership *membership;
     struct service *service;
-    bool secure;
     _Atomic uint32_t transfer_to; // another thread asks for a leadership transfer. 0: no
     struct core core;
     struct consensus_inbox inbox;
