@@ -36,6 +36,7 @@ MODULES: dict[str, tuple[str, str]] = {
     "security": ("acceptor.h authority.h cleanup.h dialer.h handshake.h handshake_queue.h keeper.h key_text.h "
                  "summary.h", "protocol/wire"),
     "monitor/health": ("health.h", "protocol/wire"),
+    "monitor/view": ("view.h", "protocol/wire monitor/health"),
     "consensus/containers": ("carve.h index.h pack.h pool.h tree.h wheel.h", "protocol/wire"),
     "consensus/raft": ("raft.h", "protocol/wire"),
     "consensus/machine": ("machine.h journal.h", "protocol/wire"),

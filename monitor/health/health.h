@@ -22,11 +22,11 @@ struct health_node { // the caller owns the texts
     uint16_t id; // 0: not known
     bool named;  // by the user, so it must answer even if its leader says that it works
     enum health_answer answer;
-    const char *failure;  // why the handshake with a silent node has failed. NULL: it has not
-    const char *settings; // NULL: not known
-    const char *links;    // NULL or "": it has none
-    bool denies_settings; // to this caller
-    struct wire_report report;
+    const char *failure;       // why the handshake with a silent node has failed. NULL: it has not
+    const char *settings;      // NULL: not known
+    const char *links;         // NULL or "": it has none
+    bool denies_settings;      // to this caller
+    struct wire_report report; // zeros where nothing is known
 };
 
 #define HEALTH_NODES_MAX 24u // all members, and nine endpoints that are none of them

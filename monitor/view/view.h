@@ -1,0 +1,19 @@
+// A cluster and its health as one JSON document. The status port serves it, and the web page and
+// `conclave top` show it. docs/operating/monitoring.md describes its fields.
+#ifndef CONCLAVE_VIEW_H
+#define CONCLAVE_VIEW_H
+
+#include <jansson.h>
+
+#include "health.h"
+
+// The functions return a new value, or NULL if there is not enough memory.
+
+// `names`: the names of locks may be shown.
+json_t *view_cluster(const struct health_cluster *cluster, bool names);
+json_t *view_finding(const struct health_finding *finding);
+// Any bytes as a string. Control characters become \xNN, and so do all bytes above 127 unless the text is
+// UTF-8.
+json_t *view_text(const void *bytes, size_t length);
+
+#endif
