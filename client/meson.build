@@ -87,10 +87,10 @@ cli_sources = cli_text_sources + guard_decision_sources + files('cli/main.c',
   'cli/base/verb.c', 'cli/guard/descendants.c', 'cli/guard/guard.c', 'cli/guard/hold.c', 'cli/guard/hold_acquire.c',
   'cli/guard/hold_command.c', 'cli/guard/hold_watch.c', 'cli/guard/resignation.c',
   'cli/verbs/access.c', 'cli/verbs/addresses.c', 'cli/verbs/claims.c', 'cli/verbs/counters.c', 'cli/verbs/decide.c',
-  'cli/verbs/elect.c', 'cli/verbs/fanout.c', 'cli/verbs/findings.c', 'cli/verbs/get.c', 'cli/verbs/health.c',
+  'cli/verbs/elect.c', 'cli/verbs/fanout.c', 'cli/verbs/get.c', 'cli/verbs/survey.c', 'cli/verbs/survey_status.c',
   'cli/verbs/holder.c', 'cli/verbs/leader.c', 'cli/verbs/lease.c', 'cli/verbs/listing.c', 'cli/verbs/lock.c',
   'cli/verbs/member.c', 'cli/verbs/shared_secret.c', 'cli/verbs/places.c', 'cli/verbs/put.c', 'cli/verbs/status.c', 'cli/verbs/trace.c',
-  'cli/verbs/access_change.c', 'cli/verbs/revoke.c', 'cli/verbs/links.c',
+  'cli/verbs/access_change.c', 'cli/verbs/revoke.c',
   'cli/verbs/txn.c', 'cli/verbs/watch.c', 'cli/shell/input.c', 'cli/shell/shell.c', 'cli/shell/worker.c')
 # The parts of `conclave tune` that make no system call.
 tune_pure_sources = files('cli/tune/text.c', 'cli/tune/formats.c', 'cli/tune/report.c', 'cli/tune/layout.c',
@@ -112,7 +112,7 @@ endif
 if server or (not meson.is_subproject() and cli_deps[0].found() and cli_deps[1].found())
   conclave_cli = executable('conclave', cli_sources, include_directories: inc_cli,
     c_args: '-DCONCLAVE_VERSION="' + meson.project_version() + '"', install: true,
-    dependencies: [cli_deps, names_dep,
+    dependencies: [cli_deps, names_dep, view_dep,
       declare_dependency(link_with: conclave_announce, include_directories: inc_announce)])
   install_data('../scripts/completion.bash', rename: 'conclave',
     install_dir: get_option('datadir') / 'bash-completion/completions')

@@ -79,7 +79,8 @@ MODULES: dict[str, tuple[str, str]] = {
     "client/recipes": ("", f"{PUBLIC} client/library"),
     "client/cli/base": ("cli.h", PUBLIC),
     "client/cli/guard": ("hold.h", f"{PUBLIC} client/announce client/cli/base"),
-    "client/cli/verbs": ("verbs.h", f"{PUBLIC} protocol/names client/announce client/cli/base client/cli/guard"),
+    "client/cli/verbs": ("verbs.h", f"{PUBLIC} protocol/wire protocol/names monitor/health monitor/view "
+                                    "client/announce client/cli/base client/cli/guard"),
     "client/cli/shell": ("shell.h", "client/cli/base client/cli/verbs"),
     "client/cli/tune": ("tune.h", "client/cli/base protocol/wire dataplane/daemon"),
     "client/cli/offline": ("offline.h", f"{PUBLIC} client/cli/base protocol/wire security storage dataplane/daemon "

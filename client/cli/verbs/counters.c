@@ -1,7 +1,7 @@
 // conclave counters: every node's named counters.
 #include <stdio.h>
 
-#include "fanout.h"
+#include "survey.h"
 #include "verbs.h"
 
 static const struct column columns[] = {
@@ -105,27 +105,48 @@ static void ask_for_counters(struct fanout_node *node) {
     node->open = node->status == CONCLAVE_OK;
 }
 
+struct counters_options {
+    bool zeros, cluster;
+};
+
+static enum exit_status ask_all_members(struct cli *cli, struct survey *survey) {
+    enum exit_status exit_status = survey_begin(survey, cli);
+    struct fanouts *fanouts = &survey->fanouts;
+    if (exit_status != EXIT_DONE) return exit_status;
+    survey_members(survey);
+    for (struct fanout *f = fanouts->list; f < fanouts->list + fanouts->count; f++)
+        for (struct fanout_node *node = f->nodes; node < f->nodes + f->count; node++)
+            if (node_answered(node)) ask_for_counters(node);
+    fanout_wait(fanouts);
+    return EXIT_DONE;
+}
+
 static int run_counters(struct cli *cli, struct args *args) {
-    bool zeros = false;
+    static struct survey survey;
+    struct fanouts *fanouts = &survey.fanouts;
+    struct counters_options options = {0};
     struct words words;
-    int ends = cli_read(cli, args, &zeros, &words);
+    int ends = cli_read(cli, args, &options, &words);
     if (ends >= 0) return ends;
-    static struct fanouts fanouts; // too large for the stack
-    int exit_status = fanout_ask(cli, &fanouts, ask_for_counters);
+    int exit_status = options.cluster ? ask_all_members(cli, &survey)
+                                      : fanout_ask(cli, fanouts, ask_for_counters);
     if (exit_status == EXIT_DONE) {
-        exit_status = fanout_reached(cli, &fanouts);
+        exit_status = fanout_reached(cli, fanouts);
         if (output_manner.format == OUTPUT_JSON) {
-            print_json(&fanouts, zeros);
+            print_json(fanouts, options.zeros);
         } else if (exit_status == EXIT_DONE) {
-            print_rows(&fanouts, zeros);
+            print_rows(fanouts, options.zeros);
         }
     }
-    fanout_close(&fanouts);
+    fanout_close(fanouts);
     return exit_status;
 }
 
 static const struct option_spec options[] = {
-    {0, "all-zero", NULL, OPTION_FLAG, 0, 0, 0, "include counters that are zero"},
+    {0, "all-zero", NULL, OPTION_FLAG, offsetof(struct counters_options, zeros), 0, 0,
+     "include counters that are zero"},
+    {0, "cluster", NULL, OPTION_FLAG, offsetof(struct counters_options, cluster), 0, 0,
+     "ask all members, not only the endpoints"},
     {0},
 };
 const struct verb verb_counters = {

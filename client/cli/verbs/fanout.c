@@ -2,57 +2,75 @@
 #include "fanout.h"
 
 #include <poll.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "addresses.h"
+static void on_status(void *context, const struct conclave_result *result) {
+    struct fanout_node *node = context;
+    node->open = false;
+    node->status = result->status;
+    if (result->node) node->node = *result->node;
+    if (result->health) node->health = *result->health;
+    if (result->release) node->release = *result->release;
+    (void)snprintf(node->links, sizeof node->links, "%s",
+                   result->value ? (const char *)result->value : "");
+}
 
-static enum exit_status open_one(struct cli *cli, const struct address_choice *choice,
-                                 uint32_t group, struct fanout_node *node) {
+void ask_for_status(struct fanout_node *node) {
+    node->status = conclave_node_status_start(node->handle, 0, on_status, node);
+    node->open = node->status == CONCLAVE_OK;
+}
+
+// ---------------------------------------------------------------- endpoints
+
+// `cluster`: only nodes of this cluster may answer. 0: any
+static enum exit_status add_node(struct cli *cli, struct fanout *fanout,
+                                 const struct address_choice *choice, uint64_t cluster) {
     struct conclave_options options = {
         .endpoints = address_chosen(choice),
-        .group = group,
+        .cluster = cluster,
+        .group = fanout->group,
         .timeout_ms = cli_timeout_ms(cli, FANOUT_TIMEOUT_MS),
         .operations = 1,
         .leases = 1,
         .locks = 1,
     };
-    node->endpoint = strdup(choice->given);
+    struct fanout_node *node = &fanout->nodes[fanout->count++];
+    *node = (struct fanout_node){
+        .endpoint = strdup(choice->given), .named = true, .status = CONCLAVE_TIMEOUT};
     if (!node->endpoint) output_no_memory();
-    node->status = CONCLAVE_TIMEOUT;
+    memcpy(node->address, choice->address, sizeof node->address);
     if (choice->silent || choice->late) return EXIT_DONE;
     // The whole list has been checked, so a bad endpoint is a name that does not resolve at the moment.
     enum exit_status opened = network_open(&cli->network, &options, &node->handle);
     return opened == EXIT_USAGE ? EXIT_DONE : opened;
 }
 
-static enum exit_status open_all(struct cli *cli, const struct address_choice *choices,
-                                 uint32_t count, struct fanout *fanout) {
-    enum exit_status exit_status = EXIT_DONE;
-    for (uint32_t i = 0; i < count && exit_status == EXIT_DONE; i++) {
-        fanout->count++;
-        exit_status = open_one(cli, &choices[i], fanout->group, &fanout->nodes[i]);
-    }
-    return exit_status;
+static void close_node(struct fanout_node *node) {
+    conclave_close(node->handle);
+    free(node->endpoint);
+    records_end(&node->records);
 }
 
-void fanout_wait(struct fanout *fanout) {
+void fanout_wait(struct fanouts *fanouts) {
     for (;;) {
-        struct pollfd fds[CONCLAVE_ENDPOINTS_MAX];
+        struct pollfd fds[CONCLAVE_GROUPS_MAX * FANOUT_NODES_MAX];
+        conclave_t *handles[CONCLAVE_GROUPS_MAX * FANOUT_NODES_MAX];
         int timeout_ms = -1;
         nfds_t open = 0;
-        for (uint32_t i = 0; i < fanout->count; i++) {
-            const struct fanout_node *node = &fanout->nodes[i];
-            if (!node->open) continue;
-            fds[open++] = (struct pollfd){.fd = conclave_fd(node->handle), .events = POLLIN};
-            int ms = conclave_timeout_ms(node->handle);
-            if (ms >= 0 && (timeout_ms < 0 || ms < timeout_ms)) timeout_ms = ms;
+        for (const struct fanout *f = fanouts->list; f < fanouts->list + fanouts->count; f++) {
+            for (const struct fanout_node *node = f->nodes; node < f->nodes + f->count; node++) {
+                if (!node->open) continue;
+                handles[open] = node->handle;
+                fds[open++] = (struct pollfd){.fd = conclave_fd(node->handle), .events = POLLIN};
+                int ms = conclave_timeout_ms(node->handle);
+                if (ms >= 0 && (timeout_ms < 0 || ms < timeout_ms)) timeout_ms = ms;
+            }
         }
         if (open == 0) return;
         (void)poll(fds, open, timeout_ms);
-        for (uint32_t i = 0; i < fanout->count; i++) {
-            if (fanout->nodes[i].open) conclave_process(fanout->nodes[i].handle);
-        }
+        for (nfds_t i = 0; i < open; i++) conclave_process(handles[i]);
     }
 }
 
@@ -67,7 +85,7 @@ static uint32_t most_groups(const struct fanout *fanout) { // that a node report
 
 enum exit_status fanout_ask(struct cli *cli, struct fanouts *fanouts,
                             void (*start)(struct fanout_node *node)) {
-    *fanouts = (struct fanouts){0};
+    fanouts->count = 0;
     uint32_t first = 0, groups = 1;
     enum exit_status exit_status = cli_open(cli); // also checks the list of endpoints
     if (exit_status == EXIT_DONE && !cli_take_group(cli, &first)) exit_status = EXIT_USAGE;
@@ -76,26 +94,22 @@ enum exit_status fanout_ask(struct cli *cli, struct fanouts *fanouts,
     while (exit_status == EXIT_DONE && fanouts->count < groups) {
         struct fanout *fanout = &fanouts->list[fanouts->count];
         fanout->group = first + fanouts->count++;
-        exit_status = open_all(cli, choices, count, fanout);
+        fanout->count = 0;
+        while (exit_status == EXIT_DONE && fanout->count < count)
+            exit_status = add_node(cli, fanout, &choices[fanout->count], 0);
         if (exit_status != EXIT_DONE) break;
         for (uint32_t i = 0; i < fanout->count; i++)
             if (fanout->nodes[i].handle) start(&fanout->nodes[i]);
-        fanout_wait(fanout);
+        if (fanouts->count == 1) fanout_wait(fanouts); // its nodes tell the number of groups
         if (!cli->group) groups = most_groups(&fanouts->list[0]);
     }
+    fanout_wait(fanouts);
     return exit_status;
 }
 
-static void close_all(struct fanout *fanout) {
-    for (uint32_t i = 0; i < fanout->count; i++) {
-        conclave_close(fanout->nodes[i].handle);
-        free(fanout->nodes[i].endpoint);
-        records_end(&fanout->nodes[i].records);
-    }
-}
-
 void fanout_close(struct fanouts *fanouts) {
-    for (uint32_t i = 0; i < fanouts->count; i++) close_all(&fanouts->list[i]);
+    for (struct fanout *f = fanouts->list; f < fanouts->list + fanouts->count; f++)
+        for (uint32_t i = 0; i < f->count; i++) close_node(&f->nodes[i]);
 }
 
 enum exit_status fanout_reached(const struct cli *cli, const struct fanouts *fanouts) {
@@ -116,4 +130,53 @@ enum exit_status fanout_reached(const struct cli *cli, const struct fanouts *fan
                      : "",
                  cli_endpoints_hint(cli));
     return EXIT_UNREACHABLE;
+}
+
+// ---------------------------------------------------------------- members
+
+static uint16_t member_at(const struct conclave_members *members, const char *address) {
+    for (uint32_t i = 0; i < members->count && address[0]; i++)
+        if (strcmp(members->list[i].address, address) == 0) return members->list[i].id;
+    return 0;
+}
+
+static void drop_former_members(struct fanout *fanout, const struct conclave_members *members) {
+    uint32_t kept = 0;
+    for (struct fanout_node *node = fanout->nodes; node < fanout->nodes + fanout->count; node++) {
+        node->member = member_at(members, node->address);
+        if (node->named || node->member != 0)
+            fanout->nodes[kept++] = *node;
+        else
+            close_node(node);
+    }
+    fanout->count = kept;
+}
+
+static bool has_member(const struct fanout *fanout, uint16_t id) {
+    for (const struct fanout_node *n = fanout->nodes; n < fanout->nodes + fanout->count; n++)
+        if (n->member == id || n->node.node == id) return true;
+    return false;
+}
+
+static void add_member(struct cli *cli, struct fanout *fanout, uint64_t cluster,
+                       const struct conclave_member *member) {
+    struct address_choice choice = {.given = member->address};
+    memcpy(choice.address, member->address, sizeof choice.address);
+    (void)add_node(cli, fanout, &choice, cluster); // without a handle, it counts as silent
+    struct fanout_node *node = &fanout->nodes[fanout->count - 1];
+    node->named = false;
+    node->member = member->id;
+    if (node->handle) ask_for_status(node);
+}
+
+void fanout_follow_members(struct cli *cli, struct fanouts *fanouts, uint64_t cluster,
+                           const struct conclave_members *members) {
+    for (struct fanout *f = fanouts->list; f < fanouts->list + fanouts->count; f++) {
+        drop_former_members(f, members);
+        for (const struct conclave_member *m = members->list; m < members->list + members->count;
+             m++)
+            if (m->address[0] && !has_member(f, m->id) && f->count < FANOUT_NODES_MAX)
+                add_member(cli, f, cluster, m);
+    }
+    fanout_wait(fanouts);
 }

@@ -5,12 +5,17 @@
 #ifndef CONCLAVE_CLI_FANOUT_H
 #define CONCLAVE_CLI_FANOUT_H
 
+#include "addresses.h"
 #include "cli.h"
 
 #define FANOUT_TIMEOUT_MS 1000u // default; a running node answers much faster
+#define FANOUT_NODES_MAX  (CONCLAVE_ENDPOINTS_MAX + CONCLAVE_MEMBERS_MAX)
 
 struct fanout_node {
-    char *endpoint;     // as given
+    char *endpoint;                    // as given
+    char address[ENDPOINT_TEXT_BYTES]; // that it resolves to
+    bool named;                        // by the user. Otherwise it comes from the table of members
+    uint16_t member;                   // the id of the member at this address. 0: not known
     conclave_t *handle; // NULL: its name does not resolve, or its several addresses are all silent
     bool open;          // still waiting for an answer; the caller clears it
     enum conclave_status status;
@@ -18,13 +23,12 @@ struct fanout_node {
     struct conclave_health health; // level 0 for nodes of the first release
     struct conclave_release release;
     char links[CONCLAVE_VALUE_MAX + 1]; // see conclave_node_status_start()
-    char settings[CONCLAVE_VALUE_MAX + 1];
-    struct records records; // for the caller
+    struct records records;             // for the caller
 };
 struct fanout {
     uint32_t group;
     uint32_t count;
-    struct fanout_node nodes[CONCLAVE_ENDPOINTS_MAX];
+    struct fanout_node nodes[FANOUT_NODES_MAX]; // the named ones first
 };
 
 struct fanouts { // one for each group of the cluster, usually just one
@@ -38,9 +42,19 @@ struct fanouts { // one for each group of the cluster, usually just one
 // afterwards.
 enum exit_status fanout_ask(struct cli *cli, struct fanouts *fanouts,
                             void (*start)(struct fanout_node *node));
-void fanout_wait(struct fanout *fanout); // until no node is open, after the caller has asked again
+void fanout_wait(
+    struct fanouts *fanouts); // until no node is open, after the caller has asked again
+// Adds the members of this cluster that no endpoint names, and asks them for their status. Drops the nodes
+// that were added earlier, but are no longer members at that address.
+void fanout_follow_members(struct cli *cli, struct fanouts *fanouts, uint64_t cluster,
+                           const struct conclave_members *members);
 void fanout_close(struct fanouts *fanouts);
 // Returns EXIT_DONE if any node answered. Otherwise prints an error and returns EXIT_UNREACHABLE.
 enum exit_status fanout_reached(const struct cli *cli, const struct fanouts *fanouts);
+
+void ask_for_status(struct fanout_node *node); // for fanout_ask()
+static inline bool node_answered(const struct fanout_node *node) {
+    return node->status == CONCLAVE_OK;
+}
 
 #endif

@@ -1,9 +1,11 @@
 // conclave status: shows the state of every node, and whether nodes contradict each other.
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
-#include "findings.h"
+#include "survey.h"
 #include "verbs.h"
+#include "view.h"
 
 static const struct column columns[] = {
     {"endpoint", "ENDPOINT", COLUMN_TEXT, true},
@@ -77,9 +79,9 @@ enum {
     VERSION,
 };
 
-static bool state_differs_from_any(const struct fanout *fanout, const struct fanout_node *from) {
-    for (uint32_t i = 0; i < fanout->count; i++)
-        if (states_differ(from, &fanout->nodes[i])) return true;
+static bool state_differs_from_any(const struct health_group *group, uint32_t place) {
+    for (uint32_t i = 0; i < group->count; i++)
+        if (health_states_differ(&group->nodes[place], &group->nodes[i])) return true;
     return false;
 }
 
@@ -92,20 +94,21 @@ static void cell_list(struct cell *cell, const uint16_t ids[CONCLAVE_NODES_MAX])
 }
 
 static void add_node(struct records *records, const struct fanout *fanout,
-                     const struct fanout_node *from, bool json) {
+                     const struct fanout_node *from, bool state_differs) {
     const struct conclave_node *node = &from->node;
     struct cell *cells = records_add(records);
     cell_text(&cells[ENDPOINT], from->endpoint);
     if (records->column_count > VERSION) cell_number(&cells[GROUP], fanout->group);
     cell_number(&cells[REACHABLE], node_answered(from));
     if (!node_answered(from)) {
-        if (!json) cell_text(&cells[ROLE], "unreachable");
+        if (!from->named) cell_number(&cells[NODE], from->member);
+        if (output_manner.format != OUTPUT_JSON) cell_text(&cells[ROLE], "unreachable");
         cells[ROLE].colour = COLOUR_BAD;
         return;
     }
     cell_number(&cells[NODE], node->node);
     cell_text(&cells[ROLE], node->role);
-    if (node_is_leader(from)) cells[ROLE].colour = COLOUR_GOOD;
+    if (strcmp(node->role, "leader") == 0) cells[ROLE].colour = COLOUR_GOOD;
     cell_number(&cells[TERM], node->term);
     cell_number(&cells[COMMIT], node->commit);
     cell_number(&cells[APPLIED], node->applied);
@@ -113,7 +116,7 @@ static void add_node(struct records *records, const struct fanout *fanout,
     if (node->leader) cell_number(&cells[LEADER], node->leader);
     cell_number(&cells[UPTIME], node->uptime_ms);
     cell_number(&cells[STATE_HASH], node->state_hash);
-    if (state_differs_from_any(fanout, from)) cells[STATE_HASH].colour = COLOUR_BAD;
+    if (state_differs) cells[STATE_HASH].colour = COLOUR_BAD;
     cell_text(&cells[DURABILITY], node->memory ? "memory" : "disk");
     cell_number(&cells[RECOVERING], node->recovering);
     cell_number(&cells[NODES], node->nodes);
@@ -138,10 +141,11 @@ static void add_node(struct records *records, const struct fanout *fanout,
 }
 
 struct status {
-    bool require_leader, check, strict;
+    bool require_leader, check, strict, cluster;
 };
 
-static void print_nodes(const struct fanouts *fanouts, json_t *object) {
+static void print_nodes(const struct survey *survey, const struct status *status, json_t *object) {
+    const struct fanouts *fanouts = &survey->fanouts;
     struct column shown[sizeof columns / sizeof *columns];
     memcpy(shown, columns, sizeof shown);
     if (fanouts->count == 1) memcpy(&shown[GROUP], &columns[VERSION], 2 * sizeof *shown);
@@ -150,7 +154,9 @@ static void print_nodes(const struct fanouts *fanouts, json_t *object) {
     for (uint32_t g = 0; g < fanouts->count; g++) {
         const struct fanout *fanout = &fanouts->list[g];
         for (uint32_t i = 0; i < fanout->count; i++)
-            add_node(&records, fanout, &fanout->nodes[i], object != NULL);
+            if (status->cluster || fanout->nodes[i].named)
+                add_node(&records, fanout, &fanout->nodes[i],
+                         state_differs_from_any(&survey->groups[g], i));
     }
     cli_print(&records, object, "nodes");
 }
@@ -169,69 +175,106 @@ static void tell_if_open(const struct fanout *fanout) {
                      open == answered ? "it" : "one of its open nodes");
 }
 
-// With --check, these nodes are problems.
-static void tell_of_handshakes(struct findings *findings, const struct fanout *fanout) {
-    findings->group = NULL;
-    for (uint32_t i = 0; i < fanout->count; i++)
-        if (node_handshake_failure(&fanout->nodes[i]))
-            findings_warn(findings, "handshake", "%s", node_handshake_failure(&fanout->nodes[i]));
+static void tell_of_other_members(const struct fanout *fanout) {
+    for (uint32_t i = 0; i < fanout->count; i++) {
+        if (!node_answered(&fanout->nodes[i]) || fanout->nodes[i].node.nodes <= fanout->count)
+            continue;
+        output_error("note", "The cluster has %u voters. --cluster shows all members.",
+                     fanout->nodes[i].node.nodes);
+        return;
+    }
 }
 
-static void print_json(const struct fanouts *fanouts, const struct findings *findings,
-                       const struct status *status, bool healthy) {
-    json_t *object = json_pack("{s:o}", "problems", findings->problems);
-    if (!object ||
-        (status->check && json_object_set_new(object, "healthy", json_boolean(healthy)) != 0) ||
-        (json_array_size(findings->warnings) > 0 &&
-         json_object_set(object, "warnings", findings->warnings) != 0))
+// ---------------------------------------------------------------- findings
+
+struct findings {
+    bool strict;                      // warnings count as problems
+    json_t *lists[HEALTH_SEVERITIES]; // NULL: print them on stderr
+};
+
+static void add_finding(void *context, const struct health_finding *finding) {
+    static const char *const labels[HEALTH_SEVERITIES] = {"", "Warning: ", "Note: "};
+    const struct findings *findings = context;
+    enum health_severity severity = findings->strict && finding->severity == HEALTH_WARNING
+                                        ? HEALTH_PROBLEM
+                                        : finding->severity;
+    if (!findings->lists[severity])
+        output_error(health_kind_name(finding->kind), "%s%s", labels[severity], finding->sentence);
+    else if (json_array_append_new(findings->lists[severity], view_finding(finding)) != 0)
         output_no_memory();
-    json_decref(findings->warnings);
-    print_nodes(fanouts, object);
 }
 
-static int show_status(struct cli *cli, struct fanouts *fanouts, const struct status *status) {
-    bool json = output_manner.format == OUTPUT_JSON;
+static void add_unless_empty(json_t *object, const char *key, json_t *list) {
+    if (json_array_size(list) > 0 && json_object_set(object, key, list) != 0) output_no_memory();
+    json_decref(list);
+}
+
+static json_t *findings_json(const struct findings *findings, const struct status *status,
+                             bool healthy) {
+    json_t *object = json_pack("{s:o}", "problems", findings->lists[HEALTH_PROBLEM]);
+    if (!object ||
+        (status->check && json_object_set_new(object, "healthy", json_boolean(healthy)) != 0))
+        output_no_memory();
+    add_unless_empty(object, "warnings", findings->lists[HEALTH_WARNING]);
+    add_unless_empty(object, "notes", findings->lists[HEALTH_NOTE]);
+    return object;
+}
+
+// ---------------------------------------------------------------- the verb
+
+static int show_status(struct survey *survey, const struct status *status,
+                       enum exit_status reached) {
+    bool json = output_manner.format == OUTPUT_JSON, table = output_manner.format == OUTPUT_TABLE;
     bool brief = status->check && output_manner.format == OUTPUT_SIMPLE;
-    struct findings findings = {.problems = json ? json_array() : NULL,
-                                .warnings = json ? json_array() : NULL,
-                                .strict = status->strict};
-    if (!json && !brief) print_nodes(fanouts, NULL); // the problems come below
-    enum exit_status reached = fanout_reached(cli, fanouts);
-    findings_examine(&findings, fanouts);
-    if (output_manner.format == OUTPUT_TABLE && findings.count == 0)
-        tell_if_open(&fanouts->list[0]);
-    findings_check_links(&findings, &fanouts->list[0]);
-    if (status->check && reached == EXIT_DONE) findings_check_health(&findings, cli, fanouts);
-    if (!status->check && reached == EXIT_DONE) tell_of_handshakes(&findings, &fanouts->list[0]);
-    bool healthy = reached == EXIT_DONE && findings.count == 0;
-    if (json) print_json(fanouts, &findings, status, healthy);
+    struct findings findings = {.strict = status->strict};
+    struct health_verdict verdict = {0};
+    for (uint32_t i = 0; json && i < HEALTH_SEVERITIES; i++)
+        if (!(findings.lists[i] = json_array())) output_no_memory();
+    if (!json && !brief) print_nodes(survey, status, NULL); // the problems come below
+    if (reached == EXIT_DONE) verdict = health_judge(&survey->cluster, add_finding, &findings);
+    bool healthy = reached == EXIT_DONE && verdict.counts[HEALTH_PROBLEM] == 0 &&
+                   !(status->strict && verdict.counts[HEALTH_WARNING] != 0);
+    if (table && healthy) tell_if_open(survey->fanouts.list);
+    if (!json && !status->check && !status->cluster && (table || isatty(STDOUT_FILENO)))
+        tell_of_other_members(survey->fanouts.list);
+    if (json) print_nodes(survey, status, findings_json(&findings, status, healthy));
     if (brief && healthy) (void)puts("The cluster is healthy.");
-    if (findings.contradiction) return EXIT_DIVERGED;
+    if (verdict.contradiction) return EXIT_DIVERGED;
     if (reached != EXIT_DONE) return (int)reached;
-    if ((status->require_leader || status->check) && findings.leaderless) return EXIT_LEADERLESS;
+    if ((status->require_leader || status->check) && verdict.leaderless) return EXIT_LEADERLESS;
     return status->check && !healthy ? EXIT_UNHEALTHY : EXIT_DONE;
 }
 
 static int run_status(struct cli *cli, struct args *args) {
+    static struct survey survey;
     struct status status = {0};
     struct words words;
     int ends = cli_read(cli, args, &status, &words);
     if (ends >= 0) return ends;
     status.check |= status.strict;
-    static struct fanouts fanouts; // too large for the stack
-    int exit_status = fanout_ask(cli, &fanouts, ask_for_status);
-    if (exit_status == EXIT_DONE) exit_status = show_status(cli, &fanouts, &status);
-    fanout_close(&fanouts);
+    int exit_status = survey_begin(&survey, cli);
+    if (exit_status == EXIT_DONE) {
+        if (status.check) survey_check(&survey);
+        if (!status.check && status.cluster) survey_members(&survey);
+        exit_status = show_status(&survey, &status, fanout_reached(cli, &survey.fanouts));
+    }
+    survey_end(&survey);
     return exit_status;
 }
 
 static const struct option_spec options[] = {
     {0, "check", NULL, OPTION_FLAG, offsetof(struct status, check), 0, 0,
-     "health check: print one sentence for each problem, and fail if a node is down, behind, "
-     "without a leader, short of disk space, or configured differently from the others"},
+     "health check of all members: print one sentence for each problem, and fail if a node is "
+     "down, "
+     "behind, without a leader, short of disk space, or configured differently, if a table is "
+     "full, or if "
+     "a certificate is in its last hour"},
     {0, "strict", NULL, OPTION_FLAG, offsetof(struct status, strict), 0, 0,
-     "like --check, but also fail after a warning: a certificate ends soon, [security] differs "
-     "between nodes, a node has accept = both, or a link is not up"},
+     "like --check, but also fail after a warning: a table is nearly full, a certificate ends "
+     "soon, "
+     "[security] differs between nodes, a node has accept = both, or a link is not up"},
+    {0, "cluster", NULL, OPTION_FLAG, offsetof(struct status, cluster), 0, 0,
+     "show all members, not only the endpoints"},
     {0, "require-leader", NULL, OPTION_FLAG, offsetof(struct status, require_leader), 0, 0,
      "exit with status 13 if no node that answers knows a leader"},
     {0},
@@ -240,22 +283,24 @@ const struct verb verb_status = {
     .name = "status",
     .summary = "show every node: role, progress, problems",
     .options = options,
-    .help = "  node, role, leader  its id, its role, and the id of the leader that it knows\n"
-            "  term                its election term\n"
-            "  commit, applied     log index known to be committed, and executed\n"
-            "  durable             last log index on its disk\n"
-            "  state_hash          hash of its state; equal where `applied` is equal\n"
-            "  waits, waiting_for  why it does not vote, and for which nodes it waits\n"
-            "  links               the state of each network card of a DPDK port\n"
-            "  version             the release that it runs\n"
-            "Only in JSON: sessions, leases, locks, claims, keys, watches, first and snapshot (log "
-            "indices), cluster, level (feature level of the cluster), disk (id of the data "
-            "directory), repairs (nodes that a leader brings up to date), disk_full, security "
-            "(open or both: it serves anybody; sealed: only clients with credentials).\n"
-            "\n"
-            "Problems are printed on standard error (JSON: in \"problems\"): different hashes at "
-            "the same index, two leaders in one term, endpoints of different clusters, a node that "
-            "cannot vote or lead, a full disk, and a cluster without a leader.",
+    .help =
+        "  node, role, leader  its id, its role, and the id of the leader that it knows\n"
+        "  term                its election term\n"
+        "  commit, applied     log index known to be committed, and executed\n"
+        "  durable             last log index on its disk\n"
+        "  state_hash          hash of its state; equal where `applied` is equal\n"
+        "  waits, waiting_for  why it does not vote, and for which nodes it waits\n"
+        "  links               the state of each network card of a DPDK port\n"
+        "  version             the release that it runs\n"
+        "Not in the table: sessions, leases, locks, claims, keys, watches, first and snapshot (log "
+        "indices), cluster, level (feature level of the cluster), disk (id of the data "
+        "directory), repairs (nodes that a leader brings up to date), disk_full, security "
+        "(open or both: it serves anybody; sealed: only clients with credentials).\n"
+        "\n"
+        "Problems are printed on standard error (JSON: in \"problems\"): different hashes at "
+        "the same index, two leaders in one term, endpoints of different clusters, a node that "
+        "cannot vote or lead, a full disk, and a cluster without a leader. --check also prints "
+        "notes, which never make it fail: for example, which checks it could not make.",
     .example = "  $ conclave status -w table\n"
                "  ENDPOINT       NODE  ROLE      TERM  COMMIT  APPLIED  ...\n"
                "  10.0.0.1:7100     1  leader       2    1207     1207  ...\n",

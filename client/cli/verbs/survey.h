@@ -1,0 +1,41 @@
+// Collects what the nodes say about themselves, in the form that monitor/health judges.
+#ifndef CONCLAVE_CLI_SURVEY_H
+#define CONCLAVE_CLI_SURVEY_H
+
+#include "fanout.h"
+#include "health.h"
+
+struct survey_answers { // of one node, besides its status
+    struct fanout_node *from;
+    bool has_report, denies_settings, has_waits;
+    struct wire_report report;
+    struct waited_locks waits;
+    char settings[CONCLAVE_VALUE_MAX + 1];
+};
+
+struct survey { // too large for the stack
+    struct cli *cli;
+    struct fanouts fanouts;
+    // The results. nodes[i] of a group is about nodes[i] of its fanout.
+    struct health_cluster cluster;
+    struct health_group groups[CONCLAVE_GROUPS_MAX];
+    // Private.
+    struct survey_answers answers[CONCLAVE_GROUPS_MAX][FANOUT_NODES_MAX];
+    struct conclave_members listed; // by the leader. count 0: it was not asked, or has refused
+};
+
+// Asks the endpoints for their status. Returns as fanout_ask() does. Always call survey_end() afterwards.
+enum exit_status survey_begin(struct survey *survey, struct cli *cli);
+// Finds all members, and asks them for their reports.
+void survey_members(struct survey *survey);
+// Instead of survey_members(): all that a thorough judgement needs. It gives nodes a second to catch up.
+void survey_check(struct survey *survey);
+// For a live view: asks everything again. Call it about once a second. Meanwhile the nodes trace requests,
+// and search for the longest waits.
+void survey_again(struct survey *survey);
+void survey_end(struct survey *survey);
+
+// survey_status.c: the parts of a report that the answer to STATUS has, for nodes that send no report.
+struct wire_report survey_report_from_status(const struct fanout_node *from);
+
+#endif
