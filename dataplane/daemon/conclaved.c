@@ -53,7 +53,7 @@ static const char help[] =
     "\n"
     "  [node]\n"
     "  id = 1\n"
-    "  data_dir = /var/lib/conclave\n"
+    "  data_dir = /var/lib/conclave/data  ; its parent must exist\n"
     "\n"
     "All other settings have defaults. By default a node uses a kernel UDP socket and\n"
     "one thread. To bypass the kernel with DPDK, and to give each stage its own CPU\n"

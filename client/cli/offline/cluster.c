@@ -283,8 +283,8 @@ const struct verb verb_cluster_recover = {
             "New tokens and revisions are far above the old ones, so fencing still works. The "
             "other nodes must start with empty data directories. If the power fails during the "
             "recovery, run the command again.",
-    .example = "  $ conclave cluster recover /var/lib/conclave --dry-run\n"
-               "  $ conclave cluster recover /var/lib/conclave --nodes 2\n",
+    .example = "  $ conclave cluster recover /var/lib/conclave/data --dry-run\n"
+               "  $ conclave cluster recover /var/lib/conclave/data --nodes 2\n",
     .exits = 1u << EXIT_REFUSED | 1u << EXIT_ABSENT,
     .run = run_recover,
     .names = NAMES_DIRECTORIES,

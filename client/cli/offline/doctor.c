@@ -73,7 +73,7 @@ const struct verb verb_doctor = {
             "\"verdict\" is healthy, copied, "
             "repairable (by the other nodes), damaged or unfinished. A running node checks its own "
             "files: see [wal] scrub.",
-    .example = "  $ conclave doctor /var/lib/conclave\n",
+    .example = "  $ conclave doctor /var/lib/conclave/data\n",
     .exits = 1u << EXIT_REFUSED | 1u << EXIT_ABSENT | 1u << EXIT_DAMAGED,
     .run = run_doctor,
     .names = NAMES_DIRECTORIES,

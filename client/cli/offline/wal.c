@@ -167,7 +167,7 @@ const struct verb verb_wal_inspect = {
             "the file). Damage after the "
             "last intact batch looks like an interrupted write; only conclave doctor can tell them "
             "apart. The command changes nothing.",
-    .example = "  $ conclave wal inspect /var/lib/conclave/wal-00.seg -w table\n",
+    .example = "  $ conclave wal inspect /var/lib/conclave/data/wal-00.seg -w table\n",
     .exits = 1u << EXIT_ABSENT | 1u << EXIT_DAMAGED,
     .run = run_inspect,
     .names = NAMES_FILES,
