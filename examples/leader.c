@@ -21,9 +21,8 @@ static void on_signal(int number) {
     told_to_end = number;
 }
 
-// One piece of work. It must be shorter than the lease's margin, which is about a twentieth of the
-// TTL (set .margin_ms for more). Send the token with everything you write: paused_holder.c shows
-// why.
+// One piece of work. It must be shorter than the lease's margin, which is at most a second by
+// default (see .margin_ms). Send the token with everything you write: paused_holder.c shows why.
 static void work_a_little(uint64_t token) {
     (void)token;
 }
