@@ -222,8 +222,8 @@ struct conclave_options {
     // while the program runs: a handle in use notices that within a second. A file with another identity is
     // used only when the old credentials must be replaced, and the handle's leases are then lost.
     const char *credentials;
-    // true, or CONCLAVE_ACCEPT=both: nodes that do not answer sealed frames get plain ones. This protects
-    // against nobody. It lets a program keep its leases while its cluster becomes secure.
+    // true, or CONCLAVE_ACCEPT=both: nodes that do not answer sealed frames get plain ones. This gives no
+    // protection. Use it only while you secure an open cluster, so that the program keeps its leases.
     uint32_t accept_open;
     uint32_t reserved2;
 };
