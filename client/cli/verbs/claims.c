@@ -139,7 +139,7 @@ const struct verb verb_holders = {
         "The list was correct at a moment between the request and the answer; the holder may have "
         "changed since. If nobody holds the lock, nothing is printed (JSON: an empty list).",
     .example = "  $ conclave holders nightly-backup\n"
-               "  token=1207 lease=1203 session=1198 since=3m12s mode=exclusive ...\n",
+               "  token=1885657522765966 lease=1885657522765962 ... since=3m12s ...\n",
     .run = run_holders,
 };
 
@@ -186,7 +186,7 @@ const struct verb verb_queue = {
     .help = "conclave reads a long queue in several parts, and waiters may come and go between "
             "them. If nobody waits, nothing is printed (JSON: an empty list).",
     .example = "  $ conclave queue nightly-backup\n"
-               "  place=1 lease=1210 session=1209 since=12.4s mode=exclusive ...\n",
+               "  place=1 lease=1885657522765969 ... since=12.4s mode=exclusive ...\n",
     .run = run_queue,
 };
 
@@ -229,8 +229,8 @@ const struct verb verb_check_token = {
     .summary = "check whether a fencing token is still current",
     .options = options,
     .help = "`newest` is the token of the current holder. It is missing if nobody holds the lock.",
-    .example = "  $ conclave check-token nightly-backup 1207\n"
-               "  nightly-backup token=1207 current=no newest=1213\n",
+    .example = "  $ conclave check-token nightly-backup 1885657522765966\n"
+               "  nightly-backup token=1885657522765966 current=no newest=1885657522765972\n",
     .exits = 1u << EXIT_LOST,
     .run = run_check,
 };
@@ -417,7 +417,7 @@ const struct verb verb_force_release = {
     .help = "If the holder is conclave lock or conclave elect, its command is killed. Other "
             "programs may continue to work; only a resource that checks tokens refuses their "
             "writes. Every node logs the release.",
-    .example = "  $ conclave force-release nightly-backup --token 1207 --yes\n"
+    .example = "  $ conclave force-release nightly-backup --token 1885657522765966 --yes\n"
                "  nightly-backup released=1\n",
     .exits = 1u << EXIT_LOST,
     .run = run_force,

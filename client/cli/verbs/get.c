@@ -146,7 +146,7 @@ const struct verb verb_get = {
     .example = "  $ conclave get config/mode\n"
                "  blue\n"
                "  $ conclave get config/ --prefix\n"
-               "  config/mode version=1 created=1207 modified=1207 value=blue\n",
+               "  config/mode version=1 created=1885657522765966 ... value=blue\n",
     .exits = 1u << EXIT_ABSENT,
     .names = NAMES_KEYS,
     .run = run_get,
@@ -238,7 +238,7 @@ const struct verb verb_del = {
             "deleted and others not, keys written meanwhile may stay, and after an error the "
             "remaining keys stay. To delete several keys atomically, use conclave txn.",
     .example = "  $ conclave del config/mode\n"
-               "  config/mode version=3 revision=1215\n",
+               "  config/mode version=3 revision=1885657522765974\n",
     .exits = 1u << EXIT_ABSENT | 1u << EXIT_CONFLICT,
     .names = NAMES_KEYS,
     .run = run_del,

@@ -144,7 +144,7 @@ const struct verb verb_resign = {
         "A command under conclave elect resigns when it ends. If it runs conclave resign before, "
         "it keeps running. If any other process resigns for it, it is killed, as after "
         "conclave force-release --election, and the nodes log that.",
-    .example = "  $ conclave resign db --token 1207\n",
+    .example = "  $ conclave resign db --token 1885657522765966\n",
     .exits = 1u << EXIT_LOST,
     .run = run_resign,
 };

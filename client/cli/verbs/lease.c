@@ -159,7 +159,7 @@ const struct verb verb_lease_keepalive = {
     .words = "LEASE",
     .summary = "renew a lease until a signal; then it expires",
     .options = keepalive_options,
-    .example = "  $ conclave lease keepalive 1207 &\n",
+    .example = "  $ conclave lease keepalive 1885657522765966 &\n",
     .exits = 1u << EXIT_LOST,
     .run = run_keepalive,
 };
@@ -180,7 +180,7 @@ const struct verb verb_lease_revoke = {
     .name = "lease revoke",
     .words = "LEASE",
     .summary = "end a lease now, with its locks and keys",
-    .example = "  $ conclave lease revoke 1207\n",
+    .example = "  $ conclave lease revoke 1885657522765966\n",
     .exits = 1u << EXIT_LOST,
     .run = run_revoke,
 };
@@ -201,8 +201,8 @@ const struct verb verb_lease_ttl = {
     .name = "lease ttl",
     .words = "LEASE",
     .summary = "show the remaining time of a lease",
-    .example = "  $ conclave lease ttl 1207\n"
-               "  1207 ttl=1m remaining=48.3s\n",
+    .example = "  $ conclave lease ttl 1885657522765966\n"
+               "  1885657522765966 ttl=1m remaining=48.3s\n",
     .exits = 1u << EXIT_LOST,
     .run = run_ttl,
 };
@@ -300,6 +300,6 @@ const struct verb verb_lease_list = {
             "`keys` the number of keys that are deleted when it ends. In a secure cluster, "
             "`identity` is its owner.",
     .example = "  $ conclave lease list\n"
-               "  1207 ttl=1m remaining=48.3s delay=0ms claims=1 keys=0\n",
+               "  1885657522765966 ttl=1m remaining=48.3s delay=0ms claims=1 keys=0\n",
     .run = run_list,
 };

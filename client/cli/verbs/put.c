@@ -115,10 +115,10 @@ const struct verb verb_put = {
     .help = "The VALUE - is read from standard input, @FILE from a file; @@x means the text @x. "
             "Put -- before a VALUE that begins with a dash.",
     .example = "  $ conclave put config/mode blue\n"
-               "  config/mode version=1 revision=1207\n"
+               "  config/mode version=1 revision=1885657522765966\n"
                "  $ conclave put config/mode green --if-version 1\n"
                "  $ conclave put jobs/ @job.json --sequential\n"
-               "  jobs/00000000000000001212\n",
+               "  jobs/00001885657522765971\n",
     .exits = 1u << EXIT_ABSENT | 1u << EXIT_CONFLICT,
     .names = NAMES_KEYS,
     .run = run_put,
@@ -270,7 +270,7 @@ const struct verb verb_cas = {
     .summary = "write NEW if the key's value is OLD",
     .help = "Compares values. To compare versions: conclave put --if-version.",
     .example = "  $ conclave cas config/mode blue green\n"
-               "  config/mode version=2 revision=1208\n"
+               "  config/mode version=2 revision=1885657522765967\n"
                "  $ conclave cas config/mode blue green\n"
                "  conclave: The value of key 'config/mode' is 'green', so nothing was written.\n",
     .exits = 1u << EXIT_ABSENT | 1u << EXIT_CONFLICT,

@@ -173,7 +173,7 @@ const struct verb verb_txn = {
         "are optional.\n"
         "\n"
         "CONDITION is one of\n"
-        "  version NAME = 3        revision NAME < 1207    (0: the key does not exist)\n"
+        "  version NAME = 3        revision NAME < N       (0: the key does not exist)\n"
         "  value NAME != blue      exists NAME             missing NAME\n"
         "  lock NAME = TOKEN       leader NAME = TOKEN     (the token is current)\n"
         "ACTION is one of\n"
@@ -183,8 +183,8 @@ const struct verb verb_txn = {
         "Separate actions with spaces, ; or new lines; # starts a comment. Quote words with "
         "spaces, and < and > for your shell. Either all actions of a branch are executed, or none.",
     .example = "  $ conclave txn if version config/mode = 3 then put config/mode green\n"
-               "  put config/mode status=ok version=4 revision=1208\n"
-               "  $ conclave txn 'if lock deploy = 1207 then put deployed v2; add deploys 1'\n",
+               "  put config/mode status=ok version=4 revision=1885657522765967\n"
+               "  $ conclave txn 'if lock deploy = 1885657522765966 then put deployed v2'\n",
     .exits = 1u << EXIT_CONFLICT,
     .run = run_txn,
 };

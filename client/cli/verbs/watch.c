@@ -322,7 +322,7 @@ const struct verb verb_watch = {
             "fails, conclave reports that and continues. With --count, its exit status is that of "
             "the last CMD that failed.",
     .example = "  $ conclave watch config/ --prefix\n"
-               "  put config/mode space=key revision=1207 version=1 value=blue\n"
+               "  put config/mode space=key revision=1885657522765966 version=1 value=blue\n"
                "  $ conclave watch config/mode -- sh -c './reload.sh \"$CONCLAVE_VALUE\"'\n",
     .exits = 1u << EXIT_COMPACTED,
     .names = NAMES_KEYS,
@@ -420,8 +420,8 @@ const struct verb verb_observe = {
     .help = "The first line shows the current state. A new value of the same leader is a change "
             "too. With -w json, each line is an object. The command runs until a signal.",
     .example = "  $ conclave observe db\n"
-               "  leader reason=present revision=1300 token=1207 lease=1203 value=10.0.0.5\n"
-               "  vacant reason=ended revision=1312\n"
-               "  leader reason=granted revision=1312 token=1312 lease=1209 value=10.0.0.6\n",
+               "  leader reason=present ... token=1885657522765966 ... value=10.0.0.5\n"
+               "  vacant reason=ended revision=1885657522766071\n"
+               "  leader reason=granted ... token=1885657522766071 ... value=10.0.0.6\n",
     .run = run_observe,
 };
