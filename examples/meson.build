@@ -6,8 +6,9 @@ foreach name : ['barrier', 'config', 'counter', 'latch', 'leader', 'members', 'p
 endforeach
 example_path = environment()
 example_path.prepend('PATH', meson.current_build_dir())
+example_path.prepend('PATH', meson.current_source_dir())
 foreach name, file : {'recipes': '../docs/recipes.md', 'recipes_data': '../docs/recipes-data.md',
-    'lost': 'lost.txt'}
+    'lost': 'lost.txt', 'from_etcd': '../tests/transcript/from_etcd.txt'}
   test('examples_' + name, transcript_runner, args: [conclave_cli, files(file)], env: example_path,
     depends: examples, suite: 'transcript', timeout: 180, priority: 5)
 endforeach
