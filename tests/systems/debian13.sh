@@ -19,6 +19,7 @@ run_commands() { # FIRST LAST: the README's lines from one pattern to another
 run_commands '^./scripts/demo'
 ./scripts/test "$@"
 run_commands '^./scripts/setup' '^ninja'
+readme_blocks c > example.c
 run_commands '^meson install' '^cc '
 
 # In a network of its own, because the ports are fixed.
@@ -27,12 +28,8 @@ use_cluster() {
     build/client/conclave lock ready --wait 60s --timeout 60s -- true
     run_commands '^export PATH' '^conclave status'
     (cd "$(mktemp -d)" && ln -s /conclave/README.md . && run_commands '^conclave cluster new')
-    export CONCLAVE_ENDPOINTS=127.0.0.1:7100,127.0.0.1:7101,127.0.0.1:7102 # as `conclave dev` advises
-    readme_blocks c > build/example.c
-    # shellcheck disable=SC2046 # a list of options
-    cc build/example.c -o build/example $(pkg-config --cflags --libs conclave)
-    prints_token build/example
-    prints_token build/venv/bin/python -c "import conclave; $(echo; readme_blocks python)"
+    prints_token eval "$(readme_blocks sh | grep -F ./example)"
+    prints_token build/venv/bin/python -c "$(readme_blocks python)"
 }
 python3 -m venv --clear build/venv
 build/venv/bin/pip install --quiet .
