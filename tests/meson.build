@@ -17,6 +17,7 @@ subdir('fuzz')
 subdir('cluster')
 subdir('upgrade')
 subdir('formats')
+test('manual_names', find_program('manual/names.py'), args: [conclave_cli, conclaved], suite: 'transcript', timeout: 120)
 test('python', find_program('python/run.sh'), args: meson.project_build_root(),
   depends: [conclave_cli, python_native], suite: 'python', timeout: 300, priority: 40)
 test('pip', find_program('python/pip.sh'), args: meson.project_build_root(), suite: ['install', 'full'],
