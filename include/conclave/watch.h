@@ -51,8 +51,8 @@ struct conclave_watch {
     const char *name; // if prefix is true, "" selects all names
     bool prefix;      // watch all names that begin with `name`
     // The first revision to report. 0: report everything that happens after the start of this call,
-    // and perhaps an event from just before it. If no leader answers within a minute, or the leader
-    // runs the first release, the watch starts with the first answer instead.
+    // and perhaps an event from just before it. If no leader answers within a minute, the watch
+    // starts with the first answer instead.
     uint64_t from;
     void (*on_event)(void *context, const struct conclave_event *event);
     // The watch has ended, and its id is no longer valid. May be NULL. It does not run after
