@@ -117,7 +117,7 @@ static void forget_answers(struct survey *survey) {
     memset(survey->answers, 0, survey->fanouts.count * sizeof *survey->answers);
 }
 
-static void ask_for_reports(struct survey *survey) {
+void survey_reports(struct survey *survey) {
     forget_answers(survey);
     ask_all(survey, (struct conclave_request){.operation = CONCLAVE_OP_NODE_REPORT}, on_report);
     describe_groups(survey);
@@ -168,7 +168,7 @@ static struct conclave_members addresses_in(const struct wire_members *table) {
 static void find_members(struct survey *survey, bool must_ask_leader) {
     const struct health_group *group = survey->groups;
     survey->listed.count = 0;
-    ask_for_reports(survey);
+    survey_reports(survey);
     const struct wire_status *led = find_led(group);
     if (led && (must_ask_leader || group->members.count == 0)) ask_leader_for_members(survey);
     const struct conclave_members members =
@@ -176,7 +176,7 @@ static void find_members(struct survey *survey, bool must_ask_leader) {
     if (members.count == 0) return;
     uint64_t cluster = led ? led->cluster : 0;
     fanout_follow_members(survey->cli, &survey->fanouts, cluster, &members);
-    ask_for_reports(survey);
+    survey_reports(survey);
 }
 
 void survey_members(struct survey *survey) {
@@ -218,7 +218,7 @@ void survey_check(struct survey *survey) {
     for (uint32_t ms = 0; ms < CATCH_UP_MS && any_node_lags(survey); ms += ASK_EVERY_MS) {
         if (ms > 0) (void)usleep(ASK_EVERY_MS * 1000);
         ask_for_status_again(survey, false);
-        ask_for_reports(survey);
+        survey_reports(survey);
     }
     ask_for_settings(survey);
 }

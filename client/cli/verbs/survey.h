@@ -28,6 +28,7 @@ struct survey { // too large for the stack
 enum exit_status survey_begin(struct survey *survey, struct cli *cli);
 // Finds all members, and asks them for their reports.
 void survey_members(struct survey *survey);
+void survey_reports(struct survey *survey); // asks the same nodes again
 // Instead of survey_members(): all that a thorough judgement needs. It gives nodes a second to catch up.
 void survey_check(struct survey *survey);
 // For a live view: asks everything again. Call it about once a second. Meanwhile the nodes trace requests,

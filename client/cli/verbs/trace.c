@@ -10,7 +10,7 @@
 #include <time.h>
 
 #include "base.h"
-#include "cli.h"
+#include "survey.h"
 #include "verbs.h"
 
 #define TURN_MS     10u    // short enough: nodes keep traces for a second
@@ -51,6 +51,7 @@ struct tracer {
     struct trace_answer *answers; // by index
     struct node nodes[CONCLAVE_ENDPOINTS_MAX];
     struct samples leader, follower;
+    const struct health_group *group; // with the leader's times for each follower
 };
 
 static uint64_t now_ns(void) {
@@ -235,6 +236,33 @@ static void add_row(struct records *records, const struct samples *samples, cons
     free(sorted);
 }
 
+static bool is_timed(const struct health_group *group, uint32_t place) {
+    return group->knows_followers && group->followers[place].p50_ns != 0;
+}
+
+static json_t *followers_json(const struct health_group *group) {
+    json_t *list = json_array();
+    for (uint32_t i = 0; i < group->members.count; i++) {
+        if (!is_timed(group, i)) continue;
+        json_t *item = json_pack("{s:i, s:I, s:I}", "node", group->members.list[i].id, "p50_ns",
+                                 (json_int_t)group->followers[i].p50_ns, "p99_ns",
+                                 (json_int_t)group->followers[i].p99_ns);
+        if (json_array_append_new(list, item) != 0) output_no_memory();
+    }
+    return list;
+}
+
+// On standard error, because scripts read the table.
+static void tell_of_followers(const struct health_group *group) {
+    (void)fflush(stdout);
+    for (uint32_t i = 0; i < group->members.count; i++) {
+        if (!is_timed(group, i)) continue;
+        output_error("note", "Follower %u confirms an entry after %.1fus (p50) and %.1fus (p99).",
+                     group->members.list[i].id, group->followers[i].p50_ns / 1e3,
+                     group->followers[i].p99_ns / 1e3);
+    }
+}
+
 static void print_summary(const struct tracer *tracer) {
     struct records records;
     qsort(tracer->leader.ns, tracer->leader.count, sizeof *tracer->leader.ns, compare_whole);
@@ -248,13 +276,15 @@ static void print_summary(const struct tracer *tracer) {
             cell_number(&cells[SHARE], share_of(samples, rows[i].part));
     }
     if (output_manner.format == OUTPUT_JSON) {
-        json_t *object = json_pack("{s:I}", "requests", (json_int_t)tracer->leader.count);
+        json_t *object = json_pack("{s:I, s:o}", "requests", (json_int_t)tracer->leader.count,
+                                   "followers", followers_json(tracer->group));
         if (!object) output_no_memory();
         cli_print(&records, object, "hops");
         return;
     }
     records_print_table(&records); // also in the simple format, because people read this
     records_end(&records);
+    tell_of_followers(tracer->group);
 }
 
 // ---------------------------------------------------------------- the verb
@@ -268,24 +298,66 @@ static enum exit_status show_traces(struct tracer *tracer, enum conclave_status 
     }
     output_error("not_found", "No node reported a request: %s.",
                  tracer->observe_ms
-                     ? "there was none, or only at nodes that -e does not name"
-                     : "check that -e names all nodes, and that their release supports traces");
+                     ? "there was no write, or the leader cannot be reached from here"
+                     : "check that the leader can be reached from here, and that "
+                       "its release supports traces");
     return EXIT_ABSENT;
 }
 
+// The addresses of the members that answer, with the leader first. "": no leader has answered.
+static void list_members(const struct survey *survey,
+                         char list[CONCLAVE_ENDPOINTS_MAX * ENDPOINT_TEXT_BYTES]) {
+    const struct health_group *group = survey->groups;
+    const struct health_node *leader = health_leader(group);
+    *list = 0;
+    if (!leader) return;
+    uint32_t first = (uint32_t)(leader - group->nodes), listed = 0;
+    for (uint32_t i = 0; i < group->count && listed < CONCLAVE_ENDPOINTS_MAX; i++) {
+        const struct fanout_node *node = &survey->fanouts.list[0].nodes[(first + i) % group->count];
+        if (node_answered(node) && node->node.cluster == leader->report.status.cluster)
+            (void)sprintf(strchr(list, 0), "%s%s", listed++ ? "," : "", node->address);
+    }
+}
+
+// Replaces cli->handle with one for all members that answer.
+static enum exit_status open_members(struct cli *cli, const struct survey *survey) {
+    char members[CONCLAVE_ENDPOINTS_MAX * ENDPOINT_TEXT_BYTES];
+    struct conclave_options options = {.endpoints = members,
+                                       .group = survey->groups[0].number,
+                                       .timeout_ms = cli_timeout_ms(cli, 0),
+                                       .operations = CONCLAVE_ENDPOINTS_MAX + 4,
+                                       .leases = 2,
+                                       .locks = 2};
+    list_members(survey, members);
+    if (!members[0]) options.endpoints = cli_endpoints(cli);
+    cli_close(cli);
+    return network_open(&cli->network, &options, &cli->handle);
+}
+
+static enum exit_status trace_members(struct tracer *tracer, struct survey *survey) {
+    survey_members(survey);
+    enum exit_status exit_status = open_members(tracer->cli, survey);
+    if (exit_status != EXIT_DONE) return exit_status;
+    enum conclave_status status = collect_traces(tracer);
+    survey_reports(survey);
+    exit_status = show_traces(tracer, status);
+    conclave_close(
+        tracer->cli->handle); // close it here, because open operations still use the tracer
+    tracer->cli->handle = NULL;
+    return exit_status;
+}
+
 static int run_trace(struct cli *cli, struct args *args) {
-    struct tracer tracer = {.cli = cli, .count = 1000};
+    static struct survey survey;
+    struct tracer tracer = {.cli = cli, .count = 1000, .group = survey.groups};
     struct words words;
     int ends = cli_read(cli, args, &tracer, &words);
     if (ends >= 0) return ends;
-    enum exit_status exit_status =
-        cli_open_with(cli, (struct conclave_options){.operations = CONCLAVE_ENDPOINTS_MAX + 4});
-    if (exit_status != EXIT_DONE) return (int)exit_status;
     tracer.answers = calloc(ANSWERS, sizeof *tracer.answers);
     if (!tracer.answers) output_no_memory();
-    exit_status = show_traces(&tracer, collect_traces(&tracer));
-    conclave_close(cli->handle); // close it here, because open operations still use the tracer
-    cli->handle = NULL;
+    enum exit_status exit_status = survey_begin(&survey, cli);
+    if (exit_status == EXIT_DONE) exit_status = trace_members(&tracer, &survey);
+    survey_end(&survey);
     free(tracer.answers);
     free(tracer.leader.ns);
     free(tracer.follower.ns);
@@ -314,10 +386,11 @@ const struct verb verb_trace = {
             "  answer   until the answer is sent\n"
             "Two more run in parallel and begin at the end of step: replica ends when another node "
             "has stored it, disk when the leader has. The times of followers are those from a "
-            "packet with entries to its answer.\n"
+            "packet with entries to its answer. Below the table (JSON: in \"followers\") is the "
+            "time that the leader waits for each follower. It needs a trace of at least a second.\n"
             "\n"
-            "Nodes trace requests only while a client asks for traces, and at most one per "
-            "millisecond.",
+            "It asks all members. A node traces at most one request per millisecond: always if it "
+            "has a status port, and otherwise while a client asks.",
     .example = "  $ conclave trace\n"
                "  $ conclave trace --observe 10s -w json | jq '.hops[3].p99_ns'\n",
     .exits = 1u << EXIT_UNREACHABLE | 1u << EXIT_ABSENT,
