@@ -39,6 +39,7 @@ static const struct verb_entry verbs[] = {
     {NULL, &verb_lease_ttl},
     {NULL, &verb_lease_list},
     {"The cluster", &verb_status},
+    {NULL, &verb_top},
     {NULL, &verb_counters},
     {NULL, &verb_trace},
     {NULL, &verb_dev},

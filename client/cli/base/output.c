@@ -292,7 +292,7 @@ void records_print_simple(const struct records *records) {
 
 // ---------------------------------------------------------------- table
 
-static bool use_colours(void) {
+bool output_has_colours(void) {
     const char *no = getenv("NO_COLOR"), *terminal = getenv("TERM");
     return isatty(STDOUT_FILENO) && (!no || !*no) && !(terminal && strcmp(terminal, "dumb") == 0);
 }
@@ -373,7 +373,7 @@ void records_print_table(const struct records *records) {
     size_t *widths = calloc(records->column_count, sizeof *widths);
     if (!widths) output_no_memory();
     for (size_t i = 0; i < records->column_count; i++) widths[i] = column_width(records, i);
-    bool colours = use_colours();
+    bool colours = output_has_colours();
     print_row(records, widths, SIZE_MAX, colours);
     for (size_t row = 0; row < records->count; row++) print_row(records, widths, row, colours);
     free(widths);

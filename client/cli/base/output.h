@@ -84,6 +84,8 @@ void records_print_table(const struct records *records);
 json_t *records_json(const struct records *records); // a new array, absent cells are null
 void records_end(struct records *records);
 
+bool output_has_colours(void); // standard output is a terminal that wants them
+
 // Print the JSON value and free it; output_json_line() prints it on one line, for streams.
 void output_json(json_t *json);
 void output_json_line(json_t *json);

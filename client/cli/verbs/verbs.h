@@ -13,9 +13,9 @@ extern const struct verb verb_lock, verb_locks, verb_release, verb_elections, ve
     verb_proclaim, verb_resign, verb_put, verb_get, verb_del, verb_cas, verb_add, verb_raise,
     verb_txn, verb_decide, verb_decided, verb_forget, verb_watch, verb_lease_list, verb_lease_grant,
     verb_lease_keepalive, verb_lease_revoke, verb_lease_ttl, verb_status, verb_counters, verb_trace,
-    verb_member_list, verb_member_add, verb_member_remove, verb_member_replace, verb_member_move,
-    verb_member_promote, verb_member_lead, verb_role_set, verb_role_list, verb_role_remove,
-    verb_identity_set, verb_identity_list, verb_identity_remove, verb_identity_revoke,
-    verb_identity_revocations;
+    verb_top, verb_member_list, verb_member_add, verb_member_remove, verb_member_replace,
+    verb_member_move, verb_member_promote, verb_member_lead, verb_role_set, verb_role_list,
+    verb_role_remove, verb_identity_set, verb_identity_list, verb_identity_remove,
+    verb_identity_revoke, verb_identity_revocations;
 
 #endif
