@@ -113,7 +113,7 @@ endif
 if server or (not meson.is_subproject() and cli_deps[0].found() and cli_deps[1].found())
   conclave_cli = executable('conclave', cli_sources, include_directories: inc_cli,
     c_args: '-DCONCLAVE_VERSION="' + meson.project_version() + '"', install: true,
-    dependencies: [cli_deps, names_dep, view_dep,
+    dependencies: [cli_deps, names_dep, view_dep, descriptions_dep,
       declare_dependency(link_with: conclave_announce, include_directories: inc_announce)])
   install_data('../scripts/completion.bash', rename: 'conclave',
     install_dir: get_option('datadir') / 'bash-completion/completions')

@@ -1,8 +1,11 @@
 # What the command line and the status port share. Only http/ needs the server's libraries.
-inc_monitor = include_directories('health', 'view')
+inc_monitor = include_directories('counters', 'health', 'view')
 health_lib = static_library('conclave_health', 'health/group.c', 'health/health.c', 'health/nodes.c',
   'health/releases.c', 'health/resources.c', 'health/settings.c', include_directories: inc_wire)
 health_dep = declare_dependency(link_with: health_lib, include_directories: [inc_wire, inc_monitor])
+
+descriptions_dep = declare_dependency(include_directories: inc_monitor,
+  link_with: static_library('conclave_descriptions', 'counters/descriptions.c'))
 
 jansson = dependency('jansson', required: server)
 if jansson.found()

@@ -35,6 +35,7 @@ MODULES: dict[str, tuple[str, str]] = {
     "protocol/names": ("names.h trains.h", "protocol/wire"),
     "security": ("acceptor.h authority.h cleanup.h dialer.h handshake.h handshake_queue.h keeper.h key_text.h "
                  "summary.h", "protocol/wire"),
+    "monitor/counters": ("descriptions.h", ""),
     "monitor/health": ("health.h", "protocol/wire"),
     "monitor/view": ("view.h", "protocol/wire monitor/health"),
     "consensus/containers": ("carve.h index.h pack.h pool.h tree.h wheel.h", "protocol/wire"),
@@ -79,7 +80,7 @@ MODULES: dict[str, tuple[str, str]] = {
     "client/recipes": ("", f"{PUBLIC} client/library"),
     "client/cli/base": ("cli.h", PUBLIC),
     "client/cli/guard": ("hold.h", f"{PUBLIC} client/announce client/cli/base"),
-    "client/cli/verbs": ("verbs.h", f"{PUBLIC} protocol/wire protocol/names monitor/health monitor/view "
+    "client/cli/verbs": ("verbs.h", f"{PUBLIC} protocol/wire protocol/names monitor/counters monitor/health monitor/view "
                                     "client/announce client/cli/base client/cli/guard"),
     "client/cli/shell": ("shell.h", "client/cli/base client/cli/verbs"),
     "client/cli/tune": ("tune.h", "client/cli/base protocol/wire dataplane/daemon"),

@@ -1,6 +1,7 @@
 // conclave counters: every node's named counters.
 #include <stdio.h>
 
+#include "descriptions.h"
 #include "survey.h"
 #include "verbs.h"
 
@@ -105,8 +106,29 @@ static void ask_for_counters(struct fanout_node *node) {
     node->open = node->status == CONCLAVE_OK;
 }
 
+static int explain_counters(void) {
+    static const struct column explained[] = {
+        {"counter", "COUNTER", COLUMN_TEXT, true},
+        {"metric", "METRIC", COLUMN_TEXT, true},
+        {"description", "DESCRIPTION", COLUMN_TEXT, true},
+        {NULL, NULL, COLUMN_TEXT, false},
+    };
+    struct records records;
+    char metric[COUNTER_METRIC_BYTES];
+    records_begin(&records, explained);
+    for (const struct counter_description *counter = counter_descriptions; counter->name;
+         counter++) {
+        struct cell *cells = records_add(&records);
+        cell_text(&cells[0], counter->name);
+        cell_text(&cells[1], counter_metric_name(counter, metric));
+        cell_text(&cells[2], counter->text);
+    }
+    cli_print(&records, output_manner.format == OUTPUT_JSON ? json_object() : NULL, "counters");
+    return EXIT_DONE;
+}
+
 struct counters_options {
-    bool zeros, cluster;
+    bool zeros, cluster, explain;
 };
 
 static enum exit_status ask_all_members(struct cli *cli, struct survey *survey) {
@@ -128,6 +150,7 @@ static int run_counters(struct cli *cli, struct args *args) {
     struct words words;
     int ends = cli_read(cli, args, &options, &words);
     if (ends >= 0) return ends;
+    if (options.explain) return explain_counters();
     int exit_status = options.cluster ? ask_all_members(cli, &survey)
                                       : fanout_ask(cli, fanouts, ask_for_counters);
     if (exit_status == EXIT_DONE) {
@@ -147,6 +170,8 @@ static const struct option_spec options[] = {
      "include counters that are zero"},
     {0, "cluster", NULL, OPTION_FLAG, offsetof(struct counters_options, cluster), 0, 0,
      "ask all members, not only the endpoints"},
+    {0, "explain", NULL, OPTION_FLAG, offsetof(struct counters_options, explain), 0, 0,
+     "ask no node, but list all counters with their metrics and descriptions"},
     {0},
 };
 const struct verb verb_counters = {

@@ -1,0 +1,25 @@
+// The descriptions of all counters, for `conclave counters --explain` and for metrics.
+#ifndef CONCLAVE_COUNTER_DESCRIPTIONS_H
+#define CONCLAVE_COUNTER_DESCRIPTIONS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct counter_description {
+    const char *name; // "port.rx_packets"
+    const char *text; // without a full stop
+    bool rises;
+    // Only for a time: the name of its metric without prefix and suffix, and its units in a second.
+    const char *metric;
+    uint32_t per_second;
+};
+
+extern const struct counter_description counter_descriptions[];       // a name of NULL ends them
+const struct counter_description *counter_describe(const char *name); // NULL: it is not known
+
+#define COUNTER_METRIC_BYTES 80u
+// Its name for Prometheus: "conclave_port_rx_packets_total".
+const char *counter_metric_name(const struct counter_description *counter,
+                                char name[COUNTER_METRIC_BYTES]);
+
+#endif
