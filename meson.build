@@ -60,7 +60,7 @@ wanted = get_option('server').disable_auto_if(meson.is_subproject())
 server = wanted.allowed()
 least_versions = {'libdpdk': '>= 21.11', 'liburing': '>= 2.3', 'openssl': '>= 3'}
 foreach name : ['libdpdk', 'liburing', 'libisal', 'libxxhash', 'inih', 'jemalloc', 'libsystemd', 'jansson', 'libedit',
-    'openssl', 'libseccomp', 'numa', 'libxdp', 'libbpf']
+    'openssl', 'libseccomp', 'numa', 'libxdp', 'libbpf', 'libmicrohttpd']
   if server and not dependency(name, version: least_versions.get(name, []), required: wanted).found()
     server = false
     warning(name + ' is missing or too old, so only the client is built. For the server, run ./scripts/setup first.')

@@ -1,5 +1,5 @@
 # What the command line and the status port share. Only http/ needs the server's libraries.
-inc_monitor = include_directories('counters', 'health', 'view')
+inc_monitor = include_directories('counters', 'health', 'http', 'view')
 health_lib = static_library('conclave_health', 'health/group.c', 'health/health.c', 'health/nodes.c',
   'health/releases.c', 'health/resources.c', 'health/settings.c', include_directories: inc_wire)
 health_dep = declare_dependency(link_with: health_lib, include_directories: [inc_wire, inc_monitor])
@@ -11,4 +11,10 @@ jansson = dependency('jansson', required: server)
 if jansson.found()
   view_dep = declare_dependency(dependencies: [health_dep, jansson],
     link_with: static_library('conclave_view', 'view/view.c', dependencies: [health_dep, jansson]))
+endif
+
+if server
+  http_dep = declare_dependency(include_directories: inc_monitor, dependencies: [names_dep, dependency('dl')],
+    link_with: static_library('conclave_http', 'http/http.c', 'http/library.c',
+      dependencies: [names_dep, dependency('libmicrohttpd').partial_dependency(compile_args: true, includes: true)]))
 endif

@@ -37,6 +37,7 @@ MODULES: dict[str, tuple[str, str]] = {
                  "summary.h", "protocol/wire"),
     "monitor/counters": ("descriptions.h", ""),
     "monitor/health": ("health.h", "protocol/wire"),
+    "monitor/http": ("http.h", "protocol/names"),
     "monitor/view": ("view.h", "protocol/wire monitor/health"),
     "consensus/containers": ("carve.h index.h pack.h pool.h tree.h wheel.h", "protocol/wire"),
     "consensus/raft": ("raft.h", "protocol/wire"),

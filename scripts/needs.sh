@@ -22,7 +22,8 @@ provided_by() { # PACKAGE
     liburing-dev) echo 'library:liburing>=2.3' ;;
     libssl-dev) echo 'library:openssl>=3' ;;
     libjemalloc-dev | libnuma-dev | libinih-dev | libjansson-dev | libcmocka-dev | libbenchmark-dev) sed 's/^lib\(.*\)-dev$/library:\1/' <<< "$1" ;;
-    libisal-dev | libxxhash-dev | libsystemd-dev | libedit-dev | libseccomp-dev | libxdp-dev | libbpf-dev) echo "library:${1%-dev}" ;;
+    libisal-dev | libxxhash-dev | libsystemd-dev | libedit-dev | libseccomp-dev | libxdp-dev | libbpf-dev | \
+        libmicrohttpd-dev) echo "library:${1%-dev}" ;;
     libipsec-mb-dev) echo optional-header:intel-ipsec-mb.h ;;
     python3-*) echo "module:${1#python3-}" ;;
     esac

@@ -12,7 +12,7 @@ for name in bash dirname sed uname id pkg-config; do ln -s "$(command -v $name)"
 for name in cc c++ objcopy meson ninja ip ping ps jq; do ln -s "$(type -P false)" "$work/bin/$name"; done
 printf '#!/bin/sh\n: > %s/installed\n' "$work" | install /dev/stdin "$work/bin/apt-get"
 library() { printf 'Name: %s\nDescription: x\nVersion: %s\n' "$1" "$2" > "$work/pc/$1.pc"; } # NAME VERSION
-for name in libdpdk liburing jemalloc inih jansson libisal libxxhash libsystemd cmocka benchmark libedit openssl libseccomp \
+for name in libdpdk liburing jemalloc inih jansson libisal libxxhash libsystemd cmocka benchmark libedit openssl libseccomp libmicrohttpd \
     numa libxdp libbpf; do
     library $name 99
 done
