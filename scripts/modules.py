@@ -70,9 +70,11 @@ MODULES: dict[str, tuple[str, str]] = {
     "dataplane/node/reports": ("reports.h member_reports.h", "protocol/wire dataplane/port " + node_parts("serve")),
     "dataplane/node": ("node.h", "protocol/wire dataplane/port consensus/machine storage security "
                        + node_parts("core edge persist trace serve reports")),
+    "dataplane/status": ("status_port.h", "protocol/names monitor/counters monitor/health monitor/http monitor/view "
+                                          "dataplane/node " + node_parts("reports")),
     "dataplane/salvage": ("salvage.h backup_file.h", "protocol/wire consensus/machine storage"),
     "dataplane/daemon": ("config.h dev.h", "protocol/wire protocol/names dataplane/port dataplane/node storage "
-                                           "security"),
+                                           "security dataplane/status"),
     "client/engine": ("engine.h", f"{PUBLIC} protocol/wire"),
     "client/announce": ("announce.h", ""),
     "client/library": ("handle.h sized.h transport.h", f"{PUBLIC} protocol/wire protocol/names client/engine "

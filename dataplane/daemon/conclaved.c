@@ -14,6 +14,7 @@
 #include "addresses.h"
 #include "clocks.h"
 #include "disk.h"
+#include "groups_status.h"
 #include "harden.h"
 #include "host_report.h"
 #include "host_security.h"
@@ -68,6 +69,7 @@ static const char help[] =
     "  consensus = 3\n"
     "  wal = 4                            ; stages with the same number share a core\n"
     "\n"
+    "For metrics and a web page, add [status] with listen = 127.0.0.1:7100 (TCP).\n"
     "This node is open. For files with keys for a secure cluster: conclave cluster new\n"
     "All settings: docs/configuration.md. To try a cluster in one process: conclave dev\n"
     "\n"
@@ -189,6 +191,24 @@ static void lock_memory(const struct config *config) {
                  "  memory      not locked, so swapping can stall the node: %s", why);
 }
 
+// Locks matter more than metrics, so the node also runs if this fails. NULL: there is no status port.
+static struct status_port *open_status_port(const struct groups *groups,
+                                            const struct config *config,
+                                            const struct topology *topology) {
+    char error[256], text[ENDPOINT_TEXT_BYTES];
+    if (config->status_listen == 0) return NULL;
+    struct status_port *port = groups_open_status(groups, topology, config->status_listen, error);
+    if (port != NULL)
+        log_line(LEVEL_INFO, "  status      http://%s/",
+                 endpoint_text(config->status_listen, text));
+    else
+        log_line(LEVEL_ERROR,
+                 "the node runs without its status port: %s. Check [status] listen, and restart "
+                 "the node",
+                 error);
+    return port;
+}
+
 // `apart`: this thread does not run on the CPUs of the stages.
 static int run_topology(struct groups *groups, const struct config *config, bool apart,
                         struct topology *topology, struct addresses *addresses,
@@ -213,10 +233,13 @@ static int run_topology(struct groups *groups, const struct config *config, bool
     lock_memory(config);
     for (uint32_t i = 0; i < groups->count; i++)
         if (host_log_disk(groups->hosts[i])) break;
+    struct status_port *status =
+        open_status_port(groups, config, topology); // hardening forbids listen()
     if (config_is_secure(config)) finish_hardening();
     sd_notify(0, "READY=1");
     int code = watch_groups(groups, topology, addresses, signals);
     sd_notify(0, "STOPPING=1");
+    status_port_close(status);
     if (code != EXIT_FAILED) groups_transfer_leadership(groups);
     topology_stop(topology);
     if (code == EXIT_OK) log_line(LEVEL_INFO, "stopped");

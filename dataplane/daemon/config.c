@@ -255,6 +255,7 @@ void config_derive(struct config *config) {
     // election. In whole microseconds, the smallest unit in a file.
     if (o->heartbeat_ns == 0) o->heartbeat_ns = o->election_ns / 5 / 1000 * 1000;
     o->memory = config->durability == CONFIG_MEMORY;
+    o->monitored = config->status_listen != 0;
     config->endpoint = 0;
     for (uint32_t i = 0; i < o->node_count; i++)
         if (o->nodes[i].id == o->id) config->endpoint = o->nodes[i].endpoint;

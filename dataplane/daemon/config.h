@@ -56,6 +56,7 @@ struct config {
     uint64_t endpoint; // of this node, from node.nodes
     uint64_t listen;   // to bind instead of `endpoint`. 0: not set
     uint64_t address_wait_ns;
+    uint64_t status_listen; // TCP. 0: there is no status port
     char data_dir[CONFIG_DATA_DIR_BYTES];
     enum config_durability durability;
     enum config_submit submit;

@@ -173,6 +173,8 @@ static const struct config_key keys[] = {
      .fallback = "shared", .choices = {"shared", "separate"}},
     {"topology", "idle", CONFIG_KIND_CHOICE, false, FIELD(topology.idle), .fallback = "auto",
      .choices = {"auto", "spin", "yield", "sleep"}},
+
+    {"status", "listen", CONFIG_KIND_ENDPOINT, false, FIELD(status_listen)},
 };
 #define KEYS (sizeof keys / sizeof keys[0])
 static_assert(KEYS <= CONFIG_KEYS_MAX, "struct config keeps a line for each key");

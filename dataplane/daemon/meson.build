@@ -25,13 +25,15 @@ log_lib = static_library('conclave_log', 'log.c', dependencies: [logging_dep, th
 log_dep = declare_dependency(link_with: log_lib, include_directories: inc_daemon, dependencies: [logging_dep, threads])
 
 host_lib = static_library('conclave_host', 'host.c', 'host_memory.c', 'host_stages.c', 'host_status.c',
-  'host_report.c', 'host_security.c', 'handshake_log.c', 'keyring_store.c', 'audit_text.c', 'harden.c', 'health_text.c', 'groups.c', 'addresses.c', 'user.c',
+  'host_report.c', 'host_security.c', 'handshake_log.c', 'keyring_store.c', 'audit_text.c', 'harden.c', 'health_text.c', 'groups.c',
+  'groups_status.c', 'addresses.c', 'user.c',
   include_directories: [inc_port, inc_node, inc_consensus, inc_storage, inc_security],
-  dependencies: [names_dep, dependency('libseccomp'), dpdk_dep.partial_dependency(compile_args: true, includes: true)])
+  dependencies: [names_dep, status_dep, dependency('libseccomp'),
+    dpdk_dep.partial_dependency(compile_args: true, includes: true)])
 host_dep = declare_dependency(link_with: host_lib,
-  dependencies: [config_dep, surroundings_dep, topology_dep, log_dep, node_dep, storage_dep])
+  dependencies: [config_dep, surroundings_dep, topology_dep, log_dep, node_dep, storage_dep, status_dep])
 
 # `conclave dev`: a whole cluster in one process.
 dev_lib = static_library('conclave_dev', 'dev.c',
-  dependencies: [config_dep, topology_dep, raft_dep, machine_dep, storage_dep])
+  dependencies: [config_dep, topology_dep, raft_dep, machine_dep, storage_dep, status_dep])
 dev_dep = declare_dependency(link_with: dev_lib, dependencies: host_dep)

@@ -49,6 +49,7 @@ struct health_cluster {
     uint64_t wall_s;    // seconds since 1970
     bool thorough;      // false: look only at what the answers to STATUS show directly
     bool leader_silent; // the nodes know a leader, but it has not answered a read
+    bool hides_names;   // the sentences may not contain the values of [security]
     uint16_t stalled;   // a node whose reports have stopped, although its process runs. 0: none
 };
 

@@ -17,6 +17,12 @@ static void compare_line(struct judge *judge, const char *line, const struct hea
     const char *own = line + key + 2, *other = find_value(b->settings, line, key + 2);
     size_t length = strcspn(own, "\n");
     if (!other || (strcspn(other, "\n") == length && strncmp(own, other, length) == 0)) return;
+    if (line[key] == ':' && judge->cluster->hides_names) {
+        judge_find_as(judge, HEALTH_WARNING, HEALTH_SETTINGS_DIFFER, a->id,
+                      "%.*s differs between nodes %u and %u: use the same value on all nodes.",
+                      (int)key, line, a->id, b->id);
+        return;
+    }
     judge_find_as(judge, line[key] == '=' ? HEALTH_PROBLEM : HEALTH_WARNING, HEALTH_SETTINGS_DIFFER,
                   a->id,
                   "%.*s is %.*s on node %u, but %.*s on node %u: use the same value on all nodes.",

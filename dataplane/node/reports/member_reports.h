@@ -3,10 +3,11 @@
 #define CONCLAVE_NODE_MEMBER_REPORTS_H
 
 #include "base.h"
-#include "port/port.h"
 #include "node_report.h"
+#include "port/port.h"
 
 #define REPORTS_EVERY_NS (250 * MS_NS)
+#define REPORTS_FRESH_NS (1500 * MS_NS) // an older report no longer counts
 
 struct member_report {
     uint64_t id;
@@ -21,6 +22,7 @@ struct member_report {
 struct member_reports {
     uint64_t made_ns; // 0: there is nothing yet
     uint64_t count;
+    uint64_t due; // the highest commit that any member had reported two seconds ago
     struct waited_locks waits;
     struct member_report list[1 + WIRE_MEMBERS_MAX]; // this node first, even if it is not a member
 };

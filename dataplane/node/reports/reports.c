@@ -103,6 +103,17 @@ static void ask_member(struct reports *reports, const struct peer *peer) {
     send_part(reports, peer, WIRE_REPORT_ASK, "", 0);
 }
 
+static void note_commits(struct reports *reports) {
+    struct member_reports *known = reports->known;
+    uint64_t *oldest =
+        &reports->commits[reports->steps++ % (sizeof reports->commits / sizeof *oldest)];
+    known->due = *oldest;
+    *oldest = 0;
+    for (uint32_t i = 0; i < known->count; i++)
+        if (reports->core->now_ns - known->list[i].reported_ns < REPORTS_FRESH_NS)
+            *oldest = max_u64(*oldest, known->list[i].report.status.commit);
+}
+
 void reports_step(struct reports *reports) {
     struct member_reports *known = reports->known;
     const struct wire_members *table = &known->list[0].report.members;
@@ -112,6 +123,7 @@ void reports_step(struct reports *reports) {
     EACH_MEMBER(reports->comms, table, member, peer) {
         ask_member(reports, peer);
     }
+    note_commits(reports);
     known->made_ns = reports->core->now_ns;
     known->waits = *service_waits(reports->service);
     published_write(reports->published, known,

@@ -15,6 +15,7 @@ struct reports {
     struct comms *comms;
     struct service *service;
     uint64_t due_ns; // UINT64_MAX: the node has no status port, and the last two fields are NULL
+    uint64_t steps, commits[2 * SECOND_NS / REPORTS_EVERY_NS]; // of the last steps, in a circle
     struct member_reports *known;
     _Atomic uint64_t *published;
 };

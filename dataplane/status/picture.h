@@ -1,0 +1,39 @@
+// What one node knows about its cluster at one moment, in the form that monitor/health judges.
+#ifndef CONCLAVE_STATUS_PICTURE_H
+#define CONCLAVE_STATUS_PICTURE_H
+
+#include <stdio.h>
+
+#include "health.h"
+#include "names.h"
+#include "reports/member_reports.h"
+
+// A node whose consensus thread has published nothing for this long does not work.
+#define PICTURE_STALLED_NS (5 * SECOND_NS)
+
+struct picture {
+    struct member_reports reports[WIRE_GROUPS_MAX];
+    // In each group, nodes[0] is this node.
+    struct health_group groups[WIRE_GROUPS_MAX];
+    struct health_cluster cluster;
+    char endpoints[WIRE_GROUPS_MAX][1 + WIRE_MEMBERS_MAX][ENDPOINT_TEXT_BYTES];
+};
+
+// Fills in the rest from the first `count` reports. Each of them has been made.
+void picture_draw(struct picture *picture, uint32_t count, uint64_t now_ns, uint64_t wall_s);
+
+static inline const struct wire_report *picture_own(const struct picture *picture, uint32_t group) {
+    return &picture->reports[group].list[0].report;
+}
+
+// A sink for health_judge() that keeps what stops one node from serving clients.
+struct readiness {
+    uint16_t node;
+    bool stopped;
+    FILE *reasons; // NULL: they are not needed
+};
+void readiness_note(void *readiness, const struct health_finding *finding);
+void picture_print_finding(void *file,
+                           const struct health_finding *finding); // also a sink: one line
+
+#endif
