@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "base.h"
-#include "groups.h"
+#include "groups_status.h"
 #include "host_report.h"
 
 // The same as in exit_status.h: system error, invalid command line.
@@ -39,6 +39,7 @@ struct dev {
     uint32_t nodes;
     uint32_t groups;
     uint32_t base_port;
+    uint64_t status_port; // as in struct dev_options
     bool memory;
     enum topology_idle idle;
     char data[CONFIG_DATA_DIR_BYTES - 16]; // leaves room for "/node9"
@@ -46,6 +47,7 @@ struct dev {
     struct groups parts[RAFT_NODES_MAX]; // the groups of each node
     bool reported[RAFT_NODES_MAX];       // the node's failure was printed
     struct topology *topology;
+    struct status_port *status; // of node 1. NULL: none
 };
 
 // ---------------------------------------------------------------- the data directory
@@ -106,6 +108,7 @@ static void fill_config(const struct dev *dev, uint32_t number, struct config *c
     config->durability = dev->memory ? CONFIG_MEMORY : CONFIG_DISK;
     snprintf(config->data_dir, sizeof config->data_dir, "%s/node%u", dev->data, number + 1);
     config_derive(config);
+    o->monitored = dev->status_port != 0; // all nodes, because any of them may lead
 }
 
 static bool open_nodes(struct dev *dev) {
@@ -135,7 +138,25 @@ static bool open_nodes(struct dev *dev) {
     return false;
 }
 
+// A cluster that was started without --status-port must not fail because of that port.
+static bool open_status_port(struct dev *dev) {
+    char error[256];
+    bool chosen = dev->status_port != DEV_ANY_STATUS_PORT;
+    uint16_t port = (uint16_t)(chosen ? dev->status_port : dev->base_port);
+    if (port == 0) return true;
+    dev->status = groups_open_status(&dev->parts[0], dev->topology,
+                                     wire_endpoint_pack(LOOPBACK, port), error);
+    if (dev->status == NULL && !chosen && errno == EADDRINUSE)
+        dev->status = groups_open_status(&dev->parts[0], dev->topology,
+                                         wire_endpoint_pack(LOOPBACK, 0), error);
+    if (dev->status == NULL)
+        fprintf(stderr, "conclave dev: no status page: %s%s\n", error,
+                chosen ? " (--status-port PORT)" : "");
+    return dev->status != NULL || !chosen;
+}
+
 static void close_nodes(struct dev *dev) {
+    status_port_close(dev->status);
     if (dev->topology != NULL) topology_stop(dev->topology);
     for (uint32_t i = 0; i < dev->nodes; i++) groups_close(&dev->parts[i]);
     topology_destroy(dev->topology);
@@ -162,7 +183,11 @@ static void print_ready(const struct dev *dev, uint32_t leader) {
     printf("\n\nIn another terminal:\n\n  export CONCLAVE_ENDPOINTS=");
     print_endpoints(dev);
     printf("\n  conclave status -w table\n"
-           "  conclave lock demo -- sh -c 'echo $CONCLAVE_TOKEN'\n\nCtrl-C stops it.\n\n");
+           "  conclave lock demo -- sh -c 'echo $CONCLAVE_TOKEN'\n\n");
+    if (dev->status != NULL)
+        printf("In a browser: http://127.0.0.1:%u/\n\n",
+               (uint16_t)status_port_endpoint(dev->status));
+    printf("Ctrl-C stops it.\n\n");
     fflush(stdout);
 }
 
@@ -233,7 +258,7 @@ static int run_cluster(struct dev *dev) {
     if (!create_data_dir(dev)) return EXIT_SYSTEM;
     int code = EXIT_SYSTEM;
     print_start(dev);
-    if (open_nodes(dev)) code = watch_nodes(dev, &signals);
+    if (open_nodes(dev) && open_status_port(dev)) code = watch_nodes(dev, &signals);
     close_nodes(dev);
     if (dev->temporary && nftw(dev->data, remove_file, 8, FTW_DEPTH | FTW_PHYS) != 0)
         fprintf(stderr, "conclave dev: cannot remove %s: %s\n", dev->data, strerror(errno));
@@ -247,6 +272,7 @@ int dev_run(const struct dev_options *options) {
         .nodes = (uint32_t)options->nodes,
         .groups = (uint32_t)options->groups,
         .base_port = (uint32_t)options->base_port,
+        .status_port = options->status_port,
         .memory = options->durability == DEV_MEMORY,
         .idle = (enum topology_idle)options->idle,
     };

@@ -4,13 +4,15 @@
 
 #include <stdint.h>
 
-#define DEV_IDLES        "spin|yield|sleep" // as enum topology_idle
-#define DEV_SLEEP        2
-#define DEV_DURABILITIES "disk|memory"
-#define DEV_MEMORY       1
+#define DEV_IDLES           "spin|yield|sleep" // as enum topology_idle
+#define DEV_SLEEP           2
+#define DEV_DURABILITIES    "disk|memory"
+#define DEV_MEMORY          1
+#define DEV_ANY_STATUS_PORT UINT64_MAX // the base port if it is free, or else any other
 
 struct dev_options {
     uint64_t nodes, groups, base_port;
+    uint64_t status_port;      // 0: none
     unsigned durability, idle; // indices in the lists above
     const char *data;          // directory; "": a temporary one
 };

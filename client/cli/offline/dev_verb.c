@@ -16,6 +16,9 @@ static const struct option_spec options[] = {
     {0, "base-port", "PORT", OPTION_NUMBER, AT(base_port), 1, UINT16_MAX - CONCLAVE_ENDPOINTS_MAX,
      "node 1 uses 127.0.0.1:PORT, node 2 uses PORT + 1, and so on (default 7100); with N groups, "
      "node 2 uses PORT + N"},
+    {0, "status-port", "PORT", OPTION_NUMBER, AT(status_port), 0, UINT16_MAX,
+     "serve the status page and metrics of node 1 on this TCP port of 127.0.0.1; 0: do not "
+     "(default: the base port, or a free one)"},
     {0, "durability", DEV_DURABILITIES, OPTION_CHOICE, AT(durability), 0, 0,
      "disk (default): acknowledged changes survive a restart, as in production; memory: faster, "
      "but nothing survives a restart"},
@@ -25,8 +28,12 @@ static const struct option_spec options[] = {
 };
 
 static int run_dev(struct cli *cli, struct args *args) {
-    struct dev_options dev = {
-        .nodes = 3, .groups = 1, .base_port = 7100, .idle = DEV_SLEEP, .data = ""};
+    struct dev_options dev = {.nodes = 3,
+                              .groups = 1,
+                              .base_port = 7100,
+                              .status_port = DEV_ANY_STATUS_PORT,
+                              .idle = DEV_SLEEP,
+                              .data = ""};
     struct words words;
     int ends = cli_read(cli, args, &dev, &words);
     return ends >= 0 ? ends : dev_run(&dev);
