@@ -115,6 +115,14 @@ static bool lacks_snapshot(struct store *store) {
     return header.sequence == 1 && needed > store->snapshot.header.index;
 }
 
+// Has the log not grown since log-end recorded a newer snapshot, which is missing now?
+static bool lacks_marked_snapshot(const struct store *store) {
+    const struct wal *wal = &store->wal;
+    const struct log_end_block *mark = &store->end.mark;
+    return mark->snapshots > store->snapshot.header.sequence && mark->hash == wal->last_hash &&
+           is_later(mark->term, mark->index, wal->last_term, wal->last_index);
+}
+
 bool evidence_of_loss(struct store *store) {
     const struct wal *wal = &store->wal;
     const struct log_end_block *mark = &store->end.mark;
@@ -124,6 +132,7 @@ bool evidence_of_loss(struct store *store) {
     scan_all_batches(store);
     struct wal_place end = {wal->current, wal->offset};
     if (!log_end_fits(store, wal->boot_count, wal->durable) || lacks_snapshot(store) ||
+        lacks_marked_snapshot(store) ||
         wal_loss_behind(store, end, wal->sequence, wal->last_hash) != WAL_THERE)
         store->shown.loss = true;
     return store->shown.loss;

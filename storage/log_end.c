@@ -78,7 +78,7 @@ static void fill_mark(struct store *store, uint8_t *block, uint32_t flags) {
     };
     // After damage, the snapshot may be the only trace of the newest entries, and it may be lost too.
     const struct snapshot_file_header *snapshot = &store->snapshot.header;
-    if (snapshot->index > mark.index && snapshot->term >= mark.term) {
+    if (is_later(snapshot->term, snapshot->index, mark.term, mark.index)) {
         mark.term = snapshot->term;
         mark.index = snapshot->index;
     }
@@ -105,7 +105,7 @@ int log_end_settle(struct store *store, char *error) {
     store->hard_durable = store->hard_sequence;
     if (mark->number > 0 && mark->running == wal->boot_count && mark->sequence == wal->durable &&
         mark->hash == wal->last_hash && mark->hard_state == store->hard_durable &&
-        !(mark->flags & LOG_END_CLOSED))
+        mark->snapshots >= store->snapshot.header.sequence && !(mark->flags & LOG_END_CLOSED))
         return 0;
     int32_t result = write_mark(store, 0);
     if (result == (int32_t)STORE_BLOCK) return 0;

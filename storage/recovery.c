@@ -93,6 +93,10 @@ static void extend_log(struct store *store, const struct wal_place *place,
         wal->last_index = last;
         if (header->entries > 0) wal->last_term = wal_term_in_batch(store, header, last);
     }
+    uint64_t covered = store->snapshot.header.index;
+    if (header->first_index <= covered)
+        wal->differs_at =
+            has_last_of_snapshot(store, header) || wal->last_index < covered ? 0 : covered;
     wal->current = place->segment;
     wal->offset = place->offset + wal_padded_bytes(header);
     wal->sequence = header->sequence + 1;

@@ -4,7 +4,7 @@
 // newest. No needed part is ever overwritten, so a crash before that leaves the previous snapshot.
 //
 // After the installation of a leader's snapshot, the log gets a batch with WAL_RESET, so the
-// entries before it never come back.
+// entries before it never come back. If that batch is lost, the next append writes it (wal.c).
 #include <errno.h>
 #include <string.h>
 
@@ -173,7 +173,7 @@ bool snapshot_move(struct store *store) {
         s->moving = submit_write(store, 0, s->block, STORE_BLOCK);
         break;
     case STEP_RESET:
-        s->moving = wal_append_reset(store, &s->header);
+        s->moving = wal_append_reset(store, RESET_FOR_SNAPSHOT);
         break;
     }
     return s->moving;

@@ -69,6 +69,8 @@ struct wal_flight {                // a write on its way to the disk
     int32_t result;
 };
 
+enum wal_reset { RESET_NONE, RESET_FOR_SNAPSHOT, RESET_FOR_APPEND };
+
 struct wal {
     uint32_t current; // segment
     uint64_t offset;  // in the segment, for the next batch
@@ -82,6 +84,8 @@ struct wal {
     struct wal_segment segments[STORE_SEGMENTS_MAX];
     struct wal_flight flights[STORE_IN_FLIGHT];
     uint64_t flight_first, flight_last; // ring, without modulo
+    enum wal_reset resetting;           // why reset_block is on its way to the disk
+    uint64_t differs_at; // the snapshot's last index, if the log may have another entry there
 
     // For store_replay().
     struct wal_place start;                // no needed entry is before this batch
@@ -243,7 +247,7 @@ static inline bool is_later(uint64_t boot_count, uint64_t sequence, uint64_t tha
 // wal.c
 void wal_init(struct store *store);
 bool wal_append(struct store *store, struct store_request *request);
-bool wal_append_reset(struct store *store, const struct snapshot_file_header *snapshot);
+bool wal_append_reset(struct store *store, enum wal_reset reason);
 void wal_landed(struct store *store, uint64_t flight, int32_t result);
 void wal_replace(struct store *store, uint64_t first_index); // a batch that starts with this entry
 uint64_t wal_room(const struct store *store);                // free bytes

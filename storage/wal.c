@@ -142,9 +142,17 @@ static bool write_batch(struct store *store, uint8_t *data, uint32_t bytes, uint
     return true;
 }
 
+// A power failure or damage can leave an installed snapshot without its batch with WAL_RESET. New
+// entries must not follow the replaced ones: without the snapshot, both would look like one log.
+static bool needs_reset(const struct store *store, uint64_t first_index) {
+    uint64_t covered = store->snapshot.header.index;
+    return covered > 0 && store->wal.differs_at == covered && first_index == covered + 1;
+}
+
 bool wal_append(struct store *store, struct store_request *request) {
     struct wal_batch_header *header = (struct wal_batch_header *)request->data;
     uint64_t first_index = header->first_index, term = header->term;
+    if (needs_reset(store, first_index) && !wal_append_reset(store, RESET_FOR_APPEND)) return false;
     memset(header, 0, sizeof *header);
     header->first_index = first_index;
     header->term = term;
@@ -152,8 +160,10 @@ bool wal_append(struct store *store, struct store_request *request) {
     return write_batch(store, request->data, request->bytes, request->append.last_index, request);
 }
 
-bool wal_append_reset(struct store *store, const struct snapshot_file_header *snapshot) {
+bool wal_append_reset(struct store *store, enum wal_reset reason) {
+    const struct snapshot_file_header *snapshot = &store->snapshot.header;
     struct wal_batch_header *header = (struct wal_batch_header *)store->reset_block;
+    if (store->wal.resetting != RESET_NONE) return false;
     memset(store->reset_block, 0, STORE_BLOCK);
     header->flags = WAL_RESET;
     header->first_index = snapshot->index;
@@ -163,7 +173,15 @@ bool wal_append_reset(struct store *store, const struct snapshot_file_header *sn
     // this batch.
     for (uint32_t i = 0; i < store->options.segment_count; i++)
         store->wal.segments[i].max_index = 0;
-    return write_batch(store, store->reset_block, sizeof *header, 0, NULL);
+    if (!write_batch(store, store->reset_block, sizeof *header, 0, NULL)) return false;
+    store->wal.resetting = reason;
+    store->wal.differs_at = 0;
+    return true;
+}
+
+static void reset_landed(struct store *store, int32_t status) {
+    if (store->wal.resetting == RESET_FOR_SNAPSHOT) snapshot_reset_landed(store, status);
+    store->wal.resetting = RESET_NONE;
 }
 
 // Writes may finish in any order. They are reported in the order in which they were submitted.
@@ -187,7 +205,7 @@ void wal_landed(struct store *store, uint64_t flight, int32_t result) {
         if (f->request != NULL)
             store_finish(store, f->request, status);
         else
-            snapshot_reset_landed(store, status);
+            reset_landed(store, status);
         wal->flight_first++;
     }
 }
