@@ -315,5 +315,8 @@ bool salvage_finish(struct salvage_state *state, uint64_t birth, const struct sa
     // After an interruption, this step must not run a second time.
     if (machine_birth(state->machine) != birth)
         salvage_rebuild(state, birth, plan, machine_number(state->machine) + SALVAGE_SKIP);
+    // A node whose snapshot is damaged falls back to the previous one. That must not be the old
+    // cluster's, so a second copy takes its place.
+    if (state->found.snapshot_index > 0 && !write_state(state, term, error)) return false;
     return write_state(state, term, error) && store_rebuild_end(state->store, term, error) == 0;
 }

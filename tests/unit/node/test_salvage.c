@@ -34,15 +34,22 @@ static uint32_t poll_done(struct disk *disk, struct disk_completion *completions
     return count;
 }
 
-static enum salvage_result build(struct disk *const *disks, uint32_t groups,
-                                 char error[SALVAGE_ERROR]) {
-    static const uint16_t nodes[] = {1, 2, 3};
-    const struct disk_ops *was = disks[0]->ops;
+// Returns the operations that the disk had before.
+static const struct disk_ops *make_prompt(struct disk *disk) {
+    const struct disk_ops *was = disk->ops;
     prompt = *was;
     write_now = was->write;
     prompt.submit_write = submit_write;
     prompt.poll = poll_done;
-    for (uint32_t i = 0; i < groups; i++) disks[i]->ops = &prompt;
+    disk->ops = &prompt;
+    return was;
+}
+
+static enum salvage_result build(struct disk *const *disks, uint32_t groups,
+                                 char error[SALVAGE_ERROR]) {
+    static const uint16_t nodes[] = {1, 2, 3};
+    const struct disk_ops *was = make_prompt(disks[0]);
+    for (uint32_t i = 1; i < groups; i++) disks[i]->ops = &prompt;
     enum salvage_result result =
         salvage_recover_on(disks, groups, BIRTH, &(struct salvage_plan){nodes, 3}, error);
     for (uint32_t i = 0; i < groups; i++) disks[i]->ops = was;
@@ -307,6 +314,43 @@ static void a_replaced_log_does_not_count(void **state) {
     disk_memory_destroy(disk);
 }
 
+// Loads the state, and stores it as another part of the snapshot.
+static void add_part(struct salvage_state *loaded, struct disk *disk, enum store_part part) {
+    char error[SALVAGE_ERROR] = "";
+    assert_int_equal(salvage_load(loaded, disk, error), SALVAGE_DONE);
+    struct store_request request = {
+        .type = STORE_SNAPSHOT_WRITE,
+        .data = loaded->buffer,
+        .snapshot = {.index = 5, .term = 3, .part = part, .final = true}};
+    machine_snapshot_begin(loaded->machine, NULL);
+    request.bytes = machine_snapshot_read(loaded->machine, loaded->buffer, STORE_SNAPSHOT_BYTES);
+    machine_snapshot_end(loaded->machine);
+    finish(loaded->store, disk, &request);
+}
+
+// The old cluster's snapshot has the index of the new one, so the new log would continue it.
+static void no_snapshot_of_the_old_cluster_is_left(void **state) {
+    const struct salvage_plan plan = {(const uint16_t[]){1, 2, 3}, 3};
+    struct salvage_state loaded;
+    char error[SALVAGE_ERROR] = "";
+    for (uint32_t run = 0; run < 4; run++) {
+        struct disk *disk = make_disk(0);
+        add_part(&loaded, disk, STORE_PART_WHOLE);
+        salvage_unload(&loaded);
+        add_part(&loaded, disk, run < 2 ? STORE_PART_WHOLE : STORE_PART_MERGE_BEGIN);
+        const struct disk_ops *was = make_prompt(disk);
+        assert_true(salvage_begin(&loaded, BIRTH, &plan, error) &&
+                    salvage_finish(&loaded, BIRTH, &plan, error));
+        disk->ops = was;
+        salvage_unload(&loaded);
+        disk_memory_remove(disk, DISK_FILE_GROWING + run % 2);
+        struct look look = start(disk, 0);
+        assert_int_equal(look.result, 0);
+        assert_true(look.found.snapshot_term == look.found.term);
+        disk_memory_destroy(disk);
+    }
+}
+
 static bool is_called_too_old(uint32_t level) {
     const struct {
         struct snapshot_mark head;
@@ -366,6 +410,7 @@ SUITE(salvage) {
         cmocka_unit_test(a_state_without_numbers_begins_with_the_time),
         cmocka_unit_test(what_is_lost_is_told),
         cmocka_unit_test(a_replaced_log_does_not_count),
+        cmocka_unit_test(no_snapshot_of_the_old_cluster_is_left),
     };
     return cmocka_run_group_tests_name("salvage", tests, NULL, NULL);
 }
