@@ -174,18 +174,22 @@ static int set_up_queues(const struct dpdk_device *device, const struct setup *s
 }
 
 // Neighbour discovery uses multicast. A driver without such a filter delivers all frames.
-static int open_filters(const struct dpdk_device *device, const struct setup *setup) {
-    int result = 0;
-    if (setup->conf.rxmode.offloads & RTE_ETH_RX_OFFLOAD_VLAN_FILTER)
-        result = rte_eth_dev_vlan_filter(device->id, device->host.vlan, 1);
-    if (result != 0 || !net_is_ipv6(device->host.address)) return result == -ENOTSUP ? 0 : result;
+static int open_multicast(const struct dpdk_device *device) {
+    if (!net_is_ipv6(device->host.address)) return 0;
     const uint8_t *ip = device->host.ipv6;
     struct rte_ether_addr groups[] = {{{0x33, 0x33, 0, 0, 0, 1}},
                                       {{0x33, 0x33, 0xff, ip[13], ip[14], ip[15]}}};
     if (rte_eth_dev_set_mc_addr_list(device->id, groups, RTE_DIM(groups)) == 0) return 0;
-    result = rte_eth_allmulticast_enable(device->id);
+    int result = rte_eth_allmulticast_enable(device->id);
     if (result == -ENOTSUP && device->is_virtual) result = rte_eth_promiscuous_enable(device->id);
     return result == -ENOTSUP || device->is_virtual ? 0 : result;
+}
+
+static int open_filters(const struct dpdk_device *device, const struct setup *setup) {
+    int result = 0;
+    if (setup->conf.rxmode.offloads & RTE_ETH_RX_OFFLOAD_VLAN_FILTER)
+        result = rte_eth_dev_vlan_filter(device->id, device->host.vlan, 1);
+    return result != 0 && result != -ENOTSUP ? result : open_multicast(device);
 }
 
 static bool start_device(struct dpdk_device *device, struct setup *setup, char error[256]) {
@@ -303,6 +307,18 @@ bool dpdk_device_borrow(struct dpdk_device *device, const struct port_dpdk_optio
     device->trust = leaves_checksums_partial(info.driver_name) ? NET_TRUST_PARTIAL : 0;
     set_host(device, options);
     return true;
+}
+
+// If a flow rule fails, the groups pass frames on to each other.
+bool dpdk_device_restore(const struct dpdk_device *device) {
+    struct rte_eth_dev_info info;
+    struct rte_flow_error ignored;
+    if (device->receives > 1 && rte_eth_dev_info_get(device->id, &info) == 0 &&
+        !(info.dev_capa & RTE_ETH_DEV_CAPA_FLOW_RULE_KEEP)) {
+        rte_flow_flush(device->id, &ignored);
+        for (uint16_t i = 1; i < device->receives; i++) (void)steer_group(device, i);
+    }
+    return open_multicast(device) == 0;
 }
 
 // The drivers af_packet and af_xdp always report a link, so the kernel is asked.

@@ -49,6 +49,9 @@ bool dpdk_device_open(struct dpdk_device *device, uint16_t id, struct port_link 
 // The same for options->borrowed, without changing the device.
 bool dpdk_device_borrow(struct dpdk_device *device, const struct port_dpdk_options *options,
                         char error[256]);
+// Sets up again what a driver need not keep when it repairs its card. False: the card stays deaf to
+// neighbour discovery.
+bool dpdk_device_restore(const struct dpdk_device *device);
 bool dpdk_device_has_link(const struct dpdk_device *device);
 // Its kernel interface was deleted. A new one with that name does not reach the driver.
 bool dpdk_device_is_gone(const struct dpdk_device *device);

@@ -21,6 +21,9 @@ struct dpdk_signals {
 
 struct dpdk_card {                 // what the slow task knows
     _Atomic(const char *) failure; // set by DPDK's interrupt thread, or by the slow task
+    _Atomic bool recovering;       // from DPDK's interrupt thread: the driver is repairing the card
+    _Atomic bool recovered;        // from the same thread: it has done that
+    uint32_t recovery_readings;    // so far
     struct rte_eth_stats stats;    // at the last reading
     uint64_t offered;              // by all groups, at the last reading
     uint32_t idle, stuck;          // readings in a row with nothing to send, and with nothing sent

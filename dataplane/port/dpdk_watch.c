@@ -4,32 +4,38 @@
 //
 // A card that was reset has lost its queues. To set it up again, all polling threads would have to
 // stop, and a secure node no longer has the privileges. So the link stays PORT_LINK_FAILED, and the
-// process ends unless another link works.
+// process ends unless another link works. Some drivers repair the card themselves and keep the queues.
+// Then the link is only down meanwhile.
 #include <stdio.h>
 #include <string.h>
 
+#include <rte_cycles.h>
 #include <rte_timer.h>
 #include <rte_version.h>
 
 #include "dpdk_port.h"
 
-#define LINKS_NS (50 * MS_NS)
-#define STATS_NS SECOND_NS
+#define LINKS_NS      (50 * MS_NS)
+#define STATS_NS      SECOND_NS
+#define CLOSE_WAIT_MS 10000u // for the end of a repair
 // Times are counted in readings, so that a pause of the whole process does not count.
-#define HANG_READINGS  5u  // as long as the kernel's watchdog waits for most cards
-#define HANG_REFUSALS  2u  // a single burst may have been dropped for another reason
-#define IDLE_READINGS  30u // after them, a card gets something to send
-#define START_READINGS 10u // a card may take this long for its first carrier
+#define HANG_READINGS     5u  // as long as the kernel's watchdog waits for most cards
+#define HANG_REFUSALS     2u  // a single burst may have been dropped for another reason
+#define IDLE_READINGS     30u // after them, a card gets something to send
+#define START_READINGS    10u // a card may take this long for its first carrier
+#define RECOVERY_READINGS 60u // a driver may take this long to repair its card
 
 // ---------------------------------------------------------------- events
 
 static const struct {
     enum rte_eth_event_type type;
-    const char *failure;
+    const char *failure; // NULL: the card is not lost
 } events[] = {
     {RTE_ETH_EVENT_INTR_RESET, "was reset"},
     {RTE_ETH_EVENT_INTR_RMV, "was removed"},
 #if RTE_VERSION >= RTE_VERSION_NUM(22, 11, 0, 0)
+    {RTE_ETH_EVENT_ERR_RECOVERING, NULL},
+    {RTE_ETH_EVENT_RECOVERY_SUCCESS, NULL},
     {RTE_ETH_EVENT_RECOVERY_FAILED, "could not recover from an error"},
 #endif
 };
@@ -37,7 +43,11 @@ static const struct {
 static int on_event(uint16_t id, enum rte_eth_event_type type, void *context, void *result) {
     struct dpdk_card *card = context;
     for (size_t i = 0; i < RTE_DIM(events); i++)
-        if (events[i].type == type) card->failure = events[i].failure;
+        if (events[i].type == type && events[i].failure != NULL) card->failure = events[i].failure;
+#if RTE_VERSION >= RTE_VERSION_NUM(22, 11, 0, 0)
+    if (type == RTE_ETH_EVENT_RECOVERY_SUCCESS) card->recovered = true;
+    card->recovering = type == RTE_ETH_EVENT_ERR_RECOVERING;
+#endif
     return 0;
 }
 
@@ -51,7 +61,14 @@ void dpdk_watch_begin(struct port_dpdk *dpdk) {
     }
 }
 
+// A card must not be stopped during a repair.
+static void await_repair(const struct dpdk_card *card) {
+    for (uint32_t ms = 0; ms < CLOSE_WAIT_MS && card->recovering && card->failure == NULL; ms++)
+        rte_delay_us_sleep(1000);
+}
+
 void dpdk_watch_end(struct port_dpdk *dpdk) {
+    for (uint32_t i = 0; i < dpdk->device_count; i++) await_repair(&dpdk->common->cards[i]);
     for (uint32_t i = 0; i < dpdk->device_count; i++)
         for (size_t e = 0; e < RTE_DIM(events); e++)
             while (rte_eth_dev_callback_unregister(dpdk->devices[i].id, events[e].type, on_event,
@@ -104,23 +121,46 @@ static void read_stats(struct port_dpdk *dpdk, uint32_t link) {
     card->stats = now;
 }
 
+// ---------------------------------------------------------------- readings
+
+static void finish_recovery(struct port_dpdk *dpdk, uint32_t link) {
+    struct dpdk_card *card = &dpdk->common->cards[link];
+    card->recovery_readings = card->stuck = card->refusals = 0;
+    port_count(&dpdk->port, PORT_COUNT_CARD_RECOVERIES, 1);
+    if (!dpdk_device_restore(&dpdk->devices[link]))
+        card->failure = "has recovered from an error, but refuses its multicast filter";
+    dpdk->common->signals[link].announce = true;
+}
+
+// DPDK forbids calls that control a card while its driver repairs it.
+static void read_link(struct port_dpdk *dpdk, uint32_t link) {
+    struct dpdk_card *card = &dpdk->common->cards[link];
+    bool usable = !card->recovering && card->failure == NULL;
+    if (usable && atomic_exchange(&card->recovered, false)) finish_recovery(dpdk, link);
+    bool up = usable && dpdk_device_has_link(&dpdk->devices[link]);
+    if (!up && dpdk_device_is_gone(&dpdk->devices[link])) card->failure = "was removed";
+    dpdk->common->signals[link].down = !up;
+    card->had_carrier |= up;
+}
+
 static void read_cards(struct port_dpdk *dpdk, uint64_t now_ns) {
     struct dpdk_common *common = dpdk->common;
     if (now_ns < common->links_ns) return;
     common->links_ns = now_ns + LINKS_NS;
     // ENA's watchdog is a timer of the thread that started the device.
     if (rte_lcore_id() != LCORE_ID_ANY) rte_timer_manage();
-    for (uint32_t i = 0; i < dpdk->device_count; i++) {
-        bool up = common->cards[i].failure == NULL && dpdk_device_has_link(&dpdk->devices[i]);
-        if (!up && dpdk_device_is_gone(&dpdk->devices[i])) common->cards[i].failure = "was removed";
-        common->signals[i].down = !up;
-        common->cards[i].had_carrier |= up;
-    }
+    for (uint32_t i = 0; i < dpdk->device_count; i++) read_link(dpdk, i);
     if (now_ns < common->stats_ns) return;
     common->stats_ns = now_ns + STATS_NS;
     common->readings++;
-    for (uint32_t i = 0; i < dpdk->device_count; i++)
-        if (common->cards[i].failure == NULL) read_stats(dpdk, i);
+    for (uint32_t i = 0; i < dpdk->device_count; i++) {
+        struct dpdk_card *card = &common->cards[i];
+        if (card->failure != NULL) continue;
+        if (!card->recovering)
+            read_stats(dpdk, i);
+        else if (++card->recovery_readings > RECOVERY_READINGS)
+            card->failure = "has not recovered from an error within a minute";
+    }
 }
 
 // ---------------------------------------------------------------- reports
@@ -147,10 +187,11 @@ static enum log_level report(const struct dpdk_common *common, uint32_t link, ui
         snprintf(text, PORT_TEXT_BYTES, "link %s works again", name);
         return LEVEL_INFO;
     case PORT_LINK_DOWN:
-        snprintf(text, PORT_TEXT_BYTES,
-                 "link %s is down: it has no carrier. Check the cable, the switch, and that the "
-                 "interface is set up",
-                 name);
+        snprintf(text, PORT_TEXT_BYTES, "link %s is down: %s", name,
+                 common->cards[link].recovering
+                     ? "the card has had an error, and its driver is repairing it"
+                     : "it has no carrier. Check the cable, the switch, and that the interface is "
+                       "set up");
         return LEVEL_WARNING;
     case PORT_LINK_SILENT:
         snprintf(text, PORT_TEXT_BYTES,

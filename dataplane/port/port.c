@@ -34,6 +34,7 @@ const char *port_counter_name(enum port_counter counter) {
         [PORT_COUNT_CARD_RX_NO_BUFFER] = "card_rx_no_buffer",
         [PORT_COUNT_CARD_RX_ERRORS] = "card_rx_errors",
         [PORT_COUNT_CARD_TX_ERRORS] = "card_tx_errors",
+        [PORT_COUNT_CARD_RECOVERIES] = "card_recoveries",
     };
     if ((unsigned)counter >= PORT_COUNTERS) return "unknown";
     return names[counter];

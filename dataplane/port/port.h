@@ -46,6 +46,7 @@ enum port_counter {
     PORT_COUNT_CARD_RX_NO_BUFFER, // times that the driver got no buffer
     PORT_COUNT_CARD_RX_ERRORS,    // damaged frames
     PORT_COUNT_CARD_TX_ERRORS,
+    PORT_COUNT_CARD_RECOVERIES, // times that the driver has repaired the card by itself
     PORT_COUNTERS
 };
 
@@ -56,7 +57,7 @@ enum port_counter {
 
 enum port_link_state {
     PORT_LINK_UP,
-    PORT_LINK_DOWN,     // no carrier
+    PORT_LINK_DOWN,     // no carrier, or its driver is recovering from an error
     PORT_LINK_SILENT,   // it has a carrier, but the nodes answer only on other links
     PORT_LINK_CONFLICT, // another machine has this node's address
     PORT_LINK_FAILED, // the card was reset, removed, or hangs. Only a new process can use it again

@@ -13,3 +13,14 @@ program = executable('unit_port', sources,
 foreach name : names
   test(name, program, args: name, suite: 'unit', timeout: 120)
 endforeach
+
+wraps = []
+foreach name : ['rte_eth_stats_get', 'rte_eth_rx_queue_setup', 'rte_flow_create',
+  'rte_eth_dev_set_mc_addr_list']
+  wraps += '-Wl,--wrap=' + name
+endforeach
+program = executable('test_port_driver', 'test_port_driver.c', 'ring_devices.c', link_args: wraps,
+  dependencies: [cmocka, port_dpdk_dep, threads, cc.find_library('rte_net_ring')])
+foreach ending : ['hangs', 'fails', 'closes']
+  test('port_driver_' + ending, program, args: ending, suite: 'unit', timeout: 120)
+endforeach

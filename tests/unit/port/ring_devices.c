@@ -11,6 +11,11 @@
 
 #include "dpdk_eal.h"
 
+// With these, DPDK's drivers raise events. Their header is not installed.
+struct rte_eth_dev *rte_eth_dev_allocated(const char *name);
+int rte_eth_dev_callback_process(struct rte_eth_dev *device, enum rte_eth_event_type event,
+                                 void *result);
+
 struct packet *packets[PACKET_BURST];
 static struct packet store[PACKET_BURST];
 static struct rte_ring *to_port[RING_WIRES_MAX], *from_port[RING_WIRES_MAX];
@@ -65,6 +70,12 @@ uint32_t ring_receive(uint32_t wire, uint8_t out[2048]) {
 
 uint32_t ring_waiting(uint32_t wire) {
     return rte_ring_count(to_port[wire]);
+}
+
+void ring_raise(uint32_t device, enum rte_eth_event_type event) {
+    char name[32];
+    snprintf(name, sizeof name, RING_DEVICES_NAME "%u", device);
+    rte_eth_dev_callback_process(rte_eth_dev_allocated(name), event, NULL);
 }
 
 void ring_devices_clear(struct port *port) {

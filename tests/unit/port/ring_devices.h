@@ -13,6 +13,7 @@
 #include <stdint.h>
 
 #include <cmocka.h>
+#include <rte_ethdev.h>
 
 #include "port/port.h"
 
@@ -32,6 +33,7 @@ void ring_send(uint32_t wire, const uint8_t *frame, uint32_t length); // to the 
 // The next frame that the port has sent on this wire. Returns its length. 0: there is none.
 uint32_t ring_receive(uint32_t wire, uint8_t out[2048]);
 uint32_t ring_waiting(uint32_t wire); // frames that the port has not taken yet
+void ring_raise(uint32_t device, enum rte_eth_event_type event); // as a driver does
 
 void ring_devices_clear(struct port *port); // resets packets and counters
 // Takes all frames from the wires, and checks that all buffers are back in their pools.

@@ -10,11 +10,6 @@
 #include "ring_devices.h"
 #include "suite.h"
 
-// With these, DPDK's drivers raise events. Their header is not installed.
-struct rte_eth_dev *rte_eth_dev_allocated(const char *name);
-int rte_eth_dev_callback_process(struct rte_eth_dev *device, enum rte_eth_event_type event,
-                                 void *result);
-
 #define US 0x0a4d0001u
 
 static const struct net_host them = {.address = US + 1, .port = 9000, .mac = {2, 0, 0, 0, 0, 2}};
@@ -136,8 +131,7 @@ static void a_card_that_stops_sending_fails(void **state) {
 }
 
 static void a_card_that_was_reset_fails(void **state) {
-    rte_eth_dev_callback_process(rte_eth_dev_allocated("net_ring_link0"), RTE_ETH_EVENT_INTR_RESET,
-                                 NULL);
+    ring_raise(0, RTE_ETH_EVENT_INTR_RESET);
     run(1, 2);
     assert_non_null(strstr(said, "link net_ring_link0 has failed: the card was reset"));
     assert_true(port_has_failed(port));
