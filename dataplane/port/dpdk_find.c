@@ -86,3 +86,22 @@ uint32_t dpdk_devices_find(const char *names, uint16_t ids[PORT_DPDK_DEVICES_MAX
         snprintf(error, 256, "[port] device is \"%.32s\", which names no device: name one", names);
     return count;
 }
+
+// 0: it has none.
+static uint32_t interface_of(uint16_t id) {
+    struct rte_eth_dev_info info;
+    return rte_eth_dev_info_get(id, &info) == 0 ? info.if_index : 0;
+}
+
+uint32_t dpdk_devices_order(uint16_t *ids, uint32_t count) {
+    uint32_t links = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        uint16_t id = ids[i];
+        uint32_t interface = interface_of(id), at = 0;
+        while (at < links && (interface == 0 || interface_of(ids[at]) != interface)) at++;
+        if (at < links) continue;
+        ids[i] = ids[links];
+        ids[links++] = id;
+    }
+    return links;
+}

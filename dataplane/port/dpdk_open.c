@@ -106,7 +106,8 @@ static struct port_dpdk *create_port(const struct port_dpdk_options *options, ch
 // After the devices are open.
 static struct port *finish_port(struct port_dpdk *dpdk, const struct port_dpdk_options *options) {
     dpdk->port.links = dpdk->common->links;
-    dpdk->port.link_count = dpdk->links.count = dpdk->device_count;
+    dpdk->port.link_count = dpdk->common->link_count;
+    dpdk->links.count = dpdk->device_count;
     dpdk->links.probes = options->probes;
     dpdk->neighbours.budget = &dpdk->common->budget;
     if (dpdk->device_count > 1)
@@ -115,7 +116,8 @@ static struct port *finish_port(struct port_dpdk *dpdk, const struct port_dpdk_o
 }
 
 static bool open_devices(struct port_dpdk *dpdk, const struct port_dpdk_options *options,
-                         const uint16_t *ids, uint32_t count, char error[256]) {
+                         uint16_t *ids, uint32_t count, char error[256]) {
+    dpdk->common->link_count = dpdk_devices_order(ids, count);
     for (; dpdk->device_count < count; dpdk->device_count++) {
         struct dpdk_device *device = &dpdk->devices[dpdk->device_count];
         struct port_link *link = &dpdk->common->links[dpdk->device_count];
@@ -148,7 +150,7 @@ static struct port *open_borrowed(const struct port_dpdk_options *options, char 
         dpdk_close(&dpdk->port);
         return NULL;
     }
-    dpdk->device_count = 1;
+    dpdk->device_count = dpdk->common->link_count = 1;
     return finish_port(dpdk, options);
 }
 

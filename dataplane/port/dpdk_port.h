@@ -39,6 +39,8 @@ struct dpdk_common {
     struct dpdk_signals signals[PORT_DPDK_DEVICES_MAX];
     struct port_link links[PORT_DPDK_DEVICES_MAX];
     struct dpdk_card cards[PORT_DPDK_DEVICES_MAX];
+    uint32_t link_count;         // further devices share the interface of one of these
+    uint32_t twins_reported;     // of those further devices
     uint64_t links_ns, stats_ns; // when the slow task reads them next
     uint32_t readings;           // of the statistics
 };

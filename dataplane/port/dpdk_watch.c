@@ -210,6 +210,14 @@ static enum log_level report(const struct dpdk_common *common, uint32_t link, ui
     }
 }
 
+static enum log_level report_twin(const char *name, char text[PORT_TEXT_BYTES]) {
+    snprintf(text, PORT_TEXT_BYTES,
+             "device %s has the same interface as another one, so it is no second link. Give its "
+             "--vdev another iface=, or remove it from [port] eal and device",
+             name);
+    return LEVEL_WARNING;
+}
+
 static enum port_link_state state_of(const struct dpdk_common *common, uint32_t link,
                                      uint64_t rival) {
     if (common->cards[link].failure != NULL) return PORT_LINK_FAILED;
@@ -222,8 +230,10 @@ enum log_level dpdk_watch(struct port *port, uint64_t now_ns, char text[PORT_TEX
     struct port_dpdk *dpdk = (struct port_dpdk *)port;
     struct dpdk_common *common = dpdk->common;
     if (dpdk->group != 0) return LEVEL_NONE;
+    if (common->link_count + common->twins_reported < dpdk->device_count)
+        return report_twin(common->links[common->link_count + common->twins_reported++].name, text);
     read_cards(dpdk, now_ns);
-    for (uint32_t i = 0; i < dpdk->device_count; i++) {
+    for (uint32_t i = 0; i < common->link_count; i++) {
         struct dpdk_card *card = &common->cards[i];
         uint64_t rival = common->signals[i].rival;
         enum port_link_state state = state_of(common, i, rival);

@@ -24,3 +24,7 @@ program = executable('test_port_driver', 'test_port_driver.c', 'ring_devices.c',
 foreach ending : ['hangs', 'fails', 'closes']
   test('port_driver_' + ending, program, args: ending, suite: 'unit', timeout: 120)
 endforeach
+test('port_twins', executable('test_port_twins', 'test_port_twins.c', 'ring_devices.c',
+    link_args: '-Wl,--wrap=rte_eth_dev_info_get',
+    dependencies: [cmocka, port_dpdk_dep, threads, cc.find_library('rte_net_ring')]),
+  suite: 'unit', timeout: 120)
