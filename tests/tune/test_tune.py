@@ -31,6 +31,12 @@ VERSION_1 = {
     "sys/fs/cgroup/cpu/a/cpu.cfs_quota_us": 50000,
     "sys/fs/cgroup/cpu/a/cpu.cfs_period_us": 100000,
 }
+PACKET = XDP.replace("net_af_xdp", "net_af_packet")
+TWO_QUEUES = UNUSED | {f"{NET}/queues/rx-1/rps_cpus": 0}
+
+
+def two_groups(config):
+    return config.replace("[node]", "groups = 2\n[node]")
 
 
 def limit(label, value):
@@ -55,7 +61,12 @@ PLANTED = [
     ("net.link", XDP, UNUSED | {f"{NET}/carrier": 0}, BROKEN, "cable"),
     ("net.mtu", UDP, {f"{NET}/mtu": 1499}, BETTER, "ip link set dev tune0 mtu 1500"),
     ("net.mtu", UDP, {f"{NET}/mtu": 1071}, BROKEN, "ip link set dev tune0 mtu 1500"),
-    ("net.queues", XDP, UNUSED | {f"{NET}/queues/rx-1/rps_cpus": 0}, BETTER, "ethtool -L tune0 combined 1"),
+    ("net.queues", XDP, TWO_QUEUES, BETTER, "ethtool -L tune0 combined 1"),
+    ("net.queues", two_groups(XDP).replace("tune0", "tune0,queue_count=2"), UNUSED, BROKEN, "tune0 combined 2"),
+    ("net.vdev", two_groups(XDP), TWO_QUEUES, BROKEN, "Write queue_count=2 in its --vdev"),
+    ("net.vdev", two_groups(PACKET), UNUSED, BROKEN, "Write qpairs=2 in its --vdev"),
+    ("net.vdev", PACKET.replace("tune0", "tune0,qpairs=2"), UNUSED, BROKEN, "are lost. Write qpairs=1"),
+    ("net.twice", PACKET.replace("tune0", "tune0 --vdev=net_af_packet1,iface=tune0"), UNUSED, BETTER, "own iface="),
     ("net.mtu", XDP, UNUSED | {f"{NET}/mtu": 9000}, BROKEN, "ip link set dev tune0 mtu 1500"),
     ("net.shared", XDP, {}, BROKEN, "another interface"),
     ("net.receive_buffer", UDP, {RMEM: 212992}, BETTER, f"echo 4194304 > /{RMEM}"),

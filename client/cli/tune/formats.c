@@ -188,9 +188,16 @@ static void add_pci(struct eal *eal, const char *device) {
 static void add_virtual(struct eal *eal, const char *device, const char *devices) {
     struct texts parts = text_split(device, ",");
     if (parts.count == 0 || (*devices && !text_among(parts.at[0], devices))) return;
-    struct eal_card card = {.xdp = text_starts(device, "net_af_xdp")};
-    for (size_t i = 1; i < parts.count; i++)
-        if (text_starts(parts.at[i], "iface=")) card.interface = parts.at[i] + strlen("iface=");
+    struct eal_card card = {.xdp = text_starts(device, "net_af_xdp"), .queues = 1};
+    if (card.xdp) card.queue_key = "queue_count";
+    if (text_starts(device, "net_af_packet")) card.queue_key = "qpairs";
+    for (size_t i = 1; i < parts.count; i++) {
+        const char *part = parts.at[i];
+        if (text_starts(part, "iface=")) card.interface = part + strlen("iface=");
+        if (card.queue_key && text_starts(part, text_of("%s=", card.queue_key)) &&
+            !read_number(strchr(part, '=') + 1, 10, &card.queues))
+            card.queues = 0;
+    }
     // net_tap creates its interface.
     if (text_starts(device, "net_tap")) card.interface = NULL;
     add_card(eal, card);

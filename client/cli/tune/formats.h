@@ -40,6 +40,8 @@ struct eal {
         const char *pci;       // "0000:01:00.0", or NULL ...
         const char *interface; // ... and the kernel's interface below a virtual device
         bool xdp;
+        const char *queue_key; // the driver's argument for its queues: "qpairs". NULL: it has none
+        uint64_t queues;       // its value. 0: not a number
     } cards[EAL_CARDS_MAX];
 };
 // `arguments` and `devices` are the values of [port] eal and [port] device.

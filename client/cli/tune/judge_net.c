@@ -1,5 +1,6 @@
 // Judges network cards, their drivers, and socket buffers.
 #include <errno.h>
+#include <inttypes.h>
 #include <net/if.h>
 #include <string.h>
 
@@ -71,12 +72,30 @@ static void judge_xdp(const struct config *config, const struct interface *inter
     if (interface->receive_queues == 0)
         return check_unknown(check, (struct fact){"the interface's queues", NULL, ENOENT});
     check->current = text_of("%zu", interface->receive_queues);
-    if (interface->receive_queues != config->groups)
-        check_fail(
-            check, GRADE_IMPROVABLE,
-            "af_xdp receives only from one queue for each group. Packets in other queues "
-            "are lost, unless flow rules steer them.",
-            text_of("ethtool -L %s combined %u", text_quoted(interface->name), config->groups));
+    const char *command =
+        text_of("ethtool -L %s combined %u", text_quoted(interface->name), config->groups);
+    if (interface->receive_queues < config->groups)
+        check_fail(check, GRADE_BROKEN, "af_xdp needs one queue for each group.", command);
+    else if (interface->receive_queues > config->groups)
+        check_fail(check, GRADE_IMPROVABLE,
+                   "af_xdp receives only from one queue for each group. Packets in other queues "
+                   "are lost, unless flow rules steer them.",
+                   command);
+}
+
+// af_packet spreads the frames over all its queues. af_xdp leaves its further queues unused.
+static void judge_vdev(const struct config *config, const struct eal_card *card,
+                       struct report *report) {
+    if (card->queues == config->groups || (card->xdp && card->queues > config->groups)) return;
+    const char *wanted = text_of("%s=%u", card->queue_key, config->groups);
+    struct check *check = report_add(report, "net.vdev", card->interface, wanted);
+    check->current = text_of("%s=%" PRIu64, card->queue_key, card->queues);
+    check_fail(check, GRADE_BROKEN,
+               text_of("%s Write %s in its --vdev in [port] eal.",
+                       card->queues < config->groups ? "Each group needs a queue of its own."
+                                                     : "Frames in the further queues are lost.",
+                       wanted),
+               NULL);
 }
 
 static void judge_buffer(const char *name, struct fact limit, uint32_t bytes,
@@ -205,13 +224,30 @@ static void judge_card(const struct config *config, const struct net_facts *net,
     judge_xdp(config, &card->interface, report);
 }
 
+// Returns whether an earlier virtual device has the interface of this one.
+static bool judge_twin(const struct net_facts *net, uint32_t index, struct report *report) {
+    const struct card *card = &net->cards[index];
+    uint32_t first = 0;
+    while (first < index && strcmp(net->cards[first].name, card->name) != 0) first++;
+    if (first == index || card->pci) return false;
+    struct check *check = report_add(report, "net.twice", card->name, "in one --vdev");
+    check->current = "in several";
+    check_fail(check, GRADE_IMPROVABLE,
+               "One interface is one link. Give each --vdev in [port] eal its own iface=.", NULL);
+    return true;
+}
+
 void judge_net(const struct config *config, const struct net_facts *net, struct report *report) {
     if (net->lost) {
         struct check *check = report_add(report, "net.card", NULL, "present");
         check->grade = GRADE_UNKNOWN;
         check->current = net->lost;
     }
-    for (uint32_t i = 0; i < net->count; i++) judge_card(config, net, &net->cards[i], report);
+    for (uint32_t i = 0; i < net->count; i++) {
+        if (judge_twin(net, i, report)) continue;
+        judge_card(config, net, &net->cards[i], report);
+        if (net->eal.cards[i].queue_key) judge_vdev(config, &net->eal.cards[i], report);
+    }
     if (config->port.type != CONFIG_UDP) return;
     judge_buffer("net.receive_buffer", net->receive_max, config->port.buffer_bytes, report);
     judge_buffer("net.send_buffer", net->send_max, config->port.buffer_bytes, report);
