@@ -5,8 +5,10 @@
 #include <string.h>
 
 #include "base.h"
+#include "config_routes.h"
 #include "harden.h"
 #include "host_internal.h"
+#include "log.h"
 
 #define PATIENCE_NS   SECOND_NS
 #define LEADERLESS_NS SECOND_NS
@@ -39,6 +41,12 @@ static uint64_t choose_other(const struct resolved *other, uint64_t own) {
     return other->endpoints[0];
 }
 
+static void warn_of_routes(const struct config *config) {
+    char text[2 * ROUTES_TEXT_BYTES];
+    for (uint32_t i = 0; i < config->node.node_count; i++)
+        if (routes_warn(config, i, text)) log_line(LEVEL_WARNING, "%s", text);
+}
+
 bool addresses_resolve(struct addresses *addresses, struct config *config, char why[256]) {
     struct node_options *o = &config->node;
     struct resolved *all = addresses->found;
@@ -54,6 +62,7 @@ bool addresses_resolve(struct addresses *addresses, struct config *config, char 
         remote |= o->nodes[i].id != o->id && all[i].count > 0 &&
                   !endpoint_is_loopback(all[i].endpoints[0]);
     }
+    why[0] = 0;
     bool named = host_port_literal(&config->hosts[own]) == 0;
     config->endpoint = choose_own(config, &all[own], remote && named);
     for (uint32_t i = 0; i < o->node_count; i++)
@@ -78,8 +87,8 @@ bool addresses_resolve(struct addresses *addresses, struct config *config, char 
                  "address`, or set [node] listen",
                  endpoint_text(config_bound_endpoint(config), text));
     else
-        return true;
-    return false;
+        warn_of_routes(config);
+    return why[0] == 0;
 }
 
 // ---------------------------------------------------------------- while the node runs

@@ -17,6 +17,7 @@
 #include <ini.h>
 
 #include "config_internal.h"
+#include "config_routes.h"
 #include "wire.h"
 
 // ---------------------------------------------------------------- errors
@@ -200,9 +201,9 @@ static int on_key(void *context, const char *section, const char *name, const ch
         return 1;
     }
     *line = reader->line;
-    char why[240], value[CONFIG_LINE_BYTES];
+    char why[ROUTES_TEXT_BYTES], value[CONFIG_LINE_BYTES];
     if (!config_read_value(key, text, value, why, sizeof why) ||
-        !config_set(config, key, value, why, sizeof why)) {
+        routes_refuse_value(key, value, why) || !config_set(config, key, value, why, sizeof why)) {
         reader->bad |= 1ull << (line - config->line);
         config_error(reader, reader->line, section, name, "%s", why);
     }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "config_internal.h"
+#include "config_routes.h"
 
 static bool was_accepted(const struct config_reader *reader, const char *section,
                          const char *name) {
@@ -142,37 +143,16 @@ static uint64_t own_endpoint(const struct config *c) {
     return 0;
 }
 
-static bool is_neighbour(uint64_t own, uint64_t other, uint32_t prefix_length) {
-    struct in6_addr a, b;
-    if ((own ^ other) & ENDPOINT_IPV6 || !endpoint_ip(own, a.s6_addr) ||
-        !endpoint_ip(other, b.s6_addr))
-        return false;
-    if (IN6_IS_ADDR_LINKLOCAL(&b)) return true;
-    uint32_t bits = min_u32(128, own & ENDPOINT_IPV6 ? prefix_length : 96 + prefix_length);
-    for (uint32_t i = 0; i < bits; i++)
-        if ((a.s6_addr[i / 8] ^ b.s6_addr[i / 8]) & 0x80 >> i % 8) return false;
-    return true;
-}
-
 static void check_gateway(struct config_reader *reader) {
     const struct config *c = reader->config;
-    uint32_t line = config_key_line(c, "port", "gateway");
-    uint64_t own = own_endpoint(c), gateway = c->port.gateway << 16;
+    uint64_t own = own_endpoint(c);
+    char why[ROUTES_TEXT_BYTES];
     if (c->port.type != CONFIG_DPDK || !was_accepted(reader, "port", "prefix_length")) return;
     if (own != 0 && !(own & ENDPOINT_IPV6) && c->port.prefix_length > 32)
         config_error(reader, config_key_line(c, "port", "prefix_length"), "port", "prefix_length",
                      "is longer than this node's IPv4 address; allowed: 0 to 32");
-    else if (gateway != 0 && c->port.prefix_length == 0)
-        config_error(reader, line, "port", "gateway",
-                     "has no effect with prefix_length = 0, because every address then counts as a "
-                     "neighbour; set prefix_length to 1 to %u",
-                     gateway & ENDPOINT_IPV6 ? 128 : 32);
-    else if (gateway != 0 && own != 0 && !is_neighbour(own, gateway, c->port.prefix_length))
-        config_error(
-            reader, line, "port", "gateway",
-            "is outside this node's subnet (prefix_length %u), so the node cannot reach it; "
-            "allowed: an address in that subnet",
-            c->port.prefix_length);
+    else if (routes_refuse_gateway(c, own, why))
+        config_error(reader, config_key_line(c, "port", "gateway"), "port", "gateway", "%s", why);
 }
 
 static void check_addresses(struct config_reader *reader) {

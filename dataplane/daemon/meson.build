@@ -3,7 +3,7 @@
 inc_daemon = include_directories('.')
 inih = dependency('inih')
 config_lib = static_library('conclave_config',
-  'config.c', 'config_keys.c', 'config_value.c', 'config_check.c', 'config_text.c',
+  'config.c', 'config_keys.c', 'config_value.c', 'config_check.c', 'config_text.c', 'config_routes.c',
   include_directories: [inc_port, inc_node, inc_consensus, inc_storage, inc_security], dependencies: [inih, names_dep])
 config_dep = declare_dependency(link_with: config_lib, dependencies: [inih, names_dep],
   include_directories: [inc_port, inc_node, inc_consensus, inc_storage, inc_security, inc_daemon])

@@ -3,6 +3,8 @@ program = executable('unit_daemon', 'test_config.c', 'test_config_page.c', 'test
 foreach name : ['config', 'topology', 'activity', 'log']
   test(name, program, args: name, suite: 'unit')
 endforeach
+test('config_routes', executable('test_config_routes', 'test_config_routes.c', dependencies: [config_dep, cmocka]),
+  suite: 'unit')
 test('harden', executable('test_harden', 'test_harden.c', '../../../dataplane/daemon/harden.c',
   dependencies: [cmocka, storage_dep, log_dep, dependency('libseccomp')]), suite: 'unit')
 test('config_page', program, args: ['config_page', meson.project_source_root() / 'docs' / 'configuration.md'],
