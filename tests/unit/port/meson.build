@@ -28,3 +28,12 @@ test('port_twins', executable('test_port_twins', 'test_port_twins.c', 'ring_devi
     link_args: '-Wl,--wrap=rte_eth_dev_info_get',
     dependencies: [cmocka, port_dpdk_dep, threads, cc.find_library('rte_net_ring')]),
   suite: 'unit', timeout: 120)
+
+wraps = []
+foreach name : ['rte_eal_init', 'rte_eal_cleanup', 'access', 'pthread_getaffinity_np', 'pthread_setaffinity_np']
+  wraps += '-Wl,--wrap=' + name
+endforeach
+program = executable('test_port_start', 'test_port_start.c', link_args: wraps,
+  dependencies: [cmocka, port_dpdk_dep, threads])
+test('port_start', program, suite: 'unit')
+test('port_start_fails', program, args: 'fails', suite: 'unit')
