@@ -17,7 +17,6 @@
 
 #define U(number) ((unsigned long)(number))
 #define VERSIONS  4096u
-#define ASKED     512u // requests that are remembered for each party
 #define LEASES    4096u
 #define NAME_KEPT 16u // longer than any prefix of a rule
 
@@ -25,6 +24,7 @@ struct asked {
     uint64_t session, sequence, lease;
     uint64_t sent_ns; // for the first time
     uint16_t op;
+    uint8_t client; // 0: a free place
     uint8_t space;
     bool for_moments; // a watch asks where to start
     char name[NAME_KEPT];
@@ -45,7 +45,9 @@ struct access_ledger {
         uint64_t id;
         uint32_t identity;
     } leases[LEASES]; // that were granted
-    struct asked asked[PARTY_OPERATOR][ASKED];
+    // A hash table of all requests. It drops none, because an answer can be delayed for any time.
+    struct asked *asked;
+    uint32_t asked_count, asked_room;
     uint8_t refusals[HISTORY_ENTRIES]; // the status, by index - 1
     bool unseen[HISTORY_ENTRIES];
 };
@@ -222,26 +224,42 @@ static bool is_others_lease(const struct access_ledger *ledger, uint32_t identit
 
 // ---------------------------------------------------------------- answers
 
+// The place of this request, or else the free one that it would get.
 static struct asked *place_of(struct access_ledger *ledger, uint8_t client, uint16_t op,
                               uint64_t session, uint64_t sequence) {
-    return &ledger->asked[client][(session * 97 + sequence + op * 31u) % ASKED];
+    for (uint64_t at = (session * 65599 + sequence) * 0x9e3779b97f4a7c15ull >> 32;; at++) {
+        struct asked *asked = &ledger->asked[at % ledger->asked_room];
+        if (asked->client == 0 || (asked->client == client && asked->op == op &&
+                                   asked->session == session && asked->sequence == sequence))
+            return asked;
+    }
 }
 
-static bool is_for(const struct asked *asked, uint16_t op, uint64_t session, uint64_t sequence) {
-    return asked->op == op && asked->session == session && asked->sequence == sequence;
+static void make_room(struct access_ledger *ledger) {
+    struct asked *old = ledger->asked;
+    uint32_t old_room = ledger->asked_room;
+    ledger->asked_room = old_room != 0 ? 4 * old_room : 4096;
+    ledger->asked = calloc(ledger->asked_room, sizeof *old);
+    for (uint32_t i = 0; i < old_room; i++)
+        if (old[i].client != 0)
+            *place_of(ledger, old[i].client, old[i].op, old[i].session, old[i].sequence) = old[i];
+    free(old);
 }
 
 static void note_request(void *context, uint8_t client, const struct wire_request *request) {
     struct access_ledger *ledger = context;
     if (client == 0 || client == PARTY_OPERATOR) return; // administrators
+    if (ledger->asked_count >= ledger->asked_room / 2) make_room(ledger);
     struct asked *asked =
         place_of(ledger, client, request->op, request->session, request->sequence);
-    bool again = is_for(asked, request->op, request->session, request->sequence);
+    bool again = asked->client != 0;
+    ledger->asked_count += !again;
     *asked = (struct asked){request->session,
                             request->sequence,
                             request->lease,
                             again ? asked->sent_ns : ledger->sim->now_ns,
                             request->op,
+                            client,
                             wire_request_space(request),
                             request->op == WIRE_OP_WATCH && request->revision == 0};
     memcpy(asked->name, wire_request_name(request),
@@ -335,7 +353,7 @@ static void check_reply(void *context, uint8_t client, const struct wire_reply *
             sim_broken(ledger->sim, "client %u is refused for quota %u, which it has not used up",
                        client, reply->detail - WIRE_TABLE_QUOTA);
     }
-    if (!is_for(asked, reply->op, session, reply->sequence)) return;
+    if (asked->client == 0) return;
     if (reply->status == WIRE_OK && !asked->for_moments) check_listed(ledger, client, reply);
     if (reply->status == WIRE_DENIED)
         check_denied(ledger, client, asked, reply->detail);
@@ -460,11 +478,13 @@ struct access_ledger *ledger_create(struct sim_access *access) {
     current->sim = access->sim;
     current->access = access;
     current->version_count = 1;
+    make_room(current);
     access->sim->recorder.observer = (struct recorder_observer){note_request, check_reply, current};
     return current;
 }
 
 void ledger_destroy(struct access_ledger *ledger) {
+    free(ledger->asked);
     free(ledger);
     current = NULL;
 }
