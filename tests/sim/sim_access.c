@@ -150,9 +150,15 @@ static void issue(struct sim_access *access, struct access_party *party, uint64_
               (uint32_t)(party - access->parties), name, (unsigned long)issued_s);
 }
 
+// Like the library, it tells the engine, whose denied requests wait for new credentials.
 static void rotate(struct sim_access *access, struct access_party *party) {
-    access->sim->stats.access[SIM_ROTATED]++;
+    struct sim *sim = access->sim;
+    sim->stats.access[SIM_ROTATED]++;
     issue(access, party, access->today_s += DAY_S);
+    if (party->engine != NULL)
+        engine_credentials_replaced(party->engine, sim->now_ns);
+    else
+        sim_workload_replace_credentials(sim->workload, (uint32_t)(party - access->parties) - 1);
 }
 
 static void revoke(struct sim_access *access, uint32_t identity, uint64_t before_s,

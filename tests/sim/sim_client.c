@@ -207,6 +207,8 @@ static void step_client(struct client *client) {
         begin_life(client);
     }
     if (sim->now_ns < client->suspended_ns) return;
+    if (client->new_credentials) engine_credentials_replaced(client->engine, client_clock(client));
+    client->new_credentials = false;
     for (uint32_t length;
          (length = sim_net_receive(sim->net, client->endpoint, &from, bytes, sizeof bytes)) > 0;) {
         recorder_received(&sim->recorder, number, sim->now_ns, bytes, length);
@@ -230,6 +232,7 @@ static void step_client(struct client *client) {
 // take, a lease nobody keeps whose time comes.
 static uint64_t client_wakes(const struct client *client) {
     if (client->engine == NULL) return client->next_ns;
+    if (client->new_credentials) return client->suspended_ns;
     uint64_t wake_ns = sim_when(&client->machine, engine_next_timeout(client->engine));
     uint64_t arrives_ns = sim_net_next(client->port), ghost_ns = mischief_wakes(client);
     if (arrives_ns < wake_ns) wake_ns = arrives_ns;
@@ -304,6 +307,11 @@ void sim_workload_resolve(struct sim_workload *workload, uint32_t machine) {
         sim_tell_address(workload->sim, workload->clients[i].engine, machine);
         sim_client_changed(workload->sim, i);
     }
+}
+
+void sim_workload_replace_credentials(struct sim_workload *workload, uint32_t client) {
+    workload->clients[client].new_credentials = true;
+    sim_client_changed(workload->sim, client);
 }
 
 void sim_workload_wake(struct sim_workload *workload) {

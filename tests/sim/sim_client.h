@@ -90,6 +90,7 @@ struct client {
     uint64_t suspended_ns;      // it does nothing until then
     uint64_t doubt_ns;          // its clock stood still: its beliefs do not count until then
     uint64_t completed_from_ns; // start of the newest operation that succeeded
+    bool new_credentials;       // its engine has yet to be told
     struct lease leases[CLIENT_LEASES];
     uint32_t task_count;
     struct task tasks[CLIENT_TASKS];

@@ -220,6 +220,7 @@ bool sim_workload_kill(struct sim_workload *workload);
 bool sim_workload_suspend(struct sim_workload *workload, uint64_t until_ns, bool clock_too);
 void sim_workload_resolve(struct sim_workload *workload,
                           uint32_t machine); // its name has a new address
+void sim_workload_replace_credentials(struct sim_workload *workload, uint32_t client);
 void sim_workload_wake(struct sim_workload *workload);
 // 0: no such client.
 uint64_t sim_workload_endpoint(const struct sim_workload *workload, uint32_t client);
