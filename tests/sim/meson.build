@@ -8,7 +8,7 @@ sim = executable('sim', 'main.c', 'sim_runs.c', 'sim_shrink.c', 'sim_world.c', '
   'sim_access.c', 'sim_access_rules.c', 'sim_guests.c',
   'sim_path.c', 'sim_coverage.c',
   'scenario.c', 'scenario_world.c', 'scenario_caller.c', 'scenario_raft.c', 'scenario_links.c', 'scenario_access.c',
-  'scenario_revocation.c', 'scenario_keys.c',
+  'scenario_revocation.c', 'scenario_operator.c', 'scenario_keys.c',
   'scenario_snapshot.c', 'scenario_wal.c', 'scenario_disks.c', 'scenario_set_back.c', 'scenario_lock.c', 'scenario_service.c', 'scenario_engine.c', 'scenario_handover.c', 'scenario_members.c', '../disk/durable_names.c',
   link_args: '-Wl,--wrap=machine_apply,--wrap=wire_request_is_of,--wrap=gate_seal,--wrap=gate_receive,--wrap=gate_admits_plain',
   link_with: checkers, include_directories: [inc_test_disk], dependencies: [model_dep, node_dep, engine_dep, salvage_dep])

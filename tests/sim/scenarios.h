@@ -69,6 +69,13 @@ void play_follower_stores_revocation(struct scenario *s);
     {"follower-denies-too-soon", "a follower that is behind a watch's revision does not deny it", play_follower_denies_too_soon}, \
     {"revoked-reads-members", "a revoked client can find the leader, but does not get the table of members", play_revoked_reads_members}
 
+// scenario_operator.c
+void play_late_denial_is_misjudged(struct scenario *s);
+void play_new_credentials_go_unused(struct scenario *s);
+#define SCENARIOS_OPERATOR \
+    {"late-denial-is-misjudged", "the ledger judges a denial by the first copy of its request, however many others follow", play_late_denial_is_misjudged}, \
+    {"new-credentials-go-unused", "a simulated client repeats its denied requests as soon as it has new credentials", play_new_credentials_go_unused}
+
 // scenario_keys.c
 void play_removed_node_is_expelled(struct scenario *s);
 void play_tickets_survive_power_cut(struct scenario *s);
