@@ -54,7 +54,9 @@ bool revoked_postpone(struct engine *engine, struct engine_request *request) {
         return true;
     }
     if (!releases_own(engine, request)) return false;
-    postpone(engine, request, engine->now_ns + RELEASE_NS);
+    // After an outdated denial the new credentials are already in use, so nothing would end a long pause.
+    uint64_t pause_ns = engine->frame_is_outdated ? round_trip_patience_ns(engine) : RELEASE_NS;
+    postpone(engine, request, engine->now_ns + pause_ns);
     return request->deadline_ns == NEVER || request_release_in_background(engine, request);
 }
 

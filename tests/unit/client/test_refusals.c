@@ -120,11 +120,50 @@ static void a_refused_check_is_repeated(void **state) {
     harness_close(h);
 }
 
+static struct flight await_flight_to_client(struct harness *h) {
+    for (;; harness_run(h, h->latency_ns / 2))
+        for (struct flight *flight = h->flights; flight < h->flights + FLIGHT_MAX; flight++) {
+            if (!flight->used || !flight->to_client) continue;
+            flight->used = false;
+            return *flight;
+        }
+}
+
+// The denial arrives after the new credentials, and just before the release times out.
+static void a_late_denial_of_old_credentials_delays_no_release(void **state) {
+    struct harness *h = harness_open(1);
+    struct outcome done = {0};
+    uint64_t lease = harness_keep(h, 60000);
+    must_do(h, engine_lock_acquire(h->engine, h->now_ns, "a", 1, lease, 0, outcome_done, &done),
+            &done);
+    harness_run(h, 10 * MS);
+    begin_refusing(h, WIRE_OP_RELEASE);
+    uint64_t deadline_ns = h->now_ns + harness_options().timeout_ns;
+    (void)engine_lock_release(h->engine, h->now_ns, "a", 1, done.result.token, NULL, NULL);
+    const struct flight denial = await_flight_to_client(h);
+    h->deaf = true;
+    engine_credentials_replaced(h->engine, h->now_ns);
+    harness_run(h, deadline_ns - MS - h->now_ns);
+    engine_take(h->engine, h->now_ns,
+                &(struct engine_datagram){.endpoint = denial.from,
+                                          .length = denial.length,
+                                          .bytes = denial.bytes,
+                                          .opened = true,
+                                          .outdated = true});
+    assert_int_equal(engine_counter(h->engine, ENGINE_COUNT_DENIALS_POSTPONED), 1);
+    h->deaf = false;
+    h->fake.before = NULL;
+    harness_run(h, 2 * SECOND);
+    assert_int_equal(fake_holder(&h->fake, "a"), 0);
+    harness_close(h);
+}
+
 SUITE(client_refusals) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_watch_that_cannot_start_ends),
         cmocka_unit_test(only_a_new_watch_ends_at_the_quota),
         cmocka_unit_test(a_refused_check_is_repeated),
+        cmocka_unit_test(a_late_denial_of_old_credentials_delays_no_release),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
