@@ -139,6 +139,7 @@ static bool open_parts(struct host *host, host_dpdk_fn dpdk, const struct host *
     placement_prefer(host->numa_nodes[STAGE_CONSENSUS]);
     if (!open_node(host, error)) return false;
     host_place_memory(host);
+    host_follow_hold(host, first);
     return !secure || host_security_start(host->security, host->node, error);
 }
 
@@ -191,6 +192,7 @@ void host_tend(struct host *host, const struct host *first) {
         {host->seen.health.birth, host->seen.members, host->seen.former_nodes},
         host->seen.health.level};
     if (host->security != NULL) host_security_tend(host->security, &cluster);
+    host_follow_hold(host, first);
     node_provide_memory(host->node);
     node_reserve_space(host->node, host->seen.state_bytes);
     if (members_lag(&host->seen.members, &first->seen.members))

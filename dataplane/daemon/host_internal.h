@@ -1,5 +1,6 @@
 // What the files of a host share: host.c (disk, port and node), host_stages.c (stages on threads),
-// host_memory.c (NUMA), host_status.c (status for other threads), host_report.c (texts for the log).
+// host_memory.c (NUMA), host_status.c (status for other threads), host_report.c (texts for the log),
+// host_hold.c (the order to hold the feature level).
 #ifndef CONCLAVE_HOST_INTERNAL_H
 #define CONCLAVE_HOST_INTERNAL_H
 
@@ -7,12 +8,14 @@
 
 #include "activity.h"
 #include "host.h"
+#include "host_report.h"
 #include "host_security.h"
 #include "published.h"
 
 struct host_snapshot { // of the consensus thread, for other threads
     struct wire_status status;
     struct wire_health health;
+    struct wire_release release;
     struct wire_members members; // version 0: none yet
     uint64_t former_nodes;
     struct node_misplaced misplaced;
@@ -39,7 +42,7 @@ struct host_reported_place {
 struct host_reported {
     bool any; // whether status is valid
     struct wire_status status;
-    bool spare, disk_full, closed;
+    bool spare, disk_full, closed, holds;
     uint64_t damages;
     struct wire_members members;
     uint64_t compared;    // version of the members that the configuration was last compared with
@@ -60,6 +63,7 @@ struct host {
     int numa_nodes[STAGES];         // that have the stages' memory. -1: the kernel chooses
     char settings[WIRE_VALUE_MAX];  // see config_shared_settings()
     struct host_snapshot seen;      // by the last host_tend()
+    bool has_hold;                  // see host_follow_hold()
     struct host_reported reported;
     _Alignas(64) struct host_published published;
     _Alignas(64) struct activity activity; // of the consensus thread
@@ -72,5 +76,8 @@ void host_find_numa_nodes(struct host *host);
 void host_place_memory(struct host *host);             // when its node is open
 void host_publish(struct host *host, uint64_t now_ns); // on the consensus thread
 struct host_snapshot host_snapshot(const struct host *host);
+// Tells the node whether to hold. The data directory of the first group decides for all.
+void host_follow_hold(struct host *host, const struct host *first);
+enum log_level host_report_hold(struct host *host, char text[HOST_REPORT_BYTES]);
 
 #endif

@@ -344,11 +344,12 @@ static enum log_level report_limits(struct host *host, char text[HOST_REPORT_BYT
     bool spare = (host->seen.status.flags & WIRE_STATUS_SPARE) != 0;
     if (spare == host->reported.spare) return LEVEL_NONE;
     host->reported.spare = spare;
-    snprintf(text, HOST_REPORT_BYTES,
-             spare ? "%s: this node's [limits] are larger than the cluster's. The cluster's limits "
-                     "grow when all nodes run with the same [limits]"
-                   : "%s: the cluster's limits have grown to this node's [limits]",
-             host->name);
+    snprintf(
+        text, HOST_REPORT_BYTES,
+        spare ? "%s: this node's [limits] are larger than the cluster's. The cluster's limits "
+                "grow when all nodes run with the same [limits], and the feature level is not held"
+              : "%s: the cluster's limits have grown to this node's [limits]",
+        host->name);
     return spare ? LEVEL_WARNING : LEVEL_INFO;
 }
 
@@ -441,7 +442,7 @@ enum log_level host_report_next(struct host *host, char text[HOST_REPORT_BYTES])
     static enum log_level (*const reports[])(struct host *, char[HOST_REPORT_BYTES]) = {
         host_report_audit, report_wait,      report_repair,  report_limits,
         report_stranger,   report_misplaced, report_members, report_other_nodes,
-        report_disk,       report_closed,    report_links,
+        report_disk,       report_closed,    report_links,   host_report_hold,
     };
     enum log_level level = LEVEL_NONE;
     for (size_t i = 0; i < sizeof reports / sizeof *reports && level == LEVEL_NONE; i++)

@@ -24,7 +24,7 @@ topology_dep = declare_dependency(link_with: topology_lib, include_directories: 
 log_lib = static_library('conclave_log', 'log.c', dependencies: [logging_dep, threads])
 log_dep = declare_dependency(link_with: log_lib, include_directories: inc_daemon, dependencies: [logging_dep, threads])
 
-host_lib = static_library('conclave_host', 'host.c', 'host_memory.c', 'host_stages.c', 'host_status.c',
+host_lib = static_library('conclave_host', 'host.c', 'host_hold.c', 'host_memory.c', 'host_stages.c', 'host_status.c',
   'host_report.c', 'host_security.c', 'handshake_log.c', 'keyring_store.c', 'audit_text.c', 'harden.c', 'health_text.c', 'groups.c',
   'groups_status.c', 'addresses.c', 'user.c',
   include_directories: [inc_port, inc_node, inc_consensus, inc_storage, inc_security],

@@ -287,6 +287,9 @@ void node_health(const struct node *node, struct wire_health *health) {
 struct wire_release node_release(const struct node *node) {
     return membership_release(node->consensus.membership);
 }
+void node_hold_level(struct node *node, bool holds) {
+    atomic_store_explicit(&node->consensus.core.holds_level, holds, memory_order_relaxed);
+}
 const struct wire_members *node_members(const struct node *node) {
     return membership_table(node->consensus.membership);
 }

@@ -209,8 +209,11 @@ struct wire_hello {
     uint64_t seen_term; // newest entry that the receiver acknowledged, as far as the sender knows
     uint64_t seen_index;
     uint32_t members; // hash of the sender's list of nodes
-    uint16_t level;   // highest feature level that it supports
-    uint16_t state;   // enum wire_disk
+    uint8_t level;    // highest feature level that it supports
+    // 1: it holds the cluster's level. Release 0.1.0 refuses unknown flags, but takes this byte for a part
+    // of a high `level`, which does no harm.
+    uint8_t holds;
+    uint16_t state; // enum wire_disk
 };
 static_assert(sizeof(struct wire_hello) == 80, "hello is 80 bytes");
 static_assert(offsetof(struct wire_hello, members) == 72, "no padding");

@@ -152,12 +152,12 @@ void audit_entry(struct audit *audit, uint64_t index, uint64_t endpoint,
     end_record(audit);
 }
 
-void audit_members(struct audit *audit, uint64_t endpoint, const struct wire_request *request) {
+void audit_change(struct audit *audit, uint64_t endpoint, const struct wire_request *request) {
     if (begin_record(audit, endpoint, request, AUDIT_KEPT) != NULL) end_record(audit);
 }
 
 void audit_action(struct audit *audit, uint64_t endpoint, const struct wire_request *request) {
-    if (audit->core->options.security.handshakes != NULL) audit_members(audit, endpoint, request);
+    if (audit->core->options.security.handshakes != NULL) audit_change(audit, endpoint, request);
 }
 
 bool audit_next(struct audit *audit, struct node_audit *record) {

@@ -27,7 +27,7 @@ void audit_entry(struct audit *audit, uint64_t index, uint64_t endpoint,
 // `sender` may be NULL, and the stamp then says who it was.
 void audit_denial(struct audit *audit, uint64_t endpoint, const struct wire_request *request,
                   uint16_t denial, const struct packet_sender *sender);
-void audit_members(struct audit *audit, uint64_t endpoint, const struct wire_request *request);
+void audit_change(struct audit *audit, uint64_t endpoint, const struct wire_request *request);
 // A request that changes no state has begun a backup, tracing, or a change of the leader. Only a
 // secure cluster records that.
 void audit_action(struct audit *audit, uint64_t endpoint, const struct wire_request *request);

@@ -31,6 +31,7 @@ struct core {
     bool restoring;
 
     _Atomic uint64_t certificate_begin_s, certificate_end_s; // see node_set_certificate()
+    atomic_bool holds_level;                                 // see node_hold_level()
 
     // The functions below write these.
     atomic_bool review_due;

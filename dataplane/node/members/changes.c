@@ -264,7 +264,7 @@ bool membership_change(struct membership *membership, uint64_t endpoint,
     if (request->mode != WIRE_CHANGE_NOTHING)
         reply.status = try_change(membership, request, &reply.detail);
     if (membership->changes.proposed && !proposed)
-        audit_members(membership->audit, endpoint, request);
+        audit_change(membership->audit, endpoint, request);
     if (membership->changes.transferred_ns != transferred_ns)
         audit_action(membership->audit, endpoint, request);
     core_count(membership->core, CONSENSUS_COUNT_CHANGES_REFUSED,

@@ -59,6 +59,8 @@ uint64_t membership_wake_ns(const struct membership *membership); // for members
 struct wire_release membership_release(const struct membership *membership); // of this node
 // The highest feature level that all nodes support; 0 if one of them has not said it recently.
 uint32_t membership_common_level(const struct membership *membership);
+// True: a member holds the level. Then the leader proposes nothing by itself that an older release lacks.
+bool membership_level_is_held(const struct membership *membership);
 void membership_end_first_start(struct membership *membership); // the cluster has its feature level
 // True: the cluster has just begun. Its first command must set the birth id and the first number,
 // so requests of clients have to wait for it.

@@ -4,6 +4,7 @@
 //   roll_call.c    what the disks of all nodes contain
 //   readmission.c  whether this node may vote again (verdict.c decides), and what it waits for
 //   witness.c      what other nodes are known to have had
+//   release.c      whether the feature level may rise
 //   mend.c         repair of a damaged log, with remnants.c
 #ifndef CONCLAVE_NODE_MEMBERSHIP_INTERNAL_H
 #define CONCLAVE_NODE_MEMBERSHIP_INTERNAL_H
@@ -76,6 +77,8 @@ bool roll_call_is_fresh(const struct membership *membership, const struct peer *
 const struct wire_members *roll_call_newer_table(const struct membership *membership);
 // Lets this node vote from now on, if its disk is blank or moved and the answers allow it.
 bool readmit_if_due(struct membership *membership);
+
+bool release_has_hold(const struct membership *membership); // the order, whatever the level is
 
 // The newest entry that this other node is known to have had on its disk. Its log must never end
 // before that entry. Not while a snapshot is being restored: the state has the older ticks.

@@ -1,11 +1,45 @@
-// The release of this node, and the feature levels that it allows.
+// The release of this node, and whether the cluster may rise to its feature level.
+//
+// An operator can tell a node to *hold* the level, so that the cluster can still return to the older
+// release. Nodes tell each other so in their roll calls, and one member that holds is enough. The level
+// then rises only when an operator confirms the upgrade. Neither the hold nor the confirmation is in the
+// log, where the older release would have to read it: the entry that raises the level is all that remains.
+#include "base.h"
 #include "membership_internal.h"
 #include "release_number.h"
 
+// A confirmation asks all members anew, because one may just have returned to the older release.
+#define SURVEY_WAITS_NS SECOND_NS       // for their answers
+#define SURVEY_LASTS_NS (3 * SECOND_NS) // then the next request begins another one
+
+bool release_has_hold(const struct membership *membership) {
+    return atomic_load_explicit(&membership->core->holds_level, memory_order_relaxed);
+}
+
+// A new cluster has no older release to return to.
+static bool has_level_to_hold(const struct membership *membership) {
+    bool is_new =
+        membership->roll_call.first_start && !machine_has(membership->machine, FEATURE_BIRTH);
+    return machine_level(membership->machine) < FEATURE_LEVEL_NEWEST && !is_new;
+}
+
 struct wire_release membership_release(const struct membership *membership) {
+    bool holds = release_has_hold(membership) && has_level_to_hold(membership);
     return (struct wire_release){.major = RELEASE_MAJOR,
                                  .minor = RELEASE_MINOR,
                                  .patch = RELEASE_PATCH,
+                                 .flags = holds ? WIRE_RELEASE_HOLDS : 0,
                                  .level_newest = FEATURE_LEVEL_NEWEST,
-                                 .level_allowed = FEATURE_LEVEL_NEWEST};
+                                 .level_allowed = holds
+                                                      ? (uint16_t)machine_level(membership->machine)
+                                                      : FEATURE_LEVEL_NEWEST};
+}
+
+bool membership_level_is_held(const struct membership *membership) {
+    if (!has_level_to_hold(membership)) return false;
+    if (release_has_hold(membership)) return true;
+    EACH_MEMBER(membership->comms, raft_members(membership->raft), member, peer) {
+        if (peer->roll.holds) return true;
+    }
+    return false;
 }

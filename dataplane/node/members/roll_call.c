@@ -18,7 +18,8 @@
 //                    votes nor entries from another node before it has that answer. witness.c
 //                    collects the evidence.
 //   Separate births  Two clusters with the same cluster id that began separately don't mix.
-//   Feature levels   An answer contains the highest feature level that the node supports.
+//   Feature levels   An answer contains the highest feature level that the node supports. release.c
+//                    explains how a node holds the level.
 //   Members          A node with another table of members gets the table with the answer. So it learns
 //                    whom else it must ask, or that it has been removed.
 //
@@ -107,6 +108,7 @@ static void send_hello(struct membership *membership, struct route route, uint32
     hello->seen_index = known.index;
     hello->members = roll_call_hash(raft_members(membership->raft)) ^ misplaced;
     hello->level = FEATURE_LEVEL_NEWEST;
+    hello->holds = release_has_hold(membership);
     hello->state = roll_call_own_disk(membership);
     comms_flush(membership->comms);
 }
@@ -223,6 +225,7 @@ void membership_on_hello(struct membership *membership, const struct wire_hello 
     }
     if (foreign || peer == NULL || asks_another_node(membership, hello)) return;
     check_for_loss(membership, hello);
+    peer->roll.holds = hello->holds != 0;
     // The node has data now, so its earlier answer must not allow a first start.
     if (roll_call_own_disk(membership) != WIRE_DISK_WHOLE && hello->last_index > 0 &&
         peer->roll.said.last_index == 0)

@@ -46,10 +46,11 @@ static bool has_our_limits(const struct service *service, const struct peer *pee
 
 // Larger tables take effect when all nodes have them. A node with smaller ones would have to stop.
 // So an operator raises [limits] on one node after the other, and nothing else is needed after the
-// last restart.
+// last restart. A new release may have larger defaults, so they also wait while the level is held.
 static void raise_limits(struct service *service) {
     const struct node_options *o = &service->core->options;
-    if (!machine_has_spare(service->machine)) return;
+    if (!machine_has_spare(service->machine) || membership_level_is_held(service->membership))
+        return;
     EACH_MEMBER(service->comms, raft_members(service->raft), member, peer) {
         if (!has_our_limits(service, peer)) return;
     }
@@ -67,7 +68,7 @@ static void raise_limits(struct service *service) {
 
 static uint64_t level_due_ns(const struct service *service) {
     const struct upkeep *upkeep = &service->upkeep;
-    if (upkeep->level_is_newest ||
+    if (upkeep->level_is_newest || membership_level_is_held(service->membership) ||
         machine_level(service->machine) >= membership_common_level(service->membership))
         return UINT64_MAX;
     return upkeep->raised_ns == 0 ? 0 : upkeep->raised_ns + RAISE_AGAIN_NS;

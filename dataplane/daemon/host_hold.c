@@ -1,0 +1,40 @@
+// The operator's order to hold the feature level: a file in the data directory.
+//
+// It is no setting, because the older release must start with the same configuration, and refuses keys
+// that it does not know. The node never changes the file, so it also applies to later upgrades.
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <sys/stat.h>
+
+#include "host_internal.h"
+
+#define HOLD_FILE "hold-level"
+
+// A raised level is final, so a file that cannot be examined counts as present.
+static bool has_hold_file(const struct host *host) {
+    char path[PATH_MAX + sizeof HOLD_FILE];
+    struct stat ignored;
+    snprintf(path, sizeof path, "%s/" HOLD_FILE, host->config.data_dir);
+    return lstat(path, &ignored) == 0 || errno != ENOENT;
+}
+
+void host_follow_hold(struct host *host, const struct host *first) {
+    host->has_hold = first == NULL || first == host ? has_hold_file(host) : first->has_hold;
+    node_hold_level(host->node, host->has_hold);
+}
+
+// A node that is behind does not know the cluster's level yet.
+enum log_level host_report_hold(struct host *host, char text[HOST_REPORT_BYTES]) {
+    const struct host_snapshot *now = &host->seen;
+    bool holds = (now->release.flags & WIRE_RELEASE_HOLDS) != 0;
+    bool behind = now->status.leader == 0 || now->status.applied < now->status.commit;
+    if (holds == host->reported.holds || behind) return LEVEL_NONE;
+    host->reported.holds = holds;
+    snprintf(text, HOST_REPORT_BYTES,
+             holds ? "%s: holds the feature level at %u, because its data directory has the file "
+                     "'" HOLD_FILE "'. To finish the upgrade: conclave upgrade confirm"
+                   : "%s: no longer holds the feature level, which is %u now",
+             host->name, now->health.level);
+    return LEVEL_INFO;
+}
