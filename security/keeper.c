@@ -92,6 +92,8 @@ static void tend(struct keeper *keeper) {
 void keeper_follow(struct keeper *keeper, struct keeper_time time,
                    const struct keeper_cluster *cluster) {
     keeper->time = time;
+    keeper->may_go_back =
+        cluster->holds && cluster->level < FEATURE_RANDOM_KEYS && keeper->secret_count > 0;
     if (cluster->level >= FEATURE_FINAL_REVOCATION &&
         keeper->keys.unversioned_end_s == TICKET_NO_END) {
         bool has_run = time.now_ns > keeper->began_ns + REPLAY_NS;
@@ -111,9 +113,11 @@ struct serving {
 };
 #define EXPELLED "it has the certificate of a node that was removed"
 
-// A member that is reached by the secret can't get this node's random keys.
+// A member that is reached by the secret can't get this node's random keys, and neither can one that
+// returns to an older release.
 static struct ticket_key choose_key(const struct keeper *keeper, enum ticket_use use) {
-    if (use == TICKET_FOR_CLIENTS && (!keeper->keys.certified || calls_by_secret(keeper) > 0))
+    if (use == TICKET_FOR_CLIENTS &&
+        (!keeper->keys.certified || keeper->may_go_back || calls_by_secret(keeper) > 0))
         return keeper->secret_keys[0];
     return keyring_sealing_key(&keeper->ring, use, keeper->tended_s);
 }

@@ -53,6 +53,7 @@ struct handshake_queue *keeper_queue(struct keeper *keeper);
 struct keeper_cluster {
     struct keyring_roster roster;
     uint64_t level; // the feature level
+    uint64_t holds; // 1: the node holds that level, so the cluster may return to an older release
 };
 // Before the first poll. `file` is the last one of keeper_take_file(), or NULL. False: it was of no use.
 bool keeper_begin(struct keeper *keeper, struct keeper_time time,

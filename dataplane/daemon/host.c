@@ -190,7 +190,8 @@ void host_tend(struct host *host, const struct host *first) {
     host->seen = host_snapshot(host);
     const struct keeper_cluster cluster = {
         {host->seen.health.birth, host->seen.members, host->seen.former_nodes},
-        host->seen.health.level};
+        host->seen.health.level,
+        (host->seen.release.flags & WIRE_RELEASE_HOLDS) != 0};
     if (host->security != NULL) host_security_tend(host->security, &cluster);
     host_follow_hold(host, first);
     node_provide_memory(host->node);

@@ -298,7 +298,8 @@ void node_cluster(const struct node *node, struct keeper_cluster *cluster) {
     *cluster =
         (struct keeper_cluster){.roster = {node->consensus.core.birth,
                                            .former = machine_former_nodes(node->consensus.machine)},
-                                .level = machine_level(node->consensus.machine)};
+                                .level = machine_level(node->consensus.machine),
+                                .holds = (node_release(node).flags & WIRE_RELEASE_HOLDS) != 0};
     if (members != NULL) cluster->roster.members = *members;
 }
 uint64_t node_damages(const struct node *node) {

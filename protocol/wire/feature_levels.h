@@ -37,6 +37,7 @@ enum feature {
     FEATURE_FRAME_TARGETS = 7, // frames and hellos between nodes name the node that they are for
 
     FEATURE_FINAL_REVOCATION = 8, // revocations only widen, are kept, and can name a fingerprint
+    FEATURE_RANDOM_KEYS = 8,      // all members open tickets that are not sealed with the secret
 
     FEATURE_WHOLE_QUOTAS = 8, // quotas count all room that an identity takes
     FEATURE_LEASE_RIGHTS =
