@@ -150,6 +150,8 @@ void audit_text(const struct node_audit *record, char *text, size_t bytes) {
         say(&line, " revoked lease %" PRIu64 " of another identity", record->request.lease);
     } else if (op == WIRE_OP_BACKUP) {
         say(&line, " began a backup");
+    } else if (op == WIRE_OP_CONFIRM_UPGRADE) {
+        say(&line, " confirmed the upgrade, so the feature level rises");
     } else if (op == WIRE_OP_TRACES) {
         say(&line, " turned tracing on");
     } else if (record->foreign) {

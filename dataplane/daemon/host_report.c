@@ -433,8 +433,9 @@ enum log_level host_report_audit(struct host *host, char text[HOST_REPORT_BYTES]
     if (!node_next_audit(host->node, &record)) return LEVEL_NONE;
     size_t used = (size_t)sprintf(text, "%s: ", host->name);
     audit_text(&record, text + used, HOST_REPORT_BYTES - used);
-    bool routine =
-        record.request.op == WIRE_OP_ACCESS_CHANGE || record.request.op == WIRE_OP_MEMBER_CHANGE;
+    bool routine = record.request.op == WIRE_OP_ACCESS_CHANGE ||
+                   record.request.op == WIRE_OP_MEMBER_CHANGE ||
+                   record.request.op == WIRE_OP_CONFIRM_UPGRADE;
     return routine && record.denial == 0 ? LEVEL_INFO : LEVEL_WARNING;
 }
 

@@ -735,6 +735,11 @@ struct wire_release {
 };
 static_assert(sizeof(struct wire_release) == 8, "it fills one number of a reply");
 
+enum wire_unready {         // the `detail` of WIRE_MISMATCH in the answer to CONFIRM_UPGRADE
+    WIRE_UNREADY_OLDER = 1, // a member supports a lower level than another
+    WIRE_UNREADY_SILENT,    // a member does not say its level
+};
+
 struct wire_counter {
     uint64_t value;
     char name[40]; // zero-padded

@@ -56,6 +56,7 @@ enum wire_served_by {
     WIRE_BY_READ,          // the leader confirms that it leads, and asks the state machine
     WIRE_BY_MEMBERS,       // the leader's code that changes members
     WIRE_BY_BACKUP,        // the leader's code that reads snapshots
+    WIRE_BY_UPGRADE,       // the leader's code that raises the feature level
     WIRE_BY_WATCH,         // any member, from its journal
     WIRE_BY_NODE,          // any node, from its own memory
     WIRE_BY_NODE_FOR_ALL,  // the same, even for a denied caller: clients find the leader with it

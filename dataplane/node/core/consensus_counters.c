@@ -50,6 +50,7 @@ const char *consensus_counter_name(uint32_t counter) {
         [CONSENSUS_COUNT_DROP_UNKNOWN_LEADER] = "drop_unknown_leader",
         [CONSENSUS_COUNT_OLD_COPIES] = "old_copies",
         [CONSENSUS_COUNT_LEVELS] = "levels_proposed",
+        [CONSENSUS_COUNT_CONFIRMS_REFUSED] = "confirmations_refused",
         [CONSENSUS_COUNT_MENDS_ASKED] = "mends_asked",
         [CONSENSUS_COUNT_MENDS_ANSWERED] = "mends_answered",
         [CONSENSUS_COUNT_MENDS_REFUSED] = "mends_refused",

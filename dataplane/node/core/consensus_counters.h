@@ -44,17 +44,18 @@ enum consensus_counter {
     CONSENSUS_COUNT_DROP_BIRTH,        // the sender's cluster has the same id, but began separately
     CONSENSUS_COUNT_DROP_UNKNOWN_VOTE, // the candidate has not answered this node's roll call yet
     CONSENSUS_COUNT_DROP_UNKNOWN_LEADER, // the same for a leader
-    CONSENSUS_COUNT_OLD_COPIES,        // nodes whose disk lacked entries that they had acknowledged
-    CONSENSUS_COUNT_LEVELS,            // feature levels that this leader proposed
-    CONSENSUS_COUNT_MENDS_ASKED,       // questions for entries that damage has cut from this log
-    CONSENSUS_COUNT_MENDS_ANSWERED,    // other nodes' questions that this node could answer
-    CONSENSUS_COUNT_MENDS_REFUSED,     // other nodes' questions about entries that this log lacks
-    CONSENSUS_COUNT_DELTAS,            // snapshots that only added a part to the previous one
-    CONSENSUS_COUNT_MERGES,            // of these, the ones that ended a merge
-    CONSENSUS_COUNT_PACED,             // commands that waited for a snapshot to advance
-    CONSENSUS_COUNT_LOAD_US,           // how long the start waited for its snapshot
-    CONSENSUS_COUNT_SESSIONS_SAVED,    // optional ones that were refused
-    CONSENSUS_COUNT_BUSY_EXPIRING,     // reads of a lease whose expiry was not committed yet
+    CONSENSUS_COUNT_OLD_COPIES,       // nodes whose disk lacked entries that they had acknowledged
+    CONSENSUS_COUNT_LEVELS,           // feature levels that this leader proposed
+    CONSENSUS_COUNT_CONFIRMS_REFUSED, // confirmations of an upgrade for which a member was not ready
+    CONSENSUS_COUNT_MENDS_ASKED,      // questions for entries that damage has cut from this log
+    CONSENSUS_COUNT_MENDS_ANSWERED,   // other nodes' questions that this node could answer
+    CONSENSUS_COUNT_MENDS_REFUSED,    // other nodes' questions about entries that this log lacks
+    CONSENSUS_COUNT_DELTAS,           // snapshots that only added a part to the previous one
+    CONSENSUS_COUNT_MERGES,           // of these, the ones that ended a merge
+    CONSENSUS_COUNT_PACED,            // commands that waited for a snapshot to advance
+    CONSENSUS_COUNT_LOAD_US,          // how long the start waited for its snapshot
+    CONSENSUS_COUNT_SESSIONS_SAVED,   // optional ones that were refused
+    CONSENSUS_COUNT_BUSY_EXPIRING,    // reads of a lease whose expiry was not committed yet
     CONSENSUS_COUNT_ADDRESSES_LEARNED, // another node was heard at a new address
     CONSENSUS_COUNT_CHANGES_REFUSED,
     CONSENSUS_COUNT_RELAYED, // frames passed between a client and the leader

@@ -61,6 +61,13 @@ struct wire_release membership_release(const struct membership *membership); // 
 uint32_t membership_common_level(const struct membership *membership);
 // True: a member holds the level. Then the leader proposes nothing by itself that an older release lacks.
 bool membership_level_is_held(const struct membership *membership);
+struct release_survey {       // the feature levels that the members support
+    uint32_t lowest, highest; // of those that have answered, and this node
+    uint16_t oldest;          // a member that supports only `lowest`
+    uint16_t silent;          // a member that has not answered. 0: none
+};
+// Asks all members anew. False: call it again, because more answers may come.
+bool membership_survey(struct membership *membership, struct release_survey *survey);
 void membership_end_first_start(struct membership *membership); // the cluster has its feature level
 // True: the cluster has just begun. Its first command must set the birth id and the first number,
 // so requests of clients have to wait for it.

@@ -60,6 +60,7 @@ struct membership {
     struct witness witness;
     struct roll_call roll_call;
     struct member_changes changes;
+    uint64_t survey_ns; // when membership_survey() began to ask. 0: it does not ask
 };
 
 void changes_follow_table(struct membership *membership);
@@ -73,6 +74,8 @@ uint16_t roll_call_own_disk(const struct membership *membership);              /
 struct raft_log_end roll_call_own_newest(const struct membership *membership); // or its floor
 struct raft_log_end roll_call_log_end(const struct membership *membership);
 bool roll_call_is_fresh(const struct membership *membership, const struct peer *peer);
+// False: the node is being asked.
+bool roll_call_answered_since(struct membership *membership, struct peer *peer, uint64_t since_ns);
 // The table of another node whose log is newer than this node's. NULL: none is known.
 const struct wire_members *roll_call_newer_table(const struct membership *membership);
 // Lets this node vote from now on, if its disk is blank or moved and the answers allow it.

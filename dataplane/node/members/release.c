@@ -43,3 +43,30 @@ bool membership_level_is_held(const struct membership *membership) {
     }
     return false;
 }
+
+static struct release_survey survey_members(struct membership *membership) {
+    struct release_survey survey = {.lowest = FEATURE_LEVEL_NEWEST,
+                                    .highest = FEATURE_LEVEL_NEWEST,
+                                    .oldest = membership->core->options.id};
+    EACH_MEMBER(membership->comms, raft_members(membership->raft), member, peer) {
+        if (!roll_call_answered_since(membership, peer, membership->survey_ns)) {
+            survey.silent = peer->id;
+            continue;
+        }
+        survey.highest = max_u32(survey.highest, peer->roll.said.level);
+        if (peer->roll.said.level >= survey.lowest) continue;
+        survey.lowest = peer->roll.said.level;
+        survey.oldest = peer->id;
+    }
+    return survey;
+}
+
+bool membership_survey(struct membership *membership, struct release_survey *survey) {
+    uint64_t now_ns = membership->core->now_ns;
+    if (membership->survey_ns == 0 || now_ns - membership->survey_ns > SURVEY_LASTS_NS)
+        membership->survey_ns = now_ns;
+    *survey = survey_members(membership);
+    if (survey->silent != 0 && now_ns - membership->survey_ns < SURVEY_WAITS_NS) return false;
+    membership->survey_ns = 0;
+    return true;
+}

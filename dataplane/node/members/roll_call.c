@@ -130,6 +130,16 @@ static void send_question(struct membership *membership, struct peer *peer) {
     repeat_question(membership, peer);
 }
 
+bool roll_call_answered_since(struct membership *membership, struct peer *peer, uint64_t since_ns) {
+    if (peer->roll.heard_ns > since_ns) return true;
+    if (peer->roll.asked_ns < since_ns)
+        send_question(membership, peer);
+    else if (membership->core->now_ns - peer->roll.asked_ns >=
+             membership->core->options.heartbeat_ns)
+        repeat_question(membership, peer);
+    return false;
+}
+
 static void send_members(struct membership *membership, struct route route) {
     struct raft_log_end newest = roll_call_own_newest(membership);
     // A node that has lost entries may also have lost tables.

@@ -59,6 +59,9 @@ static void route_request(struct service *service, uint64_t endpoint,
         if (snapshots_backup(service->snapshots, endpoint, request))
             audit_action(service->audit, endpoint, request);
         return;
+    case WIRE_BY_UPGRADE:
+        service_confirm_upgrade(service, endpoint, request);
+        return;
     case WIRE_BY_WATCH:
         if (membership_is_removed(service->membership))
             refuse_counted(service, endpoint, request, WIRE_NOT_LEADER, CONSENSUS_COUNT_NOT_LEADER);

@@ -6,6 +6,7 @@
 //   upkeep.c    what a leader proposes by itself   state_limit.c  full disks
 //   status.c    answers about this node            seek.c         clients that miss their leader
 //   report.c    the report for monitoring          waits.c        the locks that are waited for longest
+//   level.c     higher feature levels
 #ifndef CONCLAVE_NODE_SERVE_INTERNAL_H
 #define CONCLAVE_NODE_SERVE_INTERNAL_H
 
@@ -211,6 +212,13 @@ void service_on_notice(void *context, const struct machine_notice *notice);
 void service_queue_read(struct service *service, uint64_t endpoint,
                         const struct wire_request *request);
 bool service_reads_due(const struct service *service); // some can be answered now
+
+// ---- level.c, for a leader
+
+uint64_t service_level_due_ns(const struct service *service);
+void service_raise_level(struct service *service); // if that is due
+void service_confirm_upgrade(struct service *service, uint64_t endpoint,
+                             const struct wire_request *request);
 
 // ---- upkeep.c and state_limit.c
 

@@ -2,7 +2,7 @@
 //   - the end of leases and waits whose time is over
 //   - ticks, which carry cluster time forward while nothing else does. So the remaining time of a
 //     lease survives an election
-//   - larger limits and higher feature levels, when all nodes support them
+//   - larger limits and higher feature levels (level.c), when all nodes support them
 #include <string.h>
 
 #include "base.h"
@@ -61,37 +61,6 @@ static void raise_limits(struct service *service) {
     core_count(service->core, CONSENSUS_COUNT_LIMITS, 1);
 }
 
-// ---------------------------------------------------------------- feature level
-
-// The leader proposes the level again after this time, in case the first proposal was lost.
-#define RAISE_AGAIN_NS (200 * MS_NS)
-
-static uint64_t level_due_ns(const struct service *service) {
-    const struct upkeep *upkeep = &service->upkeep;
-    if (upkeep->level_is_newest || membership_level_is_held(service->membership) ||
-        machine_level(service->machine) >= membership_common_level(service->membership))
-        return UINT64_MAX;
-    return upkeep->raised_ns == 0 ? 0 : upkeep->raised_ns + RAISE_AGAIN_NS;
-}
-
-// An older release stops at an entry that it does not know. So the level rises only after all nodes
-// have said that they support it.
-static void raise_level(struct service *service) {
-    struct upkeep *upkeep = &service->upkeep;
-    upkeep->level_is_newest = machine_level(service->machine) >= FEATURE_LEVEL_NEWEST;
-    if (machine_has(service->machine, FEATURE_BIRTH))
-        membership_end_first_start(service->membership);
-    if (upkeep->level_is_newest) core_ask_for_review(service->core);
-    if (service->core->now_ns < level_due_ns(service)) return;
-    struct wire_level level = {core_random(service->core), service->core->options.first_number};
-    struct wire_request *request = service_propose_own(service, WIRE_OP_RAISE_LEVEL, sizeof level);
-    if (request == NULL) return;
-    request->level = membership_common_level(service->membership);
-    memcpy(request + 1, &level, sizeof level);
-    upkeep->raised_ns = service->core->now_ns;
-    core_count(service->core, CONSENSUS_COUNT_LEVELS, 1);
-}
-
 // ---------------------------------------------------------------- ticks
 
 #define TICK_NS      (250 * MS_NS) // while there are leases
@@ -138,7 +107,7 @@ static void propose_tick(struct service *service, uint64_t time_ns) {
 void service_upkeep(struct service *service) {
     if (!raft_leader_ready(service->raft) || service->core->restoring) return;
     uint64_t time_ns = raft_time(service->raft, service->core->now_ns);
-    if (!service->upkeep.level_is_newest) raise_level(service);
+    if (!service->upkeep.level_is_newest) service_raise_level(service);
     if (machine_next_due(service->machine) <= time_ns) {
         expire_leases(service, time_ns);
         expire_waits(service, time_ns);
@@ -163,6 +132,6 @@ uint64_t service_upkeep_wake_ns(const struct service *service) {
     // A full log takes neither a tick nor a level. An event wakes the stage when there is room
     // again.
     if (!raft_can_propose(raft, 1, sizeof(struct wire_request))) return wake_ns;
-    wake_ns = min_u64(wake_ns, level_due_ns(service));
+    wake_ns = min_u64(wake_ns, service_level_due_ns(service));
     return min_u64(wake_ns, raft_local_time(raft, tick_due(service)));
 }

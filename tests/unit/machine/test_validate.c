@@ -55,6 +55,7 @@ static const struct ask good[] = {
     {.op = WIRE_OP_LEASE_NOTE, .sequence = 12, .lease = 9},
     {.op = WIRE_OP_MEMBER_CHANGE, .sequence = 12},
     {.op = WIRE_OP_BACKUP, .sequence = 12},
+    {.op = WIRE_OP_CONFIRM_UPGRADE, .sequence = 12},
     {.op = WIRE_OP_LIMIT_STATE, .amount = 7},
     {.op = WIRE_OP_EXPIRE_LEASES, .value = due, .value_length = 48},
     {.op = WIRE_OP_EXPIRE_WAITS, .value = due, .value_length = 24},

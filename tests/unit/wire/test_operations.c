@@ -35,8 +35,8 @@ static void the_number_says_who_serves_it(void **state) {
     EACH_ROW(row) {
         uint8_t by = wire_operation(row->op)->served_by;
         DEMAND(row, wire_op_is_logged(row->op) == (by == WIRE_BY_LOG));
-        DEMAND(row, wire_op_is_read(row->op) ==
-                        (by == WIRE_BY_READ || by == WIRE_BY_MEMBERS || by == WIRE_BY_BACKUP));
+        DEMAND(row, wire_op_is_read(row->op) == (by == WIRE_BY_READ || by == WIRE_BY_MEMBERS ||
+                                                 by == WIRE_BY_BACKUP || by == WIRE_BY_UPGRADE));
         DEMAND(row,
                wire_op_is_local(row->op) == (by == WIRE_BY_NODE || by == WIRE_BY_NODE_FOR_ALL));
         DEMAND(row, wire_op_is_internal(row->op) == (by == WIRE_BY_LEADER_ITSELF));

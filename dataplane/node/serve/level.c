@@ -1,0 +1,75 @@
+// The leader raises the feature level: by itself, or when an operator confirms an upgrade that was held.
+//
+// An older release stops at an entry that it does not know. So the level rises only after all nodes
+// have said that they support it.
+#include <string.h>
+
+#include "base.h"
+#include "serve_internal.h"
+
+// The leader proposes the level again after this time, in case the first proposal was lost.
+#define RAISE_AGAIN_NS (200 * MS_NS)
+
+static uint64_t next_proposal_ns(const struct service *service) {
+    return service->upkeep.raised_ns == 0 ? 0 : service->upkeep.raised_ns + RAISE_AGAIN_NS;
+}
+
+// False: the log has no room.
+static bool propose_level(struct service *service, uint32_t to) {
+    struct wire_level level = {core_random(service->core), service->core->options.first_number};
+    struct wire_request *request = service_propose_own(service, WIRE_OP_RAISE_LEVEL, sizeof level);
+    if (request == NULL) return false;
+    request->level = to;
+    memcpy(request + 1, &level, sizeof level);
+    service->upkeep.raised_ns = service->core->now_ns;
+    core_count(service->core, CONSENSUS_COUNT_LEVELS, 1);
+    return true;
+}
+
+uint64_t service_level_due_ns(const struct service *service) {
+    if (service->upkeep.level_is_newest || membership_level_is_held(service->membership) ||
+        machine_level(service->machine) >= membership_common_level(service->membership))
+        return UINT64_MAX;
+    return next_proposal_ns(service);
+}
+
+void service_raise_level(struct service *service) {
+    struct upkeep *upkeep = &service->upkeep;
+    upkeep->level_is_newest = machine_level(service->machine) >= FEATURE_LEVEL_NEWEST;
+    if (machine_has(service->machine, FEATURE_BIRTH))
+        membership_end_first_start(service->membership);
+    if (upkeep->level_is_newest) core_ask_for_review(service->core);
+    if (service->core->now_ns >= service_level_due_ns(service))
+        (void)propose_level(service, membership_common_level(service->membership));
+}
+
+// ---------------------------------------------------------------- confirmation
+
+// BUSY: the level may rise.
+static struct machine_reply judge(uint32_t level, const struct release_survey *survey) {
+    if (level >= survey->highest) return (struct machine_reply){.status = WIRE_OK, .amount = level};
+    if (survey->lowest < survey->highest)
+        return (struct machine_reply){
+            .status = WIRE_MISMATCH, .detail = WIRE_UNREADY_OLDER, .amount = survey->oldest};
+    if (survey->silent != 0)
+        return (struct machine_reply){
+            .status = WIRE_MISMATCH, .detail = WIRE_UNREADY_SILENT, .amount = survey->silent};
+    return (struct machine_reply){.status = WIRE_BUSY};
+}
+
+void service_confirm_upgrade(struct service *service, uint64_t endpoint,
+                             const struct wire_request *request) {
+    struct machine_reply reply = {.status = WIRE_BUSY};
+    struct release_survey survey;
+    if (raft_leader_ready(service->raft) && !service->core->restoring &&
+        service->core->now_ns >= next_proposal_ns(service) &&
+        membership_survey(service->membership, &survey)) {
+        reply = judge(machine_level(service->machine), &survey);
+        if (reply.status == WIRE_BUSY && propose_level(service, survey.lowest))
+            audit_change(service->audit, endpoint, request);
+    }
+    reply.sequence = request->sequence;
+    reply.op = request->op;
+    core_count(service->core, CONSENSUS_COUNT_CONFIRMS_REFUSED, reply.status == WIRE_MISMATCH);
+    comms_send_reply(service->comms, endpoint, &reply, 0, NULL, 0);
+}
