@@ -1,4 +1,4 @@
-// For operators: the members of a cluster, and backups. docs/operating/ explains the tasks.
+// For operators: the members of a cluster, upgrades and backups. docs/operating/ explains the tasks.
 //
 // These calls block. They need a cluster whose nodes all run this release or a later one. Otherwise
 // they return CONCLAVE_BAD_REQUEST.
@@ -72,6 +72,15 @@ enum conclave_status conclave_member_change(conclave_t *handle,
                                             const struct conclave_member_request *change,
                                             char error[CONCLAVE_ERROR_BYTES])
     CONCLAVE_SIZED(conclave_member_change);
+
+// ---------------------------------------------------------------- upgrades
+
+// Raises the feature level of the handle's group, although nodes hold it. No node can then return to the
+// older release. Returns when the group has the new level, which *level receives; `level` may be NULL.
+// A repetition changes nothing, so call it again after CONCLAVE_TIMEOUT. CONCLAVE_MISMATCH: a member is
+// down or runs an older release, and `error` gets a sentence. Otherwise it is empty.
+enum conclave_status conclave_upgrade_confirm(conclave_t *handle, uint32_t *level,
+                                              char error[CONCLAVE_ERROR_BYTES]);
 
 // ---------------------------------------------------------------- backups
 

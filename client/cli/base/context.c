@@ -232,7 +232,7 @@ enum exit_status cli_admin_failed(const struct cli *cli, const char *what,
     output_error("unsupported",
                  "%s needs a higher feature level. The cluster reaches it when all its nodes run "
                  "this release "
-                 "at the same time: see conclave status.",
+                 "at the same time, and none holds the level: see conclave upgrade status.",
                  what);
     return EXIT_REFUSED;
 }
