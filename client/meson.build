@@ -102,7 +102,7 @@ cli_deps = [dependency('jansson', required: server), dependency('libedit', requi
 if server
   cli_sources += files('cli/base/network_dpdk.c',
     'cli/offline/cluster.c', 'cli/offline/credentials.c', 'cli/offline/dev_verb.c', 'cli/offline/doctor.c',
-    'cli/offline/credentials_show.c', 'cli/offline/undone.c',
+    'cli/offline/credentials_show.c', 'cli/offline/undone.c', 'cli/offline/upgrade_hold.c',
     'cli/offline/snapshot.c', 'cli/offline/stored.c', 'cli/offline/wal.c')
   cli_sources += tune_pure_sources + files('cli/tune/root.c', 'cli/tune/read_cpus.c', 'cli/tune/read_net.c',
     'cli/tune/read_disk.c', 'cli/tune/read_system.c', 'cli/tune/print.c', 'cli/tune/changes.c', 'cli/tune/tune.c')

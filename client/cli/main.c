@@ -52,6 +52,7 @@ static const struct verb_entry verbs[] = {
     {NULL, &verb_member_promote},
     {NULL, &verb_member_lead},
     {"Upgrades", &verb_upgrade_status},
+    {NULL, &verb_upgrade_hold},
     {NULL, &verb_upgrade_confirm},
     {"Security", &verb_cluster_new},
     {NULL, &verb_credentials_new},

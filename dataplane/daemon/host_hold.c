@@ -7,9 +7,8 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
+#include "hold_file.h"
 #include "host_internal.h"
-
-#define HOLD_FILE "hold-level"
 
 // A raised level is final, so a file that cannot be examined counts as present.
 static bool has_hold_file(const struct host *host) {

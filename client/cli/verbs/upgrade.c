@@ -65,8 +65,8 @@ const struct verb verb_upgrade_status = {
             "  supports  the highest level of its release; 0.1.0 does not say it\n"
             "  holds     it keeps the level from rising\n"
             "\n"
-            "To hold the level, create the file hold-level in each node's data directory before "
-            "you install a new release. You can then go back until you run `upgrade confirm`.",
+            "While a node holds the level, all nodes can return to the old release. See `upgrade "
+            "hold` and `upgrade confirm`.",
     .example = "  $ conclave upgrade status -w table\n"
                "  ENDPOINT       NODE  VERSION  LEVEL  SUPPORTS  HOLDS\n"
                "  10.0.0.1:7100     1  0.2.0        6         9  yes\n",

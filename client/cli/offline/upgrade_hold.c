@@ -1,0 +1,74 @@
+// conclave upgrade hold: leaves the order to hold the feature level in data directories. It cannot go over
+// the network, because the nodes still run the older release when it is given.
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "hold_file.h"
+#include "offline.h"
+#include "stored.h"
+
+#define NODE_FILE "hard-state" // every group of every release has it
+
+// An order in any other place would hold nothing, and nobody would notice before the level rises.
+static enum exit_status check_directory(int directory, const char *path) {
+    if (directory < 0 || faccessat(directory, NODE_FILE, F_OK, AT_EACCESS) != 0)
+        return errno == ENOENT || errno == ENOTDIR
+                   ? stored_failed(path, "", SALVAGE_ABSENT,
+                                   "is not the data directory of a node: see data_dir in its "
+                                   "configuration")
+                   : stored_failed(path, "cannot be read: ", SALVAGE_FAILED, strerror(errno));
+    if (faccessat(directory, "../" NODE_FILE, F_OK, AT_EACCESS) == 0)
+        return stored_failed(path, "", SALVAGE_ABSENT,
+                             "has only one group of a node: give the directory above it");
+    return EXIT_DONE;
+}
+
+// O_EXCL follows no link, because root may run this in a directory of the service's user.
+static bool create_durably(int directory) {
+    int file = openat(directory, HOLD_FILE, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+    if (file < 0) return errno == EEXIST && fsync(directory) == 0;
+    bool synced = fsync(file) == 0;
+    return close(file) == 0 && synced && fsync(directory) == 0;
+}
+
+static enum exit_status hold_in(const char *path) {
+    int directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    enum exit_status status = check_directory(directory, path);
+    if (status == EXIT_DONE && !create_durably(directory))
+        status = stored_failed(path, "cannot get the file " HOLD_FILE ": ", SALVAGE_FAILED,
+                               strerror(errno));
+    if (directory >= 0) close(directory);
+    return status;
+}
+
+static int run_hold(struct cli *cli, struct args *args) {
+    struct words words;
+    int ends = cli_read(cli, args, NULL, &words);
+    if (ends >= 0) return ends;
+    enum exit_status status = hold_in(words.word[0]);
+    if (status != EXIT_DONE) return (int)status;
+    if (output_manner.format == OUTPUT_JSON)
+        output_json(json_pack("{s:b}", "holds", true));
+    else
+        (void)puts("With a new release, this node will hold the feature level until you run "
+                   "conclave upgrade confirm.");
+    return EXIT_DONE;
+}
+
+const struct verb verb_upgrade_hold = {
+    .name = "upgrade hold",
+    .words = "DIR",
+    .summary = "keep the way back to the old release open",
+    .help = "Run it on each node's host, before you restart the node with a new release. DIR is "
+            "the node's data directory, and the node may be running. The feature level then does "
+            "not rise until you run `upgrade confirm`, and each node can return to the old "
+            "release with a restart. The command creates the file " HOLD_FILE " in DIR. To let "
+            "the level rise by itself again, delete that file on all nodes.",
+    .example = "  $ sudo conclave upgrade hold /var/lib/conclave\n",
+    .exits = 1u << EXIT_ABSENT,
+    .run = run_hold,
+    .names = NAMES_DIRECTORIES,
+};
