@@ -230,9 +230,9 @@ enum exit_status cli_admin_failed(const struct cli *cli, const char *what,
                                   enum conclave_status status) {
     if (status != CONCLAVE_BAD_REQUEST) return cli_failed(cli, what, status);
     output_error("unsupported",
-                 "%s needs a higher feature level. The cluster reaches it when all its nodes run "
-                 "this release "
-                 "at the same time, and none holds the level: see conclave upgrade status.",
+                 "%s needs a leader with a newer release, or a higher feature level. The level "
+                 "rises when all nodes run this release at the same time, and none holds it: see "
+                 "conclave upgrade status.",
                  what);
     return EXIT_REFUSED;
 }

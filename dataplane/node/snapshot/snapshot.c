@@ -74,8 +74,9 @@ static bool take_wanted(const struct snapshots *snapshots) {
         return snapshots->core->effects.snapshot_peers != 0 &&
                raft_snapshot_awaited(snapshots->raft) && !newest_is_useful(snapshots);
     uint32_t limit = snapshots->core->options.snapshot_percent;
-    // A whole snapshot would end a transfer. It waits as long as this node's own log has room.
-    if (snapshots->sending != 0 && !machine_has(snapshots->machine, FEATURE_SNAPSHOT_PARTS))
+    // A whole snapshot would end a transfer or a backup. It waits as long as this node's own log has room.
+    if ((snapshots->sending != 0 || snapshot_backup_runs(snapshots)) &&
+        !machine_has(snapshots->machine, FEATURE_SNAPSHOT_PARTS))
         limit += (100 - limit) / 2;
     return log_used_percent(snapshots) >= limit && !waits_for_commit(snapshots);
 }
