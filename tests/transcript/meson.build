@@ -6,6 +6,8 @@ foreach name : ['usage', 'help', 'unreachable', 'lock', 'queue', 'lost', 'lease'
   test('transcript_' + name, transcript_runner, args: [conclave_cli, files(name + '.txt')],
     suite: 'transcript', timeout: 180, priority: 5)
 endforeach
+test('transcript_upgrade', transcript_runner, args: [conclave_cli, files('upgrade.txt')],
+  suite: 'transcript', timeout: 180, priority: 5)
 # Runs the examples of the manual.
 test('transcript_manual', transcript_runner, args: [conclave_cli, files('../../docs/cli.md')],
   suite: 'transcript', timeout: 180, priority: 5)

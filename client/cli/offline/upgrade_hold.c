@@ -67,7 +67,7 @@ const struct verb verb_upgrade_hold = {
             "not rise until you run `upgrade confirm`, and each node can return to the old "
             "release with a restart. The command creates the file " HOLD_FILE " in DIR. To let "
             "the level rise by itself again, delete that file on all nodes.",
-    .example = "  $ sudo conclave upgrade hold /var/lib/conclave\n",
+    .example = "  $ sudo conclave upgrade hold /var/lib/conclave/data\n",
     .exits = 1u << EXIT_ABSENT,
     .run = run_hold,
     .names = NAMES_DIRECTORIES,
