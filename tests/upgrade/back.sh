@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Returns to the released commit. This is possible until the last node has been upgraded, because only then does the
-# feature level rise. No data may be lost.
+# feature level rise, and afterwards if the level is held. No data may be lost.
 #
 #   tests/upgrade/back.sh BUILD
 . "$(dirname "$0")/lib.sh"
@@ -19,6 +19,17 @@ say "two of three nodes run the new release, feature levels $(levels); now both 
 for node in 2 1; do replace_node "$node" old; done
 many_operations "$OLD" back
 compare_states
+
+say "all nodes run the new release with the level held, and take snapshots"
+for node in 1 2 3; do
+    expect 0 conclave upgrade hold "$CLUSTER_DIR/data$node"
+    replace_node "$node" new
+done
+many_operations "$NEW" held
+for node in 1 2 3; do takes_snapshots "$node"; done
+expect 0 conclave snapshot save "$CLUSTER_DIR/backup"
+! level_has_risen || die "the level has risen although it is held: $(levels)"
+
 say "all nodes restart with the old release, and read what the new one wrote"
 cluster_kill 1 2 3
 old_start 1 2 3

@@ -6,7 +6,7 @@ CLUSTER_SEGMENT=4MiB CLUSTER_LOG=512KiB
 
 # Data directories, nodes and clients of these commits must always work with the current ones. Each has its
 # feature level. UPGRADE_FROM chooses one.
-declare -A RELEASES=([d195fb6e975a]=0 [abd53bb4f37a]=6 [7792acd1ad66]=7)
+declare -A RELEASES=([d195fb6e975a]=0 [abd53bb4f37a]=6 [7792acd1ad66]=7 [e8ad88e97fcb]=8)
 RELEASED=${UPGRADE_FROM:-d195fb6e975a}
 
 # Sets OLD to the build directory of the released commit. Builds its two programs and these targets, without
@@ -56,6 +56,9 @@ put_many() {
     [ "$(wc -l < "$CLUSTER_DIR/puts")" = "$1" ] || die "only $(wc -l < "$CLUSTER_DIR/puts") of $1 writes were acknowledged"
 }
 
+writes_until_snapshots() { counter_above "$1" node.snapshots 1 || { put_many 300 100 && false; }; }
+takes_snapshots() { eventually "two snapshots of node $1" writes_until_snapshots "$1"; } # NODE
+
 level_has_risen() { conclave status -w json | jq -e "all(.nodes[]; (.level // 0) > ${RELEASES[$RELEASED]})" > /dev/null; }
 
 # Runs every kind of command that changes the state.
@@ -87,6 +90,22 @@ witnesses_stop() {
     for one in $LEDGER; do wait "$one" || die "a witness has failed with status $?: $(cat "$CLUSTER_DIR"/witness-*.log)"; done
     LEDGER=''
     sed 's/^/  witness: /' "$CLUSTER_DIR"/witness-*.log
+}
+# A witness is never idle, and its lease outlasts the test. This client holds {NAME}idle, and needs renewals.
+TTL_S=10
+declare -A HOLDERS
+holder_start() { # BUILD-OF-CLIENT NAME
+    start_in_net "$1/client/conclave" lock "{$2}idle" --ttl ${TTL_S}s > "$CLUSTER_DIR/holder-$2.log" 2>&1
+    HOLDERS[$2]=$!
+    eventually "the lock of $2" grep -qs '^[0-9]' "$CLUSTER_DIR/holder-$2.log"
+}
+holders_stop() { # each must still have its first token
+    local name
+    for name in "${!HOLDERS[@]}"; do
+        grep -qw "^$(holder_token "{$name}idle")" "$CLUSTER_DIR/holder-$name.log" &&
+            kill "${HOLDERS[$name]}" && wait "${HOLDERS[$name]}" ||
+            die "$name has lost its lease: $(cat "$CLUSTER_DIR/holder-$name.log")"
+    done
 }
 # Pauses the ledgers, because the index must not change during the comparison.
 compare_states() {

@@ -44,22 +44,12 @@ switch() { # NODE old|new
     clients_work "$1"
 }
 
-# A witness is never idle, and its lease outlasts the test. So each client also has a lock that needs renewals.
-TTL_S=10
-declare -A HOLDERS
-hold() { # NAME
-    CONCLAVE_CREDENTIALS=$keys/$1.pem start_in_net "${CLIENTS[$1]}/client/conclave" lock "{$1}idle" --ttl ${TTL_S}s \
-        > "$CLUSTER_DIR/holder-$1.log" 2>&1
-    HOLDERS[$1]=$!
-    eventually "the lock of $1" grep -qs '^[0-9]' "$CLUSTER_DIR/holder-$1.log"
-}
-
 old_start 1 2 3
 cluster_wait_leader
 for name in "${!CLIENTS[@]}"; do
     admit "$OLD" "$name"
     CONCLAVE_CREDENTIALS=$keys/$name.pem witness_start "${CLIENTS[$name]}" "$name"
-    hold "$name"
+    CONCLAVE_CREDENTIALS=$keys/$name.pem holder_start "${CLIENTS[$name]}" "$name"
 done
 
 switch 1 new
@@ -93,9 +83,6 @@ done
 witnesses_stop
 
 wait $one_ttl
-for name in "${!CLIENTS[@]}"; do
-    [ "$(holder_token "{$name}idle")" != 0 ] && kill "${HOLDERS[$name]}" && wait "${HOLDERS[$name]}" ||
-        die "$name has lost its lease: $(cat "$CLUSTER_DIR/holder-$name.log")"
-done
+holders_stop
 states_equal
 cluster_test_end

@@ -1,0 +1,100 @@
+#!/usr/bin/env bash
+# A cluster of the released commit is upgraded with its feature level held, goes back, is upgraded again and confirmed.
+# Clients of both releases work all the time, and lose no lease. The old programs must read all that the new ones have
+# written: logs, snapshots and backups. The open cluster has two groups.
+#
+#   tests/upgrade/hold.sh BUILD open|certificates|pre-shared
+# shellcheck disable=SC2034 # read by cluster_config
+[ "$2" != open ] || CLUSTER_GROUPS=2
+. "$(dirname "$0")/lib.sh"
+upgrade_prepare "$1" tests/cluster/witness
+case $2 in
+open) ;;
+certificates) cluster_secure "$OLD" ;;
+pre-shared) cluster_secure "$OLD" --pre-shared ;;
+*) die "the variant is open, certificates or pre-shared, not '$2'" ;;
+esac
+HELD=${RELEASES[$RELEASED]}
+VERSION=$(conclave --version | cut -d ' ' -f 2)
+
+data_dir() { sed -n 's/^data_dir = //p' "$(cluster_config_file "$1")" | tr -d '"'; } # NODE
+nodes_show() { # JQ-CONDITION, for every node and group
+    conclave upgrade status --timeout 1s -w json | jq -e "all(.nodes[]; $1)" > /dev/null
+}
+lead() { eventually "node $1 to lead" ends_with 0 '' conclave member lead "$1"; }
+level_stays() {
+    sleep 1.5 # without a hold, it rises in less than half of this time
+    eventually "level $HELD on all nodes" nodes_show ".level == $HELD"
+}
+old_release_reads_backup() {
+    expect 0 conclave snapshot save "$CLUSTER_DIR/backup"
+    ends_with 0 " level=$HELD" old_conclave snapshot inspect "$CLUSTER_DIR/backup" ||
+        die "the old release cannot read the backup: $(cat "$CLUSTER_DIR/said")"
+}
+confirm_is_refused() { # REASON
+    ends_with 8 "$1" conclave upgrade confirm || die "the confirmation was not refused with '$1': $(cat "$CLUSTER_DIR/said")"
+}
+
+old_start 1 2 3
+cluster_wait_leader
+witness_start "$OLD" a
+witness_start "$NEW" b
+holder_start "$OLD" a
+holder_start "$NEW" b
+
+say "the level is held, and all nodes are upgraded"
+for node in 1 2 3; do expect 0 conclave upgrade hold "$(data_dir $node)"; done
+replace_node 1 new
+for leader in 1 2; do
+    lead $leader
+    old_release_reads_backup
+done
+for node in 2 3; do replace_node $node new; done
+eventually "all nodes to hold" nodes_show ".holds and .version == \"$VERSION\" and .supports > $HELD"
+many_operations "$NEW" held
+for node in 1 2 3; do takes_snapshots $node; done
+level_stays
+old_release_reads_backup
+grep -q "holds the feature level at $HELD" "$CLUSTER_DIR/node1.log" || die "the log does not mention the hold"
+
+say "node 3 goes back, and needs a snapshot from a new leader"
+cluster_stop 3
+confirm_is_refused 'Node 3 does not tell'
+CONCLAVE_ENDPOINTS=$(endpoint 1),$(endpoint 2) put_many 4000 300
+old_start 3
+eventually "a snapshot for the old node" counter_above 3 node.snapshots_received 0
+wait_caught_up 3
+lead 1
+confirm_is_refused 'older release\|still runs release'
+lead 3
+confirm_is_refused 'older release\|still runs release'
+
+say "node 2 goes back after a crash, and node 1 after a stop"
+cluster_kill 2
+old_start 2
+wait_caught_up 2
+replace_node 1 old
+eventually "the old release on all nodes" nodes_show ".version == \"0.1.0\" and .level == $HELD"
+many_operations "$OLD" back
+compare_states
+! grep -E ' (error|warning) .*(damage|copied|restored|moved)' "$CLUSTER_DIR"/node*.log || die "a node has distrusted its files"
+
+say "all nodes are upgraded again, and only a follower holds the level"
+rm "$(data_dir 1)/hold-level" "$(data_dir 2)/hold-level"
+for node in 3 2 1; do replace_node $node new; done
+lead 1
+level_stays
+nodes_show '.holds == (.node == 3)' || die "the wrong nodes hold: $(conclave upgrade status)"
+
+say "the upgrade is confirmed"
+expect 0 conclave upgrade confirm
+eventually "the new feature level" nodes_show '.level == .supports and (.holds | not)'
+expect 0 conclave upgrade confirm
+many_operations "$NEW" confirmed
+compare_states
+
+sleep $((TTL_S + 1))
+witnesses_stop
+holders_stop
+states_equal
+cluster_test_end
