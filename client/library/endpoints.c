@@ -30,6 +30,12 @@ static bool check_form(const char *name, struct host_port *parsed, char *error) 
         return set_error(error, "has no host", name, EXAMPLE);
     case HOST_PORT_SPACE:
         return set_error(error, "contains a space", name, "separate nodes with commas");
+    case HOST_PORT_URL: {
+        char advice[96];
+        (void)snprintf(advice, sizeof advice, "leave out %.*s://, and " EXAMPLE,
+                       (int)min_u64(strcspn(name, ":"), 16), name);
+        return set_error(error, "is a URL", name, advice);
+    }
     default:
         return set_error(error, "is not an address or host name", name,
                          "write an IPv6 address in brackets, for example [fd00::1]:7100");

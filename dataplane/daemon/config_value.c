@@ -210,6 +210,8 @@ static bool is_host_name(const char *host) {
     return last[strspn(last, "0123456789.")] != 0 && strncmp(last, "0x", 2) != 0;
 }
 
+#define IS_URL "has a URL (leave out http:// or the like)"
+
 static bool parse_node(char *item, struct node_peer *node, struct host_port *host) {
     char *at = strchr(item, '@');
     uint64_t id;
@@ -264,6 +266,8 @@ static bool set_nodes(struct config *config, const struct config_key *key, const
         const char *problem = NULL;
         if (o->node_count == RAFT_NODES_MAX)
             problem = "is one node too many";
+        else if (strstr(item, "://") != NULL)
+            problem = IS_URL;
         else if (!parse_node(item, &o->nodes[o->node_count], &config->hosts[o->node_count]))
             problem = "is not a node";
         else
@@ -293,7 +297,9 @@ static bool set_endpoint(struct config *config, const struct config_key *key, co
     uint64_t endpoint =
         host_port_parse(value, &host) == HOST_PORT_GOOD ? host_port_literal(&host) : 0;
     store_number(config, key, endpoint);
-    if (endpoint == 0) explain_error(key, value, "is not an address with a port", why, bytes);
+    if (endpoint == 0)
+        explain_error(key, value, strstr(value, "://") ? IS_URL : "is not an address with a port",
+                      why, bytes);
     return endpoint != 0;
 }
 

@@ -21,6 +21,7 @@ static bool parse_port(const char *text, uint16_t *port) {
 enum host_port_problem host_port_parse(const char *text, struct host_port *parsed) {
     const char *colon = strrchr(text, ':'), *bracket = strrchr(text, ']');
     struct in6_addr ip;
+    if (strstr(text, "://") != NULL) return HOST_PORT_URL;
     if (colon == NULL || (bracket != NULL && bracket > colon)) return HOST_PORT_NO_PORT;
     if (!parse_port(colon + 1, &parsed->port)) return HOST_PORT_BAD_PORT;
     if (colon == text) return HOST_PORT_NO_HOST;
