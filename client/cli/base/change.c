@@ -32,6 +32,12 @@ static struct change *change_at(struct pipeline *pipeline, uint32_t index) {
     return &pipeline->changes[(pipeline->first + index) % PIPELINE_DEPTH];
 }
 
+void pipeline_note(struct pipeline *pipeline, uint64_t line, int status) {
+    if (status == EXIT_DONE || pipeline->failures.count++ > 0) return;
+    pipeline->failures.first_line = line;
+    pipeline->failures.first_status = status;
+}
+
 static void finish_oldest(struct pipeline *pipeline, uint32_t count) {
     // With several groups, the handles of the later changes must send now too.
     for (uint32_t i = 0; count > 0 && !change_at(pipeline, count - 1)->told && i < pipeline->count;
@@ -40,6 +46,7 @@ static void finish_oldest(struct pipeline *pipeline, uint32_t count) {
             conclave_batch_end(change_at(pipeline, i)->cli.handle);
     for (; count > 0; count--, pipeline->count--) {
         pipeline->status = wait_and_finish(change_at(pipeline, 0));
+        pipeline_note(pipeline, change_at(pipeline, 0)->manner.line, pipeline->status);
         pipeline->silent |= pipeline->status == EXIT_UNSURE || pipeline->status == EXIT_UNREACHABLE;
         pipeline->first = (pipeline->first + 1) % PIPELINE_DEPTH;
     }

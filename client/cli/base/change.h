@@ -29,7 +29,14 @@ struct pipeline {
     uint32_t first, count;
     int status;  // of the last change that was finished
     bool silent; // the cluster did not answer one of them
+    struct failures {
+        uint64_t count, first_line;
+        int first_status;
+    } failures; // of all lines
 };
+
+// Counts the result of a line. Call it in the order of the lines.
+void pipeline_note(struct pipeline *pipeline, uint64_t line, int status);
 
 // Returns the context for change_told(). cli->handle is open.
 struct change *change_begin(struct cli *cli, const char *name,

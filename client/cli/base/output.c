@@ -42,6 +42,11 @@ void output_error(const char *kind, const char *format, ...) {
     json_t *json = output_manner.format == OUTPUT_JSON
                        ? json_pack("{s:s, s:s}", "error", kind, "message", message)
                        : NULL; // also if the message is not valid UTF-8
+    char place[CELL_BYTES] = "";
+    if (output_manner.line != 0) {
+        (void)snprintf(place, sizeof place, "line %" PRIu64 ": ", output_manner.line);
+        (void)json_object_set_new(json, "line", json_integer((json_int_t)output_manner.line));
+    }
     if (output_manner.syslog) {
         syslog(LOG_USER | LOG_ERR, "%s", message);
     } else if (json) {
@@ -49,7 +54,7 @@ void output_error(const char *kind, const char *format, ...) {
         (void)fputc('\n', stderr);
     } else {
         char *shown = is_printable(message) ? NULL : escaped(message, (size_t)length);
-        (void)fprintf(stderr, "conclave: %s\n", shown ? shown : message);
+        (void)fprintf(stderr, "conclave: %s%s\n", place, shown ? shown : message);
         free(shown);
     }
     json_decref(json);

@@ -28,6 +28,7 @@ extern struct output_manner {
     bool hex;
     bool one_line; // JSON without line breaks
     bool syslog;   // errors go there, because nobody reads stderr any more
+    uint64_t line; // of the shell's input, which errors name. 0: there is none
 } output_manner;
 
 enum column_kind {
@@ -96,7 +97,7 @@ void output_bytes(const char *bytes, size_t length);
 // The same as a line. Verbs that print only a value use it, so that $( ) gets the value.
 void output_value(const char *bytes, size_t length);
 // Prints an error on stderr: "conclave: ..."; with -w json {"error": KIND, "message": ...} on one
-// line. KIND is the name of a library status, or another word such as "usage" or "lost".
+// line, also with "line" if there is one. KIND is the name of a library status, or another word such as "usage" or "lost".
 __attribute__((format(printf, 2, 3))) void output_error(const char *kind, const char *format, ...);
 // If it is set, output_error() calls it first, so that earlier output comes first.
 extern void (*output_catch_up)(void);

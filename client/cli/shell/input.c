@@ -1,6 +1,7 @@
 // See input.h.
 #include "input.h"
 
+#include <errno.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,6 +23,7 @@ static void read_more(struct input *input) {
     struct pollfd readable = {.fd = input->fd, .events = POLLIN};
     if (poll(&readable, 1, 0) != 1) input->idle();
     ssize_t got = read(input->fd, input->bytes + input->end, READ_BYTES);
+    if (got < 0) input->error = errno;
     if (got < 0) input->end = 0; // half a line must not run
     if (got > 0) input->end += (size_t)got;
     input->ended = got <= 0;

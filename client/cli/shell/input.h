@@ -11,6 +11,7 @@ struct input { // start with `fd`, `idle` and zeros
     char *bytes;
     size_t room, begin, end;
     bool ended;
+    int error; // errno of the read that has ended it, or 0
 };
 
 // The next line, without its newline and followed by a zero; valid until the next call. NULL: the end of

@@ -9,6 +9,7 @@
 #include <editline/readline.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdio_ext.h>
@@ -30,7 +31,8 @@
 struct shell {
     struct cli *cli;
     bool terminal;
-    int status; // exit status of the last line, or CHANGE_PENDING
+    bool stops, fails; // the options
+    int status;        // exit status of the last line, or CHANGE_PENDING
     bool done;
     struct worker worker;     // with a terminal
     struct kept_handles kept; // without one
@@ -42,6 +44,14 @@ struct shell {
 };
 static struct shell *running; // for callbacks without a context
 static volatile sig_atomic_t interrupted;
+
+static void finish_line(struct shell *shell, int status) {
+    shell->status = status;
+    if (status == EXIT_DONE || status == CHANGE_PENDING) return;
+    pipeline_drain(&shell->pipeline);
+    pipeline_note(&shell->pipeline, output_manner.line, status);
+    shell->done |= shell->stops && !shell->terminal;
+}
 
 // ---------------------------------------------------------------- background
 
@@ -68,6 +78,7 @@ static void remember(struct shell *shell, pid_t process, const char *line) {
     output_error("usage", "This line was stopped, because %d lines already run in the background.",
                  JOBS_MAX);
     (void)kill(process, SIGTERM);
+    finish_line(shell, EXIT_USAGE);
 }
 
 static void end_job(struct shell *shell, int i) {
@@ -80,7 +91,10 @@ static void end_job(struct shell *shell, int i) {
 
 static void end_jobs(struct shell *shell, const char *which) { // NULL: all
     uint64_t number = 0;
-    if (which && !parse_number("The number of the line", which, 1, JOBS_MAX, &number)) return;
+    if (which && !parse_number("The number of the line", which, 1, JOBS_MAX, &number)) {
+        finish_line(shell, EXIT_USAGE);
+        return;
+    }
     for (int i = 0; i < JOBS_MAX; i++) {
         if (!which || number == (uint64_t)i + 1) end_job(shell, i);
     }
@@ -101,7 +115,8 @@ static _Noreturn void run_here(const struct shell *shell, char **words, int coun
 }
 
 static void take_status(struct shell *shell, int status) {
-    shell->status = WIFSIGNALED(status) ? EXIT_SIGNAL_BASE + WTERMSIG(status) : WEXITSTATUS(status);
+    finish_line(shell,
+                WIFSIGNALED(status) ? EXIT_SIGNAL_BASE + WTERMSIG(status) : WEXITSTATUS(status));
     if (WIFSIGNALED(status)) (void)putchar('\n'); // after ^C
 }
 
@@ -118,7 +133,7 @@ static void run_apart(struct shell *shell, char **words, int count, const char *
     if (process == 0) run_here(shell, words, count - behind, behind);
     if (process < 0) {
         output_error("system", "Cannot start a process: %s.", strerror(errno));
-        shell->status = EXIT_SYSTEM;
+        finish_line(shell, EXIT_SYSTEM);
     } else if (behind) {
         remember(shell, process, line);
     } else {
@@ -133,7 +148,8 @@ static void run_words(struct shell *shell, char **words, int count, const char *
         count--;
     }
     if (!shell->terminal && worker_takes(words, count) && strcmp(words[count - 1], "&") != 0) {
-        shell->status = worker_run_here(shell->cli, &shell->kept, &shell->pipeline, words, count);
+        struct pipeline *pipeline = shell->stops ? NULL : &shell->pipeline;
+        finish_line(shell, worker_run_here(shell->cli, &shell->kept, pipeline, words, count));
         return;
     }
     pipeline_drain(&shell->pipeline);
@@ -150,10 +166,10 @@ static void run_line(struct shell *shell, const char *line) {
     struct tokens tokens;
     if (!tokens_read(&tokens, line, strlen(line), "")) {
         output_error("usage", "Character %d: %s", tokens.column, tokens.trouble);
-        shell->status = EXIT_USAGE;
+        finish_line(shell, EXIT_USAGE);
     } else if (tokens.count >= LINE_WORDS_MAX) {
         output_error("usage", "The line has more than %d words.", LINE_WORDS_MAX - 1);
-        shell->status = EXIT_USAGE;
+        finish_line(shell, EXIT_USAGE);
     } else if (tokens.count > 0) {
         char *words[LINE_WORDS_MAX] = {0};
         for (int i = 0; i < tokens.count; i++) words[i] = tokens.list[i].text;
@@ -250,37 +266,72 @@ static void run_prompt(struct shell *shell) {
     free(path);
 }
 
+// ---------------------------------------------------------------- a file or a pipe
+
 static void catch_up(void) {
     pipeline_drain(&running->pipeline);
     (void)fflush(stdout);
 }
 
-static void run_input(struct shell *shell) {
-    struct input input = {.fd = fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1),
-                          .idle = catch_up};
+static void run_lines(struct shell *shell, struct input *input) {
     size_t length;
-    take_input_away(); // `put NAME -` must not read the following lines
-    output_catch_up = catch_up;
-    for (const char *line; !shell->done && !interrupted && (line = input_line(&input, &length));) {
+    for (const char *line; !shell->done && !interrupted && (line = input_line(input, &length));) {
+        output_manner.line++;
         if (strlen(line) == length && !is_utf16(line, length)) {
             run_line(shell, line);
             continue;
         }
         output_error("usage", "The input is UTF-16, or is not text: save it as UTF-8.");
-        shell->status = EXIT_USAGE;
+        finish_line(shell, EXIT_USAGE);
         break;
     }
     catch_up();
+    output_manner.line = 0;
+}
+
+// A failure must not pass unnoticed just because the last line has succeeded.
+static void tell_failures(const struct shell *shell) {
+    const struct failures *failures = &shell->pipeline.failures;
+    if (failures->count == 0) return;
+    if (shell->stops)
+        output_error("failed", "Line %" PRIu64 " has failed, so no later line was run.",
+                     failures->first_line);
+    else if (shell->fails || shell->status == EXIT_DONE)
+        output_error(
+            shell->fails ? "failed" : "warning",
+            "Failed lines: %" PRIu64 ". The first one is line %" PRIu64 ".%s", failures->count,
+            failures->first_line,
+            shell->fails
+                ? ""
+                : " For an exit status that says so, add --stop-on-error or --fail-at-end.");
+}
+
+static void run_input(struct shell *shell) {
+    struct input input = {.fd = fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1),
+                          .idle = catch_up};
+    take_input_away(); // `put NAME -` must not read the following lines
+    output_catch_up = catch_up;
+    run_lines(shell, &input);
     output_catch_up = NULL;
     if (shell->status == CHANGE_PENDING) shell->status = shell->pipeline.status;
-    if (interrupted) shell->status = EXIT_SIGNAL_BASE + interrupted;
+    if (!interrupted) tell_failures(shell);
+    if (shell->fails) shell->status = shell->pipeline.failures.first_status;
+    if (interrupted) {
+        shell->status = EXIT_SIGNAL_BASE + interrupted;
+    } else if (input.error != 0 && input.error != EBADF) { // a closed input is an empty one
+        output_error("system", "Cannot read the input: %s.", strerror(input.error));
+        shell->status = EXIT_SYSTEM;
+    }
     cli_close_kept(&shell->kept);
     input_end(&input);
 }
 
+// ---------------------------------------------------------------- the verb
+
 static int run_shell(struct cli *cli, struct args *args) {
+    struct shell shell = {.cli = cli, .terminal = isatty(STDIN_FILENO)};
     struct words words;
-    int ends = cli_read(cli, args, NULL, &words);
+    int ends = cli_read(cli, args, &shell, &words);
     if (ends >= 0) return ends;
     if (cli->network.options.eal) {
         output_error("usage", "The shell runs several processes, which cannot share a DPDK port: "
@@ -291,7 +342,6 @@ static int run_shell(struct cli *cli, struct args *args) {
         setenv("CONCLAVE_CREDENTIALS", cli->network.credentials, 1) != 0)
         output_no_memory();
     network_share_credentials(&cli->network);
-    struct shell shell = {.cli = cli, .terminal = isatty(STDIN_FILENO)};
     running = &shell;
     struct sigaction interrupt = {.sa_handler = on_interrupt};
     (void)sigaction(SIGINT, &interrupt, NULL);
@@ -306,16 +356,28 @@ static int run_shell(struct cli *cli, struct args *args) {
     return shell.status;
 }
 
+static const struct option_spec options[] = {
+    {0, "stop-on-error", NULL, OPTION_FLAG, offsetof(struct shell, stops), 0, 0,
+     "without a terminal: end at the first line that fails, with its exit status. Each line waits "
+     "for its answer"},
+    {0, "fail-at-end", NULL, OPTION_FLAG, offsetof(struct shell, fails), 0, 0,
+     "without a terminal: run all lines, and end with the exit status of the first one that has "
+     "failed"},
+    {0},
+};
+
 const struct verb verb_shell = {
     .name = "shell",
     .summary = "use all verbs at a prompt",
+    .options = options,
     .help =
         "Quotes and comments work as in other shells: quotes keep words together, # starts a "
         "comment. A line that ends with & runs in the background; `end N` stops background "
         "line N, and `end` stops all of them. `exit` or Ctrl-D ends the shell and everything "
         "that still runs in it. The history is kept in ~/.conclave_history.\n"
         "\n"
-        "Without a terminal, the shell reads lines from standard input. Its exit status is "
+        "Without a terminal, the shell reads lines from standard input. Errors name their line. "
+        "Its exit status is "
         "that of the last line. It sends put, del, add and raise without waiting for each answer, "
         "and prints the results in the order of the lines. Writes of one key happen in order, and "
         "every other line waits for all writes before it. Writes of different keys can overtake "
