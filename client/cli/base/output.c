@@ -318,6 +318,13 @@ static bool is_right_aligned(enum column_kind kind) {
     return kind == COLUMN_NUMBER || kind == COLUMN_SIGNED || kind == COLUMN_MS || kind == COLUMN_NS;
 }
 
+static const char *cell_in_table(const struct column *column, const struct cell *cell,
+                                 char buffer[CELL_BYTES]) {
+    return cell->present && column->kind == COLUMN_DATE ? date_text(cell->number, buffer)
+                                                        : cell_shown(column, cell, buffer);
+}
+_Static_assert(CELL_BYTES >= DATE_BYTES, "a date fits a cell");
+
 static bool is_shown(const struct records *records, size_t i) {
     bool shown = !records->columns[i].optional;
     for (size_t row = 0; row < records->count && !shown; row++)
@@ -332,7 +339,7 @@ static size_t column_width(const struct records *records, size_t i) {
     size_t width = shown_width(records->columns[i].title);
     for (size_t row = 0; row < records->count; row++) {
         const struct cell *cell = &records->cells[row * records->column_count + i];
-        size_t shown = shown_width(cell_shown(&records->columns[i], cell, buffer));
+        size_t shown = shown_width(cell_in_table(&records->columns[i], cell, buffer));
         if (shown > width) width = shown;
     }
     return width > 0 ? width : 1;
@@ -361,7 +368,7 @@ static void print_row(const struct records *records, const size_t *widths, size_
         enum colour colour = COLOUR_DIM;
         if (row != SIZE_MAX) {
             const struct cell *cell = &records->cells[row * records->column_count + i];
-            text = cell_shown(column, cell, buffer);
+            text = cell_in_table(column, cell, buffer);
             colour = cell->present ? cell->colour : COLOUR_DIM;
         }
         bool last = i == last_shown(records, widths);
@@ -412,6 +419,7 @@ static json_t *cell_json(const struct column *column, const struct cell *cell) {
     if (!cell->present) return json_null();
     switch (column->kind) {
     case COLUMN_NUMBER:
+    case COLUMN_DATE:
     case COLUMN_SIGNED:
     case COLUMN_MS:
     case COLUMN_NS:

@@ -41,6 +41,7 @@ enum column_kind {
     COLUMN_NS,     // a duration in nanoseconds, shown in microseconds except in JSON
     COLUMN_SHARE,  // percent, shown with a bar except in JSON
     COLUMN_FLAG,   // number: 0 or 1
+    COLUMN_DATE,   // seconds since 1970, shown as a date in a table
     COLUMN_LIST,   // text: numbers with commas between; in JSON an array
 };
 enum colour { COLOUR_NONE, COLOUR_GOOD, COLOUR_BAD, COLOUR_DIM };

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "conclave.h"
@@ -279,4 +280,11 @@ bool read_value(const char *text, bool hex, struct value *value) {
     value->bytes[length] = 0;
     value->length = (uint32_t)length;
     return true;
+}
+
+const char *date_text(uint64_t seconds, char text[DATE_BYTES]) {
+    time_t time = (time_t)(seconds < INT64_MAX ? seconds : INT64_MAX);
+    struct tm parts;
+    return gmtime_r(&time, &parts) && strftime(text, DATE_BYTES, "%FT%TZ", &parts) ? text
+                                                                                   : "unknown";
 }

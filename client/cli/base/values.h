@@ -51,4 +51,7 @@ size_t shown_character(const char *text, size_t length);
 // "1m0s".
 const char *duration_text(uint64_t ms, char text[DURATION_BYTES]);
 
+#define DATE_BYTES 32
+const char *date_text(uint64_t seconds, char text[DATE_BYTES]); // "2026-09-21T14:13:20Z"
+
 #endif

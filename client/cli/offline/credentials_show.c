@@ -27,8 +27,8 @@ static int run_show(struct cli *cli, struct args *args) {
     struct cell *cells = records_add(&records);
     cell_text(&cells[0], credentials.name);
     cell_text(&cells[1], credentials.is_pre_shared ? "pre-shared" : "certificate");
-    cell_text(&cells[2], stored_utc_text(credentials.valid_from_s, text));
-    cell_text(&cells[3], stored_utc_text(credentials.valid_until_s, text));
+    cell_text(&cells[2], date_text(credentials.valid_from_s, text));
+    cell_text(&cells[3], date_text(credentials.valid_until_s, text));
     (void)snprintf(text, sizeof text, "%016" PRIx64, credentials.fingerprint);
     cell_text(&cells[4], text);
     cli_print(&records, NULL, NULL);

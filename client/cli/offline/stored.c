@@ -14,14 +14,6 @@ const char *stored_time_text(int64_t seconds, char text[STORED_TIME_BYTES]) {
     return text;
 }
 
-const char *stored_utc_text(uint64_t seconds, char text[STORED_TIME_BYTES]) {
-    time_t time = (time_t)min_u64(seconds, INT64_MAX);
-    struct tm parts;
-    return gmtime_r(&time, &parts) && strftime(text, STORED_TIME_BYTES, "%FT%TZ", &parts)
-               ? text
-               : "unknown";
-}
-
 enum exit_status stored_failed(const char *path, const char *between, enum salvage_result result,
                                const char *reason) {
     static const struct {

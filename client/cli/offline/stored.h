@@ -7,7 +7,6 @@
 
 #define STORED_TIME_BYTES 32
 const char *stored_time_text(int64_t seconds, char text[STORED_TIME_BYTES]); // local time
-const char *stored_utc_text(uint64_t seconds, char text[STORED_TIME_BYTES]);
 // Prints "PATH BETWEEN REASON." as an error, and returns the exit status.
 enum exit_status stored_failed(const char *path, const char *between, enum salvage_result result,
                                const char *reason);

@@ -14,10 +14,10 @@ static void tell_revocation(const char *where, const struct wire_revocation *one
                      name, one->fingerprint);
     else if (one->name_length > 0)
         output_error("warning", "Still revoked%s: '%s' before %s.", where, name,
-                     stored_utc_text(one->before_s, text));
+                     date_text(one->before_s, text));
     else
         output_error("warning", "Still revoked%s: all names before %s.", where,
-                     stored_utc_text(one->before_s, text));
+                     date_text(one->before_s, text));
     free(name);
 }
 
@@ -40,7 +40,7 @@ void undone_warn(const struct salvage_group *groups, uint32_t count, int64_t whe
         "and identities. Repeat them: the lines with 'audit:' in the old nodes' logs name them. If "
         "you can't tell which, use --revoke-credentials. 'conclave cluster recover' can also add "
         "it afterwards, while the nodes are stopped.",
-        when_s > 0 ? stored_utc_text((uint64_t)when_s, when) : "an unknown time");
+        when_s > 0 ? date_text((uint64_t)when_s, when) : "an unknown time");
     for (uint32_t i = 0; i < count; i++) {
         if (count > 1) (void)snprintf(where, sizeof where, " in group %u", i);
         tell_revocations(&groups[i], where);
@@ -55,7 +55,7 @@ void undone_tell_all_revoked(uint64_t revoked_s) {
         "All credentials from before %s are revoked, also those of administrators. Make new "
         "ones with 'conclave credentials new NAME', first for an administrator. Then repeat "
         "later changes of roles and identities. All nodes must run this release or a later one.",
-        stored_utc_text(wire_limit_at(revoked_s), limit));
+        date_text(wire_limit_at(revoked_s), limit));
     for (uint64_t now_s;
          (now_s = (uint64_t)time(NULL)) >= revoked_s && now_s < wire_limit_at(revoked_s);)
         (void)usleep(10000);

@@ -196,7 +196,7 @@ static void add_revocation_row(struct records *records, const struct conclave_re
 static int run_revocations(struct cli *cli, struct args *args) {
     static const struct column columns[] = {
         {"identity", "IDENTITY", COLUMN_TEXT, true},
-        {"revoked_before", "REVOKED BEFORE", COLUMN_NUMBER, false},
+        {"revoked_before", "REVOKED BEFORE", COLUMN_DATE, false},
         {"fingerprint", "FINGERPRINT", COLUMN_TEXT, false},
         {"all_names", NULL, COLUMN_FLAG, false},
         {NULL, NULL, COLUMN_TEXT, false}};
@@ -221,7 +221,8 @@ static int run_revocations(struct cli *cli, struct args *args) {
 const struct verb verb_identity_revocations = {
     .name = "identity revocations",
     .summary = "show all revocations, also of administrators and removed identities",
-    .help = "Dates are seconds since 1970. With several groups, --group chooses whose revocations "
+    .help = "Dates are seconds since 1970, except in a table. With several groups, --group chooses "
+            "whose revocations "
             "are shown.",
     .example = "  $ conclave identity revocations\n  billing revoked_before=1790000000\n"
                "  web fingerprint=3f9a1c07d2e4b658\n",
