@@ -222,7 +222,8 @@ static int run_topology(struct groups *groups, const struct config *config, bool
     for (uint32_t i = 0; i < groups->count; i++) host_log_start(groups->hosts[i]);
     for (uint32_t i = 0; i < topology_lcores(topology); i++) {
         char text[160];
-        topology_describe(topology, i, text, sizeof text);
+        topology_describe(topology, i, config->topology.idle == CONFIG_IDLE_AUTO, text,
+                          sizeof text);
         log_line(LEVEL_INFO, "  %-11s %s", i == 0 ? "topology" : "", text);
     }
     if (!topology_start(topology, error)) {

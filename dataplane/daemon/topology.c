@@ -325,14 +325,16 @@ const char *topology_idle_name(enum topology_idle idle) {
     return names[idle];
 }
 
-void topology_describe(const struct topology *topology, uint32_t lcore, char *text,
+void topology_describe(const struct topology *topology, uint32_t lcore, bool automatic, char *text,
                        uint32_t bytes) {
+    static const char *const automatic_names[] = {"auto (spin)", "auto", "auto (sleep)"};
     const struct lcore *l = &topology->lcores[lcore];
+    const char *idle = automatic ? automatic_names[l->idle] : topology_idle_name(l->idle);
     uint32_t used;
     if (l->cpu >= 0)
-        used = (uint32_t)snprintf(text, bytes, "cpu %d, %s:", l->cpu, topology_idle_name(l->idle));
+        used = (uint32_t)snprintf(text, bytes, "cpu %d, %s:", l->cpu, idle);
     else
-        used = (uint32_t)snprintf(text, bytes, "any cpu, %s:", topology_idle_name(l->idle));
+        used = (uint32_t)snprintf(text, bytes, "any cpu, %s:", idle);
     for (uint32_t i = 0; i < l->stage_count && used < bytes; i++)
         used += (uint32_t)snprintf(text + used, bytes - used, "%s %s", i > 0 ? "," : "",
                                    l->stages[i].name);

@@ -91,8 +91,9 @@ void topology_stop(struct topology *topology);
 uint32_t topology_running(const struct topology *topology);
 
 uint32_t topology_lcores(const struct topology *topology);
-// "cpu 2, spin: port 1, consensus 1"
-void topology_describe(const struct topology *topology, uint32_t lcore, char *text, uint32_t bytes);
+// "cpu 2, spin: port 1, consensus 1". `automatic`: the configuration has idle = auto.
+void topology_describe(const struct topology *topology, uint32_t lcore, bool automatic, char *text,
+                       uint32_t bytes);
 uint64_t topology_counter(const struct topology *topology, uint32_t lcore,
                           enum topology_counter counter);
 const char *topology_counter_name(enum topology_counter counter);

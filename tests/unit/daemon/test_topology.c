@@ -194,11 +194,13 @@ static void stages_with_a_cpu_run_there(void **state) {
     bind_fake(topology, second, &b, "consensus", 1);
     bind_fake(topology, first, &c, "wal", 1);
     char text[128], expected[128];
-    topology_describe(topology, 0, text, sizeof text);
+    topology_describe(topology, 0, false, text, sizeof text);
     snprintf(expected, sizeof expected, "cpu %d, yield: port, wal", cpu);
     assert_string_equal(text, expected);
-    topology_describe(topology, 1, text, sizeof text);
+    topology_describe(topology, 1, false, text, sizeof text);
     assert_string_equal(text, "any cpu, yield: consensus");
+    topology_describe(topology, 1, true, text, sizeof text);
+    assert_string_equal(text, "any cpu, auto: consensus");
     start_topology(topology);
     wait_polls(&a, 100);
     wait_polls(&b, 100);
