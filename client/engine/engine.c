@@ -279,7 +279,7 @@ static const char *denial(uint16_t detail) {
                                               LACKS("force", " for this name"),
                                               LACKS("monitor", ""),
                                               LACKS("admin", "")};
-    if (detail > 0 && detail <= WIRE_MAY_ALL) return permissions[__builtin_ctz(detail)];
+    if (detail > 0 && detail < WIRE_DENIED_IDENTITY) return permissions[__builtin_ctz(detail)];
     if (detail == WIRE_DENIED_REVOKED)
         return "These credentials were revoked: ask the operator for new ones.";
     if (detail == WIRE_DENIED_OWNER)
@@ -300,6 +300,7 @@ const char *engine_problem(const struct engine *engine) {
                          "requests: send fewer.",
         [TROUBLE_CLUSTER] = "An endpoint belongs to another cluster: check the list of endpoints "
                             "and the cluster id.",
+        [TROUBLE_NO_BACKUP] = LACKS("backup", ", which is part of 'admin'"),
         [TROUBLE_GROUP] = "The cluster has fewer groups than requested: use a lower number.",
     };
     if (engine->trouble == TROUBLE_DENIED) return denial(engine->detail);

@@ -373,6 +373,7 @@ enum engine_trouble {
     TROUBLE_GROUP,
     TROUBLE_FULL,
     TROUBLE_DENIED,
+    TROUBLE_NO_BACKUP, // that denial names `admin`, which older clients know
 };
 
 struct engine {

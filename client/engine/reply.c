@@ -60,6 +60,9 @@ static bool note_refusal(struct engine *engine, const struct wire_reply *reply) 
     engine->trouble = reply->status == WIRE_FULL     ? TROUBLE_FULL
                       : reply->status == WIRE_DENIED ? TROUBLE_DENIED
                                                      : TROUBLE_NONE;
+    if (engine->trouble == TROUBLE_DENIED && reply->op == WIRE_OP_BACKUP &&
+        reply->detail == WIRE_MAY_ADMIN)
+        engine->trouble = TROUBLE_NO_BACKUP;
     engine->detail = reply->detail;
     engine->dates = reply->dates;
     return true;

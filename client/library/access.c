@@ -8,11 +8,12 @@
 static_assert(CONCLAVE_IDENTITY_MAX == WIRE_IDENTITY_MAX && CONCLAVE_ROLE_MAX == WIRE_ROLE_MAX &&
                   CONCLAVE_ROLES_MAX == WIRE_ROLES_MAX && CONCLAVE_RULES_MAX == WIRE_RULES_MAX &&
                   (int)CONCLAVE_MAY_ADMIN == (int)WIRE_MAY_ADMIN &&
+                  (int)CONCLAVE_MAY_BACKUP == (int)WIRE_MAY_BACKUP &&
                   (int)CONCLAVE_QUOTAS == (int)WIRE_QUOTAS,
               "the same numbers");
 
 const char *conclave_permission_name(enum conclave_permission permission) {
-    return permission <= CONCLAVE_MAY_ADMIN ? wire_denial_name((uint16_t)permission) : "unknown";
+    return wire_permission_name(permission);
 }
 
 const char *conclave_quota_name(enum conclave_quota quota) {

@@ -51,7 +51,7 @@ static void say_rules(struct line *line, const uint8_t *at, const uint8_t *end) 
          rule = wire_next_rule(rule)) {
         say(line, " ");
         for (uint32_t left = rule->permissions; left != 0; left &= left - 1)
-            say(line, "%s%c", wire_denial_name((uint16_t)left), left & (left - 1) ? ',' : ':');
+            say(line, "%s%c", wire_permission_name(left), left & (left - 1) ? ',' : ':');
         say(line, "%s", quote(line, rule + 1, rule->length));
     }
 }
@@ -95,8 +95,10 @@ static void say_denial(struct line *line, const struct node_audit *record) {
     say(line, " was denied %s", wire_operation_name(record->request.op));
     if (record->request.name_length > 0)
         say(line, " %s", quote(line, record->text, record->request.name_length));
-    if (record->denial <= WIRE_MAY_ALL)
-        say(line, ": it lacks the permission %s", wire_denial_name(record->denial));
+    if (record->denial < WIRE_DENIED_IDENTITY)
+        say(line, ": it lacks the permission %s",
+            wire_permission_name(record->request.op == WIRE_OP_BACKUP ? WIRE_MAY_BACKUP
+                                                                      : record->denial));
     else
         say(line,
             record->denial == WIRE_DENIED_OWNER     ? ": the lease or session is another identity's"

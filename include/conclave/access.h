@@ -22,8 +22,9 @@ enum conclave_permission {
     CONCLAVE_MAY_WRITE = 2,
     CONCLAVE_MAY_LOCK = 4,
     CONCLAVE_MAY_FORCE = 8,
-    CONCLAVE_MAY_MONITOR = 16, // these two only with the prefix ""
+    CONCLAVE_MAY_MONITOR = 16, // these three only with the prefix ""
     CONCLAVE_MAY_ADMIN = 32,
+    CONCLAVE_MAY_BACKUP = 64, // `admin` includes it. A role with it needs feature level 9
 };
 const char *conclave_permission_name(enum conclave_permission permission); // "read" ...
 

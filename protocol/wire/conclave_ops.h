@@ -557,18 +557,19 @@ enum wire_permission {
     WIRE_MAY_WRITE = 2,
     WIRE_MAY_LOCK = 4, // includes reading locks and elections
     WIRE_MAY_FORCE = 8,
-    // These two concern the whole cluster, so only a rule with the empty prefix has them.
+    // These three concern the whole cluster, so only a rule with the empty prefix has them.
     WIRE_MAY_MONITOR = 16,
     WIRE_MAY_ADMIN = 32,
-    WIRE_MAY_ALL = 63,
+    WIRE_MAY_BACKUP = 64, // a denial names WIRE_MAY_ADMIN instead, which includes it
+    WIRE_MAY_ALL = 127,
 };
+// The detail of a denial is the permission that is missing, or one of these.
 enum wire_denial {
     WIRE_DENIED_IDENTITY = 64, // the cluster does not have it
     WIRE_DENIED_REVOKED,
     WIRE_DENIED_OWNER, // the lease or session belongs to another identity
 };
-// A permission or a denial in a word: "read", "identity" ...
-const char *wire_denial_name(uint16_t detail);
+const char *wire_permission_name(uint32_t permissions); // of the lowest bit: "read" ...
 
 enum wire_quota {
     WIRE_QUOTA_SESSIONS,

@@ -43,8 +43,10 @@ enum feature {
     FEATURE_LEASE_RIGHTS =
         8, // a lease needs `lock` or `write`; giving up an own claim needs nothing
     FEATURE_LEASE_IDENTITIES = 8, // WIRE_OP_LEASE_IDENTITIES
+
+    FEATURE_BACKUP_PERMISSION = 9, // a role can have WIRE_MAY_BACKUP
 };
 
-#define FEATURE_LEVEL_NEWEST 8u // the highest level that this release supports
+#define FEATURE_LEVEL_NEWEST 9u // the highest level that this release supports
 
 #endif

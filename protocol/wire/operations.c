@@ -43,6 +43,7 @@ enum {
     FORCE = WIRE_MAY_FORCE,
     MONITOR = WIRE_MAY_MONITOR,
     ADMIN = WIRE_MAY_ADMIN,
+    BACKUP = WIRE_MAY_BACKUP,
     PER_NAME = 0,
     NO_PERMISSION = 0,
 };
@@ -217,11 +218,9 @@ bool wire_operation_by_name(const char *name, uint16_t *op) {
     return false;
 }
 
-const char *wire_denial_name(uint16_t detail) {
-    static const char *const permissions[] = {"read", "write", "lock", "force", "monitor", "admin"};
-    static const char *const denials[] = {"identity", "revoked", "owner"};
-    if (detail > 0 && detail <= WIRE_MAY_ALL) return permissions[__builtin_ctz(detail)];
-    return detail >= WIRE_DENIED_IDENTITY && detail <= WIRE_DENIED_OWNER
-               ? denials[detail - WIRE_DENIED_IDENTITY]
-               : "unknown";
+const char *wire_permission_name(uint32_t permissions) {
+    static const char *const names[] = {"read",    "write", "lock",  "force",
+                                        "monitor", "admin", "backup"};
+    return permissions > 0 && permissions <= WIRE_MAY_ALL ? names[__builtin_ctz(permissions)]
+                                                          : "unknown";
 }

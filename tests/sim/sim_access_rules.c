@@ -317,7 +317,7 @@ static bool has_reason(const struct access_ledger *ledger, const struct access_p
         WIRE_DENIED_OWNER) // without a lease, a token may be that of another client's grant too
         return asked->lease != 0 ? is_others_lease(ledger, party->identity, asked->lease)
                                  : asked->op == WIRE_OP_RELEASE || asked->op == WIRE_OP_PROCLAIM;
-    if (detail > WIRE_MAY_ALL &&
+    if (detail >= WIRE_DENIED_IDENTITY &&
         (asked->sent_ns <= party->rotated_ns ||
          access_covers(&ledger->access->wish.revoked[party->identity], &party->credentials)))
         return true;
@@ -333,13 +333,13 @@ static bool has_reason(const struct access_ledger *ledger, const struct access_p
 
 static void check_denied(struct access_ledger *ledger, uint8_t client, const struct asked *asked,
                          uint16_t detail) {
-    ledger->sim->stats.access[detail <= WIRE_MAY_ALL          ? SIM_DENIED_ROLE
+    ledger->sim->stats.access[detail < WIRE_DENIED_IDENTITY   ? SIM_DENIED_ROLE
                               : detail == WIRE_DENIED_OWNER   ? SIM_DENIED_LEASE
                               : detail == WIRE_DENIED_REVOKED ? SIM_DENIED_REVOKED
                                                               : SIM_DENIED_IDENTITY]++;
     if (!has_reason(ledger, &ledger->access->parties[client], asked, detail))
-        sim_broken(ledger->sim, "client %u is denied %s %s without a reason (%s)", client,
-                   history_op_name(asked->op), asked->name, wire_denial_name(detail));
+        sim_broken(ledger->sim, "client %u is denied %s %s without a reason (detail %u)", client,
+                   history_op_name(asked->op), asked->name, detail);
 }
 
 static void check_reply(void *context, uint8_t client, const struct wire_reply *reply) {

@@ -7,7 +7,7 @@
 #include "access_change.h"
 #include "verbs.h"
 
-#define PERMISSIONS "read, write, lock, force, monitor and admin"
+#define PERMISSIONS "read, write, lock, force, monitor, admin and backup"
 
 static bool is_word(const char *text, size_t length, const char *word) {
     return strlen(word) == length && strncasecmp(text, word, length) == 0;
@@ -19,7 +19,7 @@ static bool parse_rule(const char *text, struct conclave_rule *rule) {
     const char *at = text;
     do {
         size_t length = strcspn(at, ",:");
-        uint32_t one = CONCLAVE_MAY_ADMIN;
+        uint32_t one = CONCLAVE_MAY_BACKUP;
         while (one != 0 && !is_word(at, length, conclave_permission_name(one))) one >>= 1;
         if (one == 0) {
             output_error(
@@ -39,9 +39,8 @@ static bool parse_rule(const char *text, struct conclave_rule *rule) {
                      "'%s' has a wildcard, but a rule takes a plain prefix: leave out the *.",
                      text);
     else if (*at && rule->permissions >= CONCLAVE_MAY_MONITOR)
-        output_error(
-            "usage",
-            "monitor and admin concern the whole cluster: give them a rule without a prefix.");
+        output_error("usage", "monitor, admin and backup concern the whole cluster: give them a "
+                              "rule without a prefix.");
     else
         return true;
     return false;
@@ -87,7 +86,7 @@ static void add_rule_row(struct records *records, const char *role,
                          const struct conclave_rule *rule) {
     struct cell *cells = records_add(records);
     char text[64] = "";
-    for (uint32_t one = 1; one <= CONCLAVE_MAY_ADMIN; one <<= 1)
+    for (uint32_t one = 1; one <= CONCLAVE_MAY_BACKUP; one <<= 1)
         if (rule->permissions & one)
             (void)snprintf(text + strlen(text), sizeof text - strlen(text), "%s%s",
                            *text ? "," : "", conclave_permission_name(one));
@@ -267,6 +266,7 @@ const struct verb verb_role_set = {
             "  lock     take locks, campaign, and see who holds them\n"
             "  force    force-release\n"
             "  monitor  counters, traces, members and leases (no prefix)\n"
+            "  backup   snapshot save, which reads all data (no prefix)\n"
             "  admin    roles, members, backups, and the leases of others (no prefix)",
     .example = "  $ conclave role set team-a read,write,lock:team-a/ read:shared/\n",
     .exits = ACCESS_EXITS,

@@ -45,6 +45,8 @@ static uint16_t missing(const struct machine *m, uint32_t stamp, uint32_t needed
 
 static uint16_t missing_for_cluster(const struct machine *m, uint32_t stamp, uint32_t needed) {
     if (needed == WIRE_MAY_MONITOR && access_has_any(m, stamp, WIRE_MAY_ADMIN)) return 0;
+    if (needed == WIRE_MAY_BACKUP)
+        return access_has_any(m, stamp, WIRE_MAY_BACKUP | WIRE_MAY_ADMIN) ? 0 : WIRE_MAY_ADMIN;
     return missing(m, stamp, needed, WIRE_SPACES, (struct prefix){0});
 }
 

@@ -62,6 +62,9 @@ bool revocation_restore(struct machine *m, uint32_t slot); // like principal_res
 query_fn access_read;
 
 // access.c
+// The feature level that a role with these checked rules needs.
+uint32_t principal_role_level(const uint8_t *rules, uint32_t length);
+
 // 0 if the stamp is still valid, else WIRE_DENIED_IDENTITY.
 static inline uint16_t access_check_stamp(const struct machine *m, uint32_t stamp) {
     bool valid = stamp == 0 || wire_stamp_owner(stamp) == WIRE_OWNER_ADMINISTRATOR ||

@@ -56,6 +56,13 @@ static void principal_index(struct machine *m, uint32_t slot) {
     *owner_of(m, slot) = (struct owner){.slot = (uint16_t)slot};
 }
 
+uint32_t principal_role_level(const uint8_t *rules, uint32_t length) {
+    for (const struct wire_rule *rule = (const void *)rules; (const uint8_t *)rule < rules + length;
+         rule = wire_next_rule(rule))
+        if (rule->permissions & WIRE_MAY_BACKUP) return FEATURE_BACKUP_PERMISSION;
+    return FEATURE_ACCESS;
+}
+
 bool principal_restore(struct machine *m, uint32_t slot) {
     const struct principal *one = principal_at(m, slot);
     uint32_t number = wire_stamp_owner(one->stamp);
@@ -69,6 +76,8 @@ bool principal_restore(struct machine *m, uint32_t slot) {
         number >= WIRE_OWNER_FIRST + m->pools[TABLE_PRINCIPAL].limit ||
         m->owners[number].slot != 0 ||
         principal_find(m, is_role(one), one->name, one->name_length) != 0)
+        return false;
+    if (is_role(one) && principal_role_level(one->value, one->value_length) > m->cluster.level)
         return false;
     principal_index(m, slot);
     return true;
