@@ -64,6 +64,11 @@ struct disk_ops {
     // Allocates space for the first `bytes` of two files with consecutive numbers, and keeps their
     // sizes. Blocks, but any one thread may call it at any time. 0 or -errno. May be NULL.
     int (*reserve)(struct disk *disk, uint32_t first_file, uint64_t bytes);
+    // The space that a file occupies, with what is reserved. Any one thread may call it. May be NULL.
+    uint64_t (*occupied)(struct disk *disk, uint32_t file);
+    // Frees all of a file behind its first `bytes`, and all that is reserved. Blocks. Any one thread
+    // may call it while nobody writes to the file. 0 or -errno. NULL if `occupied` is.
+    int (*trim)(struct disk *disk, uint32_t file, uint64_t bytes);
     void (*close)(struct disk *disk);
 };
 

@@ -327,6 +327,21 @@ static int uring_reserve(struct disk *disk, uint32_t first_file, uint64_t bytes)
     return 0;
 }
 
+static uint64_t uring_occupied(struct disk *disk, uint32_t file) {
+    struct stat info;
+    if (fstat(((struct disk_uring *)disk)->fds[file], &info) != 0) return 0;
+    return (uint64_t)info.st_blocks * 512;
+}
+
+// Truncating also frees the space behind the end of a file, which a hole does not on ext4.
+static int uring_trim(struct disk *disk, uint32_t file, uint64_t bytes) {
+    int fd = ((struct disk_uring *)disk)->fds[file];
+    struct stat info;
+    if (fstat(fd, &info) != 0) return -errno;
+    return ftruncate(fd, (off_t)bytes < info.st_size ? (off_t)bytes : info.st_size) == 0 ? 0
+                                                                                         : -errno;
+}
+
 static const struct disk_ops uring_ops = {
     .await_writes = uring_await_writes,
     .open = uring_open,
@@ -341,6 +356,8 @@ static const struct disk_ops uring_ops = {
     .identity = uring_identity,
     .unshare = uring_unshare,
     .reserve = uring_reserve,
+    .occupied = uring_occupied,
+    .trim = uring_trim,
     .close = uring_close,
 };
 

@@ -235,6 +235,12 @@ uint32_t store_wal_used_percent(const struct store *store);
 // Allocates this much space for each of the two snapshot files. Blocks, but any one thread may call it
 // at any time. False: the disk is too full. If the file system can't do it, nothing happens.
 bool store_reserve(struct store *store, uint64_t bytes);
+// The space that the larger snapshot file occupies, with what is reserved. For the same thread.
+uint64_t store_occupied(struct store *store);
+// Cuts each snapshot file that occupies more than `most` down to `least`, or to the parts of the newest
+// snapshot. Such a file loses its reserved space. Blocks. The same thread may call it while no snapshot is
+// being written. False: these parts reach beyond `most`, which a whole snapshot would change.
+bool store_trim(struct store *store, uint64_t least, uint64_t most);
 
 // ---------------------------------------------------------------- conclave cluster recover
 

@@ -94,8 +94,46 @@ static void a_crash_leaves_the_previous_snapshot(void **state) {
         }
 }
 
+static uint64_t occupies_much(struct disk *disk, uint32_t file) {
+    return UINT32_MAX;
+}
+
+static int erase_behind(struct disk *disk, uint32_t file, uint64_t bytes) {
+    uint64_t size = (uint64_t)disk->ops->size(disk, file);
+    if (bytes < size) memset(disk_memory_file(disk, file, 0) + bytes, 0, size - bytes);
+    return 0;
+}
+
+static bool trim(uint32_t most_parts) {
+    const struct disk_ops *usual = f.disk->ops;
+    struct disk_ops ops = *usual;
+    ops.occupied = occupies_much;
+    ops.trim = erase_behind;
+    f.disk->ops = &ops;
+    bool done = store_trim(f.store, 0, (uint64_t)most_parts * PART_BLOCKS * STORE_BLOCK);
+    f.disk->ops = usual;
+    return done;
+}
+
+static void trimming_keeps_the_needed_parts(void **state) {
+    for (uint32_t i = 0; i < sizeof steps / sizeof *steps; i++) {
+        assert_int_equal(write_part((char)('a' + i), steps[i].kind, 3), 0);
+        assert_int_equal(trim(1), strchr("aj", 'a' + (int)i) != NULL);
+        assert_true(trim(4));
+        assert_start_finds(steps[i].needed);
+        assert_string_equal(f.found.trouble, "");
+    }
+}
+
 static void flip(uint32_t file, uint32_t block, uint32_t byte) {
     disk_memory_file(f.disk, STORE_FILE_SNAP + file, 0)[block * STORE_BLOCK + byte] ^= 1;
+}
+
+static void trimming_keeps_the_header_of_a_damaged_part(void **state) {
+    write_steps(2);
+    flip(0, PART_BLOCKS + 1, 1);
+    assert_start_finds("a");
+    assert_false(trim(4));
 }
 
 static void damage_costs_the_part_and_all_later_ones(void **state) {
@@ -139,8 +177,12 @@ static void a_delta_needs_a_snapshot_with_room(void **state) {
 
 SUITE(store_parts) {
     const struct CMUnitTest tests[] = {
-        TEST(the_stream_has_the_needed_parts),          TEST(a_crash_leaves_the_previous_snapshot),
-        TEST(damage_costs_the_part_and_all_later_ones), TEST(parts_behind_damage_never_return),
+        TEST(the_stream_has_the_needed_parts),
+        TEST(a_crash_leaves_the_previous_snapshot),
+        TEST(trimming_keeps_the_needed_parts),
+        TEST(trimming_keeps_the_header_of_a_damaged_part),
+        TEST(damage_costs_the_part_and_all_later_ones),
+        TEST(parts_behind_damage_never_return),
         TEST(a_delta_needs_a_snapshot_with_room),
     };
     options.loader = (struct store_loader){begin_loading, load_part, end_loading, NULL};
