@@ -42,6 +42,7 @@ static bool ready_for(struct snapshots *snapshots, const struct wire_snapshot *c
                 r->id.term == chunk->last_term && r->id.bytes == chunk->total && !r->failed;
     if (same) return true;
     if (!may_begin(snapshots) || (r->peer != 0 && chunk->offset != 0)) return false;
+    if (!snapshot_trim_make_way(snapshots)) return false;
     end_receiving(snapshots);
     snapshots->job = JOB_RECEIVE;
     r->peer = peer;

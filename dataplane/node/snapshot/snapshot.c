@@ -209,8 +209,10 @@ void snapshots_stepped(struct snapshots *snapshots) {
 static uint32_t step_job(struct snapshots *snapshots, bool busy) {
     switch (snapshots->job) {
     case JOB_NONE:
-        if (snapshots->core->now_ns < take_due_ns(snapshots)) return 0;
-        snapshot_take_begin(snapshots);
+        if (snapshots->core->now_ns < take_due_ns(snapshots))
+            return snapshots->trim.step == TRIM_NONE ? 0 : snapshot_trim_step(snapshots);
+        if (!snapshot_trim_make_way(snapshots)) return 0;
+        snapshot_take_begin(snapshots, false);
         return 1;
     case JOB_TAKE:
         return snapshot_take_step(snapshots, busy);

@@ -8,6 +8,7 @@
 //   restore.c   rebuilds the state machine from it
 //   backup.c    lets a client read the newest snapshot
 //   space.c     reserves disk space
+//   trim.c      returns it
 //   scrub.c     looks for damage on the disk
 //
 // A node has one job at a time, and a new one begins only when there is none. Sending is no job,
@@ -94,12 +95,23 @@ struct snapshot_pace {
 struct snapshot_space {
     bool snapshot_failed; // the last one, for lack of space
     // The consensus stage writes these.
-    _Atomic uint64_t packed_bytes; // of the state, when the last part began
+    _Atomic uint64_t packed_bytes; // of the state, when it was last measured
+    _Atomic uint64_t state_bytes;  // at the same time
     _Atomic uint64_t merge_bytes;  // of the parts of a merge that has not ended
     // The thread that reserves writes these.
     _Atomic uint64_t reserved; // bytes in each snapshot file
     _Atomic uint32_t room_kib; // the largest state that fits. 0: there is enough space
     uint64_t most_bytes;       // of the state, while space is short. 0: not chosen yet
+};
+
+enum trim_step { TRIM_NONE, TRIM_NEEDS_WHOLE, TRIM_ASKED, TRIM_ALLOWED, TRIM_RUNS };
+
+struct snapshot_trim {
+    _Atomic enum trim_step step;
+    // Only for the thread that reserves.
+    bool has_looked;
+    uint32_t wholes;      // snapshots that this attempt has asked for
+    uint64_t found_bytes; // what a file occupied at start. 0 after the first attempt
 };
 
 struct snapshot_scrub {
@@ -140,6 +152,7 @@ struct snapshots {
     uint32_t sending;          // raft_peer_bit() of the followers that are getting a snapshot
     struct snapshot_pace pace;
     struct snapshot_space space;
+    struct snapshot_trim trim;
     struct snapshot_scrub scrub;
     struct snapshot_receiver receiver;
     struct snapshot_restorer restorer;
@@ -161,7 +174,9 @@ void snapshot_submit(struct snapshots *snapshots, struct store_request *request,
                      const struct snapshot_id *id, uint64_t offset, bool final);
 void snapshot_set_newest(struct snapshots *snapshots, const struct store_request *final);
 
-void snapshot_take_begin(struct snapshots *snapshots);
+// The end of a merge would end a transfer or a backup that is making progress.
+bool snapshot_is_read(const struct snapshots *snapshots);
+void snapshot_take_begin(struct snapshots *snapshots, bool whole); // false: as is best
 uint32_t snapshot_take_step(struct snapshots *snapshots, bool busy);
 uint64_t snapshot_take_wake_ns(const struct snapshots *snapshots);
 void snapshot_take_written(struct snapshots *snapshots, struct store_request *request);
@@ -195,9 +210,19 @@ bool snapshot_lags(const struct snapshots *snapshots);
 void snapshot_backup_read(struct snapshots *snapshots, struct store_request *request);
 bool snapshot_backup_runs(const struct snapshots *snapshots);
 
+// What each file should have reserved for a state of this size, which packs to `packed_bytes`.
+uint64_t snapshot_space_wanted(const struct snapshot_space *space, uint64_t state_bytes,
+                               uint64_t packed_bytes);
+void snapshot_space_measure(struct snapshots *snapshots); // how well the state packs
 // Before a part of a snapshot begins: adds the limits of the reserved space to its rules.
 void snapshot_space_plan_part(struct snapshots *snapshots, struct machine_merging *rules);
 void snapshot_space_part_stored(struct snapshot_space *space, enum store_part part, uint64_t bytes);
+
+// For the thread that reserves.
+void snapshot_trim_tend(struct snapshots *snapshots, struct store *store, uint64_t state_bytes);
+uint32_t snapshot_trim_step(struct snapshots *snapshots); // while there is no job
+// Call this before a job that writes begins. False: the files are being trimmed, so it must wait.
+bool snapshot_trim_make_way(struct snapshots *snapshots);
 
 void snapshot_scrub_begin(struct snapshots *snapshots);
 void snapshot_scrubbed(struct snapshots *snapshots, struct store_request *request);

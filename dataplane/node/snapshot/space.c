@@ -18,12 +18,16 @@ static uint64_t grown(uint64_t state_bytes, uint32_t steps) {
 // Of each file. Clients can make the state pack worse without enlarging it, even while the disks are
 // full. So a file must also hold the state once if it does not pack at all.
 static uint64_t file_bytes(const struct snapshot_space *space, uint64_t state_bytes,
-                           uint32_t steps) {
-    uint64_t packed = space->packed_bytes;
+                           uint64_t packed, uint32_t steps) {
     packed += steps * packed / STEP_SHARE;
     uint64_t unpacked = machine_part_bytes_max(grown(state_bytes, steps) + MACHINE_SPARE_BYTES);
     // A merge that waits for a slow reader has unusually many parts, and must still be able to end.
     return max_u64(max_u64(STATES_IN_FILE * packed, unpacked), space->merge_bytes + packed);
+}
+
+uint64_t snapshot_space_wanted(const struct snapshot_space *space, uint64_t state_bytes,
+                               uint64_t packed_bytes) {
+    return file_bytes(space, state_bytes, packed_bytes, 2);
 }
 
 // On a disk that is almost full, take what there is.
@@ -50,9 +54,11 @@ static uint32_t room_kib_when_short(struct snapshot_space *space, uint64_t state
 void snapshots_reserve_space(struct snapshots *snapshots, struct store *store,
                              uint64_t state_bytes) {
     struct snapshot_space *space = &snapshots->space;
-    uint64_t enough = file_bytes(space, state_bytes, 1);
+    snapshot_trim_tend(snapshots, store, state_bytes);
+    uint64_t packed = space->packed_bytes, enough = file_bytes(space, state_bytes, packed, 1);
     if (space->reserved < enough)
-        reserve(space, store, enough, max_u64(enough, file_bytes(space, state_bytes, 2)));
+        reserve(space, store, enough,
+                max_u64(enough, snapshot_space_wanted(space, state_bytes, packed)));
     if (space->reserved >= enough) space->most_bytes = 0;
     uint32_t room_kib = space->reserved < enough ? room_kib_when_short(space, state_bytes) : 0;
     if (atomic_exchange(&space->room_kib, room_kib) != room_kib)
@@ -71,11 +77,16 @@ static uint64_t what_is_left(uint64_t reserved, uint64_t used) { // not 0, which
     return reserved > used ? reserved - used : 1;
 }
 
+void snapshot_space_measure(struct snapshots *snapshots) {
+    snapshots->space.packed_bytes = machine_packed_bytes(snapshots->machine);
+    snapshots->space.state_bytes = machine_state_bytes(snapshots->machine);
+}
+
 void snapshot_space_plan_part(struct snapshots *snapshots, struct machine_merging *rules) {
     struct snapshot_space *space = &snapshots->space;
     uint64_t reserved = space->reserved, room = snapshots_room_kib(snapshots) * 1024ull;
     if (snapshots->core->options.memory) return;
-    space->packed_bytes = machine_packed_bytes(snapshots->machine);
+    snapshot_space_measure(snapshots);
     if (reserved > 0) rules->file_left = what_is_left(reserved, snapshots->newest.bytes);
     if (room == 0) return;
     uint64_t largest = max_u64(room + MACHINE_SPARE_BYTES, machine_state_bytes(snapshots->machine));

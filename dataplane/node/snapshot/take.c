@@ -16,15 +16,17 @@ static enum store_part kind_of(struct machine_part part) {
     return part.ends_merge ? STORE_PART_MERGE_END : STORE_PART_DELTA;
 }
 
-void snapshot_take_begin(struct snapshots *snapshots) {
+bool snapshot_is_read(const struct snapshots *snapshots) {
+    return snapshot_send_has_progress(snapshots) || snapshot_backup_runs(snapshots);
+}
+
+void snapshot_take_begin(struct snapshots *snapshots, bool whole) {
     struct snapshot_taker *t = &snapshots->taker;
     uint64_t index = machine_applied(snapshots->machine);
-    // The end of a merge would end a transfer or a backup that is making progress.
-    bool is_read = snapshot_send_has_progress(snapshots) || snapshot_backup_runs(snapshots);
-    struct machine_merging rules = {snapshots->core->options.merge_bytes,
-                                    snapshots->core->options.merge_percent,
-                                    .postpone = is_read && !snapshots->space.snapshot_failed};
-    bool whole = snapshots->needs_whole || snapshots->unreadable || snapshots->core->options.memory;
+    struct machine_merging rules = {
+        snapshots->core->options.merge_bytes, snapshots->core->options.merge_percent,
+        .postpone = snapshot_is_read(snapshots) && !snapshots->space.snapshot_failed};
+    whole |= snapshots->needs_whole || snapshots->unreadable || snapshots->core->options.memory;
     snapshot_space_plan_part(snapshots, &rules);
     snapshots->job = JOB_TAKE;
     t->id = (struct snapshot_id){index, raft_term_at(snapshots->raft, index),
