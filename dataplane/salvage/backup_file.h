@@ -18,6 +18,8 @@ struct backup_summary {
     uint64_t bytes;
     uint32_t groups;
     struct salvage_group group[SALVAGE_GROUPS_MAX];
+    // Only after a restore: the members of the old cluster, with its learners. None: it does not know them.
+    uint16_t member_count, members[WIRE_MEMBERS_MAX];
 };
 
 // The file gets its name only when it is complete, durable and checked. An older one stays until then.
@@ -44,6 +46,7 @@ struct backup_target { // the first node of the new cluster
     bool drop_leases;
     uint32_t closed_ms;        // as in struct salvage_plan
     uint64_t above, revoked_s; // likewise
+    const char *user;          // as in ownership_create()
 };
 // Makes a data directory like that of salvage_recover(), and describes its state. SALVAGE_BUSY: the directory
 // is in use or has data, or the groups differ.

@@ -8,6 +8,7 @@
 #include "backup_format.h"
 #include "disk.h"
 #include "leftovers.h"
+#include "ownership.h"
 
 // A new cluster counts from the time (conclaved.c), and each restore adds SALVAGE_SKIP. With the time in
 // the result, a second restore also continues above all that the first one has issued.
@@ -84,10 +85,17 @@ static bool begin_part(const struct restoring *r, uint32_t group, struct part *p
            cannot_restore(r, why);
 }
 
+static void note_members(const struct machine *machine, struct backup_summary *summary) {
+    const struct wire_members *members = machine_members(machine);
+    for (uint32_t i = 0; members != NULL && i < members->count; i++)
+        summary->members[summary->member_count++] = members->list[i].id;
+}
+
 static bool finish_part(const struct restoring *r, uint32_t group, struct part *part) {
     struct machine *machine = part->state.machine;
     uint64_t number = machine_number(machine);
     char why[SALVAGE_ERROR];
+    if (group == 0) note_members(machine, r->restored);
     if (r->target->drop_leases) machine_drop_leases(machine);
     salvage_rebuild(&part->state, r->birth, &r->plan,
                     backup_first_number(number, r->reader->header->taken_s, time(NULL)));
@@ -104,6 +112,8 @@ static bool restore_groups(const struct restoring *r) {
     struct part first, other;
     struct leftovers leftovers[SALVAGE_GROUPS_MAX];
     char path[SALVAGE_PATH_BYTES];
+    time_t began = time(NULL);
+    ownership_create(r->target->directory, r->target->user);
     for (uint32_t i = 0; i < r->target->groups; i++)
         leftovers_begin(&leftovers[i], salvage_group_directory(r->target->directory, i, path));
     bool good = begin_part(r, 0, &first);
@@ -119,6 +129,7 @@ static bool restore_groups(const struct restoring *r) {
         leftovers_end(&leftovers[i]);
     }
     end_part(&first);
+    ownership_spread(r->target->directory, r->target->groups, began);
     return good;
 }
 

@@ -15,6 +15,7 @@
 
 #include "disk.h"
 #include "members.h"
+#include "ownership.h"
 #include "salvage_state.h"
 
 static_assert(SALVAGE_NODES_MAX == RAFT_NODES_MAX, "the limits are the same");
@@ -196,11 +197,13 @@ enum salvage_result salvage_recover(const char *directory, const struct salvage_
     struct disk *disks[SALVAGE_GROUPS_MAX];
     uint64_t birth = salvage_new_birth(error);
     if (birth == 0) return SALVAGE_FAILED;
+    time_t began = time(NULL);
     uint32_t groups = open_groups(directory, disk_uring_open, disks, error);
     if (groups == 0) return SALVAGE_FAILED;
     struct salvage_plan dated = *plan;
-    dated.fresh = (uint64_t)time(NULL) << 20;
+    dated.fresh = (uint64_t)began << 20;
     enum salvage_result result = salvage_recover_on(disks, groups, birth, &dated, error);
     close_groups(disks, groups);
+    ownership_spread(directory, groups, began);
     return result;
 }

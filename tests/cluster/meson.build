@@ -43,6 +43,8 @@ foreach name, seconds : {'lost_disk': 11, 'first_start': 11, 'grown': 11, 'disks
   test(name, find_program(name + '.sh'), args: [meson.project_build_root(), 'udp'], depends: cluster_programs,
     suite: name == 'disk_space' ? ['cluster', 'full'] : 'cluster', timeout: cluster_timeout, priority: seconds)
 endforeach
+test('restore_as_root', find_program('restore_as_root.sh'), args: [meson.project_build_root(), 'udp'],
+  depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: 2)
 test('disk_returned', find_program('disk_returned.sh'), args: [meson.project_build_root(), 'udp'],
   depends: cluster_programs, suite: ['cluster', 'full'], timeout: cluster_timeout, priority: 15)
 foreach how : ['open', 'secure']

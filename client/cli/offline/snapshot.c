@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -205,6 +206,48 @@ static void print_next(const struct config *config) {
         (void)puts("  Start the node.");
 }
 
+#define IDS_BYTES (WIRE_MEMBERS_MAX * 7 + 8)
+static const char *ids_text(const uint16_t *ids, uint16_t count, char text[IDS_BYTES]) {
+    int length = sprintf(text, count == 1 ? "node" : "nodes");
+    for (uint16_t i = 0; i < count; i++)
+        length += sprintf(text + length, "%s %u", i > 0 ? "," : "", ids[i]);
+    return text;
+}
+
+static bool has_same_members(const struct backup_target *target, const struct backup_summary *old) {
+    uint16_t common = 0;
+    for (uint16_t i = 0; i < target->node_count; i++)
+        for (uint16_t k = 0; k < old->member_count; k++)
+            common += target->nodes[i] == old->members[k];
+    return common == target->node_count && common == old->member_count;
+}
+
+// The configuration of a founder often lists fewer nodes than its cluster has had since.
+static void tell_members(const struct backup_target *target, const struct backup_summary *old) {
+    char now[IDS_BYTES], before[IDS_BYTES];
+    (void)ids_text(target->nodes, target->node_count, now);
+    if (old->member_count > 0 && !has_same_members(target, old))
+        output_error("warning",
+                     "The new cluster has %s, as in [cluster] nodes, but the old one had %s. To "
+                     "change that, use 'conclave member' when the cluster runs.",
+                     now, ids_text(old->members, old->member_count, before));
+    else if (output_manner.format != OUTPUT_JSON)
+        (void)fprintf(stderr, "\nThe new cluster has %s, as in [cluster] nodes.\n", now);
+}
+
+static void tell_owner(const char *directory) {
+    struct stat info;
+    if (geteuid() != 0 || stat(directory, &info) != 0 || output_manner.format == OUTPUT_JSON)
+        return;
+    if (info.st_uid != 0)
+        (void)fprintf(stderr, "The directory belongs to user %u.\n", info.st_uid);
+    else
+        (void)fputs(
+            "The directory belongs to root. If the node runs as another user, give it to that "
+            "user with chown -R.\n",
+            stderr);
+}
+
 static int run_restore(struct cli *cli, struct args *args) {
     static struct config config;
     struct restore restore = {0};
@@ -225,12 +268,16 @@ static int run_restore(struct cli *cli, struct args *args) {
                                    .drop_leases = restore.drop_leases,
                                    .closed_ms = (uint32_t)restore.lock_delay_ms,
                                    .above = restore.above,
-                                   .revoked_s = restore.revokes ? (uint64_t)time(NULL) : 0};
+                                   .revoked_s = restore.revokes ? (uint64_t)time(NULL) : 0,
+                                   .user = config.security.user};
     for (uint32_t i = 0; i < node->node_count; i++) target.nodes[i] = node->nodes[i].id;
     enum salvage_result result = backup_restore(words.word[0], &target, &restored, error);
     if (result != SALVAGE_DONE) return (int)read_failed(words.word[0], result, error);
     print_summary(words.word[0], &restored);
     if (output_manner.format != OUTPUT_JSON) print_next(&config);
+    (void)fflush(stdout);
+    tell_members(&target, &restored);
+    tell_owner(config.data_dir);
     stored_warn_of_running_clients(restore.lock_delay_ms);
     if (restore.revokes)
         undone_tell_all_revoked(target.revoked_s);
