@@ -98,19 +98,23 @@ cli_sources = cli_text_sources + guard_decision_sources + files('cli/main.c',
 # The parts of `conclave tune` that make no system call.
 tune_pure_sources = files('cli/tune/text.c', 'cli/tune/formats.c', 'cli/tune/report.c', 'cli/tune/layout.c',
   'cli/tune/judge_cpus.c', 'cli/tune/judge_net.c', 'cli/tune/judge_disk.c', 'cli/tune/judge_system.c')
+cli_sources += files('cli/offline/snapshot_save.c', 'cli/offline/stored.c', 'cli/offline/stored_backup.c')
 cli_deps = [dependency('jansson', required: server), dependency('libedit', required: server)]
 if server
   cli_sources += files('cli/base/network_dpdk.c',
     'cli/offline/cluster.c', 'cli/offline/credentials.c', 'cli/offline/dev_verb.c', 'cli/offline/doctor.c',
     'cli/offline/credentials_show.c', 'cli/offline/undone.c', 'cli/offline/upgrade_hold.c',
-    'cli/offline/snapshot.c', 'cli/offline/stored.c', 'cli/offline/wal.c')
+    'cli/offline/snapshot.c', 'cli/offline/wal.c')
   cli_sources += tune_pure_sources + files('cli/tune/root.c', 'cli/tune/read_cpus.c', 'cli/tune/read_net.c',
     'cli/tune/read_disk.c', 'cli/tune/read_system.c', 'cli/tune/print.c', 'cli/tune/changes.c', 'cli/tune/tune.c')
   cli_sources += processor_check_source
   cli_deps += [client_dpdk_dep, dev_dep, salvage_dep]
 else
   cli_sources += files('cli/base/network_without_dpdk.c', 'cli/offline/without_server.c')
-  cli_deps += client_dep
+  foreach name : ['file', 'output', 'plain', 'save']
+    cli_sources += files('../dataplane/salvage/backup_' + name + '.c')
+  endforeach
+  cli_deps += [client_dep, declare_dependency(include_directories: [inc_wire, include_directories('../dataplane/salvage')])]
 endif
 if server or (not meson.is_subproject() and cli_deps[0].found() and cli_deps[1].found())
   conclave_cli = executable('conclave', cli_sources, include_directories: inc_cli,

@@ -49,6 +49,9 @@ quietly meson install -C "$work/client"
 [ ! -e "$work/small/bin/conclaved" ] || die "the server was built"
 if ldd "$work"/small/{bin/conclave,lib/libconclave.so} | grep -E 'rte_|uring|isal|jemalloc'; then die "they need these"; fi
 run_example "$work/small/bin/conclave" lock backup -- sh -c "$token"
+quietly "$work/small/bin/conclave" put saved 1
+quietly "$work/small/bin/conclave" snapshot save "$work/backup"
+"$prefix/bin/conclave" snapshot inspect "$work/backup" | grep -q ' keys=1 ' || die "the backup of the small build is of no use"
 flags() { PKG_CONFIG_LIBDIR=$work/small/lib/pkgconfig pkg-config --cflags --libs "$@" conclave; }
 # shellcheck disable=SC2046 # lists of options
 {

@@ -8,13 +8,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <isa-l/crc64.h>
-
 #include "backup_format.h"
 #include "backup_output.h"
 
+#define COPY_BYTES 65536u
+
 uint64_t backup_header_crc(const struct backup_header *header) {
-    return crc64_ecma_refl(0, (const uint8_t *)header, offsetof(struct backup_header, crc));
+    return backup_crc(0, (const uint8_t *)header, offsetof(struct backup_header, crc));
 }
 
 uint64_t backup_stream_offset(const struct backup_header *header, uint32_t group) {
@@ -46,7 +46,7 @@ static const char *find_fault(const struct backup_reader *reader) {
     for (uint32_t i = 0; fault == NULL && i < header->groups; i++) {
         uint64_t offset = backup_stream_offset(header, i), bytes = header->streams[i].bytes;
         if (bytes == 0 || bytes > reader->bytes - offset) return "is incomplete: copy it again";
-        if (crc64_ecma_refl(0, (const uint8_t *)header + offset, bytes) != header->streams[i].crc)
+        if (backup_crc(0, (const uint8_t *)header + offset, bytes) != header->streams[i].crc)
             return "is damaged (wrong checksum): use another copy";
     }
     if (fault != NULL) return fault;
@@ -88,7 +88,7 @@ enum salvage_result backup_map_file(struct backup_reader *reader, int fd,
 
 // Copies so many bytes, or fewer if the stream ends.
 static bool copy_stream(int from, int to, uint64_t bytes) {
-    uint8_t buffer[STORE_SNAPSHOT_BYTES];
+    uint8_t buffer[COPY_BYTES];
     while (bytes > 0) {
         ssize_t got = read(from, buffer, bytes < sizeof buffer ? bytes : sizeof buffer);
         if (got == 0) break;
@@ -147,37 +147,16 @@ void backup_unmap(struct backup_reader *reader) {
     munmap((void *)(uintptr_t)reader->header, reader->bytes);
 }
 
-// ---------------------------------------------------------------- loading
-
-bool backup_load_stream(const uint8_t *stream, uint64_t bytes, struct salvage_state *state,
-                        char error[SALVAGE_ERROR]) {
-    char why[SALVAGE_ERROR];
-    memset(state, 0, sizeof *state);
-    if (salvage_load_stream(state, stream, bytes, why)) return true;
-    snprintf(error, SALVAGE_ERROR, "cannot be loaded: %.360s", why);
-    return false;
-}
-
-bool backup_load(const struct backup_reader *reader, uint32_t group, struct salvage_state *state,
-                 char error[SALVAGE_ERROR]) {
-    const struct backup_header *header = reader->header;
-    return backup_load_stream((const uint8_t *)header + backup_stream_offset(header, group),
-                              header->streams[group].bytes, state, error);
-}
+// ---------------------------------------------------------------- describing
 
 bool backup_describe(const struct backup_reader *reader, struct backup_summary *summary,
                      char error[SALVAGE_ERROR]) {
     const struct backup_header *header = reader->header;
-    bool loaded = true;
     *summary =
         (struct backup_summary){header->cluster, header->taken_s, reader->bytes, header->groups};
-    for (uint32_t i = 0; i < summary->groups && loaded; i++) {
-        struct salvage_state state;
-        loaded = backup_load(reader, i, &state, error);
-        if (loaded) salvage_describe(&state, &summary->group[i]);
-        salvage_unload(&state);
-    }
-    return loaded;
+    for (uint32_t i = 0; i < summary->groups; i++)
+        if (!backup_describe_group(reader, i, summary, error)) return false;
+    return true;
 }
 
 enum salvage_result backup_inspect(const char *path, struct backup_summary *summary,

@@ -18,6 +18,7 @@ struct backup_summary {
     uint64_t bytes;
     uint32_t groups;
     struct salvage_group group[SALVAGE_GROUPS_MAX];
+    bool is_unread; // this build cannot load a state, so `group` is empty
     // Only after a restore: the members of the old cluster, with its learners. None: it does not know them.
     uint16_t member_count, members[WIRE_MEMBERS_MAX];
 };

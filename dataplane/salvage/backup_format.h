@@ -2,8 +2,9 @@
 #ifndef CONCLAVE_BACKUP_FORMAT_H
 #define CONCLAVE_BACKUP_FORMAT_H
 
+#include <assert.h>
+
 #include "backup_file.h"
-#include "salvage_state.h"
 
 #define BACKUP_MAGIC   "conclave backup\n"
 #define BACKUP_VERSION 1u
@@ -34,13 +35,21 @@ enum salvage_result backup_map(struct backup_reader *reader, const char *path,
 enum salvage_result backup_map_file(struct backup_reader *reader, int fd,
                                     char error[SALVAGE_ERROR]); // the same for a regular file
 void backup_unmap(struct backup_reader *reader);
-// Call salvage_unload() afterwards, also if this fails.
-bool backup_load(const struct backup_reader *reader, uint32_t group, struct salvage_state *state,
-                 char error[SALVAGE_ERROR]);
-bool backup_load_stream(const uint8_t *stream, uint64_t bytes, struct salvage_state *state,
-                        char error[SALVAGE_ERROR]); // likewise
-// Loads each group.
 bool backup_describe(const struct backup_reader *reader, struct backup_summary *summary,
                      char error[SALVAGE_ERROR]);
+
+// ---- backup_state.c, or backup_plain.c in a build without the server
+uint64_t backup_crc(uint64_t crc, const void *bytes, uint64_t length); // begin with 0
+// Passes on what a backup keeps of a leader's snapshot, in pieces.
+typedef bool (*backup_sink_fn)(void *context, const void *bytes, size_t length, char *error);
+bool backup_condense(const uint8_t *stream, uint64_t bytes, backup_sink_fn sink, void *context,
+                     char error[SALVAGE_ERROR]);
+bool backup_describe_group(const struct backup_reader *reader, uint32_t group,
+                           struct backup_summary *summary, char error[SALVAGE_ERROR]);
+
+// ---- only backup_state.c. Call salvage_unload() afterwards, also if this fails.
+struct salvage_state;
+bool backup_load(const struct backup_reader *reader, uint32_t group, struct salvage_state *state,
+                 char error[SALVAGE_ERROR]);
 
 #endif

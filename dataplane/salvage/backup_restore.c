@@ -9,6 +9,7 @@
 #include "disk.h"
 #include "leftovers.h"
 #include "ownership.h"
+#include "salvage_state.h"
 
 // A new cluster counts from the time (conclaved.c), and each restore adds SALVAGE_SKIP. With the time in
 // the result, a second restore also continues above all that the first one has issued.

@@ -1,15 +1,10 @@
 // Writes backup files. See backup_file.h.
-//
-// The leader's snapshot has several parts, with old versions of objects and with events for watches. So
-// each group is loaded when it has arrived, and goes into the backup as one whole snapshot without events.
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <time.h>
 #include <unistd.h>
-
-#include <isa-l/crc64.h>
 
 #include "backup_format.h"
 #include "backup_output.h"
@@ -49,41 +44,24 @@ static bool write_at(int fd, uint64_t offset, const void *bytes, size_t length, 
            backup_cannot_write(error);
 }
 
-static bool load_received(const struct backup_writer *writer, struct salvage_state *state,
-                          char *error) {
-    void *stream = mmap(NULL, writer->received_bytes, PROT_READ, MAP_PRIVATE, writer->received, 0);
-    if (stream == MAP_FAILED) return backup_cannot_write(error);
-    bool loaded = backup_load_stream(stream, writer->received_bytes, state, error);
-    munmap(stream, writer->received_bytes);
-    return loaded && (ftruncate(writer->received, 0) == 0 || backup_cannot_write(error));
-}
-
-static bool append_state(struct backup_writer *writer, struct salvage_state *state, char *error) {
-    struct machine *machine = state->machine;
+static bool append_to_group(void *context, const void *bytes, size_t length, char *error) {
+    struct backup_writer *writer = context;
     struct backup_header *header = &writer->header;
     struct backup_stream *stream = &header->streams[header->groups];
-    uint64_t offset = backup_stream_offset(header, header->groups++);
-    _Alignas(8) uint8_t slice[STORE_SNAPSHOT_BYTES];
-    bool written = true;
-    // Not the next revision: `restore --drop-leases` adds events to this one.
-    journal_clear(&state->journal, (struct journal_place){.revision = machine_number(machine)});
-    machine_snapshot_begin(machine, NULL);
-    for (uint32_t bytes;
-         written && (bytes = machine_snapshot_read(machine, slice, sizeof slice));) {
-        written = write_at(writer->file, offset + stream->bytes, slice, bytes, error);
-        stream->crc = crc64_ecma_refl(stream->crc, slice, bytes);
-        stream->bytes += bytes;
-    }
-    machine_snapshot_end(machine);
-    return written;
+    uint64_t offset = backup_stream_offset(header, header->groups) + stream->bytes;
+    stream->crc = backup_crc(stream->crc, bytes, length);
+    stream->bytes += length;
+    return write_at(writer->file, offset, bytes, length, error);
 }
 
 static bool finish_group(struct backup_writer *writer, char *error) {
-    struct salvage_state state = {0};
-    bool done = load_received(writer, &state, error) && append_state(writer, &state, error);
-    salvage_unload(&state);
+    void *stream = mmap(NULL, writer->received_bytes, PROT_READ, MAP_PRIVATE, writer->received, 0);
+    if (stream == MAP_FAILED) return backup_cannot_write(error);
+    bool done = backup_condense(stream, writer->received_bytes, append_to_group, writer, error);
+    munmap(stream, writer->received_bytes);
+    writer->header.groups++;
     writer->received_bytes = 0;
-    return done;
+    return done && (ftruncate(writer->received, 0) == 0 || backup_cannot_write(error));
 }
 
 bool backup_write(struct backup_writer *writer, uint32_t group, uint64_t offset, const void *bytes,

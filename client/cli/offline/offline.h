@@ -2,7 +2,7 @@
 // backups and key files, or run nodes in this process.
 //
 // Only this part of the command line and cli/tune may use the server's modules. It may also use cli/base. A
-// build without the server has without_server.c instead of the other files, so list a new verb there too.
+// build without the server has only `snapshot save`, and without_server.c for the others. List a new verb there too.
 #ifndef CONCLAVE_CLI_OFFLINE_H
 #define CONCLAVE_CLI_OFFLINE_H
 

@@ -1,5 +1,4 @@
-// conclave snapshot: saves a backup of a running cluster, describes it, and starts a new cluster with it.
-#include <inttypes.h>
+// conclave snapshot: describes a backup, and starts a new cluster with it.
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -8,136 +7,16 @@
 
 #include "backup_file.h"
 #include "cli.h"
-#include "conclave/admin.h"
 #include "config.h"
 #include "offline.h"
 #include "stored.h"
 #include "undone.h"
-
-static const struct column columns[] = {
-    {"file", "FILE", COLUMN_TEXT, true},
-    {"taken", "TAKEN", COLUMN_TEXT, false},
-    {"revision", "REVISION", COLUMN_NUMBER, false},
-    {"keys", "KEYS", COLUMN_NUMBER, false},
-    {"locks", "LOCKS", COLUMN_NUMBER, false},
-    {"leases", "LEASES", COLUMN_NUMBER, false},
-    {"bytes", "BYTES", COLUMN_NUMBER, false},
-    {"cluster", NULL, COLUMN_HEX, false},
-    {"level", NULL, COLUMN_NUMBER, false},
-    {"group", "GROUP", COLUMN_NUMBER, false},
-    {NULL, NULL, COLUMN_TEXT, false},
-};
-enum { FILE_NAME, TAKEN, REVISION, KEYS, LOCKS, LEASES, BYTES, CLUSTER, LEVEL, GROUP };
-
-static void print_summary(const char *path, const struct backup_summary *summary) {
-    struct records records;
-    char time[STORED_TIME_BYTES];
-    records_begin(&records, columns);
-    if (summary->groups == 1) records.column_count = GROUP;
-    for (uint32_t i = 0; i < summary->groups; i++) {
-        const struct salvage_group *group = &summary->group[i];
-        struct cell *cells = records_add(&records);
-        cell_text(&cells[FILE_NAME], path);
-        cell_text(&cells[TAKEN], stored_time_text(summary->taken_s, time));
-        cell_number(&cells[REVISION], group->number);
-        cell_number(&cells[KEYS], group->keys);
-        cell_number(&cells[LOCKS], group->locks);
-        cell_number(&cells[LEASES], group->leases);
-        cell_number(&cells[BYTES], summary->bytes);
-        cell_number(&cells[CLUSTER], summary->cluster);
-        cell_number(&cells[LEVEL], group->level);
-        if (summary->groups > 1) cell_number(&cells[GROUP], i);
-    }
-    cli_print(&records, output_manner.format == OUTPUT_JSON ? json_object() : NULL, "groups");
-}
-
-static enum exit_status write_failed(const char *path, const char *error) {
-    return stored_failed(strcmp(path, BACKUP_STANDARD) == 0 ? "Standard output" : path, "",
-                         SALVAGE_FAILED, error);
-}
 
 static enum exit_status read_failed(const char *path, enum salvage_result result,
                                     const char *error) {
     return stored_failed(strcmp(path, BACKUP_STANDARD) == 0 ? "Standard input" : path, "", result,
                          error);
 }
-
-// ---------------------------------------------------------------- save
-
-#define PROGRESS_MS 1000
-
-struct saving {
-    struct backup_writer *writer;
-    struct conclave_backup_sink backup;
-    uint32_t group;
-    uint64_t shown_ms;
-    char error[SALVAGE_ERROR];
-};
-
-static bool write_piece(void *context, uint64_t offset, const void *bytes, size_t length) {
-    struct saving *saving = context;
-    if (isatty(STDERR_FILENO) && loop_now_ms() - saving->shown_ms >= PROGRESS_MS) {
-        saving->shown_ms = loop_now_ms();
-        (void)fprintf(stderr, "group %u: %" PRIu64 " of %" PRIu64 " MiB\n", saving->group,
-                      offset >> 20, saving->backup.bytes >> 20);
-    }
-    return backup_write(saving->writer, saving->group, offset, bytes, length, saving->error);
-}
-
-static enum exit_status save_groups(struct cli *cli, const char *path, struct saving *saving) {
-    struct backup_summary summary;
-    enum conclave_status status;
-    do {
-        saving->backup = (struct conclave_backup_sink){.write = write_piece, .context = saving};
-        status = conclave_backup(cli->handle, &saving->backup);
-        saving->group++;
-    } while (status == CONCLAVE_OK && cli_next_group(cli));
-    if (status == CONCLAVE_COMPACTED) {
-        output_error("busy",
-                     "The leader or its snapshot changed too often during the backup: try again.");
-        return EXIT_REFUSED;
-    }
-    if (status != CONCLAVE_OK && status != CONCLAVE_CANCELLED)
-        return cli_admin_failed(cli, "The backup", status);
-    if (status != CONCLAVE_OK ||
-        !backup_finish(saving->writer, conclave_cluster(cli->handle), &summary, saving->error))
-        return write_failed(path, saving->error);
-    if (!backup_is_standard_output(path)) print_summary(path, &summary);
-    return EXIT_DONE;
-}
-
-static int run_save(struct cli *cli, struct args *args) {
-    struct saving saving = {.shown_ms = loop_now_ms()};
-    struct words words;
-    int ends = cli_read(cli, args, NULL, &words);
-    if (ends >= 0) return ends;
-    cli->group = NULL; // a backup always has all groups
-    enum exit_status status = cli_open(cli);
-    if (status != EXIT_DONE) return (int)status;
-    saving.writer = backup_create(words.word[0], saving.error);
-    status = saving.writer ? save_groups(cli, words.word[0], &saving)
-                           : write_failed(words.word[0], saving.error);
-    if (saving.writer) backup_close(saving.writer);
-    return (int)status;
-}
-
-const struct verb verb_snapshot_save = {
-    .name = "snapshot save",
-    .words = "FILE",
-    .summary = "save a backup of the running cluster",
-    .help =
-        "The backup has everything that was confirmed before the command began. Each group is "
-        "copied as it was at one "
-        "moment. The cluster serves its clients meanwhile. FILE is replaced only when the new "
-        "backup is complete and "
-        "has been checked. Only its owner can read it. FILE can also be a pipe, or - for standard "
-        "output. Then that gets nothing but the backup.",
-    .example = "  $ conclave snapshot save monday.backup\n"
-               "  $ conclave snapshot save - | gzip > monday.backup.gz\n",
-    .exits = 1u << EXIT_UNREACHABLE | 1u << EXIT_REFUSED,
-    .run = run_save,
-    .names = NAMES_FILES,
-};
 
 // ---------------------------------------------------------------- inspect
 
@@ -149,7 +28,7 @@ static int run_inspect(struct cli *cli, struct args *args) {
     if (ends >= 0) return ends;
     enum salvage_result result = backup_inspect(words.word[0], &summary, error);
     if (result != SALVAGE_DONE) return (int)read_failed(words.word[0], result, error);
-    print_summary(words.word[0], &summary);
+    stored_print_backup(words.word[0], &summary);
     return EXIT_DONE;
 }
 
@@ -273,7 +152,7 @@ static int run_restore(struct cli *cli, struct args *args) {
     for (uint32_t i = 0; i < node->node_count; i++) target.nodes[i] = node->nodes[i].id;
     enum salvage_result result = backup_restore(words.word[0], &target, &restored, error);
     if (result != SALVAGE_DONE) return (int)read_failed(words.word[0], result, error);
-    print_summary(words.word[0], &restored);
+    stored_print_backup(words.word[0], &restored);
     if (output_manner.format != OUTPUT_JSON) print_next(&config);
     (void)fflush(stdout);
     tell_members(&target, &restored);

@@ -2,8 +2,8 @@
 #ifndef CONCLAVE_CLI_STORED_H
 #define CONCLAVE_CLI_STORED_H
 
+#include "backup_file.h"
 #include "cli.h"
-#include "salvage.h"
 
 #define STORED_TIME_BYTES 32
 const char *stored_time_text(int64_t seconds, char text[STORED_TIME_BYTES]); // local time
@@ -32,5 +32,7 @@ void stored_records(struct records *records, const char *directory, const struct
 void stored_begin_records(struct records *records, uint32_t groups);
 struct cell *stored_add_group(struct records *records, const char *directory,
                               const struct salvage *found, uint32_t number);
+
+void stored_print_backup(const char *path, const struct backup_summary *summary);
 
 #endif

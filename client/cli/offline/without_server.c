@@ -21,6 +21,5 @@ const struct verb verb_dev = MISSING("dev"), verb_doctor = MISSING("doctor"),
                   verb_credentials_node = MISSING("credentials node"),
                   verb_credentials_secret = MISSING("credentials secret"),
                   verb_credentials_show = MISSING("credentials show"),
-                  verb_snapshot_save = MISSING("snapshot save"),
                   verb_snapshot_inspect = MISSING("snapshot inspect"),
                   verb_snapshot_restore = MISSING("snapshot restore"), verb_tune = MISSING("tune");

@@ -1,0 +1,89 @@
+// conclave snapshot save: saves a backup of a running cluster. A build without the server has this verb too.
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "conclave/admin.h"
+#include "offline.h"
+#include "stored.h"
+
+static enum exit_status write_failed(const char *path, const char *error) {
+    return stored_failed(strcmp(path, BACKUP_STANDARD) == 0 ? "Standard output" : path, "",
+                         SALVAGE_FAILED, error);
+}
+
+#define PROGRESS_MS 1000
+
+struct saving {
+    struct backup_writer *writer;
+    struct conclave_backup_sink backup;
+    uint32_t group;
+    uint64_t shown_ms;
+    char error[SALVAGE_ERROR];
+};
+
+static bool write_piece(void *context, uint64_t offset, const void *bytes, size_t length) {
+    struct saving *saving = context;
+    if (isatty(STDERR_FILENO) && loop_now_ms() - saving->shown_ms >= PROGRESS_MS) {
+        saving->shown_ms = loop_now_ms();
+        (void)fprintf(stderr, "group %u: %" PRIu64 " of %" PRIu64 " MiB\n", saving->group,
+                      offset >> 20, saving->backup.bytes >> 20);
+    }
+    return backup_write(saving->writer, saving->group, offset, bytes, length, saving->error);
+}
+
+static enum exit_status save_groups(struct cli *cli, const char *path, struct saving *saving) {
+    struct backup_summary summary;
+    enum conclave_status status;
+    do {
+        saving->backup = (struct conclave_backup_sink){.write = write_piece, .context = saving};
+        status = conclave_backup(cli->handle, &saving->backup);
+        saving->group++;
+    } while (status == CONCLAVE_OK && cli_next_group(cli));
+    if (status == CONCLAVE_COMPACTED) {
+        output_error("busy",
+                     "The leader or its snapshot changed too often during the backup: try again.");
+        return EXIT_REFUSED;
+    }
+    if (status != CONCLAVE_OK && status != CONCLAVE_CANCELLED)
+        return cli_admin_failed(cli, "The backup", status);
+    if (status != CONCLAVE_OK ||
+        !backup_finish(saving->writer, conclave_cluster(cli->handle), &summary, saving->error))
+        return write_failed(path, saving->error);
+    if (!backup_is_standard_output(path)) stored_print_backup(path, &summary);
+    return EXIT_DONE;
+}
+
+static int run_save(struct cli *cli, struct args *args) {
+    struct saving saving = {.shown_ms = loop_now_ms()};
+    struct words words;
+    int ends = cli_read(cli, args, NULL, &words);
+    if (ends >= 0) return ends;
+    cli->group = NULL; // a backup always has all groups
+    enum exit_status status = cli_open(cli);
+    if (status != EXIT_DONE) return (int)status;
+    saving.writer = backup_create(words.word[0], saving.error);
+    status = saving.writer ? save_groups(cli, words.word[0], &saving)
+                           : write_failed(words.word[0], saving.error);
+    if (saving.writer) backup_close(saving.writer);
+    return (int)status;
+}
+
+const struct verb verb_snapshot_save = {
+    .name = "snapshot save",
+    .words = "FILE",
+    .summary = "save a backup of the running cluster",
+    .help =
+        "The backup has everything that was confirmed before the command began. Each group is "
+        "copied as it was at one "
+        "moment. The cluster serves its clients meanwhile. FILE is replaced only when the new "
+        "backup is complete and "
+        "has been checked. Only its owner can read it. FILE can also be a pipe, or - for standard "
+        "output. Then that gets nothing but the backup.",
+    .example = "  $ conclave snapshot save monday.backup\n"
+               "  $ conclave snapshot save - | gzip > monday.backup.gz\n",
+    .exits = 1u << EXIT_UNREACHABLE | 1u << EXIT_REFUSED,
+    .run = run_save,
+    .names = NAMES_FILES,
+};

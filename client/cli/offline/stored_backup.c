@@ -1,0 +1,40 @@
+// Prints what a backup contains. See stored.h.
+#include "stored.h"
+
+static const struct column columns[] = {
+    {"file", "FILE", COLUMN_TEXT, true},
+    {"taken", "TAKEN", COLUMN_TEXT, false},
+    {"revision", "REVISION", COLUMN_NUMBER, false},
+    {"keys", "KEYS", COLUMN_NUMBER, false},
+    {"locks", "LOCKS", COLUMN_NUMBER, false},
+    {"leases", "LEASES", COLUMN_NUMBER, false},
+    {"bytes", "BYTES", COLUMN_NUMBER, false},
+    {"cluster", NULL, COLUMN_HEX, false},
+    {"level", NULL, COLUMN_NUMBER, false},
+    {"group", "GROUP", COLUMN_NUMBER, false},
+    {NULL, NULL, COLUMN_TEXT, false},
+};
+enum { FILE_NAME, TAKEN, REVISION, KEYS, LOCKS, LEASES, BYTES, CLUSTER, LEVEL, GROUP };
+
+void stored_print_backup(const char *path, const struct backup_summary *summary) {
+    struct records records;
+    char time[STORED_TIME_BYTES];
+    records_begin(&records, columns);
+    if (summary->groups == 1) records.column_count = GROUP;
+    for (uint32_t i = 0; i < summary->groups; i++) {
+        const struct salvage_group *group = &summary->group[i];
+        struct cell *cells = records_add(&records);
+        cell_text(&cells[FILE_NAME], path);
+        cell_text(&cells[TAKEN], stored_time_text(summary->taken_s, time));
+        cell_number(&cells[BYTES], summary->bytes);
+        cell_number(&cells[CLUSTER], summary->cluster);
+        if (summary->groups > 1) cell_number(&cells[GROUP], i);
+        if (summary->is_unread) continue;
+        cell_number(&cells[REVISION], group->number);
+        cell_number(&cells[KEYS], group->keys);
+        cell_number(&cells[LOCKS], group->locks);
+        cell_number(&cells[LEASES], group->leases);
+        cell_number(&cells[LEVEL], group->level);
+    }
+    cli_print(&records, output_manner.format == OUTPUT_JSON ? json_object() : NULL, "groups");
+}
