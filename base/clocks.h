@@ -61,4 +61,10 @@ static inline uint64_t clock_safe_wait_ns(uint64_t wait_ns) {
     return wait_ns <= 4000000 ? wait_ns : wait_ns - wait_ns / 8;
 }
 
+// When warnings about the end of credentials begin: for the last fifth of their life, and at most 30 days.
+// So credentials that are renewed in time cause none, however short they are. All in seconds since 1970.
+static inline uint64_t clock_warning_s(uint64_t begin_s, uint64_t end_s) {
+    return end_s - min_u64((end_s - min_u64(begin_s, end_s) + 4) / 5, 30 * 86400);
+}
+
 #endif

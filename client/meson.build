@@ -92,7 +92,7 @@ cli_sources = cli_text_sources + guard_decision_sources + files('cli/main.c',
   'cli/verbs/top.c', 'cli/verbs/top_screen.c',
   'cli/verbs/holder.c', 'cli/verbs/leader.c', 'cli/verbs/lease.c', 'cli/verbs/listing.c', 'cli/verbs/lock.c',
   'cli/verbs/member.c', 'cli/verbs/shared_secret.c', 'cli/verbs/places.c', 'cli/verbs/put.c', 'cli/verbs/status.c', 'cli/verbs/trace.c',
-  'cli/verbs/access_change.c', 'cli/verbs/revoke.c',
+  'cli/base/expiry.c', 'cli/verbs/access_change.c', 'cli/verbs/revoke.c',
   'cli/verbs/upgrade.c',
   'cli/verbs/txn.c', 'cli/verbs/watch.c', 'cli/shell/input.c', 'cli/shell/shell.c', 'cli/shell/worker.c')
 # The parts of `conclave tune` that make no system call.

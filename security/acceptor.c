@@ -216,6 +216,8 @@ static bool on_ticket(struct acceptor *acceptor, uint64_t now_ns, uint64_t from,
     enum ticket_standing standing = ticket_judge(&acceptor->keys, ticket->origin, wall_s);
     uint8_t proof[16];
     if (standing == TICKET_VOID || ticket->expires_s <= wall_s) {
+        if (ticket->expires_s <= wall_s && ticket->origin.node == 0)
+            acceptor->expired = ticket->identity;
         send_refusal(acceptor, ACCEPTOR_COUNT_EXPIRED_TICKET, from, open);
         return false;
     }
@@ -235,6 +237,7 @@ static bool on_ticket(struct acceptor *acceptor, uint64_t now_ns, uint64_t from,
 bool acceptor_on_open(struct acceptor *acceptor, uint64_t now_ns, uint64_t from,
                       const struct sealed_open *open) {
     struct ticket ticket;
+    acceptor->expired.name_length = 0;
     bool well = ticket_open(&acceptor->keys, acceptor->options.cipher, &open->ticket, &ticket)
                     ? on_ticket(acceptor, now_ns, from, open, &ticket)
                     : on_unknown_ticket(acceptor, from, open);

@@ -133,6 +133,7 @@ struct handshake_outcome {
     uint64_t fingerprint;
     uint16_t node;
     const char *reason; // FAILED
+    uint64_t end_s;     // DONE: of the credentials, in seconds since 1970
 };
 // Replaces an ASK, whose cookie was checked, by its ANSWER. False: there is none.
 bool handshake_serve(struct handshake_server *server, const struct handshake_ask *ask,

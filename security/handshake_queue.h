@@ -45,6 +45,11 @@ struct handshake_queue {         // the owner zeroes it, and sets the first two 
     void *context;
     _Atomic uint64_t counters[KEEPER_COUNTERS];
 
+    // For the log: a client whose ticket has ended. The port stage fills both while the address is 0, and the
+    // reader sets it to 0 again.
+    struct identity expired;
+    _Atomic uint64_t expired_address;
+
     _Atomic uint32_t produced, consumed; // of `outward`, a ring. The numbers rise endlessly
     atomic_bool has_keys;
     bool served_node;                                     // in the thread's last step

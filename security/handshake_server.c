@@ -16,6 +16,7 @@ struct talk {
     struct tls_protocol protocol;
     struct ticket ticket; // what the other side has claimed so far. It ends with the credentials
     uint16_t node;        // that its certificate names, even if it comes as a client
+    uint64_t end_s;       // of the credentials
     const char *refusal;  // a better reason than that of OpenSSL. NULL: none
     struct tls tls;
 };
@@ -144,6 +145,7 @@ static const char *complete_ticket(struct talk *talk, uint64_t wall_s) {
     if (!openssl.SSL_session_reused(talk->tls.ssl)) take_chain(talk);
     ticket->origin.node = talk->protocol.between_nodes ? talk->node : 0;
     ticket->origin.version = talk->protocol.version;
+    talk->end_s = ticket->expires_s;
     ticket->expires_s = min_u64(ticket->expires_s, wall_s + HANDSHAKE_TICKET_S);
     if (talk->protocol.between_nodes && ticket->origin.node == 0)
         return "a node needs a certificate";
@@ -217,6 +219,7 @@ static void advance(struct talk *talk, const struct handshake_ask *ask,
         .identity = talk->ticket.identity,
         .fingerprint = talk->ticket.fingerprint,
         .node = talk->ticket.origin.node,
+        .end_s = talk->end_s,
         .reason = result != 1 && talk->refusal != NULL ? talk->refusal : reason};
     tls_end(&talk->tls);
 }

@@ -5,12 +5,14 @@
 #include <stdio.h>
 
 #include "audit_text.h"
+#include "clocks.h"
 #include "logging.h"
 #include "names.h"
 
 #define SERVED_A_SECOND  100u
 #define REFUSED_A_SECOND 10u
 #define KNOWN_S          3600u
+#define WARNED_S         86400u
 #define WHO_BYTES        (AUDIT_NAME_BYTES + ENDPOINT_TEXT_BYTES + 48)
 
 // False: the line is left out. Otherwise `more` says how many were.
@@ -44,18 +46,35 @@ static const char *who(const struct keeper_report *report, char text[WHO_BYTES])
     return text;
 }
 
-static void log_served(struct handshake_log *log, const struct keeper_report *report,
-                       uint64_t wall_s) {
-    uint64_t mark = report->outcome.fingerprint ^ report->network * 0x9e3779b97f4a7c15ull;
+// False: a line with this mark was written less than `pause_s` ago, or there are too many lines.
+static bool is_news(struct handshake_log *log, uint64_t mark, uint64_t pause_s, uint64_t wall_s,
+                    char more[64]) {
     __typeof__(&log->known[0]) known = &log->known[(mark >> 32) % HANDSHAKE_LOG_KNOWN];
-    char text[WHO_BYTES], more[64];
-    if ((known->mark == mark && wall_s - known->logged_s < KNOWN_S) ||
+    if ((known->mark == mark && wall_s - known->logged_s < pause_s) ||
         !may_log(&log->served, SERVED_A_SECOND, wall_s, more))
-        return;
+        return false;
     known->mark = mark;
     known->logged_s = wall_s;
-    log_line(LEVEL_INFO, "%s: audit: accepted the handshake of %s%s", log->name, who(report, text),
-             more);
+    return true;
+}
+
+static void log_served(struct handshake_log *log, const struct keeper_report *report,
+                       uint64_t wall_s) {
+    const struct handshake_outcome *outcome = &report->outcome;
+    uint64_t mark = outcome->fingerprint ^ report->network * 0x9e3779b97f4a7c15ull;
+    char text[WHO_BYTES], more[64];
+    if (is_news(log, mark, KNOWN_S, wall_s, more))
+        log_line(LEVEL_INFO, "%s: audit: accepted the handshake of %s%s", log->name,
+                 who(report, text), more);
+    // A node warns of its own certificate.
+    if (outcome->node == 0 &&
+        wall_s >= clock_warning_s(outcome->identity.issued_s, outcome->end_s) &&
+        is_news(log, ~mark, WARNED_S, wall_s, more))
+        log_line(LEVEL_WARNING,
+                 "%s: the credentials of %s expire in less than %" PRIu64
+                 " hours. Make new ones with 'conclave credentials new', and replace the file%s",
+                 log->name, who(report, text),
+                 (outcome->end_s - min_u64(wall_s, outcome->end_s)) / 3600 + 1, more);
 }
 
 void handshake_log_report(struct handshake_log *log, const struct keeper_report *report,

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <time.h>
 
+#include "audit_text.h"
 #include "base.h"
 #include "handshake_log.h"
 #include "keyring_store.h"
@@ -29,6 +30,7 @@ struct host_security {
     struct keeper *keeper;
     // Of the thread that calls host_security_tend().
     uint64_t refusal_s[NODE_REFUSALS]; // when the last such line was written
+    uint64_t expired_s;                // likewise
     struct keyring_file unstored;
     bool has_unstored;
     uint64_t store_failed_s; // 0: the last write has worked
@@ -177,6 +179,19 @@ static void log_refusals(struct host_security *security, uint64_t now_s) {
     }
 }
 
+static void log_expired_ticket(struct host_security *security, uint64_t now_s) {
+    struct handshake_queue *queue = keeper_queue(security->keeper);
+    char address[ENDPOINT_TEXT_BYTES], name[AUDIT_NAME_BYTES];
+    if (queue->expired_address == 0 || now_s - security->expired_s < REFUSAL_PAUSE_S) return;
+    security->expired_s = now_s;
+    log_line(LEVEL_WARNING,
+             "%s: audit: refused %s at %s: its ticket has ended. If no handshake follows, its "
+             "credentials have expired",
+             security->name, audit_quote(queue->expired.name, queue->expired.name_length, name),
+             endpoint_text(queue->expired_address, address));
+    queue->expired_address = 0;
+}
+
 // After a failure, it is tried again once a second.
 static void store_keyring(struct host_security *security, uint64_t now_s) {
     pthread_mutex_lock(&security->lock);
@@ -209,6 +224,7 @@ void host_security_tend(struct host_security *security, const struct keeper_clus
     uint64_t now_s = wall_s();
     node_set_wall_clock(security->node, now_s);
     log_refusals(security, now_s);
+    log_expired_ticket(security, now_s);
     tell_keeper(security, cluster);
     store_keyring(security, now_s);
 }

@@ -45,6 +45,8 @@ foreach name, seconds : {'lost_disk': 11, 'first_start': 11, 'grown': 11, 'disks
 endforeach
 test('restore_as_root', find_program('restore_as_root.sh'), args: [meson.project_build_root(), 'udp'],
   depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: 2)
+test('expiry', find_program('expiry.sh'), args: [meson.project_build_root(), 'udp'],
+  depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: 8)
 test('disk_returned', find_program('disk_returned.sh'), args: [meson.project_build_root(), 'udp'],
   depends: cluster_programs, suite: ['cluster', 'full'], timeout: cluster_timeout, priority: 15)
 foreach how : ['open', 'secure']

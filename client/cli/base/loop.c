@@ -9,6 +9,7 @@
 
 #include "base.h"
 #include "clocks.h"
+#include "expiry.h"
 #include "output.h"
 
 uint64_t loop_now_ms(void) {
@@ -72,6 +73,7 @@ int loop_wait(struct loop *loop, uint64_t until_ms) {
     (void)poll(fds, 3, poll_ms(loop, until_ms));
     loop->other.revents = fds[2].revents;
     conclave_process(loop->handle);
+    expiry_check();
     return take_signal(loop);
 }
 

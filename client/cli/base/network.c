@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base.h"
+#include "expiry.h"
 #include "loop.h"
 #include "output.h"
 
@@ -57,7 +58,10 @@ enum exit_status network_open(struct network *network, const struct conclave_opt
     enum conclave_status status = network->options.eal
                                       ? network_open_dpdk(network, &options, handle, error)
                                       : conclave_open(&options, handle, error);
-    if (status == CONCLAVE_OK) return EXIT_DONE;
+    if (status == CONCLAVE_OK) {
+        expiry_follow(credentials_of(network));
+        return EXIT_DONE;
+    }
     output_error(conclave_status_name(status), "%s", error);
     return exit_status_of(status);
 }

@@ -127,6 +127,15 @@ static void note_refusal(struct gate *gate, enum node_refusal refusal, uint64_t 
     atomic_store_explicit(&gate->refused[refusal], from, memory_order_relaxed);
 }
 
+static void note_refused_ticket(struct gate *gate, uint64_t from) {
+    if (gate->acceptor.expired.name_length == 0) {
+        note_refusal(gate, NODE_REFUSED_TICKET, from);
+    } else if (gate->handshakes->expired_address == 0) {
+        gate->handshakes->expired = gate->acceptor.expired;
+        gate->handshakes->expired_address = from;
+    }
+}
+
 static enum gate_verdict open_frame(struct gate *gate, uint64_t now_ns, struct packet *packet,
                                     struct account **account) {
     const struct accepted *one =
@@ -160,8 +169,7 @@ enum gate_verdict gate_receive(struct gate *gate, uint64_t now_ns, struct packet
     case SEALED_CLOSE:
         return open_frame(gate, now_ns, packet, account);
     case SEALED_OPEN:
-        if (!acceptor_on_open(&gate->acceptor, now_ns, from, data))
-            note_refusal(gate, NODE_REFUSED_TICKET, from);
+        if (!acceptor_on_open(&gate->acceptor, now_ns, from, data)) note_refused_ticket(gate, from);
         break;
     case SEALED_ACCEPT:
     case SEALED_RESET:
