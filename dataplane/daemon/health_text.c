@@ -9,6 +9,11 @@
 
 #define LIST_BYTES (WIRE_HEALTH_NODES * (ENDPOINT_TEXT_BYTES + 20))
 
+// A node hears nothing from a cluster that refuses its keys, and so takes it for a new one.
+#define WRONG_KEYS                                                                                 \
+    "If they run already, this node may have a wrong secret or certificate: make its files with "  \
+    "'conclave cluster extend', and do not start a new cluster. "
+
 // "node 2 (10.0.0.2:7100) and node 3 (10.0.0.3:7100)"
 static const char *list(const struct node_options *options, const uint16_t on[WIRE_HEALTH_NODES],
                         char text[LIST_BYTES]) {
@@ -84,11 +89,12 @@ void health_text_wait(const struct node_options *options, const struct wire_heal
     text[0] = 0;
     switch (health->wait) {
     case WIRE_WAIT_FIRST_START:
-        snprintf(text, HEALTH_TEXT_BYTES,
-                 "its data directory is new, and a new cluster starts only when all its nodes run. "
-                 "Waiting for %s. To start the cluster without them, restart every remaining node "
-                 "with --first-start, but only if no node of this cluster has ever had data",
-                 on);
+        snprintf(
+            text, HEALTH_TEXT_BYTES,
+            "its data directory is new, and a new cluster starts only when all its nodes run. "
+            "Waiting for %s. %sTo start the cluster without them, restart every remaining node "
+            "with --first-start, but only if no node of this cluster has ever had data",
+            on, options->security.handshakes != NULL ? WRONG_KEYS : "");
         break;
     case WIRE_WAIT_COPY:
         snprintf(text, HEALTH_TEXT_BYTES,

@@ -165,8 +165,10 @@ static void log_refusals(struct host_security *security, uint64_t now_s) {
         [NODE_REFUSED_CLIENT] = "a client without credentials",
         [NODE_REFUSED_NODE] =
             "unsealed frames of a node. If it is a member, it needs [security] too",
-        [NODE_REFUSED_TICKET] = ("a ticket that has ended, or is of another cluster, or comes from "
-                                 "a secret that this node does not accept")};
+        [NODE_REFUSED_TICKET] =
+            ("a ticket that has ended, or is of another cluster, or comes from "
+             "a secret that this node does not accept. If one of the two is a new node, it has a "
+             "wrong secret: make its files with 'conclave cluster extend'")};
     for (uint32_t kind = 0; kind < NODE_REFUSALS; kind++) {
         char address[ENDPOINT_TEXT_BYTES];
         uint64_t from = now_s - security->refusal_s[kind] >= REFUSAL_PAUSE_S

@@ -47,6 +47,10 @@ test('restore_as_root', find_program('restore_as_root.sh'), args: [meson.project
   depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: 2)
 test('expiry', find_program('expiry.sh'), args: [meson.project_build_root(), 'udp'],
   depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: 8)
+foreach name, options : {'extend': [], 'extend_pre_shared': ['--pre-shared']}
+  test(name, find_program('extend.sh'), args: [meson.project_build_root(), 'udp', options],
+    depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: 4)
+endforeach
 test('disk_returned', find_program('disk_returned.sh'), args: [meson.project_build_root(), 'udp'],
   depends: cluster_programs, suite: ['cluster', 'full'], timeout: cluster_timeout, priority: 15)
 foreach how : ['open', 'secure']

@@ -1,7 +1,8 @@
-// conclave cluster new, conclave credentials: make the files of a secure cluster. No cluster is contacted.
+// conclave cluster new and extend, conclave credentials: make the files of a secure cluster. No cluster is contacted.
 #include <conclave/access.h>
 #include <ctype.h>
 #include <errno.h>
+#include <glob.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <signal.h>
@@ -100,10 +101,9 @@ static char *config_text(const struct order *order, unsigned node, const char *d
 }
 
 // The parser of conclaved judges the options.
-static bool check_order(const struct order *order, struct config *config) {
+static bool check_order(const struct order *order, unsigned node, struct config *config) {
     static struct config_errors errors;
-    char *text = config_text(order, (unsigned)strtoul(order->nodes, NULL, 10),
-                             order->data_dir ? order->data_dir : "data");
+    char *text = config_text(order, node, order->data_dir ? order->data_dir : "data");
     bool valid = config_parse(config, "options", text, strlen(text), &errors);
     free(text);
     const char *why = valid ? NULL : strchr(errors.list[0].text, '[');
@@ -233,7 +233,9 @@ static int run_cluster_new(struct cli *cli, struct args *args) {
     if (getrandom(&random, sizeof random, 0) != sizeof random) random = (uint64_t)getpid();
     (void)snprintf(id, sizeof id, "0x%" PRIx64, random | 1);
     if (!order.id) order.id = id;
-    if (!check_order(&order, &config) || !take_directory(&order, root)) return EXIT_USAGE;
+    if (!check_order(&order, (unsigned)strtoul(order.nodes, NULL, 10), &config) ||
+        !take_directory(&order, root))
+        return EXIT_USAGE;
     char *endpoints = endpoints_of(order.nodes);
     sigset_t all, before;
     (void)sigfillset(&all);
@@ -242,8 +244,130 @@ static int run_cluster_new(struct cli *cli, struct args *args) {
         make_directory(&order, order.directory) && make_cluster(&order, &config, root, endpoints);
     (void)sigprocmask(SIG_SETMASK, &before, NULL);
     if (made) print_cluster(&order, &config, endpoints);
+    if (made && order.id != id && output_manner.format != OUTPUT_JSON)
+        output_error("warning",
+                     "These keys are new, so nodes that already have keys refuse them. For a "
+                     "further node of a secure cluster, use 'conclave cluster extend'.");
     free(endpoints);
     return made ? EXIT_DONE : failed(&order);
+}
+
+// ---------------------------------------------------------------- a further node
+
+// Reads the configuration of the node with the highest id, which is usually the newest. False: an error
+// was printed.
+static bool read_model(const struct order *order, struct config *model) {
+    static struct config_errors errors;
+    glob_t found = {0};
+    const char *path = NULL;
+    (void)glob(PATH("%s/node-[0-9]*/node.ini", order->directory), 0, NULL, &found);
+    for (size_t i = 0; i < found.gl_pathc; i++)
+        if (!path || strverscmp(found.gl_pathv[i], path) > 0) path = found.gl_pathv[i];
+    bool valid = path && config_read(model, path, &errors);
+    if (!path)
+        output_error("usage",
+                     "%s has no node-ID/node.ini: give --dir the directory that 'conclave cluster "
+                     "new' has made.",
+                     order->directory);
+    else if (!valid)
+        output_error("usage", "%s", errors.list[0].text);
+    globfree(&found);
+    return valid;
+}
+
+// The members, and then the new node. The caller frees it.
+static char *nodes_with(const char *members, const struct config *model, const char *node) {
+    char *text;
+    size_t length;
+    FILE *out = open_memstream(&text, &length);
+    if (!out) output_no_memory();
+    if (members) (void)fprintf(out, "%s,", members);
+    for (uint32_t i = 0; !members && i < model->node.node_count; i++) {
+        const struct host_port *at = &model->hosts[i];
+        (void)fprintf(out, strchr(at->host, ':') ? "%u@[%s]:%u," : "%u@%s:%u,",
+                      model->node.nodes[i].id, at->host, at->port);
+    }
+    (void)fputs(node, out);
+    if (fclose(out) != 0) output_no_memory();
+    return text;
+}
+
+static void warn_of_other_settings(const struct config *model, const struct config *config) {
+    char theirs[WIRE_VALUE_MAX], ours[WIRE_VALUE_MAX];
+    config_shared_settings(model, theirs, sizeof theirs);
+    config_shared_settings(config, ours, sizeof ours);
+    const char *lines = PATH("%s\n", ours);
+    // The first line lists the nodes.
+    for (char *rest = strchr(theirs, '\n'), *line; (line = strsep(&rest, "\n")) != NULL;)
+        if (*line && !strstr(lines, PATH("\n%s\n", line)))
+            output_error("warning", "Node %u has '%s'. Set the same in the new node.ini.",
+                         model->node.id, line);
+}
+
+static void print_node(const struct order *order, uint16_t id, const char *node) {
+    const char *directory = PATH("%s/node-%u", order->directory, id);
+    if (output_manner.format == OUTPUT_JSON)
+        output_json(
+            json_pack("{s:s, s:i, s:s}", "cluster", order->id, "node", id, "directory", directory));
+    else
+        (void)printf("Created the files of node %u in %s.\n\n"
+                     "1. Copy the directory to its host, and start it there:\n"
+                     "     conclaved --config %s/node.ini\n"
+                     "2. Add it to the cluster:\n     conclave member add %s --wait 1m\n",
+                     id, directory, directory, node);
+}
+
+// So that the command can be repeated.
+static void remove_node(const char *root, uint16_t id) {
+    (void)unlink(PATH("%s/node-%u/node.ini", root, id));
+    (void)unlink(PATH("%s/node-%u/" SECRET_FILE, root, id));
+    (void)rmdir(PATH("%s/node-%u", root, id));
+}
+
+static int extend_cluster(struct order *order, const struct config *model, const char *node) {
+    static struct config config;
+    char root[PATH_MAX];
+    unsigned id = (unsigned)strtoul(node, NULL, 10);
+    if (!take_directory(order, root)) return EXIT_USAGE;
+    if (access(PATH("%s/node-%u", root, id), F_OK) == 0) {
+        output_error("usage", "%s/node-%u exists: choose another id, or remove that directory.",
+                     order->directory, id);
+        return EXIT_USAGE;
+    }
+    if (!check_order(order, id, &config)) return EXIT_USAGE;
+    if (!make_node(order, &config, root, config.node.id)) {
+        remove_node(root, config.node.id);
+        return failed(order);
+    }
+    print_node(order, config.node.id, node);
+    warn_of_other_settings(model, &config);
+    return EXIT_DONE;
+}
+
+static int run_cluster_extend(struct cli *cli, struct args *args) {
+    static struct config model;
+    struct order order = {.directory = "cluster", .valid_ms = VALID_MS};
+    struct words words;
+    char id[24];
+    int ends = cli_read(cli, args, &order, &words);
+    if (ends >= 0) return ends;
+    const char *node = words.word[0];
+    if (!strchr(node, '@') || strpbrk(node, "\n\r#;, ") ||
+        (order.nodes && strpbrk(order.nodes, "\n\r#;"))) {
+        output_error("usage", "Write each node as ID@HOST:PORT, for example 4@10.0.0.4:7100.");
+        return EXIT_USAGE;
+    }
+    if (!read_model(&order, &model)) return EXIT_USAGE;
+    char *nodes = nodes_with(order.nodes, &model, node);
+    (void)snprintf(id, sizeof id, "0x%" PRIx64, model.node.cluster);
+    order.id = id;
+    order.nodes = nodes;
+    order.groups = model.groups;
+    order.pre_shared = model.security.credentials[0] == 0;
+    if (!order.data_dir && !is_local(&model)) order.data_dir = model.data_dir;
+    ends = extend_cluster(&order, &model, node);
+    free(nodes);
+    return ends;
 }
 
 // ---------------------------------------------------------------- single files
@@ -294,7 +418,8 @@ static const struct option_spec cluster_options[] = {
     {0, "dir", "DIR", OPTION_TEXT, AT(directory), 0, 0,
      "the directory to create (default: cluster)"},
     {0, "id", "ID", OPTION_TEXT, AT(id), 0, 0,
-     "the cluster's id (default: a random one). Give it to make keys for a cluster that exists"},
+     "the cluster's id (default: a random one). Give it to make keys for an open cluster that "
+     "exists"},
     {0, "groups", "N", OPTION_NUMBER, AT(groups), 1, CONCLAVE_GROUPS_MAX,
      "number of Raft groups (default 1)"},
     {0, "data-dir", "DIR", OPTION_TEXT, AT(data_dir), 0, 0,
@@ -313,6 +438,28 @@ const struct verb verb_cluster_new = {
     .example = "  $ conclave cluster new --nodes 1@10.0.0.1:7100,2@10.0.0.2:7100,3@10.0.0.3:7100\n",
     .exits = EXITS,
     .run = run_cluster_new,
+};
+
+static const struct option_spec extend_options[] = {
+    {0, "dir", "DIR", OPTION_TEXT, AT(directory), 0, 0, "made by cluster new (default: cluster)"},
+    {0, "nodes", "ID@HOST:PORT,...", OPTION_TEXT, AT(nodes), 0, 0,
+     "the present members (default: the list of the node in DIR with the highest id)"},
+    {0, "data-dir", "DIR", OPTION_TEXT, AT(data_dir), 0, 0,
+     "of the new node (default: as that node has it; on the loopback address, one below --dir)"},
+    VALID_OPTION,
+    {0},
+};
+const struct verb verb_cluster_extend = {
+    .name = "cluster extend",
+    .words = "ID@HOST:PORT",
+    .summary = "create the configuration and keys of a further node of a secure cluster",
+    .options = extend_options,
+    .help =
+        "It creates DIR/node-ID, with the cluster's own secret and a certificate of its authority. "
+        "No cluster is contacted: start the node, and run 'conclave member add'.",
+    .example = "  $ conclave cluster extend 4@10.0.0.4:7100\n",
+    .exits = EXITS,
+    .run = run_cluster_extend,
 };
 
 static const struct option_spec file_options[] = {
@@ -341,8 +488,8 @@ const struct verb verb_credentials_node = {
     .words = "ID",
     .summary = "create the certificate of a further node, or renew one",
     .options = file_options + 1,
-    .help = "A running node reads the file again when it is replaced. If its configuration names a "
-            "secret, a new node also needs a copy of the authority's " SECRET_FILE ".",
+    .help = "A running node reads the file again when it is replaced. 'conclave cluster extend' "
+            "creates all files of a new node.",
     .example = "  $ conclave credentials node 4\n  node.pem\n",
     .exits = EXITS,
     .run = run_credentials_node,

@@ -14,6 +14,7 @@
 #define SETTLE_MS   2000 // without --wait. If all nodes run, a small cluster needs much less
 #define TRIES_MAX   5    // while other changes get in between
 #define WAITS_BYTES 80
+#define WAITS_START "the node to start"
 #define WAITS_MOVE  "the node to leave its old address"
 
 struct listing { // of all groups
@@ -55,7 +56,7 @@ static const char *waits_for(const struct conclave_members *members,
     }
     if (member->goal == CONCLAVE_GOAL_GONE) return "a working majority without it";
     if (member->goal == CONCLAVE_GOAL_LEARNER || member->votes) return NULL;
-    if (member->state == CONCLAVE_MEMBER_SILENT) return "the node to start";
+    if (member->state == CONCLAVE_MEMBER_SILENT) return WAITS_START;
     return member->state == CONCLAVE_MEMBER_CATCHES_UP ? "the node to catch up"
                                                        : "a working majority with it";
 }
@@ -201,6 +202,13 @@ static const char *change_waits_for(const struct listing *listing,
     return NULL;
 }
 
+// The leader cannot tell a node that is down from one whose keys it refuses.
+static const char *advice_for(const struct cli *cli, const char *waits) {
+    if (strcmp(waits, WAITS_START) != 0 || !network_has_credentials(&cli->network)) return "";
+    return " If it runs already, it may have a wrong secret or certificate: see its log. 'conclave "
+           "cluster extend' makes the right files.";
+}
+
 static enum exit_status await_change(struct cli *cli, const struct request *request) {
     static struct listing listing;
     uint64_t until_ms = loop_now_ms() + (request->wait_ms ? request->wait_ms : SETTLE_MS);
@@ -221,8 +229,8 @@ static enum exit_status await_change(struct cli *cli, const struct request *requ
         (void)fflush(stdout);
         output_error(
             "wait_timeout",
-            "The cluster has stored the change, and completes it by itself. It waits for %s.",
-            waits);
+            "The cluster has stored the change, and completes it by itself. It waits for %s.%s",
+            waits, advice_for(cli, waits));
     }
     const struct conclave_member_request *change = &request->change;
     uint16_t leaves = change->action == CONCLAVE_MEMBER_REMOVE ? change->id : change->old;
@@ -305,7 +313,8 @@ const struct verb verb_member_add = {
     .words = "ID@HOST:PORT",
     .summary = "add a node, which votes when it has caught up",
     .options = add_options,
-    .help = "Start the node before or after this command, with an empty data directory. Its "
+    .help = "In a secure cluster, 'conclave cluster extend' makes the node's files. Start the node "
+            "before or after this command, with an empty data directory. Its "
             "[cluster] nodes lists the members and "
             "the node itself. The id must be higher than that of any removed node that has run. "
             "A cluster has at most 9 voters and 15 members.",
