@@ -292,6 +292,22 @@ static void the_holder_of_an_ending_ticket_is_told_while_it_is_served(void **sta
     assert_false(acceptor_on_open(node, 2 * NOW, ADDRESS, (void *)step.bytes));
 }
 
+static void the_holder_of_an_expired_ticket_is_named(void **state) {
+    struct dialer *brief = parties_client(node, "brief", 10, 7);
+    struct datagram frame = parties_frame(1), sealed;
+    (void)dialer_seal(brief, NOW, (struct dialer_peer){PARTIES_NODE}, frame.bytes, frame.length,
+                      sealed.bytes);
+    struct datagram open = parties_sent;
+    node->wall_s += 10;
+    assert_false(acceptor_on_open(node, NOW, ADDRESS, (void *)open.bytes));
+    assert_int_equal(node->expired.name_length, 5);
+    assert_memory_equal(node->expired.name, "brief", 5);
+    node->keys.count = 0; // now nothing is known about its holder
+    assert_false(acceptor_on_open(node, NOW, ADDRESS, (void *)open.bytes));
+    assert_int_equal(node->expired.name_length, 0);
+    free(brief);
+}
+
 static void a_node_that_expects_keys_refuses_no_client(void **state) {
     struct acceptor *starting = parties_node(&parties_secrets, PARTIES_CLUSTER + 1, 2);
     starting->keys.incomplete = true;
@@ -428,6 +444,7 @@ SUITE(security_channel) {
         TEST(a_channel_ends_with_the_key_of_its_ticket),
         TEST(the_holder_of_an_ending_ticket_is_told_while_it_is_served),
         TEST(a_node_that_expects_keys_refuses_no_client),
+        TEST(the_holder_of_an_expired_ticket_is_named),
         TEST(a_ticket_counts_only_while_all_its_origins_do),
         TEST(keys_change_after_an_hour_and_overlap),
         TEST(no_key_seals_more_frames_than_aes_gcm_allows),
