@@ -8,10 +8,15 @@ foreach name : ['conclave-config.cmake', 'conclave-config-version.cmake']
 endforeach
 
 programs = (is_variable('conclave_cli') ? [conclave_cli] : []) + (server ? [conclaved] : [])
+installable = programs + [libconclave_shared, libconclave_static] + (server ? [libconclave_dpdk] : [])
+installable += get_option('python') ? [python_native] : []
 foreach program : meson.can_run_host_binaries() ? programs : []
-  custom_target(output: program.name() + '.1', command: [find_program('man_page.py'), program], capture: true,
-    install: true, install_dir: get_option('mandir') / 'man1', install_tag: 'man')
+  installable += custom_target(output: program.name() + '.1', command: [find_program('man_page.py'), program],
+    capture: true, install: true, install_dir: get_option('mandir') / 'man1', install_tag: 'man')
 endforeach
+# `meson install` builds all tests first, whatever their build_by_default says. To avoid that, build this
+# target, and install with --no-rebuild.
+alias_target('installable', installable)
 
 if server
   # The units name the default prefix, so that they also work as they are.

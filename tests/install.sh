@@ -45,7 +45,8 @@ for name in jansson libedit libbsd libmd ncurses tinfo; do
     cp "$(pkg-config --variable pcfiledir $name 2> /dev/null)/$name.pc" "$work/pc" 2> /dev/null || true
 done
 PKG_CONFIG_LIBDIR=$work/pc quietly meson setup "$work/client" "$source" --prefix "$work/small" --libdir lib -Doptimization=0 -Ddebug=false
-quietly meson install -C "$work/client"
+quietly ninja -C "$work/client" installable
+quietly meson install -C "$work/client" --no-rebuild
 [ ! -e "$work/small/bin/conclaved" ] || die "the server was built"
 if ldd "$work"/small/{bin/conclave,lib/libconclave.so} | grep -E 'rte_|uring|isal|jemalloc'; then die "they need these"; fi
 run_example "$work/small/bin/conclave" lock backup -- sh -c "$token"

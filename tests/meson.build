@@ -26,3 +26,4 @@ test('install', find_program('install.sh'), args: meson.project_build_root(), su
   timeout: 400, priority: 50)
 test('packaging', find_program('packaging.sh'), args: meson.project_build_root(), suite: ['install', 'full'],
   timeout: 200, priority: 5)
+test('installable', find_program('installable.sh'), args: meson.project_build_root(), suite: 'unit')

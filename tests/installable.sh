@@ -1,0 +1,14 @@
+#!/usr/bin/env bash
+# The target `installable` builds all that `meson install` installs, and no test or benchmark.
+#
+#   tests/installable.sh BUILD
+set -euo pipefail
+build=$(cd "$1" && pwd)
+cd "$(dirname "$0")/.."
+. scripts/lib.sh
+built=$(ninja -C "$build" -t graph installable | sed -n 's/^"[^"]*" \[label="\([^"]*\)"\]$/\1/p')
+for file in $(jq -r '.[] | select(.installed) | .filename[]' "$build/meson-info/intro-targets.json"); do
+    grep -qxF "${file#"$build"/}" <<< "$built" || die "$file is installed, but not built"
+done
+! grep -E '^(tests|bench|examples|fakes)/' <<< "$built" || die "these are built, but not installed"
+say "passed"
