@@ -87,23 +87,30 @@ static bool write_text(struct order *order, const char *path, const char *text) 
     return written;
 }
 
-// The caller frees it.
-static char *config_text(const struct order *order, unsigned node, const char *data_dir) {
+// The status port gets the number of the node's UDP port, so that nodes on one machine have different ones.
+static char *config_text(const struct order *order, unsigned node, const char *data_dir,
+                         uint16_t port) {
     char *text;
     if (asprintf(&text,
                  "[cluster]\nid = %s\nnodes = %s\ngroups = %" PRIu64
-                 "\n\n[node]\nid = %u\ndata_dir = \"%s\"\n\n"
+                 "\n\n[node]\nid = %u\ndata_dir = \"%s\"\n\n[status]\nlisten = 127.0.0.1:%u\n\n"
                  "[security]\nsecret = " SECRET_FILE "\n%sadministrators = " ADMINISTRATOR "\n",
-                 order->id, order->nodes, order->groups, node, data_dir,
+                 order->id, order->nodes, order->groups, node, data_dir, port,
                  order->pre_shared ? "" : "credentials = node.pem\npre_shared = off\n") < 0)
         output_no_memory();
     return text;
 }
 
+static uint16_t port_of_node(const struct config *config, uint16_t id) {
+    uint32_t i = 0;
+    while (i + 1 < config->node.node_count && config->node.nodes[i].id != id) i++;
+    return config->hosts[i].port;
+}
+
 // The parser of conclaved judges the options.
 static bool check_order(const struct order *order, unsigned node, struct config *config) {
     static struct config_errors errors;
-    char *text = config_text(order, node, order->data_dir ? order->data_dir : "data");
+    char *text = config_text(order, node, order->data_dir ? order->data_dir : "data", 1);
     bool valid = config_parse(config, "options", text, strlen(text), &errors);
     free(text);
     const char *why = valid ? NULL : strchr(errors.list[0].text, '[');
@@ -129,7 +136,7 @@ static bool make_node(struct order *order, const struct config *config, const ch
                            : is_local(config) ? PATH("%s/data", directory)
                                               : "/var/lib/conclave/data";
     const struct authority_order certificate = {.node = id, .valid_s = order->valid_ms / 1000};
-    char *text = config_text(order, id, data_dir);
+    char *text = config_text(order, id, data_dir, port_of_node(config, id));
     bool made = make_directory(order, directory) &&
                 write_text(order, PATH("%s/node.ini", directory), text) &&
                 authority_copy_secret(PATH("%s/authority/" SECRET_FILE, root),
