@@ -123,7 +123,7 @@ static int keep_lease(struct lease *lease, struct loop *loop, struct outcome *ad
     bool unsure = lease->lost_reason == CONCLAVE_UNKNOWN;
     output_error("lost", "%s was lost. %s", lease->what,
                  unsure ? "It could not be renewed in time: check that the nodes run and can be "
-                          "reached."
+                          "reached, unless an earlier line names the cause."
                         : "It was revoked, or expired while this machine was paused, or the "
                           "cluster was restored without it.");
     return EXIT_LOST;
