@@ -9,6 +9,7 @@
 #include "cancel.h"
 
 #define EXAMPLE         "write HOST:PORT, for example 10.0.0.1:7100"
+#define NO_LINK_LOCAL   "a node cannot have a link-local address; use one like [fd00::1]:7100"
 #define LOOKUP_AGAIN_NS SECOND_NS
 #define OTHER_NAMES_NS  (250 * MS_NS) // at most, and at most a quarter of the timeout
 static_assert(ENGINE_ENDPOINTS_MAX <= NAMES_LOOKUP_MAX, "one lookup for all names");
@@ -37,6 +38,8 @@ static bool check_form(const char *name, struct host_port *parsed, char *error) 
         return set_error(error, "is a URL", name, advice);
     }
     default:
+        if (strchr(name, '%') != NULL)
+            return set_error(error, "names an interface", name, NO_LINK_LOCAL);
         return set_error(error, "is not an address or host name", name,
                          "write an IPv6 address in brackets, for example [fd00::1]:7100");
     }
@@ -66,6 +69,9 @@ bool endpoints_parse_one(const char *text, uint64_t timeout_ns, uint64_t *endpoi
     names_await(&lookup, &parsed, 1, (struct names_patience){.limit_ns = timeout_ns}, &found);
     names_end(&lookup);
     if (!use_result(text, &parsed, &found, endpoint, error) || *endpoint >> 16 == 0) return false;
+    struct in6_addr ip;
+    if (endpoint_ip(*endpoint, ip.s6_addr) && IN6_IS_ADDR_LINKLOCAL(&ip))
+        return set_error(error, "is link-local", text, NO_LINK_LOCAL);
     return endpoint_is_unicast(*endpoint) ||
            set_error(error, "is not the address of one machine", text, EXAMPLE);
 }
