@@ -98,6 +98,7 @@ if not meson.is_subproject()
     install_subdir(folder, install_dir: doc_dir, exclude_files: ['meson.build', 'lost.txt'])
   endforeach
   foreach folder, names : {'scripts': ['conclave.service'], 'tests/mutants': ['README.md'],
+      'monitor/prometheus': ['alerts.yml'], 'monitor/grafana': ['dashboard.json'],
       'protocol/wire': ['conclave_ops.h', 'feature_levels.h', 'operations.def', 'operations.h']}
     foreach name : names
       install_data(folder / name, install_dir: doc_dir / folder)
