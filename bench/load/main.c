@@ -7,7 +7,7 @@
 #include <sys/prctl.h>
 #include <sys/random.h>
 
-#include "node_report.h"
+#include "report.h"
 
 enum { EXIT_DONE, EXIT_UNFINISHED, EXIT_USAGE, EXIT_LACKS };
 

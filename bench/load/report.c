@@ -1,5 +1,5 @@
 // See report.h.
-#include "node_report.h"
+#include "report.h"
 
 #include <inttypes.h>
 #include <stdio.h>
