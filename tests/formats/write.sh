@@ -94,6 +94,8 @@ write_records() { # PREFIX
     since 7 || return 0
     conclave identity revoke "$p-user" --fingerprint 0123456789abcdef
     conclave identity revoke "$p-removed" --older-than 1d 2> /dev/null
+    since 8 || return 0
+    conclave role set "$p-saver" backup
 }
 
 questions() {
