@@ -56,7 +56,8 @@ static json_t *append(json_t *list, json_t *item) {
 
 static const char *role_name(const struct health_group *group, const struct health_node *node) {
     if (!health_has_answered(node)) return "unknown";
-    if (node->report.status.role == WIRE_ROLE_LEADER) return "leader";
+    if (node->report.status.role == WIRE_ROLE_LEADER)
+        return node == health_leader(group) ? "leader" : "replaced";
     for (uint32_t i = 0; i < group->members.count; i++)
         if (group->members.list[i].id == node->id && !member_votes(&group->members.list[i]))
             return "learner";
