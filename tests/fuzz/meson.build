@@ -12,6 +12,7 @@ fuzz_targets = {
   'machine': machine_dep,
   'backup': salvage_dep,
   'tune': tune_dep,
+  'report': view_dep,
   'wal': [fakes_dep, storage_dep],
 }
 foreach name, dependency : fuzz_targets

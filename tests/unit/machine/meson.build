@@ -1,7 +1,7 @@
 # The machine's tests are written from its contract only. The random test uses the reference model.
 names = ['session', 'lease', 'lease_room', 'expiry', 'lock', 'share', 'election', 'taken', 'queue', 'key',
   'decide', 'txn', 'snapshot', 'restore', 'history', 'parts', 'growth', 'entry', 'level', 'rebuild',
-  'together', 'note', 'access', 'revocation', 'validate', 'random', 'wheel', 'tree', 'journal', 'index', 'quota',
+  'together', 'note', 'access', 'revocation', 'validate', 'random', 'wheel', 'tree', 'journal', 'index', 'quota', 'waits',
   'backup_permission']
 sources = ['harness.c', 'streams.c']
 foreach name : names

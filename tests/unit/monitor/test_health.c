@@ -1,0 +1,156 @@
+// The judgement of health, for a cluster of three nodes in which one thing at a time goes wrong.
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "picture.h"
+#include "suite.h"
+#include "view.h"
+
+#define NOW_NS (100 * SECOND_NS)
+#define WALL_S 1000000000u
+#define DAY_S  86400u
+
+static struct picture picture; // as node 2 has it. Node 1 leads
+
+static struct member_report *member(uint16_t id) {
+    return &picture.reports[0].list[id == 2 ? 0 : id == 1 ? 1 : 2];
+}
+
+static int set_up(void **state) {
+    picture.reports[0] = (struct member_reports){.made_ns = NOW_NS, .count = 3, .due = 90};
+    struct wire_members table = {.version = 1, .count = 3};
+    for (uint16_t i = 0; i < 3; i++)
+        table.list[i] =
+            (struct wire_member){.id = i + 1, .goal = WIRE_GOAL_VOTER, .flags = WIRE_MEMBER_VOTES};
+    for (uint16_t id = 1; id <= 3; id++) {
+        *member(id) = (struct member_report){
+            .id = id, .heard_ns = NOW_NS, .reported_ns = NOW_NS, .settings = "a = 1"};
+        member(id)->report = (struct wire_report){
+            .status = {.cluster = 7,
+                       .node = id,
+                       .leader = 1,
+                       .nodes = 3,
+                       .term = 2,
+                       .commit = 100,
+                       .applied = 100,
+                       .role = id == 1 ? WIRE_ROLE_LEADER : WIRE_ROLE_FOLLOWER},
+            .health = {.disk = id, .level = 9},
+            .release = {.minor = 2, .level_newest = 9},
+            .members = table};
+    }
+    return 0;
+}
+
+static void add_name(void *names, const struct health_finding *finding) {
+    sprintf(strchr(names, 0), "%s %s %u;", health_severity_name(finding->severity),
+            health_kind_name(finding->kind), finding->node);
+}
+
+static void expect_at(uint64_t now_ns, const char *findings, bool ready) {
+    char names[400] = "";
+    struct readiness readiness = {.node = 2};
+    picture_draw(&picture, 1, now_ns, WALL_S);
+    health_judge(&picture.cluster, add_name, names);
+    health_judge(&picture.cluster, readiness_note, &readiness);
+    assert_string_equal(names, findings);
+    assert_int_equal(!readiness.stopped, ready);
+}
+
+static void expect_findings(const char *findings, bool ready) {
+    expect_at(NOW_NS, findings, ready);
+}
+
+static void a_node_that_stops_reporting_is_stalled(void **state) {
+    expect_at(NOW_NS + PICTURE_STALLED_NS, "", true);
+    expect_at(NOW_NS + PICTURE_STALLED_NS + 1, "problem stalled 2;", false);
+}
+
+static void the_leader_decides_who_is_down(void **state) {
+    member(3)->heard_ns = member(3)->reported_ns = NOW_NS - REPORTS_FRESH_NS;
+    expect_findings("note unchecked 3;", true);
+    member(1)->report.followers[2].progress.state = WIRE_PROGRESS_SILENT;
+    expect_findings("problem down 3;", true);
+}
+
+static void only_its_own_lag_makes_a_node_unready(void **state) {
+    member(2)->report.status.applied = 90;
+    member(3)->report.status.applied = 89;
+    expect_findings("problem behind 3;", true);
+    member(2)->report.status.applied = 89;
+    expect_findings("problem behind 2;problem behind 3;", false);
+}
+
+static void a_cause_hides_its_effects(void **state) {
+    member(3)->report.status.leader = 0;
+    member(1)->report.followers[2].progress.state = WIRE_PROGRESS_SILENT;
+    member(3)->report.release.level_newest = 8;
+    expect_findings("problem release_too_old 3;", true);
+}
+
+static void contradictions_stop_all_nodes(void **state) {
+    member(3)->report.status.state_hash = 5;
+    member(3)->report.status.applied = 99;
+    expect_findings("", true);
+    member(1)->report.status.applied = 99;
+    expect_findings("problem state_differs 0;", false);
+}
+
+static void tables_warn_before_they_refuse(void **state) {
+    struct wire_report *newest = &member(1)->report;
+    newest->status.applied++;
+    newest->fills[WIRE_FILL_KEYS] = (struct wire_fill){89, 100};
+    newest->fills[WIRE_FILL_SESSIONS] = (struct wire_fill){100, 100};
+    expect_findings("", true);
+    newest->fills[WIRE_FILL_KEYS].used = 90;
+    expect_findings("warning table_nearly_full 0;", true);
+    newest->refusing = 1u << WIRE_FILL_SESSIONS;
+    member(3)->report.fills[WIRE_FILL_WATCHES] = (struct wire_fill){100, 100};
+    expect_findings("problem table_full 3;problem table_full 0;warning table_nearly_full 0;", true);
+}
+
+static void a_certificate_is_a_problem_in_its_last_hour(void **state) {
+    struct wire_certificate *certificate = &member(3)->report.certificate;
+    *certificate = (struct wire_certificate){WALL_S - 300 * DAY_S, WALL_S + 31 * DAY_S};
+    expect_findings("", true);
+    certificate->end_s = WALL_S + 3601;
+    expect_findings("warning certificate_ends 3;", true);
+    certificate->end_s = WALL_S + 3600;
+    expect_findings("problem certificate_ends 3;", true);
+}
+
+static void the_odd_node_has_the_other_setting(void **state) {
+    strcpy(member(2)->settings, "a = 2");
+    member(3)->report.release.flags = WIRE_RELEASE_HOLDS;
+    expect_findings("problem settings_differ 2;note level_held 0;", true);
+}
+
+static void expect_text(const char *bytes, const char *shown) {
+    json_t *text = view_text(bytes, strlen(bytes));
+    assert_string_equal(json_string_value(text), shown);
+    json_decref(text);
+}
+
+static void names_cannot_control_a_terminal(void **state) {
+    expect_text("<b>\xc3\xa4\xc2\xa9", "<b>\xc3\xa4\xc2\xa9");
+    expect_text("\033[2J\n\xc2\x9b", "\\x1b[2J\\x0a\\xc2\\x9b");
+    expect_text("a\xff", "a\\xff");
+}
+
+SUITE(monitor_health) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(a_node_that_stops_reporting_is_stalled, set_up),
+        cmocka_unit_test_setup(the_leader_decides_who_is_down, set_up),
+        cmocka_unit_test_setup(only_its_own_lag_makes_a_node_unready, set_up),
+        cmocka_unit_test_setup(a_cause_hides_its_effects, set_up),
+        cmocka_unit_test_setup(contradictions_stop_all_nodes, set_up),
+        cmocka_unit_test_setup(tables_warn_before_they_refuse, set_up),
+        cmocka_unit_test_setup(a_certificate_is_a_problem_in_its_last_hour, set_up),
+        cmocka_unit_test_setup(the_odd_node_has_the_other_setting, set_up),
+        cmocka_unit_test_setup(names_cannot_control_a_terminal, set_up),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
