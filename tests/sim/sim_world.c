@@ -78,6 +78,7 @@ void sim_boot(struct sim *sim, struct sim_machine *machine) {
         .merge_percent = sim->options.seed % 5 == 1 ? 10 : 0,
         .large_state_bytes = sim->options.seed % 3 == 2,
         .scrub_ns = sim->options.seed % 4 == 1 ? 300 * SIM_MS : 0,
+        .monitored = sim->options.seed % 7 == 3,
         .scrub_step_ns = 5 * SIM_MS,
         .seed = sim_draw(sim, UINT32_MAX) + 1,
         .first_number = sim->options.seed % 4 == 0 ? 0 : SIM_FIRST_NUMBER,
