@@ -14,10 +14,11 @@ provided_by() { # PACKAGE
     xfsprogs) echo program:mkfs.xfs ;;
     btrfs-progs) echo program:mkfs.btrfs ;;
     nftables) echo program:nft ;;
+    prometheus) echo program:prometheus program:promtool ;;
     lld) echo program:ld.lld ;;
     llvm) echo program:llvm-symbolizer ;;
     meson | pkg-config | jq | clang | clang-format | cppcheck | valgrind | shellcheck | python3 | mount | spin | gcovr | \
-        black | cmake | flake8 | mypy | git | openssl | debootstrap | rsync) echo "program:$1" ;;
+        black | cmake | flake8 | mypy | git | openssl | debootstrap | rsync | curl | chromium) echo "program:$1" ;;
     dpdk | libdpdk-dev) echo 'library:libdpdk>=21.11' ;;
     liburing-dev) echo 'library:liburing>=2.3' ;;
     libssl-dev) echo 'library:openssl>=3' ;;

@@ -1,0 +1,175 @@
+# For `promtool test rules`: each alert fires for its trouble. prometheus.sh shows that a healthy cluster fires none.
+rule_files: [../../monitor/prometheus/alerts.yml]
+evaluation_interval: 5m
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="conclave",instance="a"}', values: 0x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveNodeUnreachable"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'conclave_has_leader{instance="a"}', values: 0x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveNoLeader"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'conclave_findings{instance="a",kind="down",level="problem",member="3"}', values: 1x1500}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveMemberDown"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'conclave_findings{instance="a",kind="behind",level="problem",member="3"}', values: 1x1500}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveMemberBehind"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'conclave_findings{instance="a",kind="needs_leader",level="problem",member="3"}', values: 1x1500}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveMemberDoesNotVote"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'conclave_findings{instance="a",kind="stalled",level="problem",member="3"}', values: 1x1500}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveNodeStalled"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'conclave_findings{instance="a",kind="state_differs",level="problem",member="0"}', values: 1x1500}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveNodesContradict"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'conclave_findings{instance="a",kind="disk_full",level="problem",member="3"}', values: 1x1500}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveDiskFull"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'conclave_wal_io_errors_total{instance="a"}', values: 0x30}
+      - {series: 'conclave_node_scrub_damage_total{instance="a"}', values: 0 0 1x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveDiskErrors"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'conclave_disk_seconds_bucket{instance="a",le="0.1"}', values: 0x30}
+      - {series: 'conclave_disk_seconds_bucket{instance="a",le="0.15"}', values: 0+100x30}
+      - {series: 'conclave_disk_seconds_bucket{instance="a",le="+Inf"}', values: 0+100x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveDiskSlow"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'conclave_write_seconds_bucket{instance="a",le="0.1"}', values: 0x30}
+      - {series: 'conclave_write_seconds_bucket{instance="a",le="0.15"}', values: 0+100x30}
+      - {series: 'conclave_write_seconds_bucket{instance="a",le="+Inf"}', values: 0+100x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveWritesSlow"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'conclave_findings{instance="a",kind="table_full",level="problem",member="0"}', values: 1x1500}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveTableFull"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'conclave_findings{instance="a",kind="table_nearly_full",level="warning",member="0"}', values: 1x1500}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveTableNearlyFull"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'conclave_frame_rx_shed_client_total{instance="a"}', values: 0+6000x30}
+      - {series: 'conclave_node_busy_log_total{instance="a"}', values: 0x30}
+      - {series: 'conclave_node_busy_reads_total{instance="a"}', values: 0x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveRequestsRefused"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'conclave_port_rx_drop_overrun_total{instance="a"}', values: 0+6000x30}
+      - {series: 'conclave_port_tx_drop_full_total{instance="a"}', values: 0x30}
+      - {series: 'conclave_port_card_rx_missed_total{instance="a"}', values: 0x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclavePacketsLost"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'conclave_raft_prevotes_started_total{instance="a"}', values: 0+1x30}
+      - {series: 'conclave_term{instance="a"}', values: 1+1x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveFrequentElections"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'conclave_findings{instance="a",kind="link_down",level="warning",member="3"}', values: 1x1500}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveLinkTrouble"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'conclave_findings{instance="a",kind="settings_differ",level="problem",member="3"}', values: 1x1500}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{alertname="ConclaveSettingsDiffer"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'conclave_findings{instance="a",kind="certificate_ends",level="warning",member="3"}', values: 1x1500}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveCertificateEndsSoon"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'conclave_findings{instance="a",kind="certificate_ends",level="problem",member="3"}', values: 1x1500}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveCertificateEnds"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'conclave_findings{instance="a",kind="open",level="warning",member="3"}', values: 1x1500}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 70m
+        exp_samples: [{labels: '{alertname="ConclaveNodeOpen"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'conclave_findings{instance="a",kind="locks_closed",level="problem",member="0"}', values: 1x1500}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveLocksClosed"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'conclave_findings{instance="a",kind="level_held",level="note",member="0"}', values: 1x1500}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 25h
+        exp_samples: [{labels: '{alertname="ConclaveUpgradeUnfinished"}', value: 1}]

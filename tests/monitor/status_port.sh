@@ -1,0 +1,67 @@
+#!/usr/bin/env bash
+# The status port and `conclave top`, while nodes fail.
+#
+#   tests/monitor/status_port.sh BUILD udp|dpdk
+. "$(dirname "$0")/lib.sh"
+monitored_begin "$1" "$2"
+top_says() { eventually "top to show '$1'" ends_with 0 "$1" conclave top --once --timeout 1s -e "$(endpoint 1)"; }
+
+say "each counter has a description and a metric, and promtool accepts them"
+fetch 1 /metrics > "$CLUSTER_DIR/metrics"
+promtool check metrics < "$CLUSTER_DIR/metrics"
+conclave counters --explain > "$CLUSTER_DIR/explained"
+conclave counters --all-zero -e "$(endpoint 1)" --timeout 60s | cut -d' ' -f2 | sort -u > "$CLUSTER_DIR/counted"
+missing=$(cut -d' ' -f1 "$CLUSTER_DIR/explained" | sort | comm -13 - "$CLUSTER_DIR/counted")
+[ -s "$CLUSTER_DIR/counted" ] && [ -z "$missing" ] || die "monitor/counters/descriptions.def lacks: $missing"
+missing=$({ cut -d' ' -f2 "$CLUSTER_DIR/explained"; grep -oh '`conclave_[a-z_]*`' docs/operating/monitoring.md | tr -d '`'; } |
+    sort -u | comm -23 - <(awk '$2 == "TYPE" { print $3 }' "$CLUSTER_DIR/metrics" | sort))
+[ -z "$missing" ] || die "these are described, but are no metrics: $missing"
+
+say "the longest wait has a name only in an open cluster, and only for a URL with an address"
+contend '{a}hush'
+answers 2 /status.json 200 '"waiters":1'
+if [ -n "${CLUSTER_SEALED:-}" ]; then
+    if grep -q hush "$CLUSTER_DIR/said"; then die "a secure cluster shows a name"; fi
+else
+    answers 2 /status.json 200 '"name":"\{a\}hush"'
+    fetch 2 /status.json -H 'Host: example.org' | jq -e '[.groups[].waits[].name] == [null]' > /dev/null
+fi
+top_says ' 1  {a}hush$'
+
+say "the leader measures writes and each follower, and verbs find all members from one endpoint"
+times_followers() { conclave trace --count 1500 -e "$(endpoint "$(a_follower)")" -w json | jq -e '.followers | length == 2' > /dev/null; }
+eventually "a trace with both followers" times_followers
+answers "$(a_leader)" /metrics 200 '^conclave_follower_confirm_seconds_count\{group="0",member="."\} [1-9]'
+answers "$(a_leader)" /metrics 200 '^conclave_write_seconds_count\{group="0"\} [1-9]'
+for verb in status counters; do
+    eventually "$verb of all members" ends_with 0 "^$(endpoint 3) " conclave $verb --cluster -e "$(endpoint 1)"
+    if conclave $verb -e "$(endpoint 1)" | grep "^$(endpoint 3) "; then die "$verb shows more than its endpoints"; fi
+done
+
+say "with a member down, the cluster is not healthy, but the other nodes are ready"
+cluster_kill 3
+for node in 1 2; do
+    answers $node /health 503 '^problem down: .*Node 3 '
+    answers $node /readyz 200 '^ok'
+done
+top_says '^PROBLEM .*Node 3 '
+
+say "without a majority, a node is alive, but not ready"
+cluster_kill 2
+answers 1 /readyz 503 '^problem no_leader'
+answers 1 /livez 200 '^ok'
+
+if [ -n "${CLUSTER_SEALED:-}" ]; then
+    say "other administrators are a warning that does not name them"
+    sed -i 's/^administrators = admin/&, carol/' "$CLUSTER_DIR/node2.ini"
+    cluster_start 2 3
+    answers 1 /health 200 '^warning settings_differ: \[security\] administrators differs between nodes'
+    if grep carol "$CLUSTER_DIR/said"; then die "a secure cluster shows an identity"; fi
+else
+    say "a node whose status port is taken says so, and runs"
+    sed -i "s/^listen = .*/listen = $(status_address 1)/" "$CLUSTER_DIR/node2.ini"
+    cluster_start 2 3
+    answers 1 /health 200 '^ok'
+    eventually "the message" grep -q 'error .*without its status port: cannot listen on TCP' "$CLUSTER_DIR/node2.log"
+fi
+cluster_test_end
