@@ -222,8 +222,7 @@ static json_t *findings_json(const struct findings *findings, const struct statu
 
 // ---------------------------------------------------------------- the verb
 
-static int show_status(struct survey *survey, const struct status *status,
-                       enum exit_status reached) {
+static int show_status(struct survey *survey, const struct status *status) {
     bool json = output_manner.format == OUTPUT_JSON, table = output_manner.format == OUTPUT_TABLE;
     bool brief = status->check && output_manner.format == OUTPUT_SIMPLE;
     struct findings findings = {.strict = status->strict};
@@ -231,11 +230,12 @@ static int show_status(struct survey *survey, const struct status *status,
     for (uint32_t i = 0; json && i < HEALTH_SEVERITIES; i++)
         if (!(findings.lists[i] = json_array())) output_no_memory();
     if (!json && !brief) print_nodes(survey, status, NULL); // the problems come below
+    enum exit_status reached = fanout_reached(survey->cli, &survey->fanouts);
     if (reached == EXIT_DONE) verdict = health_judge(&survey->cluster, add_finding, &findings);
     bool healthy = reached == EXIT_DONE && verdict.counts[HEALTH_PROBLEM] == 0 &&
                    !(status->strict && verdict.counts[HEALTH_WARNING] != 0);
     if (table && healthy) tell_if_open(survey->fanouts.list);
-    if (!json && !status->check && !status->cluster && (table || isatty(STDOUT_FILENO)))
+    if (healthy && !json && !status->check && !status->cluster && (table || isatty(STDOUT_FILENO)))
         tell_of_other_members(survey->fanouts.list);
     if (json) print_nodes(survey, status, findings_json(&findings, status, healthy));
     if (brief && healthy) (void)puts("The cluster is healthy.");
@@ -256,7 +256,7 @@ static int run_status(struct cli *cli, struct args *args) {
     if (exit_status == EXIT_DONE) {
         if (status.check) survey_check(&survey);
         if (!status.check && status.cluster) survey_members(&survey);
-        exit_status = show_status(&survey, &status, fanout_reached(cli, &survey.fanouts));
+        exit_status = show_status(&survey, &status);
     }
     survey_end(&survey);
     return exit_status;

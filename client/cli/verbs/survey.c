@@ -45,13 +45,18 @@ static void on_traces(void *context, const struct conclave_result *result) {
 }
 
 // Only the nodes that have told their status are asked, so that a silent one costs time only once.
+static bool can_answer(const struct fanout_node *node, uint32_t operation) {
+    bool is_new = operation == CONCLAVE_OP_NODE_REPORT || operation == CONCLAVE_OP_NODE_WAITS;
+    return node_answered(node) && !(is_new && node->release.level_newest == 0); // release 0.1.0
+}
+
 static void ask_all(struct survey *survey, struct conclave_request request, conclave_done_fn done) {
     for (uint32_t g = 0; g < survey->fanouts.count; g++) {
         struct fanout *fanout = &survey->fanouts.list[g];
         for (uint32_t i = 0; i < fanout->count; i++) {
             struct fanout_node *node = survey->answers[g][i].from = &fanout->nodes[i];
             node->open =
-                node_answered(node) &&
+                can_answer(node, request.operation) &&
                 conclave_call(node->handle, &request, done, &survey->answers[g][i]) == CONCLAVE_OK;
         }
     }
@@ -215,8 +220,9 @@ static void ask_for_settings(struct survey *survey) {
 void survey_check(struct survey *survey) {
     find_members(survey, true);
     set_due(survey);
-    for (uint32_t ms = 0; ms < CATCH_UP_MS && any_node_lags(survey); ms += ASK_EVERY_MS) {
-        if (ms > 0) (void)usleep(ASK_EVERY_MS * 1000);
+    uint64_t until_ms = loop_now_ms() + CATCH_UP_MS;
+    for (bool first = true; loop_now_ms() < until_ms && any_node_lags(survey); first = false) {
+        if (!first) (void)usleep(ASK_EVERY_MS * 1000);
         ask_for_status_again(survey, false);
         survey_reports(survey);
     }
