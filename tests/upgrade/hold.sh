@@ -86,6 +86,12 @@ lead 1
 level_stays
 nodes_show '.holds == (.node == 3)' || die "the wrong nodes hold: $(conclave upgrade status)"
 
+say "the only node that holds goes back so quickly that its last answer still counts"
+cluster_kill 3
+old_start 3
+level_stays
+replace_node 3 new
+
 say "the upgrade is confirmed"
 expect 0 conclave upgrade confirm
 eventually "the new feature level" nodes_show '.level == .supports and (.holds | not)'

@@ -235,13 +235,16 @@ void membership_on_hello(struct membership *membership, const struct wire_hello 
     }
     if (foreign || peer == NULL || asks_another_node(membership, hello)) return;
     check_for_loss(membership, hello);
-    peer->roll.holds = hello->holds != 0;
+    // Only an answer ends a hold, because only an answer replaces the level that the node has allowed. It may
+    // have returned to the older release.
+    peer->roll.holds |= hello->holds != 0;
     // The node has data now, so its earlier answer must not allow a first start.
     if (roll_call_own_disk(membership) != WIRE_DISK_WHOLE && hello->last_index > 0 &&
         peer->roll.said.last_index == 0)
         peer->roll.heard_ns = 0;
     if (!answer || hello->nonce != peer->roll.nonce) return;
     peer->roll.said = *hello;
+    peer->roll.holds = hello->holds != 0;
     peer->roll.heard_ns = membership->core->now_ns;
     membership->roll_call.due_ns = 0; // this may have been the last missing answer
 }
