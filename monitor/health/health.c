@@ -37,10 +37,14 @@ bool health_stops_node(const struct health_finding *finding, uint16_t id) {
 
 // ---------------------------------------------------------------- findings
 
-bool judge_has_explained(const struct judge *judge, uint16_t node) {
-    for (uint32_t i = 0; i < judge->explained_count; i++)
-        if (judge->explained[i] == node) return true;
+bool node_set_has(const struct node_set *set, uint16_t id) {
+    for (uint32_t i = 0; i < set->count; i++)
+        if (set->ids[i] == id) return true;
     return false;
+}
+
+bool judge_has_explained(const struct judge *judge, uint16_t node) {
+    return node_set_has(&judge->explained, node);
 }
 
 __attribute__((format(printf, 3, 0))) static void
@@ -52,7 +56,7 @@ pass_on(struct judge *judge, struct health_finding *finding, const char *format,
     (void)vsnprintf(finding->sentence + length, sizeof finding->sentence - length, format, list);
     if (kinds[finding->kind].effect == STOPS && finding->node != 0 &&
         !judge_has_explained(judge, finding->node))
-        judge->explained[judge->explained_count++] = finding->node;
+        judge->explained.ids[judge->explained.count++] = finding->node;
     judge->verdict.counts[finding->severity]++;
     judge->sink(judge->context, finding);
 }
@@ -86,6 +90,7 @@ static void judge_group(struct judge *judge) {
     judge_disks(judge);
     if (!judge->cluster->thorough) return;
     judge_progress(judge);
+    if (judge->group != judge->cluster->groups) judge_further_silence(judge);
     judge_tables(judge);
 }
 
@@ -102,6 +107,7 @@ static void judge_whole_nodes(struct judge *judge) {
     }
     judge_links(judge);
     judge->whole_nodes = false;
+    judge->explained_first = judge->explained;
 }
 
 struct health_verdict health_judge(const struct health_cluster *cluster, health_sink sink,
@@ -117,7 +123,7 @@ struct health_verdict health_judge(const struct health_cluster *cluster, health_
         return judge.verdict;
     }
     for (; judge.group < cluster->groups + cluster->count; judge.group++) {
-        judge.explained_count = 0;
+        judge.explained.count = 0;
         judge_group(&judge);
         if (judge.group == cluster->groups) judge_whole_nodes(&judge);
     }

@@ -5,6 +5,12 @@
 
 #include "health.h"
 
+struct node_set {
+    uint16_t ids[2 * HEALTH_NODES_MAX];
+    uint32_t count;
+};
+bool node_set_has(const struct node_set *set, uint16_t id);
+
 struct judge {
     const struct health_cluster *cluster;
     const struct health_group *group;
@@ -13,8 +19,8 @@ struct judge {
     void *context;
     struct health_verdict verdict;
     // Nodes of this group with a finding that stops them. It is the cause, so they get no second one.
-    uint16_t explained[2 * HEALTH_NODES_MAX];
-    uint32_t explained_count;
+    struct node_set explained;
+    struct node_set explained_first; // the same for the first group, when it has been judged
 };
 
 #define EACH_NODE(group, node)                                                                     \
@@ -37,6 +43,7 @@ void judge_waiting(struct judge *judge);
 void judge_leader(struct judge *judge);
 void judge_progress(struct judge *judge);
 void judge_silence(struct judge *judge);
+void judge_further_silence(struct judge *judge); // in the groups after the first
 void judge_handshakes(struct judge *judge);
 void judge_settings(struct judge *judge);
 void judge_disks(struct judge *judge);

@@ -197,6 +197,22 @@ static void count_members(struct judge *judge) {
                    judge->group->count, voters);
 }
 
+// Each group has its own port, which a firewall can block.
+void judge_further_silence(struct judge *judge) {
+    const struct wire_members *members = &judge->group->members;
+    for (const struct wire_member *m = members->list; m < members->list + members->count; m++) {
+        const struct wire_follower *seen = health_follower(judge->group, m->id);
+        if (seen == NULL || seen->progress.state != WIRE_PROGRESS_SILENT ||
+            m->goal == WIRE_GOAL_GONE || judge_has_explained(judge, m->id) ||
+            node_set_has(&judge->explained_first, m->id))
+            continue;
+        judge_find(judge, HEALTH_DOWN, m->id,
+                   "Node %u does not answer this group's leader: check that no firewall blocks the "
+                   "group's UDP port.",
+                   m->id);
+    }
+}
+
 void judge_silence(struct judge *judge) {
     const struct wire_members *members = &judge->group->members;
     EACH_NODE(judge->group, node) {

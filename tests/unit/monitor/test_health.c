@@ -16,11 +16,14 @@
 
 static struct picture picture; // as node 2 has it. Node 1 leads
 
+static uint32_t groups;
+
 static struct member_report *member(uint16_t id) {
     return &picture.reports[0].list[id == 2 ? 0 : id == 1 ? 1 : 2];
 }
 
 static int set_up(void **state) {
+    groups = 1;
     picture.reports[0] = (struct member_reports){.made_ns = NOW_NS, .count = 3, .due = 90};
     struct wire_members table = {.version = 1, .count = 3};
     for (uint16_t i = 0; i < 3; i++)
@@ -53,7 +56,7 @@ static void add_name(void *names, const struct health_finding *finding) {
 static void expect_at(uint64_t now_ns, const char *findings, bool ready) {
     char names[400] = "";
     struct readiness readiness = {.node = 2};
-    picture_draw(&picture, 1, now_ns, WALL_S);
+    picture_draw(&picture, groups, now_ns, WALL_S);
     health_judge(&picture.cluster, add_name, names);
     health_judge(&picture.cluster, readiness_note, &readiness);
     assert_string_equal(names, findings);
@@ -72,6 +75,14 @@ static void a_node_that_stops_reporting_is_stalled(void **state) {
 static void the_leader_decides_who_is_down(void **state) {
     member(3)->heard_ns = member(3)->reported_ns = NOW_NS - REPORTS_FRESH_NS;
     expect_findings("note unchecked 3;", true);
+    member(1)->report.followers[2].progress.state = WIRE_PROGRESS_SILENT;
+    expect_findings("problem down 3;", true);
+}
+
+static void a_node_can_be_down_in_one_group(void **state) {
+    picture.reports[groups++] = picture.reports[0];
+    picture.reports[1].list[1].report.followers[2].progress.state = WIRE_PROGRESS_SILENT;
+    expect_findings("problem down 3;", true);
     member(1)->report.followers[2].progress.state = WIRE_PROGRESS_SILENT;
     expect_findings("problem down 3;", true);
 }
@@ -144,6 +155,7 @@ SUITE(monitor_health) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(a_node_that_stops_reporting_is_stalled, set_up),
         cmocka_unit_test_setup(the_leader_decides_who_is_down, set_up),
+        cmocka_unit_test_setup(a_node_can_be_down_in_one_group, set_up),
         cmocka_unit_test_setup(only_its_own_lag_makes_a_node_unready, set_up),
         cmocka_unit_test_setup(a_cause_hides_its_effects, set_up),
         cmocka_unit_test_setup(contradictions_stop_all_nodes, set_up),
