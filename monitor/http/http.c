@@ -90,7 +90,8 @@ static void on_connection(void *context, struct MHD_Connection *from, void **own
     }
 }
 
-// Returns the time until the next deadline, for poll().
+// Returns the time until the next deadline, for poll(). It is never unlimited: after a lack of descriptors, the
+// library listens again only in a later run.
 static int end_late_connections(struct http_server *server) {
     uint64_t now_ns = clock_ns(CLOCK_MONOTONIC);
     uint32_t count;
@@ -99,7 +100,7 @@ static int end_late_connections(struct http_server *server) {
         if (now_ns < end_ns) return (int)((end_ns - now_ns) / MS_NS + 1);
         end_connection(server, oldest, HTTP_COUNT_TIMEOUTS);
     }
-    return -1;
+    return 1000;
 }
 
 // ---------------------------------------------------------------- requests

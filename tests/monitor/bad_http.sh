@@ -13,4 +13,14 @@ while kill -0 $clients 2> /dev/null; do
 done
 wait $clients
 for name in refused unanswered evicted timeouts; do answers "$leader" /metrics 200 "^conclave_http_${name}_total [1-9]"; done
+
+say "the port recovers from a lack of descriptors"
+pid=${CLUSTER_PID[$leader]}
+limit=$(prlimit --pid "$pid" --nofile --output SOFT --noheadings)
+prlimit --pid "$pid" --nofile=$(($(find "/proc/$pid/fd" -mindepth 1 | wc -l) + 3)):
+python3 -c 'import socket, sys, time
+connections = [socket.create_connection(sys.argv[1].split(":")) for _ in range(8)]
+time.sleep(0.5)' "$(status_address "$leader")"
+prlimit --pid "$pid" --nofile=$((limit)):
+answers "$leader" /livez 200 '^ok'
 cluster_test_end
