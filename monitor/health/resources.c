@@ -48,9 +48,9 @@ const char *health_table_name(enum wire_fill_table table) {
 }
 
 static void judge_table(struct judge *judge, const struct health_node *node,
-                        enum wire_fill_table table) {
+                        enum wire_fill_table table, uint32_t refusing_tables) {
     const struct wire_fill fill = node->report.fills[table];
-    bool refusing = node->report.refusing >> table & 1, own = table == WIRE_FILL_WATCHES;
+    bool refusing = refusing_tables >> table & 1, own = table == WIRE_FILL_WATCHES;
     bool full = refusing || fill.used >= fill.limit;
     if (fill.limit == 0 || fill.used * 100ull < fill.limit * (uint64_t)NEARLY_FULL_PERCENT ||
         (tables[table].recycles && !refusing))
@@ -68,14 +68,16 @@ static void judge_table(struct judge *judge, const struct health_node *node,
 
 void judge_tables(struct judge *judge) {
     const struct health_node *newest = NULL;
+    uint32_t refusing = 0; // only the node that led knows it
     EACH_NODE(judge->group, node) {
         if (node->answer != HEALTH_REPORT) continue;
-        judge_table(judge, node, WIRE_FILL_WATCHES);
+        judge_table(judge, node, WIRE_FILL_WATCHES, node->report.refusing);
+        refusing |= node->report.refusing;
         if (newest == NULL || node->report.status.applied > newest->report.status.applied)
             newest = node;
     }
     for (uint32_t table = 0; newest != NULL && table < WIRE_FILL_WATCHES; table++)
-        judge_table(judge, newest, table);
+        judge_table(judge, newest, table, refusing);
     if (newest == NULL && group_is_led(judge->group))
         judge_find(judge, HEALTH_UNCHECKED, 0,
                    "How full the tables are was not checked: the nodes run release 0.1.0, or do "

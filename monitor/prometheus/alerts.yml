@@ -60,9 +60,11 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "Writes at {{ $labels.instance }} take more than 100 ms (p99)"}
       - alert: ConclaveTableFull
-        expr: max without (instance) (conclave_findings{kind="table_full"}) > 0
+        expr: >-
+          max without (instance) (conclave_findings{kind="table_full"}) > 0 or on (job)
+          max without (instance) (increase(conclave_node_table_full_total[5m])) > 0
         labels: {severity: critical}
-        annotations: {summary: "A table is full"}
+        annotations: {summary: "A table is full, or was in the last five minutes"}
       - alert: ConclaveTableNearlyFull
         expr: max without (instance) (conclave_findings{kind="table_nearly_full"}) > 0
         for: 5m

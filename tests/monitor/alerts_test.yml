@@ -173,3 +173,10 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 25h
         exp_samples: [{labels: '{alertname="ConclaveUpgradeUnfinished"}', value: 1}]
+  - interval: 1m # a table that was full only between two scrapes
+    input_series:
+      - {series: 'conclave_node_table_full_total{instance="a"}', values: 0x17 9x10}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveTableFull"}', value: 1}]

@@ -49,6 +49,10 @@ put_values 101 > /dev/null 2>&1 || true
 fires ConclaveTableFull
 jq -r '.panels[].targets[].expr' monitor/grafana/dashboard.json | sed 's/[$]job/conclave/g; s/[$]__rate_interval/1m/g' |
     while read -r expression; do finds "$expression"; done
+cluster_stop 3
+cluster_start 3
+wait_caught_up 3
+[ "$(counter 3 node.table_full)" = 0 ] || die "after a restart, old refusals count as new"
 cluster_kill 3
 fires ConclaveMemberDown 'member="3"'
 fires ConclaveNodeUnreachable

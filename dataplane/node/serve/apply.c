@@ -118,7 +118,9 @@ uint32_t service_apply(struct service *service, bool output_waits) {
         if (reply.duplicate) core_count(service->core, CONSENSUS_COUNT_DUPLICATES, 1);
         uint64_t endpoint = proposer_of(&service->proposals, next, entry.term);
         if (audit_may_concern(&reply)) {
-            if (reply.status == WIRE_FULL) service_note_full(service, reply.detail);
+            // Not for old entries, which a node executes again after its start.
+            if (reply.status == WIRE_FULL && endpoint != 0)
+                service_note_full(service, reply.detail);
             if (reply.op == WIRE_OP_ACCESS_CHANGE) service->access_index = next;
             if (endpoint != 0) service_excuse_old_stamp(service, entry.data, &reply);
             audit_entry(service->audit, next, endpoint, entry.data, &reply);

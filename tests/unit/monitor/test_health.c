@@ -118,7 +118,7 @@ static void tables_warn_before_they_refuse(void **state) {
     expect_findings("", true);
     newest->fills[WIRE_FILL_KEYS].used = 90;
     expect_findings("warning table_nearly_full 0;", true);
-    newest->refusing = 1u << WIRE_FILL_SESSIONS;
+    member(3)->report.refusing = 1u << WIRE_FILL_SESSIONS;
     member(3)->report.fills[WIRE_FILL_WATCHES] = (struct wire_fill){100, 100};
     expect_findings("problem table_full 3;problem table_full 0;warning table_nearly_full 0;", true);
 }
