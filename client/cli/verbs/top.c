@@ -153,7 +153,7 @@ const struct verb verb_top = {
         "  ACK-99   p99 of the time until the node confirms a new entry\n"
         "  DISK-99  p99 of the time until an entry is on its disk\n"
         "  STEP     the steps of a write in the leader: see conclave trace --help\n"
-        "With -w json, it prints one line a second. In a secure cluster, times and waits need the "
+        "With -w json, it prints one line a second. In a secure cluster, the waits need the "
         "permission 'monitor'. The exit status does not tell whether the cluster is healthy.",
     .example = "  $ conclave top\n"
                "  $ conclave top --once -w json | jq '.groups[0].pace.p99_ns'\n",
