@@ -7,8 +7,8 @@
 
 #include "base.h"
 #include "handle.h"
-#include "operations.h"
 #include "node_report.h"
+#include "operations.h"
 #include "wire.h"
 
 #define ROOM_RECORDS(type) (WIRE_ANSWER_MAX / sizeof(type))

@@ -6,11 +6,12 @@
 #include <microhttpd.h>
 #include <stdbool.h>
 
-#define HTTP_LIBRARY_CALLS(X)                                                                      \
-    X(start_daemon)                                                                                \
-    X(stop_daemon) X(get_daemon_info) X(get_timeout) X(run) X(get_connection_info)                 \
-        X(lookup_connection_value) X(create_response_from_buffer) X(add_response_header)           \
-            X(queue_response) X(destroy_response)
+// clang-format off
+#define HTTP_LIBRARY_CALLS(X) \
+    X(start_daemon) X(stop_daemon) X(get_daemon_info) X(get_timeout) X(run) X(get_connection_info) \
+    X(lookup_connection_value) X(create_response_from_buffer) X(add_response_header) \
+    X(queue_response) X(destroy_response)
+// clang-format on
 
 struct http_library {
 #define HTTP_LIBRARY_FIELD(name) typeof(MHD_##name) *name;

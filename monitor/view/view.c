@@ -104,7 +104,7 @@ static int compare_ids(const void *a, const void *b) {
 }
 
 static json_t *nodes_json(const struct health_group *group) {
-    const struct health_node *sorted[HEALTH_NODES_MAX];
+    const struct health_node *sorted[HEALTH_NODES_MAX] = {0};
     json_t *list = json_array();
     for (uint32_t i = 0; i < group->count; i++) sorted[i] = &group->nodes[i];
     qsort(sorted, group->count, sizeof *sorted, compare_ids);

@@ -28,6 +28,7 @@ scrape_configs:
 YAML
 prometheus --config.file "$CLUSTER_DIR/prometheus.yml" --storage.tsdb.path "$CLUSTER_DIR/series" \
     --web.listen-address "$(status_address 0)" > "$CLUSTER_DIR/prometheus.log" 2>&1 &
+# shellcheck disable=SC2034 # the test ends it with the nodes
 CLUSTER_PID[0]=$!
 query() { fetch 0 /api/v1/query --data-urlencode "query=$1" | tee "$CLUSTER_DIR/said"; }
 has_result() { query "$1" | jq -e '.data.result | length > 0' > /dev/null 2>&1; }

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "values.h"
+#include "cli.h"
 
 #define RED    "1;31"
 #define YELLOW "33"

@@ -35,7 +35,7 @@ static void send_part(struct reports *reports, const struct peer *peer, uint32_t
 // The report comes last, so that whoever has it has the texts too.
 static void answer_question(struct reports *reports, const struct peer *peer) {
     struct wire_report report;
-    char links[PORT_LINKS_TEXT_MAX];
+    char links[PORT_LINKS_TEXT_MAX] = "";
     const char *settings = own_settings(reports);
     service_report(reports->service, &report);
     send_part(reports, peer, WIRE_REPORT_SETTINGS, settings, (uint32_t)strlen(settings));
