@@ -3,7 +3,8 @@
 #   dataplane -> storage -> consensus -> wire; dataplane -> security -> wire
 #   dataplane -> monitor -> wire; client -> monitor, security, wire, include; client/dpdk -> port
 project('conclave', 'c',
-  version: '0.2.0', # the only source of the release's number; see docs/versions.md
+  # The only source of the release's number: see docs/versions.md. Scripts read the next line.
+  version: '0.2.0',
   meson_version: '>= 1.0.0',
   default_options: [
     'c_std=gnu17', 'cpp_std=gnu++17',
