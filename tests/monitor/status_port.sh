@@ -27,6 +27,7 @@ else
     fetch 2 /status.json -H 'Host: example.org' | jq -e '[.groups[].waits[].name] == [null]' > /dev/null
 fi
 top_says ' 1  {a}hush$'
+in_net python3 tests/monitor/top_terminal.py "$BIN/client/conclave"
 
 say "the leader measures writes and each follower, and verbs find all members from one endpoint"
 times_followers() { conclave trace --count 1500 -e "$(endpoint "$(a_follower)")" -w json | jq -e '.followers | length == 2' > /dev/null; }
