@@ -4,6 +4,7 @@
 #include "judge.h"
 
 #define BEHIND_ADVICE "If that lasts, check its disk and its network."
+#define STUCK_MS      5000u
 
 // ---------------------------------------------------------------- contradictions
 
@@ -123,6 +124,12 @@ void judge_leader(struct judge *judge) {
 
 void judge_progress(struct judge *judge) {
     const struct health_group *group = judge->group;
+    const struct health_node *leader = health_leader(group);
+    if (leader != NULL && leader->report.uncommitted_ms >= STUCK_MS)
+        judge_find(judge, HEALTH_WRITES_STUCK, 0,
+                   "Node %u leads, but a write has been waiting for %u s: most nodes cannot store "
+                   "it. Check their disks.",
+                   leader->id, leader->report.uncommitted_ms / 1000);
     EACH_NODE(group, node) {
         const struct wire_status *status = &node->report.status;
         if (!group_is_led(group) || !health_lags(node, group->due) ||

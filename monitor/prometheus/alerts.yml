@@ -15,6 +15,11 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }} knows no leader"}
+      - alert: ConclaveWritesStuck
+        expr: max without (instance) (conclave_findings{kind="writes_stuck"}) > 0
+        for: 15s
+        labels: {severity: critical}
+        annotations: {summary: "The cluster has a leader, but commits no write"}
       - alert: ConclaveMemberDown
         expr: max without (instance) (conclave_findings{kind="down"}) > 0
         for: 1m

@@ -54,7 +54,7 @@ struct wire_report {
     struct wire_release release;
     uint64_t state_bytes;
     uint32_t refusing; // a bit for each wire_fill_table that has had no room in the last minute
-    uint32_t reserved;
+    uint32_t uncommitted_ms; // leader: the age of its oldest entry that is not committed
     struct wire_fill fills[WIRE_FILLS];
     struct wire_pace pace;
     struct wire_members members;                      // version 0: without addresses

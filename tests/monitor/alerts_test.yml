@@ -180,3 +180,10 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 20m
         exp_samples: [{labels: '{alertname="ConclaveTableFull"}', value: 1}]
+  - interval: 1m # disks that hang
+    input_series:
+      - {series: 'conclave_findings{instance="a",kind="writes_stuck"}', values: 1x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveWritesStuck"}', value: 1}]

@@ -105,6 +105,14 @@ static void report_followers(const struct service *service, struct wire_report *
     }
 }
 
+static uint32_t uncommitted_ms(const struct service *service) {
+    const struct raft *raft = service->raft;
+    if (raft_commit(raft) == raft_last(raft)) return 0;
+    uint64_t now_ns = raft_time(raft, service->core->now_ns);
+    uint64_t since_ns = min_u64(raft_entry_at(raft, raft_commit(raft) + 1).time_ns, now_ns);
+    return (uint32_t)min_u64((now_ns - since_ns) / MS_NS, UINT32_MAX);
+}
+
 void service_report(struct service *service, struct wire_report *report) {
     const struct core *core = service->core;
     uint64_t began_ns = max_u64(service->reporting.window.began_ns, core->started_ns);
@@ -119,5 +127,7 @@ void service_report(struct service *service, struct wire_report *report) {
     service_status(service, &report->status);
     membership_health(service->membership, &report->health);
     report_tables(service, report);
-    if (report->status.role == WIRE_ROLE_LEADER) report_followers(service, report);
+    if (report->status.role != WIRE_ROLE_LEADER) return;
+    report->uncommitted_ms = uncommitted_ms(service);
+    report_followers(service, report);
 }

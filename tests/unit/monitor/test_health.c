@@ -139,6 +139,13 @@ static void the_odd_node_has_the_other_setting(void **state) {
     expect_findings("problem settings_differ 2;note level_held 0;", true);
 }
 
+static void a_leader_that_cannot_commit_is_a_problem(void **state) {
+    member(1)->report.uncommitted_ms = 4999;
+    expect_findings("", true);
+    member(1)->report.uncommitted_ms = 5000;
+    expect_findings("problem writes_stuck 0;", false);
+}
+
 static void expect_text(const char *bytes, const char *shown) {
     json_t *text = view_text(bytes, strlen(bytes));
     assert_string_equal(json_string_value(text), shown);
@@ -162,6 +169,7 @@ SUITE(monitor_health) {
         cmocka_unit_test_setup(tables_warn_before_they_refuse, set_up),
         cmocka_unit_test_setup(a_certificate_is_a_problem_in_its_last_hour, set_up),
         cmocka_unit_test_setup(the_odd_node_has_the_other_setting, set_up),
+        cmocka_unit_test_setup(a_leader_that_cannot_commit_is_a_problem, set_up),
         cmocka_unit_test_setup(names_cannot_control_a_terminal, set_up),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
