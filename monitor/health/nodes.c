@@ -232,6 +232,10 @@ void judge_silence(struct judge *judge) {
                 "%s does not answer: check that the node runs, and that no firewall blocks UDP.",
                 node->endpoint);
     }
+    // Nobody talks to a removed node, so its status port knows nothing about the others.
+    if (!group_is_led(judge->group) &&
+        judge->group->nodes[0].report.health.wait == WIRE_WAIT_REMOVED)
+        return;
     for (const struct wire_member *m = members->list; m < members->list + members->count; m++)
         if (m->goal != WIRE_GOAL_GONE && !judge_has_explained(judge, m->id))
             judge_member(judge, m->id);

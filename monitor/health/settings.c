@@ -63,7 +63,8 @@ void judge_settings(struct judge *judge) {
     bool denied = false;
     EACH_NODE(judge->group, node) {
         denied |= node->denies_settings;
-        if (node->settings != NULL) compare_settings(judge, node, usual);
+        if (node->settings != NULL && node->report.health.wait != WIRE_WAIT_REMOVED)
+            compare_settings(judge, node, usual);
     }
     if (denied)
         judge_find(judge, HEALTH_UNCHECKED, 0,

@@ -11,7 +11,7 @@ groups:
         labels: {severity: critical}
         annotations: {summary: "The status port of {{ $labels.instance }} does not answer"}
       - alert: ConclaveNoLeader
-        expr: conclave_has_leader == 0
+        expr: conclave_has_leader == 0 unless on (job, instance) conclave_findings{kind="removed"}
         for: 30s
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }} knows no leader"}
@@ -21,7 +21,9 @@ groups:
         labels: {severity: critical}
         annotations: {summary: "The cluster has a leader, but commits no write"}
       - alert: ConclaveMemberDown
-        expr: max without (instance) (conclave_findings{kind="down"}) > 0
+        # A node that is cut off or removed has no leader, and takes all others to be down.
+        expr: >-
+          max without (instance) (conclave_findings{kind="down"} unless on (job, instance) conclave_has_leader == 0) > 0
         for: 1m
         labels: {severity: critical}
         annotations: {summary: "Node {{ $labels.member }} does not answer"}

@@ -187,3 +187,12 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 20m
         exp_samples: [{labels: '{alertname="ConclaveWritesStuck"}', value: 1}]
+  - interval: 1m # a removed node that still runs
+    input_series:
+      - {series: 'conclave_findings{instance="a",kind="removed",member="4"}', values: 1x30}
+      - {series: 'conclave_findings{instance="a",kind="down",member="1"}', values: 1x30}
+      - {series: 'conclave_has_leader{instance="a"}', values: 0x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveMemberDoesNotVote"}', value: 1}]

@@ -146,6 +146,14 @@ static void a_leader_that_cannot_commit_is_a_problem(void **state) {
     expect_findings("problem writes_stuck 0;", false);
 }
 
+static void a_removed_node_blames_nobody(void **state) {
+    member(1)->heard_ns = member(1)->reported_ns = member(3)->heard_ns = member(3)->reported_ns = 0;
+    member(2)->report.status.leader = 0;
+    expect_findings("problem no_leader 0;problem down 1;problem down 3;", false);
+    member(2)->report.health.wait = WIRE_WAIT_REMOVED;
+    expect_findings("problem removed 2;problem no_leader 0;", false);
+}
+
 static void expect_text(const char *bytes, const char *shown) {
     json_t *text = view_text(bytes, strlen(bytes));
     assert_string_equal(json_string_value(text), shown);
@@ -170,6 +178,7 @@ SUITE(monitor_health) {
         cmocka_unit_test_setup(a_certificate_is_a_problem_in_its_last_hour, set_up),
         cmocka_unit_test_setup(the_odd_node_has_the_other_setting, set_up),
         cmocka_unit_test_setup(a_leader_that_cannot_commit_is_a_problem, set_up),
+        cmocka_unit_test_setup(a_removed_node_blames_nobody, set_up),
         cmocka_unit_test_setup(names_cannot_control_a_terminal, set_up),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
