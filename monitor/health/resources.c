@@ -143,7 +143,7 @@ static void judge_certificate(struct judge *judge, const struct health_node *nod
         (void)strftime(date, sizeof date, "%Y-%m-%d %H:%M UTC", &parts);
     uint64_t life_s = end_s - min_u64(certificate->begin_s, end_s);
     judge_find_as(judge, left_s <= min_u64(HOUR_S, life_s / 10) ? HEALTH_PROBLEM : HEALTH_WARNING,
-                  HEALTH_CERTIFICATE_ENDS, node->id,
+                  left_s == 0 ? HEALTH_CERTIFICATE_ENDED : HEALTH_CERTIFICATE_ENDS, node->id,
                   "The certificate of node %u %s at %s: make a new one with 'conclave credentials "
                   "node %u', or replace the authority if that is what ends.",
                   node->id, left_s == 0 ? "has expired" : "expires", date, node->id);

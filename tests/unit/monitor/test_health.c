@@ -154,6 +154,11 @@ static void a_removed_node_blames_nobody(void **state) {
     expect_findings("problem removed 2;problem no_leader 0;", false);
 }
 
+static void an_ended_certificate_makes_its_node_unready(void **state) {
+    member(2)->report.certificate = (struct wire_certificate){WALL_S - DAY_S, WALL_S};
+    expect_findings("problem certificate_ends 2;", false);
+}
+
 static void expect_text(const char *bytes, const char *shown) {
     json_t *text = view_text(bytes, strlen(bytes));
     assert_string_equal(json_string_value(text), shown);
@@ -179,6 +184,7 @@ SUITE(monitor_health) {
         cmocka_unit_test_setup(the_odd_node_has_the_other_setting, set_up),
         cmocka_unit_test_setup(a_leader_that_cannot_commit_is_a_problem, set_up),
         cmocka_unit_test_setup(a_removed_node_blames_nobody, set_up),
+        cmocka_unit_test_setup(an_ended_certificate_makes_its_node_unready, set_up),
         cmocka_unit_test_setup(names_cannot_control_a_terminal, set_up),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
