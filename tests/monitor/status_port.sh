@@ -34,6 +34,7 @@ times_followers() { conclave trace --count 1500 -e "$(endpoint "$(a_follower)")"
 eventually "a trace with both followers" times_followers
 answers "$(a_leader)" /metrics 200 '^conclave_follower_confirm_seconds_count\{group="0",member="."\} [1-9]'
 answers "$(a_leader)" /metrics 200 '^conclave_write_seconds_count\{group="0"\} [1-9]'
+eventually "all releases" ends_with 0 "^$(endpoint 3) " conclave upgrade status -e "$(endpoint 1)"
 for verb in status counters; do
     eventually "$verb of all members" ends_with 0 "^$(endpoint 3) " conclave $verb --cluster -e "$(endpoint 1)"
     if conclave $verb -e "$(endpoint 1)" | grep "^$(endpoint 3) "; then die "$verb shows more than its endpoints"; fi

@@ -3,7 +3,7 @@
 
 #include "cli.h"
 #include "conclave/admin.h"
-#include "fanout.h"
+#include "survey.h"
 #include "verbs.h"
 
 // ---------------------------------------------------------------- status
@@ -44,16 +44,17 @@ static void print_nodes(const struct fanouts *fanouts) {
 }
 
 static int run_status(struct cli *cli, struct args *args) {
-    static struct fanouts fanouts; // too large for the stack
+    static struct survey survey;
     struct words words;
     int ends = cli_read(cli, args, NULL, &words);
     if (ends >= 0) return ends;
-    enum exit_status status = fanout_ask(cli, &fanouts, ask_for_status);
+    enum exit_status status = survey_begin(&survey, cli);
     if (status == EXIT_DONE) {
-        print_nodes(&fanouts);
-        status = fanout_reached(cli, &fanouts);
+        survey_members(&survey);
+        print_nodes(&survey.fanouts);
+        status = fanout_reached(cli, &survey.fanouts);
     }
-    fanout_close(&fanouts);
+    survey_end(&survey);
     return (int)status;
 }
 
