@@ -57,7 +57,7 @@ echo 100000 100000 > /sys/fs/cgroup/cpu.max
 echo 100000 | tee /sys/fs/cgroup/cpu/cpu.cfs_{quota,period}_us > /dev/null
 cp unpinned.ini $config
 start_again
-logs 1 'any cpu, sleep: port 0, .* wal 1$'
+logs 1 'any cpu, auto .sleep.: port 0, .* wal 1$'
 logs 1 'cpu quota  *1, so threads sleep'
 set_key 1 idle yield
 start_again

@@ -43,6 +43,11 @@ static uint64_t look_again(void *context) {
     return sim_clock(machine->sim, machine);
 }
 
+// Reports contain traces, so these must not depend on the real processor's counter.
+static uint64_t no_ticks(void) {
+    return 0;
+}
+
 void sim_boot(struct sim *sim, struct sim_machine *machine) {
     machine->sim = sim;
     struct node_options options = {
@@ -79,6 +84,7 @@ void sim_boot(struct sim *sim, struct sim_machine *machine) {
         .large_state_bytes = sim->options.seed % 3 == 2,
         .scrub_ns = sim->options.seed % 4 == 1 ? 300 * SIM_MS : 0,
         .monitored = sim->options.seed % 7 == 3,
+        .ticks = no_ticks,
         .scrub_step_ns = 5 * SIM_MS,
         .seed = sim_draw(sim, UINT32_MAX) + 1,
         .first_number = sim->options.seed % 4 == 0 ? 0 : SIM_FIRST_NUMBER,

@@ -98,7 +98,8 @@ static void no_operation_is_free_by_mistake(void **state) {
                                                  WIRE_OP_ACQUIRE_ALL,  WIRE_OP_TXN,
                                                  WIRE_OP_RANGE,        WIRE_OP_PLACES,
                                                  WIRE_OP_WATCH,        WIRE_OP_STATUS,
-                                                 WIRE_OP_MEMBERS,      WIRE_OP_LEASE_IDENTITIES};
+                                                 WIRE_OP_MEMBERS,      WIRE_OP_LEASE_IDENTITIES,
+                                                 WIRE_OP_REPORT};
     for (uint16_t op = 1; op < 128; op++) {
         bool listed = false;
         for (size_t i = 0; i < sizeof checked_elsewhere / sizeof *checked_elsewhere; i++)

@@ -22,8 +22,8 @@ static uint16_t denial_of(uint8_t permission, uint16_t op) {
     const struct ask identity = {WIRE_OP_ACCESS_CHANGE, WIRE_ACCESS_IDENTITY, .name = "cron",
                                  .value = roles, .value_length = sizeof roles};
     assert_int_equal(client_do(lab, &admin, identity).status, WIRE_OK);
-    command_build(&command,
-                  &(struct ask){op, .stamp = machine_find_identity(lab->machine, "cron", 4).stamp});
+    command_build(&command, &(struct ask){op});
+    command.request.head.flags = machine_find_identity(lab->machine, "cron", 4).stamp;
     uint16_t denial = machine_denial(lab->machine, &command.request);
     lab_close(lab);
     return denial;
