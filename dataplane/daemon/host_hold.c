@@ -27,9 +27,13 @@ void host_follow_hold(struct host *host, const struct host *first) {
 enum log_level host_report_hold(struct host *host, char text[HOST_REPORT_BYTES]) {
     const struct host_snapshot *now = &host->seen;
     bool holds = (now->release.flags & WIRE_RELEASE_HOLDS) != 0;
-    bool behind = now->status.leader == 0 || now->status.applied < now->status.commit;
-    if (holds == host->reported.holds || behind) return LEVEL_NONE;
+    bool behind = now->status.leader == 0 || now->status.commit == 0 ||
+                  now->status.applied < now->status.commit;
+    bool is_news =
+        holds != host->reported.holds || (holds && now->health.level != host->reported.held_level);
+    if (!is_news || behind) return LEVEL_NONE;
     host->reported.holds = holds;
+    host->reported.held_level = now->health.level;
     snprintf(text, HOST_REPORT_BYTES,
              holds ? "%s: holds the feature level at %u, because its data directory has the file "
                      "'" HOLD_FILE "'. To finish the upgrade: conclave upgrade confirm"

@@ -43,6 +43,7 @@ struct host_reported {
     bool any; // whether status is valid
     struct wire_status status;
     bool spare, disk_full, closed, holds;
+    uint32_t held_level;
     uint64_t damages;
     struct wire_members members;
     uint64_t compared;    // version of the members that the configuration was last compared with
