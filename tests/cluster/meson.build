@@ -39,7 +39,7 @@ endforeach
 # Disks, networks and new clusters. These do not depend on the port.
 foreach name, seconds : {'lost_disk': 11, 'first_start': 11, 'grown': 11, 'disks_full': 30, 'scrub': 6,
     'disk_space': 19, 'networks': 40, 'health': 16, 'mistakes': 4,
-    'owners': 4}
+    'owners': 4, 'removal_in_groups': 4}
   test(name, find_program(name + '.sh'), args: [meson.project_build_root(), 'udp'], depends: cluster_programs,
     suite: name == 'disk_space' ? ['cluster', 'full'] : 'cluster', timeout: cluster_timeout, priority: seconds)
 endforeach

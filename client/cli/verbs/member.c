@@ -196,7 +196,9 @@ static const char *change_waits_for(const struct listing *listing,
             if (old->id == change->old || old->successor == change->id)
                 waits = waits_for(members, old, text);
         }
-        if (members->version < listing->group[0].version) return "the other groups";
+        if (members->version < listing->group[0].version ||
+            members->count != listing->group[0].count)
+            return "the other groups";
         if (waits) return waits;
     }
     return NULL;
