@@ -305,10 +305,13 @@ static void warn_of_other_settings(const struct config *model, const struct conf
     config_shared_settings(config, ours, sizeof ours);
     const char *lines = PATH("%s\n", ours);
     // The first line lists the nodes.
-    for (char *rest = strchr(theirs, '\n'), *line; (line = strsep(&rest, "\n")) != NULL;)
-        if (*line && !strstr(lines, PATH("\n%s\n", line)))
-            output_error("warning", "Node %u has '%s'. Set the same in the new node.ini.",
-                         model->node.id, line);
+    for (char *rest = strchr(theirs, '\n'), *line; (line = strsep(&rest, "\n")) != NULL;) {
+        if (!*line || strstr(lines, PATH("\n%s\n", line))) continue;
+        int key = (int)strcspn(line, ":="); // the settings of [security] have a colon
+        output_error("warning", "Node %u has '%.*s%s%s'. Set the same in the new node.ini.",
+                     model->node.id, key, line, line[key] == ':' ? " =" : "=",
+                     line + key + (line[key] != 0));
+    }
 }
 
 static void print_node(const struct order *order, uint16_t id, const char *node) {
