@@ -20,7 +20,7 @@ run_commands '^./scripts/demo'
 ./scripts/test "$@"
 run_commands '^./scripts/setup' '^ninja'
 readme_blocks c > example.c
-run_commands '^ninja -C build installable' '^meson install' '^cc '
+run_commands '^ninja -C build installable' '^cc '
 
 # In a network of its own, because the ports are fixed.
 use_cluster() {
