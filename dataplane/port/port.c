@@ -60,7 +60,7 @@ uint32_t port_links_text(const struct port *port, char text[PORT_LINKS_TEXT_MAX]
     char *at = text;
     for (uint32_t i = 0; i < port->link_count; i++) {
         if (i > 0) *at++ = ',';
-        at = stpcpy(stpcpy(at, port->links[i].name), states[port->links[i].state]);
+        at = stpcpy(stpcpy(at, port->links[i].name), states[atomic_load(&port->links[i].state)]);
     }
     return (uint32_t)(at - text);
 }
