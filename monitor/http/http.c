@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base.h"
+#include "clocks.h"
 #include "library.h"
 #include "names.h"
 
@@ -37,12 +38,6 @@ struct http_server {
     struct connection connections[PLACES];
     uint64_t counters[HTTP_COUNTERS];
 };
-
-static uint64_t clock_ns(clockid_t clock) {
-    struct timespec now;
-    (void)clock_gettime(clock, &now);
-    return (uint64_t)now.tv_sec * SECOND_NS + (uint64_t)now.tv_nsec;
-}
 
 // ---------------------------------------------------------------- connections
 
@@ -70,8 +65,8 @@ static struct connection *add_connection(struct http_server *server, int socket)
     struct connection *oldest = find_oldest(server, &count), *place = server->connections;
     if (count >= HTTP_CONNECTIONS_MAX) end_connection(server, oldest, HTTP_COUNT_EVICTED);
     while (place->used) place++; // the library accepts no more than PLACES
-    *place =
-        (struct connection){.used = true, .socket = socket, .began_ns = clock_ns(CLOCK_MONOTONIC)};
+    *place = (struct connection){
+        .used = true, .socket = socket, .began_ns = clock_read_ns(CLOCK_MONOTONIC)};
     server->counters[HTTP_COUNT_CONNECTIONS]++;
     return place;
 }
@@ -93,7 +88,7 @@ static void on_connection(void *context, struct MHD_Connection *from, void **own
 // Returns the time until the next deadline, for poll(). It is never unlimited: after a lack of descriptors, the
 // library listens again only in a later run.
 static int end_late_connections(struct http_server *server) {
-    uint64_t now_ns = clock_ns(CLOCK_MONOTONIC);
+    uint64_t now_ns = clock_read_ns(CLOCK_MONOTONIC);
     uint32_t count;
     for (struct connection *oldest; (oldest = find_oldest(server, &count)) != NULL;) {
         uint64_t end_ns = oldest->began_ns + HTTP_DEADLINE_S * SECOND_NS;
@@ -166,7 +161,8 @@ struct cpu_budget {
 };
 
 static int pause_ms(struct cpu_budget *budget) {
-    uint64_t now_ns = clock_ns(CLOCK_MONOTONIC), used_ns = clock_ns(CLOCK_THREAD_CPUTIME_ID);
+    uint64_t now_ns = clock_read_ns(CLOCK_MONOTONIC),
+             used_ns = clock_read_ns(CLOCK_THREAD_CPUTIME_ID);
     uint64_t free_ns = now_ns + CPU_BURST_NS * CPU_SHARE;
     budget->paid_ns = max_u64(budget->paid_ns, now_ns) + (used_ns - budget->used_ns) * CPU_SHARE;
     budget->used_ns = used_ns;
