@@ -12,11 +12,12 @@ const struct health_node *health_leader(const struct health_group *group) {
     return leader;
 }
 
-bool group_is_led(const struct health_group *group) {
+const struct wire_status *health_find_led(const struct health_group *group) {
     EACH_NODE(group, node) {
-        if (health_has_answered(node) && node->report.status.leader != 0) return true;
+        if (health_has_answered(node) && node->report.status.leader != 0)
+            return &node->report.status;
     }
-    return false;
+    return NULL;
 }
 
 uint64_t health_highest_commit(const struct health_group *group) {

@@ -35,7 +35,6 @@ __attribute__((format(printf, 5, 6))) void judge_find_as(struct judge *judge,
                                                          enum health_kind kind, uint16_t node,
                                                          const char *format, ...);
 bool judge_has_explained(const struct judge *judge, uint16_t node);
-bool group_is_led(const struct health_group *group); // a node knows a leader
 
 // Each of these looks at judge->group.
 void judge_contradictions(struct judge *judge);

@@ -107,7 +107,7 @@ void judge_waiting(struct judge *judge) {
 // ---------------------------------------------------------------- the leader, and its followers
 
 void judge_leader(struct judge *judge) {
-    bool any = false, led = group_is_led(judge->group);
+    bool any = false, led = health_find_led(judge->group);
     EACH_NODE(judge->group, node) {
         any |= health_has_answered(node);
     }
@@ -132,7 +132,7 @@ void judge_progress(struct judge *judge) {
                    leader->id, leader->report.uncommitted_ms / 1000);
     EACH_NODE(group, node) {
         const struct wire_status *status = &node->report.status;
-        if (!group_is_led(group) || !health_lags(node, group->due) ||
+        if (!health_find_led(group) || !health_lags(node, group->due) ||
             judge_has_explained(judge, node->id))
             continue;
         if (status->leader == 0)
@@ -179,7 +179,7 @@ static void judge_member(struct judge *judge, uint16_t id) {
     else if (seen != NULL && seen->progress.state == WIRE_PROGRESS_CATCHES_UP)
         judge_find(judge, HEALTH_BEHIND, id, "Node %u (%s) is %u entries behind. " BEHIND_ADVICE,
                    id, endpoint, seen->progress.behind);
-    else if (node != NULL && answer == HEALTH_SILENT && !group_is_led(judge->group))
+    else if (node != NULL && answer == HEALTH_SILENT && !health_find_led(judge->group))
         judge_find(judge, HEALTH_DOWN, id,
                    "Node %u (%s) does not answer: check that it runs, and its network.", id,
                    endpoint);
@@ -233,7 +233,7 @@ void judge_silence(struct judge *judge) {
                 node->endpoint);
     }
     // Nobody talks to a removed node, so its status port knows nothing about the others.
-    if (!group_is_led(judge->group) &&
+    if (!health_find_led(judge->group) &&
         judge->group->nodes[0].report.health.wait == WIRE_WAIT_REMOVED)
         return;
     for (const struct wire_member *m = members->list; m < members->list + members->count; m++)

@@ -78,7 +78,7 @@ void judge_tables(struct judge *judge) {
     }
     for (uint32_t table = 0; newest != NULL && table < WIRE_FILL_WATCHES; table++)
         judge_table(judge, newest, table, refusing);
-    if (newest == NULL && group_is_led(judge->group))
+    if (newest == NULL && health_find_led(judge->group))
         judge_find(judge, HEALTH_UNCHECKED, 0,
                    "How full the tables are was not checked: the nodes run release 0.1.0, or do "
                    "not accept this identity.");

@@ -167,9 +167,8 @@ static json_t *waits_json(const struct waited_locks *waits, bool names) {
 
 static json_t *group_json(const struct health_group *group, bool names) {
     const struct health_node *leader = health_leader(group);
-    uint16_t leader_id = leader != NULL ? leader->id : 0;
-    for (uint32_t i = 0; i < group->count && leader_id == 0; i++)
-        leader_id = group->nodes[i].report.status.leader;
+    const struct wire_status *led = health_find_led(group);
+    uint16_t leader_id = leader != NULL ? leader->id : led != NULL ? led->leader : 0;
     return json_pack("{sI so so so so so so}", "group", (json_int_t)group->number, "leader",
                      unless_zero(leader_id), "level",
                      number_if(leader != NULL, leader != NULL ? leader->report.health.level : 0),

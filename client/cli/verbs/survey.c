@@ -146,12 +146,6 @@ void survey_end(struct survey *survey) {
 
 // ---------------------------------------------------------------- members
 
-static const struct wire_status *find_led(const struct health_group *group) {
-    for (const struct health_node *n = group->nodes; n < group->nodes + group->count; n++)
-        if (n->report.status.leader != 0) return &n->report.status;
-    return NULL;
-}
-
 // This also shows whether the leader answers reads.
 static void ask_leader_for_members(struct survey *survey) {
     enum conclave_status status = conclave_member_list(survey->cli->handle, &survey->listed);
@@ -174,7 +168,7 @@ static void find_members(struct survey *survey, bool must_ask_leader) {
     const struct health_group *group = survey->groups;
     survey->listed.count = 0;
     survey_reports(survey);
-    const struct wire_status *led = find_led(group);
+    const struct wire_status *led = health_find_led(group);
     if (led && (must_ask_leader || group->members.count == 0)) ask_leader_for_members(survey);
     const struct conclave_members members =
         survey->listed.count != 0 ? survey->listed : addresses_in(&group->members);
@@ -207,7 +201,7 @@ static bool any_node_lags(const struct survey *survey) {
     for (const struct health_group *g = survey->groups; g < survey->groups + survey->fanouts.count;
          g++)
         for (uint32_t i = 0; i < g->count; i++)
-            if (find_led(g) && health_lags(&g->nodes[i], g->due)) return true;
+            if (health_find_led(g) && health_lags(&g->nodes[i], g->due)) return true;
     return false;
 }
 
