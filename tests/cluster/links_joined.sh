@@ -26,13 +26,18 @@ cluster_start 1 2 3
 cluster_wait_leader
 sleep 2.5 # until the announcements of the start are over
 
-for cables in A B A; do
-    say "the cables $cables stop forwarding"
-    for i in 1 2 3; do in_net ip link set s$cables$i nomaster; done
+# Nodes notice at once only that the link which they use has stopped. If just the client uses it, that takes 5 s.
+# So the spare cables stay out until the others stop, and everybody uses the same ones.
+cables() { for i in 1 2 3; do in_net ip link set "s$1$i" "${@:2}"; done; }
+cables A nomaster
+expect 0 conclave put a 1 --timeout 30s
+for turn in B:A A:B; do
+    sleep 1 # a link makes one such announcement a second
+    say "the cables ${turn%:*} stop forwarding"
+    cables "${turn%:*}" nomaster
+    cables "${turn#*:}" master br0
     # A link counts as silent only after 4 s, and the kernel takes longer to ask again.
     expect 0 conclave put a 1 --timeout 3s
-    for i in 1 2 3; do in_net ip link set s$cables$i master br0; done
-    sleep 1
 done
 ! grep -q "another machine" "$CLUSTER_DIR"/node?.log || die "a node takes its other link for another machine"
 cluster_test_end
