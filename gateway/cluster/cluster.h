@@ -1,0 +1,39 @@
+// The gateway's connection to its cluster: handles of libconclave on the event loop, the mirror that they feed,
+// and the mirror's file.
+#ifndef CONCLAVE_GATEWAY_CLUSTER_H
+#define CONCLAVE_GATEWAY_CLUSTER_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "common/bytes.h"
+
+struct event_base;
+
+struct cluster_options { // must outlive the cluster
+    const char *endpoints;
+    const char *credentials; // the gateway's own. "": the cluster is open
+    uint64_t id;             // of the cluster; 0: that of the first node that answers
+    uint32_t timeout_ms;     // of one request
+    struct bytes prefix;     // the gateway mirrors and serves the keys that begin with this
+    const char *directory;   // for the mirror's file. NULL: there is none
+    uint64_t history_bytes;  // memory for old versions
+    // Called once, when the mirror is loaded. Open the listeners then.
+    void (*ready)(void *context);
+    // The gateway cannot work with this cluster. The text says why, and what to do.
+    void (*failed)(void *context, const char *text);
+    void *context;
+};
+
+struct cluster;
+
+// Begins to load the mirror, and logs its progress. NULL: `error` says what to do.
+struct cluster *cluster_open(struct event_base *loop, const struct cluster_options *options,
+                             char error[256]);
+// Sends the requests of this turn of the loop. Call it before the loop sleeps. It may run callbacks.
+void cluster_flush(struct cluster *cluster);
+// Ends all open requests, which runs their callbacks. Close the listeners first, and the services afterwards.
+void cluster_close(struct cluster *cluster);
+void cluster_free(struct cluster *cluster);
+
+#endif

@@ -1,0 +1,24 @@
+// etcd's API, served from the mirror and with commits. docs/compatibility.md is its contract.
+#ifndef CONCLAVE_GATEWAY_ETCD_H
+#define CONCLAVE_GATEWAY_ETCD_H
+
+#include "cluster/cluster.h"
+#include "serve/rpc.h"
+
+struct etcd_options { // must outlive the service
+    const char *name; // of this gateway, in the list of members
+    // The URLs of all gateways that clients may use, with commas between them. NULL: the one at which
+    // the client has reached this gateway.
+    const char *advertise;
+    uint32_t progress_ms; // between the notifications that a watch can ask for
+    uint32_t txn_ops;     // most operations in a branch of a transaction
+};
+
+struct etcd;
+
+struct etcd *etcd_create(struct event_base *loop, struct cluster *cluster,
+                         const struct etcd_options *options);
+const struct rpc_service *etcd_service(const struct etcd *etcd);
+void etcd_free(struct etcd *etcd);
+
+#endif

@@ -1,0 +1,115 @@
+// Calls that arrive as gRPC or as its JSON form, on one port. A service sees only messages.
+//
+// Everything runs on the thread of the event loop. No function here calls back into the service before it
+// returns, and none writes to a socket: the output of a turn of the loop leaves together at its end.
+//
+// The life of a call: admit() gets its headers. The service answers with rpc_admit() or rpc_finish(), at once
+// or later. After rpc_admit(), the method's handler gets each message. The service ends every call with
+// rpc_finish() or rpc_reply(), and must not use it afterwards. Until then the call stays valid, even if its
+// client is gone: what is sent is then dropped. A call whose client has gone, or has broken the protocol,
+// before the handler has seen it is finished here.
+#ifndef CONCLAVE_GATEWAY_RPC_H
+#define CONCLAVE_GATEWAY_RPC_H
+
+#include <protobuf-c/protobuf-c.h>
+#include <stdbool.h>
+#include <stddef.h>
+
+enum rpc_code { // gRPC's status codes
+    RPC_OK = 0,
+    RPC_CANCELLED = 1,
+    RPC_UNKNOWN = 2,
+    RPC_INVALID_ARGUMENT = 3,
+    RPC_DEADLINE_EXCEEDED = 4,
+    RPC_NOT_FOUND = 5,
+    RPC_ALREADY_EXISTS = 6,
+    RPC_PERMISSION_DENIED = 7,
+    RPC_RESOURCE_EXHAUSTED = 8,
+    RPC_FAILED_PRECONDITION = 9,
+    RPC_ABORTED = 10,
+    RPC_OUT_OF_RANGE = 11,
+    RPC_UNIMPLEMENTED = 12,
+    RPC_INTERNAL = 13,
+    RPC_UNAVAILABLE = 14,
+    RPC_DATA_LOSS = 15,
+    RPC_UNAUTHENTICATED = 16,
+};
+
+struct rpc_call;
+struct x509_st; // OpenSSL's X509
+
+enum rpc_kind {
+    RPC_UNARY,         // one request, one response
+    RPC_SERVER_STREAM, // one request, any number of responses
+    RPC_STREAM,        // any number of both
+};
+
+struct rpc_method {
+    const char *path;          // "/etcdserverpb.KV/Range"
+    const char *json_paths[2]; // "kv/range", under /v3/, /v3beta/ and /v3alpha/. NULL: none
+    enum rpc_kind kind;
+    const ProtobufCMessageDescriptor *request;
+    unsigned flags; // for the service
+    // With RPC_STREAM, the message is valid until the handler returns. Otherwise until the call is finished.
+    void (*handle)(struct rpc_call *call, const ProtobufCMessage *request);
+};
+
+struct rpc_page { // the answer to a GET
+    int status;
+    const char *content_type;
+    char *body; // the caller frees it with g_free()
+};
+
+struct rpc_service {
+    const struct rpc_method *methods;
+    size_t method_count;
+    void *context;
+    void (*admit)(void *context, struct rpc_call *call);
+    void (*release)(void *context, void *user); // the call that rpc_admit() gave `user` is over
+    // For /version, /health and others. The path has no query. False: there is no such page.
+    bool (*get)(void *context, const char *path, const char *query, struct rpc_page *page);
+};
+
+// ---------------------------------------------------------------- what a call has
+
+const struct rpc_method *rpc_method(const struct rpc_call *call);
+void *rpc_context(const struct rpc_call *call); // of the service
+void *rpc_user(const struct rpc_call *call);    // from rpc_admit()
+// The metadata `token` or `authorization`, or the header Authorization. NULL: there is none.
+const char *rpc_token(const struct rpc_call *call);
+// The verified certificate of the client. NULL: it has shown none, or is gone.
+struct x509_st *rpc_certificate(const struct rpc_call *call);
+bool rpc_requires_leader(const struct rpc_call *call); // the metadata `hasleader` is "true"
+// "http://HOST:PORT" or "https://...": the address at which the client has reached this listener.
+const char *rpc_own_url(const struct rpc_call *call);
+size_t
+rpc_request_bytes(const struct rpc_call *call); // of the last message, in protobuf's encoding
+
+// ---------------------------------------------------------------- answering
+
+void rpc_admit(struct rpc_call *call, void *user);
+void rpc_send(struct rpc_call *call, const ProtobufCMessage *response);       // encodes it at once
+void rpc_finish(struct rpc_call *call, enum rpc_code code, const char *text); // text may be NULL
+static inline void rpc_reply(struct rpc_call *call, const ProtobufCMessage *response) {
+    rpc_send(call, response);
+    rpc_finish(call, RPC_OK, NULL);
+}
+
+// ---------------------------------------------------------------- calls that last
+
+struct rpc_hooks {                // each may be NULL
+    void (*drained)(void *state); // it was congested, and is not any more
+    void (*ended)(void *state);   // RPC_STREAM: the client will send no more messages
+    void (*gone)(void *state);    // the client has cancelled or left, or its deadline has passed
+};
+// After this, the service must finish the call even if the client breaks the protocol; that calls `gone`. The
+// handler of an RPC_STREAM must call this, or finish the call, with its first message.
+void rpc_set_state(struct rpc_call *call, const struct rpc_hooks *hooks, void *state);
+void *rpc_state(const struct rpc_call *call);
+// Does so much output wait for this client that the service should send no more? While this is so, the
+// handler gets no further messages of the call.
+bool rpc_is_congested(const struct rpc_call *call);
+// RPC_STREAM: the handler gets no further messages until this is called again with false.
+void rpc_pause(struct rpc_call *call, bool paused);
+
+#endif
