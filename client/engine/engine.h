@@ -231,6 +231,14 @@ static inline uint64_t engine_lock_held(const struct engine *engine, uint64_t no
 // Name and value follow the event. All are valid during the callback.
 typedef void (*engine_event_fn)(void *context, const struct wire_happened *event);
 typedef void (*engine_watch_end_fn)(void *context, uint16_t status, uint64_t revision);
+struct engine_progress {
+    uint64_t complete; // all events up to and including this revision have been reported
+    // feed.h defines these two. They are as of `complete`, or 0 if the answer did not reach the
+    // node's newest entry.
+    uint64_t changed, access;
+    uint64_t time_ns; // cluster time
+};
+typedef void (*engine_progress_fn)(void *context, const struct engine_progress *progress);
 struct engine_watch_options { // conclave/watch.h describes watches
     uint8_t space;
     bool prefix; // all names that begin with `name`
@@ -240,6 +248,12 @@ struct engine_watch_options { // conclave/watch.h describes watches
     engine_event_fn on_event;
     engine_watch_end_fn on_end;
     void *context;
+    // Only for WIRE_SPACE_KEY. The watch also reports WIRE_WHAT_PART, WIRE_WHAT_DROPPED and all
+    // readable internal keys, whatever its prefix. It asks the leader if it can.
+    bool mirrors;
+    // May be NULL. Called after each burst of events, and for a mirror also whenever `touched` has
+    // advanced without events.
+    engine_progress_fn on_progress;
 };
 uint16_t engine_watch_open(struct engine *engine, uint64_t now_ns,
                            const struct engine_watch_options *options, uint64_t *id);
