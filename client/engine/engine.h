@@ -23,7 +23,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "commit.h"
 #include "conclave.h"
+#include "conclave/commit.h"
 #include "conclave_ops.h"
 
 #define ENGINE_ENDPOINTS_MAX  9u // as many as a group has voters
@@ -158,6 +160,19 @@ void engine_forked(struct engine *engine, uint64_t now_ns, uint64_t seed);
 // WIRE_BAD_REQUEST, WIRE_BUSY, ENGINE_LIMIT or ENGINE_CLOSED. `done` may be NULL. It is called
 // exactly once after WIRE_OK, and otherwise never.
 uint16_t engine_start(struct engine *engine, uint64_t now_ns, const struct engine_call *call,
+                      engine_done_fn done, void *context);
+
+// ---------------------------------------------------------------- commits and large values
+
+// The steps and their bytes must stay valid until `done`. The engine uploads what does not fit into one
+// request. The result is that of WIRE_OP_COMMIT, with WIRE_UNKNOWN only if the commit itself was sent.
+// Also returns WIRE_TOO_LARGE, for a value. Commits with uploads queue, and others may overtake them.
+uint16_t engine_commit(struct engine *engine, uint64_t now_ns, const struct conclave_step *steps,
+                       uint32_t count, engine_done_fn done, void *context);
+// Reads a large value into `buffer`, which has large.length bytes and must stay valid until `done`. The
+// name is copied. The result is WIRE_NOT_FOUND if the upload is gone, because the key has changed.
+uint16_t engine_fetch(struct engine *engine, uint64_t now_ns, const char *name,
+                      uint32_t name_length, struct wire_large large, void *buffer,
                       engine_done_fn done, void *context);
 
 // ---------------------------------------------------------------- locks and elections
