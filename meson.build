@@ -2,6 +2,7 @@
 # wrong direction does not compile:
 #   dataplane -> storage -> consensus -> wire; dataplane -> security -> wire
 #   dataplane -> monitor -> wire; client -> monitor, security, wire, include; client/dpdk -> port
+#   gateway -> client
 project('conclave', 'c',
   # The only source of the release's number: see docs/versions.md. Scripts read the next line.
   version: '0.2.0',
@@ -68,6 +69,8 @@ foreach name : ['libdpdk', 'liburing', 'libisal', 'libxxhash', 'inih', 'jemalloc
   endif
 endforeach
 
+get_option('gateway').require(server, error_message: 'conclave-gateway needs the libraries of the server')
+
 subdir('protocol/wire')
 subdir('protocol/names')
 subdir('security')
@@ -80,7 +83,9 @@ if server
 endif
 subdir('client')
 subdir('python')
+gateway = false
 if server
+  subdir('gateway')
   subdir('fakes')
 endif
 if server and get_option('bench')

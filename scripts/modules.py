@@ -23,7 +23,8 @@ def node_parts(names: str) -> str:
 
 
 # A top-level folder may include only those before it, so they can't form a circle.
-TOP_LEVEL = "base include protocol security monitor consensus storage dataplane client python examples fakes bench tests".split()
+TOP_LEVEL = ("base include protocol security monitor consensus storage dataplane client gateway python examples fakes "
+             "bench tests").split()
 # Module: (headers that others may include, modules that it may use). It may use only modules above it.
 MODULES: dict[str, tuple[str, str]] = {
     "include": ("conclave.h", "include/conclave"),
@@ -90,6 +91,10 @@ MODULES: dict[str, tuple[str, str]] = {
     "client/cli/offline": ("offline.h", f"{PUBLIC} client/cli/base protocol/wire security storage dataplane/daemon "
                                         "dataplane/salvage client/cli/tune"),
     "client/cli": ("", "client/cli/base client/cli/verbs client/cli/shell client/cli/tune client/cli/offline"),
+    "gateway/common": ("bytes.h metrics.h metrics.def", ""),
+    "gateway/serve": ("rpc.h server.h", "protocol/names gateway/common"),
+    "gateway/cluster": ("cluster.h", "gateway/common"),
+    "gateway/etcd": ("etcd.h", "gateway/common gateway/serve gateway/cluster"),
 }
 
 

@@ -1,0 +1,28 @@
+# conclave-gateway. Its includes are relative to this folder.
+gateway_libraries = {}
+foreach name : ['glib-2.0', 'libevent_core', 'libnghttp2', 'libprotobuf-c', 'zlib']
+  gateway_libraries += {name: dependency(name, required: get_option('gateway'), include_type: 'system')}
+endforeach
+gateway_libraries += {
+  'http_parser': cc.find_library('http_parser', has_headers: 'http_parser.h', required: get_option('gateway')),
+  'protoc-c': find_program('protoc-c', required: get_option('gateway'), native: true),
+}
+gateway = get_option('gateway').allowed()
+foreach name, library : gateway_libraries
+  if gateway and not library.found()
+    gateway = false
+    warning(name + ' is missing, so conclave-gateway is not built. To build it, run ./scripts/setup first.')
+  endif
+endforeach
+if not gateway
+  subdir_done()
+endif
+
+glib = gateway_libraries['glib-2.0']
+libevent = gateway_libraries['libevent_core']
+protobuf_c = gateway_libraries['libprotobuf-c']
+protoc_c = gateway_libraries['protoc-c']
+
+inc_gateway = include_directories('.')
+gateway_common_dep = declare_dependency(include_directories: inc_gateway, dependencies: [glib, logging_dep],
+  link_with: static_library('gateway_common', 'common/metrics.c', include_directories: inc_gateway))
