@@ -1,0 +1,78 @@
+// A link is the way of one identity to the cluster: its engine, its barriers, and what it may do.
+//
+// A barrier is a linearizable read of the newest change. All who wait before it is sent share it. When the mirror
+// has that change, whatever they read from the mirror is linearizable. No sockets and no clock are used here.
+#ifndef CONCLAVE_GATEWAY_LINK_H
+#define CONCLAVE_GATEWAY_LINK_H
+
+#include "engine.h"
+#include "feed.h"
+#include "mirror/mirror.h"
+#include "rights.h"
+
+struct keyspace { // what all links of a gateway share
+    struct mirror *mirror;
+    struct link *own;    // with the gateway's own credentials. It feeds the mirror
+    uint64_t timeout_ns; // of a request
+    uint64_t (*now_ns)(void *context);
+    void *context;
+
+    // Only commit/ changes these.
+    struct wire_barrier barrier; // the newest answer
+    uint64_t barrier_index;      // the number of the last entry at that time
+    uint64_t barrier_ns;         // when it came
+    uint64_t acknowledged;       // the newest revision of this gateway's commits
+    GHashTable *turns;           // see job.c
+};
+
+struct link {
+    struct keyspace *keyspace;
+    struct engine *engine;
+    bool secure;          // false: it may do everything
+    const char *identity; // its name, or ""
+    // Called when the engine has something to send. It must not call back.
+    void (*wake)(struct link *link);
+    void *owner;
+
+    // Only link.c changes these.
+    GQueue unsent, sent; // waits for the next barrier, and for the one that is on its way
+    GQueue lack_rights;
+    struct rights rights, reading;
+    uint64_t rights_access, reading_access; // `access` when they were read
+    uint64_t rights_ns;                     // when they were read. 0: never
+    bool reads_rights;
+};
+// Call this after the engine has been closed.
+void link_clear(struct link *link);
+
+static inline uint64_t link_now_ns(const struct link *link) {
+    return link->keyspace->now_ns(link->keyspace->context);
+}
+// engine_start() for this link.
+uint16_t link_call(struct link *link, const struct engine_call *call, engine_done_fn done,
+                   void *context);
+
+struct link_wait { // the caller's memory, until `done`. That may be called at once
+    void (*done)(void *context, uint16_t status); // WIRE_OK, or why not
+    void *context;
+    struct link *link;
+    struct mirror_wait mirror;
+    GList node;
+};
+// Waits for a barrier, and then as link_await() does for its answer.
+void link_sync(struct link *link, struct link_wait *wait);
+// Waits until the mirror has all events up to `position`, and the link's rights are current. `changed` is as in
+// struct mirror_wait. A link whose credentials are not valid any more gets WIRE_DENIED or WIRE_UNAUTHENTICATED.
+void link_await(struct link *link, struct link_wait *wait, uint64_t position, uint64_t changed);
+// Waits only for current rights. The mirror need not be open.
+void link_await_rights(struct link *link, struct link_wait *wait);
+// Sends the barrier for those who wait. Call this before the engine's datagrams are sent.
+void link_flush(struct link *link);
+
+// False after a change of roles, and after some seconds, since credentials can end.
+bool link_rights_are_current(const struct link *link);
+// May it do this (enum wire_permission) with all names of a range of the mirror? What the gateway itself may not
+// read is not in the mirror, so nobody may read it here.
+bool link_may(const struct link *link, uint8_t permission, struct range range);
+
+#endif

@@ -1,0 +1,22 @@
+// What an identity may do: the rules of its roles, as the cluster has reported them (WIRE_OP_RIGHTS).
+#ifndef CONCLAVE_GATEWAY_RIGHTS_H
+#define CONCLAVE_GATEWAY_RIGHTS_H
+
+#include <glib.h>
+
+#include "common/bytes.h"
+
+struct rights {       // all zeros: it may do nothing
+    GPtrArray *rules; // struct wire_rule, sorted by their prefixes
+};
+
+// Adds a list of struct wire_rule. Returns their number, or 0 if the list is malformed.
+uint32_t rights_add(struct rights *rights, struct bytes list);
+void rights_clear(struct rights *rights);
+uint32_t rights_count(const struct rights *rights);
+// Do the rules together give this one permission for every name of the range?
+bool rights_cover(const struct rights *rights, uint8_t permission, struct range range);
+// Equal for rights that may read the same names with this prefix, by the same rules. 0: they may read them all.
+uint64_t rights_mark(const struct rights *rights, struct bytes prefix);
+
+#endif

@@ -1,0 +1,128 @@
+// The mirror: a copy of the cluster's keys with one prefix, in byte order, with their recent versions.
+//
+// Events come in through mirror_apply(), and become visible with mirror_advance(). So readers never see a part
+// of a revision. Names are whole, however long they are, and lack the prefix. The mirror has no sockets and
+// no clock. A version stays valid until the next mirror_work() or mirror_reset(), or while a pin holds it.
+//
+//   mirror.c    keys and versions         waits.c     those who wait for a revision
+//   history.c   old versions, and pins    watchers.h  those who follow the history
+//   names.h     how the cluster stores long names, lease ids and the compaction
+//   image.h     the mirror as a stream of bytes, for its file
+#ifndef CONCLAVE_GATEWAY_MIRROR_H
+#define CONCLAVE_GATEWAY_MIRROR_H
+
+#include <glib.h>
+
+#include "common/bytes.h"
+
+struct mirror;
+
+struct key {
+    struct bytes name;
+    struct version *newest;
+    bool internal;
+};
+
+struct version { // of a key. It is also the event that made it
+    struct key *key;
+    struct version *older; // NULL: there was none, or it is forgotten
+    uint64_t created, modified;
+    uint64_t number;  // 1 after creation. 0: this is a deletion
+    uint64_t lease;   // the cluster's id, or the deadline if `form` says so
+    int64_t lease_id; // what clients of gateways call the lease
+    uint32_t length;
+    uint8_t form; // WIRE_FORM_TAG and WIRE_FORM_EXPIRES
+    uint8_t value[];
+};
+
+static inline struct bytes version_value(const struct version *version) {
+    return (struct bytes){version->value, version->length};
+}
+
+// NULL if the key did not exist before.
+static inline const struct version *version_before(const struct version *version) {
+    return version->older != NULL && version->older->number != 0 ? version->older : NULL;
+}
+
+// The caller keeps the prefix. Old versions take at most about history_bytes.
+struct mirror *mirror_create(struct bytes prefix, uint64_t history_bytes);
+void mirror_free(struct mirror *mirror); // after all waits, pins and watchers have ended
+struct bytes mirror_prefix(const struct mirror *mirror);
+
+// ---------------------------------------------------------------- filling
+
+struct record { // a key as the cluster stores it, but with its whole value
+    struct bytes name, value;
+    uint64_t created; // 0: derive it from the previous version
+    uint64_t modified, number, lease;
+    uint8_t form;
+    bool internal;
+};
+
+// Empties the mirror, and ends all waits with WIRE_COMPACTED. Watchers continue after mirror_open(), unless
+// `other_cluster` is true.
+void mirror_reset(struct mirror *mirror, bool other_cluster);
+void mirror_load(struct mirror *mirror, const struct record *record); // only before the first event
+// Adds an event. It has no effect if the mirror was loaded with a later version.
+void mirror_apply(struct mirror *mirror, const struct record *record);
+// All events up to `complete` have been applied. `changed` and `access` are as in feed.h, or lower.
+void mirror_advance(struct mirror *mirror, uint64_t complete, uint64_t changed, uint64_t access);
+// The mirror is exact from the revision `horizon` on, and has all events from `floor` on. It may be read now.
+void mirror_open(struct mirror *mirror, uint64_t horizon, uint64_t floor);
+// Serves watchers that are behind, and forgets old versions. True: there is more to do at once.
+bool mirror_work(struct mirror *mirror);
+
+// ---------------------------------------------------------------- reading
+
+struct mirror_state {
+    bool open;
+    uint64_t revision;   // the newest change; at least 1
+    uint64_t complete;   // it has all events up to here, also those of internal keys
+    uint64_t access;     // the last change of roles that it has heard of
+    uint64_t compacted;  // as clients have asked for. 0: never
+    uint64_t horizon;    // the oldest revision that can be read
+    uint64_t floor;      // the oldest revision from which a watcher can start
+    uint64_t generation; // rises with each reset
+};
+const struct mirror_state *mirror_state(const struct mirror *mirror);
+
+// NULL: there is no such key at this revision.
+const struct version *mirror_get(const struct mirror *mirror, struct bytes name, uint64_t revision);
+const struct version *mirror_get_internal(const struct mirror *mirror, struct bytes name);
+const struct version *key_version(const struct key *key, uint64_t revision);
+
+// Visits the keys of a range in their order, including deleted ones. The mirror must not change meanwhile.
+struct cursor {
+    GTreeNode *node;
+    struct range range;
+};
+struct cursor mirror_cursor(const struct mirror *mirror, struct range range, bool internal);
+const struct key *cursor_next_key(struct cursor *cursor);                    // NULL at the end
+const struct version *cursor_next(struct cursor *cursor, uint64_t revision); // skips deleted keys
+
+// The newest versions of the keys that are bound to this lease of the cluster, sorted. The caller frees the array.
+GPtrArray *mirror_keys_of_lease(const struct mirror *mirror, uint64_t lease);
+
+// ---------------------------------------------------------------- waiting
+
+struct mirror_wait {   // the caller's memory
+    uint64_t position; // wait until `complete` has reached this
+    uint64_t changed;  // a newest change that is not after `position`, or 0
+    uint64_t deadline_ns;
+    void (*done)(void *context, uint16_t status); // WIRE_OK, WIRE_COMPACTED or ENGINE_TIMEOUT
+    void *context;
+    GList link;
+};
+// Calls `done` at once if the mirror is there already, or is not open.
+void mirror_await(struct mirror *mirror, struct mirror_wait *wait);
+void mirror_end_late_waits(struct mirror *mirror, uint64_t now_ns);
+
+struct mirror_pin { // the caller's memory
+    uint64_t revision;
+    GList link;
+};
+// The versions of this revision and later ones stay until mirror_unpin() or mirror_reset().
+void mirror_pin(struct mirror *mirror, struct mirror_pin *pin, uint64_t revision);
+void mirror_unpin(struct mirror *mirror, struct mirror_pin *pin); // it need not be pinned
+
+#endif
