@@ -30,8 +30,9 @@ const char *conclave_what_name(enum conclave_what what) {
         [CONCLAVE_DELETED] = "deleted",
         [CONCLAVE_DECIDED] = "decided",
     };
-    static_assert(sizeof names / sizeof *names == WIRE_WHATS, "every event has a name");
-    bool known = what >= CONCLAVE_GRANTED && (uint32_t)what < WIRE_WHATS;
+    static_assert(sizeof names / sizeof *names == WIRE_WHAT_PART,
+                  "every event of a watch has a name");
+    bool known = what >= CONCLAVE_GRANTED && (uint32_t)what < WIRE_WHAT_PART;
     return known ? names[what] : "unknown";
 }
 

@@ -253,6 +253,10 @@ uint64_t machine_applied(const struct machine *machine);     // log index of the
 // numbers. If a cluster is set up again, it gets a first number above all tokens that it has used
 // before.
 uint64_t machine_number(const struct machine *machine);
+struct machine_changes { // see feed.h. All 0 below the level of FEATURE_COMMITS
+    uint64_t changed, access, touched;
+};
+struct machine_changes machine_changes(const struct machine *machine);
 uint32_t machine_level(const struct machine *machine); // the cluster's feature level
 bool machine_has(const struct machine *machine, enum feature feature);
 uint64_t machine_birth(const struct machine *machine);    // the cluster's birth id; 0: none yet

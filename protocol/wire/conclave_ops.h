@@ -11,7 +11,7 @@
 #include "base.h"
 #include "conclave_wire.h"
 
-// Shortest and longest TTL of a lease, in milliseconds.
+// Shortest and longest TTL of a lease, in milliseconds. commit.h allows longer ones.
 #define WIRE_TTL_MS_MIN 10u
 #define WIRE_TTL_MS_MAX (24u * 60u * 60u * 1000u)
 // Longest lock-delay, in milliseconds.
@@ -43,7 +43,7 @@ static inline int wire_op_is_command(uint16_t op) { // logged or internal: may b
     return (op & 0x7fff) < 64;
 }
 static inline int wire_op_is_read(uint16_t op) {
-    return op >= 64 && op < 80;
+    return (op >= 64 && op < 80) || (op >= 88 && op < 96);
 }
 static inline int wire_op_is_local(uint16_t op) {
     return op >= 96 && op < 112;
@@ -57,7 +57,8 @@ enum wire_space { // the same name in two spaces means two different things
     WIRE_SPACE_ELECTION = 1,
     WIRE_SPACE_KEY = 2,
     WIRE_SPACE_DECISION = 3,
-    WIRE_SPACES
+    WIRE_SPACES,             // those that GET and WATCH can name. As a space it means "none"
+    WIRE_SPACE_INTERNAL = 5, // see commit.h
 };
 #define WIRE_RANGE_NAMES     1u // in `mode` of RANGE
 #define WIRE_RANGE_DECISIONS 2u
@@ -106,6 +107,7 @@ enum wire_put {
         uint64_t page;        /* LEASE_LIST, PLACES */                                             \
         uint64_t lost_leader; /* STATUS */                                                         \
         uint64_t fingerprint; /* ACCESS_CHANGE, NOTE_EARLY */                                      \
+        uint64_t upload;      /* UPLOAD, COMMIT, READ_PART */                                      \
         uint64_t state_hash;  /* TICK */                                                           \
     };                                                                                             \
     union {                                                                                        \
@@ -114,7 +116,8 @@ enum wire_put {
         uint64_t wait_ms;     /* LOCK_ACQUIRE, ACQUIRE_ALL, CAMPAIGN, WATCH */                     \
         uint64_t addend;      /* ADD */                                                            \
         uint64_t least;       /* RAISE */                                                          \
-        uint64_t skip;        /* HOLDERS, QUEUE, COUNTERS: records to leave out */                 \
+        uint64_t skip;        /* lists: records to leave out */                                    \
+        uint64_t total;       /* UPLOAD */                                                         \
         uint64_t offset;      /* BACKUP */                                                         \
         uint64_t room_kib;    /* LIMIT_STATE */                                                    \
         uint64_t first_trace; /* TRACES */                                                         \
@@ -204,7 +207,7 @@ enum wire_status_code {
         uint64_t sum;             /* ADD, RAISE */                                                 \
         uint64_t succeeded;       /* TXN: 1 if the `then` branch was executed, else 0 */           \
         uint64_t ours;            /* DECIDE: 1 if this request made the decision, else 0 */        \
-        uint64_t blocking;        /* TXN, ACQUIRE_ALL refused: index of the action or name */      \
+        uint64_t blocking;        /* TXN, COMMIT, ACQUIRE_ALL refused: which part of it */         \
         uint64_t total;           /* lists: records; FORCE_RELEASE: holders; BACKUP: bytes */      \
         uint64_t next_event;      /* WATCH */                                                      \
         uint64_t next_trace;      /* TRACES */                                                     \
@@ -327,7 +330,7 @@ struct wire_key {      // followed by name, then value, then zero padding to 8
     uint64_t version;  // 1 after creation; each change adds 1
     uint64_t lease;    // the key is deleted when this lease ends; 0: none
     uint8_t name_length;
-    uint8_t reserved8;
+    uint8_t form; // see commit.h
     uint16_t value_length;
     uint32_t reserved;
 };
@@ -338,7 +341,7 @@ static_assert(PADDED(40u + WIRE_NAME_MAX + WIRE_VALUE_MAX) <= WIRE_ANSWER_MAX,
 struct wire_lease {
     uint64_t lease;
     uint64_t remaining_ms; // 0: expired, and about to be removed
-    uint32_t ttl_ms;
+    uint32_t ttl_ms;       // UINT32_MAX: at least that. LEASE_TTL answers the exact number
     uint32_t delay_ms;
     uint32_t claims; // locks and leaderships held or waited for
     uint32_t keys;
@@ -414,6 +417,8 @@ enum wire_what {           // what happened
     WIRE_WHAT_PUT,
     WIRE_WHAT_DELETED,
     WIRE_WHAT_DECIDED,
+    WIRE_WHAT_PART, // only FEED reports this one and the next, see feed.h
+    WIRE_WHAT_DROPPED,
     WIRE_WHATS
 };
 struct wire_happened { // followed by name, then value, then zero padding to 8
@@ -424,7 +429,7 @@ struct wire_happened { // followed by name, then value, then zero padding to 8
     uint8_t what;    // enum wire_what
     uint8_t space;   // enum wire_space
     uint8_t name_length;
-    uint8_t reserved8;
+    uint8_t form;          // see commit.h
     uint16_t value_length; // of a leader, key or decision
     uint16_t reserved16;
     uint32_t reserved;

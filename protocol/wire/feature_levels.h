@@ -45,8 +45,10 @@ enum feature {
     FEATURE_LEASE_IDENTITIES = 8, // WIRE_OP_LEASE_IDENTITIES
 
     FEATURE_BACKUP_PERMISSION = 9, // a role can have WIRE_MAY_BACKUP
+
+    FEATURE_COMMITS = 10, // everything in commit.h and feed.h
 };
 
-#define FEATURE_LEVEL_NEWEST 9u // the highest level that this release supports
+#define FEATURE_LEVEL_NEWEST 10u // the highest level that this release supports
 
 #endif

@@ -33,9 +33,16 @@ static uint32_t permissions_of(const struct wire_rule *rule, uint8_t space) {
                                                            principal_at(m, *role_)->value_length); \
              rule < end_; rule = wire_next_rule(rule))
 
+static const struct prefix shared = {(const uint8_t[]){WIRE_INTERNAL_SHARED}, 1};
+
+static bool is_shared(uint8_t space, struct prefix name) {
+    return space == WIRE_SPACE_INTERNAL && has_prefix(name, shared);
+}
+
 // The first of the needed permissions that is missing, or 0.
 static uint16_t missing(const struct machine *m, uint32_t stamp, uint32_t needed, uint8_t space,
                         struct prefix name) {
+    if (needed == WIRE_MAY_READ && is_shared(space, name)) return 0;
     EACH_RULE(m, stamp, rule) {
         if (has_prefix(name, prefix_of(rule)) && (needed &= ~permissions_of(rule, space)) == 0)
             return 0;
@@ -64,6 +71,29 @@ bool machine_may_read(const struct machine *m, uint32_t stamp, uint8_t space, co
             missing(m, stamp, WIRE_MAY_READ, space, (struct prefix){name, length}) == 0);
 }
 
+uint32_t access_read_rights(const struct machine *m, uint64_t time_ns,
+                            const struct wire_request *request, struct machine_reply *reply,
+                            void *out) {
+    const struct wire_rule everything = {.permissions = WIRE_MAY_ALL};
+    uint32_t stamp = request->head.flags, bytes = 0;
+    bool fits = true;
+    reply->revision = m->newest.access;
+    if (!is_limited(stamp)) {
+        reply->total = 1;
+        memcpy(out, &everything, sizeof everything);
+        return request->skip == 0 ? sizeof everything : 0;
+    }
+    EACH_RULE(m, stamp, rule) {
+        uint32_t length = (uint32_t)sizeof *rule + rule->length;
+        if (reply->total++ < request->skip) continue;
+        fits = fits && bytes + length <= WIRE_VALUE_MAX;
+        if (!fits) continue;
+        memcpy((uint8_t *)out + bytes, rule, length);
+        bytes += length;
+    }
+    return bytes;
+}
+
 // ---------------------------------------------------------------- prefixes
 
 // Keeps the list sorted, and without a part that lies within another one.
@@ -87,6 +117,7 @@ uint32_t access_readable(const struct machine *m, uint32_t stamp, uint8_t space,
     uint32_t count = 0;
     parts[0] = prefix;
     if (machine_may_read(m, stamp, space, prefix.bytes, prefix.length)) return 1;
+    if (space == WIRE_SPACE_INTERNAL && prefix.length == 0) parts[count++] = shared;
     EACH_RULE(m, stamp, rule) {
         if (permissions_of(rule, space) & WIRE_MAY_READ && has_prefix(prefix_of(rule), prefix))
             count = add_part(parts, count, prefix_of(rule));

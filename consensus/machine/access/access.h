@@ -65,6 +65,8 @@ query_fn access_read;
 // The feature level that a role with these checked rules needs.
 uint32_t principal_role_level(const uint8_t *rules, uint32_t length);
 
+query_fn access_read_rights;
+
 // 0 if the stamp is still valid, else WIRE_DENIED_IDENTITY.
 static inline uint16_t access_check_stamp(const struct machine *m, uint32_t stamp) {
     bool valid = stamp == 0 || wire_stamp_owner(stamp) == WIRE_OWNER_ADMINISTRATOR ||
@@ -88,7 +90,7 @@ static inline void access_deny(struct machine_reply *reply, uint16_t detail) {
     reply->detail = detail;
 }
 // The parts of a prefix that a stamp may read: sorted, and none within another. Returns their number.
-#define ACCESS_PREFIXES_MAX (WIRE_ROLES_MAX * WIRE_RULES_MAX)
+#define ACCESS_PREFIXES_MAX (WIRE_ROLES_MAX * WIRE_RULES_MAX + 1) // with the shared internal keys
 struct prefix {
     const uint8_t *bytes;
     uint32_t length;

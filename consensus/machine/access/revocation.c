@@ -164,7 +164,8 @@ void revocation_note_early(struct machine *m, const struct wire_request *request
     struct subject subject = {given.name, given.name_length};
     if (may_be_older_than_revocation(m, &given, request->now_s)) {
         subject.fingerprint = given.fingerprint;
-        if (given.fingerprint != 0) (void)edit(m, subject, false, request->now_s);
+        if (given.fingerprint != 0 && edit(m, subject, false, request->now_s) != NULL)
+            m->newest.access = m->number;
         return;
     }
     struct revocation *one = edit(m, subject, false, request->now_s);

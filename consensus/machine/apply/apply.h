@@ -20,6 +20,7 @@ command_fn txn_run;
 
 // growth.c
 command_fn growth_set_limit;
+bool growth_has_stopped(const struct machine *m); // has the state reached its limit?
 void growth_execute(struct machine *m, const struct wire_request *request,
                     struct machine_reply *reply, command_fn *execute);
 command_fn growth_open_session;

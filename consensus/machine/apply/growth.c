@@ -24,6 +24,10 @@ static bool has_reached(const struct machine *m, uint64_t beyond_limit) {
            machine_state_bytes(m) >= (uint64_t)m->cluster.room_kib * 1024 + beyond_limit;
 }
 
+bool growth_has_stopped(const struct machine *m) {
+    return has_reached(m, 0);
+}
+
 void growth_set_limit(struct machine *m, const struct wire_request *request,
                       struct machine_reply *reply) {
     m->cluster.room_kib = (uint32_t)request->room_kib;

@@ -34,9 +34,14 @@ static bool no_numbers_given(const struct machine *m) {
     return !machine_has(m, FEATURE_BIRTH) && m->pools[TABLE_SESSION].used == 0;
 }
 
+static void count_everything_as_changed(struct machine *m) {
+    m->newest = (struct machine_newest){m->number, m->number, m->number};
+}
+
 void level_skip_numbers(struct machine *m, uint64_t skip, uint64_t complete_from) {
     m->cluster.first_number += skip;
     m->number += skip;
+    count_everything_as_changed(m);
     if (m->journal != NULL)
         journal_clear(m->journal, (struct journal_place){.revision = complete_from});
 }
@@ -56,6 +61,7 @@ static void charge_texts(struct machine *m) {
 void level_reach(struct machine *m, uint32_t level) {
     bool had_revocations = machine_has(m, FEATURE_FINAL_REVOCATION),
          had_whole_quotas = machine_has(m, FEATURE_WHOLE_QUOTAS);
+    if (!machine_has(m, FEATURE_COMMITS)) count_everything_as_changed(m);
     m->cluster.level = max_u32(m->cluster.level, level);
     decision_set_limits(m);
     if (!had_revocations && machine_has(m, FEATURE_FINAL_REVOCATION)) revocation_adopt_limits(m);

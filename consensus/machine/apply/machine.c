@@ -70,6 +70,7 @@ static void change_access(struct machine *m, const struct wire_request *request,
         revocation_add(m, request, reply);
     else
         principal_change(m, request, reply, session_close_all_of);
+    if (reply->status == WIRE_OK) m->newest.access = m->number;
 }
 
 // Time passes in an idle cluster too, and `identity list` must show that.
@@ -77,6 +78,24 @@ static void tick(struct machine *m, const struct wire_request *request,
                  struct machine_reply *reply) {
     level_store_acknowledged(m, request, reply);
     decision_update_quotas(m);
+}
+
+static uint32_t barrier_read(const struct machine *m, uint64_t time_ns,
+                             const struct wire_request *request, struct machine_reply *reply,
+                             void *out) {
+    struct machine_changes changes = machine_changes(m);
+    struct key_room room = key_room(m);
+    bool full =
+        room.keys == 0 || room.pieces < text_pieces(WIRE_VALUE_MAX) || growth_has_stopped(m);
+    *(struct wire_barrier *)out = (struct wire_barrier){.changed = changes.changed,
+                                                        .access = changes.access,
+                                                        .touched = changes.touched,
+                                                        .birth = m->cluster.birth,
+                                                        .term = m->term,
+                                                        .time_ns = time_ns,
+                                                        .state_bytes = machine_state_bytes(m),
+                                                        .flags = full ? WIRE_BARRIER_FULL : 0};
+    return sizeof(struct wire_barrier);
 }
 
 // The column `run` of operations.def. A row has one of the three functions, or none.

@@ -170,6 +170,12 @@ struct machine_cluster {
 };
 static_assert(sizeof(struct machine_cluster) == 24 + 24 * WIRE_SEEN_MAX, "no padding");
 
+// The numbers of the entries that last changed something. They count from FEATURE_COMMITS on.
+struct machine_newest {
+    uint64_t key, internal_key, access;
+};
+static_assert(sizeof(struct machine_newest) == 24, "no padding");
+
 enum machine_table { // snapshots contain the tables in this order
     TABLE_PIECE,
     TABLE_SESSION,

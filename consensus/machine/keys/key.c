@@ -89,6 +89,7 @@ static void key_write_event(struct machine *m, uint32_t slot, enum wire_what wha
     const struct key *key = key_at(m, slot);
     uint64_t lease = key->lease != 0 ? lease_at(m, key->lease)->id : 0;
     bool there = what == WIRE_WHAT_PUT || what == WIRE_WHAT_DECIDED;
+    if (key->label.space == WIRE_SPACE_KEY) m->newest.key = m->number;
     journal_write(m, what, &key->label, lease, key->version, key->value,
                   there ? key->value_length : 0);
 }

@@ -72,5 +72,9 @@ static inline void decision_update_quotas(struct machine *m) { // before a quota
 // read_key.c
 query_fn key_get;
 query_fn key_range;
+query_fn key_scan;
+// The keys from `from` up to, but not including, `to`. An empty name means no bound.
+struct tree_span key_span(const struct machine *m, const struct tree *tree, const void *from,
+                          uint32_t from_length, const void *to, uint32_t to_length);
 
 #endif

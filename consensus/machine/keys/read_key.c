@@ -1,4 +1,4 @@
-// Reads of keys: a single one, or all with a prefix, in the order of their names.
+// Reads of keys: a single one, or all with a prefix or in a range, in the order of their names.
 #include "machine/access/access.h"
 #include "machine/keys/keys.h"
 
@@ -55,50 +55,93 @@ static struct tree_span span_of_prefix(const struct machine *m, const struct tre
     return tree_span(tree, prefix, length, end);
 }
 
-// The number of keys whose names are not after this one.
-static uint32_t count_up_to(const struct machine *m, const struct tree *tree, const void *name,
-                            uint32_t length) {
+// The number of keys whose names are before this one, or also equal to it.
+static uint32_t count_before(const struct machine *m, const struct tree *tree, const void *name,
+                             uint32_t length, bool or_equal) {
+    if (tree->root == 0) return 0;
     uint32_t place = differing_place(m, tree, name, length);
     struct tree_span alike = tree_span(tree, name, length, place);
-    bool behind = place == UINT32_MAX || tree_side(name, length, place);
+    bool behind = place == UINT32_MAX ? or_equal : tree_side(name, length, place);
     return alike.before + (behind ? alike.keys : 0);
 }
 
-struct page { // of a range
+// The keys of the span that have at least `first` and fewer than `end` keys before them.
+static struct tree_span cut_span(struct tree_span span, uint32_t first, uint32_t end) {
+    first = max_u32(first, span.before);
+    end = min_u32(end, span.before + span.keys);
+    return (struct tree_span){first, end > first ? end - first : 0};
+}
+
+struct tree_span key_span(const struct machine *m, const struct tree *tree, const void *from,
+                          uint32_t from_length, const void *to, uint32_t to_length) {
+    return cut_span(span_of_prefix(m, tree, "", 0), count_before(m, tree, from, from_length, false),
+                    to_length > 0 ? count_before(m, tree, to, to_length, false) : UINT32_MAX);
+}
+
+struct page { // of a list
     uint8_t *out;
     uint32_t bytes;
     uint32_t left; // keys that may follow
+    bool values;
 };
 
-// Adds keys with this prefix to the page, and returns the number of all of them.
-static uint32_t list_prefix(const struct machine *m, const struct wire_request *request,
-                            struct prefix prefix, struct page *page) {
-    const struct tree *tree = request->mode & WIRE_RANGE_DECISIONS ? &m->decided : &m->names;
-    bool values = (request->mode & WIRE_RANGE_NAMES) == 0;
-    struct tree_span span = span_of_prefix(m, tree, prefix.bytes, prefix.length);
-    uint32_t at = span.before, end = span.before + span.keys, slot;
-    if (span.keys == 0 || page->left == 0) return span.keys;
-    if (request->value_length > 0) {
-        uint32_t start = count_up_to(m, tree, wire_request_value(request), request->value_length);
-        if (start > at) at = start;
-    }
+static struct page begin_page(const struct wire_request *request, void *out, bool values) {
+    return (struct page){
+        .out = out, .left = request->count != 0 ? request->count : UINT32_MAX, .values = values};
+}
+
+static void list_span(const struct machine *m, const struct tree *tree, struct tree_span span,
+                      struct page *page) {
     struct tree_walk walk;
-    for (tree_walk(&walk, tree, at); at < end && page->left > 0 && (slot = tree_next(&walk)) != 0;
-         at++) {
-        uint32_t more =
-            write_key(m, slot, values, page->out + page->bytes, WIRE_ANSWER_MAX - page->bytes);
+    if (span.keys == 0 || page->left == 0) return;
+    tree_walk(&walk, tree, span.before);
+    for (uint32_t i = 0; i < span.keys && page->left > 0; i++) {
+        uint32_t more = write_key(m, tree_next(&walk), page->values, page->out + page->bytes,
+                                  WIRE_ANSWER_MAX - page->bytes);
         page->left = more != 0 ? page->left - 1 : 0;
         page->bytes += more;
     }
-    return span.keys;
 }
 
 uint32_t key_range(const struct machine *m, uint64_t time_ns, const struct wire_request *request,
                    struct machine_reply *reply, void *out) {
+    const struct tree *tree = request->mode & WIRE_RANGE_DECISIONS ? &m->decided : &m->names;
     struct prefix asked = {wire_request_name(request), request->name_length},
                   parts[ACCESS_PREFIXES_MAX];
-    struct page page = {.out = out, .left = request->count != 0 ? request->count : UINT32_MAX};
+    struct page page = begin_page(request, out, !(request->mode & WIRE_RANGE_NAMES));
     uint32_t count = access_readable(m, request->head.flags, WIRE_SPACE_KEY, asked, parts);
-    for (uint32_t i = 0; i < count; i++) reply->total += list_prefix(m, request, parts[i], &page);
+    uint32_t first = request->value_length > 0 ? count_before(m, tree, wire_request_value(request),
+                                                              request->value_length, true)
+                                               : 0;
+    for (uint32_t i = 0; i < count; i++) {
+        struct tree_span span = span_of_prefix(m, tree, parts[i].bytes, parts[i].length);
+        reply->total += span.keys;
+        list_span(m, tree, cut_span(span, first, UINT32_MAX), &page);
+    }
+    return page.bytes;
+}
+
+uint32_t key_scan(const struct machine *m, uint64_t time_ns, const struct wire_request *request,
+                  struct machine_reply *reply, void *out) {
+    uint8_t space = request->mode & WIRE_SCAN_INTERNAL ? WIRE_SPACE_INTERNAL : WIRE_SPACE_KEY;
+    const struct tree *tree = space == WIRE_SPACE_INTERNAL ? &m->internal : &m->names;
+    struct prefix parts[ACCESS_PREFIXES_MAX];
+    struct page page = begin_page(request, out, !(request->mode & WIRE_SCAN_NAMES));
+    uint32_t count =
+        access_readable(m, request->head.flags, space, (struct prefix){(const uint8_t *)""}, parts);
+    uint32_t first = count_before(m, tree, wire_request_name(request), request->name_length,
+                                  request->mode & WIRE_SCAN_AFTER);
+    uint32_t end = request->value_length > 0 ? count_before(m, tree, wire_request_value(request),
+                                                            request->value_length, false)
+                                             : UINT32_MAX;
+    uint64_t skip = request->skip;
+    for (uint32_t i = 0; i < count; i++) {
+        struct tree_span span =
+            cut_span(span_of_prefix(m, tree, parts[i].bytes, parts[i].length), first, end);
+        uint32_t skipped = (uint32_t)min_u64(skip, span.keys);
+        skip -= skipped;
+        reply->total += span.keys;
+        list_span(m, tree, cut_span(span, span.before + skipped, end), &page);
+    }
     return page.bytes;
 }

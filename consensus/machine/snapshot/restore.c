@@ -24,6 +24,7 @@ static bool take_header(struct machine *m, const struct snapshot_stream_header *
     in->expected = header->format == SNAPSHOT_FORMAT_0 ? 0 : SNAPSHOT_CLUSTER;
     in->ended = in->placed = false;
     in->revocations = 0;
+    m->newest = (struct machine_newest){0};
     in->too_new = header->format > SNAPSHOT_PACKED;
     m->number = m->restored_number = header->head.applied;
     if (m->journal != NULL) journal_clear(m->journal, (struct journal_place){0});
@@ -67,6 +68,11 @@ static bool restore_closed_until(struct machine *m, uint64_t until_ns) {
     m->closed_until_ns = until_ns;
     return machine_has(m, FEATURE_CLOSED_LOCKS) && until_ns != 0 &&
            until_ns <= lease_deadline(m->in.header.head.time_ns, MACHINE_CLOSED_MS_MAX) + 1;
+}
+
+static bool take_newest(struct machine *m, const struct machine_newest *newest) {
+    m->newest = *newest;
+    return machine_has(m, FEATURE_COMMITS) && machine_changes(m).touched <= m->number;
 }
 
 static bool take_object(struct machine *m, const struct snapshot_mark *mark) {
@@ -113,6 +119,8 @@ static uint32_t unit_bytes(const struct machine *m, const struct snapshot_mark *
         return bytes + (uint32_t)sizeof(struct snapshot_link);
     case SNAPSHOT_MEMBERS:
         return bytes + (uint32_t)sizeof(struct wire_members);
+    case SNAPSHOT_NEWEST:
+        return bytes + (uint32_t)sizeof(struct machine_newest);
     case SNAPSHOT_BLOCK:
         return packed && mark->slot <= SNAPSHOT_UNIT_MAX - bytes ? bytes + mark->slot : 0;
     case SNAPSHOT_FILLER:
@@ -155,6 +163,8 @@ static bool take_unit(struct machine *m, const struct snapshot_mark *mark, uint3
     case SNAPSHOT_FORMER:
         m->former_nodes = (uint16_t)mark->slot;
         return machine_has(m, FEATURE_FINAL_REVOCATION) && mark->slot <= UINT16_MAX;
+    case SNAPSHOT_NEWEST:
+        return take_newest(m, (const struct machine_newest *)(mark + 1));
     case SNAPSHOT_BLOCK:
         return block_read(m, (const struct snapshot_block *)(mark + 1), mark->slot);
     case SNAPSHOT_PLACE:

@@ -234,7 +234,8 @@ static void adopt_state(struct machine *m) {
 
 bool machine_restore_end(struct machine *m) {
     while (machine_restore_step(m)) continue;
-    bool good = !m->in.bad && totals_are_equal(m) && restore_check_forgotten(m);
+    bool good = !m->in.bad && totals_are_equal(m) && restore_check_forgotten(m) &&
+                (m->newest.key != 0) == machine_has(m, FEATURE_COMMITS);
     if (good)
         adopt_state(m);
     else

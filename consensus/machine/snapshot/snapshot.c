@@ -20,6 +20,7 @@ struct machine_part machine_snapshot_begin(struct machine *m, const struct machi
     out->header.format = format_of(m->cluster.level);
     out->cluster = m->cluster;
     out->members = m->members;
+    out->newest = m->newest;
     out->closed_until_ns = m->closed_until_ns;
     out->former_nodes = m->former_nodes;
     out->revocations = m->pools[TABLE_REVOCATION].used;
@@ -150,6 +151,9 @@ uint32_t machine_snapshot_read(struct machine *m, void *buffer, uint32_t capacit
             written += write_unit(out, at + written, SNAPSHOT_REVOKED, out->revocations, NULL, 0);
         if (out->former_nodes != 0)
             written += write_unit(out, at + written, SNAPSHOT_FORMER, out->former_nodes, NULL, 0);
+        if (out->cluster.level >= FEATURE_COMMITS)
+            written +=
+                write_unit(out, at + written, SNAPSHOT_NEWEST, 0, &out->newest, sizeof out->newest);
         out->begun = true;
     }
     while (out->table < TABLES && write_table(m, at, capacity, &written, &budget)) out->table++;

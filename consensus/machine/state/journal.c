@@ -112,8 +112,8 @@ static bool event_is_valid(const struct wire_happened *event, uint32_t bytes) {
     for (uint32_t i = event->name_length + event->value_length; sizeof *event + i < bytes; i++)
         if (text[i] != 0) return false;
     return event->what > 0 && event->what < WIRE_WHATS && event->space < WIRE_SPACES &&
-           event->name_length > 0 && event->value_length <= WIRE_VALUE_MAX &&
-           event->reserved8 == 0 && event->reserved16 == 0 && event->reserved == 0;
+           event->name_length > 0 && event->value_length <= WIRE_VALUE_MAX && event->form == 0 &&
+           event->reserved16 == 0 && event->reserved == 0;
 }
 
 bool journal_restore(struct journal *j, uint64_t applied, const struct wire_happened *event,

@@ -54,7 +54,7 @@ struct machine *machine_create(void *memory, const struct machine_limits *limits
     index_create(&m->claims, limits->claims, &at);
     index_create(&m->keys, all_keys(limits), &at);
     tree_create(&m->names, all_keys(limits), &at);
-    m->decided = m->names;
+    m->decided = m->internal = m->names;
     m->unsettled_next = carve(&at, ((size_t)limits->locks + 1) * sizeof(uint32_t));
     m->session_last = carve(&at, ((size_t)limits->sessions + 1) * sizeof(uint64_t));
     wheel_create(&m->lease_wheel, limits->leases, &at);

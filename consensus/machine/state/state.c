@@ -27,7 +27,7 @@ void machine_clear(struct machine *m) {
     for (uint32_t t = 0; t < TABLES; t++) pool_clear(&m->pools[t]);
     m->restored_number = 0;
     m->revocations_seen++;
-    m->names.root = m->decided.root = 0;
+    m->names.root = m->decided.root = m->internal.root = 0;
     m->decisions = m->decided_pieces = m->forgotten = m->forgotten_last = 0;
     m->forgotten_owned = m->forgotten_pieces = 0;
     wheel_clear(&m->lease_wheel, 0);
@@ -35,6 +35,7 @@ void machine_clear(struct machine *m) {
     m->head = (struct machine_head){0};
     m->cluster = (struct machine_cluster){0};
     m->members = (struct wire_members){0};
+    m->newest = (struct machine_newest){0};
     m->number = m->closed_until_ns = m->former_nodes = 0;
     m->fault = MACHINE_FAULT_NONE;
     m->hashes[0] = 0;
@@ -90,6 +91,15 @@ uint32_t machine_room_kib(const struct machine *m) {
 }
 uint64_t machine_number(const struct machine *m) {
     return m->number;
+}
+
+struct machine_changes machine_changes(const struct machine *m) {
+    const struct machine_newest *newest = &m->newest;
+    if (!machine_has(m, FEATURE_COMMITS)) return (struct machine_changes){0};
+    return (struct machine_changes){
+        .changed = newest->key,
+        .access = newest->access,
+        .touched = max_u64(max_u64(newest->key, newest->internal_key), newest->access)};
 }
 
 uint16_t machine_former_nodes(const struct machine *m) {

@@ -22,6 +22,7 @@
 #include "containers/pool.h"
 #include "containers/tree.h"
 #include "containers/wheel.h"
+#include "feed.h"
 #include "machine/format/snapshot_format.h"
 #include "machine/journal.h"
 #include "operations.h"
@@ -64,6 +65,7 @@ struct snapshot_out { // the snapshot that is being written
     struct snapshot_stream_header header;
     struct machine_cluster cluster;
     struct wire_members members;
+    struct machine_newest newest;
     uint64_t closed_until_ns;
     uint32_t revocations;
     uint16_t former_nodes;
@@ -99,9 +101,10 @@ struct machine {
     struct machine_limits capacity; // limits of this node, for which it has memory
     struct machine_head head;
     struct machine_cluster cluster;
-    uint64_t number;          // of the last applied entry: its log index + cluster.first_number
-    uint64_t closed_until_ns; // replicated: see machine_closed_until()
-    uint16_t former_nodes;    // replicated: see machine_former_nodes()
+    uint64_t number;              // of the last applied entry: its log index + cluster.first_number
+    struct machine_newest newest; // replicated
+    uint64_t closed_until_ns;     // replicated: see machine_closed_until()
+    uint16_t former_nodes;        // replicated: see machine_former_nodes()
     enum machine_fault fault;
     struct machine_limits refused; // see machine_limits_refused()
     machine_notice_fn notice;
@@ -118,6 +121,7 @@ struct machine {
     uint64_t restored_number;  // `number` of the restored snapshot: older claims are all indexed
     struct tree names;         // keys in the order of their names
     struct tree decided;       // the same for decisions that are not forgotten; shares the nodes
+    struct tree internal;      // and for internal keys
     uint32_t decisions, decided_pieces; // number of all decisions, and pieces that they use
     uint32_t forgotten, forgotten_last; // list of the forgotten decisions, oldest first
     uint32_t forgotten_owned;           // the first of them that still has an owner

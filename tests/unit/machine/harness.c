@@ -419,7 +419,7 @@ uint32_t keys_told(const void *answer, uint32_t bytes, struct told_key *told, ui
         struct told_key *one = &told[count];
         memset(one, 0, sizeof *one);
         memcpy(&one->key, from, sizeof one->key);
-        assert_int_equal(one->key.reserved8, 0);
+        assert_int_equal(one->key.form, 0);
         assert_int_equal(one->key.reserved, 0);
         uint32_t length = sizeof one->key + one->key.name_length + one->key.value_length;
         assert_true(one->key.name_length > 0 && one->key.value_length <= WIRE_VALUE_MAX);
