@@ -63,7 +63,7 @@ void level_reach(struct machine *m, uint32_t level) {
          had_whole_quotas = machine_has(m, FEATURE_WHOLE_QUOTAS);
     if (!machine_has(m, FEATURE_COMMITS)) count_everything_as_changed(m);
     m->cluster.level = max_u32(m->cluster.level, level);
-    decision_set_limits(m);
+    limits_update_shared(m);
     if (!had_revocations && machine_has(m, FEATURE_FINAL_REVOCATION)) revocation_adopt_limits(m);
     if (!had_whole_quotas && machine_has(m, FEATURE_WHOLE_QUOTAS)) charge_texts(m);
 }

@@ -80,7 +80,7 @@ static bool drop_oldest_forgotten(struct machine *m) {
     index_remove(&m->keys, key->label.hash, slot);
     label_free(m, &key->label);
     pool_free(&m->pools[TABLE_KEY], slot);
-    decision_set_limits(m);
+    limits_update_shared(m);
     return true;
 }
 
@@ -96,7 +96,7 @@ uint16_t decision_reserve(struct machine *m, const struct key_change *change) {
     while (m->decisions >= decisions_max(agreed->keys) ||
            m->decided_pieces + pieces > decisions_max(agreed->pieces))
         if (tries-- == 0 || !drop_oldest_forgotten(m)) return WIRE_TABLE_DECISION;
-    m->pools[TABLE_KEY].limit++; // like decision_set_limits() after the decision has been made
+    m->pools[TABLE_KEY].limit++; // like limits_update_shared() after the decision has been made
     m->pools[TABLE_PIECE].limit += pieces;
     return 0;
 }
@@ -126,5 +126,5 @@ void decision_forget(struct machine *m, const struct wire_request *request,
     key->modified = m->number;
     key->forgotten_s = decision_seconds(m->head.time_ns);
     append_forgotten(m, slot);
-    decision_set_limits(m);
+    limits_update_shared(m);
 }

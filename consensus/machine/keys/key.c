@@ -328,7 +328,7 @@ void key_decide(struct machine *m, const struct wire_request *request,
     bool ours = reply->status == WIRE_OK;
     if (ours) decision_count_new(m, change.slot);
     // A quota can refuse the decision after decision_reserve() has raised the limits for it.
-    if (ours || machine_has(m, FEATURE_EXACT_DECISION_ROOM)) decision_set_limits(m);
+    if (ours || machine_has(m, FEATURE_EXACT_DECISION_ROOM)) limits_update_shared(m);
     if (!ours && reply->status != WIRE_CONFLICT) return;
     if (key_at(m, change.slot)->forgotten_s != 0) {
         reply->status = WIRE_COMPACTED;

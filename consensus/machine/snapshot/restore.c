@@ -47,7 +47,7 @@ static bool take_cluster(struct machine *m, const struct machine_cluster *cluste
     m->in.too_new = cluster->level > FEATURE_LEVEL_NEWEST;
     m->cluster = *cluster;
     m->number = m->restored_number = m->in.header.head.applied + cluster->first_number;
-    decision_set_max_limits(m); // until all decisions are here and their room is known
+    limits_maximize_shared(m); // until all decisions are here and their room is known
     return level_is_valid(cluster);
 }
 

@@ -114,7 +114,7 @@ bool restore_check_forgotten(struct machine *m) {
         prev = at;
     }
     m->forgotten_last = prev;
-    decision_set_limits(m);
+    limits_update_shared(m);
     return left == 0 && keys->used <= keys->limit &&
            m->pools[TABLE_PIECE].used <= m->pools[TABLE_PIECE].limit;
 }

@@ -5,7 +5,7 @@
 // Keys and decisions are in the same pools. The limit of a pool is the agreed limit of keys plus
 // the room that decisions use now. So other code can compare `used` with `limit`, and does not have
 // to know about decisions.
-void decision_set_limits(struct machine *m) {
+void limits_update_shared(struct machine *m) {
     const struct machine_limits *agreed = &m->head.agreed;
     bool own = machine_has(m, FEATURE_FORGET);
     m->pools[TABLE_KEY].limit =
@@ -14,7 +14,7 @@ void decision_set_limits(struct machine *m) {
         agreed->pieces + (own ? min_u32(m->decided_pieces, decisions_max(agreed->pieces)) : 0);
 }
 
-void decision_set_max_limits(struct machine *m) {
+void limits_maximize_shared(struct machine *m) {
     const struct machine_limits *agreed = &m->head.agreed;
     m->pools[TABLE_KEY].limit = agreed->keys + decisions_max(agreed->keys);
     m->pools[TABLE_PIECE].limit = agreed->pieces + decisions_max(agreed->pieces);
@@ -28,7 +28,7 @@ void machine_set_limits(struct machine *m, const struct machine_limits *limits) 
     m->pools[TABLE_CLAIM].limit = limits->claims;
     m->pools[TABLE_PRINCIPAL].limit = principals_max(limits->sessions);
     m->pools[TABLE_REVOCATION].limit = revocations_max(limits->sessions);
-    decision_set_limits(m);
+    limits_update_shared(m);
 }
 
 bool limits_fit(const struct machine_limits *limits, const struct machine_limits *have) {

@@ -297,8 +297,8 @@ bool limits_known(const struct machine *m); // has the first NOOP set them?
 bool limits_fit(const struct machine_limits *limits, const struct machine_limits *have);
 // Sets the limits of the pools that keys and decisions share. Call this when the agreed limits have
 // changed, or the room that decisions use.
-void decision_set_limits(struct machine *m);
-void decision_set_max_limits(struct machine *m); // during a restore: enough for all decisions
+void limits_update_shared(struct machine *m);
+void limits_maximize_shared(struct machine *m); // during a restore: enough for all decisions
 // Like machine_limits_fit(), but remembers limits that do not fit.
 bool machine_admit_limits(struct machine *m, const struct machine_limits *limits);
 void machine_set_limits(struct machine *m, const struct machine_limits *limits);
