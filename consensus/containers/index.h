@@ -59,13 +59,17 @@ static inline size_t index_bytes(uint32_t capacity) {
     return carve_bytes(sizeof(struct index_bucket) << index_bits(capacity));
 }
 
-// *memory must be zeroed. See carve.h.
-static inline void index_create(struct index *index, uint32_t capacity, uint8_t **memory) {
-    assert(capacity <= UINT32_MAX / 2 && "a word has room for at least one bit of the hash");
+// For up to `capacity` of the objects of a pool that has `slots`. *memory must be zeroed. See carve.h.
+static inline void index_create_for_some(struct index *index, uint32_t capacity, uint32_t slots,
+                                         uint8_t **memory) {
+    assert(slots <= UINT32_MAX / 2 && "a word has room for at least one bit of the hash");
     index->bits = index_bits(capacity);
     index->mask = (1u << index->bits) - 1;
-    index->slots = capacity > 0 ? UINT32_MAX >> __builtin_clz(capacity) : 0;
+    index->slots = slots > 0 ? UINT32_MAX >> __builtin_clz(slots) : 0;
     index->buckets = carve(memory, index_bytes(capacity));
+}
+static inline void index_create(struct index *index, uint32_t capacity, uint8_t **memory) {
+    index_create_for_some(index, capacity, capacity, memory);
 }
 
 static inline void index_clear(struct index *index) {

@@ -15,6 +15,7 @@
 #ifndef CONCLAVE_CONTAINERS_WHEEL_H
 #define CONCLAVE_CONTAINERS_WHEEL_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -55,6 +56,9 @@ void wheel_remove(struct wheel *wheel, uint32_t item); // if it is in the wheel
 // Removes and returns an item with when_ns <= now_ns. Each item that it checks or moves costs 1 of
 // *budget. 0: none is due, or the budget is used up.
 uint32_t wheel_pop(struct wheel *wheel, uint64_t now_ns, uint32_t *budget);
+static inline bool wheel_is_empty(const struct wheel *wheel) {
+    return wheel->occupied_words == 0;
+}
 // Nothing is due before this time. 0: there may be work now. UINT64_MAX: the wheel is empty.
 uint64_t wheel_next(const struct wheel *wheel);
 
