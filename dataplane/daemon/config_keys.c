@@ -43,7 +43,7 @@
 #define LOCKS_MAX    (4u * 1024 * 1024)
 #define CLAIMS_MAX   (8u * 1024 * 1024)
 #define KEYS_MAX     (4u * 1024 * 1024)
-#define PIECES_MAX   (16u * 1024 * 1024)
+#define PIECES_MAX   (64u * 1024 * 1024)
 // 1 GiB holds 16 million events of locks.
 #define HISTORY_MAX (1 * GIB)
 #define WATCHES_MAX (1024u * 1024) // one for each session; 380 MiB
