@@ -6,7 +6,8 @@
 // actions, which all happen in one revision.
 //
 // An upload belongs to the identity that began it. The cluster frees it when its key has changed, when its
-// steps have run or failed, when its client drops it, or after WIRE_UPLOAD_IDLE_MS without use.
+// steps have run or failed, when its client drops it, or after WIRE_UPLOAD_IDLE_MS without use. The values
+// of a refused commit stay, so that another commit can use them.
 #ifndef CONCLAVE_WIRE_COMMIT_H
 #define CONCLAVE_WIRE_COMMIT_H
 
@@ -54,6 +55,13 @@ enum wire_upload { // the `mode` of UPLOAD
     WIRE_UPLOADS
 };
 
+// EXPIRE_KEYS: has no effect unless the deadline has passed. The space of an upload is WIRE_SPACE_UPLOAD.
+struct wire_key_expiry { // followed by the name, no padding
+    uint8_t space;
+    uint8_t name_length;
+};
+#define WIRE_SPACE_UPLOAD 6u // no client can name it
+
 // ---------------------------------------------------------------- steps
 
 // A range goes from `name` up to, but not including, `value`. Either may be empty, which means no bound.
@@ -71,8 +79,8 @@ enum wire_step_kind {
 };
 
 #define WIRE_STEP_INTERNAL   1u // the name is in WIRE_SPACE_INTERNAL
-#define WIRE_STEP_KEEP_VALUE 2u // PUT: keeps value and tag. NOT_FOUND if the key is missing
-#define WIRE_STEP_KEEP_LEASE 4u // PUT: keeps the lease or the deadline, if there is one
+#define WIRE_STEP_KEEP_VALUE 2u // PUT: keeps value and tag, and has neither. NOT_FOUND: no key
+#define WIRE_STEP_KEEP_LEASE 4u // PUT: a lease or deadline of the key stays, whatever it names
 
 // Guards come before actions. Actions run in their order, and no two of them have the same name. A step
 // takes at most WIRE_VALUE_MAX bytes. A put with a longer value names an upload with WIRE_FORM_LARGE. If that
@@ -88,6 +96,21 @@ struct wire_step { // followed by name, then value, then zero padding to 8
     uint64_t amount;
 };
 static_assert(sizeof(struct wire_step) == 24, "no padding");
+
+static inline uint32_t wire_step_length(const struct wire_step *step) { // with the padding
+    return PADDED((uint32_t)sizeof *step + step->name_length + step->value_length);
+}
+static inline int wire_step_is_guard(const struct wire_step *step) {
+    return step->kind < WIRE_ACTION_PUT;
+}
+static inline int wire_step_is_range(const struct wire_step *step) {
+    return step->kind == WIRE_GUARD_RANGE || step->kind == WIRE_ACTION_DELETE_RANGE;
+}
+static inline uint8_t wire_step_space(const struct wire_step *step) {
+    if (step->kind == WIRE_GUARD_LOCK) return WIRE_SPACE_LOCK;
+    if (step->kind == WIRE_GUARD_LEADER) return WIRE_SPACE_ELECTION;
+    return step->flags & WIRE_STEP_INTERNAL ? WIRE_SPACE_INTERNAL : WIRE_SPACE_KEY;
+}
 
 #define WIRE_DETAIL_UPLOAD 1u // of NOT_FOUND from COMMIT: an upload lacks a part, or is gone
 

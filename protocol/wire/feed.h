@@ -31,7 +31,8 @@ static_assert(sizeof(struct wire_barrier) == 64, "no padding");
 // An event with WIRE_WHAT_PART reports a part of a value's upload, before the commit that may use it. Its space
 // is WIRE_SPACE_KEY, and its name is that of the key. `lease` is the upload, and `token` is the value's
 // length << 32 | the number of the part. WIRE_WHAT_DROPPED says in the same way that no key will get
-// the upload. Only FEED reports these two. A key that expires reports WIRE_WHAT_ENDED.
+// the upload. Only FEED reports these two, and only for uploads with several parts.
+// A key that expires reports WIRE_WHAT_ENDED.
 static inline uint64_t wire_part_pack(uint32_t length, uint32_t part) {
     return (uint64_t)length << 32 | part;
 }
