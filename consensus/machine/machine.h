@@ -102,7 +102,7 @@ struct machine *machine_create(void *memory, const struct machine_limits *limits
 // before any table has grown by `ahead_bytes`, always in the same order. So the caller can reserve
 // addresses for all of it, and provide the pages later. Any thread may call this at any time.
 // Returns the number of claim slots in these regions.
-#define MACHINE_REGIONS 30u
+#define MACHINE_REGIONS 33u
 struct machine_region {
     void *start;
     size_t bytes;
@@ -227,7 +227,12 @@ uint32_t machine_due_leases(struct machine *machine, uint64_t time_ns, struct wi
                             uint32_t max);
 uint32_t machine_due_waits(struct machine *machine, uint64_t time_ns, struct wire_wait_expiry *out,
                            uint32_t max);
-// No lease or wait expires before this cluster time. UINT64_MAX: there is none.
+// The same for keys and uploads. Writes the value of an EXPIRE_KEYS, and returns its length.
+uint32_t machine_due_keys(struct machine *machine, uint64_t time_ns, uint8_t out[WIRE_VALUE_MAX],
+                          uint32_t *count);
+// Does a lease, a key or an upload have a deadline?
+bool machine_has_deadlines(const struct machine *machine);
+// Nothing expires before this cluster time. UINT64_MAX: nothing ever does.
 uint64_t machine_next_due(const struct machine *machine);
 
 struct machine_sizes {
@@ -235,7 +240,7 @@ struct machine_sizes {
     uint32_t leases;
     uint32_t locks;
     uint32_t claims;
-    uint32_t keys;
+    uint32_t keys; // with decisions and internal keys, but without uploads
     uint32_t pieces;
 };
 struct machine_sizes machine_sizes(const struct machine *machine);

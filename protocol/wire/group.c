@@ -63,6 +63,16 @@ static bool parts_belong_to(const struct wire_request *request, uint32_t group) 
     return true;
 }
 
+static bool steps_belong_to(const struct wire_request *request, uint32_t group) {
+    const uint8_t *at = wire_request_value(request), *end = at + request->value_length;
+    for (struct wire_step step; at < end; at += wire_step_length(&step)) {
+        memcpy(&step, at, sizeof step);
+        bool anywhere = wire_step_is_range(&step) || step.flags & WIRE_STEP_INTERNAL;
+        if (!anywhere && !belongs_to(at + sizeof step, step.name_length, group)) return false;
+    }
+    return true;
+}
+
 bool wire_request_is_of(const struct wire_request *request, uint32_t group) {
     const char *name = wire_request_name(request), *tag;
     switch ((enum wire_names)wire_operation(request->op)->names) {
@@ -78,6 +88,12 @@ bool wire_request_is_of(const struct wire_request *request, uint32_t group) {
         return wanted_belong_to(request, group);
     case WIRE_TXN_PARTS:
         return parts_belong_to(request, group);
+    case WIRE_COMMIT_STEPS:
+        return steps_belong_to(request, group);
+    case WIRE_UPLOADED:
+        if (request->mode == WIRE_UPLOAD_STEPS) return steps_belong_to(request, group);
+        if (request->total <= WIRE_VALUE_MAX) return true; // it may be for an internal key
+        break;
     case WIRE_WATCHED:
         if (request->mode & WIRE_WATCH_PREFIX) return true;
         break;

@@ -23,6 +23,8 @@ enum {
     PAGE = WIRE_FIELD_TOKEN,
     LOST_LEADER = WIRE_FIELD_TOKEN,
     STATE_HASH = WIRE_FIELD_TOKEN,
+    UPLOAD = WIRE_FIELD_TOKEN,
+    TOTAL = WIRE_FIELD_AMOUNT,
     TTL = WIRE_FIELD_AMOUNT,
     WAIT = WIRE_FIELD_AMOUNT,
     ADDEND = WIRE_FIELD_AMOUNT,
@@ -59,7 +61,7 @@ static bool note_fits(const struct wire_request *r, const uint8_t *value) {
 }
 
 static bool grant_fits(const struct wire_request *r, const uint8_t *value) {
-    return r->ttl_ms >= WIRE_TTL_MS_MIN && r->ttl_ms <= WIRE_TTL_MS_MAX &&
+    return r->ttl_ms >= WIRE_TTL_MS_MIN && r->ttl_ms <= WIRE_LONG_TTL_MS_MAX &&
            r->delay_ms <= WIRE_DELAY_MS_MAX && note_fits(r, value);
 }
 
@@ -113,6 +115,10 @@ static bool txn_fits(const struct wire_request *r, const uint8_t *value) {
     return wire_txn_fits(value, r->value_length);
 }
 
+static bool commit_fits(const struct wire_request *r, const uint8_t *value) {
+    return wire_steps_fit(value, r->value_length);
+}
+
 static bool get_fits(const struct wire_request *r, const uint8_t *value) {
     return r->mode >= WIRE_SPACE_KEY;
 }
@@ -133,6 +139,18 @@ static bool seen_fits(const struct wire_request *r, const uint8_t *value) {
         if (seen.node == 0 || seen.reserved16 != 0 || seen.reserved != 0) return false;
     }
     return r->value_length <= WIRE_SEEN_MAX * sizeof(struct wire_seen);
+}
+
+static bool key_expiries_fit(const struct wire_request *r, const uint8_t *value) {
+    struct wire_key_expiry one;
+    uint32_t at = 0;
+    for (; at + sizeof one <= r->value_length; at += (uint32_t)sizeof one + one.name_length) {
+        memcpy(&one, value + at, sizeof one);
+        if (one.space != WIRE_SPACE_KEY && one.space != WIRE_SPACE_INTERNAL &&
+            one.space != WIRE_SPACE_UPLOAD)
+            return false;
+    }
+    return at == r->value_length;
 }
 
 static bool limits_fit(const struct wire_request *r, const uint8_t *value) {

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base.h"
+#include "commit.h"
 #include "conclave_ops.h"
 #include "feature_levels.h"
 
@@ -96,6 +97,8 @@ enum wire_names {          // what a request refers to
     WIRE_NAME_OR_SEQUENCE, // the same, but with WIRE_PUT_SEQUENTIAL digits are appended
     WIRE_WANTED_LOCKS,     // the locks in the value, which need `lock`; and a lease of the caller
     WIRE_TXN_PARTS,        // the names and leases of a transaction's comparisons and actions
+    WIRE_UPLOADED,         // the key that a value is for, or the names of steps
+    WIRE_COMMIT_STEPS,     // the names and leases of steps. The commit checks their permissions
     WIRE_KEY_PREFIX,       // the keys with a prefix that the caller may read
     WIRE_CLAIM_PREFIX,     // the same for the space in `mode`
     WIRE_WATCHED,          // a name or a prefix, as `mode` says, that the caller may read
@@ -245,6 +248,12 @@ static inline uint16_t wire_request_check(const struct wire_request *request, ui
 
 // Is this the value of a role or an identity (enum wire_access)?
 bool wire_principal_fits(uint8_t kind, uint32_t name_length, const uint8_t *value, uint32_t length);
+
+// ---------------------------------------------------------------- commits (steps.c)
+
+// Is this value a list of well-formed steps, with the guards first?
+bool wire_steps_fit(const uint8_t *value, uint32_t length);
+bool wire_upload_fits(const struct wire_request *request, const uint8_t *value);
 
 // ---------------------------------------------------------------- transactions (txn.c)
 

@@ -219,6 +219,70 @@ static uint16_t check_txn(const struct machine *m, uint32_t stamp, const struct 
     return denial;
 }
 
+// ---------------------------------------------------------------- commits
+
+static bool is_before(struct prefix a, struct prefix b) {
+    int order = memcmp(a.bytes, b.bytes, min_u32(a.length, b.length));
+    return order != 0 ? order < 0 : a.length < b.length;
+}
+
+// The length of the shortest prefix of the name for which a rule gives the permission. UINT32_MAX: none does.
+static uint32_t shortest_prefix(const struct machine *m, uint32_t stamp, uint32_t permission,
+                                struct prefix name) {
+    uint32_t shortest = UINT32_MAX;
+    EACH_RULE(m, stamp, rule) {
+        if (rule->permissions & permission && has_prefix(name, prefix_of(rule)))
+            shortest = min_u32(shortest, rule->length);
+    }
+    return shortest;
+}
+
+// Several rules may cover a range together. So this goes from the end of one rule's names to the next rule.
+static uint16_t missing_for_range(const struct machine *m, uint32_t stamp, uint16_t needed,
+                                  struct prefix from, struct prefix to) {
+    uint8_t bytes[WIRE_NAME_MAX] = {0};
+    struct prefix next = {memcpy(bytes, from.bytes, from.length), max_u32(from.length, 1)};
+    while (to.length == 0 || is_before(next, to)) {
+        next.length = shortest_prefix(m, stamp, needed, next);
+        if (next.length == UINT32_MAX) return needed;
+        while (next.length > 0 && bytes[next.length - 1] == UINT8_MAX) next.length--;
+        if (next.length == 0) break;
+        bytes[next.length - 1]++;
+    }
+    return 0;
+}
+
+// A lease that does not exist counts too, because the commit then fails with NO_LEASE.
+static bool binds_to_own_lease(const struct machine *m, uint32_t stamp,
+                               const struct wire_step *step) {
+    if (step->kind != WIRE_ACTION_PUT || step->number == 0) return false;
+    uint32_t slot = lease_find(m, step->number);
+    return slot == 0 || lease_at(m, slot)->owner == wire_stamp_owner(stamp);
+}
+
+uint16_t access_check_step(const struct machine *m, uint32_t stamp, const struct wire_step *step,
+                           bool exists) {
+    if (!is_limited(stamp)) return 0;
+    struct prefix name = {(const uint8_t *)(step + 1), step->name_length};
+    uint16_t needed = wire_step_is_guard(step) ? WIRE_MAY_READ : WIRE_MAY_WRITE;
+    uint8_t space = wire_step_space(step);
+    if (wire_step_is_range(step))
+        return missing_for_range(m, stamp, needed, name,
+                                 (struct prefix){name.bytes + name.length, step->value_length});
+    if (is_shared(space, name) && !exists && binds_to_own_lease(m, stamp, step)) return 0;
+    uint16_t denial = missing(m, stamp, needed, space, name);
+    return denial == 0 && step->kind == WIRE_ACTION_PUT ? check_lease(m, stamp, step->number)
+                                                        : denial;
+}
+
+// The commit checks each step, because only then can the answer say which one was denied.
+static uint16_t check_upload(const struct machine *m, uint32_t stamp, uint8_t mode,
+                             struct prefix name) {
+    if (mode == WIRE_UPLOAD_VALUE) return missing(m, stamp, WIRE_MAY_WRITE, WIRE_SPACE_KEY, name);
+    return mode == WIRE_UPLOAD_DROP || access_has_any(m, stamp, WIRE_MAY_WRITE) ? 0
+                                                                                : WIRE_MAY_WRITE;
+}
+
 // ---------------------------------------------------------------- requests
 
 // The switch has no default, so the compiler demands a case for each kind of names.
@@ -239,6 +303,10 @@ static uint16_t check_names(const struct machine *m, uint32_t stamp,
         return check_leases(m, stamp, request);
     case WIRE_TXN_PARTS:
         return check_txn(m, stamp, wire_request_value(request));
+    case WIRE_UPLOADED:
+        return check_upload(m, stamp, request->mode, name);
+    case WIRE_COMMIT_STEPS:
+        return 0;
     case WIRE_KEY_PREFIX:
         return missing_for_prefix(m, stamp, WIRE_SPACE_KEY, name);
     case WIRE_CLAIM_PREFIX:

@@ -28,8 +28,9 @@ static inline void owner_charge(struct machine *m, uint64_t owner, enum wire_quo
     if (owner != 0) m->owners[owner].used[quota] += (uint64_t)amount;
 }
 static inline void owner_charge_key(struct machine *m, const struct key *key, int64_t sign) {
+    if (key->owner == 0) return;
     owner_charge(m, key->owner, WIRE_QUOTA_KEYS, sign);
-    owner_charge(m, key->owner, WIRE_QUOTA_BYTES, sign * (key->label.length + key->value_length));
+    owner_charge(m, key->owner, WIRE_QUOTA_BYTES, sign * key_bytes(key));
 }
 // Unlike machine_has(), this needs no call, which would slow down the functions that grant and release.
 static inline bool quotas_are_whole(const struct machine *m) {
@@ -66,6 +67,9 @@ query_fn access_read;
 uint32_t principal_role_level(const uint8_t *rules, uint32_t length);
 
 query_fn access_read_rights;
+// 0 if a valid stamp may take this step of a commit, else the detail of WIRE_DENIED. `exists`: its key does.
+uint16_t access_check_step(const struct machine *m, uint32_t stamp, const struct wire_step *step,
+                           bool exists);
 
 // 0 if the stamp is still valid, else WIRE_DENIED_IDENTITY.
 static inline uint16_t access_check_stamp(const struct machine *m, uint32_t stamp) {

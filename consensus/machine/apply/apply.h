@@ -1,6 +1,8 @@
 // Executes log entries and reads (machine.c), and contains what spans several parts:
 //
 //   txn.c       transactions
+//   commit.c    commits: reads and checks their steps
+//   action.c    the actions of commits
 //   growth.c    what continues while the disks are full
 //   level.c     the feature level, birth id and first number of the cluster
 //   rebuild.c   a new cluster with an old state
@@ -18,12 +20,35 @@
 // txn.c
 command_fn txn_run;
 
+// commit.c
+command_fn commit_run;
+struct commit { // while it runs. Its steps are in m->commit
+    uint32_t stamp;
+    uint32_t count, guards; // steps
+    uint32_t upload;        // slot of the steps' upload; 0: none
+    uint32_t mask;          // of the table of names
+};
+static inline const uint8_t *step_name(const struct wire_step *step) {
+    return (const uint8_t *)(step + 1);
+}
+static inline const uint8_t *step_value(const struct wire_step *step) {
+    return step_name(step) + step->name_length;
+}
+
+// action.c. False: the reply has the refusal.
+bool actions_prepare(struct machine *m, struct commit *commit, struct machine_reply *reply);
+bool actions_plan(struct machine *m, const struct commit *commit, struct machine_reply *reply);
+uint32_t actions_execute(struct machine *m,
+                         const struct commit *commit); // returns the keys that changed
+struct tree_span step_span(const struct machine *m, const struct wire_step *range);
+
 // growth.c
 command_fn growth_set_limit;
 bool growth_has_stopped(const struct machine *m); // has the state reached its limit?
 void growth_execute(struct machine *m, const struct wire_request *request,
                     struct machine_reply *reply, command_fn *execute);
 command_fn growth_open_session;
+command_fn growth_upload;
 // For a branch that adds so many keys and pieces, or frees them. It may remove an idle session.
 bool growth_allows_txn(struct machine *m, int64_t keys, int64_t pieces, uint32_t result_pieces);
 

@@ -21,8 +21,9 @@ static uint64_t session_digest(const struct machine *m, uint32_t slot) {
 }
 
 static uint64_t lease_digest(const struct machine *m, const struct lease *lease) {
-    uint64_t facts[] = {lease->id,          lease->deadline_ns, lease->renewals, lease->ttl_ms,
-                        lease->claim_count, lease->key_count,   lease->taken,    lease->delay_ms};
+    uint64_t facts[] = {lease->id,           lease->deadline_ns, lease->renewals,
+                        lease_ttl_ms(lease), lease->claim_count, lease->key_count,
+                        lease->taken,        lease->delay_ms};
     uint64_t digest = hash_bytes(TABLE_LEASE + ((uint64_t)lease->owner << 32), facts, sizeof facts);
     digest += lease->released;
     uint8_t note[WIRE_NOTE_MAX];
@@ -70,6 +71,7 @@ static uint64_t key_digest(const struct machine *m, uint32_t slot) {
     text_copy(m, key->value, value, key->value_length);
     uint64_t digest = hash_bytes(TABLE_KEY + key->label.space, facts, sizeof facts);
     digest += key->forgotten_s + ((uint64_t)key->owner << 32);
+    if (key_form(key) & WIRE_FORM_EXPIRES) digest += key_deadline(key);
     digest = hash_bytes(digest, name, key->label.length);
     return hash_bytes(digest, value, key->value_length);
 }

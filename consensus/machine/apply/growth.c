@@ -105,6 +105,15 @@ void growth_open_session(struct machine *m, const struct wire_request *request,
         execute_with_full_tables(m, request, reply, session_open);
 }
 
+// A long commit that deletes needs its steps too. This is enough for the most steps with the longest names.
+#define FEW_STEP_PIECES (WIRE_STEPS_MAX / 3 * (WIRE_VALUE_MAX / PIECE_BYTES + 1))
+
+void growth_upload(struct machine *m, const struct wire_request *request,
+                   struct machine_reply *reply) {
+    bool spare = request->mode == WIRE_UPLOAD_STEPS && m->step_pieces < FEW_STEP_PIECES;
+    upload_run(m, request, reply, spare || !has_reached(m, 0));
+}
+
 bool growth_allows_txn(struct machine *m, int64_t keys, int64_t pieces, uint32_t result_pieces) {
     int64_t more = keys * (int64_t)sizeof(struct key) + pieces * (int64_t)sizeof(struct piece);
     if (!machine_has(m, FEATURE_GROWTH_RULES) || !has_reached(m, 0)) return true;

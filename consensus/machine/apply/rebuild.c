@@ -20,7 +20,7 @@ static void disown_leases(struct machine *m) {
         lease->id = ++id;
         index_add(&m->leases, index_hash_id(&m->leases, lease->id), slot);
         if (lease_alive(lease, m->head.time_ns))
-            lease->deadline_ns = lease_deadline(m->head.time_ns, lease->ttl_ms);
+            lease->deadline_ns = lease_deadline(m->head.time_ns, lease_ttl_ms(lease));
     }
 }
 

@@ -46,6 +46,10 @@ static bool relation_holds(uint8_t relation, int order) {
 static int compare_value(const struct machine *m, const struct key *key, const void *value,
                          uint32_t length) {
     uint8_t ours[WIRE_VALUE_MAX];
+    if (key->form & WIRE_FORM_LARGE) { // its first part is at least as long as the other value
+        (void)upload_copy_part(m, upload_find(m, key_large(m, key).upload, UPLOAD_HEAD), 0, ours);
+        return memcmp(ours, value, length) < 0 ? -1 : 1;
+    }
     uint32_t shorter = key->value_length < length ? key->value_length : length;
     text_copy(m, key->value, ours, key->value_length);
     int order = memcmp(ours, value, shorter);
@@ -79,7 +83,7 @@ static bool compare_holds(const struct machine *m, const struct wire_compare *co
 static void plan_get(const struct machine *m, const struct plan *plan, struct step *step) {
     struct key_change *get = &step->change;
     uint32_t slot = key_find(m, WIRE_SPACE_KEY, get->name, get->name_length);
-    bool there = slot != 0;
+    bool there = slot != 0, large = there && key_at(m, slot)->form & WIRE_FORM_LARGE;
     get->value_length = there ? key_at(m, slot)->value_length : 0;
     for (uint32_t i = 0; i < plan->done; i++) {
         const struct key_change *change = &plan->steps[i].change;
@@ -87,12 +91,13 @@ static void plan_get(const struct machine *m, const struct plan *plan, struct st
             memcmp(change->name, get->name, get->name_length) != 0)
             continue;
         there = change->op != WIRE_OP_DELETE;
+        large = false;
         get->value_length = there ? change->value_length : 0;
     }
     // The results of this action and of all later ones need at least a header.
     uint32_t heads = (plan->count - plan->done) * (uint32_t)sizeof(struct wire_result);
     step->status = there ? WIRE_OK : WIRE_NOT_FOUND;
-    if (plan->bytes + heads + PADDED(get->value_length) <= WIRE_VALUE_MAX) return;
+    if (!large && plan->bytes + heads + PADDED(get->value_length) <= WIRE_VALUE_MAX) return;
     step->status = WIRE_TOO_LARGE;
     get->value_length = 0;
 }

@@ -6,6 +6,7 @@
 #ifndef CONCLAVE_MACHINE_RECORDS_H
 #define CONCLAVE_MACHINE_RECORDS_H
 
+#include "commit.h"
 #include "machine/machine.h"
 
 struct cached_reply { // to one command of a session
@@ -39,19 +40,24 @@ struct lease {
     uint64_t deadline_ns;
     uint64_t renewals : 48;
     uint64_t released : 16; // how many of its grants another session has released. Wraps around
-    uint32_t ttl_ms;
-    uint32_t claims; // list of its claims, newest first
+    uint32_t ttl;           // see lease_ttl_ms()
+    uint32_t claims;        // list of its claims, newest first
     uint32_t claim_count;
     uint32_t keys; // list of its keys, newest first
     uint32_t key_count : 32 - WIRE_OWNER_BITS;
     uint32_t owner : WIRE_OWNER_BITS;
     uint32_t taken;    // how many of its grants others have taken: forced or preempted
     uint16_t delay_ms; // lock-delay
-    uint16_t note_length;
-    uint32_t note; // first piece
+    uint16_t note_length : 15;
+    uint16_t ttl_in_seconds : 1; // otherwise in milliseconds
+    uint32_t note;               // first piece
 };
 static_assert(WIRE_DELAY_MS_MAX <= UINT16_MAX, "a lock-delay fits its field");
 static_assert(sizeof(struct lease) == 56, "no padding");
+
+static inline uint64_t lease_ttl_ms(const struct lease *lease) {
+    return lease->ttl_in_seconds ? lease->ttl * 1000ull : lease->ttl;
+}
 
 // A client's place at a lock, as a holder or in the queue. Each claim is in two lists: the holders
 // or the queue of its lock, and the claims of its lease.
@@ -111,20 +117,68 @@ struct lock {
 };
 static_assert(sizeof(struct lock) == 80, "no padding");
 
-// A key or a decision; label.space tells which.
+enum upload_stage {
+    UPLOAD_OPEN,  // parts can arrive, and a commit can use it
+    UPLOAD_BOUND, // it is the value of a key
+    UPLOAD_ENDED, // its parts are being freed
+};
+struct upload_head {
+    uint16_t present; // parts
+    uint16_t freed;   // no part has a lower number
+    uint16_t kind;    // WIRE_UPLOAD_VALUE or WIRE_UPLOAD_STEPS
+    uint16_t stage;   // enum upload_stage
+};
+
+// The name of a record in WIRE_SPACE_UPLOAD. An upload has a head, and a record for each part. The head's value
+// is the name of the key that the upload is for. Its form is LARGE while it is open, so that its length counts
+// for its owner, and EXPIRES unless it is bound.
+#define UPLOAD_HEAD UINT64_MAX
+struct upload_name {
+    uint64_t id;
+    uint64_t part; // or UPLOAD_HEAD
+};
+
+// A key, a decision, or a record of an upload; label.space tells which.
 struct key {
-    uint64_t created;                // number of the entry
-    uint64_t modified;               // number of the entry
-    uint64_t version;                // 1 after creation; each change adds 1
-    uint32_t lease;                  // slot; 0: none
-    uint32_t lease_prev, lease_next; // list of the lease, or of the forgotten decisions
-    uint32_t value;                  // first piece
+    uint64_t created;  // number of the entry
+    uint64_t modified; // number of the entry
+    union {
+        uint64_t version; // 1 after creation; each change adds 1
+        struct upload_head upload;
+    };
+    uint32_t lease; // slot; 0: none
+    // The list of the lease, or of the forgotten decisions. With WIRE_FORM_EXPIRES: see key_deadline().
+    uint32_t lease_prev, lease_next;
+    uint32_t value; // first piece
     uint16_t value_length;
-    uint16_t owner;       // who has written it last; 0 once a forgotten decision may be deleted
-    uint32_t forgotten_s; // decisions: cluster time when it was forgotten; 0: it was not
+    uint16_t owner; // who has written it last; 0 once a forgotten decision may be deleted
+    union {
+        uint32_t forgotten_s;  // decisions: cluster time when it was forgotten; 0: it was not
+        struct {               // all others
+            uint32_t form : 8; // WIRE_FORM_*
+            uint32_t
+                length : 24; // of a large value or an upload; for steps as if all parts were full
+        };
+    };
     struct label label;
 };
 static_assert(sizeof(struct key) == 96, "no padding");
+
+#define KEY_LENGTH_MASK 0xffffffu
+static_assert(WIRE_LARGE_MAX <= KEY_LENGTH_MASK, "a length fits its field");
+
+static inline uint8_t key_form(const struct key *key) {
+    return key->label.space != WIRE_SPACE_DECISION ? key->form : 0;
+}
+static inline bool key_is_forgotten(const struct key *key) {
+    return key->forgotten_s != 0 && key->label.space == WIRE_SPACE_DECISION;
+}
+static inline uint64_t key_deadline(const struct key *key) {
+    return (uint64_t)key->lease_next << 32 | key->lease_prev;
+}
+static inline int32_t key_bytes(const struct key *key) { // of its name and its whole value
+    return key->label.length + (key_form(key) & WIRE_FORM_LARGE ? key->length : key->value_length);
+}
 
 // A role or an identity. A removed identity stays until its room is needed and it owns nothing.
 struct principal {

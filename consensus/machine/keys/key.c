@@ -17,11 +17,13 @@
 #include "machine/keys/keys.h"
 
 uint32_t key_find(const struct machine *m, uint8_t space, const void *name, uint32_t length) {
-    uint64_t hash = label_hash(space, name, length);
-    for (struct index_at at = index_first(&m->keys, (uint32_t)hash); at.slot != 0;
-         at = index_next(&m->keys, (uint32_t)hash, at))
-        if (label_equals(m, &key_at(m, at.slot)->label, hash, space, name, length)) return at.slot;
-    return 0;
+    return key_find_in(m, &m->keys, space, name, length);
+}
+
+static struct tree *tree_of(struct machine *m, uint8_t space) {
+    return space == WIRE_SPACE_KEY        ? &m->names
+           : space == WIRE_SPACE_DECISION ? &m->decided
+                                          : &m->internal;
 }
 
 void key_index(struct machine *m, uint32_t slot) {
@@ -31,8 +33,8 @@ void key_index(struct machine *m, uint32_t slot) {
 void key_sort(struct machine *m, uint32_t slot) {
     const struct label *label = &key_at(m, slot)->label;
     uint8_t name[WIRE_NAME_MAX], other[WIRE_NAME_MAX];
-    struct tree *tree = label->space == WIRE_SPACE_KEY ? &m->names : &m->decided;
-    if (key_at(m, slot)->forgotten_s != 0) return;
+    struct tree *tree = tree_of(m, label->space);
+    if (key_is_forgotten(key_at(m, slot))) return;
     label_copy(m, label, name);
     uint32_t nearest = tree_nearest(tree, name, label->length), place = 0;
     if (nearest != 0) {
@@ -85,23 +87,28 @@ static uint32_t key_create(struct machine *m, uint8_t space, const void *name, u
 }
 
 // Reports a change to watchers, with the new value if there is one.
-static void key_write_event(struct machine *m, uint32_t slot, enum wire_what what) {
+static struct wire_happened *key_write_event(struct machine *m, uint32_t slot,
+                                             enum wire_what what) {
     const struct key *key = key_at(m, slot);
     uint64_t lease = key->lease != 0 ? lease_at(m, key->lease)->id : 0;
     bool there = what == WIRE_WHAT_PUT || what == WIRE_WHAT_DECIDED;
-    if (key->label.space == WIRE_SPACE_KEY) m->newest.key = m->number;
-    journal_write(m, what, &key->label, lease, key->version, key->value,
-                  there ? key->value_length : 0);
+    if (key->label.space == WIRE_SPACE_KEY)
+        m->newest.key = m->number;
+    else if (key->label.space == WIRE_SPACE_INTERNAL)
+        m->newest.internal_key = m->number;
+    return journal_write(m, what, &key->label, lease, key->version, key->value,
+                         there ? key->value_length : 0);
 }
 
-static void key_destroy(struct machine *m, uint32_t slot, enum wire_what why) {
+void key_destroy(struct machine *m, uint32_t slot, enum wire_what why) {
     const struct key *key = key_at(m, slot);
     uint8_t name[WIRE_NAME_MAX];
-    key_write_event(m, slot, why);
+    if (key->form != 0) key_clear_form(m, slot, NULL);
+    (void)key_write_event(m, slot, why);
     owner_charge_key(m, key, -1);
     label_copy(m, &key->label, name);
     key_unbind(m, slot);
-    tree_remove(&m->names, name, key->label.length, slot); // a key: decide.c deletes decisions
+    tree_remove(tree_of(m, key->label.space), name, key->label.length, slot);
     index_remove(&m->keys, key->label.hash, slot);
     label_free(m, &key->label);
     text_free(m, key->value);
@@ -148,6 +155,10 @@ static bool add_to_counter(const struct machine *m, struct key_change *change) {
     change->value_length = (uint16_t)text_number(sum, change->sum);
     change->number = (uint64_t)sum;
     change->lease_slot = key != NULL ? key->lease : 0;
+    if (key != NULL && key->form & WIRE_FORM_EXPIRES) {
+        change->form = WIRE_FORM_EXPIRES;
+        change->deadline_ns = key_deadline(key);
+    }
     return true;
 }
 
@@ -177,20 +188,29 @@ static bool has_key_quotas(const struct machine *m) {
     return m->owner != 0 && (quotas[WIRE_QUOTA_KEYS] | quotas[WIRE_QUOTA_BYTES]) != 0;
 }
 
+static bool exceeds(const struct machine *m, enum wire_quota quota, int32_t more,
+                    int32_t of_uploads) {
+    const struct owner *own = &m->owners[m->owner];
+    return owner_exceeds(m, m->owner, quota, more) &&
+           own->used[quota] - (uint64_t)of_uploads + (uint64_t)more > own->quotas[quota];
+}
+
 // A key counts for whoever has written it last. Returns 0, or the quota that the change would exceed.
 static uint16_t reserve_quota(const struct machine *m, const struct key_change *change,
                               struct key_room *room) {
     const struct key *key = change->slot != 0 ? key_at(m, change->slot) : NULL;
     if (key != NULL && key->owner == m->owner) {
         room->more_keys--;
-        room->more_bytes -= key->label.length + key->value_length;
+        room->more_bytes -= key_bytes(key);
     }
     if (change->op == WIRE_OP_DELETE) return 0;
     room->more_keys++;
-    room->more_bytes += change->name_length + change->value_length;
-    if (owner_exceeds(m, m->owner, WIRE_QUOTA_KEYS, room->more_keys))
+    room->more_bytes +=
+        change->name_length +
+        (change->form & WIRE_FORM_LARGE ? (int32_t)change->large_length : change->value_length);
+    if (exceeds(m, WIRE_QUOTA_KEYS, room->more_keys, room->uploads))
         return WIRE_TABLE_QUOTA + WIRE_QUOTA_KEYS;
-    return owner_exceeds(m, m->owner, WIRE_QUOTA_BYTES, room->more_bytes)
+    return exceeds(m, WIRE_QUOTA_BYTES, room->more_bytes, room->uploaded)
                ? WIRE_TABLE_QUOTA + WIRE_QUOTA_BYTES
                : 0;
 }
@@ -226,10 +246,13 @@ void key_change(struct machine *m, struct key_change *change) {
     }
     if (change->slot == 0)
         change->slot = key_create(m, change->space, change->name, change->name_length);
+    else if (key_at(m, change->slot)->form != 0)
+        key_clear_form(m, change->slot, change);
     key_store(m, change->slot, change->value, change->value_length);
     key_bind(m, change->slot, change->lease_slot);
-    key_write_event(m, change->slot,
-                    change->space == WIRE_SPACE_DECISION ? WIRE_WHAT_DECIDED : WIRE_WHAT_PUT);
+    struct wire_happened *event = key_write_event(
+        m, change->slot, change->space == WIRE_SPACE_DECISION ? WIRE_WHAT_DECIDED : WIRE_WHAT_PUT);
+    if (change->form != 0) key_set_form(m, change, event);
     if (change->op != WIRE_OP_ADD) change->number = key_at(m, change->slot)->version;
 }
 

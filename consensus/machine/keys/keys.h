@@ -1,13 +1,22 @@
-// Keys and decisions: their changes and their reads.
+// Keys, decisions and uploads: their changes and their reads.
 //
-// This part changes the table of keys, its index, the two trees of names, and the counts and the list of
-// decisions, which have their own room in the pools. In a lease it changes only the list of keys. It
-// uses access/, and knows nothing of locks or sessions. Transactions are in apply/, because they also
-// compare locks.
+// This part changes the table of keys, its indexes and its wheel, the trees of names, the list of decisions,
+// and the counts of decisions and uploads, which have their own room in the pools. In a lease it changes only
+// the list of keys. It uses access/, and knows nothing of locks or sessions. Transactions and commits are in
+// apply/, because they also compare locks.
 #ifndef CONCLAVE_MACHINE_KEYS_H
 #define CONCLAVE_MACHINE_KEYS_H
 
 #include "machine/state/state.h"
+
+static inline uint32_t key_find_in(const struct machine *m, const struct index *index,
+                                   uint8_t space, const void *name, uint32_t length) {
+    uint64_t hash = label_hash(space, name, length);
+    for (struct index_at at = index_first(index, (uint32_t)hash); at.slot != 0;
+         at = index_next(index, (uint32_t)hash, at))
+        if (label_equals(m, &key_at(m, at.slot)->label, hash, space, name, length)) return at.slot;
+    return 0;
+}
 
 // key.c
 uint32_t key_find(const struct machine *m, uint8_t space, const void *name, uint32_t length);
@@ -25,6 +34,9 @@ struct key_change {
     uint8_t name_length;
     uint8_t mode;  // enum wire_put
     uint8_t space; // enum wire_space
+    uint8_t form;  // WIRE_FORM_*. The caller has bound the upload of a large value
+    uint32_t large_length;
+    uint64_t deadline_ns;
     // key_check_change() sets these to the current state of the key, and key_change() to the new
     // one. For an ADD, `value` points to `sum`, so do not move the struct in between.
     uint32_t slot, lease_slot;
@@ -37,6 +49,7 @@ struct key_room { // what the next changes of an entry can still use
     uint32_t pieces;
     uint32_t bound;                // keys that this entry has bound to any lease so far
     int32_t more_keys, more_bytes; // that its owner has so far
+    int32_t uploads, uploaded; // keys and bytes that its owner's uploads will no longer count for
 };
 uint16_t key_check_change(const struct machine *m, struct key_change *change); // the status
 struct key_room key_room(const struct machine *m);
@@ -50,9 +63,47 @@ command_fn key_raise;
 command_fn key_decide;
 void key_reply_value(struct machine *m, uint32_t slot, struct machine_reply *reply);
 command_fn key_delete;
+void key_destroy(struct machine *m, uint32_t slot, enum wire_what why); // not for a decision
 void key_delete_all_of_lease(struct machine *m, uint32_t lease);
 void key_index(struct machine *m, uint32_t slot);
 void key_sort(struct machine *m, uint32_t slot); // adds the key to the tree of names
+
+// form.c
+struct wire_large key_large(const struct machine *m, const struct key *key);
+// Makes the key a plain one, and ends its upload unless `next` keeps it. `next` may be NULL.
+void key_clear_form(struct machine *m, uint32_t slot, const struct key_change *next);
+// For a key that has just been written as a plain one, and for its event, which may be NULL.
+void key_set_form(struct machine *m, const struct key_change *change, struct wire_happened *event);
+void key_set_deadline(struct machine *m, uint32_t slot, uint64_t deadline_ns); // 0: none
+void key_index_deadline(struct machine *m, uint32_t slot);
+
+// expiry.c
+command_fn key_expire;
+
+// upload.c. Slots are those of heads.
+#define UPLOAD_FREED_AT_ONCE 64u // parts that one entry frees
+uint32_t upload_find(const struct machine *m, uint64_t id, uint64_t part); // or UPLOAD_HEAD
+static inline struct upload_name upload_name_of(const struct key *record) {
+    struct upload_name name;
+    memcpy(&name, record->label.bytes, sizeof name);
+    return name;
+}
+bool upload_is_for(const struct machine *m, const struct key *head, const void *name,
+                   uint32_t length);
+void upload_index(struct machine *m, uint32_t slot); // also of a part
+// `may_grow`: the disks have room for another part.
+void upload_run(struct machine *m, const struct wire_request *request, struct machine_reply *reply,
+                bool may_grow);
+// Finds a complete, open upload for the entry's commit, and renews it. 0: the reply says why there is none.
+uint32_t upload_claim(struct machine *m, uint64_t id, enum wire_upload kind,
+                      struct machine_reply *reply);
+// Returns the length of the part, which must be there.
+uint32_t upload_copy_part(const struct machine *m, uint32_t slot, uint32_t part, void *out);
+void upload_bind(struct machine *m, uint32_t slot);
+void upload_end(struct machine *m, uint32_t slot); // later entries free it
+// Ends it, and frees up to *budget parts now. Later entries free the rest.
+void upload_free(struct machine *m, uint32_t slot, uint32_t *budget);
+query_fn upload_read_part;
 
 // decide.c
 // A time as in key.forgotten_s. It is never 0, which means "not forgotten".

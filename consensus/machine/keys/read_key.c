@@ -4,8 +4,8 @@
 
 // Writes a struct wire_key with name and value, and returns its length. If there is not enough room
 // for all of it, writes nothing and returns 0.
-static uint32_t write_key(const struct machine *m, uint32_t slot, bool with_value, uint8_t *out,
-                          uint32_t room) {
+static uint32_t write_key(const struct machine *m, uint32_t slot, bool with_value, bool with_form,
+                          uint8_t *out, uint32_t room) {
     const struct key *key = key_at(m, slot);
     uint32_t value_length = with_value ? key->value_length : 0;
     uint32_t bytes = (uint32_t)sizeof(struct wire_key) + key->label.length + value_length;
@@ -16,6 +16,8 @@ static uint32_t write_key(const struct machine *m, uint32_t slot, bool with_valu
                             .lease = key->lease != 0 ? lease_at(m, key->lease)->id : 0,
                             .name_length = key->label.length,
                             .value_length = (uint16_t)value_length};
+    if (with_form) told.form = key_form(key);
+    if (told.form & WIRE_FORM_EXPIRES) told.lease = key_deadline(key);
     memcpy(out, &told, sizeof told);
     label_copy(m, &key->label, out + sizeof told);
     text_copy(m, key->value, out + sizeof told + told.name_length, value_length);
@@ -30,11 +32,12 @@ uint32_t key_get(const struct machine *m, uint64_t time_ns, const struct wire_re
         reply->status = WIRE_NOT_FOUND;
         return 0;
     }
-    if (key_at(m, slot)->forgotten_s != 0) {
-        reply->status = WIRE_COMPACTED;
+    const struct key *key = key_at(m, slot);
+    if (key_is_forgotten(key) || key_form(key) & WIRE_FORM_LARGE) {
+        reply->status = key_is_forgotten(key) ? WIRE_COMPACTED : WIRE_TOO_LARGE;
         return 0;
     }
-    return write_key(m, slot, true, out, WIRE_ANSWER_MAX);
+    return write_key(m, slot, true, false, out, WIRE_ANSWER_MAX);
 }
 
 // The first place at which a name differs from the key that has the longest common beginning.
@@ -83,11 +86,15 @@ struct page { // of a list
     uint32_t bytes;
     uint32_t left; // keys that may follow
     bool values;
+    bool forms;     // otherwise a large value ends the page
+    bool too_large; // one has done so
 };
 
 static struct page begin_page(const struct wire_request *request, void *out, bool values) {
-    return (struct page){
-        .out = out, .left = request->count != 0 ? request->count : UINT32_MAX, .values = values};
+    return (struct page){.out = out,
+                         .left = request->count != 0 ? request->count : UINT32_MAX,
+                         .values = values,
+                         .forms = request->op == WIRE_OP_SCAN};
 }
 
 static void list_span(const struct machine *m, const struct tree *tree, struct tree_span span,
@@ -96,8 +103,13 @@ static void list_span(const struct machine *m, const struct tree *tree, struct t
     if (span.keys == 0 || page->left == 0) return;
     tree_walk(&walk, tree, span.before);
     for (uint32_t i = 0; i < span.keys && page->left > 0; i++) {
-        uint32_t more = write_key(m, tree_next(&walk), page->values, page->out + page->bytes,
-                                  WIRE_ANSWER_MAX - page->bytes);
+        uint32_t slot = tree_next(&walk);
+        page->too_large =
+            page->values && !page->forms && key_form(key_at(m, slot)) & WIRE_FORM_LARGE;
+        uint32_t more = page->too_large
+                            ? 0
+                            : write_key(m, slot, page->values, page->forms, page->out + page->bytes,
+                                        WIRE_ANSWER_MAX - page->bytes);
         page->left = more != 0 ? page->left - 1 : 0;
         page->bytes += more;
     }
@@ -118,6 +130,7 @@ uint32_t key_range(const struct machine *m, uint64_t time_ns, const struct wire_
         reply->total += span.keys;
         list_span(m, tree, cut_span(span, first, UINT32_MAX), &page);
     }
+    if (page.too_large && page.bytes == 0) reply->status = WIRE_TOO_LARGE;
     return page.bytes;
 }
 

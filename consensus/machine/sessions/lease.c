@@ -29,7 +29,7 @@ __attribute__((noinline)) static void set_note(struct machine *m, struct lease *
         !owner_exceeds_with_text(m, lease->owner, request->value_length - lease->note_length);
     uint16_t length = fits ? request->value_length : 0;
     owner_charge_text(m, lease->owner, length - lease->note_length);
-    lease->note_length = length;
+    lease->note_length = length & INT16_MAX;
     lease->note = text_store(m, wire_request_value(request), lease->note_length);
 }
 
@@ -43,21 +43,24 @@ void lease_grant(struct machine *m, const struct wire_request *request,
         return;
     }
     struct lease *lease = lease_at(m, slot);
+    bool in_seconds = request->ttl_ms > WIRE_TTL_MS_MAX;
+    uint64_t ttl = in_seconds ? (request->ttl_ms + 999) / 1000 : request->ttl_ms;
     *lease = (struct lease){
         .id = m->number,
-        .deadline_ns = lease_deadline(m->head.time_ns, (uint32_t)request->ttl_ms),
-        .ttl_ms = (uint32_t)request->ttl_ms,
+        .deadline_ns = lease_deadline(m->head.time_ns, in_seconds ? ttl * 1000 : ttl),
+        .ttl = (uint32_t)ttl,
+        .ttl_in_seconds = in_seconds,
         .delay_ms = (uint16_t)request->delay_ms,
         .owner = m->owner,
     };
     if (request->value_length > 0) set_note(m, lease, request);
     lease_index(m, slot);
     reply->new_lease = lease->id;
-    reply->ttl_ms = lease->ttl_ms;
+    reply->ttl_ms = lease_ttl_ms(lease);
 }
 
 static void lease_renew(const struct machine *m, struct lease *lease) {
-    lease->deadline_ns = lease_deadline(m->head.time_ns, lease->ttl_ms);
+    lease->deadline_ns = lease_deadline(m->head.time_ns, lease_ttl_ms(lease));
     lease->renewals++;
 }
 
@@ -68,7 +71,7 @@ void lease_keepalive(struct machine *m, const struct wire_request *request,
     if (reply->status != WIRE_OK) return;
     struct lease *lease = lease_edit(m, slot);
     lease_renew(m, lease);
-    reply->ttl_ms = lease->ttl_ms;
+    reply->ttl_ms = lease_ttl_ms(lease);
     reply->taken = lease->taken;
     reply->detail = lease->released;
     if (request->value_length == 0) return;

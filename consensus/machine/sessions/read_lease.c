@@ -12,7 +12,7 @@ uint32_t lease_read_ttl(const struct machine *m, uint64_t time_ns,
     reply->status = lease_check(m, request->lease, time_ns, &slot);
     if (reply->status != WIRE_OK) return 0;
     const struct lease *lease = lease_at(m, slot);
-    reply->granted_ms = lease->ttl_ms;
+    reply->granted_ms = lease_ttl_ms(lease);
     reply->remaining_ms = (lease->deadline_ns - time_ns) / MS_NS;
     return 0;
 }
@@ -31,12 +31,13 @@ uint32_t lease_list(const struct machine *m, uint64_t time_ns, const struct wire
         if (!pool_is_live(pool, slot)) continue;
         const struct lease *lease = lease_at(m, slot);
         uint64_t left_ns = lease_alive(lease, time_ns) ? lease->deadline_ns - time_ns : 0;
-        out[listed++] = (struct wire_lease){.lease = lease->id,
-                                            .remaining_ms = left_ns / MS_NS,
-                                            .ttl_ms = lease->ttl_ms,
-                                            .delay_ms = lease->delay_ms,
-                                            .claims = lease->claim_count,
-                                            .keys = lease->key_count};
+        out[listed++] =
+            (struct wire_lease){.lease = lease->id,
+                                .remaining_ms = left_ns / MS_NS,
+                                .ttl_ms = (uint32_t)min_u64(lease_ttl_ms(lease), UINT32_MAX),
+                                .delay_ms = lease->delay_ms,
+                                .claims = lease->claim_count,
+                                .keys = lease->key_count};
     }
     return listed * (uint32_t)sizeof *out;
 }

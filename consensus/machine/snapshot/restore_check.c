@@ -54,11 +54,17 @@ static bool admit_session(struct machine *m, uint32_t slot) {
     return valid;
 }
 
+static bool ttl_is_valid(const struct machine *m, const struct lease *l) {
+    if (l->ttl_in_seconds)
+        return machine_has(m, FEATURE_COMMITS) && lease_ttl_ms(l) > WIRE_TTL_MS_MAX;
+    return l->ttl >= WIRE_TTL_MS_MIN && l->ttl <= WIRE_TTL_MS_MAX;
+}
+
 static bool admit_lease(struct machine *m, uint32_t slot) {
     const struct lease *l = lease_at(m, slot);
-    bool valid = l->id > 0 && l->id <= m->number && l->ttl_ms >= WIRE_TTL_MS_MIN &&
-                 l->ttl_ms <= WIRE_TTL_MS_MAX && l->delay_ms <= WIRE_DELAY_MS_MAX &&
-                 l->deadline_ns <= lease_deadline(m->in.header.head.time_ns, l->ttl_ms) &&
+    bool valid = l->id > 0 && l->id <= m->number && ttl_is_valid(m, l) &&
+                 l->delay_ms <= WIRE_DELAY_MS_MAX &&
+                 l->deadline_ns <= lease_deadline(m->in.header.head.time_ns, lease_ttl_ms(l)) &&
                  l->note_length <= (machine_has(m, FEATURE_NOTES) ? WIRE_NOTE_MAX : 0) &&
                  restore_check_text(m, l->note, text_pieces(l->note_length)) &&
                  lease_find(m, l->id) == 0 && restore_check_owner(m, l->owner);
@@ -157,8 +163,8 @@ static bool claim_is_linked(struct machine *m, uint32_t slot) {
 }
 
 // Each claim must be in the list of exactly one lock. Each claim and key must be in the list of its
-// lease, if it has one. Each piece must belong to exactly one name or value. After the lists have
-// been checked, it is enough to compare the totals.
+// lease, if it has one. Each piece must belong to exactly one name or value, and each part to an
+// upload. After the lists have been checked, it is enough to compare the totals.
 static bool totals_are_equal(const struct machine *m) {
     const struct snapshot_in *in = &m->in;
     for (uint32_t t = 0; t < TABLES_FIRST; t++)
@@ -167,7 +173,8 @@ static bool totals_are_equal(const struct machine *m) {
            in->revocations == m->pools[TABLE_REVOCATION].used &&
            in->claims_of_locks == m->pools[TABLE_CLAIM].used &&
            in->claims_of_leases == in->claims_with_lease &&
-           in->keys_of_leases == in->keys_with_lease &&
+           in->keys_of_leases == in->keys_with_lease && in->large_keys == in->bound_uploads &&
+           in->records_of_uploads == m->upload_records &&
            in->pieces_of_texts == m->pools[TABLE_PIECE].used;
 }
 
@@ -188,6 +195,7 @@ static const struct pass {
     {TABLE_CLAIM, claim_is_linked},
     {TABLE_SESSION, restore_check_replies},
     {TABLE_REVOCATION, revocation_restore},
+    {TABLE_KEY, restore_link_upload},
 };
 #define PASSES (sizeof passes / sizeof passes[0])
 
@@ -197,9 +205,12 @@ static uint32_t continue_pass(struct machine *m, uint32_t budget) {
     const struct pass *pass = &passes[in->pass];
     const struct pool *pool = &m->pools[pass->table];
     uint32_t seen = 0;
+    if (pass->check == restore_link_upload && m->upload_records == 0) in->checked = pool->high;
     for (; seen < budget && in->checked < pool->high && !in->bad; seen++) {
         uint32_t slot = ++in->checked;
         in->bad = pool_is_live(pool, slot) && !pass->check(m, slot);
+        seen += min_u32(in->extra_work, budget - seen - 1);
+        in->extra_work = 0;
     }
     if (in->checked == pool->high) {
         in->pass++;

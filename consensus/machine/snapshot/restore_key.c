@@ -63,14 +63,19 @@ static bool restore_check_decision(const struct machine *m, const struct key *ke
 }
 
 static bool key_is_valid(struct machine *m, const struct key *key) {
-    if (key->created == 0 || key->created > key->modified || key->version == 0 ||
-        key->modified > m->number || key->value_length > WIRE_VALUE_MAX)
+    if (key->created == 0 || key->created > key->modified || key->modified > m->number ||
+        key->value_length > WIRE_VALUE_MAX)
         return false;
-    bool decision = key->label.space == WIRE_SPACE_DECISION;
-    if (!decision && key->label.space != WIRE_SPACE_KEY) return false;
-    if (decision ? !restore_check_decision(m, key) : key->forgotten_s != 0) return false;
-    return restore_check_label(m, &key->label) && name_is_unique(m, &key->label) &&
+    return restore_check_label(m, &key->label) &&
            restore_check_text(m, key->value, text_pieces(key->value_length));
+}
+
+// The index of keys and decisions has less room than their table.
+static bool named_key_is_valid(const struct machine *m, const struct key *key) {
+    bool decision = key->label.space == WIRE_SPACE_DECISION;
+    return (decision ? restore_check_decision(m, key) : restore_check_form(m, key)) &&
+           m->in.named_keys < m->capacity.keys + decisions_max(m->capacity.keys) &&
+           name_is_unique(m, &key->label);
 }
 
 // The keys that have to be sorted. They use the pool's room for copies.
@@ -88,13 +93,19 @@ bool restore_admit_key(struct machine *m, uint32_t slot) {
     const struct key *key = key_at(m, slot);
     if (!key_is_valid(m, key) || !restore_check_owner(m, key->owner)) return false;
     owner_charge_key(m, key, 1);
+    if (key_form(key) & WIRE_FORM_EXPIRES) key_index_deadline(m, slot);
+    if (key->label.space == WIRE_SPACE_UPLOAD) return restore_admit_upload(m, slot);
+    if (!named_key_is_valid(m, key)) return false;
     key_index(m, slot);
+    m->in.named_keys++;
+    m->in.large_keys += (key_form(key) & WIRE_FORM_LARGE) != 0;
     m->in.keys_with_lease += key->lease != 0;
     if (key->label.space == WIRE_SPACE_KEY) {
         unsorted_names(m)[m->in.names++] = (struct tree_entry){window_of(m, slot, 0), slot};
         return true;
     }
     key_sort(m, slot);
+    if (key->label.space == WIRE_SPACE_INTERNAL) return true;
     decision_count_new(m, slot);
     m->in.forgotten += key->forgotten_s != 0;
     if (key->forgotten_s != 0 && key->lease_prev == 0) m->forgotten = slot;
@@ -108,7 +119,7 @@ bool restore_check_forgotten(struct machine *m) {
     for (uint32_t at = m->forgotten; at != 0; at = key_at(m, at)->lease_next) {
         if (!restore_is_live(m, TABLE_KEY, at) || left-- == 0) return false;
         const struct key *key = key_at(m, at);
-        if (key->forgotten_s == 0 || key->lease_prev != prev) return false;
+        if (!key_is_forgotten(key) || key->lease_prev != prev) return false;
         if (prev != 0 && key->modified <= key_at(m, prev)->modified) return false;
         if (m->forgotten_owned == 0 && key->owner != 0) m->forgotten_owned = at;
         prev = at;

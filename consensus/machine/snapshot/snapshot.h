@@ -37,4 +37,10 @@ bool restore_check_forgotten(struct machine *m);              // after all passe
 // After all passes: builds the tree of names, in steps. False: it is complete.
 bool restore_sort_names(struct machine *m);
 
+// restore_upload.c
+bool restore_check_form(const struct machine *m,
+                        const struct key *key);              // of a key, not of a decision
+bool restore_admit_upload(struct machine *m, uint32_t slot); // a head or a part
+bool restore_link_upload(struct machine *m, uint32_t slot);  // a pass, after all are admitted
+
 #endif

@@ -83,10 +83,11 @@ struct wire_happened *journal_add(struct journal *j, uint64_t revision, uint32_t
     return event;
 }
 
-void journal_write(struct machine *m, enum wire_what what, const struct label *label,
-                   uint64_t lease, uint64_t token, uint32_t value, uint32_t value_length) {
+struct wire_happened *journal_write(struct machine *m, enum wire_what what,
+                                    const struct label *label, uint64_t lease, uint64_t token,
+                                    uint32_t value, uint32_t value_length) {
     struct journal *j = m->journal;
-    if (j == NULL) return;
+    if (j == NULL) return NULL;
     struct wire_happened *event =
         reserve_event(j, m->number, journal_event_bytes(label->length, value_length));
     *event = (struct wire_happened){
@@ -104,6 +105,13 @@ void journal_write(struct machine *m, enum wire_what what, const struct label *l
     if (label->more != 0)
         text_copy(m, label->more, text + LABEL_INLINE, label->length - LABEL_INLINE);
     if (value_length > 0) text_copy(m, value, text + label->length, value_length);
+    return event;
+}
+
+static bool form_is_valid(const struct wire_happened *event) {
+    if (event->what != WIRE_WHAT_PUT) return event->form == 0;
+    return (event->form & ~(WIRE_FORM_TAG | WIRE_FORM_LARGE | WIRE_FORM_EXPIRES)) == 0 &&
+           (!(event->form & WIRE_FORM_LARGE) || event->value_length == sizeof(struct wire_large));
 }
 
 static bool event_is_valid(const struct wire_happened *event, uint32_t bytes) {
@@ -111,9 +119,10 @@ static bool event_is_valid(const struct wire_happened *event, uint32_t bytes) {
     const uint8_t *text = (const uint8_t *)(event + 1);
     for (uint32_t i = event->name_length + event->value_length; sizeof *event + i < bytes; i++)
         if (text[i] != 0) return false;
-    return event->what > 0 && event->what < WIRE_WHATS && event->space < WIRE_SPACES &&
-           event->name_length > 0 && event->value_length <= WIRE_VALUE_MAX && event->form == 0 &&
-           event->reserved16 == 0 && event->reserved == 0;
+    return event->what > 0 && event->what < WIRE_WHATS &&
+           (event->space < WIRE_SPACES || event->space == WIRE_SPACE_INTERNAL) &&
+           event->name_length > 0 && event->value_length <= WIRE_VALUE_MAX &&
+           form_is_valid(event) && event->reserved16 == 0 && event->reserved == 0;
 }
 
 bool journal_restore(struct journal *j, uint64_t applied, const struct wire_happened *event,

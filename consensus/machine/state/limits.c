@@ -2,9 +2,9 @@
 #include "machine/format/hash.h"
 #include "machine/state/state.h"
 
-// Keys and decisions are in the same pools. The limit of a pool is the agreed limit of keys plus
-// the room that decisions use now. So other code can compare `used` with `limit`, and does not have
-// to know about decisions.
+// Keys, decisions and uploads are in the same pools. The limit of a pool is the agreed limit plus the
+// additional room that is in use now. So other code can compare `used` with `limit`, and does not have
+// to know about decisions and uploads.
 void limits_update_shared(struct machine *m) {
     const struct machine_limits *agreed = &m->head.agreed;
     bool own = machine_has(m, FEATURE_FORGET);
@@ -12,12 +12,17 @@ void limits_update_shared(struct machine *m) {
         agreed->keys + (own ? min_u32(m->decisions, decisions_max(agreed->keys)) : 0);
     m->pools[TABLE_PIECE].limit =
         agreed->pieces + (own ? min_u32(m->decided_pieces, decisions_max(agreed->pieces)) : 0);
+    m->pools[TABLE_KEY].limit += m->upload_records;
+    m->pools[TABLE_PIECE].limit += min_u32(m->step_pieces, step_pieces_max(agreed->pieces));
 }
 
 void limits_maximize_shared(struct machine *m) {
     const struct machine_limits *agreed = &m->head.agreed;
     m->pools[TABLE_KEY].limit = agreed->keys + decisions_max(agreed->keys);
     m->pools[TABLE_PIECE].limit = agreed->pieces + decisions_max(agreed->pieces);
+    if (!machine_has(m, FEATURE_COMMITS)) return;
+    m->pools[TABLE_KEY].limit += upload_records_max(agreed->pieces);
+    m->pools[TABLE_PIECE].limit += step_pieces_max(agreed->pieces);
 }
 
 void machine_set_limits(struct machine *m, const struct machine_limits *limits) {
@@ -67,7 +72,7 @@ static struct wire_fill pool_fill(const struct machine *m, uint32_t table) {
     return (struct wire_fill){m->pools[table].used, m->pools[table].limit};
 }
 
-// Without the room that decisions have in addition.
+// Without the room that decisions and uploads have in addition.
 static struct wire_fill own_fill(const struct machine *m, uint32_t table, uint32_t agreed) {
     uint32_t extra = m->pools[table].limit - agreed, used = m->pools[table].used;
     return (struct wire_fill){used - min_u32(used, extra), agreed};

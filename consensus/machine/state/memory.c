@@ -5,12 +5,19 @@
 #include "containers/carve.h"
 #include "machine/state/state.h"
 
-// Keys and decisions together, and the pieces of both.
-static uint32_t all_keys(const struct machine_limits *limits) {
+static uint32_t named_keys(const struct machine_limits *limits) { // keys and decisions
     return limits->keys + decisions_max(limits->keys);
 }
+static uint32_t all_keys(const struct machine_limits *limits) {
+    return named_keys(limits) + upload_records_max(limits->pieces);
+}
 static uint32_t all_pieces(const struct machine_limits *limits) {
-    return limits->pieces + decisions_max(limits->pieces);
+    return limits->pieces + decisions_max(limits->pieces) + step_pieces_max(limits->pieces);
+}
+
+static size_t commit_bytes(const struct machine_limits *limits) {
+    size_t parts = min_u32(WIRE_STEPS_MAX, upload_records_max(limits->pieces));
+    return carve_bytes(sizeof(struct commit_space) + parts * WIRE_VALUE_MAX);
 }
 
 static size_t owners_bytes(uint32_t principals) {
@@ -26,11 +33,13 @@ size_t machine_bytes(const struct machine_limits *l) {
            pool_bytes(l->sessions, sizeof(struct session)) +
            pool_bytes(l->leases, sizeof(struct lease)) + pool_bytes(l->locks, sizeof(struct lock)) +
            pool_bytes(l->claims, sizeof(struct claim)) + pool_bytes(keys, sizeof(struct key)) +
-           index_bytes(keys) + tree_bytes(keys) + pool_bytes(pieces, sizeof(struct piece)) +
-           2 * index_bytes(l->sessions) + index_bytes(l->leases) + index_bytes(l->locks) +
-           index_bytes(l->claims) + carve_bytes(((size_t)l->sessions + 1) * sizeof(uint64_t)) +
+           index_bytes(named_keys(l)) + tree_bytes(keys) +
+           pool_bytes(pieces, sizeof(struct piece)) + 2 * index_bytes(l->sessions) +
+           index_bytes(l->leases) + index_bytes(l->locks) + index_bytes(l->claims) +
+           carve_bytes(((size_t)l->sessions + 1) * sizeof(uint64_t)) +
            carve_bytes(((size_t)l->locks + 1) * sizeof(uint32_t)) + wheel_bytes(l->leases) +
-           wheel_bytes(l->claims);
+           wheel_bytes(l->claims) + wheel_bytes(keys) + index_bytes(upload_records_max(l->pieces)) +
+           commit_bytes(l);
 }
 
 struct machine *machine_create(void *memory, const struct machine_limits *limits) {
@@ -52,7 +61,7 @@ struct machine *machine_create(void *memory, const struct machine_limits *limits
     index_create(&m->leases, limits->leases, &at);
     index_create(&m->locks, limits->locks, &at);
     index_create(&m->claims, limits->claims, &at);
-    index_create(&m->keys, all_keys(limits), &at);
+    index_create_for_some(&m->keys, named_keys(limits), all_keys(limits), &at);
     tree_create(&m->names, all_keys(limits), &at);
     m->decided = m->internal = m->names;
     m->unsettled_next = carve(&at, ((size_t)limits->locks + 1) * sizeof(uint32_t));
@@ -66,6 +75,9 @@ struct machine *machine_create(void *memory, const struct machine_limits *limits
     uint32_t revocations = revocations_max(limits->sessions);
     pool_create(&m->pools[TABLE_REVOCATION], revocations, sizeof(struct revocation), &at);
     index_create(&m->revocations, revocations, &at);
+    wheel_create(&m->key_wheel, all_keys(limits), &at);
+    index_create_for_some(&m->uploads, upload_records_max(limits->pieces), all_keys(limits), &at);
+    m->commit = carve(&at, commit_bytes(limits));
     assert(at == (uint8_t *)memory + machine_bytes(limits));
     return m;
 }
@@ -109,6 +121,13 @@ uint32_t machine_regions(struct machine *m, size_t ahead_bytes,
                                       slots[TABLE_LEASE] * sizeof(struct wheel_link)};
     *next++ = (struct machine_region){m->wait_wheel.links,
                                       slots[TABLE_CLAIM] * sizeof(struct wheel_link)};
+    // Many clusters have neither uploads nor keys that expire.
+    size_t used = __atomic_load_n(&m->has_used_commits, __ATOMIC_RELAXED);
+    *next++ = (struct machine_region){m->key_wheel.links,
+                                      used * slots[TABLE_KEY] * sizeof(struct wheel_link)};
+    *next++ = (struct machine_region){m->uploads.buckets, used * sizeof(struct index_bucket)
+                                                              << m->uploads.bits};
+    *next++ = (struct machine_region){m->commit, used * commit_bytes(&m->capacity)};
     assert(next == regions + MACHINE_REGIONS);
     return (uint32_t)slots[TABLE_CLAIM] - 1;
 }

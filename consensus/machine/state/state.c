@@ -16,6 +16,7 @@ void machine_clear(struct machine *m) {
     if (m->pools[TABLE_LOCK].high > 0) index_clear(&m->locks);
     if (m->pools[TABLE_CLAIM].high > 0) index_clear(&m->claims);
     if (m->pools[TABLE_KEY].high > 0) index_clear(&m->keys);
+    if (m->upload_records > 0) index_clear(&m->uploads);
     if (m->pools[TABLE_PRINCIPAL].high > 0) index_clear(&m->principals);
     if (m->pools[TABLE_REVOCATION].high > 0) index_clear(&m->revocations);
     memset(m->owners, 0,
@@ -32,6 +33,8 @@ void machine_clear(struct machine *m) {
     m->forgotten_owned = m->forgotten_pieces = 0;
     wheel_clear(&m->lease_wheel, 0);
     wheel_clear(&m->wait_wheel, 0);
+    wheel_clear(&m->key_wheel, 0);
+    m->upload_records = m->step_pieces = 0;
     m->head = (struct machine_head){0};
     m->cluster = (struct machine_cluster){0};
     m->members = (struct wire_members){0};
@@ -65,14 +68,17 @@ struct machine_sizes machine_sizes(const struct machine *m) {
                                   .leases = m->pools[TABLE_LEASE].used,
                                   .locks = m->pools[TABLE_LOCK].used,
                                   .claims = m->pools[TABLE_CLAIM].used,
-                                  .keys = m->pools[TABLE_KEY].used,
+                                  .keys = m->pools[TABLE_KEY].used - m->upload_records,
                                   .pieces = m->pools[TABLE_PIECE].used};
 }
 uint64_t machine_next_due(const struct machine *m) {
-    uint64_t waits = wheel_next(&m->wait_wheel);
-    if (m->pools[TABLE_LEASE].used == 0) return waits; // the wheel has only leases that have ended
-    uint64_t leases = wheel_next(&m->lease_wheel);
-    return leases < waits ? leases : waits;
+    uint64_t others = wheel_next(&m->wait_wheel);
+    if (!wheel_is_empty(&m->key_wheel)) others = min_u64(others, wheel_next(&m->key_wheel));
+    if (m->pools[TABLE_LEASE].used == 0) return others; // the wheel has only leases that have ended
+    return min_u64(others, wheel_next(&m->lease_wheel));
+}
+bool machine_has_deadlines(const struct machine *m) {
+    return m->pools[TABLE_LEASE].used > 0 || !wheel_is_empty(&m->key_wheel);
 }
 uint32_t machine_level(const struct machine *m) {
     return m->cluster.level;
@@ -118,7 +124,7 @@ uint16_t lease_check(const struct machine *m, uint64_t id, uint64_t time_ns, uin
     return lease_alive(lease_at(m, *slot), time_ns) ? WIRE_OK : WIRE_LEASE_EXPIRED;
 }
 
-uint64_t lease_deadline(uint64_t time_ns, uint32_t ttl_ms) {
+uint64_t lease_deadline(uint64_t time_ns, uint64_t ttl_ms) {
     uint64_t ttl_ns = ttl_ms * MS_NS;
     return time_ns + ttl_ns + ttl_ns / MACHINE_DRIFT_DIVISOR;
 }

@@ -11,7 +11,7 @@
 //   state/      this part
 //   access/     roles, identities, revocations, permissions and quotas
 //   locks/      locks, semaphores and elections
-//   keys/       keys and decisions; does not use locks/
+//   keys/       keys, decisions and uploads; does not use locks/
 //   sessions/   sessions and leases
 //   snapshot/   writes and restores snapshots
 //   apply/      executes entries and reads, and what spans several parts; does not use snapshot/
@@ -90,12 +90,26 @@ struct snapshot_in { // the snapshot that is being restored
     uint64_t claims_of_locks, claims_of_leases, claims_with_lease;
     uint64_t keys_of_leases, keys_with_lease, pieces_of_texts;
     uint32_t forgotten, names;
+    uint32_t named_keys, large_keys, bound_uploads, records_of_uploads;
+    uint32_t extra_work; // of the last check, counted in slots
     struct tree_builder tree;
 
     _Alignas(8) uint8_t buffer[SNAPSHOT_UNIT_MAX];
 };
 static_assert(sizeof(struct snapshot_mark) + JOURNAL_EVENT_MAX <= SNAPSHOT_UNIT_MAX,
               "an event fits the buffer");
+
+// Only apply/ uses these two structs, and only during one commit.
+struct commit_step {
+    const struct wire_step *step;
+    uint32_t hash;               // of an action's name
+    uint32_t key, lease, upload; // slots
+};
+struct commit_space {
+    struct commit_step steps[WIRE_STEPS_MAX];
+    uint16_t names[2 * WIRE_STEPS_MAX]; // a hash table of actions: the index + 1
+    _Alignas(8) uint8_t uploaded[];     // the parts of the steps, one after the other
+};
 
 struct machine {
     struct machine_limits capacity; // limits of this node, for which it has memory
@@ -115,7 +129,7 @@ struct machine {
     // List of locks whose next waiters may be able to get them now, see together.c.
     uint32_t *unsettled_next; // by slot of the lock; UINT32_MAX: the last one
     uint32_t unsettled;       // the first one; 0 between entries
-    struct index sessions, nonces, leases, locks, claims, keys, principals, revocations;
+    struct index sessions, nonces, leases, locks, claims, keys, principals, revocations, uploads;
     uint32_t revocations_seen; // see machine_revocations_seen()
     struct owner *owners;      // by number
     uint64_t restored_number;  // `number` of the restored snapshot: older claims are all indexed
@@ -127,7 +141,10 @@ struct machine {
     uint32_t forgotten_owned;           // the first of them that still has an owner
     uint32_t forgotten_pieces;          // that their names use
     uint64_t *session_last; // by slot: last_index of the session; UINT64_MAX: the slot is free
-    struct wheel lease_wheel, wait_wheel;
+    uint32_t upload_records, step_pieces; // of all uploads; pieces that the parts of steps use
+    struct commit_space *commit;
+    bool has_used_commits; // any thread may read it, see machine_regions()
+    struct wheel lease_wheel, wait_wheel, key_wheel;
 
     uint64_t hashes[MACHINE_HASHES]; // head.hash after each entry, by log index % MACHINE_HASHES
     uint64_t hashes_from;            // log index of the oldest one
@@ -209,7 +226,7 @@ static inline uint32_t lease_find(const struct machine *m, uint64_t id) {
     return index_find(&m->leases, &m->pools[TABLE_LEASE], id);
 }
 // Deadline of a lease that is granted or renewed at time_ns.
-uint64_t lease_deadline(uint64_t time_ns, uint32_t ttl_ms);
+uint64_t lease_deadline(uint64_t time_ns, uint64_t ttl_ms);
 static inline bool lease_alive(const struct lease *lease, uint64_t time_ns) {
     return lease->deadline_ns > time_ns;
 }
@@ -272,9 +289,10 @@ void label_copy(const struct machine *m, const struct label *label, uint8_t out[
 // Reports an event to watches. Call this once for each event, in the order in which watches should
 // get them, and before the label is freed. `lease` is an id, or 0. `token` is the token of the
 // grant or the version of the key. `value` is the first piece of the value of a leader, key or
-// decision.
-void journal_write(struct machine *m, enum wire_what what, const struct label *label,
-                   uint64_t lease, uint64_t token, uint32_t value, uint32_t value_length);
+// decision. Returns the event, or NULL if there is no journal.
+struct wire_happened *journal_write(struct machine *m, enum wire_what what,
+                                    const struct label *label, uint64_t lease, uint64_t token,
+                                    uint32_t value, uint32_t value_length);
 // Adds an event from a snapshot. False: it is malformed, does not follow the newest event, or is
 // newer than the snapshot (`applied`).
 bool journal_restore(struct journal *journal, uint64_t applied, const struct wire_happened *event,
@@ -286,6 +304,15 @@ static inline uint32_t decisions_max(uint32_t limit) {
     return limit / 8 + 32;
 }
 
+// From FEATURE_COMMITS on, the heads and parts of uploads have this much room in the table of keys.
+static inline uint32_t upload_records_max(uint32_t pieces) {
+    return pieces / 8 + 64;
+}
+// The parts of steps have this much room in addition, so that a long commit can empty a full table.
+static inline uint32_t step_pieces_max(uint32_t pieces) {
+    return pieces / 64 + 64;
+}
+
 static inline uint32_t principals_max(uint32_t sessions) {
     return sessions < 64 ? 64 : sessions < WIRE_PRINCIPALS_MAX ? sessions : WIRE_PRINCIPALS_MAX;
 }
@@ -295,10 +322,10 @@ static inline uint32_t revocations_max(uint32_t sessions) {
 
 bool limits_known(const struct machine *m); // has the first NOOP set them?
 bool limits_fit(const struct machine_limits *limits, const struct machine_limits *have);
-// Sets the limits of the pools that keys and decisions share. Call this when the agreed limits have
-// changed, or the room that decisions use.
+// Sets the limits of the pools that keys, decisions and uploads share. Call this when the agreed limits
+// have changed, or the room that decisions or uploads use.
 void limits_update_shared(struct machine *m);
-void limits_maximize_shared(struct machine *m); // during a restore: enough for all decisions
+void limits_maximize_shared(struct machine *m); // during a restore: with all additional room
 // Like machine_limits_fit(), but remembers limits that do not fit.
 bool machine_admit_limits(struct machine *m, const struct machine_limits *limits);
 void machine_set_limits(struct machine *m, const struct machine_limits *limits);

@@ -22,7 +22,7 @@ struct caller_stamp {
     const struct packet_sender *sender; // NULL: a follower has stamped the request
 };
 
-#define OWN_COMMANDS_MAX 5u // commands of the leader itself in a round
+#define OWN_COMMANDS_MAX 6u // commands of the leader itself in a round
 
 struct proposal {
     uint64_t endpoint; // of the client. 0: the leader's own command

@@ -1,7 +1,7 @@
 // What a leader proposes by itself:
-//   - the end of leases and waits whose time is over
+//   - the end of leases, waits, keys and uploads whose time is over
 //   - ticks, which carry cluster time forward while nothing else does. So the remaining time of a
-//     lease survives an election
+//     lease or key survives an election
 //   - larger limits and higher feature levels (level.c), when all nodes support them
 #include <string.h>
 
@@ -9,7 +9,7 @@
 #include "members.h"
 #include "serve_internal.h"
 
-// ---------------------------------------------------------------- leases and waits
+// ---------------------------------------------------------------- deadlines
 
 static void expire_leases(struct service *service, uint64_t time_ns) {
     struct wire_expiry due[WIRE_VALUE_MAX / sizeof(struct wire_expiry)];
@@ -31,6 +31,16 @@ static void expire_waits(struct service *service, uint64_t time_ns) {
     if (count == 0) return;
     uint32_t bytes = count * (uint32_t)sizeof due[0];
     struct wire_request *request = service_propose_own(service, WIRE_OP_EXPIRE_WAITS, bytes);
+    if (request == NULL) return;
+    memcpy(request + 1, due, bytes);
+    core_count(service->core, CONSENSUS_COUNT_EXPIRIES, count);
+}
+
+static void expire_keys(struct service *service, uint64_t time_ns) {
+    uint8_t due[WIRE_VALUE_MAX];
+    uint32_t count, bytes = machine_due_keys(service->machine, time_ns, due, &count);
+    if (count == 0) return;
+    struct wire_request *request = service_propose_own(service, WIRE_OP_EXPIRE_KEYS, bytes);
     if (request == NULL) return;
     memcpy(request + 1, due, bytes);
     core_count(service->core, CONSENSUS_COUNT_EXPIRIES, count);
@@ -63,8 +73,8 @@ static void raise_limits(struct service *service) {
 
 // ---------------------------------------------------------------- ticks
 
-#define TICK_NS      (250 * MS_NS) // while there are leases
-#define TICK_IDLE_NS SECOND_NS     // while there are none. Two reveal an old disk
+#define TICK_NS      (250 * MS_NS) // while leases or keys can expire
+#define TICK_IDLE_NS SECOND_NS     // otherwise. Two reveal an old disk
 // Other entries carry time forward too, but not the rest of a tick. So a tick follows them after this
 // time.
 #define TICK_AFTER_ENTRY_NS (250 * MS_NS)
@@ -79,8 +89,7 @@ static uint64_t tick_due(const struct service *service) {
     if (upkeep->ticked_ns > last_ns &&
         upkeep->ticked_ns <= raft_time(service->raft, service->core->now_ns))
         last_ns = upkeep->ticked_ns;
-    bool leases = machine_sizes(service->machine).leases > 0;
-    uint64_t due_ns = last_ns + (leases ? TICK_NS : TICK_IDLE_NS);
+    uint64_t due_ns = last_ns + (machine_has_deadlines(service->machine) ? TICK_NS : TICK_IDLE_NS);
     if (machine_applied(service->machine) <= upkeep->ticked_index) return due_ns;
     uint64_t first = upkeep->ticked_index + 1;
     if (first < raft_first(service->raft))
@@ -111,6 +120,7 @@ void service_upkeep(struct service *service) {
     if (machine_next_due(service->machine) <= time_ns) {
         expire_leases(service, time_ns);
         expire_waits(service, time_ns);
+        expire_keys(service, time_ns);
     }
     if (service->upkeep.term != raft_term(service->raft)) { // other leaders may have left work
         service->upkeep.term = raft_term(service->raft);

@@ -299,7 +299,7 @@ static void what_nobody_would_notice_is_refused(void **state) {
         {TABLE_PIECE, offsetof(struct piece, bytes), 1},
         {TABLE_LEASE, offsetof(struct lease, id), 1}, // that of the next lease
         {TABLE_LEASE, offsetof(struct lease, id), 1000},
-        {TABLE_LEASE, offsetof(struct lease, ttl_ms), 1u << 30},
+        {TABLE_LEASE, offsetof(struct lease, ttl), 1u << 30},
         {TABLE_CLAIM, offsetof(struct claim, id), 1},
         {TABLE_CLAIM, offsetof(struct claim, token), 1000},
         {TABLE_LOCK, offsetof(struct lock, limit), 1},

@@ -1,0 +1,50 @@
+// The end of keys and uploads whose deadline has passed.
+//
+// Unlike a lease, a key exists until EXPIRE_KEYS deletes it, so that all copies of the keys agree. That entry
+// looks at the deadline again, and so a delayed proposal can't delete a key that has been written since.
+#include "machine/keys/keys.h"
+
+// The work of one entry: a key counts 1, and an upload 1 for each part.
+#define EXPIRED_AT_ONCE UPLOAD_FREED_AT_ONCE
+
+void key_expire(struct machine *m, const struct wire_request *request,
+                struct machine_reply *reply) {
+    const uint8_t *at = wire_request_value(request), *end = at + request->value_length;
+    uint32_t budget = UPLOAD_FREED_AT_ONCE;
+    for (struct wire_key_expiry one; at < end; at += sizeof one + one.name_length) {
+        memcpy(&one, at, sizeof one);
+        bool upload = one.space == WIRE_SPACE_UPLOAD;
+        uint32_t slot = key_find_in(m, upload ? &m->uploads : &m->keys, one.space, at + sizeof one,
+                                    one.name_length);
+        if (slot == 0 || !(key_at(m, slot)->form & WIRE_FORM_EXPIRES) ||
+            key_deadline(key_at(m, slot)) > m->head.time_ns)
+            continue;
+        if (upload)
+            upload_free(m, slot, &budget);
+        else
+            key_destroy(m, slot, WIRE_WHAT_ENDED);
+    }
+}
+
+uint32_t machine_due_keys(struct machine *m, uint64_t time_ns, uint8_t out[WIRE_VALUE_MAX],
+                          uint32_t *count) {
+    uint32_t bytes = 0, work = 0, slot, budget = MACHINE_WHEEL_BUDGET;
+    *count = 0;
+    while (work < EXPIRED_AT_ONCE &&
+           bytes + sizeof(struct wire_key_expiry) + WIRE_NAME_MAX <= WIRE_VALUE_MAX &&
+           (slot = wheel_pop(&m->key_wheel, time_ns, &budget)) != 0) {
+        const struct key *key = key_at(m, slot);
+        if (key_deadline(key) > time_ns) { // it has been renewed
+            wheel_put(&m->key_wheel, slot, key_deadline(key));
+            continue;
+        }
+        const struct wire_key_expiry one = {key->label.space, key->label.length};
+        memcpy(out + bytes, &one, sizeof one);
+        label_copy(m, &key->label, out + bytes + sizeof one);
+        bytes += (uint32_t)sizeof one + one.name_length;
+        work += one.space == WIRE_SPACE_UPLOAD ? key->upload.present : 1;
+        ++*count;
+        wheel_put(&m->key_wheel, slot, time_ns + MACHINE_RETRY_NS);
+    }
+    return bytes;
+}
