@@ -1,0 +1,41 @@
+// Messages in protobuf's encoding and in its JSON mapping, for any descriptor of proto3 without maps and
+// floating-point numbers. https://protobuf.dev/programming-guides/json/
+#ifndef CONCLAVE_GATEWAY_MESSAGE_H
+#define CONCLAVE_GATEWAY_MESSAGE_H
+
+#include <protobuf-c/protobuf-c.h>
+
+#include "serve/arena.h"
+#include "serve/buffer.h"
+
+// Of messages in messages. etcd accepts 128 nested transactions, and each takes two levels.
+#define MESSAGE_DEPTH_MAX   300u
+#define MESSAGE_ERROR_BYTES 256u
+
+// The result is in the arena. NULL: the arena is exhausted, or `error` says what is wrong.
+ProtobufCMessage *message_from_protobuf(const ProtobufCMessageDescriptor *type, struct bytes bytes,
+                                        struct arena *arena, char error[MESSAGE_ERROR_BYTES]);
+ProtobufCMessage *message_from_json(const ProtobufCMessageDescriptor *type, struct bytes text,
+                                    struct arena *arena, char error[MESSAGE_ERROR_BYTES]);
+
+// These write no line breaks.
+void message_to_json(const ProtobufCMessage *message, struct buffer *out);
+void text_to_json(const char *text, struct buffer *out);
+
+// Of one value of a field in its struct or array.
+static inline size_t message_value_bytes(ProtobufCType type) {
+    switch (type) {
+    case PROTOBUF_C_TYPE_BYTES:
+        return sizeof(ProtobufCBinaryData);
+    case PROTOBUF_C_TYPE_STRING:
+    case PROTOBUF_C_TYPE_MESSAGE:
+        return sizeof(void *);
+    case PROTOBUF_C_TYPE_INT64:
+    case PROTOBUF_C_TYPE_UINT64:
+        return sizeof(uint64_t);
+    default:
+        return sizeof(uint32_t);
+    }
+}
+
+#endif
