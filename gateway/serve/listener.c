@@ -1,0 +1,169 @@
+// Listening sockets, and the limit of connections.
+#include <errno.h>
+#include <netdb.h>
+#include <netinet/tcp.h>
+#include <unistd.h>
+
+#include "serve/connection.h"
+
+#define BACKLOG         65535 // the kernel lowers it to net.core.somaxconn
+#define ACCEPTS_AT_ONCE 64u
+#define REST_NS         (100 * MS_NS)
+#define PROBES          3
+
+struct listener {
+    struct server *server;
+    bool with_tls;
+    struct event readable, rested;
+};
+
+// ---------------------------------------------------------------- accepting
+
+// The connection stays in the kernel's queue, so the socket stays readable, and the loop would spin.
+static void rest(struct listener *listener) {
+    metrics[COUNT_ACCEPT_FAILURES]++;
+    server_warn(listener->server,
+                "cannot accept a connection: %s. New clients wait. Raise the limit of open files, "
+                "or lower [limits] connections",
+                g_strerror(errno));
+    event_del(&listener->readable);
+    timer_start(&listener->rested, REST_NS);
+}
+
+static void on_rested(int fd, short what, void *context) {
+    struct listener *listener = context;
+    event_add(&listener->readable, NULL);
+}
+
+// The client learns of it at once, and can try another gateway.
+static void turn_away(struct server *server, int fd) {
+    metrics[COUNT_CONNECTIONS_REFUSED]++;
+    server_warn(server,
+                "refused a connection, because %u are open. Raise [limits] connections and the "
+                "limit of open files, or add a gateway",
+                server->sockets);
+    close(fd);
+}
+
+static void on_readable(int listening, short what, void *context) {
+    struct listener *listener = context;
+    struct server *server = listener->server;
+    for (unsigned i = 0; i < ACCEPTS_AT_ONCE; i++) {
+        int fd = accept4(listening, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
+        if (fd < 0) {
+            if (errno != EAGAIN && errno != ECONNABORTED && errno != EINTR) rest(listener);
+            return;
+        }
+        if (server->sockets < server->options->connections)
+            connection_open(server, fd, listener->with_tls);
+        else
+            turn_away(server, fd);
+    }
+}
+
+void listeners_start(struct server *server) {
+    for (unsigned i = 0; i < server->listeners->len; i++) {
+        struct listener *listener = server->listeners->pdata[i];
+        event_add(&listener->readable, NULL);
+    }
+}
+
+void listeners_close(struct server *server) {
+    while (server->listeners->len > 0) {
+        struct listener *listener = g_ptr_array_steal_index_fast(server->listeners, 0);
+        event_del(&listener->readable);
+        event_del(&listener->rested);
+        close(event_get_fd(&listener->readable));
+        g_free(listener);
+    }
+}
+
+// ---------------------------------------------------------------- binding
+
+static bool set_option(int fd, int level, int name, int value) {
+    return setsockopt(fd, level, name, &value, sizeof value) == 0;
+}
+
+// Accepted sockets inherit these options. Probes begin after half of the time.
+static bool set_options(int fd, uint64_t keepalive_ns) {
+    int half_s = (int)MAX(keepalive_ns / SECOND_NS / 2, 1);
+    return set_option(fd, SOL_SOCKET, SO_REUSEADDR, 1) &&
+           set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1) &&
+           set_option(fd, SOL_SOCKET, SO_KEEPALIVE, 1) &&
+           set_option(fd, IPPROTO_TCP, TCP_KEEPIDLE, half_s) &&
+           set_option(fd, IPPROTO_TCP, TCP_KEEPINTVL, MAX(half_s / PROBES, 1)) &&
+           set_option(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, (int)(keepalive_ns / MS_NS));
+}
+
+// Returns 0 or an errno.
+static int add_listener(struct server *server, const struct addrinfo *found, uint16_t *port,
+                        bool with_tls) {
+    union socket_address address = {0};
+    socklen_t length = found->ai_addrlen;
+    memcpy(&address, found->ai_addr, length);
+    address.v4.sin_port = htons(*port); // at the same place for IPv6
+    int fd = socket(found->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (fd < 0) return errno;
+    if (!set_options(fd, server->options->keepalive_ns) ||
+        (found->ai_family == AF_INET6 && !set_option(fd, IPPROTO_IPV6, IPV6_V6ONLY, 0)) ||
+        bind(fd, &address.any, length) != 0 || listen(fd, BACKLOG) != 0 ||
+        getsockname(fd, &address.any, &length) != 0) {
+        int problem = errno;
+        close(fd);
+        return problem;
+    }
+    *port = ntohs(address.v4.sin_port);
+    struct listener *listener = g_new(struct listener, 1);
+    *listener = (struct listener){.server = server, .with_tls = with_tls};
+    event_assign(&listener->readable, server->loop, fd, EV_READ | EV_PERSIST, on_readable,
+                 listener);
+    evtimer_assign(&listener->rested, server->loop, on_rested, listener);
+    g_ptr_array_add(server->listeners, listener);
+    return 0;
+}
+
+static bool is_repeated(const struct addrinfo *list, const struct addrinfo *one) {
+    for (; list != one; list = list->ai_next)
+        if (list->ai_addrlen == one->ai_addrlen &&
+            memcmp(list->ai_addr, one->ai_addr, one->ai_addrlen) == 0)
+            return true;
+    return false;
+}
+
+// A name may also have addresses that this machine lacks, such as ::1 where IPv6 is off.
+static int add_listeners(struct server *server, const struct addrinfo *list, uint16_t *port,
+                         bool with_tls) {
+    int result = EADDRNOTAVAIL;
+    for (const struct addrinfo *found = list; found != NULL; found = found->ai_next) {
+        if (is_repeated(list, found)) continue;
+        int problem = add_listener(server, found, port, with_tls);
+        if (problem == 0) result = 0;
+        if (problem != 0 && problem != EADDRNOTAVAIL && problem != EAFNOSUPPORT) return problem;
+    }
+    return result;
+}
+
+static const char *advice_for(int problem) {
+    switch (problem) {
+    case EADDRINUSE:
+        return "Stop the etcd or the gateway that runs there, or choose another port";
+    case EACCES:
+        return "Choose a port above 1023";
+    default:
+        return "Choose an address of this machine";
+    }
+}
+
+bool server_listen(struct server *server, struct host_port *address, bool with_tls,
+                   char error[SERVER_ERROR_BYTES]) {
+    struct addrinfo *list;
+    int unknown =
+        getaddrinfo(address->host, NULL, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &list);
+    int problem = unknown == 0 ? add_listeners(server, list, &address->port, with_tls) : 0;
+    if (unknown == 0) freeaddrinfo(list);
+    if (unknown == 0 && problem == 0) return true;
+    g_snprintf(error, SERVER_ERROR_BYTES, "cannot listen on port %u of %s: %s. %s", address->port,
+               address->host, unknown != 0 ? gai_strerror(unknown) : g_strerror(problem),
+               advice_for(problem));
+    return false;
+}

@@ -1,0 +1,105 @@
+// See server.h.
+#include <signal.h>
+
+#include "clocks.h"
+#include "logging.h"
+#include "serve/call.h"
+#include "serve/tls.h"
+
+#define WARNING_INTERVAL_NS (10 * SECOND_NS)
+
+struct server *server_create(struct event_base *loop, const struct server_options *options,
+                             char error[SERVER_ERROR_BYTES]) {
+    struct tls *tls = NULL;
+    if (options->tls.certificate[0] != 0 && (tls = tls_open(&options->tls, error)) == NULL)
+        return NULL;
+    signal(SIGPIPE, SIG_IGN); // OpenSSL writes without MSG_NOSIGNAL
+    struct server *server = g_new(struct server, 1);
+    *server = (struct server){.loop = loop,
+                              .options = options,
+                              .tls = tls,
+                              .listeners = g_ptr_array_new(),
+                              .grpc_paths = g_hash_table_new(g_str_hash, g_str_equal),
+                              .json_paths = g_hash_table_new(g_str_hash, g_str_equal)};
+    return server;
+}
+
+static void add_path(GHashTable *paths, const char *path, struct route *route) {
+    if (path != NULL) g_hash_table_insert(paths, (void *)(uintptr_t)path, route);
+}
+
+void server_start(struct server *server, const struct rpc_service *service) {
+    server->service = service;
+    server->routes = g_new0(struct route, service->method_count);
+    for (size_t i = 0; i < service->method_count; i++) {
+        const struct rpc_method *method = &service->methods[i];
+        server->routes[i].method = method;
+        add_path(server->grpc_paths, method->path, &server->routes[i]);
+        for (size_t j = 0; j < G_N_ELEMENTS(method->json_paths); j++)
+            add_path(server->json_paths, method->json_paths[j], &server->routes[i]);
+    }
+    listeners_start(server);
+}
+
+// What joins a queue meanwhile waits for the next round, so one busy client cannot keep the loop here.
+bool server_run_calls(struct server *server) {
+    unsigned count = server->ready.length;
+    for (unsigned i = 0; i < count && server->ready.head != NULL; i++)
+        call_advance(server->ready.head->data);
+    return count > 0;
+}
+
+bool server_flush(struct server *server) {
+    bool ran = server_run_calls(server);
+    for (unsigned left = server->dirty.length; left > 0 && server->dirty.head != NULL; left--)
+        connection_flush(server->dirty.head->data);
+    return ran || server->ready.length > 0 || server->dirty.length > 0;
+}
+
+void server_reload(struct server *server) {
+    if (server->tls != NULL) tls_reload(server->tls);
+}
+
+void server_warn(struct server *server, const char *format, ...) {
+    uint64_t now_ns = node_clock_ns();
+    if (now_ns < server->quiet_until_ns) return;
+    server->quiet_until_ns = now_ns + WARNING_INTERVAL_NS;
+    va_list list;
+    va_start(list, format);
+    g_autofree char *text = g_strdup_vprintf(format, list);
+    va_end(list);
+    log_line(LEVEL_WARNING, "%s", text);
+}
+
+void server_stop(struct server *server) {
+    listeners_close(server);
+    for (GList *link = server->connections.head; link != NULL; link = link->next)
+        connection_stop(link->data);
+}
+
+bool server_has_stopped(const struct server *server) {
+    for (GList *link = server->connections.head; link != NULL; link = link->next)
+        if (((struct connection *)link->data)->stage == CONNECTION_OPEN) return false;
+    return true;
+}
+
+void server_close(struct server *server) {
+    listeners_close(server);
+    for (GList *link = server->connections.head; link != NULL; link = link->next)
+        connection_break(link->data);
+    while (server_flush(server)) continue;
+}
+
+void server_free(struct server *server) {
+    listeners_close(server);
+    while (server->connections.head != NULL) { // each goes with its last call
+        struct connection *connection = server->connections.head->data;
+        call_free(connection->calls.head->data);
+    }
+    if (server->tls != NULL) tls_free(server->tls);
+    g_ptr_array_unref(server->listeners);
+    g_hash_table_unref(server->grpc_paths);
+    g_hash_table_unref(server->json_paths);
+    g_free(server->routes);
+    g_free(server);
+}

@@ -1,0 +1,56 @@
+// The listeners and connections that bring calls to a service (rpc.h).
+//
+//   listener.c -> connection.c (socket, tls.c) -> http2.c or http1.c -> request.c -> call.c -> the service
+//
+// A call has one of two forms, form_grpc.c or form_json.c. The program runs the event loop, and calls
+// server_flush() before the loop sleeps.
+#ifndef CONCLAVE_GATEWAY_SERVER_H
+#define CONCLAVE_GATEWAY_SERVER_H
+
+#include <stdint.h>
+
+#include "names.h"
+#include "serve/rpc.h"
+
+#define SERVER_ERROR_BYTES 512u
+
+struct event_base;
+
+struct tls_options {
+    const char *certificate, *key; // files in PEM. "": there is no TLS
+    const char *client_authority;  // "": clients are not asked for certificates
+    bool requires_certificate;
+};
+
+struct server_options { // must outlive the server
+    struct tls_options tls;
+    uint32_t connections;
+    uint32_t streams; // open calls of one connection
+    // Memory for requests, and as much again for responses. One connection gets a quarter.
+    uint64_t buffer_bytes;
+    uint64_t handshake_ns; // for a new connection, and for a request that has begun to arrive
+    uint64_t keepalive_ns; // a peer that does not respond for this long is disconnected
+};
+
+struct server;
+
+// Makes the process ignore SIGPIPE. NULL: the files for TLS cannot be used.
+struct server *server_create(struct event_base *loop, const struct server_options *options,
+                             char error[SERVER_ERROR_BYTES]);
+// Binds all addresses of the host. Clients wait until server_start(). Port 0 is replaced by a free one.
+bool server_listen(struct server *server, struct host_port *address, bool with_tls,
+                   char error[SERVER_ERROR_BYTES]);
+void server_start(struct server *server, const struct rpc_service *service);
+// Runs the calls that can go on, and writes to each connection once. True: the service may have run, or work
+// is left, so call this again before the loop sleeps.
+bool server_flush(struct server *server);
+void server_reload(struct server *server); // reads the files for TLS again
+
+// Closes the listeners, ends all streams, and tells clients to go elsewhere. Unary calls go on.
+void server_stop(struct server *server);
+bool server_has_stopped(const struct server *server); // all answers have left
+// Closes all connections. The service learns at once that its calls are gone.
+void server_close(struct server *server);
+void server_free(struct server *server); // does not use the service any more
+
+#endif

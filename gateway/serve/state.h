@@ -1,0 +1,56 @@
+// What the files of the server share.
+#ifndef CONCLAVE_GATEWAY_SERVE_STATE_H
+#define CONCLAVE_GATEWAY_SERVE_STATE_H
+
+#include <event2/event.h>
+#include <event2/event_struct.h>
+#include <glib.h>
+
+#include "common/metrics.h"
+#include "histogram.h"
+#include "serve/server.h"
+
+#define RPC_CODES (RPC_UNAUTHENTICATED + 1)
+
+struct route {
+    const struct rpc_method *method;
+    uint64_t answers[RPC_CODES];
+    struct histogram durations; // of unary calls
+};
+
+struct held { // bytes that calls hold
+    size_t input, output;
+};
+
+struct server {
+    struct event_base *loop;
+    const struct server_options *options;
+    const struct rpc_service *service;
+    struct tls *tls; // NULL: no listener has TLS
+    GPtrArray *listeners;
+    struct route *routes;                // one for each method of the service
+    GHashTable *grpc_paths, *json_paths; // to routes
+    GQueue connections;                  // also closed ones, until their last call is over
+    GQueue dirty;                        // connections for connection_flush()
+    GQueue ready;                        // calls for call_advance()
+    uint32_t sockets;                    // open connections
+    struct held held;
+    uint64_t quiet_until_ns; // for server_warn()
+};
+
+// Runs the calls that are ready now. False: there were none.
+bool server_run_calls(struct server *server);
+// For trouble that clients can cause at any rate. It writes at most one line in ten seconds.
+G_GNUC_PRINTF(2, 3) void server_warn(struct server *server, const char *format, ...);
+
+void listeners_start(struct server *server);
+void listeners_close(struct server *server);
+
+char *metrics_page(const struct server *server); // the caller frees it with g_free()
+
+static inline void timer_start(struct event *timer, uint64_t wait_ns) {
+    event_add(timer, &(struct timeval){(time_t)(wait_ns / SECOND_NS),
+                                       (suseconds_t)(wait_ns % SECOND_NS / US_NS)});
+}
+
+#endif

@@ -1,0 +1,166 @@
+// See tls.h.
+#include "serve/tls.h"
+
+#include <glib.h>
+#include <openssl/err.h>
+#include <sys/stat.h>
+
+#include "common/metrics.h"
+#include "logging.h"
+
+// For TLS 1.2. HTTP/2 forbids all others: RFC 9113, section 9.2.2.
+#define CIPHERS "ECDHE+AESGCM:ECDHE+CHACHA20"
+
+struct versions { // of the three files
+    struct {
+        uint64_t inode, bytes;
+        struct timespec changed;
+    } files[3];
+};
+
+struct tls {
+    const struct tls_options *options;
+    SSL_CTX *context;
+    struct versions versions; // when the files were last read, with or without success
+};
+
+const char *tls_take_error(void) {
+    unsigned long code = ERR_get_error();
+    const char *reason =
+        ERR_SYSTEM_ERROR(code) ? g_strerror(ERR_GET_REASON(code)) : ERR_reason_error_string(code);
+    ERR_clear_error();
+    return reason != NULL ? reason : "unknown error";
+}
+
+static struct versions find_versions(const struct tls_options *options) {
+    const char *paths[] = {options->certificate, options->key, options->client_authority};
+    struct versions versions = {0};
+    for (size_t i = 0; i < G_N_ELEMENTS(paths); i++) {
+        struct stat status;
+        if (stat(paths[i], &status) != 0) continue;
+        versions.files[i].inode = status.st_ino;
+        versions.files[i].bytes = (uint64_t)status.st_size;
+        versions.files[i].changed = status.st_ctim;
+    }
+    return versions;
+}
+
+static int choose_protocol(SSL *ssl, const uint8_t **chosen, uint8_t *length,
+                           const uint8_t *offered, unsigned offered_bytes, void *context) {
+    static const uint8_t ours[] = "\2h2\10http/1.1";
+    uint8_t *match;
+    if (SSL_select_next_proto(&match, length, ours, sizeof ours - 1, offered, offered_bytes) !=
+        OPENSSL_NPN_NEGOTIATED)
+        return SSL_TLSEXT_ERR_NOACK;
+    *chosen = match;
+    return SSL_TLSEXT_ERR_OK;
+}
+
+// Without this, OpenSSL would ask on the terminal.
+static int refuse_password(char *password, int room, int writing, void *context) {
+    return -1;
+}
+
+// Sessions are not resumed, so each connection shows a certificate that is valid now.
+static void configure(SSL_CTX *context) {
+    SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
+    SSL_CTX_set_cipher_list(context, CIPHERS);
+    SSL_CTX_set_options(context,
+                        SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET | SSL_OP_IGNORE_UNEXPECTED_EOF);
+    SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
+    SSL_CTX_set_num_tickets(context, 0);
+    SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_ENABLE_PARTIAL_WRITE |
+                                  SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER | SSL_MODE_NO_AUTO_CHAIN);
+    SSL_CTX_set_read_ahead(context, 1);
+    SSL_CTX_set_alpn_select_cb(context, choose_protocol, NULL);
+    SSL_CTX_set_default_passwd_cb(context, refuse_password);
+}
+
+static bool trust_clients(SSL_CTX *context, const struct tls_options *options) {
+    if (SSL_CTX_load_verify_file(context, options->client_authority) != 1) return false;
+    SSL_CTX_set_client_CA_list(context, SSL_load_client_CA_file(options->client_authority));
+    SSL_CTX_set_verify(context,
+                       SSL_VERIFY_PEER |
+                           (options->requires_certificate ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0),
+                       NULL);
+    return true;
+}
+
+static bool explain(const char *path, const char *content, char error[SERVER_ERROR_BYTES]) {
+    g_snprintf(error, SERVER_ERROR_BYTES, "cannot use %.300s: %s. It must contain %s, in PEM", path,
+               tls_take_error(), content);
+    return false;
+}
+
+static bool read_files(SSL_CTX *context, const struct tls_options *options,
+                       char error[SERVER_ERROR_BYTES]) {
+    if (SSL_CTX_use_certificate_chain_file(context, options->certificate) != 1)
+        return explain(options->certificate, "the gateway's certificate", error);
+    if (SSL_CTX_use_PrivateKey_file(context, options->key, SSL_FILETYPE_PEM) != 1 ||
+        SSL_CTX_check_private_key(context) != 1)
+        return explain(options->key, "the key of the certificate, without a password", error);
+    if (options->client_authority[0] != 0 && !trust_clients(context, options))
+        return explain(options->client_authority, "the certificates of authorities", error);
+    return true;
+}
+
+static void note_expiry(const X509 *certificate) {
+    struct tm end;
+    if (ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &end) != 1) return;
+    time_t end_s = timegm(&end);
+    metrics[GAUGE_TLS_EXPIRY] = (uint64_t)MAX(end_s, 0);
+    if (end_s < time(NULL))
+        log_line(LEVEL_WARNING,
+                 "[tls] certificate has expired, so clients will refuse it. Renew it");
+}
+
+static bool load(struct tls *tls, char error[SERVER_ERROR_BYTES]) {
+    tls->versions = find_versions(tls->options);
+    SSL_CTX *context = SSL_CTX_new(TLS_server_method());
+    if (context == NULL) {
+        g_snprintf(error, SERVER_ERROR_BYTES, "cannot start OpenSSL: %s", tls_take_error());
+        return false;
+    }
+    configure(context);
+    if (!read_files(context, tls->options, error)) {
+        SSL_CTX_free(context);
+        return false;
+    }
+    note_expiry(SSL_CTX_get0_certificate(context));
+    SSL_CTX_free(tls->context); // its connections keep it alive
+    tls->context = context;
+    return true;
+}
+
+struct tls *tls_open(const struct tls_options *options, char error[SERVER_ERROR_BYTES]) {
+    g_autofree struct tls *tls = g_new0(struct tls, 1);
+    tls->options = options;
+    return load(tls, error) ? g_steal_pointer(&tls) : NULL;
+}
+
+void tls_reload(struct tls *tls) {
+    char error[SERVER_ERROR_BYTES];
+    if (load(tls, error)) {
+        log_line(LEVEL_INFO, "read the files of [tls] again");
+        return;
+    }
+    metrics[COUNT_TLS_RELOAD_FAILURES]++;
+    log_line(LEVEL_WARNING, "%s. The former files of [tls] stay in use", error);
+}
+
+SSL *tls_accept(struct tls *tls, int fd) {
+    struct versions now = find_versions(tls->options);
+    if (memcmp(&now, &tls->versions, sizeof now) != 0) tls_reload(tls);
+    SSL *ssl = SSL_new(tls->context);
+    if (ssl == NULL || SSL_set_fd(ssl, fd) != 1) {
+        SSL_free(ssl);
+        return NULL;
+    }
+    SSL_set_accept_state(ssl);
+    return ssl;
+}
+
+void tls_free(struct tls *tls) {
+    SSL_CTX_free(tls->context);
+    g_free(tls);
+}
