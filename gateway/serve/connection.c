@@ -1,0 +1,280 @@
+// See connection.h.
+#include <arpa/inet.h>
+#include <errno.h>
+#include <unistd.h>
+
+#include "serve/call.h"
+#include "serve/tls.h"
+
+#define READ_BYTES (64 * KIB) // for each turn of the loop
+#define LINGER_NS  (2 * SECOND_NS)
+#define PREFACE    "PRI * HTTP/2.0"
+
+static int socket_of(const struct connection *connection) {
+    return event_get_fd(&connection->readable);
+}
+
+void connection_touch(struct connection *connection) {
+    if (connection->is_dirty || connection->stage == CONNECTION_CLOSED) return;
+    connection->is_dirty = true;
+    g_queue_push_tail_link(&connection->server->dirty, &connection->dirty_link);
+}
+
+void connection_break(struct connection *connection) {
+    if (connection->stage == CONNECTION_CLOSED) return;
+    connection->stage = CONNECTION_BROKEN;
+    connection_touch(connection);
+}
+
+static void await_room(struct connection *connection) {
+    connection->is_blocked = true;
+    event_add(&connection->writable, NULL);
+}
+
+// ---------------------------------------------------------------- the socket
+
+static const char *host_text(const union socket_address *address, char text[INET6_ADDRSTRLEN]) {
+    const struct in6_addr *v6 = &address->v6.sin6_addr;
+    if (address->any.sa_family != AF_INET6)
+        return inet_ntop(AF_INET, &address->v4.sin_addr, text, INET6_ADDRSTRLEN);
+    return IN6_IS_ADDR_V4MAPPED(v6) ? inet_ntop(AF_INET, v6->s6_addr + 12, text, INET6_ADDRSTRLEN)
+                                    : inet_ntop(AF_INET6, v6, text, INET6_ADDRSTRLEN);
+}
+
+static void report_tls_failure(struct connection *connection) {
+    union socket_address peer = {0};
+    (void)getpeername(socket_of(connection), &peer.any, &(socklen_t){sizeof peer});
+    long verdict = SSL_get_verify_result(connection->tls);
+    const char *reason = tls_take_error();
+    metrics[COUNT_TLS_FAILURES]++;
+    server_warn(connection->server,
+                "TLS with a client at %s failed: %s. Check that it uses https://, and check the "
+                "certificates of both sides",
+                host_text(&peer, (char[INET6_ADDRSTRLEN]){0}),
+                verdict != X509_V_OK ? X509_verify_cert_error_string(verdict) : reason);
+}
+
+// These two return the bytes that were moved, and deal with all other results.
+static size_t after_tls(struct connection *connection, int result) {
+    if (result > 0) return (size_t)result;
+    int problem = SSL_get_error(connection->tls, result);
+    if (problem == SSL_ERROR_SSL) report_tls_failure(connection);
+    if (problem == SSL_ERROR_WANT_WRITE)
+        await_room(connection);
+    else if (problem != SSL_ERROR_WANT_READ)
+        connection_break(connection);
+    return 0;
+}
+
+static size_t after_socket(struct connection *connection, ssize_t result) {
+    if (result == 0 || (result < 0 && errno != EAGAIN)) connection_break(connection);
+    return result > 0 ? (size_t)result : 0;
+}
+
+// ---------------------------------------------------------------- reading
+
+static bool choose_protocol(struct connection *connection, struct bytes first) {
+    struct bytes preface = bytes_of_text(PREFACE);
+    if (first.length < preface.length && bytes_begin_with(preface, first)) return false;
+    connection->protocol = bytes_begin_with(first, preface) ? &http2 : &http1;
+    connection->protocol->open(connection);
+    return true;
+}
+
+static size_t offer(struct connection *connection, struct bytes bytes) {
+    if (connection->is_ending) return bytes.length;
+    if (connection->protocol == NULL && !choose_protocol(connection, bytes)) return 0;
+    return connection->protocol->receive(connection, bytes);
+}
+
+void connection_parse(struct connection *connection) {
+    if (buffer_length(&connection->input) == 0) return;
+    buffer_drop(&connection->input, offer(connection, buffer_bytes(&connection->input)));
+    connection_touch(connection);
+}
+
+static size_t read_some(struct connection *connection, uint8_t data[READ_BYTES]) {
+    if (connection->tls == NULL || connection->stage == CONNECTION_LINGERING)
+        return after_socket(connection, recv(socket_of(connection), data, READ_BYTES, 0));
+    size_t length = 0;
+    do {
+        size_t more = after_tls(
+            connection, SSL_read(connection->tls, data + length, (int)(READ_BYTES - length)));
+        length += more;
+        connection->has_unread = more > 0 && SSL_has_pending(connection->tls);
+    } while (connection->has_unread && length < READ_BYTES);
+    return length;
+}
+
+static void read_input(struct connection *connection) {
+    static uint8_t data[READ_BYTES];
+    struct bytes bytes = {data, read_some(connection, data)};
+    if (bytes.length == 0 || connection->stage != CONNECTION_OPEN) return;
+    metrics[COUNT_RECEIVED_BYTES] += bytes.length;
+    if (buffer_length(&connection->input) == 0) {
+        buffer_add(&connection->input, bytes_after(bytes, offer(connection, bytes)));
+        connection_touch(connection);
+    } else {
+        buffer_add(&connection->input, bytes);
+        connection_parse(connection);
+    }
+}
+
+static void on_readable(int fd, short what, void *context) {
+    struct connection *connection = context;
+    read_input(connection);
+    server_run_calls(connection->server);
+}
+
+// It reads on while the protocol takes nothing, up to a limit, to notice if the client leaves.
+static void adjust_reading(struct connection *connection) {
+    bool wanted = buffer_length(&connection->input) < READ_BYTES;
+    if (wanted && connection->has_unread) connection_touch(connection);
+    if (wanted == connection->is_reading) return;
+    connection->is_reading = wanted;
+    if (!wanted)
+        event_del(&connection->readable);
+    else if (event_add(&connection->readable, NULL) != 0)
+        connection_break(connection);
+}
+
+// ---------------------------------------------------------------- writing
+
+static size_t write_some(struct connection *connection, struct bytes bytes) {
+    if (connection->tls != NULL)
+        return after_tls(connection, SSL_write(connection->tls, bytes.data, (int)bytes.length));
+    size_t length =
+        after_socket(connection, send(socket_of(connection), bytes.data, bytes.length, 0));
+    if (length < bytes.length) await_room(connection);
+    return length;
+}
+
+static void write_output(struct connection *connection) {
+    struct buffer *output = &connection->output;
+    if (connection->protocol != NULL && !connection->is_ending)
+        connection->protocol->produce(connection);
+    if (buffer_length(output) >= CONNECTION_WRITE_BYTES) connection_touch(connection);
+    while (buffer_length(output) > 0 && !connection->is_blocked) { // TLS takes a record at a time
+        size_t length = write_some(connection, buffer_bytes(output));
+        if (length == 0) return;
+        metrics[COUNT_SENT_BYTES] += length;
+        buffer_drop(output, length);
+    }
+}
+
+static void on_writable(int fd, short what, void *context) {
+    struct connection *connection = context;
+    connection->is_blocked = false;
+    if (connection->tls != NULL && SSL_in_init(connection->tls)) connection->has_unread = true;
+    connection_touch(connection);
+}
+
+// ---------------------------------------------------------------- beginning and end
+
+static void on_timer(int fd, short what, void *context) {
+    struct connection *connection = context;
+    if (connection->stage == CONNECTION_OPEN) metrics[COUNT_SLOW_HANDSHAKES]++;
+    connection_break(connection);
+}
+
+void connection_set_waiting(struct connection *connection, bool waiting) {
+    if (!waiting)
+        event_del(&connection->timer);
+    else if (!evtimer_pending(&connection->timer, NULL))
+        timer_start(&connection->timer, connection->server->options->handshake_ns);
+}
+
+void connection_open(struct server *server, int fd, bool with_tls) {
+    struct connection *connection = g_new0(struct connection, 1);
+    connection->server = server;
+    connection->link.data = connection->dirty_link.data = connection;
+    (void)getsockname(fd, &connection->own_address.any, &(socklen_t){sizeof(union socket_address)});
+    event_assign(&connection->readable, server->loop, fd, EV_READ | EV_PERSIST, on_readable,
+                 connection);
+    event_assign(&connection->writable, server->loop, fd, EV_WRITE, on_writable, connection);
+    evtimer_assign(&connection->timer, server->loop, on_timer, connection);
+    g_queue_push_tail_link(&server->connections, &connection->link);
+    metrics[COUNT_CONNECTIONS_ACCEPTED]++;
+    metrics[GAUGE_CONNECTIONS] = ++server->sockets;
+    if (with_tls && (connection->tls = tls_accept(server->tls, fd)) == NULL)
+        connection_break(connection);
+    connection_set_waiting(connection, true);
+    adjust_reading(connection);
+}
+
+// A certificate has names rather than addresses, so the name that the client has asked for comes first.
+const char *connection_own_url(struct connection *connection) {
+    if (connection->own_url != NULL) return connection->own_url;
+    char address[INET6_ADDRSTRLEN];
+    const char *host = connection->tls != NULL
+                           ? SSL_get_servername(connection->tls, TLSEXT_NAMETYPE_host_name)
+                           : NULL;
+    if (host == NULL || host[strspn(host, G_CSET_a_2_z G_CSET_A_2_Z G_CSET_DIGITS "-._")] != 0)
+        host = host_text(&connection->own_address, address);
+    connection->own_url =
+        g_uri_join(G_URI_FLAGS_NONE, connection->tls != NULL ? "https" : "http", NULL, host,
+                   ntohs(connection->own_address.v4.sin_port), "", NULL, NULL);
+    return connection->own_url;
+}
+
+void connection_stop(struct connection *connection) {
+    if (connection->stage != CONNECTION_OPEN) return;
+    if (connection->protocol == NULL) {
+        connection_break(connection);
+        return;
+    }
+    connection->protocol->stop(connection);
+    for (GList *link = connection->calls.head; link != NULL; link = link->next)
+        call_stop(link->data);
+    connection_touch(connection);
+}
+
+static void linger(struct connection *connection) {
+    if (connection->tls != NULL && SSL_shutdown(connection->tls) < 0) tls_take_error();
+    (void)shutdown(socket_of(connection), SHUT_WR);
+    connection->stage = CONNECTION_LINGERING;
+    connection->has_unread = false;
+    buffer_clear(&connection->input);
+    timer_start(&connection->timer, LINGER_NS);
+}
+
+static void close_socket(struct connection *connection) {
+    if (connection->protocol != NULL) connection->protocol->close(connection);
+    for (GList *link = connection->calls.head, *next; link != NULL; link = next) {
+        next = link->next;
+        call_detach(link->data);
+    }
+    event_del(&connection->readable);
+    event_del(&connection->writable);
+    event_del(&connection->timer);
+    SSL_free(g_steal_pointer(&connection->tls));
+    close(socket_of(connection));
+    buffer_clear(&connection->input);
+    buffer_clear(&connection->output);
+    if (connection->is_dirty) g_queue_unlink(&connection->server->dirty, &connection->dirty_link);
+    connection->stage = CONNECTION_CLOSED;
+    metrics[GAUGE_CONNECTIONS] = --connection->server->sockets;
+    connection_free_if_unused(connection);
+}
+
+void connection_flush(struct connection *connection) {
+    g_queue_unlink(&connection->server->dirty, &connection->dirty_link);
+    connection->is_dirty = false;
+    if (connection->stage == CONNECTION_OPEN && connection->has_unread && connection->is_reading)
+        read_input(connection);
+    if (connection->stage == CONNECTION_OPEN && !connection->is_blocked) write_output(connection);
+    if (connection->stage == CONNECTION_OPEN && connection->is_ending &&
+        buffer_length(&connection->output) == 0)
+        linger(connection);
+    if (connection->stage == CONNECTION_BROKEN)
+        close_socket(connection);
+    else
+        adjust_reading(connection);
+}
+
+void connection_free_if_unused(struct connection *connection) {
+    if (connection->stage != CONNECTION_CLOSED || connection->calls.length > 0) return;
+    g_queue_unlink(&connection->server->connections, &connection->link);
+    g_free(connection->own_url);
+    g_free(connection);
+}

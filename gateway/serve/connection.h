@@ -1,0 +1,64 @@
+// A client's socket, with or without TLS. Its first bytes choose the version of HTTP.
+//
+// A connection is closed only in connection_flush(), so no caller sees it vanish. Its struct stays until the
+// service has finished its last call.
+#ifndef CONCLAVE_GATEWAY_CONNECTION_H
+#define CONCLAVE_GATEWAY_CONNECTION_H
+
+#include "serve/buffer.h"
+#include "serve/state.h"
+
+// A connection takes about this much from its calls for one write.
+#define CONNECTION_WRITE_BYTES (128 * KIB)
+
+enum connection_stage {
+    CONNECTION_OPEN,
+    CONNECTION_LINGERING, // all is sent. To close it with unread input would destroy the last answer
+    CONNECTION_BROKEN,    // the next flush closes it
+    CONNECTION_CLOSED,
+};
+
+struct connection {
+    struct server *server;
+    const struct protocol *protocol; // NULL: not known yet
+    void *session;                   // of the protocol
+    struct ssl_st *tls;
+    enum connection_stage stage;
+    bool is_dirty, is_reading;
+    bool is_blocked; // the socket is full
+    bool has_unread; // OpenSSL holds input, which the socket does not announce
+    bool is_ending;  // the protocol will produce nothing more
+    bool is_crowded; // its calls hold so much output that all of them are congested
+    struct buffer input, output;
+    struct held held;
+    GQueue calls;
+    GList link, dirty_link;
+    struct event readable, writable, timer;
+    union socket_address own_address;
+    char *own_url; // NULL until it is needed
+};
+
+struct protocol {
+    void (*open)(struct connection *connection);
+    // Returns how many bytes it has taken. It gets the others again after connection_parse().
+    size_t (*receive)(struct connection *connection, struct bytes bytes);
+    void (*produce)(struct connection *connection); // adds to the connection's output
+    void (*announce)(struct rpc_call *call);     // it has more output, or its answer. May be NULL
+    void (*invite)(struct rpc_call *call);       // it needs more input than it has received
+    void (*stop)(struct connection *connection); // end after the open calls
+    void (*close)(struct connection *connection);
+};
+extern const struct protocol http1, http2;
+
+void connection_open(struct server *server, int fd, bool with_tls); // owns the socket
+void connection_parse(struct connection *connection);               // the input that is left over
+void connection_touch(struct connection *connection);               // it needs a flush
+void connection_flush(struct connection *connection);
+// Starts or stops the time that the client has for a handshake or for the head of a request.
+void connection_set_waiting(struct connection *connection, bool waiting);
+const char *connection_own_url(struct connection *connection);
+void connection_stop(struct connection *connection);
+void connection_break(struct connection *connection);
+void connection_free_if_unused(struct connection *connection);
+
+#endif
