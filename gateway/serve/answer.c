@@ -1,0 +1,135 @@
+// The functions that a service calls (rpc.h), and the answers that the server gives in its place.
+#include <openssl/ssl.h>
+
+#include "clocks.h"
+#include "serve/call.h"
+
+// ---------------------------------------------------------------- what a call has
+
+const struct rpc_method *rpc_method(const struct rpc_call *call) {
+    return call->route->method;
+}
+
+void *rpc_context(const struct rpc_call *call) {
+    return call->connection->server->service->context;
+}
+
+void *rpc_user(const struct rpc_call *call) {
+    return call->user;
+}
+
+const char *rpc_token(const struct rpc_call *call) {
+    return call->head.token != NULL ? call->head.token : call->head.authorization;
+}
+
+struct x509_st *rpc_certificate(const struct rpc_call *call) {
+    const SSL *tls = call->connection->tls;
+    return tls != NULL ? SSL_get0_peer_certificate(tls) : NULL;
+}
+
+bool rpc_requires_leader(const struct rpc_call *call) {
+    return call->head.requires_leader;
+}
+
+const char *rpc_own_url(const struct rpc_call *call) {
+    return connection_own_url(call->connection);
+}
+
+size_t rpc_request_bytes(const struct rpc_call *call) {
+    return call->request_bytes;
+}
+
+void *rpc_state(const struct rpc_call *call) {
+    return call->state;
+}
+
+// ---------------------------------------------------------------- the status
+
+static void announce(struct rpc_call *call) {
+    budget_update(call);
+    if (call->connection->protocol->announce != NULL) call->connection->protocol->announce(call);
+    connection_touch(call->connection);
+}
+
+void call_answer(struct rpc_call *call, enum rpc_code code, const char *text) {
+    if (call->is_answered) return;
+    call->is_answered = true;
+    call->code = code;
+    call->text = g_strdup(text);
+    if (call->head.has_timeout || call->timer_is_for_input) event_del(&call->timer);
+    if (call->route != NULL) call->route->answers[code]++;
+    if (call->route != NULL && !call_streams(call))
+        histogram_add(&call->route->durations, node_clock_ns() - call->begin_ns);
+    call_wake(call);
+    if (!call->is_attached) return;
+    if (code != RPC_OK && call->form != NULL && !call_streams(call)) buffer_clear(&call->output);
+    if (call->form != NULL && call->form->end != NULL) call->form->end(call);
+    announce(call);
+}
+
+void call_fail(struct rpc_call *call, enum metric counter, enum rpc_code code, const char *format,
+               ...) {
+    va_list list;
+    va_start(list, format);
+    g_autofree char *text = g_strdup_vprintf(format, list);
+    va_end(list);
+    metrics[counter]++;
+    call_answer(call, code, text);
+}
+
+void call_fail_size(struct rpc_call *call, size_t bytes, size_t most) {
+    call_fail(call, COUNT_REQUESTS_OVERSIZED, RPC_RESOURCE_EXHAUSTED,
+              "grpc: received message larger than max (%zu vs. %zu)", bytes, most);
+}
+
+void call_fail_decoding(struct rpc_call *call, const struct arena *arena, enum rpc_code code,
+                        const char *prefix, const char *error) {
+    if (arena->exhausted)
+        call_fail(call, COUNT_REQUESTS_OVERSIZED, RPC_RESOURCE_EXHAUSTED, CALL_TOO_MANY_FIELDS);
+    else
+        call_fail(call, COUNT_REQUESTS_MALFORMED, code, "%s%s", prefix, error);
+}
+
+// ---------------------------------------------------------------- answering
+
+void rpc_admit(struct rpc_call *call, void *user) {
+    g_assert(call->stage == CALL_ADMITTING);
+    call->stage = CALL_ADMITTED;
+    call->is_admitted = true;
+    call->user = user;
+    call_wake(call);
+}
+
+void rpc_send(struct rpc_call *call, const ProtobufCMessage *response) {
+    g_assert(call->stage < CALL_FINISHED);
+    if (call->is_answered) return;
+    size_t bytes = protobuf_c_message_get_packed_size(response);
+    if (bytes > INT32_MAX)
+        call_fail(call, COUNT_RESPONSES_SHED, RPC_RESOURCE_EXHAUSTED,
+                  "grpc: trying to send message larger than max (%zu vs. %d)", bytes, INT32_MAX);
+    else if (!budget_allows_output(call, bytes))
+        call_fail(call, COUNT_RESPONSES_SHED, RPC_UNAVAILABLE,
+                  "too many responses wait for this client; read them, and try again");
+    else
+        call->form->encode(call, response, bytes);
+    if (call_streams(call)) announce(call);
+}
+
+void rpc_finish(struct rpc_call *call, enum rpc_code code, const char *text) {
+    g_assert(call->stage < CALL_FINISHED && code < RPC_CODES);
+    call->stage = CALL_FINISHED;
+    call_answer(call, code, text);
+    call_wake(call);
+}
+
+void rpc_set_state(struct rpc_call *call, const struct rpc_hooks *hooks, void *state) {
+    static const struct rpc_hooks none;
+    call->hooks = hooks != NULL ? hooks : &none;
+    call->state = state;
+    call_wake(call);
+}
+
+void rpc_pause(struct rpc_call *call, bool paused) {
+    if (call->is_paused && !paused) call_wake(call);
+    call->is_paused = paused;
+}

@@ -1,0 +1,84 @@
+// Limits the memory that requests and responses hold while they wait.
+//
+// Output slows its source down first: a call is congested if it has much output, or if its connection has.
+// Calls are refused only beyond that. Large messages are refused earlier than small ones, so that locks and
+// leases keep working.
+#include "serve/call.h"
+
+#define FULL_BYTES  (256 * KIB) // of one call's output
+#define SMALL_BYTES (16 * KIB)
+
+static size_t share_of_connection(const struct connection *connection) {
+    return connection->server->options->buffer_bytes / 4;
+}
+
+static void set_held(struct rpc_call *call, struct held now) {
+    struct held *totals[] = {&call->connection->held, &call->connection->server->held};
+    for (size_t i = 0; i < G_N_ELEMENTS(totals); i++) {
+        totals[i]->input += now.input - call->held.input;
+        totals[i]->output += now.output - call->held.output;
+    }
+    call->held = now;
+    metrics[GAUGE_REQUEST_BYTES] = totals[1]->input;
+    metrics[GAUGE_RESPONSE_BYTES] = totals[1]->output;
+}
+
+static void relieve(struct rpc_call *call) {
+    call->owes_drained = true;
+    call_wake(call);
+}
+
+static void update_crowding(struct connection *connection) {
+    size_t limit = share_of_connection(connection) / 2;
+    if (connection->held.output > limit) connection->is_crowded = true;
+    if (!connection->is_crowded || connection->held.output > limit / 2) return;
+    connection->is_crowded = false;
+    for (GList *link = connection->calls.head; link != NULL; link = link->next) relieve(link->data);
+}
+
+void budget_update(struct rpc_call *call) {
+    size_t output = buffer_length(&call->output);
+    set_held(call,
+             (struct held){sizeof *call + call->input.room + call->arena.block_bytes, output});
+    if (output >= FULL_BYTES && !call->is_full) {
+        metrics[COUNT_CONGESTIONS]++;
+        call->is_full = true;
+    } else if (output == 0 && call->is_full) {
+        call->is_full = false;
+        relieve(call);
+    }
+    update_crowding(call->connection);
+}
+
+void budget_return(struct rpc_call *call) {
+    set_held(call, (struct held){0});
+}
+
+static bool is_within(size_t held, size_t limit, size_t own) {
+    return held <= (own > SMALL_BYTES ? limit - limit / 8 : limit);
+}
+
+bool budget_check_input(struct rpc_call *call) {
+    struct connection *connection = call->connection;
+    struct server *server = connection->server;
+    budget_update(call);
+    if (is_within(connection->held.input, share_of_connection(connection), call->held.input) &&
+        is_within(server->held.input, server->options->buffer_bytes, call->held.input))
+        return true;
+    call_fail(call, COUNT_REQUESTS_SHED, RPC_RESOURCE_EXHAUSTED, "etcdserver: too many requests");
+    return false;
+}
+
+// The response itself does not count, so one of any size can be sent.
+bool budget_allows_output(const struct rpc_call *call, size_t bytes) {
+    const struct connection *connection = call->connection;
+    const struct server *server = connection->server;
+    if (bytes <= SMALL_BYTES && connection->held.output <= FULL_BYTES) return true;
+    return is_within(connection->held.output, share_of_connection(connection), bytes) &&
+           (connection->held.output == 0 ||
+            is_within(server->held.output, server->options->buffer_bytes, bytes));
+}
+
+bool rpc_is_congested(const struct rpc_call *call) {
+    return call->is_full || call->connection->is_crowded;
+}

@@ -1,0 +1,213 @@
+// The life of a call. See call.h.
+#include "serve/call.h"
+
+#include "clocks.h"
+
+#define MESSAGES_AT_ONCE 256u // then other calls have their turn
+
+static const struct rpc_service *service_of(const struct rpc_call *call) {
+    return call->connection->server->service;
+}
+
+void call_wake(struct rpc_call *call) {
+    if (call->is_ready) return;
+    call->is_ready = true;
+    g_queue_push_tail_link(&call->connection->server->ready, &call->ready_link);
+}
+
+static void leave_queue(struct rpc_call *call) {
+    if (call->is_ready) g_queue_unlink(&call->connection->server->ready, &call->ready_link);
+    call->is_ready = false;
+}
+
+// ---------------------------------------------------------------- time
+
+static void on_timer(int fd, short what, void *context) {
+    struct rpc_call *call = context;
+    if (call->timer_is_for_input)
+        call_fail(call, COUNT_SLOW_REQUESTS, RPC_DEADLINE_EXCEEDED,
+                  "the request has not arrived completely in time; send it again");
+    else
+        call_answer(call, RPC_DEADLINE_EXCEEDED, "context deadline exceeded");
+}
+
+void call_set_timer(struct rpc_call *call, bool for_input) {
+    uint64_t wait_ns = for_input ? call->connection->server->options->handshake_ns : UINT64_MAX;
+    if (call->head.has_timeout) {
+        uint64_t age_ns = node_clock_ns() - call->begin_ns;
+        wait_ns = MIN(wait_ns, call->head.timeout_ns - MIN(age_ns, call->head.timeout_ns));
+    }
+    call->timer_is_for_input = for_input;
+    if (wait_ns == UINT64_MAX)
+        event_del(&call->timer);
+    else
+        timer_start(&call->timer, wait_ns);
+}
+
+// ---------------------------------------------------------------- the protocol's side
+
+struct rpc_call *call_create(struct connection *connection) {
+    struct rpc_call *call = g_new(struct rpc_call, 1);
+    memset(call, 0, offsetof(struct rpc_call, arena));
+    arena_init(&call->arena);
+    call->connection = connection;
+    call->link.data = call->ready_link.data = call;
+    call->is_attached = true;
+    call->http_status = 200;
+    call->begin_ns = node_clock_ns();
+    evtimer_assign(&call->timer, connection->server->loop, on_timer, call);
+    g_queue_push_tail_link(&connection->calls, &call->link);
+    metrics[GAUGE_CALLS]++;
+    return call;
+}
+
+static bool takes_input(const struct rpc_call *call) {
+    return !call->is_answered && call->route != NULL &&
+           (call->stage < CALL_HANDLED || call->route->method->kind == RPC_STREAM);
+}
+
+void call_receive(struct rpc_call *call, struct bytes bytes) {
+    if (!takes_input(call)) return;
+    buffer_add(&call->input, bytes);
+    call->uninvited_bytes += bytes.length;
+    if (budget_check_input(call)) call_wake(call);
+}
+
+void call_end_input(struct rpc_call *call) {
+    call->input_has_ended = true;
+    call_wake(call);
+}
+
+void call_move_output(struct rpc_call *call, size_t length) {
+    buffer_add(&call->connection->output, bytes_head(buffer_bytes(&call->output), length));
+    buffer_drop(&call->output, length);
+    budget_update(call);
+}
+
+void call_detach(struct rpc_call *call) {
+    call->is_attached = false;
+    call_answer(call, RPC_CANCELLED, NULL);
+    buffer_clear(&call->output);
+    budget_update(call);
+    if (call->stage == CALL_RELEASED) call_free(call);
+}
+
+void call_stop(struct rpc_call *call) {
+    if (call_streams(call))
+        call_answer(call, RPC_UNAVAILABLE, "the gateway is stopping; connect to another one");
+}
+
+void call_free(struct rpc_call *call) {
+    struct connection *connection = call->connection;
+    leave_queue(call);
+    budget_return(call);
+    buffer_clear(&call->input);
+    arena_clear(&call->arena);
+    g_queue_unlink(&connection->calls, &call->link);
+    g_free(call->text);
+    g_free(call);
+    metrics[GAUGE_CALLS]--;
+    connection_free_if_unused(connection);
+}
+
+// ---------------------------------------------------------------- messages for the handler
+
+static void deliver(struct rpc_call *call, size_t length) {
+    const struct rpc_method *method = call->route->method;
+    struct arena passing;
+    arena_init(&passing);
+    const ProtobufCMessage *message =
+        call->form->decode(call, bytes_head(buffer_bytes(&call->input), length),
+                           method->kind == RPC_STREAM ? &passing : &call->arena);
+    buffer_drop(&call->input, method->kind == RPC_STREAM ? length : buffer_length(&call->input));
+    if (message != NULL && budget_check_input(call)) {
+        if (call->timer_is_for_input) call_set_timer(call, false);
+        call->stage = CALL_HANDLED;
+        method->handle(call, message);
+    }
+    arena_clear(&passing);
+}
+
+static void invite(struct rpc_call *call) {
+    if (call->is_attached && call->uninvited_bytes > 0 && !call->input_has_ended)
+        call->connection->protocol->invite(call);
+}
+
+// The input has no complete message.
+static void await_input(struct rpc_call *call) {
+    if (!call->input_has_ended) {
+        bool owed = call->route->method->kind != RPC_STREAM || buffer_length(&call->input) > 0;
+        if (owed && !call->timer_is_for_input) call_set_timer(call, true);
+        invite(call);
+    } else if (call->hooks == NULL) {
+        if (call->stage == CALL_ADMITTED) call_answer(call, RPC_OK, NULL); // an empty stream
+    } else if (!call->knows_end) {
+        call->knows_end = true;
+        if (call->hooks->ended != NULL) call->hooks->ended(call->state);
+    }
+}
+
+static void feed(struct rpc_call *call) {
+    for (unsigned i = 0; i < MESSAGES_AT_ONCE; i++) {
+        if (!takes_input(call)) return;
+        if (call->is_paused || rpc_is_congested(call)) {
+            if (call->timer_is_for_input) call_set_timer(call, false); // the client is not late
+            return;
+        }
+        size_t length = call->form->measure(call);
+        if (length == 0) {
+            if (!call->is_answered) await_input(call);
+            return;
+        }
+        deliver(call, length);
+    }
+    call_wake(call);
+}
+
+// ---------------------------------------------------------------- the service's side
+
+static void introduce(struct rpc_call *call) {
+    if (call->route == NULL) {
+        request_answer_page(call);
+        return;
+    }
+    call->stage = CALL_ADMITTING;
+    service_of(call)->admit(service_of(call)->context, call);
+}
+
+static void tell_drained(struct rpc_call *call) {
+    if (!call->owes_drained || call->is_answered || rpc_is_congested(call)) return;
+    call->owes_drained = false;
+    if (call->hooks != NULL && call->hooks->drained != NULL) call->hooks->drained(call->state);
+}
+
+// The call has an answer, but not from the service.
+static void abandon(struct rpc_call *call) {
+    if (call->hooks == NULL) {
+        if (call->stage != CALL_ADMITTING && call->stage != CALL_HANDLED)
+            call->stage = CALL_FINISHED;
+    } else if (!call->knows_gone) {
+        call->knows_gone = true;
+        if (call->hooks->gone != NULL) call->hooks->gone(call->state);
+    }
+}
+
+static void release(struct rpc_call *call) {
+    call->stage = CALL_RELEASED;
+    if (call->is_admitted && service_of(call)->release != NULL)
+        service_of(call)->release(service_of(call)->context, call->user);
+    buffer_clear(&call->input);
+    arena_clear(&call->arena);
+    budget_update(call);
+    invite(call); // HTTP/1.1 must read past the rest of the request
+}
+
+void call_advance(struct rpc_call *call) {
+    leave_queue(call);
+    if (call->stage == CALL_NEW && !call->is_answered) introduce(call);
+    tell_drained(call);
+    if (call->stage == CALL_ADMITTED || call->stage == CALL_HANDLED) feed(call);
+    if (call->is_answered && call->stage < CALL_FINISHED) abandon(call);
+    if (call->stage == CALL_FINISHED) release(call);
+    if (call->stage == CALL_RELEASED && !call->is_attached) call_free(call);
+}

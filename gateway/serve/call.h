@@ -1,0 +1,140 @@
+// A request and its response, between a version of HTTP and the service.
+//
+// The protocol and the service only change a call's state, and put it into the server's queue. call_advance()
+// then does what has become possible. So the service never runs inside a parser or inside one of its own calls.
+// A call is freed when both sides are done with it.
+#ifndef CONCLAVE_GATEWAY_CALL_H
+#define CONCLAVE_GATEWAY_CALL_H
+
+#include "serve/connection.h"
+#include "serve/message.h"
+
+#define CALL_MESSAGE_BYTES (2 * MIB) // of a request, as in etcd
+#define CALL_WINDOW_BYTES  (1 * MIB) // a client may send this much that nobody has asked for
+#define CALL_HEADER_BYTES  (8 * KIB) // of a value that is kept
+
+#define CALL_TOO_MANY_FIELDS "the message has too many fields; split the request"
+
+enum call_stage {
+    CALL_ARRIVING,  // its headers are not complete
+    CALL_NEW,       // the service has not seen it
+    CALL_ADMITTING, // the service owes rpc_admit() or rpc_finish()
+    CALL_ADMITTED,  // the handler has not seen it
+    CALL_HANDLED,   // the service owes rpc_finish()
+    CALL_FINISHED,
+    CALL_RELEASED, // only its output is left
+};
+
+enum http_verb { VERB_OTHER, VERB_POST, VERB_GET, VERB_HEAD };
+
+struct request_head { // the texts are in the call's arena, or NULL
+    enum http_verb verb;
+    char *path, *token, *authorization, *encoding;
+    uint64_t timeout_ns;
+    bool is_grpc, has_timeout, has_bad_timeout, requires_leader, is_too_large;
+};
+
+struct json_scan { // the search for the end of a JSON object
+    size_t at;
+    uint32_t depth, values;
+    bool in_string, escaped;
+};
+
+struct rpc_call {
+    struct connection *connection;
+    GList link, ready_link;
+    enum call_stage stage;
+    bool is_ready;
+    struct held held;
+
+    // The protocol's side
+    bool is_attached;
+    bool has_sent_head;
+    int32_t stream;
+    size_t uninvited_bytes; // received since the last invite()
+
+    // The request
+    struct request_head head;
+    const struct form *form; // NULL: it asks for a page
+    struct route *route;
+    struct buffer input;
+    struct json_scan scan;
+    bool input_has_ended;
+    size_t request_bytes;
+    uint64_t begin_ns;
+    bool timer_is_for_input; // and not for the deadline
+    struct event timer;
+
+    // The response
+    struct buffer output;
+    bool is_answered; // nothing more is added to it
+    bool is_full;     // it has had too much output, and not all of that has left
+    int http_status;
+    const char *content_type;
+    enum rpc_code code;
+    char *text;
+
+    // The service's side
+    void *user, *state;
+    const struct rpc_hooks *hooks;
+    bool is_admitted, is_paused, owes_drained, knows_end, knows_gone;
+
+    struct arena arena; // the last field, because it is not zeroed
+};
+
+// How messages and the status are written into the bodies.
+struct form {
+    // The bytes of the first message in the input. 0: it is not complete, or this has failed the call.
+    size_t (*measure)(struct rpc_call *call);
+    // Sets request_bytes. NULL: this has failed the call.
+    ProtobufCMessage *(*decode)(struct rpc_call *call, struct bytes bytes, struct arena *arena);
+    void (*encode)(struct rpc_call *call, const ProtobufCMessage *message, size_t packed_bytes);
+    void (*end)(struct rpc_call *call); // the call has its code and text. May be NULL
+};
+extern const struct form form_grpc, form_json;
+
+static inline bool call_streams(const struct rpc_call *call) {
+    return call->route != NULL && call->route->method->kind != RPC_UNARY;
+}
+
+// ---------------------------------------------------------------- for the protocols
+
+struct rpc_call *call_create(struct connection *connection);
+// Names are in lower case. The method and the path have their names of HTTP/2.
+void request_add_header(struct rpc_call *call, const char *name, const char *value);
+void request_begin(struct rpc_call *call); // the headers are complete
+void call_receive(struct rpc_call *call, struct bytes bytes);
+void call_end_input(struct rpc_call *call);
+// Moves the first bytes of its output to that of the connection.
+void call_move_output(struct rpc_call *call, size_t length);
+void call_detach(struct rpc_call *call); // the protocol is done with it. This may free it
+
+// ---------------------------------------------------------------- for the server and the forms
+
+void call_wake(struct rpc_call *call);
+void call_advance(struct rpc_call *call);
+void call_stop(struct rpc_call *call); // the gateway is stopping
+void call_free(struct rpc_call *call);
+
+void call_answer(struct rpc_call *call, enum rpc_code code,
+                 const char *text); // the first one counts
+// Answers with an error of the server, and counts it.
+G_GNUC_PRINTF(4, 5)
+void call_fail(struct rpc_call *call, enum metric counter, enum rpc_code code, const char *format,
+               ...);
+void call_fail_size(struct rpc_call *call, size_t bytes, size_t most);
+// For a message that could not be decoded into this arena.
+void call_fail_decoding(struct rpc_call *call, const struct arena *arena, enum rpc_code code,
+                        const char *prefix, const char *error);
+void call_set_timer(struct rpc_call *call, bool for_input);
+void request_answer_page(struct rpc_call *call);
+
+// ---------------------------------------------------------------- budget.c
+
+void budget_update(struct rpc_call *call); // after its buffers or its arena have changed
+void budget_return(struct rpc_call *call); // before it is freed
+// Fails the call if it holds more input than the gateway can afford.
+bool budget_check_input(struct rpc_call *call);
+bool budget_allows_output(const struct rpc_call *call, size_t bytes);
+
+#endif
