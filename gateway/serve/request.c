@@ -1,0 +1,195 @@
+// Reads the headers of a request, and finds its method or its page.
+#include "serve/call.h"
+
+#define GRPC_TYPE      "application/grpc"
+#define TEXT_TYPE      "text/plain; charset=utf-8"
+#define METRICS_TYPE   "text/plain; version=0.0.4; charset=utf-8"
+#define TIMEOUT_NS_MAX (10 * 365 * 86400 * SECOND_NS)
+
+// ---------------------------------------------------------------- headers
+
+static bool is(const char *text, const char *other) {
+    return text[0] == other[0] && strcmp(text, other) == 0;
+}
+
+// Of a repeated header, the first one counts.
+static void keep(struct rpc_call *call, char **field, const char *value) {
+    if (strlen(value) > CALL_HEADER_BYTES)
+        call->head.is_too_large = true;
+    else if (*field == NULL)
+        *field = arena_copy_text(&call->arena, value);
+}
+
+static enum http_verb verb_of(const char *name) {
+    if (is(name, "POST")) return VERB_POST;
+    return is(name, "GET") ? VERB_GET : is(name, "HEAD") ? VERB_HEAD : VERB_OTHER;
+}
+
+// Up to eight digits and a unit.
+static void read_timeout(struct request_head *head, const char *value) {
+    static const char units[] = "numSMH";
+    static const uint64_t units_ns[] = {1,         US_NS,          MS_NS,
+                                        SECOND_NS, 60 * SECOND_NS, 3600 * SECOND_NS};
+    size_t digits = strspn(value, G_CSET_DIGITS);
+    const char *unit = strchr(units, value[digits]);
+    if (digits == 0 || digits > 8 || strlen(value) != digits + 1 || unit == NULL) {
+        head->has_bad_timeout = true;
+        return;
+    }
+    uint64_t unit_ns = units_ns[unit - units], count = g_ascii_strtoull(value, NULL, 10);
+    head->has_timeout = true;
+    head->timeout_ns = MIN(count, TIMEOUT_NS_MAX / unit_ns) * unit_ns;
+}
+
+static bool is_grpc_type(const char *type) {
+    return g_str_has_prefix(type, GRPC_TYPE) && strchr("+;", type[strlen(GRPC_TYPE)]) != NULL;
+}
+
+void request_add_header(struct rpc_call *call, const char *name, const char *value) {
+    static const char metadata[] = "grpc-metadata-"; // how JSON requests carry it
+    struct request_head *head = &call->head;
+    if (strncmp(name, metadata, strlen(metadata)) == 0) name += strlen(metadata);
+    if (is(name, ":path"))
+        keep(call, &head->path, value);
+    else if (is(name, ":method"))
+        head->verb = verb_of(value);
+    else if (is(name, "content-type"))
+        head->is_grpc = is_grpc_type(value);
+    else if (is(name, "grpc-timeout"))
+        read_timeout(head, value);
+    else if (is(name, "grpc-encoding") && !is(value, "identity"))
+        keep(call, &head->encoding, value);
+    else if (is(name, "token"))
+        keep(call, &head->token, value);
+    else if (is(name, "authorization"))
+        keep(call, &head->authorization, value);
+    else if (is(name, "hasleader"))
+        head->requires_leader = is(value, "true");
+}
+
+// ---------------------------------------------------------------- pages
+
+static void answer_with(struct rpc_call *call, int status, const char *type, const char *body) {
+    call->http_status = status;
+    call->content_type = type;
+    buffer_add_text(&call->output, body);
+    call_answer(call, RPC_OK, NULL);
+}
+
+static void refuse(struct rpc_call *call, enum metric counter, int status, const char *body) {
+    metrics[counter]++;
+    answer_with(call, status, TEXT_TYPE, body);
+}
+
+// Ends the path before its query, and returns that.
+static const char *cut_query(char *path) {
+    char *mark = strchr(path, '?');
+    if (mark == NULL) return "";
+    *mark = 0;
+    return mark + 1;
+}
+
+void request_answer_page(struct rpc_call *call) {
+    const struct server *server = call->connection->server;
+    const struct rpc_service *service = server->service;
+    const char *path = call->head.path, *query = cut_query(call->head.path);
+    struct rpc_page page = {0};
+    if (is(path, "/metrics"))
+        page = (struct rpc_page){200, METRICS_TYPE, metrics_page(server)};
+    else if (service->get == NULL || !service->get(service->context, path, query, &page))
+        refuse(call, COUNT_REQUESTS_UNKNOWN, 404, "404 page not found\n");
+    g_autofree char *body = page.body;
+    if (call->is_answered) return;
+    if (call->head.verb != VERB_GET && call->head.verb != VERB_HEAD)
+        refuse(call, COUNT_REQUESTS_MALFORMED, 405, "Method Not Allowed\n");
+    else if (!budget_allows_output(call, body != NULL ? strlen(body) : 0))
+        refuse(call, COUNT_RESPONSES_SHED, 503, "too many responses wait for this client\n");
+    else
+        answer_with(call, page.status, page.content_type ? page.content_type : TEXT_TYPE,
+                    body != NULL ? body : "");
+}
+
+// ---------------------------------------------------------------- methods
+
+// The texts are those of grpc-go.
+static void refuse_method(struct rpc_call *call) {
+    const struct rpc_service *service = call->connection->server->service;
+    const char *path = call->head.path, *slash = strrchr(path, '/');
+    if (path[0] != '/' || slash == path) {
+        call_fail(call, COUNT_REQUESTS_UNKNOWN, RPC_UNIMPLEMENTED,
+                  "malformed method name: \"%.200s\"", path);
+        return;
+    }
+    int length = (int)MIN(slash - path - 1, 200);
+    bool known = false;
+    for (size_t i = 0; i < service->method_count; i++)
+        known |= strncmp(service->methods[i].path, path, (size_t)(slash - path) + 1) == 0;
+    if (known)
+        call_fail(call, COUNT_REQUESTS_UNKNOWN, RPC_UNIMPLEMENTED,
+                  "unknown method %.200s for service %.*s", slash + 1, length, path + 1);
+    else
+        call_fail(call, COUNT_REQUESTS_UNKNOWN, RPC_UNIMPLEMENTED, "unknown service %.*s", length,
+                  path + 1);
+}
+
+static void route_grpc(struct rpc_call *call) {
+    const struct request_head *head = &call->head;
+    call->form = &form_grpc;
+    call->content_type = GRPC_TYPE;
+    call->route = g_hash_table_lookup(call->connection->server->grpc_paths, head->path);
+    if (head->verb != VERB_POST) {
+        call->http_status = 405;
+        call_fail(call, COUNT_REQUESTS_MALFORMED, RPC_INTERNAL, "the :method should be POST");
+    } else if (head->has_bad_timeout) {
+        call->http_status = 400;
+        call_fail(call, COUNT_REQUESTS_MALFORMED, RPC_INTERNAL, "malformed grpc-timeout");
+    } else if (call->route == NULL) {
+        refuse_method(call);
+    } else if (head->encoding != NULL && !is(head->encoding, "gzip")) {
+        call_fail(call, COUNT_REQUESTS_MALFORMED, RPC_UNIMPLEMENTED,
+                  "grpc: Decompressor is not installed for grpc-encoding \"%.60s\"",
+                  head->encoding);
+    }
+}
+
+static void route_json(struct rpc_call *call, char *name) {
+    cut_query(name);
+    struct route *route = g_hash_table_lookup(call->connection->server->json_paths, name);
+    call->form = &form_json;
+    call->content_type = "application/json";
+    if (route == NULL)
+        call_fail(call, COUNT_REQUESTS_UNKNOWN, RPC_NOT_FOUND, "Not Found");
+    else if (call->head.verb != VERB_POST)
+        call_fail(call, COUNT_REQUESTS_MALFORMED, RPC_UNIMPLEMENTED, "Method Not Allowed");
+    else if (call->head.has_bad_timeout)
+        call_fail(call, COUNT_REQUESTS_MALFORMED, RPC_INVALID_ARGUMENT, "invalid grpc-timeout");
+    else
+        call->route = route;
+}
+
+// What follows the version of the API. NULL: the path has none.
+static char *json_name(char *path) {
+    static const char *const versions[] = {"/v3/", "/v3beta/", "/v3alpha/"};
+    for (size_t i = 0; i < G_N_ELEMENTS(versions); i++)
+        if (g_str_has_prefix(path, versions[i])) return path + strlen(versions[i]);
+    return NULL;
+}
+
+void request_begin(struct rpc_call *call) {
+    const struct request_head *head = &call->head;
+    call->stage = CALL_NEW;
+    if (head->is_too_large)
+        refuse(call, COUNT_REQUESTS_OVERSIZED, 431, "431 Request Header Fields Too Large\n");
+    else if (head->path == NULL)
+        refuse(call, COUNT_REQUESTS_MALFORMED, 400, "400 Bad Request\n");
+    else if (head->is_grpc && call->connection->protocol == &http2)
+        route_grpc(call);
+    else if (json_name(head->path) != NULL)
+        route_json(call, json_name(head->path));
+    else if (g_hash_table_contains(call->connection->server->grpc_paths, head->path))
+        refuse(call, COUNT_REQUESTS_MALFORMED, 415,
+               "gRPC needs HTTP/2 and the content type " GRPC_TYPE "\n");
+    if (!call->is_answered && call->route != NULL && budget_check_input(call) && head->has_timeout)
+        call_set_timer(call, false);
+    call_wake(call);
+}
