@@ -26,3 +26,5 @@ protoc_c = gateway_libraries['protoc-c']
 inc_gateway = include_directories('.')
 gateway_common_dep = declare_dependency(include_directories: inc_gateway, dependencies: [glib, logging_dep],
   link_with: static_library('gateway_common', 'common/metrics.c', include_directories: inc_gateway))
+
+subdir('serve')
