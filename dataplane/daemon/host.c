@@ -109,7 +109,9 @@ static bool open_node(struct host *host, char error[256]) {
     options->clock = host_clock;
     config_shared_settings(&host->config, host->settings, sizeof host->settings);
     options->settings = host->settings;
-    if (getrandom(&options->seed, sizeof options->seed, 0) != sizeof options->seed) {
+    if (getrandom(&options->seed, sizeof options->seed, 0) != sizeof options->seed ||
+        getrandom(options->watch_secret, sizeof options->watch_secret, 0) !=
+            sizeof options->watch_secret) {
         snprintf(error, 256, "the kernel returned no random numbers: %s", strerror(errno));
         return false;
     }

@@ -18,7 +18,7 @@ node_lib = static_library('conclave_node',
   'snapshot/backup.c', 'snapshot/chunk_window.c', 'snapshot/pace.c', 'snapshot/receive.c', 'snapshot/restore.c',
   'snapshot/scrub.c', 'snapshot/send.c', 'snapshot/snapshot.c', 'snapshot/space.c', 'snapshot/trim.c', 'snapshot/take.c',
   'trace/followers.c', 'trace/trace.c',
-  'watch/watch.c', 'watch/watch_index.c', 'watch/watch_past.c', 'watch/watch_table.c',
+  'watch/watch.c', 'watch/watch_index.c', 'watch/watch_past.c', 'watch/watch_proof.c', 'watch/watch_table.c',
   include_directories: inc_port,
   dependencies: [raft_dep, machine_dep, storage_dep, security_dep, wire_dep, dpdk_dep])
 node_dep = declare_dependency(link_with: [node_lib, conclave_port], include_directories: [inc_port, inc_node],

@@ -95,7 +95,7 @@ uint32_t stage_consensus_poll(struct stage_consensus *stage, uint64_t now_ns) {
     work += writes + applied;
     if (stage->core.birth == 0 || stage->core.founder) learn_birth(stage);
     work += service_answer_reads(stage->service);
-    work += watches_answer(stage->watches);
+    work += watches_answer(stage->watches, raft_role(stage->raft) == WIRE_ROLE_LEADER);
     work += snapshots_step(stage->snapshots, work > 0);
     work += membership_step(stage->membership);
     if (stage->core.effects.heartbeat) comms_probe_paths(stage->comms);

@@ -9,6 +9,8 @@
 #ifndef CONCLAVE_WIRE_FEED_H
 #define CONCLAVE_WIRE_FEED_H
 
+#include <string.h>
+
 #include "commit.h"
 
 struct wire_barrier { // the answer to BARRIER
@@ -27,6 +29,52 @@ static_assert(sizeof(struct wire_barrier) == 64, "no padding");
 #define WIRE_SCAN_INTERNAL 1u // WIRE_SPACE_INTERNAL instead of WIRE_SPACE_KEY
 #define WIRE_SCAN_NAMES    2u // leave out the values
 #define WIRE_SCAN_AFTER    4u // leave out the key `name` itself
+
+// ---------------------------------------------------------------- the feed
+//
+// A question of FEED has the fields of WATCH, and `count` allows that many replies, called frames here. They all
+// repeat its sequence. A frame has a wire_feed and then all matching events between two places: its own, and the
+// one in the reply's `revision` and `next_event`. The next frame begins there. So a client notices a lost frame,
+// and asks again from the end of the last one that it has. A refusal has no value, and ends the answer.
+//
+// An ordinary answer ends when it has reached the node's newest entry. A mirror's answer goes on until its frames
+// or its `wait_ms` are used up, so that new events need not wait for the next question.
+#define WIRE_FEED_FRAMES_MAX 32u
+
+struct wire_feed_question { // the value of FEED
+    // From an earlier frame of this node. It shows that the client receives at its address. Without that, or a
+    // sealed channel, the answer has only one frame. So a forged address gains no more than with WATCH.
+    uint64_t proof;
+    uint32_t flags;
+    uint32_t reserved;
+};
+static_assert(sizeof(struct wire_feed_question) == 16, "no padding");
+#define WIRE_FEED_PARTS 1u // flags: also WIRE_WHAT_PART and WIRE_WHAT_DROPPED
+// flags, only for WIRE_SPACE_KEY: also all internal keys, and a frame whenever `touched` has advanced. The answer
+// is BUSY while the node has not reached FEATURE_COMMITS.
+#define WIRE_FEED_MIRROR 2u
+
+static inline struct wire_feed_question wire_feed_question_of(const struct wire_request *request) {
+    struct wire_feed_question question;
+    memcpy(&question, wire_request_value(request), sizeof question);
+    return question;
+}
+
+struct wire_feed {          // followed by wire_happened[], with their `form`
+    uint64_t from_revision; // where the frame begins
+    uint32_t from_number;
+    uint32_t flags;
+    uint64_t changed, access; // only with WIRE_FEED_NEWEST, else 0
+    uint64_t time_ns;         // cluster time of the node's newest entry
+    uint64_t proof;           // for later questions to this node
+};
+static_assert(sizeof(struct wire_feed) + PADDED(40u + WIRE_NAME_MAX + WIRE_VALUE_MAX) <=
+                  WIRE_ANSWER_MAX,
+              "the largest event fits");
+#define WIRE_FEED_FIRST  1u // flags: it begins where the question does, even if that said revision 1
+#define WIRE_FEED_LAST   2u // flags: no frame follows
+#define WIRE_FEED_NEWEST 4u // flags: it ends after the newest entry that the node has applied
+#define WIRE_FEED_LEADS  8u // flags: the node is the leader
 
 // An event with WIRE_WHAT_PART reports a part of a value's upload, before the commit that may use it. Its space
 // is WIRE_SPACE_KEY, and its name is that of the key. `lease` is the upload, and `token` is the value's

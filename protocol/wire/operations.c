@@ -2,6 +2,7 @@
 // that a later version can give it a meaning.
 #include "operations.h"
 
+#include "feed.h"
 #include "members.h"
 
 // Short names for operations.def.
@@ -130,6 +131,15 @@ static bool range_fits(const struct wire_request *r, const uint8_t *value) {
 static bool watch_fits(const struct wire_request *r, const uint8_t *value) {
     bool prefix = (r->mode & WIRE_WATCH_PREFIX) != 0;
     return (r->mode & ~WIRE_WATCH_PREFIX) < WIRE_SPACES && (prefix || r->name_length > 0);
+}
+
+static bool feed_fits(const struct wire_request *r, const uint8_t *value) {
+    struct wire_feed_question question;
+    if (r->value_length != sizeof question || r->count > WIRE_FEED_FRAMES_MAX) return false;
+    memcpy(&question, value, sizeof question);
+    bool keys = (r->mode & ~WIRE_WATCH_PREFIX) == WIRE_SPACE_KEY;
+    uint32_t allowed = WIRE_FEED_PARTS | (keys ? WIRE_FEED_MIRROR : 0);
+    return !(question.flags & ~allowed) && question.reserved == 0 && watch_fits(r, value);
 }
 
 static bool seen_fits(const struct wire_request *r, const uint8_t *value) {

@@ -33,9 +33,11 @@ enum consensus_counter {
     CONSENSUS_COUNT_WATCHES,
     CONSENSUS_COUNT_WATCHES_ANSWERED,
     CONSENSUS_COUNT_WATCHES_COMPACTED, // the history no longer reaches back to their revision
-    CONSENSUS_COUNT_BUSY_WATCHES,      // too many watches were waiting
-    CONSENSUS_COUNT_FORCED,            // releases that an operator forced
-    CONSENSUS_COUNT_FORCED_UNTOLD, // those missing in the node's log: there were too many at once
+    CONSENSUS_COUNT_WATCHES_TOO_LARGE, // WATCH has met a large value
+    CONSENSUS_COUNT_FEEDS_UNPROVEN, // questions that got only one frame, because they had no proof
+    CONSENSUS_COUNT_BUSY_WATCHES,   // too many watches were waiting
+    CONSENSUS_COUNT_FORCED,         // releases that an operator forced
+    CONSENSUS_COUNT_FORCED_UNTOLD,  // those missing in the node's log: there were too many at once
     CONSENSUS_COUNT_FOREIGN_RELEASES, // by another identity, or by another session with only the token
     CONSENSUS_COUNT_SEEKERS_FORGOTTEN, // clients that missed a leader, replaced by newer ones
     CONSENSUS_COUNT_TRACES,            // finished ones

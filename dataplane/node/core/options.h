@@ -85,6 +85,7 @@ struct node_options {
     uint64_t scrub_ns;      // pause between two passes over snapshot and log. 0: no scrub
     uint64_t scrub_step_ns; // pause between two reads of a pass
     uint64_t seed;
+    uint64_t watch_secret[2]; // truly random, because others can work out `seed`
     // For a cluster that begins with this node: tokens and revisions start here. So they can be
     // higher than those of an earlier cluster whose data is lost. 0: they start at 1.
     uint64_t first_number;

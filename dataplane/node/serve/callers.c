@@ -107,7 +107,7 @@ static bool ask_to_repeat(struct service *service, uint64_t endpoint,
 
 // A watch begins after a revision that its client has seen. A follower may not even know of that commit yet.
 static bool is_behind_watch(const struct service *service, const struct wire_request *request) {
-    return request->op == WIRE_OP_WATCH && raft_role(service->raft) != WIRE_ROLE_LEADER &&
+    return wire_op_watches(request->op) && raft_role(service->raft) != WIRE_ROLE_LEADER &&
            request->revision > machine_number(service->machine) + 1;
 }
 

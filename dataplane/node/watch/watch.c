@@ -6,6 +6,7 @@
 
 #include "machine/journal.h"
 #include "watch_past.h"
+#include "watch_proof.h"
 #include "watch_table.h"
 
 // The longest time that a watch waits before it is answered without events. A client that is still
@@ -82,16 +83,31 @@ static void answer_with_moments(struct watches *watches, uint64_t endpoint,
                      count * (uint32_t)sizeof *moments);
 }
 
-// Revision 1 means "from the beginning". If the numbers of this cluster begin later, this returns a
-// copy of the request with the first revision.
-static const struct wire_request *correct_first_revision(const struct watches *watches,
-                                                         const struct wire_request *request,
-                                                         uint8_t room[WIRE_COMMAND_MAX]) {
-    uint64_t first = machine_number(watches->machine) - machine_applied(watches->machine) + 1;
-    if (request->revision != 1 || first == 1) return request;
-    memcpy(room, request, request->head.length);
-    ((struct wire_request *)room)->revision = first;
-    return (const struct wire_request *)room;
+static uint64_t proof_for(const struct watches *watches, uint64_t endpoint) {
+    return watch_proof(watches->core->options.watch_secret, endpoint, watches->core->now_ns);
+}
+
+// The question as the table gets it. Revision 1 means "from the beginning", but the numbers of this cluster may
+// begin later. Several frames go only to an address that is known to be the client's.
+static const struct wire_request *correct_question(struct watches *watches, uint64_t endpoint,
+                                                   const struct wire_request *request,
+                                                   uint8_t room[WIRE_COMMAND_MAX]) {
+    struct wire_request *copy = memcpy(room, request, request->head.length);
+    if (copy->revision == 1)
+        copy->revision = machine_number(watches->machine) - machine_applied(watches->machine) + 1;
+    if (copy->count > 1 && !endpoint_is_channel(endpoint) &&
+        wire_feed_question_of(copy).proof != proof_for(watches, endpoint)) {
+        core_count(watches->core, CONSENSUS_COUNT_FEEDS_UNPROVEN, 1);
+        copy->count = 1;
+    }
+    return copy;
+}
+
+// Before this level, the state machine does not keep the numbers that a mirror relies on.
+static bool is_too_early(const struct watches *watches, const struct wire_request *request) {
+    return watches->core->restoring || (request->op == WIRE_OP_FEED &&
+                                        wire_feed_question_of(request).flags & WIRE_FEED_MIRROR &&
+                                        !machine_has(watches->machine, FEATURE_COMMITS));
 }
 
 static bool refuse_over_quota(struct watches *watches, uint64_t endpoint,
@@ -99,7 +115,7 @@ static bool refuse_over_quota(struct watches *watches, uint64_t endpoint,
     uint64_t quota = machine_quota(watches->machine, request->head.flags, WIRE_QUOTA_WATCHES);
     if (quota == 0 || !watch_table_exceeds(&watches->table, endpoint, request, quota)) return false;
     const struct machine_reply reply = {.sequence = request->sequence,
-                                        .op = WIRE_OP_WATCH,
+                                        .op = request->op,
                                         .status = WIRE_FULL,
                                         .detail = WIRE_TABLE_QUOTA + WIRE_QUOTA_WATCHES};
     core_count(watches->core, CONSENSUS_COUNT_OVER_QUOTA, 1);
@@ -109,7 +125,7 @@ static bool refuse_over_quota(struct watches *watches, uint64_t endpoint,
 
 void watches_ask(struct watches *watches, uint64_t endpoint, const struct wire_request *request) {
     _Alignas(8) uint8_t room[WIRE_COMMAND_MAX];
-    request = correct_first_revision(watches, request, room);
+    request = correct_question(watches, endpoint, request, room);
     if (request->revision == 0 && request->ago_ns != 0 && !watches->core->restoring) {
         answer_with_moments(watches, endpoint, request);
         return;
@@ -117,39 +133,65 @@ void watches_ask(struct watches *watches, uint64_t endpoint, const struct wire_r
     if (request->head.flags != 0 && refuse_over_quota(watches, endpoint, request)) return;
     uint64_t wait_ms = request->wait_ms < WAIT_MS_MAX ? request->wait_ms : WAIT_MS_MAX;
     core_count(watches->core, CONSENSUS_COUNT_WATCHES, 1);
-    if (!watches->core->restoring &&
+    bool early = is_too_early(watches, request);
+    if (!early &&
         watch_table_ask(&watches->table, endpoint, request, machine_number(watches->machine),
                         watches->core->now_ns + wait_ms * MS_NS))
         return;
-    if (!watches->core->restoring) watches->refused_ns = watches->core->now_ns;
+    if (!early) watches->refused_ns = watches->core->now_ns;
     core_count(watches->core, CONSENSUS_COUNT_BUSY_WATCHES, 1);
     comms_refuse(watches->comms, endpoint, request, WIRE_BUSY);
 }
 
-static void send_watch_answer(struct watches *watches, const struct watch_answer *answer) {
+// Adds what the table does not know.
+static void complete_frame(const struct watches *watches, bool leads, struct watch_answer *answer) {
+    struct wire_feed *frame = (void *)answer->value;
+    if (frame->flags & WIRE_FEED_NEWEST) {
+        struct machine_changes changes = machine_changes(watches->machine);
+        frame->changed = changes.changed;
+        frame->access = changes.access;
+    }
+    if (leads) frame->flags |= WIRE_FEED_LEADS;
+    frame->time_ns = machine_time(watches->machine);
+    if (!endpoint_is_channel(answer->endpoint)) frame->proof = proof_for(watches, answer->endpoint);
+}
+
+static enum consensus_counter counter_of(uint16_t status) {
+    switch (status) {
+    case WIRE_COMPACTED:
+        return CONSENSUS_COUNT_WATCHES_COMPACTED;
+    case WIRE_BUSY:
+        return CONSENSUS_COUNT_BUSY_ROLES;
+    case WIRE_TOO_LARGE:
+        return CONSENSUS_COUNT_WATCHES_TOO_LARGE;
+    default:
+        return CONSENSUS_COUNT_WATCHES_ANSWERED;
+    }
+}
+
+static void send_watch_answer(struct watches *watches, bool leads, struct watch_answer *answer) {
     const struct machine_reply reply = {.sequence = answer->sequence,
-                                        .op = WIRE_OP_WATCH,
+                                        .op = answer->op,
                                         .status = answer->status,
                                         .revision = answer->next.revision,
                                         .next_event = answer->next.number};
-    enum consensus_counter counter =
-        answer->status == WIRE_COMPACTED ? CONSENSUS_COUNT_WATCHES_COMPACTED
-        : answer->status == WIRE_BUSY    ? CONSENSUS_COUNT_BUSY_ROLES
-                                         : CONSENSUS_COUNT_WATCHES_ANSWERED;
-    core_count(watches->core, counter, 1);
+    if (answer->op == WIRE_OP_FEED && answer->status == WIRE_OK)
+        complete_frame(watches, leads, answer);
+    core_count(watches->core, counter_of(answer->status), 1);
     comms_send_reply(watches->comms, answer->endpoint, &reply, machine_number(watches->machine),
                      answer->value, answer->bytes);
 }
 
-uint32_t watches_answer(struct watches *watches) {
+uint32_t watches_answer(struct watches *watches, bool leads) {
     if (watches->table.count == 0 || watches->core->restoring) return 0;
     uint64_t applied = machine_number(watches->machine);
+    watches->table.touched = machine_changes(watches->machine).touched;
     uint32_t work = watch_table_look(&watches->table, applied, watches->core->now_ns),
              budget = WATCH_BUDGET;
     struct watch_answer answer;
     while (comms_free_packets(watches->comms) > PACKETS_RESERVED &&
            watch_table_answer(&watches->table, applied, &budget, &answer))
-        send_watch_answer(watches, &answer);
+        send_watch_answer(watches, leads, &answer);
     return work + WATCH_BUDGET - budget;
 }
 

@@ -17,7 +17,7 @@ void watches_connect(struct watches *watches, struct comms *comms); // before th
 void watches_ask(struct watches *watches, uint64_t endpoint, const struct wire_request *request);
 // Call this after a round has applied entries. `logged` is the end of the log.
 void watches_note_past(struct watches *watches, uint64_t logged);
-uint32_t watches_answer(struct watches *watches); // returns the work that was done
+uint32_t watches_answer(struct watches *watches, bool leads); // returns the work that was done
 uint64_t watches_wake_ns(const struct watches *watches);
 uint32_t watches_count(const struct watches *watches); // of the questions that wait
 uint64_t

@@ -12,19 +12,25 @@ struct watch_question {
     uint64_t sequence;
     uint64_t offset;            // of `place` in the history. 0: not known yet
     struct journal_place place; // all events before it have been looked at
-    uint32_t prev, next;        // in its list
+    uint64_t from_revision;     // FEED: where its next frame begins
+    uint32_t from_number;
+    uint32_t prev, next; // in its list
     uint32_t list;
     uint32_t stamp;
     uint32_t revocations; // machine_revocations_seen() when it was stamped
     uint8_t mode;
     uint8_t name_length;
-    bool due; // answer now, even without events
+    bool due;           // answer now, even without events
+    uint8_t feed_flags; // of wire_feed_question
+    uint8_t frames;     // that it may get. 0: it is a WATCH
+    uint8_t frames_sent;
     uint8_t name[WIRE_NAME_MAX];
 };
-static_assert(sizeof(struct watch_question) == 320, "docs/configuration.md counts with this size");
+static_assert(sizeof(struct watch_question) == 336, "docs/configuration.md counts with this size");
+static_assert(WIRE_FEED_FRAMES_MAX <= UINT8_MAX, "frames are counted in a byte");
 
 // The lists after the buckets.
-enum { RUNNING = 1, AHEAD, FREE };
+enum { RUNNING = 1, MIRRORING, AHEAD, FREE };
 
 static struct watch_question *question_at(const struct watch_table *t, uint32_t slot) {
     return &t->questions[slot];
@@ -135,7 +141,15 @@ static uint32_t bucket_of_name(const struct watch_table *t, uint8_t mode, const 
     return bucket(t, hash, (mode & WIRE_WATCH_PREFIX) != 0);
 }
 
+static bool is_mirror(const struct watch_question *q) {
+    return (q->feed_flags & WIRE_FEED_MIRROR) != 0;
+}
+
 static bool event_matches(const struct watch_question *q, const struct wire_happened *event) {
+    if (event->space == WIRE_SPACE_INTERNAL) return is_mirror(q);
+    if ((event->what == WIRE_WHAT_PART || event->what == WIRE_WHAT_DROPPED) &&
+        !(q->feed_flags & WIRE_FEED_PARTS))
+        return false;
     bool prefix = (q->mode & WIRE_WATCH_PREFIX) != 0;
     return event->space == (q->mode & ~WIRE_WATCH_PREFIX) &&
            (prefix ? event->name_length >= q->name_length : event->name_length == q->name_length) &&
@@ -146,6 +160,10 @@ static bool event_matches(const struct watch_question *q, const struct wire_happ
 static void begin_waiting(struct watch_table *t, uint32_t slot) {
     struct watch_question *q = question_at(t, slot);
     q->offset = t->journal->last;
+    if (is_mirror(q)) {
+        list_append(t, slot, t->mask + MIRRORING);
+        return;
+    }
     if (t->waiting++ == 0) { // no question was waiting, so older events concern none
         t->shown_offset = q->offset;
         t->shown = q->place;
@@ -230,6 +248,11 @@ bool watch_table_ask(struct watch_table *t, uint64_t endpoint, const struct wire
     q->sequence = request->sequence;
     q->offset = 0;
     q->place = (struct journal_place){request->revision, request->first_event};
+    q->from_revision = request->revision;
+    q->from_number = (uint32_t)request->first_event;
+    q->feed_flags = request->op == WIRE_OP_FEED ? (uint8_t)wire_feed_question_of(request).flags : 0;
+    q->frames = (uint8_t)request->count;
+    q->frames_sent = 0;
     q->mode = request->mode;
     q->name_length = request->name_length;
     // A client that does not know the newest revision yet gets it at once.
@@ -258,7 +281,7 @@ static uint32_t pop_due(struct wheel *wheel, uint64_t until, uint32_t *budget) {
     return slot;
 }
 
-static void start_ahead(struct watch_table *t, uint32_t slot) {
+static void start_running(struct watch_table *t, uint32_t slot) {
     wheel_remove(&t->revisions, slot);
     leave_list(t, slot);
     list_append(t, slot, t->mask + RUNNING);
@@ -266,14 +289,27 @@ static void start_ahead(struct watch_table *t, uint32_t slot) {
 
 static void wake_due(struct watch_table *t, uint64_t applied, uint64_t now_ns, uint32_t *budget) {
     uint32_t slot;
-    while ((slot = pop_due(&t->revisions, wheel_time(applied), budget)) != 0) start_ahead(t, slot);
+    while ((slot = pop_due(&t->revisions, wheel_time(applied), budget)) != 0)
+        start_running(t, slot);
     while ((slot = pop_due(&t->deadlines, now_ns, budget)) != 0) {
         question_at(t, slot)->due = true;
         if (is_waiting(t, question_at(t, slot)))
             wake_question(t, slot);
-        else if (question_at(t, slot)->list == t->mask + AHEAD)
-            start_ahead(t, slot);
+        else if (question_at(t, slot)->list != t->mask + RUNNING)
+            start_running(t, slot);
     }
+}
+
+// The list is sorted by age, so news for any mirror is also news for the first one.
+static bool mirror_has_news(const struct watch_table *t) {
+    uint32_t slot = t->lists[t->mask + MIRRORING].first;
+    return slot != 0 && (question_at(t, slot)->offset < t->journal->last ||
+                         question_at(t, slot)->place.revision <= t->touched);
+}
+
+static void wake_mirrors(struct watch_table *t, uint32_t *budget) {
+    while (mirror_has_news(t) && spend(budget, WATCH_STEPS_WAKE))
+        start_running(t, t->lists[t->mask + MIRRORING].first);
 }
 
 // Wakes the questions in a bucket that the event concerns. False: the budget was used up before the
@@ -347,6 +383,7 @@ uint32_t watch_table_look(struct watch_table *t, uint64_t applied, uint64_t now_
     uint32_t budget = WATCH_BUDGET;
     if (t->count == 0) return 0;
     wake_due(t, applied, now_ns, &budget);
+    wake_mirrors(t, &budget);
     show_new(t, applied, &budget);
     return WATCH_BUDGET - budget;
 }
@@ -375,12 +412,38 @@ static void skip_other_names(const struct watch_table *t, struct watch_question 
     (void)spend(budget, before - *steps);
 }
 
+static bool is_asked_for(const struct watch_table *t, const struct watch_question *q,
+                         const struct wire_happened *event) {
+    return event_matches(q, event) &&
+           (q->stamp == 0 ||
+            machine_may_read(t->machine, q->stamp, event->space, event + 1, event->name_length));
+}
+
+// False: the answer ends before this event. Clients of WATCH know no forms: they would take a deadline for a
+// lease, and a wire_large for the value.
+static bool add_event(const struct watch_question *q, const struct wire_happened *event,
+                      struct watch_answer *answer) {
+    uint32_t bytes = journal_event_bytes(event->name_length, event->value_length);
+    if (answer->bytes + bytes > sizeof answer->value) return false;
+    if (q->frames == 0 && event->form & WIRE_FORM_LARGE) {
+        if (answer->bytes == 0) answer->status = WIRE_TOO_LARGE;
+        return false;
+    }
+    struct wire_happened *copy = memcpy(answer->value + answer->bytes, event, bytes);
+    answer->bytes = (uint16_t)(answer->bytes + bytes);
+    if (q->frames > 0) return true;
+    if (copy->form & WIRE_FORM_EXPIRES) copy->lease = 0;
+    copy->form = 0;
+    return true;
+}
+
 // Looks at the next events, and adds the matching ones to the answer, until the slice or the answer
 // is full. True: the question has looked at all events.
 static bool read_events(struct watch_table *t, struct watch_question *q, uint32_t *budget,
                         struct watch_answer *answer) {
     uint32_t steps = 0, number = 0;
-    if (!(q->mode & WIRE_WATCH_PREFIX) && t->journal->last > q->offset + JOURNAL_BLOCK_BYTES) {
+    if (!(q->mode & WIRE_WATCH_PREFIX) && !is_mirror(q) &&
+        t->journal->last > q->offset + JOURNAL_BLOCK_BYTES) {
         extend_index(t, budget);
         steps = WATCH_SLICE;
         number = bucket_of_name(t, q->mode, q->name, q->name_length);
@@ -391,14 +454,7 @@ static bool read_events(struct watch_table *t, struct watch_question *q, uint32_
         const struct wire_happened *event = journal_next(t->journal, &behind);
         if (event == NULL) return true;
         (void)spend(budget, 1);
-        if (event_matches(q, event) &&
-            (q->stamp == 0 ||
-             machine_may_read(t->machine, q->stamp, event->space, event + 1, event->name_length))) {
-            uint32_t bytes = journal_event_bytes(event->name_length, event->value_length);
-            if (answer->bytes + bytes > sizeof answer->value) return false;
-            memcpy(answer->value + answer->bytes, event, bytes);
-            answer->bytes = (uint16_t)(answer->bytes + bytes);
-        }
+        if (is_asked_for(t, q, event) && !add_event(q, event, answer)) return false;
         q->offset = behind;
         q->place = (struct journal_place){event->revision, event->number + 1ull};
     }
@@ -423,46 +479,80 @@ static bool needs_new_stamp(const struct watch_table *t, const struct watch_ques
     return !machine_may_watch(t->machine, q->stamp, q->mode, q->name, q->name_length);
 }
 
-// One turn of a running question. True: the answer is complete. False: the question stays in the
-// table.
-static bool run_question(struct watch_table *t, uint32_t slot, uint64_t applied, uint32_t *budget,
-                         struct watch_answer *answer) {
-    struct watch_question *q = question_at(t, slot);
-    answer->status = WIRE_OK;
-    answer->bytes = 0;
+// True: the question cannot go on, and the answer says why.
+static bool refuse_question(const struct watch_table *t, struct watch_question *q, uint32_t *budget,
+                            struct watch_answer *answer) {
     if (needs_new_stamp(t, q)) {
         answer->status = WIRE_BUSY;
         answer->next = (struct journal_place){0};
         return true;
     }
-    if (!find_place(t, q, budget)) {
-        struct journal_place floor = journal_floor(t->journal);
-        answer->status = WIRE_COMPACTED;
-        answer->next.revision = floor.number == 0 ? floor.revision : floor.revision + 1;
-        answer->next.number = 0;
-        return true;
-    }
+    if (find_place(t, q, budget)) return false;
+    struct journal_place floor = journal_floor(t->journal);
+    answer->status = WIRE_COMPACTED;
+    answer->next = (struct journal_place){floor.number == 0 ? floor.revision : floor.revision + 1};
+    return true;
+}
+
+enum turn { TURN_SILENT, TURN_FRAME, TURN_LAST }; // what a turn has for the client
+
+// Completes the frame, if there is reason for one. `all`: the question has looked at all events.
+static enum turn finish_frame(const struct watch_table *t, struct watch_question *q, bool all,
+                              uint64_t applied, struct watch_answer *answer) {
+    bool has_events = answer->bytes > sizeof(struct wire_feed);
+    bool ends = all && (q->due || (!is_mirror(q) && (has_events || q->frames_sent > 0)));
+    bool advanced = all && is_mirror(q) && q->from_revision <= t->touched;
+    if (!has_events && !ends && !advanced) return TURN_SILENT;
+    bool first = q->frames_sent++ == 0, last = ends || q->frames_sent == q->frames;
+    bool newest = all && q->place.revision == applied + 1 && q->place.number == 0;
+    const struct wire_feed frame = {.from_revision = q->from_revision,
+                                    .from_number = q->from_number,
+                                    .flags = (first ? WIRE_FEED_FIRST : 0) |
+                                             (last ? WIRE_FEED_LAST : 0) |
+                                             (newest ? WIRE_FEED_NEWEST : 0)};
+    memcpy(answer->value, &frame, sizeof frame);
+    q->from_revision = q->place.revision;
+    q->from_number = (uint32_t)q->place.number;
+    return last ? TURN_LAST : TURN_FRAME;
+}
+
+// One turn of a running question. It stays in the table, unless this was its last turn.
+static enum turn run_question(struct watch_table *t, uint32_t slot, uint64_t applied,
+                              uint32_t *budget, struct watch_answer *answer) {
+    struct watch_question *q = question_at(t, slot);
+    answer->status = WIRE_OK;
+    answer->bytes = 0;
+    if (refuse_question(t, q, budget, answer)) return TURN_LAST;
+    if (q->frames > 0) answer->bytes = sizeof(struct wire_feed);
     bool all = read_events(t, q, budget, answer);
     if (all) q->place = later(q->place, (struct journal_place){.revision = applied + 1});
     answer->next = q->place;
-    if (answer->bytes > 0 || (all && q->due)) return true;
+    enum turn turn = TURN_SILENT;
+    if (q->frames > 0)
+        turn = finish_frame(t, q, all, applied, answer);
+    else if (answer->bytes > 0 || answer->status != WIRE_OK || (all && q->due))
+        turn = TURN_LAST;
+    if (turn == TURN_LAST) return turn;
     leave_list(t, slot);
     if (all)
         begin_waiting(t, slot);
     else
         list_append(t, slot, t->mask + RUNNING);
-    return false;
+    return turn;
 }
 
 bool watch_table_answer(struct watch_table *t, uint64_t applied, uint32_t *budget,
                         struct watch_answer *answer) {
     uint32_t slot;
     while ((slot = t->lists[t->mask + RUNNING].first) != 0 && spend(budget, WATCH_STEPS_WAKE)) {
-        if (!run_question(t, slot, applied, budget, answer)) continue;
+        enum turn turn = run_question(t, slot, applied, budget, answer);
+        if (turn == TURN_SILENT) continue;
         (void)spend(budget, WATCH_STEPS_ANSWER);
-        answer->endpoint = question_at(t, slot)->endpoint;
-        answer->sequence = question_at(t, slot)->sequence;
-        remove_question(t, slot);
+        const struct watch_question *q = question_at(t, slot);
+        answer->endpoint = q->endpoint;
+        answer->sequence = q->sequence;
+        answer->op = q->frames > 0 ? WIRE_OP_FEED : WIRE_OP_WATCH;
+        if (turn == TURN_LAST) remove_question(t, slot);
         return true;
     }
     return false;
@@ -470,7 +560,8 @@ bool watch_table_answer(struct watch_table *t, uint64_t applied, uint32_t *budge
 
 uint64_t watch_table_wake_ns(const struct watch_table *t, uint64_t applied) {
     if (t->count == 0) return UINT64_MAX;
-    if (t->lists[t->mask + RUNNING].first != 0 || wheel_next(&t->revisions) <= wheel_time(applied))
+    if (t->lists[t->mask + RUNNING].first != 0 ||
+        wheel_next(&t->revisions) <= wheel_time(applied) || mirror_has_news(t))
         return 0;
     if (t->waiting > 0 && (t->gap_bucket <= t->mask || t->shown_offset < t->journal->last))
         return 0;

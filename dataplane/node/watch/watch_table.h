@@ -1,18 +1,20 @@
-// Questions of watches (WIRE_OP_WATCH) that wait for events, and the answers from the history of
-// events (machine/journal.h). This file knows nothing of clocks, packets or Raft.
+// Questions of watches (WIRE_OP_WATCH and _FEED) that wait for events, and the answers from the history
+// of events (machine/journal.h). This file knows nothing of clocks, packets or Raft.
 //
 // A question asks for the events of a name or a prefix, from a place in the history on. It is in
-// one of three states:
+// one of four states:
 //   running   There are events after its place that it has not looked at yet. It looks at a few of
 //             them per turn. A question for a whole name skips other names (watch_index.h).
 //   waiting   It has looked at all events. The table finds it by the hash of its name or prefix. So
 //             a new event is compared only with the questions for this name, however many others
 //             there are.
+//   mirroring The same for a mirror (feed.h). Almost any event concerns it, so each one wakes it.
 //   ahead     It asks from a revision that this node has not applied yet.
 //
 // Each call does a limited amount of work, and the next one continues there. An answer contains all
 // matching events between the question's place and the answer's place. So a client that asks again
-// from the answer's place misses no event and gets none twice.
+// from the answer's place misses no event and gets none twice. A question of FEED stays in the table
+// until the last frame of its answer. Here each frame counts as an answer.
 //
 // The history is a ring, so it can lose events that a question has not looked at. A snapshot from
 // the leader replaces the whole history. In both cases, the question continues from its place if
@@ -29,6 +31,7 @@
 
 #include "containers/index.h"
 #include "containers/wheel.h"
+#include "feed.h"
 #include "machine/journal.h"
 #include "machine/machine.h"
 #include "watch_index.h"
@@ -52,8 +55,8 @@ struct watch_table {
     struct journal *journal;
     const struct machine *machine;    // says what a stamp may read. NULL: no question has a stamp
     struct watch_question *questions; // by slot, from 1
-    struct watch_list *lists;         // the buckets, then the running, the ahead, and the free ones
-    uint32_t mask;                    // buckets - 1
+    struct watch_list *lists; // the buckets, then one for each other state, and the free ones
+    uint32_t mask;            // buckets - 1
     uint32_t capacity;
     uint32_t used;             // slots that have ever held a question
     uint32_t count;            // all questions
@@ -74,14 +77,16 @@ struct watch_table {
     uint64_t gap_offset;
     struct journal_place gap;
     uint32_t gap_bucket;
+    uint64_t touched;                         // see feed.h. The caller keeps it up to date
     uint32_t of_owner[1u << WIRE_OWNER_BITS]; // number of questions
 };
 
 struct watch_answer {
     uint64_t endpoint;
     uint64_t sequence;
-    uint16_t status;           // WIRE_OK, WIRE_COMPACTED or WIRE_BUSY
-    uint16_t bytes;            // of the value
+    uint16_t op;
+    uint16_t status; // WIRE_OK, WIRE_COMPACTED, WIRE_BUSY, or for WATCH WIRE_TOO_LARGE
+    uint16_t bytes;  // of the value. With FEED it begins with a wire_feed's place and flags
     struct journal_place next; // where the client asks from next
     _Alignas(8) uint8_t value[WIRE_ANSWER_MAX];
 };
@@ -91,7 +96,7 @@ size_t watch_table_bytes(uint32_t capacity);
 void watch_table_create(struct watch_table *table, uint32_t capacity, struct journal *journal,
                         uint8_t **memory);
 
-// Adds a valid WIRE_OP_WATCH. It is answered at `until_ns` at the latest. It replaces an older
+// Adds a valid WIRE_OP_WATCH or WIRE_OP_FEED. It is answered at `until_ns` at the latest. It replaces an older
 // question of the same client with the same sequence. False: the table is full.
 bool watch_table_ask(struct watch_table *table, uint64_t endpoint,
                      const struct wire_request *request, uint64_t applied, uint64_t until_ns);
