@@ -6,6 +6,7 @@ conclave_engine = static_library('conclave_engine',
   'engine/session.c', 'engine/route.c', 'engine/seek.c', 'engine/round_trip.c', 'engine/lease.c',
   'engine/claim.c', 'engine/orphan.c', 'engine/acquire_all.c', 'engine/grant.c', 'engine/watch.c', 'engine/call.c',
   'engine/admit.c', 'engine/retry.c', 'engine/timers.c', 'engine/train.c', 'engine/members.c', 'engine/paths.c',
+  'engine/feed.c', 'engine/mirror.c',
   'engine/revoked.c', 'engine/retired.c',
   include_directories: [inc_public, inc_wire])
 # For the simulator and the tests: the engine without the library.

@@ -37,9 +37,9 @@ static uint8_t *place_tables(struct engine *engine, struct layout *layout) {
     uint32_t sessions = 1 + options->more_sessions;
     uint32_t orphans = orphans_max(options);
     // One for each operation of the caller or orphan, lease, watch, session and check of a grant.
-    // Three more ask for the leader, the members and the cluster's id.
+    // Two more ask for the leader, one for the members, and one for the cluster's id.
     engine->request_count =
-        orphans + options->leases + options->watches + sessions + GRANT_CHECKS_MAX + 3;
+        orphans + options->leases + options->watches + sessions + GRANT_CHECKS_MAX + 4;
     (void)take_array(layout, 1, sizeof *engine);
     engine->sessions = take_array(layout, sessions, sizeof *engine->sessions);
     engine->requests = take_array(layout, engine->request_count, sizeof *engine->requests);
@@ -387,6 +387,8 @@ const char *engine_counter_name(uint32_t counter) {
         [ENGINE_COUNT_HANDSHAKES_FAILED] = "handshakes_failed",
         [ENGINE_COUNT_HANDSHAKES_REPEATED] = "handshakes_repeated",
         [ENGINE_COUNT_TRAINS_REFUSED] = "trains_refused",
+        [ENGINE_COUNT_FEED_GAPS] = "feed_gaps",
+        [ENGINE_COUNT_FEEDS_REFUSED] = "feeds_refused",
     };
     static_assert(sizeof names / sizeof *names == ENGINE_COUNTERS, "every counter has a name");
     return counter < ENGINE_COUNTERS ? names[counter] : NULL;

@@ -251,7 +251,7 @@ struct engine_progress {
     // feed.h defines these two. They are as of `complete`, or 0 if the answer did not reach the
     // node's newest entry.
     uint64_t changed, access;
-    uint64_t time_ns; // cluster time
+    uint64_t time_ns; // cluster time of that newest entry
 };
 typedef void (*engine_progress_fn)(void *context, const struct engine_progress *progress);
 struct engine_watch_options { // conclave/watch.h describes watches
@@ -263,11 +263,12 @@ struct engine_watch_options { // conclave/watch.h describes watches
     engine_event_fn on_event;
     engine_watch_end_fn on_end;
     void *context;
-    // Only for WIRE_SPACE_KEY. The watch also reports WIRE_WHAT_PART, WIRE_WHAT_DROPPED and all
-    // readable internal keys, whatever its prefix. It asks the leader if it can.
+    bool parts; // it also reports WIRE_WHAT_PART and WIRE_WHAT_DROPPED
+    // Only for WIRE_SPACE_KEY. It reports parts, and all readable internal keys, whatever its
+    // prefix. It asks the leader if it can, and waits until the cluster has FEATURE_COMMITS.
     bool mirrors;
-    // May be NULL. Called after each burst of events, and for a mirror also whenever `touched` has
-    // advanced without events.
+    // May be NULL. Called after each burst of events, and whenever a node answers without events. A
+    // mirror gets such an answer at its start, and whenever `touched` has advanced.
     engine_progress_fn on_progress;
 };
 uint16_t engine_watch_open(struct engine *engine, uint64_t now_ns,
@@ -422,6 +423,8 @@ enum engine_counter {
     ENGINE_COUNT_HANDSHAKES_FAILED,
     ENGINE_COUNT_HANDSHAKES_REPEATED, // steps that got no answer
     ENGINE_COUNT_TRAINS_REFUSED,      // always 0 here: the transport counts them
+    ENGINE_COUNT_FEED_GAPS,           // frames of a watch that were lost, or came out of order
+    ENGINE_COUNT_FEEDS_REFUSED,       // by a node that is too old for them
     ENGINE_COUNTERS
 };
 void engine_note(struct engine *engine, enum engine_counter counter);

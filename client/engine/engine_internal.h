@@ -25,6 +25,8 @@
 //              orphan.c       the same after the caller has given up without an answer
 //              grant.c        locks and leaderships that the caller holds
 //              watch.c        watches
+//              feed.c         their questions, and answers that have several frames
+//              mirror.c       watches that must have each event at once
 //              call.c         which requests are valid
 //
 // A client may have thousands of operations open, and those that wait must cost nothing. So objects
@@ -118,6 +120,7 @@ void request_open(struct engine *engine, struct engine_request *request, uint64_
                   uint64_t sequence);
 // From OPEN back to WAITING, as if it had never been sent. It is admitted after the pause.
 void request_start_again(struct engine *engine, struct engine_request *request, uint64_t pause_ns);
+void request_set_deadline(struct engine *engine, struct engine_request *request, uint64_t time_ns);
 // Takes the request out of its queue until this time.
 void request_sleep(struct engine *engine, struct engine_request *request, uint64_t until_ns);
 // To FINISHED: the next tick reports this result.
@@ -404,11 +407,24 @@ struct watch_question { // what has happened to this name since this position?
     uint64_t revision;
     uint64_t number;
     uint64_t wait_ms;
+    uint64_t patience_ns; // for the answer, after the wait. 0: the usual
+    uint16_t frames;      // 0: the question is a WATCH
+    struct wire_feed_question feed;
 };
 struct engine_request *watch_ask(struct engine *engine, const struct watch_question *question,
                                  engine_done_fn done, void *context);
 // The event at *at in an answer; moves *at behind it. NULL: there are no more. *at starts at 0.
 const struct wire_happened *watch_next_event(const struct engine_result *answer, uint32_t *at);
+static inline bool watch_has_reached(const struct engine_watch *watch, uint64_t revision,
+                                     uint64_t number) {
+    return revision < watch->revision || (revision == watch->revision && number <= watch->number);
+}
+struct engine_request *watch_read_revision(struct engine *engine, engine_done_fn done,
+                                           void *context);
+void watch_ask_next(struct engine_watch *watch); // its question has ended, or is cancelled now
+// The events of an answer. `frame` is NULL for WATCH. The question is still open unless it is the last one.
+void watch_take_events(struct engine_watch *watch, const struct engine_result *answer,
+                       const struct wire_feed *frame);
 void watch_tick(struct engine *engine, struct timer *timer);
 void watch_end_all(struct engine *engine, uint16_t status);
 void watch_ask_again(struct engine *engine); // the answers go to the parent process
@@ -417,5 +433,24 @@ void watch_ask_again(struct engine *engine); // the answers go to the parent pro
 static inline bool watch_is_starting(const struct engine *engine) {
     return engine->starting_watches.first != NULL;
 }
+
+// ---- feed.c
+// Turns the question into a FEED, unless its node is too old.
+void feed_prepare(const struct engine_watch *watch, struct watch_question *question);
+void feed_take_frame(struct engine *engine, struct engine_request *request,
+                     const struct wire_reply *reply);
+// For all other ends of a question. True: the node should be asked again, with the other operation.
+bool feed_note_failure(struct engine_watch *watch, const struct engine_result *answer);
+void feed_set_busy(struct engine_watch *watch, bool busy);
+
+// ---- mirror.c
+static inline bool watch_mirrors(const struct engine_watch *watch) {
+    return (watch->feed.flags & WIRE_FEED_MIRROR) != 0;
+}
+void mirror_prepare(const struct engine_watch *watch, struct watch_question *question);
+void mirror_note_frame(struct engine_watch *watch, const struct wire_feed *frame, bool has_events);
+void mirror_note_timeout(struct engine_watch *watch);
+// After the last frame of an answer. False: the mirror knows no better node than other watches.
+bool mirror_choose_node(struct engine_watch *watch, const struct wire_feed *frame);
 
 #endif

@@ -4,6 +4,7 @@
 
 #include "base.h"
 #include "engine.h"
+#include "feed.h"
 #include "list.h"
 #include "path.h"
 #include "timers.h"
@@ -28,6 +29,8 @@ struct engine_endpoint {
     bool member;             // in the newest table that the engine has seen
     struct path path;
     uint64_t probed_ns;
+    uint64_t proof;        // see struct wire_feed_question
+    uint64_t feed_from_ns; // it has refused FEED, and gets WATCH until then
 };
 
 struct engine_addresses { // of a configured endpoint's name, with the ports of the first group
@@ -337,6 +340,19 @@ enum watch_state {
     WATCH_CHECKING, // a node has not reached our revision yet: has the leader?
 };
 
+struct watch_feed {    // feed.c
+    uint8_t flags;     // of its questions
+    uint8_t window;    // it asks for at most this many frames
+    bool busy;         // its last answer needed several frames
+    uint64_t until_ns; // when the open question times out, unless a frame is overdue before
+};
+
+struct watch_mirror {   // mirror.c
+    bool hurries;       // it does not know yet that it has all events
+    uint8_t timeouts;   // in a row
+    uint64_t events_ns; // when it last got any
+};
+
 struct engine_watch {
     uint8_t state; // enum watch_state
     bool prefix;
@@ -357,6 +373,9 @@ struct engine_watch {
     struct link starting; // in engine.starting_watches
     engine_event_fn on_event;
     engine_watch_end_fn on_end;
+    engine_progress_fn on_progress;
+    struct watch_feed feed;
+    struct watch_mirror mirror;
     void *context;
     struct engine *engine;
     struct engine_name name;
@@ -470,6 +489,9 @@ struct engine {
 
     struct engine_watch *watches;
     uint32_t open_watches;
+    uint32_t busy_watches;                 // see watch_feed.busy
+    struct engine_request *mirror_request; // finds the leader for mirrors; or NULL
+    uint64_t mirror_asked_ns;
     struct list starting_watches; // READING or LOCATING
     struct timers watch_timers;
 

@@ -112,10 +112,13 @@ void request_reply(struct engine *engine, uint32_t from, const struct wire_reply
         if (!engine->frame_is_outdated) note_refusal(engine, reply);
         if (revoked_postpone(engine, request)) return;
     }
-    if (reply->op == WIRE_OP_WATCH) { // shows neither who leads nor how long a packet takes
+    if (wire_op_watches(reply->op)) { // shows neither who leads nor how long a packet takes
         if (engine->trouble == TROUBLE_SILENT) engine->trouble = TROUBLE_NONE;
         note_refusal(engine, reply);
-        finish_with_reply(engine, request, reply);
+        if (reply->op == WIRE_OP_FEED && reply->status == WIRE_OK)
+            feed_take_frame(engine, request, reply);
+        else
+            finish_with_reply(engine, request, reply);
         return;
     }
     if (reply->status == WIRE_NOT_LEADER) {

@@ -59,6 +59,11 @@ void request_sleep(struct engine *engine, struct engine_request *request, uint64
     wake_at(engine, request, until_ns);
 }
 
+void request_set_deadline(struct engine *engine, struct engine_request *request, uint64_t time_ns) {
+    request->deadline_ns = time_ns;
+    wake_at(engine, request, time_ns);
+}
+
 void request_start_again(struct engine *engine, struct engine_request *request, uint64_t pause_ns) {
     withdraw(engine, request);
     request->state = REQUEST_WAITING;

@@ -9,7 +9,7 @@
 
 // A question of a watch is sent only once. It ends without an answer, and the watch asks the next one.
 static void wait_until(struct engine *engine, struct engine_request *request, uint64_t time_ns) {
-    if (request->wire.op == WIRE_OP_WATCH)
+    if (wire_op_watches(request->wire.op))
         request->deadline_ns = min_u64(request->deadline_ns, time_ns);
     request_sleep(engine, request, time_ns);
 }
@@ -34,7 +34,7 @@ static uint64_t next_attempt_ns(const struct engine *engine, const struct engine
         until_ns = engine->now_ns + RENEWING_NS;
     else if (engine->newest != 0)
         until_ns = credentials->revoked_ns + GRACE_NS;
-    if (request->wire.op == WIRE_OP_WATCH) return until_ns;
+    if (wire_op_watches(request->wire.op)) return until_ns;
     return min_u64(until_ns, request->deadline_ns - min_u64(request->deadline_ns, 2 * patience_ns));
 }
 
@@ -78,7 +78,7 @@ void engine_credentials_replaced(struct engine *engine, uint64_t now_ns) {
         struct engine_request *request = &engine->requests[i];
         if (request->state != REQUEST_OPEN || !request->postponed || request->awaiting) continue;
         request->postponed = false;
-        if (request->wire.op == WIRE_OP_WATCH)
+        if (wire_op_watches(request->wire.op))
             wait_until(engine, request, now_ns);
         else
             retry_now(engine, request);

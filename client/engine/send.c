@@ -46,7 +46,7 @@ write_request(struct engine *engine, struct wire_writer *writer, struct engine_r
     request->tests_train = false;
     // These are never sent again. The reply to a watch may take long. If a node does not say who
     // leads, seek.c asks the next one.
-    bool once = request->wire.op == WIRE_OP_WATCH || request == engine->seek_request;
+    bool once = wire_op_watches(request->wire.op) || request == engine->seek_request;
     request_sleep(engine, request, once ? NEVER : retry_ns);
     request->attempts++;
     return true;

@@ -1,5 +1,6 @@
 // Watches. The engine asks one question after another: "what has happened since this position?" The
-// node that gets the question waits until there is an event, for a second at most.
+// node that gets the question waits until there is an event, for a second at most. Its answer may have
+// several frames (feed.c).
 //
 //   READING: what is the present revision? --> LOCATING: what was it when the watch was opened?
 //                                                  |
@@ -24,8 +25,13 @@
 
 struct engine_request *watch_ask(struct engine *engine, const struct watch_question *question,
                                  engine_done_fn done, void *context) {
+    uint64_t patience_ns = question->patience_ns;
+    if (patience_ns == 0) patience_ns = RETRY_NS_FIRST + round_trip_patience_ns(engine);
     struct engine_call call = {
-        .op = WIRE_OP_WATCH,
+        .op = question->frames > 0 ? WIRE_OP_FEED : WIRE_OP_WATCH,
+        .count = question->frames,
+        .value = &question->feed,
+        .value_length = question->frames > 0 ? sizeof question->feed : 0,
         .mode = (uint8_t)(question->name->space | (question->prefix ? WIRE_WATCH_PREFIX : 0)),
         .endpoint = question->endpoint,
         .name = question->name->text,
@@ -34,7 +40,7 @@ struct engine_request *watch_ask(struct engine *engine, const struct watch_quest
         .first_event = question->number,
         .wait_ms = question->wait_ms,
         // It is sent once, because a lost question looks like one that waits at the node.
-        .timeout_ns = question->wait_ms * MS_NS + RETRY_NS_FIRST + round_trip_patience_ns(engine),
+        .timeout_ns = question->wait_ms * MS_NS + patience_ns,
     };
     struct engine_request *request = request_create(engine, &call, false, done, context);
     engine_count(engine, ENGINE_COUNT_WATCH_QUESTIONS);
@@ -66,6 +72,11 @@ static void ask_again(struct engine_watch *watch) {
     timer_wake_at(&watch->engine->watch_timers, &watch->timer, watch->engine->now_ns);
 }
 
+void watch_ask_next(struct engine_watch *watch) {
+    if (watch->request) request_cancel(watch->engine, watch->request);
+    ask_again(watch);
+}
+
 static void ask_next_node(struct engine *engine, struct engine_watch *watch) {
     uint32_t tries = engine->endpoint_count; // if all nodes are silent, each has its turn
     do {
@@ -75,6 +86,7 @@ static void ask_next_node(struct engine *engine, struct engine_watch *watch) {
 
 static void free_watch(struct engine_watch *watch) {
     watch->engine->open_watches--;
+    feed_set_busy(watch, false);
     set_state(watch, WATCH_FREE);
     timer_stop(&watch->engine->watch_timers, &watch->timer);
 }
@@ -86,12 +98,8 @@ static void end_watch(struct engine_watch *watch, uint16_t status) {
     if (on_end) on_end(context, status, watch->oldest);
 }
 
-static bool is_before_watch(const struct engine_watch *watch, uint64_t revision, uint64_t number) {
-    return revision < watch->revision || (revision == watch->revision && number < watch->number);
-}
-
 static void move_watch_to(struct engine_watch *watch, uint64_t revision, uint64_t number) {
-    if (is_before_watch(watch, revision, number)) return;
+    if (watch_has_reached(watch, revision, number)) return;
     watch->revision = revision;
     watch->number = number;
 }
@@ -102,7 +110,7 @@ static bool report_events(struct engine *engine, struct engine_watch *watch,
     uint64_t id = watch->id;
     uint32_t at = 0;
     for (const struct wire_happened *event; (event = watch_next_event(answer, &at)) != NULL;) {
-        bool repeated = is_before_watch(watch, event->revision, event->number);
+        bool repeated = watch_has_reached(watch, event->revision, event->number + 1ull);
         engine_count(engine, repeated ? ENGINE_COUNT_WATCH_REPEATED : ENGINE_COUNT_WATCH_EVENTS);
         if (repeated) continue;
         move_watch_to(watch, event->revision, event->number + 1ull);
@@ -122,27 +130,57 @@ static void on_compacted(struct engine *engine, struct engine_watch *watch, uint
     ask_next_node(engine, watch);
 }
 
-static void on_events(void *context, const struct engine_result *answer) {
+static void report_progress(const struct engine_watch *watch, const struct engine_result *answer,
+                            const struct wire_feed *frame) {
+    bool current = answer->revision == watch->revision; // otherwise the frame was a repeated one
+    const struct engine_progress progress = {.complete = watch->revision - 1,
+                                             .changed = current ? frame->changed : 0,
+                                             .access = current ? frame->access : 0,
+                                             .time_ns = frame->time_ns};
+    watch->on_progress(watch->context, &progress);
+}
+
+void watch_take_events(struct engine_watch *watch, const struct engine_result *answer,
+                       const struct wire_feed *frame) {
+    struct engine *engine = watch->engine;
+    watch->unanswered = false;
+    watch->served = true;
+    bool last = watch->request == NULL, empty = answer->value_length == 0;
+    // A node that is empty or cut off answers too, but it can't take the watch past the gap.
+    if (last && watch->compacted && empty && answer->revision <= watch->revision) {
+        on_compacted(engine, watch, 0);
+        return;
+    }
+    watch->compacted = 0;
+    if (engine->trouble == TROUBLE_BUSY && !engine->for_leader.first)
+        engine->trouble = TROUBLE_NONE;
+    if (!report_events(engine, watch, answer)) return;
+    move_watch_to(watch, answer->revision, answer->next_event);
+    if (last && !(watch_mirrors(watch) && mirror_choose_node(watch, frame)) && empty)
+        ask_next_node(engine, watch);
+    if (last && answer->index + 1 < watch->revision) set_state(watch, WATCH_CHECKING);
+    if (watch->on_progress && (last || frame->flags & WIRE_FEED_NEWEST))
+        report_progress(watch, answer, frame != NULL ? frame : &(struct wire_feed){0});
+}
+
+// The status that decides what the watch does next.
+static uint16_t verdict_of(const struct engine_watch *watch, uint16_t status) {
+    // Each question counts against the quota anew, and a newer watch may have taken its place.
+    if (status == WIRE_FULL && watch->served) return WIRE_BUSY;
+    // Only FEED can serve a mirror, so it waits until the node is upgraded.
+    return status == WIRE_BAD_REQUEST && watch_mirrors(watch) ? WIRE_BUSY : status;
+}
+
+// For all ends of a question, except the last frame of a FEED.
+static void on_answer(void *context, const struct engine_result *answer) {
     struct engine_watch *watch = context;
     struct engine *engine = watch->engine;
     ask_again(watch);
     watch->unanswered = answer->status == ENGINE_TIMEOUT;
-    watch->served |= answer->status == WIRE_OK;
-    // Each question counts against the quota anew, and a newer watch may have taken its place.
-    switch (answer->status == WIRE_FULL && watch->served ? WIRE_BUSY : answer->status) {
+    if (answer->status != WIRE_OK && feed_note_failure(watch, answer)) return;
+    switch (verdict_of(watch, answer->status)) {
     case WIRE_OK:
-        // A node that is empty or cut off answers too, but it can't take the watch past the gap.
-        if (watch->compacted && answer->value_length == 0 && answer->revision <= watch->revision) {
-            on_compacted(engine, watch, 0);
-            return;
-        }
-        watch->compacted = 0;
-        if (engine->trouble == TROUBLE_BUSY && !engine->for_leader.first)
-            engine->trouble = TROUBLE_NONE;
-        if (!report_events(engine, watch, answer)) return;
-        move_watch_to(watch, answer->revision, answer->next_event);
-        if (answer->value_length == 0) ask_next_node(engine, watch);
-        if (answer->index + 1 < watch->revision) set_state(watch, WATCH_CHECKING);
+        watch_take_events(watch, answer, NULL);
         return;
     case WIRE_COMPACTED:
         on_compacted(engine, watch, answer->revision);
@@ -153,7 +191,10 @@ static void on_events(void *context, const struct engine_result *answer) {
     case WIRE_BUSY:
     case WIRE_NOT_LEADER:
         if (answer->status != ENGINE_TIMEOUT) {
-            watch->ask_ns = engine->now_ns + engine_jitter(engine, POLL_NS_FIRST);
+            uint64_t pause_ns = watch_mirrors(watch) ? RETRY_NS_MIN : POLL_NS_FIRST;
+            watch->ask_ns = engine->now_ns + engine_jitter(engine, pause_ns);
+        } else if (watch_mirrors(watch)) {
+            mirror_note_timeout(watch);
         }
         if (watch->compacted) { // this node may have the event, but the search must end
             on_compacted(engine, watch, 0);
@@ -243,9 +284,10 @@ static void locate_start(struct engine *engine, struct engine_watch *watch) {
 }
 
 // Any linearizable read returns the present revision. This one is the shortest.
-static void read_revision(struct engine *engine, struct engine_watch *watch, engine_done_fn done) {
+struct engine_request *watch_read_revision(struct engine *engine, engine_done_fn done,
+                                           void *context) {
     struct engine_call call = {.op = WIRE_OP_LEASE_TTL, .lease = 1};
-    watch->request = request_create(engine, &call, false, done, watch);
+    return request_create(engine, &call, false, done, context);
 }
 
 static void on_position_checked(void *context, const struct engine_result *answer) {
@@ -265,7 +307,8 @@ uint16_t engine_watch_open(struct engine *engine, uint64_t now_ns,
     engine_advance(engine, now_ns);
     if (engine->closed) return ENGINE_CLOSED;
     if (options->space >= WIRE_SPACES || options->name_length > WIRE_NAME_MAX ||
-        !options->on_event || (options->name_length == 0 && !options->prefix)) {
+        !options->on_event || (options->name_length == 0 && !options->prefix) ||
+        (options->mirrors && options->space != WIRE_SPACE_KEY)) {
         return WIRE_BAD_REQUEST;
     }
     struct engine_watch *watch = engine->watches;
@@ -288,7 +331,12 @@ uint16_t engine_watch_open(struct engine *engine, uint64_t now_ns,
     watch->known_revision = engine->newest;
     watch->on_event = options->on_event;
     watch->on_end = options->on_end;
+    watch->on_progress = options->on_progress;
     watch->context = options->context;
+    watch->feed.flags = (options->mirrors ? WIRE_FEED_MIRROR | WIRE_FEED_PARTS : 0) |
+                        (options->parts ? WIRE_FEED_PARTS : 0);
+    watch->feed.window = WIRE_FEED_FRAMES_MAX;
+    watch->mirror.hurries = true;
     ask_again(watch);
     *id = watch->id;
     return WIRE_OK;
@@ -317,9 +365,7 @@ void watch_end_all(struct engine *engine, uint16_t status) {
 void watch_ask_again(struct engine *engine) {
     for (uint32_t i = 0; i < engine->options.watches; i++) {
         struct engine_watch *watch = &engine->watches[i];
-        if (watch->state == WATCH_FREE || !watch->request) continue;
-        request_cancel(engine, watch->request);
-        ask_again(watch);
+        if (watch->state != WATCH_FREE && watch->request) watch_ask_next(watch);
     }
 }
 
@@ -341,14 +387,19 @@ static void ask_for_events(struct engine *engine, struct engine_watch *watch) {
         .number = watch->number,
         .wait_ms = is_searching(engine, watch) ? SEARCH_WAIT_MS : WATCH_WAIT_MS,
     };
-    watch->request = watch_ask(engine, &question, on_events, watch);
+    feed_prepare(watch, &question);
+    if (watch_mirrors(watch)) mirror_prepare(watch, &question);
+    watch->request = watch_ask(engine, &question, on_answer, watch);
+    watch->feed.until_ns = watch->request->deadline_ns;
 }
 
 void watch_tick(struct engine *engine, struct timer *timer) {
     struct engine_watch *watch = OBJECT_OF(timer, engine_watch, timer);
     if (!timer_is_due(&engine->watch_timers, timer, watch->ask_ns, engine->now_ns)) return;
-    if (watch->state == WATCH_READING) read_revision(engine, watch, on_revision_read);
+    if (watch->state == WATCH_READING)
+        watch->request = watch_read_revision(engine, on_revision_read, watch);
     if (watch->state == WATCH_LOCATING) locate_start(engine, watch);
-    if (watch->state == WATCH_CHECKING) read_revision(engine, watch, on_position_checked);
+    if (watch->state == WATCH_CHECKING)
+        watch->request = watch_read_revision(engine, on_position_checked, watch);
     if (watch->state == WATCH_RUNNING) ask_for_events(engine, watch);
 }

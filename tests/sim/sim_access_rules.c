@@ -284,7 +284,8 @@ static void check_listed(struct access_ledger *ledger, uint8_t client,
         check_told(ledger, client, reply, WIRE_SPACE_KEY, at + sizeof *key, key->name_length);
         at += PADDED(sizeof *key + key->name_length + key->value_length);
     }
-    while (at < end && reply->op == WIRE_OP_WATCH) {
+    if (reply->op == WIRE_OP_FEED) at += sizeof(struct wire_feed);
+    while (at < end && wire_op_watches(reply->op)) {
         const struct wire_happened *event = (const void *)at;
         check_told(ledger, client, reply, event->space, at + sizeof *event, event->name_length);
         at += PADDED(sizeof *event + event->name_length + event->value_length);
@@ -357,7 +358,7 @@ static void check_reply(void *context, uint8_t client, const struct wire_reply *
     if (reply->status == WIRE_OK && !asked->for_moments) check_listed(ledger, client, reply);
     if (reply->status == WIRE_DENIED)
         check_denied(ledger, client, asked, reply->detail);
-    else if (reply->op != WIRE_OP_WATCH && reply->index != 0 && !reply_is_refusal(reply))
+    else if (!wire_op_watches(reply->op) && reply->index != 0 && !reply_is_refusal(reply))
         check_served(ledger, client, asked, reply);
 }
 

@@ -195,7 +195,12 @@ void fake_revoke(struct fake_cluster *fake, uint64_t lease) {
 }
 
 void fake_put(struct fake_cluster *fake, const char *name) {
-    apply_for_other(fake, (struct wire_request){.op = WIRE_OP_PUT}, name, NULL);
+    fake_put_bytes(fake, name, 0);
+}
+
+void fake_put_bytes(struct fake_cluster *fake, const char *name, uint16_t length) {
+    apply_for_other(fake, (struct wire_request){.op = WIRE_OP_PUT, .value_length = length}, name,
+                    NULL);
 }
 
 void fake_put_both(struct fake_cluster *fake, const char *a, const char *b) {
@@ -276,7 +281,7 @@ static void serve(struct fake_cluster *fake, uint32_t node, uint64_t from,
     uint32_t bytes = 0;
     if (fake->before && fake->before(fake, node, request, &reply)) {
         // the hook has written the reply
-    } else if (request->op == WIRE_OP_WATCH) {
+    } else if (wire_op_watches(request->op)) {
         fake_watch(fake, node, from, request);
         return;
     } else if (request->op == WIRE_OP_STATUS) {

@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "feed.h"
 #include "machine/journal.h"
 #include "machine/machine.h"
 #include "watch/watch_past.h"
@@ -22,13 +23,16 @@ struct fake_waiter { // who hears of a claim; beside the machine's claim slots
     uint64_t address;
 };
 
-struct fake_watcher { // a WIRE_OP_WATCH that waits for events
+struct fake_watcher { // a WIRE_OP_WATCH or WIRE_OP_FEED that waits for events
     bool used;
     uint32_t node;
     uint64_t from;
     uint64_t until_ns;
     struct wire_request request;
     char name[WIRE_NAME_MAX];
+    struct journal_place place; // of its next frame
+    bool mirrors;
+    uint32_t frames_sent;
 };
 
 struct fake_cluster {
@@ -46,8 +50,11 @@ struct fake_cluster {
 
     uint64_t by_op[128];            // requests that were executed; a repeated one counts once
     uint64_t questions[FAKE_NODES]; // watches that each node was asked for
+    uint32_t frames_asked;          // by the last FEED
+    uint32_t frames_to_loss;        // not 0: of the next frames of FEED, this one is lost
 
     bool mute_events;
+    bool lacks_feed[FAKE_NODES]; // it runs a release without WIRE_OP_FEED
     bool first_release;          // nodes of the first release: no operations of feature level 1
     bool renamed;                // the cluster was set up again: drops frames with another id
     uint64_t frozen[FAKE_NODES]; // revision after which this node hears no others; 0: it does
@@ -80,7 +87,8 @@ void fake_force(struct fake_cluster *fake, const char *name); // releases a lock
 void fake_release(struct fake_cluster *fake, const char *name, uint64_t token, uint64_t lease);
 void fake_revoke(struct fake_cluster *fake, uint64_t lease);
 void fake_put(struct fake_cluster *fake, const char *name);
-void fake_put_both(struct fake_cluster *fake, const char *a, const char *b); // in one entry
+void fake_put_bytes(struct fake_cluster *fake, const char *name, uint16_t length); // all zero
+void fake_put_both(struct fake_cluster *fake, const char *a, const char *b);       // in one entry
 void fake_close_session(struct fake_cluster *fake, uint64_t session);
 // A copy of the client under test sends a command with this sequence number.
 void fake_use_session(struct fake_cluster *fake, uint64_t session, uint64_t sequence);

@@ -6,6 +6,7 @@
 #include "wire.h"
 
 #define MOMENTS 60u
+#define PROOF   0x700fu
 
 static bool is_asked_for(const struct fake_watcher *watcher, const struct wire_happened *event) {
     const struct wire_request *request = &watcher->request;
@@ -18,40 +19,92 @@ static bool is_asked_for(const struct fake_watcher *watcher, const struct wire_h
     return memcmp(event + 1, watcher->name, request->name_length) == 0;
 }
 
-// Replies with the events that the node knows, or, once the wait is over, with none. False: it
-// still waits.
-static bool answer_watcher(struct fake_cluster *fake, const struct fake_watcher *watcher) {
-    const struct wire_request *request = &watcher->request;
-    const struct journal_place place = {request->token, request->lease};
-    uint64_t frozen = fake->frozen[watcher->node], oldest = fake->oldest[watcher->node];
-    struct wire_reply reply = {
-        .sequence = request->sequence,
-        .op = WIRE_OP_WATCH,
-        .token = request->token,
-        .amount = request->lease,
-        .index = frozen ? frozen : fake_revision(fake),
-    };
-    _Alignas(8) uint8_t value[WIRE_ANSWER_MAX];
-    uint32_t bytes = 0;
-    if (request->token < oldest) {
-        reply.status = WIRE_COMPACTED;
-        reply.token = oldest;
-    }
-    uint64_t offset = journal_seek(&fake->journal, place);
+static uint64_t revision_of(const struct fake_cluster *fake, uint32_t node) {
+    return fake->frozen[node] ? fake->frozen[node] : fake_revision(fake);
+}
+
+// Adds events to the reply's value, and sets its place. True: these were all that the node knows.
+static bool add_events(const struct fake_cluster *fake, const struct fake_watcher *watcher,
+                       struct wire_reply *reply, uint8_t value[WIRE_ANSWER_MAX]) {
+    uint64_t offset = journal_seek(&fake->journal, watcher->place);
     for (const struct wire_happened *event;
-         reply.status == WIRE_OK && (event = journal_next(&fake->journal, &offset)) != NULL;) {
+         (event = journal_next(&fake->journal, &offset)) != NULL &&
+         event->revision <= reply->index;) {
         uint32_t length = journal_event_bytes(event->name_length, event->value_length);
-        if (event->revision > reply.index || bytes + length > sizeof value) break;
         if (!is_asked_for(watcher, event)) continue;
-        memcpy(value + bytes, event, length);
-        bytes += length;
-        reply.token = event->revision;
-        reply.amount = event->number + 1;
+        if (reply->value_length + length > WIRE_ANSWER_MAX) return false;
+        memcpy(value + reply->value_length, event, length);
+        reply->value_length = (uint16_t)(reply->value_length + length);
+        reply->revision = event->revision;
+        reply->next_event = event->number + 1;
     }
-    if (reply.status == WIRE_OK && bytes == 0 && watcher->until_ns > fake->now_ns) return false;
-    reply.value_length = (uint16_t)bytes;
-    fake_send(fake, watcher->node, watcher->from, WIRE_REPLY, &reply, sizeof reply, value, bytes);
+    if (reply->revision <= reply->index) {
+        reply->revision = reply->index + 1;
+        reply->next_event = 0;
+    }
     return true;
+}
+
+static struct wire_feed describe_frame(const struct fake_cluster *fake,
+                                       const struct fake_watcher *watcher, bool newest, bool last) {
+    struct machine_changes changes = machine_changes(fake->machine);
+    return (struct wire_feed){.from_revision = watcher->place.revision,
+                              .from_number = (uint32_t)watcher->place.number,
+                              .flags = (watcher->frames_sent == 0 ? WIRE_FEED_FIRST : 0) |
+                                       (last ? WIRE_FEED_LAST : 0) |
+                                       (newest ? WIRE_FEED_NEWEST : 0) |
+                                       (watcher->node == fake->leader ? WIRE_FEED_LEADS : 0),
+                              .changed = newest ? changes.changed : 0,
+                              .access = newest ? changes.access : 0,
+                              .time_ns = fake->now_ns,
+                              .proof = PROOF + watcher->node};
+}
+
+// Sends a reply with events that the node knows, or, once the wait is over, with none. False: there is none now.
+static bool send_frame(struct fake_cluster *fake, struct fake_watcher *watcher) {
+    const struct wire_request *request = &watcher->request;
+    const uint16_t head = request->op == WIRE_OP_FEED ? sizeof(struct wire_feed) : 0;
+    struct wire_reply reply = {.sequence = request->sequence,
+                               .op = request->op,
+                               .value_length = head,
+                               .revision = watcher->place.revision,
+                               .next_event = watcher->place.number,
+                               .index = revision_of(fake, watcher->node)};
+    _Alignas(8) uint8_t value[WIRE_ANSWER_MAX];
+    bool all = add_events(fake, watcher, &reply, value), due = watcher->until_ns <= fake->now_ns;
+    bool advanced = watcher->mirrors && watcher->place.revision <= reply.index &&
+                    watcher->place.revision <= machine_changes(fake->machine).touched;
+    if (reply.value_length == head && !due && !advanced) return false;
+    watcher->used =
+        watcher->frames_sent + 1 < request->count && !(all && (due || !watcher->mirrors));
+    const struct wire_feed frame =
+        describe_frame(fake, watcher, all && reply.revision == reply.index + 1, !watcher->used);
+    memcpy(value, &frame, head);
+    watcher->place = (struct journal_place){reply.revision, reply.next_event};
+    watcher->frames_sent++;
+    if (fake->frames_to_loss == 0 || --fake->frames_to_loss > 0)
+        fake_send(fake, watcher->node, watcher->from, WIRE_REPLY, &reply, sizeof reply, value,
+                  reply.value_length);
+    return true;
+}
+
+static void refuse(struct fake_cluster *fake, struct fake_watcher *watcher, uint16_t status) {
+    const struct wire_reply reply = {.sequence = watcher->request.sequence,
+                                     .op = watcher->request.op,
+                                     .status = status,
+                                     .revision = fake->oldest[watcher->node],
+                                     .index = revision_of(fake, watcher->node)};
+    fake_send(fake, watcher->node, watcher->from, WIRE_REPLY, &reply, sizeof reply, NULL, 0);
+    watcher->used = false;
+}
+
+static void answer_watcher(struct fake_cluster *fake, struct fake_watcher *watcher) {
+    if (watcher->request.op == WIRE_OP_FEED &&
+        (fake->first_release || fake->lacks_feed[watcher->node]))
+        refuse(fake, watcher, WIRE_BAD_REQUEST);
+    else if (watcher->place.revision < fake->oldest[watcher->node])
+        refuse(fake, watcher, WIRE_COMPACTED);
+    while (watcher->used && send_frame(fake, watcher)) continue;
 }
 
 static void tell_moments(struct fake_cluster *fake, uint32_t node, uint64_t from,
@@ -78,19 +131,27 @@ void fake_watch(struct fake_cluster *fake, uint32_t node, uint64_t from,
     while (watcher < fake->watchers + FAKE_WATCHERS && watcher->used) watcher++;
     assert(watcher < fake->watchers + FAKE_WATCHERS);
     *watcher = (struct fake_watcher){
+        .used = true,
         .node = node,
+        .place = {request->revision, request->first_event},
         .from = from,
         .until_ns = fake->now_ns + request->amount * 1000000ull,
         .request = *request,
     };
     memcpy(watcher->name, wire_request_name(request), request->name_length);
     fake->questions[node]++;
-    watcher->used = !answer_watcher(fake, watcher);
+    if (request->op == WIRE_OP_FEED) {
+        struct wire_feed_question question = wire_feed_question_of(request);
+        watcher->mirrors = (question.flags & WIRE_FEED_MIRROR) != 0;
+        if (question.proof != PROOF + node) watcher->request.count = 1;
+        fake->frames_asked = request->count;
+    }
+    answer_watcher(fake, watcher);
 }
 
 void fake_answer_watchers(struct fake_cluster *fake) {
     for (uint32_t i = 0; i < FAKE_WATCHERS; i++) {
         struct fake_watcher *watcher = &fake->watchers[i];
-        if (watcher->used && answer_watcher(fake, watcher)) watcher->used = false;
+        if (watcher->used) answer_watcher(fake, watcher);
     }
 }

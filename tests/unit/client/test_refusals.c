@@ -74,7 +74,7 @@ static void only_a_new_watch_ends_at_the_quota(void **state) {
     uint64_t id;
     assert_int_equal(engine_watch_open(h->engine, h->now_ns, &look, &id), WIRE_OK);
     harness_run(h, 2 * SECOND);
-    begin_refusing(h, WIRE_OP_WATCH);
+    begin_refusing(h, WIRE_OP_FEED);
     h->fake.before = refuse_for_quota;
     harness_run(h, 2 * SECOND);
     assert_true(refusals > 0 && told == 0);
