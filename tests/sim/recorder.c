@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "engine.h"
+#include "operations.h"
 #include "wire.h"
 
 void recorder_begin(struct recorder *recorder, uint8_t client) {

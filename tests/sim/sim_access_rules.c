@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "feed.h"
 #include "machine/machine.h"
 #include "operations.h"
 #include "sim_access.h"
