@@ -325,7 +325,9 @@ static void make_cookie(const struct acceptor *acceptor, uint64_t period, uint64
 void acceptor_on_knock(struct acceptor *acceptor, uint64_t now_ns, uint64_t from,
                        const struct sealed_cookie *knock) {
     struct sealed_cookie answer = {sealed_head(SEALED_COOKIE, knock->head.id)};
-    if (acceptor->keys.certified) answer.head.flags = knock->cookie[0] & SEALED_BETWEEN_NODES;
+    bool has_secret = acceptor->keys.list[0].use == TICKET_FOR_ALL; // such keys come first
+    uint16_t facts = SEALED_BETWEEN_NODES | (has_secret ? 0 : SEALED_NO_PRE_SHARED);
+    if (acceptor->keys.certified) answer.head.flags = knock->cookie[0] & facts;
     make_cookie(acceptor, now_ns / COOKIE_NS, from, knock->head.id, answer.cookie);
     count(acceptor, ACCEPTOR_COUNT_COOKIES);
     acceptor->options.send(acceptor->options.context, from, &answer, sizeof answer);

@@ -58,6 +58,9 @@ bool handshake_check_credentials(const char *path, char error[256]);
 // A handshake whose first step has no answer moves to this node.
 void handshake_pursue(struct handshake_client *client, uint64_t now_ns, uint64_t node);
 
+// A part of the error, if the node has said that it accepts no pre-shared keys.
+#define HANDSHAKE_PRE_SHARED_OFF "[security] pre_shared = off"
+
 enum handshake_result { HANDSHAKE_GOES_ON, HANDSHAKE_DONE, HANDSHAKE_FAILED };
 struct handshake_end { // wipe it after use
     // DONE

@@ -20,6 +20,7 @@
 
 struct handshake_talk {
     uint8_t cookie[16];
+    uint16_t cookie_flags;
     uint32_t acknowledged; // bytes of the output
     uint32_t granted;      // bytes of `grant`
     struct handshake_grant grant;
@@ -126,8 +127,9 @@ void handshake_pursue(struct handshake_client *client, uint64_t now_ns, uint64_t
     }
     client->knocked = true; // also at the same node: it may have restarted, and lost its cookies
     while (client->id == 0) cipher_draw(client->random, &client->id, sizeof client->id);
-    struct sealed_cookie knock = {sealed_head(SEALED_KNOCK, client->id),
-                                  {client->node.tls != NULL ? SEALED_BETWEEN_NODES : 0}};
+    struct sealed_cookie knock = {
+        sealed_head(SEALED_KNOCK, client->id),
+        {client->node.tls != NULL ? SEALED_BETWEEN_NODES : SEALED_NO_PRE_SHARED}};
     client->send(client->context, node, &knock, sizeof knock);
 }
 
@@ -202,7 +204,12 @@ static enum handshake_fault explain(const struct handshake_talk *talk, const cha
                  failure);
         return HANDSHAKE_FAULT_OF_NODE;
     }
-    if (talk->file.has_pre_shared) {
+    if (talk->file.has_pre_shared && talk->cookie_flags & SEALED_NO_PRE_SHARED) {
+        snprintf(error, 256,
+                 "the node does not accept this pre-shared key: such keys are turned off "
+                 "by " HANDSHAKE_PRE_SHARED_OFF
+                 ". Use a certificate, or set it to on at all nodes");
+    } else if (talk->file.has_pre_shared) {
         snprintf(error, 256,
                  "the node does not accept this pre-shared key: such keys are turned off, or it is "
                  "for another cluster, or has expired, or the cluster's secret was replaced");
@@ -263,6 +270,7 @@ static bool take_cookie(struct handshake_client *client, uint64_t from,
                         const struct sealed_cookie *cookie, struct handshake_end *end) {
     if (client->talk == NULL && !begin_talk(client, cookie, end)) return false;
     client->partner = from;
+    client->talk->cookie_flags = cookie->head.flags;
     memcpy(client->talk->cookie, cookie->cookie, sizeof cookie->cookie);
     return true;
 }

@@ -83,6 +83,8 @@ struct sealed_reset {
 // The first byte of a node's KNOCK, and the flag of the COOKIE that a node with a certificate answers it with.
 // Older releases ignore the first, and would drop the second.
 #define SEALED_BETWEEN_NODES 1u
+// The same for a client with a pre-shared key, and a node that accepts none. It only chooses the text of an error.
+#define SEALED_NO_PRE_SHARED 2u
 struct sealed_cookie { // also the KNOCK, otherwise with zeros
     struct sealed_head head;
     uint8_t cookie[16];
