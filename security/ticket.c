@@ -6,6 +6,22 @@
 #include "base.h"
 #include "members.h"
 
+// ---------------------------------------------------------------- identities
+
+int identity_find(const struct identity *list, uint32_t count, const char *name, uint32_t length) {
+    for (uint32_t i = 0; i < count; i++)
+        if (list[i].name_length == length && memcmp(list[i].name, name, length) == 0) return (int)i;
+    return -1;
+}
+
+// FNV-1a. It only has to tell apart the few names that an operator has listed.
+uint32_t identity_mark(const struct identity *identity) {
+    uint32_t hash = 2166136261u;
+    for (uint32_t i = 0; i < identity->name_length; i++)
+        hash = (hash ^ (uint8_t)identity->name[i]) * 16777619u;
+    return hash != 0 ? hash : 1;
+}
+
 // ---------------------------------------------------------------- keys
 
 struct ticket_key ticket_key_of_secret(const uint8_t secret[CIPHER_SECRET_BYTES],
@@ -34,11 +50,13 @@ static uint64_t issuer_end_s(const struct ticket_keys *keys, uint32_t issuer) {
 enum ticket_standing ticket_judge(const struct ticket_keys *keys, struct ticket_origin origin,
                                   uint64_t wall_s) {
     const struct ticket_key *key = find_key(keys, origin.key);
-    if (key == NULL || origin.version > TICKET_VERSION ||
+    uint8_t newest = origin.gateway.mark != 0 ? TICKET_VERSION_OF_GATEWAY : TICKET_VERSION;
+    if (key == NULL || origin.version > newest ||
         !(key->use & (origin.node != 0 ? TICKET_FOR_NODES : TICKET_FOR_CLIENTS)) ||
         (key->use == TICKET_FOR_NODES && members_have_retired(&keys->members, origin.node)))
         return TICKET_VOID;
     uint64_t end_s = min_u64(key->end_s, issuer_end_s(keys, origin.issuer));
+    end_s = min_u64(end_s, issuer_end_s(keys, origin.gateway.issuer));
     if (origin.version == 0 && origin.node == 0) end_s = min_u64(end_s, keys->unversioned_end_s);
     return end_s == TICKET_NO_END ? TICKET_GOOD : wall_s < end_s ? TICKET_ENDING : TICKET_VOID;
 }
@@ -68,6 +86,9 @@ static void pack(const struct ticket *ticket, struct content *content) {
                                 .identity = ticket->identity};
     memcpy(content->identity.reserved, fingerprint + 1, sizeof content->identity.reserved);
     memcpy(content->secret, ticket->secret, sizeof content->secret);
+    if (content->version == TICKET_VERSION_OF_GATEWAY)
+        memcpy(content->identity.name + TICKET_GATEWAY_NAME_MAX, &ticket->origin.gateway,
+               sizeof ticket->origin.gateway);
 }
 
 static void unpack(const struct content *content, uint32_t key, struct ticket *ticket) {
@@ -78,6 +99,9 @@ static void unpack(const struct content *content, uint32_t key, struct ticket *t
     fingerprint[0] = content->fingerprint;
     memcpy(fingerprint + 1, content->identity.reserved, sizeof content->identity.reserved);
     memcpy(ticket->secret, content->secret, sizeof ticket->secret);
+    if (content->version == TICKET_VERSION_OF_GATEWAY)
+        memcpy(&ticket->origin.gateway, content->identity.name + TICKET_GATEWAY_NAME_MAX,
+               sizeof ticket->origin.gateway);
 }
 
 static struct cipher_text text_of(const struct sealed_ticket *sealed, const void *from, void *to) {

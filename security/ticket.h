@@ -8,6 +8,9 @@
 
 // The newest version of handshake, ticket and channel. A handshake agrees on one, and writes it into the ticket.
 #define TICKET_VERSION 2u
+// The version of a ticket that a gateway has got in a client's name. Older releases refuse it, which they must:
+// they would not notice a revocation of the gateway.
+#define TICKET_VERSION_OF_GATEWAY 3u
 
 // The first secret seals, and all of them open. So a new one can be introduced node by node.
 #define SECRETS_MAX 2u
@@ -23,12 +26,25 @@ struct identity {
     char name[WIRE_IDENTITY_MAX];
 };
 
+// The place of this name in a list. -1: it is not there.
+int identity_find(const struct identity *list, uint32_t count, const char *name, uint32_t length);
+uint32_t identity_mark(const struct identity *identity); // a hash of the name. Never 0
+
+struct ticket_gateway { // the credentials of the gateway that holds a client's ticket
+    uint64_t issued_s, fingerprint;
+    uint32_t mark; // identity_mark(). 0: the client holds the ticket itself
+    uint32_t issuer;
+};
+// They take the end of the room for the client's name.
+#define TICKET_GATEWAY_NAME_MAX (WIRE_IDENTITY_MAX - sizeof(struct ticket_gateway))
+
 #define TICKET_BY_AUTHORITY 1u // a bit of `issuer`
 struct ticket_origin { // all that decides whether a ticket is still accepted, apart from its end
     uint32_t key;      // that has sealed it. ticket_open() sets this
     uint32_t issuer;   // the authority or the secret that the credentials come from. 0: not known
     uint16_t node;     // its holder. 0: a client
     uint8_t version;   // 0: a release without versions has issued it
+    struct ticket_gateway gateway;
 };
 
 struct ticket {

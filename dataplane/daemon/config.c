@@ -383,16 +383,15 @@ static int compare_names(const void *a, const void *b) {
 }
 
 // Their order does not matter.
-static void list_administrators(const struct config *config, char text[CONFIG_PATH_BYTES]) {
-    struct node_security security = config->node.security;
+static void list_identities(const struct identity *names, uint32_t count,
+                            char text[CONFIG_PATH_BYTES]) {
+    struct identity sorted[NODE_ADMINISTRATORS_MAX];
     size_t used = 0;
-    qsort(security.administrators, security.administrator_count, sizeof(struct identity),
-          compare_names);
+    qsort(memcpy(sorted, names, count * sizeof *names), count, sizeof *names, compare_names);
     text[0] = 0;
-    for (uint32_t i = 0; i < security.administrator_count && used < CONFIG_PATH_BYTES; i++)
+    for (uint32_t i = 0; i < count && used < CONFIG_PATH_BYTES; i++)
         used += (size_t)snprintf(text + used, CONFIG_PATH_BYTES - used, "%s%.*s", i > 0 ? "," : "",
-                                 security.administrators[i].name_length,
-                                 security.administrators[i].name);
+                                 sorted[i].name_length, sorted[i].name);
 }
 
 // The lines have no " = ", because older clients fail their check if such a line differs. A value that is long,
@@ -400,8 +399,11 @@ static void list_administrators(const struct config *config, char text[CONFIG_PA
 static size_t add_security_setting(const struct config *config, const struct config_key *key,
                                    char *text, size_t bytes) {
     char value[CONFIG_PATH_BYTES];
+    const struct node_security *node = &config->node.security;
     if (strcmp(key->name, "administrators") == 0)
-        list_administrators(config, value);
+        list_identities(node->administrators, node->administrator_count, value);
+    else if (strcmp(key->name, "gateways") == 0)
+        list_identities(node->gateways, node->gateway_count, value);
     else if (strcmp(key->name, "pre_shared") == 0 || strcmp(key->name, "uri_prefix") == 0)
         config_get(config, key, value, sizeof value);
     else

@@ -82,6 +82,7 @@ struct config {
         char secret[CONFIG_PATH_BYTES];
         char credentials[CONFIG_PATH_BYTES];
         char administrators[CONFIG_PATH_BYTES];
+        char gateways[CONFIG_PATH_BYTES];
         char user[CONFIG_PATH_BYTES]; // "": the one that starts the node
         enum config_accept accept;
         enum config_key_access key_access;

@@ -38,21 +38,26 @@ static void check_port_keys(struct config_reader *reader) {
     }
 }
 
-static bool split_administrators(struct config *config) {
-    struct node_security *security = &config->node.security;
-    for (const char *at = config->security.administrators; *at != 0; at += *at == ',') {
+static bool split_names(const char *text, struct identity list[NODE_ADMINISTRATORS_MAX],
+                        uint32_t *count) {
+    for (const char *at = text; *at != 0; at += *at == ',') {
         at += strspn(at, " \t");
         size_t span = strcspn(at, ","), length = span;
         while (length > 0 && (at[length - 1] == ' ' || at[length - 1] == '\t')) length--;
-        if (length == 0 || length > WIRE_IDENTITY_MAX ||
-            security->administrator_count == NODE_ADMINISTRATORS_MAX)
+        if (length == 0 || length > WIRE_IDENTITY_MAX || *count == NODE_ADMINISTRATORS_MAX)
             return false;
-        struct identity *one = &security->administrators[security->administrator_count++];
+        struct identity *one = &list[(*count)++];
         one->name_length = (uint8_t)length;
         memcpy(one->name, at, length);
         at += span;
     }
     return true;
+}
+
+static void refuse_names(struct config_reader *reader, const char *key) {
+    config_error(reader, config_key_line(reader->config, "security", key), "security", key,
+                 "allowed: at most %u names of 1 to %u bytes, separated by commas",
+                 NODE_ADMINISTRATORS_MAX, WIRE_IDENTITY_MAX);
 }
 
 // A [security] section must never leave a node open by mistake.
@@ -73,11 +78,12 @@ static void check_security(struct config_reader *reader) {
                 reader, config->line[i], keys[i].section, keys[i].name,
                 "has no effect without a secret; add secret = FILE or pre_shared = off, see "
                 "docs/operating/security.md");
-    if (!split_administrators(config))
-        config_error(reader, config_key_line(config, "security", "administrators"), "security",
-                     "administrators",
-                     "allowed: at most %u names of 1 to %u bytes, separated by commas",
-                     NODE_ADMINISTRATORS_MAX, WIRE_IDENTITY_MAX);
+    struct node_security *node = &config->node.security;
+    if (!split_names(config->security.administrators, node->administrators,
+                     &node->administrator_count))
+        refuse_names(reader, "administrators");
+    if (!split_names(config->security.gateways, node->gateways, &node->gateway_count))
+        refuse_names(reader, "gateways");
 }
 
 static void check_member(struct config_reader *reader) {

@@ -102,6 +102,7 @@ static const struct config_key keys[] = {
     SECURITY("secret", secret, false),
     SECURITY("credentials", credentials, true),
     SECURITY("administrators", administrators, true),
+    SECURITY("gateways", gateways, true),
     {"security", "pre_shared", CONFIG_KIND_CHOICE, false, FIELD(security.pre_shared),
      .fallback = "on", .choices = {"off", "on"}, .secure = true},
     {"security", "uri_prefix", CONFIG_KIND_TEXT, false, FIELD(security.uri_prefix), .min = 1,

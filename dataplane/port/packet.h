@@ -20,6 +20,9 @@ struct packet_sender {    // of a received packet whose endpoint is a sealed cha
     uint64_t fingerprint; // of them too. 0: its ticket is from an older release
     _Atomic uint32_t
         *per_second; // where consensus tells the port stage how many requests it may send
+    // The same for the gateway that sends in its name: see struct ticket_gateway. The mark is 0 without one.
+    uint64_t gateway_issued_s, gateway_fingerprint;
+    uint32_t gateway_mark;
     uint8_t name_length;
     char name[128];
 };

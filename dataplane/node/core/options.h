@@ -39,7 +39,7 @@ struct node_misplaced {
     uint64_t id;
 };
 
-#define NODE_ADMINISTRATORS_MAX 16u
+#define NODE_ADMINISTRATORS_MAX 16u // and as many gateways
 
 struct node_security {
     // To the node's keeper (security/keeper.h). NULL: the node is open, and the other fields do not count.
@@ -49,6 +49,8 @@ struct node_security {
     enum cipher_choice cipher;
     uint32_t administrator_count; // identities that may do everything
     struct identity administrators[NODE_ADMINISTRATORS_MAX];
+    uint32_t gateway_count; // identities that may get tickets in their clients' names
+    struct identity gateways[NODE_ADMINISTRATORS_MAX];
 };
 
 enum node_refusal { NODE_REFUSED_CLIENT, NODE_REFUSED_NODE, NODE_REFUSED_TICKET, NODE_REFUSALS };

@@ -150,6 +150,9 @@ static enum gate_verdict open_frame(struct gate *gate, uint64_t now_ns, struct p
         ENDPOINT_CHANNEL | one->id | (endpoint_is_narrow(packet->endpoint) ? ENDPOINT_NARROW : 0);
     packet->sender.issued_s = one->identity.issued_s;
     packet->sender.fingerprint = one->fingerprint;
+    packet->sender.gateway_issued_s = one->origin.gateway.issued_s;
+    packet->sender.gateway_fingerprint = one->origin.gateway.fingerprint;
+    packet->sender.gateway_mark = one->origin.gateway.mark;
     packet->sender.per_second = &one->account->per_second;
     packet->sender.name_length = one->identity.name_length;
     memcpy(packet->sender.name, one->identity.name, one->identity.name_length);

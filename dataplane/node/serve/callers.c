@@ -14,12 +14,9 @@
 
 static uint32_t administrator_stamp(const struct node_security *security, const char *name,
                                     uint32_t length) {
-    for (uint32_t i = 0; i < security->administrator_count; i++) {
-        const struct identity *one = &security->administrators[i];
-        if (one->name_length == length && memcmp(one->name, name, length) == 0)
-            return i << WIRE_OWNER_BITS | WIRE_OWNER_ADMINISTRATOR;
-    }
-    return 0;
+    int place =
+        identity_find(security->administrators, security->administrator_count, name, length);
+    return place >= 0 ? (uint32_t)place << WIRE_OWNER_BITS | WIRE_OWNER_ADMINISTRATOR : 0;
 }
 
 static bool is_administrator(uint32_t stamp) {
@@ -42,6 +39,25 @@ void service_complete_standing(const struct service *service, const struct wire_
                             request->name_length) != 0;
 }
 
+// A keeper knows no revocations, so a revoked gateway still gets tickets. They are of no use, because it is
+// judged here like any caller. Returns 0, or the denial.
+static uint16_t judge_gateway(const struct service *service, const struct packet_sender *sender) {
+    const struct node_security *security = &service->core->options.security;
+    const struct identity *one = security->gateways, *end = one + security->gateway_count;
+    while (one < end && identity_mark(one) != sender->gateway_mark) one++;
+    if (one == end || administrator_stamp(security, sender->name, sender->name_length) != 0)
+        return WIRE_DENIED_IDENTITY;
+    struct machine_identity known =
+        machine_find_identity(service->machine, one->name, one->name_length);
+    const struct machine_credentials given = {one->name, one->name_length, sender->gateway_issued_s,
+                                              sender->gateway_fingerprint};
+    if (given.issued_s < known.before_s || machine_fingerprint_is_revoked(service->machine, &given))
+        return WIRE_DENIED_REVOKED;
+    bool exists =
+        known.stamp != 0 || administrator_stamp(security, one->name, one->name_length) != 0;
+    return exists ? 0 : WIRE_DENIED_IDENTITY;
+}
+
 struct caller_stamp service_identify(struct service *service, const struct packet *packet) {
     const struct node_security *security = &service->core->options.security;
     const struct packet_sender *sender = &packet->sender;
@@ -58,7 +74,7 @@ struct caller_stamp service_identify(struct service *service, const struct packe
     if (caller.dates != 0 || machine_fingerprint_is_revoked(service->machine, &given))
         caller.denial = WIRE_DENIED_REVOKED;
     else if (caller.stamp != 0 || (security->accepts_open && !has_roles(service)))
-        caller.denial = 0;
+        caller.denial = sender->gateway_mark != 0 ? judge_gateway(service, sender) : 0;
     uint64_t now_s = wall_s(service);
     caller.lacks_note = given.issued_s > now_s && now_s != 0 && caller.denial == 0 &&
                         machine_lacks_note(service->machine, &given, now_s);
@@ -220,6 +236,8 @@ bool service_stamp_frame(struct service *service, struct packet *packet) {
         if (head->type != WIRE_REQUEST) return false;
     if (endpoint_is_channel(packet->endpoint)) caller = service_identify(service, packet);
     if (caller.lacks_note) return false; // the leader must see the credentials
+    // No stamp shows that a gateway was revoked, and this node may not know it yet.
+    if (caller.sender != NULL && caller.sender->gateway_mark != 0) return false;
     if (is_administrator(caller.stamp) && may_have_unapplied_change(service)) return false;
     // The leader may be ahead, and would then take the requests for unsealed ones.
     if (caller.sender != NULL && !has_roles(service) &&
