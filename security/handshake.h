@@ -6,6 +6,9 @@
 //                          <-   COOKIE, without keeping anything (acceptor.h)
 //   ASK, with the cookie   ->
 //                          <-   ANSWER       until TLS has ended, and has carried the grant
+//
+// A gateway proves its own identity in the same way. Then it sends the certificates of one of its clients, in one
+// record of TLS, and gets a ticket in that client's name.
 #ifndef CONCLAVE_SECURITY_HANDSHAKE_H
 #define CONCLAVE_SECURITY_HANDSHAKE_H
 
@@ -15,7 +18,7 @@
 
 #define HANDSHAKE_EXTRA_MAX 1024u
 struct handshake_grant { // the only data that a node sends over TLS
-    uint64_t valid_s;    // from now on
+    uint64_t valid_s;    // from now on. 0 for a gateway: it is refused, and `extra` has the reason
     struct sealed_ticket ticket;
     // From version 2 on. Only the bytes in use are sent. Nodes use them: see keyring.h.
     uint64_t extra_bytes;
@@ -26,6 +29,8 @@ static inline size_t handshake_grant_bytes(const struct handshake_grant *grant, 
     return offsetof(struct handshake_grant, extra) +
            (grant->extra_bytes < HANDSHAKE_EXTRA_MAX ? grant->extra_bytes : HANDSHAKE_EXTRA_MAX);
 }
+
+#define HANDSHAKE_USER_MAX 8192u // bytes of the certificates of a gateway's client
 
 // ---------------------------------------------------------------- the client
 
@@ -92,6 +97,8 @@ struct handshake_server_options {  // the texts must outlive the server
     uint16_t node;
     const char
         *uri_prefix; // a client's certificate needs a URI that begins with it. NULL: it needs none
+    const struct identity *gateways, *administrators; // as in [security]
+    uint32_t gateway_count, administrator_count;
 };
 
 // The file's secrets. Wipe them after use. False: see `error`.
@@ -135,8 +142,9 @@ struct handshake_outcome {
     struct identity identity;
     uint64_t fingerprint;
     uint16_t node;
-    const char *reason; // FAILED
-    uint64_t end_s;     // DONE: of the credentials, in seconds since 1970
+    const char *reason;      // FAILED
+    uint64_t end_s;          // DONE: of the credentials, in seconds since 1970
+    struct identity gateway; // that has asked in the name of `identity`. No name: none
 };
 // Replaces an ASK, whose cookie was checked, by its ANSWER. False: there is none.
 bool handshake_serve(struct handshake_server *server, const struct handshake_ask *ask,

@@ -151,7 +151,7 @@ static bool begin_talk(struct handshake_client *client, const struct sealed_cook
     if (!tls_begin(&talk->tls, as_node ? client->node.tls : talk->context, false, talk))
         return false;
     if (as_node) openssl.SSL_set_verify(talk->tls.ssl, SSL_VERIFY_PEER, tls_verify);
-    return tls_offer_protocols(&talk->tls, as_node);
+    return tls_offer_protocols(&talk->tls, as_node ? TLS_NODE : TLS_CLIENT);
 }
 
 // A client's certificate has the same authority, so the name decides.

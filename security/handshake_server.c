@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base.h"
+#include "chain.h"
 #include "handshake.h"
 #include "tls.h"
 
@@ -14,10 +15,11 @@
 struct talk {
     struct handshake_server *server;
     struct tls_protocol protocol;
-    struct ticket ticket; // what the other side has claimed so far. It ends with the credentials
-    uint16_t node;        // that its certificate names, even if it comes as a client
-    uint64_t end_s;       // of the credentials
-    const char *refusal;  // a better reason than that of OpenSSL. NULL: none
+    struct ticket ticket;    // what the other side has claimed so far. It ends with the credentials
+    uint16_t node;           // that its certificate names, even if it comes as a client
+    uint64_t end_s;          // of the credentials
+    const char *refusal;     // a better reason than that of OpenSSL. NULL: none
+    struct identity gateway; // once `ticket` is that of its client
     struct tls tls;
 };
 
@@ -49,8 +51,8 @@ bool handshake_read_secrets(const char *path, struct secrets *secrets, char erro
 
 // ---------------------------------------------------------------- who the other side is
 
-static uint32_t issuer_of(const X509 *anchor) {
-    return (uint32_t)certificate_fingerprint(anchor) | TICKET_BY_AUTHORITY;
+static bool is_between_nodes(const struct talk *talk) {
+    return talk->protocol.caller == TLS_NODE;
 }
 
 static uint32_t issuer_of_secret(uint32_t id) {
@@ -64,7 +66,7 @@ static int choose_protocol(SSL *ssl, const uint8_t **name, uint8_t *length, cons
     struct talk *talk = tls_owner(ssl);
     const uint8_t *chosen = tls_choose_protocol(offers, bytes, &talk->protocol);
     if (chosen == NULL) talk->refusal = "it knows no version of the protocol that this node knows";
-    int purpose = talk->protocol.between_nodes ? X509_PURPOSE_SSL_SERVER : X509_PURPOSE_SSL_CLIENT;
+    int purpose = is_between_nodes(talk) ? X509_PURPOSE_SSL_SERVER : X509_PURPOSE_SSL_CLIENT;
     if (chosen == NULL || !openssl.SSL_set_purpose(ssl, purpose)) return SSL_TLSEXT_ERR_ALERT_FATAL;
     *length = chosen[0];
     *name = chosen + 1;
@@ -96,10 +98,16 @@ static int find_pre_shared(SSL *ssl, const uint8_t *label, size_t length, SSL_SE
     return 1;
 }
 
+#define NO_PREFIX "its certificate has no URI that begins with [security] uri_prefix"
+static bool lacks_prefix(const char *prefix, X509 *certificate, const struct identity *identity) {
+    return prefix != NULL &&
+           (!certificate_has_uri(certificate) || identity->name_length < strlen(prefix) ||
+            memcmp(identity->name, prefix, strlen(prefix)) != 0);
+}
+
 // Returns NULL, or why the name is of no use.
 static const char *take_name(struct talk *talk, X509 *certificate) {
     const struct handshake_server_options *o = &talk->server->options;
-    const struct identity *identity = &talk->ticket.identity;
     uint64_t cluster;
     uint16_t node;
     if (!certificate_identity(certificate, &talk->ticket.identity))
@@ -107,13 +115,9 @@ static const char *take_name(struct talk *talk, X509 *certificate) {
     bool is_node =
         certificate_of_cluster(certificate, &cluster, &node) && cluster == o->cluster && node != 0;
     talk->node = is_node ? node : 0;
-    if (talk->protocol.between_nodes)
+    if (is_between_nodes(talk))
         return is_node ? NULL : "its certificate is not that of a node of this cluster";
-    if (o->uri_prefix != NULL &&
-        (!certificate_has_uri(certificate) || identity->name_length < strlen(o->uri_prefix) ||
-         memcmp(identity->name, o->uri_prefix, strlen(o->uri_prefix)) != 0))
-        return "its certificate has no URI that begins with [security] uri_prefix";
-    return NULL;
+    return lacks_prefix(o->uri_prefix, certificate, &talk->ticket.identity) ? NO_PREFIX : NULL;
 }
 
 static int verify_client(int valid, X509_STORE_CTX *store) {
@@ -127,40 +131,98 @@ static int verify_client(int valid, X509_STORE_CTX *store) {
     return 0;
 }
 
-// The credentials end with the first certificate of their chain that ends.
-static void take_chain(struct talk *talk) {
-    OPENSSL_STACK *chain = (OPENSSL_STACK *)openssl.SSL_get0_verified_chain(talk->tls.ssl);
-    int length = openssl.OPENSSL_sk_num(chain);
-    for (int i = 0; i < length; i++) {
-        const X509 *certificate = openssl.OPENSSL_sk_value(chain, i);
-        uint64_t end_s = certificate_end_s(certificate);
-        if (i == 0 || end_s < talk->ticket.expires_s) talk->ticket.expires_s = end_s;
-        if (i == length - 1) talk->ticket.origin.issuer = issuer_of(certificate);
-    }
+// ---------------------------------------------------------------- the client of a gateway
+// These return NULL, or the reason for a refusal.
+
+static bool is_listed(const struct identity *list, uint32_t count, const struct identity *one) {
+    return identity_find(list, count, one->name, one->name_length) >= 0;
 }
 
-// Returns NULL, or the reason for a refusal.
-static const char *complete_ticket(struct talk *talk, uint64_t wall_s) {
+// The gateway shows no private key of its client. So a stolen gateway can pass for anybody whose certificate
+// it has seen, and must not reach those who need no role, or who could outlast its revocation.
+static const char *name_client(const struct handshake_server_options *o, X509 *certificate,
+                               struct identity *identity) {
+    uint64_t cluster;
+    uint16_t node;
+    if (!certificate_identity(certificate, identity) ||
+        identity->name_length > TICKET_GATEWAY_NAME_MAX)
+        return "a gateway's client needs a URI or common name of at most 104 bytes";
+    if (is_listed(o->administrators, o->administrator_count, identity))
+        return "no gateway may act for a name in [security] administrators. Use another identity, "
+               "and give it a role with the permissions that it needs";
+    if (is_listed(o->gateways, o->gateway_count, identity) ||
+        certificate_of_cluster(certificate, &cluster, &node))
+        return "no gateway may act for a gateway or a node. Give the client its own certificate";
+    return lacks_prefix(o->uri_prefix, certificate, identity) ? NO_PREFIX : NULL;
+}
+static_assert(TICKET_GATEWAY_NAME_MAX == 104, "as the text says");
+
+// Replaces the gateway's ticket by its client's. The node verifies the certificates itself, so a gateway
+// cannot make up a name, nor a date or fingerprint that would escape a revocation.
+static const char *take_client(struct talk *talk, STACK_OF(X509) * chain) {
+    const struct handshake_server_options *o = &talk->server->options;
+    const struct ticket own = talk->ticket;
     struct ticket *ticket = &talk->ticket;
-    if (!openssl.SSL_session_reused(talk->tls.ssl)) take_chain(talk);
-    ticket->origin.node = talk->protocol.between_nodes ? talk->node : 0;
-    ticket->origin.version = talk->protocol.version;
-    talk->end_s = ticket->expires_s;
-    ticket->expires_s = min_u64(ticket->expires_s, wall_s + HANDSHAKE_TICKET_S);
-    if (talk->protocol.between_nodes && ticket->origin.node == 0)
-        return "a node needs a certificate";
+    if (!is_listed(o->gateways, o->gateway_count, &own.identity))
+        return "the gateway's identity is not in [security] gateways. Add it there at all nodes";
+    if (chain == NULL) return "the gateway has sent damaged certificates";
+    const struct chain_check check = {talk->server->context,
+                                      openssl.OPENSSL_sk_value((OPENSSL_STACK *)chain, 0), chain,
+                                      X509_PURPOSE_SSL_CLIENT};
+    talk->gateway = own.identity;
+    *ticket = (struct ticket){.origin.gateway = {own.identity.issued_s, own.fingerprint,
+                                                 identity_mark(&own.identity), own.origin.issuer},
+                              .fingerprint = certificate_fingerprint(check.certificate)};
+    const char *refusal = name_client(o, check.certificate, &ticket->identity);
+    if (refusal == NULL && chain_verify(&check, ticket) != NULL)
+        refusal = "the node does not trust the client's certificate. It must be valid now, be for "
+                  "clients, and come from an authority in the node's credentials";
+    ticket->expires_s = min_u64(ticket->expires_s, own.expires_s);
+    return refusal;
+}
+
+// ---------------------------------------------------------------- the grant
+
+static const char *check_dates(const struct ticket *ticket, uint64_t wall_s) {
     if (ticket->expires_s <= wall_s) return "the credentials have expired";
     if (ticket->identity.issued_s > wall_s + WIRE_EARLY_S)
         return "the credentials are not valid yet";
+    return NULL;
+}
+
+// Returns NULL, or the reason for a refusal. Only a gateway has sent a chain.
+static const char *complete_ticket(struct talk *talk, STACK_OF(X509) * chain, uint64_t wall_s) {
+    struct ticket *ticket = &talk->ticket;
+    if (!openssl.SSL_session_reused(talk->tls.ssl))
+        chain_describe(openssl.SSL_get0_verified_chain(talk->tls.ssl), ticket);
+    const char *refusal = check_dates(ticket, wall_s);
+    if (refusal == NULL && talk->protocol.caller == TLS_GATEWAY) refusal = take_client(talk, chain);
+    if (refusal == NULL) refusal = check_dates(ticket, wall_s);
+    ticket->origin.node = is_between_nodes(talk) ? talk->node : 0;
+    ticket->origin.version = talk->protocol.version;
+    talk->end_s = ticket->expires_s;
+    ticket->expires_s = min_u64(ticket->expires_s, wall_s + HANDSHAKE_TICKET_S);
+    if (is_between_nodes(talk) && ticket->origin.node == 0) return "a node needs a certificate";
+    if (refusal != NULL) return refusal;
     return ticket->fingerprint != 0 && tls_export_secret(&talk->tls, ticket->secret)
                ? NULL
                : "TLS has failed";
 }
 
-static const char *send_grant(struct talk *talk, const struct handshake_ask *ask) {
-    const char *refusal = complete_ticket(talk, ask->wall_s);
+// Its client cannot read the node's log.
+static void tell_gateway(const struct talk *talk, const char *refusal) {
+    struct handshake_grant grant = {.extra_bytes = strlen(refusal)};
+    memcpy(grant.extra, refusal, grant.extra_bytes);
+    (void)openssl.SSL_write(talk->tls.ssl, &grant,
+                            (int)handshake_grant_bytes(&grant, talk->protocol.version));
+}
+
+static const char *send_grant(struct talk *talk, STACK_OF(X509) * chain,
+                              const struct handshake_ask *ask) {
+    const char *refusal = complete_ticket(talk, chain, ask->wall_s);
     struct handshake_grant grant = {.valid_s = talk->ticket.expires_s - ask->wall_s};
     if (refusal == NULL) refusal = ask->grant(ask->context, &talk->ticket, talk->node, &grant);
+    if (refusal != NULL && talk->protocol.caller == TLS_GATEWAY) tell_gateway(talk, refusal);
     int bytes = (int)handshake_grant_bytes(&grant, talk->protocol.version);
     if (refusal == NULL && openssl.SSL_write(talk->tls.ssl, &grant, bytes) <= 0)
         refusal = "TLS has failed";
@@ -204,10 +266,24 @@ static struct place *find_place(struct handshake_server *server, const struct ha
     return place;
 }
 
+// Returns 1 when the other side has said everything, like SSL_do_handshake().
+static int listen_to(struct talk *talk, STACK_OF(X509) * *chain) {
+    uint8_t bytes[HANDSHAKE_USER_MAX];
+    int result = openssl.SSL_do_handshake(talk->tls.ssl);
+    if (result != 1 || talk->protocol.caller != TLS_GATEWAY) return result;
+    result = openssl.SSL_read(talk->tls.ssl, bytes, sizeof bytes);
+    if (result <= 0) return result;
+    *chain = chain_parse(bytes, (uint32_t)result);
+    return 1;
+}
+
 static void advance(struct talk *talk, const struct handshake_ask *ask,
                     struct handshake_outcome *outcome) {
-    int result = openssl.SSL_do_handshake(talk->tls.ssl);
-    const char *reason = result == 1 ? send_grant(talk, ask) : tls_failure(&talk->tls, result);
+    STACK_OF(X509) *chain = NULL;
+    int result = listen_to(talk, &chain);
+    const char *reason =
+        result == 1 ? send_grant(talk, chain, ask) : tls_failure(&talk->tls, result);
+    chain_free(chain);
     if (result != 1 && reason != NULL && talk->refusal == NULL && tls_got_alert())
         talk->refusal = "it does not accept this node's certificate, which may have expired or be "
                         "of another authority";
@@ -220,6 +296,7 @@ static void advance(struct talk *talk, const struct handshake_ask *ask,
         .fingerprint = talk->ticket.fingerprint,
         .node = talk->ticket.origin.node,
         .end_s = talk->end_s,
+        .gateway = talk->gateway,
         .reason = result != 1 && talk->refusal != NULL ? talk->refusal : reason};
     tls_end(&talk->tls);
 }
@@ -282,28 +359,15 @@ static struct handshake_trust trust_of(const struct key_file *file, const struct
     trust.fingerprint = certificate_fingerprint(file->own);
     for (uint32_t i = 0; i < file->other_count; i++)
         if (tls_is_anchor(file, i))
-            trust.issuers[trust.issuer_count++] = issuer_of(file->others[i]);
+            trust.issuers[trust.issuer_count++] = chain_issuer_of(file->others[i]);
     return trust;
 }
 
 // Returns NULL, or why another node that trusts the same authorities would refuse this certificate.
 static const char *doubt_of(SSL_CTX *context, X509 *own) {
-    X509_STORE_CTX *check = openssl.X509_STORE_CTX_new();
-    STACK_OF(X509) *chain = NULL;
-    const char *doubt = "not enough memory";
-    (void)openssl.SSL_CTX_ctrl(context, SSL_CTRL_GET_CHAIN_CERTS, 0, &chain);
-    if (check != NULL &&
-        openssl.X509_STORE_CTX_init(check, openssl.SSL_CTX_get_cert_store(context), own, chain) &&
-        openssl.X509_STORE_CTX_set_purpose(check, X509_PURPOSE_SSL_SERVER)) {
-        openssl.X509_STORE_CTX_set_verify_cb(check, tls_verify);
-        doubt =
-            openssl.X509_verify_cert(check) > 0
-                ? NULL
-                : openssl.X509_verify_cert_error_string(openssl.X509_STORE_CTX_get_error(check));
-    }
-    openssl.X509_STORE_CTX_free(check);
-    openssl.ERR_clear_error();
-    return doubt;
+    struct chain_check check = {context, own, .purpose = X509_PURPOSE_SSL_SERVER};
+    (void)openssl.SSL_CTX_ctrl(context, SSL_CTRL_GET_CHAIN_CERTS, 0, &check.intermediates);
+    return chain_verify(&check, &(struct ticket){0});
 }
 
 // A wrong file would cut a running node off. But a node that has begun without its own authority may stay so if it

@@ -159,15 +159,16 @@ bool tls_export_secret(const struct tls *tls, uint8_t secret[CIPHER_SECRET_BYTES
 static const struct {
     const char *name; // after its length
     struct tls_protocol protocol;
-} protocols[] = {{"\012conclave/2", {2, false}},
-                 {"\017conclave-node/2", {2, true}}}; // the newest first
+} protocols[] = {
+    {"\012conclave/2", {2, TLS_CLIENT}},
+    {"\017conclave-node/2", {2, TLS_NODE}},
+    {"\022conclave-gateway/3", {TICKET_VERSION_OF_GATEWAY, TLS_GATEWAY}}}; // the newest first
 #define PROTOCOLS (sizeof protocols / sizeof *protocols)
 
-bool tls_offer_protocols(const struct tls *tls, bool between_nodes) {
+bool tls_offer_protocols(const struct tls *tls, enum tls_caller caller) {
     char offers[PROTOCOLS * 32], *end = offers;
     for (size_t i = 0; i < PROTOCOLS; i++)
-        if (protocols[i].protocol.between_nodes == between_nodes)
-            end = stpcpy(end, protocols[i].name);
+        if (protocols[i].protocol.caller == caller) end = stpcpy(end, protocols[i].name);
     return openssl.SSL_set_alpn_protos(tls->ssl, (const uint8_t *)offers,
                                        (unsigned)(end - offers)) == 0;
 }

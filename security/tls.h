@@ -41,9 +41,9 @@ bool tls_export_secret(const struct tls *tls, uint8_t secret[CIPHER_SECRET_BYTES
 
 struct tls_protocol {
     uint8_t version;
-    bool between_nodes;
+    enum tls_caller { TLS_CLIENT, TLS_NODE, TLS_GATEWAY } caller;
 };
-bool tls_offer_protocols(const struct tls *tls, bool between_nodes);
+bool tls_offer_protocols(const struct tls *tls, enum tls_caller caller);
 // The server's choice among the offers, which have the form of ALPN. NULL: it knows none of them.
 const uint8_t *tls_choose_protocol(const uint8_t *offers, uint32_t bytes,
                                    struct tls_protocol *chosen);

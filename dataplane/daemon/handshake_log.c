@@ -13,7 +13,7 @@
 #define REFUSED_A_SECOND 10u
 #define KNOWN_S          3600u
 #define WARNED_S         86400u
-#define WHO_BYTES        (AUDIT_NAME_BYTES + ENDPOINT_TEXT_BYTES + 48)
+#define WHO_BYTES        (2 * AUDIT_NAME_BYTES + ENDPOINT_TEXT_BYTES + 72)
 
 // False: the line is left out. Otherwise `more` says how many were.
 static bool may_log(struct handshake_log_limit *limit, uint32_t a_second, uint64_t wall_s,
@@ -41,8 +41,11 @@ static const char *who(const struct keeper_report *report, char text[WHO_BYTES])
     int length =
         snprintf(text, WHO_BYTES, "%s at %s", name, endpoint_text(report->address, address));
     if (outcome->fingerprint != 0)
-        snprintf(text + length, WHO_BYTES - (size_t)length, " with fingerprint %016" PRIx64,
-                 outcome->fingerprint);
+        length += snprintf(text + length, WHO_BYTES - (size_t)length,
+                           " with fingerprint %016" PRIx64, outcome->fingerprint);
+    if (outcome->gateway.name_length > 0)
+        snprintf(text + length, WHO_BYTES - (size_t)length, " through the gateway %s",
+                 audit_quote(outcome->gateway.name, outcome->gateway.name_length, name));
     return text;
 }
 
@@ -61,7 +64,8 @@ static bool is_news(struct handshake_log *log, uint64_t mark, uint64_t pause_s, 
 static void log_served(struct handshake_log *log, const struct keeper_report *report,
                        uint64_t wall_s) {
     const struct handshake_outcome *outcome = &report->outcome;
-    uint64_t mark = outcome->fingerprint ^ report->network * 0x9e3779b97f4a7c15ull;
+    uint64_t mark = outcome->fingerprint ^
+                    (report->network + identity_mark(&outcome->gateway)) * 0x9e3779b97f4a7c15ull;
     char text[WHO_BYTES], more[64];
     if (is_news(log, mark, KNOWN_S, wall_s, more))
         log_line(LEVEL_INFO, "%s: audit: accepted the handshake of %s%s", log->name,

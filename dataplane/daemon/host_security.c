@@ -237,12 +237,17 @@ void host_security_tend(struct host_security *security, const struct keeper_clus
 static struct handshake_server *open_server(const struct config *config, struct secrets *secrets,
                                             char error[256]) {
     const __typeof__(config->security) *settings = &config->security;
+    const struct node_security *names = &config->node.security;
     const struct handshake_server_options options = {
         .credentials = settings->credentials[0] != 0 ? settings->credentials : NULL,
         .secrets = secrets,
         .cluster = config->node.cluster,
         .node = config->node.id,
-        .uri_prefix = settings->uri_prefix[0] != 0 ? settings->uri_prefix : NULL};
+        .uri_prefix = settings->uri_prefix[0] != 0 ? settings->uri_prefix : NULL,
+        .gateways = names->gateways,
+        .gateway_count = names->gateway_count,
+        .administrators = names->administrators,
+        .administrator_count = names->administrator_count};
     if (settings->secret[0] != 0 && !handshake_read_secrets(settings->secret, secrets, error))
         return NULL;
     if (!settings->pre_shared) explicit_bzero(secrets, sizeof *secrets);
