@@ -34,6 +34,15 @@ static inline size_t handshake_grant_bytes(const struct handshake_grant *grant, 
 
 // ---------------------------------------------------------------- the client
 
+struct handshake_user { // the credentials of a gateway's client, in memory
+    enum handshake_user_kind {
+        HANDSHAKE_USER_PRE_SHARED, // the decoded block of a key file. It takes the place of the file
+        HANDSHAKE_USER_CERTIFICATES, // in DER, the client's own first. The file has the gateway's credentials
+    } kind;
+    uint32_t length; // 1 to HANDSHAKE_USER_MAX
+    const uint8_t *bytes;
+};
+
 // It reads the file for each handshake, and keeps nothing of it. So a new file takes effect by itself.
 struct handshake_client {
     // The caller sets the first four fields, and zeroes the rest.
@@ -46,6 +55,7 @@ struct handshake_client {
         uint64_t cluster;
         uint16_t meant;
     } node;
+    const struct handshake_user *user; // for whom the ticket is. NULL: for the owner of the file
 
     uint64_t id; // 0: no handshake has begun
     uint64_t next_ns,
@@ -81,7 +91,7 @@ struct handshake_end { // wipe it after use
         HANDSHAKE_FAULT_OF_NODE, // other credentials would not help
         HANDSHAKE_FAULT_OF_FILE, // another node would not help
     } fault;
-    struct identity identity; // DONE: in a client's own credentials
+    struct identity identity; // DONE: in a client's own credentials. No name: a gateway's client
 };
 // For COOKIE and TLS_ANSWER.
 enum handshake_result handshake_receive(struct handshake_client *client, uint64_t now_ns,

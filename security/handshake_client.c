@@ -18,11 +18,14 @@
 #define SILENT_REPEATS 3u
 #define COOKIE_NS      (10 * SECOND_NS)
 
+#define TOO_OLD "the node runs a release that lacks this kind of handshake: upgrade it"
+
 struct handshake_talk {
     uint8_t cookie[16];
     uint16_t cookie_flags;
     uint32_t acknowledged; // bytes of the output
     uint32_t granted;      // bytes of `grant`
+    bool has_sent_user;
     struct handshake_grant grant;
     struct key_file file;
     SSL_CTX *context; // NULL: a node has lent its own
@@ -41,8 +44,7 @@ static int offer_pre_shared(SSL *ssl, const EVP_MD *digest, const uint8_t **labe
 }
 
 // Returns NULL, and closes the file, if it has no usable credentials.
-static SSL_CTX *open_credentials(struct key_file *file, const char *path, char error[256]) {
-    if (!key_file_read(file, path, error)) return NULL;
+static SSL_CTX *use_credentials(struct key_file *file, const char *path, char error[256]) {
     SSL_CTX *context = NULL;
     uint64_t end_s =
         file->own != NULL ? certificate_end_s(file->own) : file->pre_shared.label.expires_s;
@@ -62,9 +64,25 @@ static SSL_CTX *open_credentials(struct key_file *file, const char *path, char e
     return context;
 }
 
+static SSL_CTX *open_credentials(struct key_file *file, const char *path,
+                                 const struct handshake_user *user, char error[256]) {
+    if (user == NULL || user->kind != HANDSHAKE_USER_PRE_SHARED)
+        return key_file_read(file, path, error) ? use_credentials(file, path, error) : NULL;
+    snprintf(error, 256, "the password is not a pre-shared key");
+    return key_file_of_pre_shared(file, user->bytes, user->length)
+               ? use_credentials(file, "the password", error)
+               : NULL;
+}
+
+static enum tls_caller caller_of(const struct handshake_client *client) {
+    if (client->node.tls != NULL) return TLS_NODE;
+    return client->user != NULL && client->user->kind == HANDSHAKE_USER_CERTIFICATES ? TLS_GATEWAY
+                                                                                     : TLS_CLIENT;
+}
+
 bool handshake_check_credentials(const char *path, char error[256]) {
     struct key_file file;
-    SSL_CTX *context = open_credentials(&file, path, error);
+    SSL_CTX *context = open_credentials(&file, path, NULL, error);
     if (context == NULL) return false;
     openssl.SSL_CTX_free(context);
     key_file_close(&file);
@@ -145,13 +163,13 @@ static bool begin_talk(struct handshake_client *client, const struct sealed_cook
     end->fault = end->uncertified ? HANDSHAKE_FAULT_OF_NODE : HANDSHAKE_FAULT_OF_FILE;
     if (end->uncertified || (client->talk = calloc(1, sizeof *client->talk)) == NULL) return false;
     struct handshake_talk *talk = client->talk;
-    if (!as_node &&
-        (talk->context = open_credentials(&talk->file, client->path, end->error)) == NULL)
+    if (!as_node && (talk->context = open_credentials(&talk->file, client->path, client->user,
+                                                      end->error)) == NULL)
         return false;
     if (!tls_begin(&talk->tls, as_node ? client->node.tls : talk->context, false, talk))
         return false;
     if (as_node) openssl.SSL_set_verify(talk->tls.ssl, SSL_VERIFY_PEER, tls_verify);
-    return tls_offer_protocols(&talk->tls, as_node ? TLS_NODE : TLS_CLIENT);
+    return tls_offer_protocols(&talk->tls, caller_of(client));
 }
 
 // A client's certificate has the same authority, so the name decides.
@@ -170,9 +188,21 @@ static bool is_right_side(const struct handshake_client *client, struct handshak
         snprintf(end->error, sizeof end->error,
                  "node %u of cluster 0x%" PRIx64 " answers at that address", end->node,
                  end->pass.cluster);
+    else if (caller_of(client) == TLS_GATEWAY &&
+             tls_agreed_protocol(&talk->tls).caller != TLS_GATEWAY)
+        snprintf(end->error, sizeof end->error, TOO_OLD); // its ticket would be the gateway's own
     else
         return true;
     return false;
+}
+
+// Another node may have other settings.
+static bool is_told_refusal(const struct handshake_client *client, struct handshake_end *end) {
+    if (caller_of(client) != TLS_GATEWAY || end->grant.valid_s != 0) return false;
+    snprintf(end->error, sizeof end->error, "%.*s",
+             (int)min_u64(end->grant.extra_bytes, sizeof end->error - 1), end->grant.extra);
+    end->fault = HANDSHAKE_FAULT_UNCLEAR;
+    return true;
 }
 
 static enum handshake_result finish(const struct handshake_client *client,
@@ -184,11 +214,11 @@ static enum handshake_result finish(const struct handshake_client *client,
                                   .fault = HANDSHAKE_FAULT_OF_NODE,
                                   .identity = talk->file.pre_shared.label.identity};
     if (talk->file.own != NULL) (void)certificate_identity(talk->file.own, &end->identity);
+    if (caller_of(client) == TLS_GATEWAY) end->identity = (struct identity){0};
     end->grant.valid_s = min_u64(end->grant.valid_s, HANDSHAKE_TICKET_S);
     end->grant.extra_bytes = min_u64(end->grant.extra_bytes, HANDSHAKE_EXTRA_MAX);
-    return is_right_side(client, end) && tls_export_secret(&talk->tls, end->pass.secret)
-               ? HANDSHAKE_DONE
-               : HANDSHAKE_FAILED;
+    if (!is_right_side(client, end) || is_told_refusal(client, end)) return HANDSHAKE_FAILED;
+    return tls_export_secret(&talk->tls, end->pass.secret) ? HANDSHAKE_DONE : HANDSHAKE_FAILED;
 }
 
 // A node refuses by an alert, or by closing, which leaves no error.
@@ -199,6 +229,10 @@ static bool is_refusal(void) {
 static enum handshake_fault explain(const struct handshake_talk *talk, const char *failure,
                                     char error[256]) {
     long verified = openssl.SSL_get_verify_result(talk->tls.ssl);
+    if (ERR_GET_REASON(openssl.ERR_peek_error()) == SSL_R_TLSV1_ALERT_NO_APPLICATION_PROTOCOL) {
+        snprintf(error, 256, TOO_OLD);
+        return HANDSHAKE_FAULT_OF_NODE;
+    }
     if (verified == X509_V_OK && !is_refusal()) {
         snprintf(error, 256, "the node's answer is not valid TLS (%s): check the endpoint",
                  failure);
@@ -239,6 +273,18 @@ static uint32_t missing_bytes(const struct handshake_talk *talk) {
            talk->granted;
 }
 
+// Only a node may see the certificates of a gateway's client. False: see end->error.
+static bool send_user(const struct handshake_client *client, struct handshake_end *end) {
+    struct handshake_talk *talk = client->talk;
+    if (caller_of(client) != TLS_GATEWAY || talk->has_sent_user ||
+        !openssl.SSL_is_init_finished(talk->tls.ssl))
+        return true;
+    talk->has_sent_user = true;
+    *end = (struct handshake_end){.error = "TLS has failed", .fault = HANDSHAKE_FAULT_OF_NODE};
+    return is_right_side(client, end) &&
+           openssl.SSL_write(talk->tls.ssl, client->user->bytes, (int)client->user->length) > 0;
+}
+
 // SSL_read() also does the handshake.
 static enum handshake_result advance(const struct handshake_client *client,
                                      struct handshake_end *end) {
@@ -253,8 +299,9 @@ static enum handshake_result advance(const struct handshake_client *client,
     if (got > 0) return finish(client, end);
     const char *failure = tls_failure(&talk->tls, got);
     if (failure != NULL) end->fault = explain(talk, failure, end->error);
+    bool goes_on = failure == NULL && send_user(client, end);
     tls_collect(&talk->tls);
-    return failure != NULL ? HANDSHAKE_FAILED : HANDSHAKE_GOES_ON;
+    return goes_on ? HANDSHAKE_GOES_ON : HANDSHAKE_FAILED;
 }
 
 // False: it brings nothing new.

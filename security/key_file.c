@@ -155,6 +155,11 @@ bool key_file_inspect(struct key_file *file, const char *path, char error[256]) 
     return read_file(file, path, false, error);
 }
 
+bool key_file_of_pre_shared(struct key_file *file, const uint8_t *bytes, uint32_t length) {
+    *file = (struct key_file){0};
+    return take_pre_shared(file, bytes, length) == NULL;
+}
+
 void key_file_close(struct key_file *file) {
     openssl.EVP_PKEY_free(file->key);
     openssl.X509_free(file->own);

@@ -150,6 +150,11 @@ bool endpoints_parse(struct endpoints *endpoints, const char *text, uint64_t tim
     }
 }
 
+void endpoints_copy(struct endpoints *endpoints, const struct endpoints *model) {
+    *endpoints = *model;
+    endpoints->lookup = (struct names_lookup){0};
+}
+
 void endpoints_refresh(struct endpoints *endpoints, struct engine *engine, uint64_t now_ns) {
     struct resolved result;
     for (uint32_t i = 0; i < endpoints->count; i++)

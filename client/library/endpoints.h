@@ -26,7 +26,9 @@ struct endpoints {
 // must have one. False: `error` contains a sentence. In both cases, call names_end() later.
 bool endpoints_parse(struct endpoints *endpoints, const char *text, uint64_t timeout_ns,
                      char error[CONCLAVE_ERROR_BYTES]);
-// The same for a single node.
+// Takes the names of another handle, with the addresses that it has found. Never blocks.
+void endpoints_copy(struct endpoints *endpoints, const struct endpoints *model);
+// Like endpoints_parse(), for a single node.
 bool endpoints_parse_one(const char *text, uint64_t timeout_ns, uint64_t *endpoint,
                          char error[CONCLAVE_ERROR_BYTES]);
 // Gives the results of finished lookups to the engine. While no node answers, begins new ones. Never blocks.

@@ -66,16 +66,26 @@ static bool set_error(char *error, const char *sentence) {
     return false;
 }
 
-static bool convert_options(conclave_t *handle, const struct conclave_options *from,
-                            struct engine_options *to, char *error) {
+struct opening {
+    const struct transport_source *source;
+    const conclave_t *own; // with `user`: see handle_open_for(). Otherwise both are NULL
+    const struct handshake_user *user;
+};
+
+static bool convert_options(conclave_t *handle, const struct opening *opening,
+                            const struct conclave_options *from, struct engine_options *to,
+                            char *error) {
     if (!SIZED_FITS(from) || from->reserved != 0 || from->reserved2 != 0)
         return set_error(error, SIZED_REFUSAL);
     if (from->timeout_ms > CONCLAVE_TTL_MS_MAX) {
         return set_error(error, "The timeout is too long: use at most 24 hours.");
     }
     uint64_t timeout_ns = or_default(from->timeout_ms, 5000) * MS_NS;
-    if (!endpoints_parse(&handle->endpoints, from->endpoints,
-                         from->timeout_ms != 0 ? timeout_ns : NAMES_PATIENCE_MS * MS_NS, error))
+    if (opening->own)
+        endpoints_copy(&handle->endpoints, &opening->own->endpoints);
+    else if (!endpoints_parse(&handle->endpoints, from->endpoints,
+                              from->timeout_ms != 0 ? timeout_ns : NAMES_PATIENCE_MS * MS_NS,
+                              error))
         return false;
     *to = (struct engine_options){
         .endpoint_count = handle->endpoints.count,
@@ -156,7 +166,6 @@ static enum conclave_status create_engine(conclave_t *handle, struct engine_opti
         engine_note_addresses(handle->engine, i, found->endpoints, found->count);
     }
     owner_take(&handle->owner);
-    holder_find_user(handle->user_name);
     handle->guarded_token = announce_guarded_token();
     return CONCLAVE_OK;
 }
@@ -179,7 +188,7 @@ static void watch_openssl(void) {
     openssl_before_cleanup(stop_sealing);
 }
 
-static enum conclave_status use_credentials(conclave_t *handle,
+static enum conclave_status use_credentials(conclave_t *handle, const struct handshake_user *user,
                                             const struct conclave_options *options,
                                             bool *only_sealed, char *error) {
     const char *path =
@@ -191,7 +200,7 @@ static enum conclave_status use_credentials(conclave_t *handle,
         errno = EINVAL;
         return CONCLAVE_BAD_REQUEST;
     }
-    *only_sealed = !options->accept_open && !(accept && strcasecmp(accept, "both") == 0);
+    *only_sealed = user || (!options->accept_open && !(accept && strcasecmp(accept, "both") == 0));
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     (void)pthread_once(&once, watch_openssl);
     if (atomic_load(&handle_openssl_is_gone)) {
@@ -200,12 +209,20 @@ static enum conclave_status use_credentials(conclave_t *handle,
         errno = ESHUTDOWN;
         return CONCLAVE_SYSTEM;
     }
-    return sealing_open(&handle->sealing, handle->transport, path, !*only_sealed, error);
+    return sealing_open(&handle->sealing, handle->transport, path, user, !*only_sealed, error);
 }
 
-enum conclave_status conclave_private_open(const struct transport_source *source,
-                                           const struct conclave_options *options,
-                                           conclave_t **result, char *error) {
+// The members may have changed since the other handle was opened.
+static void learn_nodes(conclave_t *handle, const conclave_t *own) {
+    uint64_t nodes[ENGINE_NODES_MAX];
+    uint32_t count = engine_nodes(own->engine, nodes);
+    for (uint32_t i = 0; i < count; i++) nodes[i] -= engine_group(own->engine);
+    if (count > 0) engine_set_addresses(handle->engine, 0, nodes, count);
+}
+
+static enum conclave_status open_handle(const struct opening *opening,
+                                        const struct conclave_options *options, conclave_t **result,
+                                        char *error) {
     POSTPONE_CANCEL();
     char sink[CONCLAVE_ERROR_BYTES];
     if (!error) error = sink;
@@ -221,16 +238,18 @@ enum conclave_status conclave_private_open(const struct transport_source *source
     handle->context = options->context;
     struct engine_options engine_options;
     enum conclave_status status = CONCLAVE_BAD_REQUEST;
-    if (convert_options(handle, options, &engine_options, error)) {
-        status = source->open(source->context, &handle->transport, error);
+    if (convert_options(handle, opening, options, &engine_options, error)) {
+        status = opening->source->open(opening->source->context, &handle->transport, error);
     } else {
         errno = handle->endpoints.unresolved ? EHOSTUNREACH : EINVAL;
     }
     if (status == CONCLAVE_OK && handle->endpoints.may_use_ipv6 && handle->transport->ops->use_ipv6)
         handle->transport->ops->use_ipv6(handle->transport);
     if (status == CONCLAVE_OK)
-        status = use_credentials(handle, options, &engine_options.sealed, error);
+        status = use_credentials(handle, opening->user, options, &engine_options.sealed, error);
     if (status == CONCLAVE_OK) status = create_engine(handle, &engine_options, error);
+    if (status == CONCLAVE_OK && opening->own) learn_nodes(handle, opening->own);
+    if (status == CONCLAVE_OK && !opening->own) holder_find_user(handle->user_name); // it can block
     if (status == CONCLAVE_OK && options->background)
         status = handle_start_background(handle, error);
     if (status != CONCLAVE_OK) {
@@ -241,6 +260,18 @@ enum conclave_status conclave_private_open(const struct transport_source *source
     }
     *result = handle;
     return CONCLAVE_OK;
+}
+
+enum conclave_status handle_open_for(const conclave_t *own, const struct handshake_user *user,
+                                     const struct conclave_options *options, conclave_t **result,
+                                     char *error) {
+    return open_handle(&(struct opening){&transport_sockets, own, user}, options, result, error);
+}
+
+enum conclave_status conclave_private_open(const struct transport_source *source,
+                                           const struct conclave_options *options,
+                                           conclave_t **result, char *error) {
+    return open_handle(&(struct opening){source}, options, result, error);
 }
 
 enum conclave_status conclave_open(const struct conclave_options *options, conclave_t **handle,

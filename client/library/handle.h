@@ -122,6 +122,12 @@ static inline void handle_end_callback(const struct handle_callback *callback) {
 // The program exits, and OpenSSL has cleaned up. Handles with credentials are silent from then on.
 __attribute__((visibility("hidden"))) extern atomic_bool handle_openssl_is_gone;
 
+// Opens a handle for a client of a gateway, without blocking. `own` is the gateway's own handle, and options
+// has its credentials. The new handle takes its endpoints, and copies `user` (handshake.h).
+enum conclave_status handle_open_for(const conclave_t *own, const struct handshake_user *user,
+                                     const struct conclave_options *options, conclave_t **result,
+                                     char *error);
+
 uint64_t handle_now_ns(void);
 // The caller flushes the transport.
 static inline void handle_transmit(conclave_t *handle, uint64_t now_ns,

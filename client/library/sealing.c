@@ -62,6 +62,8 @@ struct sealing {
     struct search search;
     _Alignas(8) uint8_t frame[WIRE_FRAME_MAX];
     struct tickets tickets;
+    struct handshake_user user;
+    uint8_t user_bytes[HANDSHAKE_USER_MAX];
 };
 
 static void transmit(struct sealing *sealing, const struct engine_datagram *datagram) {
@@ -360,12 +362,20 @@ static char *absolute_path(const char *path) {
     return whole;
 }
 
+static void keep_user(struct sealing *sealing, const struct handshake_user *user) {
+    assert(user->length <= sizeof sealing->user_bytes);
+    sealing->user = *user;
+    sealing->user.bytes = memcpy(sealing->user_bytes, user->bytes, user->length);
+    sealing->search.handshake.user = &sealing->user;
+}
+
 // The keys get pages of their own, which are left out of core dumps.
 enum conclave_status sealing_open(struct sealing **result, struct transport *transport,
-                                  const char *credentials, bool accepts_open,
-                                  char error[CONCLAVE_ERROR_BYTES]) {
+                                  const char *credentials, const struct handshake_user *user,
+                                  bool accepts_open, char error[CONCLAVE_ERROR_BYTES]) {
     char reason[256] = "not enough memory for the keys of a handle";
-    if (!handshake_check_credentials(credentials, reason)) return refuse(error, reason, EINVAL);
+    if (user == NULL && !handshake_check_credentials(credentials, reason))
+        return refuse(error, reason, EINVAL);
     struct sealing *sealing =
         mmap(NULL, sizeof *sealing, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     if (sealing == MAP_FAILED) return refuse(error, reason, ENOMEM);
@@ -381,6 +391,7 @@ enum conclave_status sealing_open(struct sealing **result, struct transport *tra
     struct dialer *dialer = &sealing->tickets.dialer;
     sealing->search.handshake =
         (struct handshake_client){sealing->path, &dialer->random, send_control, sealing};
+    if (user != NULL) keep_user(sealing, user);
     dialer->send = send_control;
     dialer->context = sealing;
     dialer->accepts_open = accepts_open;

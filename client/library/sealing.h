@@ -10,11 +10,12 @@
 #include "transport.h"
 
 struct sealing;
+struct handshake_user;
 
-// After a failure, `error` contains a sentence.
+// It copies `user`, which may be NULL. After a failure, `error` contains a sentence.
 enum conclave_status sealing_open(struct sealing **result, struct transport *transport,
-                                  const char *credentials, bool accepts_open,
-                                  char error[CONCLAVE_ERROR_BYTES]);
+                                  const char *credentials, const struct handshake_user *user,
+                                  bool accepts_open, char error[CONCLAVE_ERROR_BYTES]);
 void sealing_serve(struct sealing *sealing, struct engine *engine); // before the first frame
 void sealing_close(struct sealing *sealing, bool openssl_is_gone);  // not the transport
 

@@ -18,8 +18,8 @@ static enum conclave_status refuse(char error[CONCLAVE_ERROR_BYTES]) {
 }
 
 enum conclave_status sealing_open(struct sealing **result, struct transport *transport,
-                                  const char *credentials, bool accepts_open,
-                                  char error[CONCLAVE_ERROR_BYTES]) {
+                                  const char *credentials, const struct handshake_user *user,
+                                  bool accepts_open, char error[CONCLAVE_ERROR_BYTES]) {
     return refuse(error);
 }
 
