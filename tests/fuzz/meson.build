@@ -6,6 +6,7 @@ fuzz_targets = {
   'ticket': parties_dep,
   'handshake': parties_dep,
   'keyring': parties_dep,
+  'chain': parties_dep,
   'wire': wire_dep,
   'net': net_dep,
   'config': config_dep,
@@ -20,7 +21,7 @@ foreach name, dependency : fuzz_targets
   replay = executable((get_option('fuzz') ? 'replay_' : 'fuzz_') + name, 'fuzz_' + name + '.c', 'replay.c',
     dependencies: dependency)
   # Handshakes are expensive, so without --full only libFuzzer runs their inputs, unchanged.
-  test('fuzz_' + name, replay, args: corpus, suite: name == 'handshake' ? ['fuzz', 'full'] : 'fuzz', timeout: 120)
+  test('fuzz_' + name, replay, args: corpus, suite: name in ['handshake', 'chain'] ? ['fuzz', 'full'] : 'fuzz', timeout: 120)
   if get_option('fuzz')
     fuzzer = executable('fuzz_' + name, 'fuzz_' + name + '.c', dependencies: dependency, link_args: '-fsanitize=fuzzer')
     test('libfuzzer_' + name, fuzzer, args: ['-runs=0', corpus], suite: 'fuzz')

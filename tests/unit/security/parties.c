@@ -5,9 +5,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "authority.h"
+#include "libraries.h"
 #include "wire.h"
 
 struct datagram parties_sent;
@@ -97,7 +99,52 @@ struct handshake_ask parties_ask(uint64_t address, uint64_t wall_s) {
     return (struct handshake_ask){address, address >> 16, wall_s, seal_ticket};
 }
 
+#define SHAKE_STEP_NS 25000000ull
+enum handshake_result parties_shake(struct parties_shake *shake, struct handshake_outcome *outcome,
+                                    struct handshake_end *end) {
+    const struct handshake_ask asked = parties_ask(0x200, (uint64_t)time(NULL) + shake->ahead_s);
+    enum handshake_result result = HANDSHAKE_GOES_ON;
+    parties_sent.length = 0;
+    for (uint64_t now_ns = SHAKE_STEP_NS; result == HANDSHAKE_GOES_ON || parties_sent.length > 0;
+         now_ns += SHAKE_STEP_NS, shake->lost >>= 2) {
+        if (now_ns >= 40 * SHAKE_STEP_NS) abort();
+        if (parties_sent.length == 0) handshake_pursue(&shake->client, now_ns, PARTIES_NODE);
+        struct datagram step = parties_sent;
+        struct sealed_tls *ask = (struct sealed_tls *)step.bytes;
+        struct handshake_outcome one = {0};
+        parties_sent.length = 0;
+        if (shake->lost & 1) continue;
+        if (ask->head.kind == SEALED_KNOCK) {
+            ask->head.kind = SEALED_COOKIE;
+            ask->head.flags = ask->cookie[0] & SEALED_BETWEEN_NODES;
+        } else if (!handshake_serve(shake->server, &asked, ask, &one)) {
+            abort();
+        }
+        if (one.result != HANDSHAKE_GOES_ON) *outcome = one;
+        if (!(shake->lost & 2) && result == HANDSHAKE_GOES_ON)
+            result = handshake_receive(&shake->client, now_ns, PARTIES_NODE, ask, end);
+    }
+    return result;
+}
+
 // ---------------------------------------------------------------- key files
+
+uint32_t parties_block(const char *name, const char *type, uint8_t bytes[HANDSHAKE_USER_MAX]) {
+    FILE *file = fopen(parties_file(name), "r");
+    BIO *bio = openssl.BIO_new_fd(fileno(file), BIO_NOCLOSE);
+    char *found, *header;
+    uint8_t *data;
+    long length, taken = 0;
+    while (taken == 0 && openssl.PEM_read_bio(bio, &found, &header, &data, &length)) {
+        if (strcmp(found, type) == 0) memcpy(bytes, data, (size_t)(taken = length));
+        openssl.CRYPTO_free(found, __FILE__, __LINE__);
+        openssl.CRYPTO_free(header, __FILE__, __LINE__);
+        openssl.CRYPTO_free(data, __FILE__, __LINE__);
+    }
+    openssl.BIO_free(bio);
+    fclose(file);
+    return (uint32_t)taken;
+}
 
 static char directory[256];
 

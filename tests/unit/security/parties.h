@@ -40,6 +40,18 @@ struct datagram parties_connect(struct acceptor *node, struct dialer *client, ui
 #define PARTIES_EXTRA "for nodes"
 struct handshake_ask parties_ask(uint64_t address, uint64_t wall_s);
 
+struct parties_shake {
+    struct handshake_server *server;
+    struct handshake_client client;
+    uint64_t ahead_s; // of the node's clock
+    uint32_t lost;    // bit i loses datagram i
+};
+// Runs a handshake to its end. `outcome` gets the node's last one that was an end.
+enum handshake_result parties_shake(struct parties_shake *shake, struct handshake_outcome *outcome,
+                                    struct handshake_end *end);
+// The first block of this type in one of the files below, decoded. Returns its length.
+uint32_t parties_block(const char *name, const char *type, uint8_t bytes[HANDSHAKE_USER_MAX]);
+
 // Makes a directory with a secret, an authority, and credentials for node 1 and for the client "alice".
 // It is removed at exit. Returns the path of a file in it: "secret", "authority", "node", "alice",
 // "alice-shared", or a new name. The text is valid for the next three calls.

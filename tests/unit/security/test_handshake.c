@@ -16,9 +16,6 @@
 #include "suite.h"
 #include "tls.h"
 
-#define ADDRESS 0x200u
-#define STEP_NS 25000000u
-
 static char error[256];
 static struct secrets secrets;
 static struct handshake_server *server;
@@ -42,31 +39,8 @@ static int tear_down(void **state) {
     return 0;
 }
 
-// The node's clock is `ahead_s` ahead. Bit i of `lost` loses datagram i.
 static enum handshake_result run(struct handshake_client client, uint64_t ahead_s, uint32_t lost) {
-    const struct handshake_ask asked = parties_ask(ADDRESS, (uint64_t)time(NULL) + ahead_s);
-    enum handshake_result result = HANDSHAKE_GOES_ON;
-    parties_sent.length = 0;
-    for (uint64_t now_ns = STEP_NS; result == HANDSHAKE_GOES_ON || parties_sent.length > 0;
-         now_ns += STEP_NS, lost >>= 2) {
-        assert_true(now_ns < 40ull * STEP_NS);
-        if (parties_sent.length == 0) handshake_pursue(&client, now_ns, PARTIES_NODE);
-        struct datagram step = parties_sent;
-        struct sealed_tls *ask = (struct sealed_tls *)step.bytes;
-        struct handshake_outcome one = {0};
-        parties_sent.length = 0;
-        if (lost & 1) continue;
-        if (ask->head.kind == SEALED_KNOCK) {
-            ask->head.kind = SEALED_COOKIE;
-            ask->head.flags = ask->cookie[0];
-        } else {
-            assert_true(handshake_serve(server, &asked, ask, &one));
-        }
-        if (one.result != HANDSHAKE_GOES_ON) outcome = one;
-        if (!(lost & 2) && result == HANDSHAKE_GOES_ON)
-            result = handshake_receive(&client, now_ns, PARTIES_NODE, ask, &end);
-    }
-    return result;
+    return parties_shake(&(struct parties_shake){server, client, ahead_s, lost}, &outcome, &end);
 }
 
 static enum handshake_result shake_hands(const char *file, uint64_t ahead_s, uint32_t lost) {
