@@ -2,6 +2,7 @@ inc_dataplane = include_directories('.')
 subdir('port')
 subdir('node')
 subdir('status')
+subdir('settings')
 subdir('daemon')
 subdir('salvage')
 conclaved = executable('conclaved', 'daemon/conclaved.c', processor_check_source,

@@ -74,8 +74,9 @@ MODULES: dict[str, tuple[str, str]] = {
     "dataplane/status": ("status_port.h", "protocol/names monitor/counters monitor/health monitor/http monitor/view "
                                           "dataplane/node " + node_parts("reports")),
     "dataplane/salvage": ("salvage.h backup_file.h", "protocol/wire consensus/machine storage"),
-    "dataplane/daemon": ("config.h dev.h hold_file.h", "protocol/wire protocol/names dataplane/port dataplane/node "
-                                                       "storage security dataplane/status"),
+    "dataplane/settings": ("settings.h", ""),
+    "dataplane/daemon": ("config.h dev.h hold_file.h log.h", "protocol/wire protocol/names dataplane/port dataplane/node "
+                                                       "storage security dataplane/status dataplane/settings"),
     "client/engine": ("engine.h", f"{PUBLIC} protocol/wire"),
     "client/announce": ("announce.h", ""),
     "client/library": ("handle.h sized.h transport.h", f"{PUBLIC} protocol/wire protocol/names client/engine "

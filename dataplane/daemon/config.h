@@ -1,12 +1,5 @@
 // The configuration of a node: one INI file, which is checked completely before the node starts.
-//
-// One table, config_keys(), has every key with its kind, default and range. The parser, the output
-// of --check, the error messages and the test of docs/configuration.md use this table. A typing
-// error must not silently select a default. So the parser refuses unknown sections and keys, keys
-// that are set twice, values out of range, and values that contradict each other. It reports all
-// errors of a file at once:
-//
-//   FILE:LINE: [section] key: what is wrong; what is allowed
+// config_keys() is its table of keys: see settings.h.
 #ifndef CONCLAVE_CONFIG_H
 #define CONCLAVE_CONFIG_H
 
@@ -17,6 +10,7 @@
 
 #include "names.h"
 #include "node.h"
+#include "settings.h"
 
 // The limit of disk_uring_open() and its error messages.
 #define CONFIG_DATA_DIR_BYTES 480u
@@ -24,12 +18,7 @@
 #define CONFIG_EAL_BYTES 2048u
 // PORT_DPDK_DEVICES_MAX names of RTE_ETH_NAME_MAX_LEN.
 #define CONFIG_DEVICE_BYTES (8u * 64u)
-// Enough for a file with the longest value of every key. A larger file is not a configuration.
-#define CONFIG_FILE_BYTES (64u * 1024u)
-// Further errors are only counted.
-#define CONFIG_ERRORS_MAX 20u
-#define CONFIG_KEYS_MAX   56u
-#define CONFIG_PATH_BYTES 1024u // of a key file
+#define CONFIG_KEYS_MAX     56u
 // The highest CPU number in a cpu_set_t.
 #define CONFIG_CPU_MAX 1023u
 
@@ -92,14 +81,6 @@ struct config {
     uint32_t line[CONFIG_KEYS_MAX]; // of each key, in the order of the table; 0: default
 };
 
-struct config_errors {
-    uint32_t count; // of all errors. The list has the first CONFIG_ERRORS_MAX, ordered by line
-    struct {
-        uint32_t line; // 0: the error belongs to no line
-        char text[640];
-    } list[CONFIG_ERRORS_MAX];
-};
-
 // False with errors, in which `name` is the name of the file. Also fills in all defaults.
 bool config_read(struct config *config, const char *path, struct config_errors *errors);
 bool config_parse(struct config *config, const char *name, const char *text, size_t bytes,
@@ -110,7 +91,6 @@ void config_print(const struct config *config, FILE *out);
 // Writes the settings that should be the same on all nodes: "[raft] election = 150ms\n" and so on.
 // Those of [security] have a colon instead, which makes a difference only a warning.
 void config_shared_settings(const struct config *config, char *text, size_t bytes);
-void config_print_errors(const struct config_errors *errors, FILE *out);
 
 // For programs that build a configuration without a file (`conclave dev`): first the defaults, in
 // which nodes, id and data_dir are empty ...
@@ -130,37 +110,6 @@ static inline bool config_is_secure(const struct config *config) {
            (config->security.credentials[0] != 0 && !config->security.pre_shared);
 }
 
-enum config_kind {
-    CONFIG_KIND_NUMBER,
-    CONFIG_KIND_CLUSTER, // decimal or 0x hexadecimal
-    CONFIG_KIND_DURATION,
-    CONFIG_KIND_SIZE,
-    CONFIG_KIND_PERCENT,
-    CONFIG_KIND_CHOICE,
-    CONFIG_KIND_TEXT,
-    CONFIG_KIND_NODES,
-    CONFIG_KIND_ADDRESS,
-    CONFIG_KIND_ENDPOINT,
-    CONFIG_KIND_CPUS,
-};
-
-struct config_key {
-    const char *section;
-    const char *name;
-    enum config_kind kind;
-    bool required;
-    uint16_t width;       // bytes of the field
-    uint32_t offset;      // of the field in struct config
-    const char *fallback; // the default, as text; NULL: none, or it depends on other keys
-    uint64_t min, max;
-    bool power_of_two;
-    uint32_t multiple; // the value must be a multiple of it; 0: any value
-    const char *choices[5];
-    enum { CONFIG_ANY_PORT, CONFIG_UDP_ONLY, CONFIG_DPDK_ONLY } port;
-    bool secure; // only with [security] secret
-};
 const struct config_key *config_keys(uint32_t *count);
-// For example "10ms to 60s", as in error messages and docs/configuration.md.
-void config_describe_range(const struct config_key *key, char *text, size_t bytes);
 
 #endif

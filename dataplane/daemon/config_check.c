@@ -15,7 +15,7 @@ static void require_keys(struct config_reader *reader) {
     uint32_t count;
     const struct config_key *keys = config_keys(&count);
     for (uint32_t i = 0; i < count; i++) {
-        if (!keys[i].required || reader->config->line[i] != 0) continue;
+        if (!keys[i].required || reader->lines[i] != 0) continue;
         char range[128];
         config_describe_range(&keys[i], range, sizeof range);
         config_error(reader, 0, keys[i].section, keys[i].name,
@@ -24,17 +24,17 @@ static void require_keys(struct config_reader *reader) {
 }
 
 static void check_port_keys(struct config_reader *reader) {
+    const struct config *config = reader->config;
     uint32_t count;
     const struct config_key *keys = config_keys(&count);
     if (!was_accepted(reader, "port", "type")) return;
     for (uint32_t i = 0; i < count; i++) {
-        if (reader->config->line[i] == 0 || keys[i].secure ||
-            config_key_applies(reader->config, &keys[i]))
+        if (reader->lines[i] == 0 || keys[i].secure || config_key_applies(config, &keys[i]))
             continue;
-        config_error(reader, reader->config->line[i], keys[i].section, keys[i].name,
+        config_error(reader, reader->lines[i], keys[i].section, keys[i].name,
                      "has no effect with type = %s; remove it, or set type = %s",
-                     reader->config->port.type == CONFIG_UDP ? "udp" : "dpdk",
-                     reader->config->port.type == CONFIG_UDP ? "dpdk" : "udp");
+                     config->port.type == CONFIG_UDP ? "udp" : "dpdk",
+                     config->port.type == CONFIG_UDP ? "dpdk" : "udp");
     }
 }
 
@@ -87,7 +87,7 @@ static void check_security(struct config_reader *reader) {
 }
 
 static void check_member(struct config_reader *reader) {
-    const struct node_options *o = &reader->config->node;
+    const struct node_options *o = &((const struct config *)reader->config)->node;
     if (o->id == 0 || o->node_count == 0 || !was_accepted(reader, "cluster", "nodes")) return;
     for (uint32_t i = 0; i < o->node_count; i++)
         if (o->nodes[i].id == o->id) return;

@@ -186,10 +186,7 @@ const struct config_key *config_keys(uint32_t *count) {
 }
 
 const struct config_key *config_find(const char *section, const char *name) {
-    for (uint32_t i = 0; i < KEYS; i++)
-        if (strcasecmp(keys[i].section, section) == 0 && strcasecmp(keys[i].name, name) == 0)
-            return &keys[i];
-    return NULL;
+    return config_find_in(&(struct config_table){keys, KEYS}, section, name);
 }
 
 uint32_t config_key_line(const struct config *config, const char *section, const char *name) {

@@ -1,11 +1,10 @@
 # The configuration, and the code that runs nodes on threads. These libraries do not use EAL. A program
 # with a DPDK port passes its functions to them (host.h).
 inc_daemon = include_directories('.')
-inih = dependency('inih')
 config_lib = static_library('conclave_config',
-  'config.c', 'config_keys.c', 'config_value.c', 'config_check.c', 'config_text.c', 'config_routes.c',
-  include_directories: [inc_port, inc_node, inc_consensus, inc_storage, inc_security], dependencies: [inih, names_dep])
-config_dep = declare_dependency(link_with: config_lib, dependencies: [inih, names_dep],
+  'config.c', 'config_keys.c', 'config_value.c', 'config_check.c', 'config_routes.c',
+  include_directories: [inc_port, inc_node, inc_consensus, inc_storage, inc_security], dependencies: [settings_dep, names_dep])
+config_dep = declare_dependency(link_with: config_lib, dependencies: [settings_dep, names_dep],
   include_directories: [inc_port, inc_node, inc_consensus, inc_storage, inc_security, inc_daemon])
 
 # The allocator of the process. Sanitizers bring their own.
@@ -28,7 +27,7 @@ host_lib = static_library('conclave_host', 'host.c', 'host_hold.c', 'host_memory
   'host_report.c', 'host_security.c', 'handshake_log.c', 'keyring_store.c', 'audit_text.c', 'harden.c', 'health_text.c', 'groups.c',
   'groups_status.c', 'addresses.c', 'user.c',
   include_directories: [inc_port, inc_node, inc_consensus, inc_storage, inc_security],
-  dependencies: [names_dep, status_dep, dependency('libseccomp'),
+  dependencies: [names_dep, settings_dep, status_dep, dependency('libseccomp'),
     dpdk_dep.partial_dependency(compile_args: true, includes: true)])
 host_dep = declare_dependency(link_with: host_lib,
   dependencies: [config_dep, surroundings_dep, topology_dep, log_dep, node_dep, storage_dep, status_dep])

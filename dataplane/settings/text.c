@@ -5,14 +5,12 @@
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
-#include "config_internal.h"
+#include "settings.h"
 
 #define BLANKS " \t"
 
-// The length of the text before its comment, without blanks at the end.
-static size_t before_comment(const char *text, const char *marks) {
+size_t config_before_comment(const char *text, const char *marks) {
     size_t length = 0;
     while (text[length] != 0 && !(strchr(marks, text[length]) &&
                                   (length == 0 || isspace((unsigned char)text[length - 1]))))
@@ -27,12 +25,12 @@ static const char *unquote(const char *text, char value[CONFIG_LINE_BYTES]) {
         (unsigned char)text[2] <= 0x9f)
         return "has typographic quotes; use straight ones, or none";
     if (text[0] != '"' && text[0] != '\'') {
-        snprintf(value, CONFIG_LINE_BYTES, "%.*s", (int)before_comment(text, ";#"), text);
+        snprintf(value, CONFIG_LINE_BYTES, "%.*s", (int)config_before_comment(text, ";#"), text);
         return NULL;
     }
     const char *end = strchr(text + 1, text[0]);
     if (end == NULL) return "has a quote that is not closed";
-    if (before_comment(end + 1, ";#") != 0)
+    if (config_before_comment(end + 1, ";#") != 0)
         return "continues after its closing quote; put the whole value in quotes, or use none";
     snprintf(value, CONFIG_LINE_BYTES, "%.*s", (int)(end - text - 1), text + 1);
     return NULL;
@@ -78,26 +76,16 @@ static bool expand_path(char value[CONFIG_LINE_BYTES], char *why, size_t bytes) 
     return true;
 }
 
-// Earlier releases knew only comments with ;, and took everything else for a part of the name. A node
-// that has its data under such a name must still find it.
-static bool has_data_there(const char *text, char value[CONFIG_LINE_BYTES]) {
-    char file[CONFIG_LINE_BYTES + 8];
-    snprintf(value, CONFIG_LINE_BYTES, "%.*s", (int)before_comment(text, ";"), text);
-    snprintf(file, sizeof file, "%s/hard-state", value);
-    return value[0] != 0 && access(file, F_OK) == 0;
-}
-
 bool config_needs_quotes(const char *value) {
     return strchr("'\"~" BLANKS, (unsigned char)value[0]) != NULL || strchr(value, '$') != NULL ||
-           (unsigned char)value[0] == 0xe2 || before_comment(value, ";#") != strlen(value);
+           (unsigned char)value[0] == 0xe2 || config_before_comment(value, ";#") != strlen(value);
 }
 
-bool config_read_value(const struct config_key *key, const char *text,
+bool config_read_value(const struct config_key *key, const char *text, bool is_path,
                        char value[CONFIG_LINE_BYTES], char *why, size_t bytes) {
-    bool path = key == config_find("node", "data_dir");
-    if (path && has_data_there(text, value)) return true;
     const char *problem = unquote(text, value);
-    if (problem == NULL && path && text[0] != '\'' && !expand_path(value, why, bytes)) return false;
+    if (problem == NULL && is_path && text[0] != '\'' && !expand_path(value, why, bytes))
+        return false;
     if (problem == NULL && strchr(value, '\'') != NULL && key->kind == CONFIG_KIND_TEXT &&
         config_needs_quotes(value))
         problem = "has both a ' and other special characters; leave one of them out";
