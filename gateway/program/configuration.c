@@ -1,0 +1,136 @@
+// The table of the gateway's keys. See configuration.h.
+#include "program/configuration.h"
+
+#include <glib.h>
+
+#include "base.h"
+
+#define FIELD(member)                                                                              \
+    .offset = offsetof(struct configuration, member),                                              \
+    .width = sizeof(((struct configuration *)0)->member)
+
+#define TEXT(section, name, default)                                                               \
+    {                                                                                              \
+        G_STRINGIFY(section), #name, CONFIG_KIND_TEXT, FIELD(section.name),                        \
+            .fallback = (default), .min = sizeof(default) > 1,                                     \
+            .max = sizeof(((struct configuration *)0)->section.name) - 1                           \
+    }
+
+#define RANGE(section, name, kind, member, default, least, most)                                   \
+    {                                                                                              \
+        G_STRINGIFY(section), name, CONFIG_KIND_##kind, FIELD(section.member),                     \
+            .fallback = (default), .min = (least), .max = (most)                                   \
+    }
+
+#define HOUR_NS (3600 * SECOND_NS)
+#define GIB     (1024 * MIB)
+
+static const struct config_key keys[] = {
+    TEXT(cluster, endpoints, "127.0.0.1:7100"),
+    RANGE(cluster, "id", CLUSTER, id, NULL, 1, UINT64_MAX),
+    RANGE(cluster, "timeout", DURATION, timeout_ns, "5s", 100 * MS_NS, 60 * SECOND_NS),
+
+    TEXT(security, credentials, ""),
+    {"security", "without_tls", CONFIG_KIND_CHOICE, FIELD(security.without_tls), .fallback = "off",
+     .choices = {"off", "on"}},
+
+    TEXT(mirror, prefix, ""),
+    TEXT(mirror, data_dir, ""),
+    RANGE(mirror, "history", SIZE, history_bytes, "256MiB", MIB, 1024 * GIB),
+
+    TEXT(etcd, listen, "127.0.0.1:2379"),
+    TEXT(etcd, advertise, ""),
+    TEXT(etcd, name, ""),
+    RANGE(etcd, "progress", DURATION, progress_ns, "600s", 100 * MS_NS, HOUR_NS),
+    // A commit has at most 1024 guards and actions.
+    RANGE(etcd, "txn_operations", NUMBER, txn_operations, "128", 1, 1024),
+
+    TEXT(tls, certificate, ""),
+    TEXT(tls, key, ""),
+    TEXT(tls, client_authority, ""),
+    {"tls", "client_certificates", CONFIG_KIND_CHOICE, FIELD(tls.requires_certificate),
+     .fallback = "required", .choices = {"optional", "required"}},
+
+    RANGE(limits, "connections", NUMBER, connections, "16384", 1, 1000000),
+    RANGE(limits, "streams", NUMBER, streams, "16384", 1, 1000000),
+    // A quarter of the least holds the largest request.
+    RANGE(limits, "buffers", SIZE, buffer_bytes, "512MiB", 64 * MIB, 1024 * GIB),
+    RANGE(limits, "handshake", DURATION, handshake_ns, "60s", 100 * MS_NS, HOUR_NS),
+    RANGE(limits, "keepalive", DURATION, keepalive_ns, "60s", 2 * SECOND_NS, HOUR_NS),
+};
+G_STATIC_ASSERT(G_N_ELEMENTS(keys) <= CONFIGURATION_KEYS_MAX);
+
+static bool is_path(const struct config_key *key) {
+    return key->width == CONFIG_PATH_BYTES;
+}
+
+static bool take_value(void *configuration, const struct config_key *key, const char *text,
+                       char why[CONFIG_WHY_BYTES]) {
+    char value[CONFIG_LINE_BYTES];
+    return config_read_value(key, text, is_path(key), value, why, CONFIG_WHY_BYTES) &&
+           config_set_plain(configuration, key, value, why, CONFIG_WHY_BYTES);
+}
+
+const struct config_table configuration_table = {keys, G_N_ELEMENTS(keys), take_value};
+
+static void set_defaults(struct configuration *configuration) {
+    char why[CONFIG_WHY_BYTES];
+    memset(configuration, 0, sizeof *configuration);
+    for (const struct config_key *key = keys; key < keys + G_N_ELEMENTS(keys); key++)
+        if (key->fallback != NULL &&
+            !config_set_plain(configuration, key, key->fallback, why, sizeof why))
+            g_assert_not_reached();
+}
+
+static bool read_file(struct config_reader *reader, const struct configuration_source *source) {
+    char *loaded = source->text == NULL ? config_load(reader, &reader->bytes) : NULL;
+    reader->text = source->text != NULL ? source->text : loaded;
+    bool readable = reader->text != NULL && config_read_lines(reader);
+    free(loaded);
+    for (const struct config_key *key = keys; key < keys + G_N_ELEMENTS(keys); key++)
+        if (is_path(key) && key != config_find_in(&reader->table, "mirror", "data_dir"))
+            config_resolve_path(reader, key->section, key->name,
+                                G_STRUCT_MEMBER_P(reader->config, key->offset));
+    return readable;
+}
+
+static void apply_flag(struct config_reader *reader, const struct flag *flag) {
+    const struct config_key *key = config_find_in(&reader->table, flag->section, flag->key);
+    char why[CONFIG_WHY_BYTES];
+    if (flag->value == NULL) return;
+    reader->lines[key - keys] = 0;
+    if (!config_set_plain(reader->config, key, flag->value, why, sizeof why))
+        config_error(reader, 0, key->section, key->name, "%s", why);
+}
+
+bool configuration_read(struct configuration *configuration,
+                        const struct configuration_source *source, struct config_errors *errors) {
+    struct config_reader reader = {.table = configuration_table,
+                                   .config = configuration,
+                                   .lines = configuration->lines,
+                                   .errors = errors,
+                                   .name = source->path != NULL ? source->path : "conclave-gateway",
+                                   .bytes = source->bytes};
+    set_defaults(configuration);
+    errors->count = 0;
+    if (source->path != NULL && !read_file(&reader, source)) return false;
+    for (size_t i = 0; i < source->flag_count; i++) apply_flag(&reader, &source->flags[i]);
+    if (reader.bad == 0) configuration_check(&reader); // one mistake causes only one error
+    return errors->count == 0;
+}
+
+static bool applies(const struct configuration *configuration, const struct config_key *key) {
+    if (key->fallback == NULL) return config_number(configuration, key) != 0;
+    return key->offset != offsetof(struct configuration, tls.requires_certificate) ||
+           configuration->tls.client_authority[0] != 0;
+}
+
+void configuration_print(const struct configuration *configuration, FILE *out) {
+    const char *section = "";
+    for (const struct config_key *key = keys; key < keys + G_N_ELEMENTS(keys); key++) {
+        char value[CONFIG_LINE_BYTES];
+        config_get_plain(configuration, key, value, sizeof value);
+        if (value[0] != 0 && applies(configuration, key))
+            config_print_key(key, value, &section, out);
+    }
+}

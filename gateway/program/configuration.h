@@ -1,0 +1,75 @@
+// The configuration of a gateway: an optional file like a node's (settings.h), and flags that replace its values.
+// docs/operating/gateway.md describes the keys.
+#ifndef CONCLAVE_GATEWAY_CONFIGURATION_H
+#define CONCLAVE_GATEWAY_CONFIGURATION_H
+
+#include "names.h"
+#include "settings.h"
+
+#define CONFIGURATION_LIST_BYTES    2048u
+#define CONFIGURATION_NAME_BYTES    224u // a longer key is stored under a part of its name
+#define CONFIGURATION_LISTENERS_MAX 16u
+#define CONFIGURATION_KEYS_MAX      32u
+
+struct listen_address {
+    struct host_port address;
+    bool with_tls;
+};
+
+struct configuration {
+    struct {
+        char endpoints[CONFIGURATION_LIST_BYTES];
+        uint64_t id, timeout_ns;
+    } cluster;
+    struct {
+        char credentials[CONFIG_PATH_BYTES];
+        bool without_tls;
+    } security;
+    struct {
+        char prefix[CONFIGURATION_NAME_BYTES], data_dir[CONFIG_PATH_BYTES];
+        uint64_t history_bytes;
+    } mirror;
+    struct {
+        char listen[CONFIGURATION_LIST_BYTES], advertise[CONFIGURATION_LIST_BYTES];
+        char name[CONFIGURATION_NAME_BYTES];
+        uint64_t progress_ns;
+        uint32_t txn_operations;
+    } etcd;
+    struct {
+        char certificate[CONFIG_PATH_BYTES], key[CONFIG_PATH_BYTES];
+        char client_authority[CONFIG_PATH_BYTES];
+        bool requires_certificate;
+    } tls;
+    struct {
+        uint32_t connections, streams;
+        uint64_t buffer_bytes, handshake_ns, keepalive_ns;
+    } limits;
+    struct listen_address listeners[CONFIGURATION_LISTENERS_MAX]; // from etcd.listen
+    uint32_t listener_count;
+    uint32_t lines[CONFIGURATION_KEYS_MAX];
+};
+
+struct flag {
+    const char *section, *key;
+    const char *value; // NULL: it was not given
+};
+
+struct configuration_source {
+    const char *path; // NULL: there is no file
+    const char *text; // NULL: read it from the path
+    size_t bytes;
+    const struct flag *flags;
+    size_t flag_count;
+};
+
+extern const struct config_table configuration_table;
+
+bool configuration_read(struct configuration *configuration,
+                        const struct configuration_source *source, struct config_errors *errors);
+void configuration_print(const struct configuration *configuration, FILE *out);
+bool listen_address_is_loopback(const struct listen_address *listener);
+
+// Finds values that are wrong together, and splits the lists. For configuration_read().
+void configuration_check(struct config_reader *reader);
+
+#endif

@@ -1,0 +1,133 @@
+// Checks the lists of addresses, and values that are wrong together.
+#include <glib.h>
+
+#include "conclave.h"
+#include "program/configuration.h"
+
+static uint32_t line_of(const struct config_reader *reader, const char *section, const char *name) {
+    return reader->lines[config_find_in(&reader->table, section, name) - reader->table.keys];
+}
+
+#define REFUSE(reader, section, name, ...)                                                         \
+    config_error(reader, line_of(reader, section, name), section, name, __VA_ARGS__)
+
+// ---------------------------------------------------------------- addresses
+
+// It also removes the blanks around the commas of the list itself.
+static char **split_list(char list[CONFIGURATION_LIST_BYTES]) {
+    char **items = g_strsplit(list, ",", -1);
+    for (char **item = items; *item != NULL; item++) g_strstrip(*item);
+    g_autofree char *joined = g_strjoinv(",", items);
+    strncpy(list, joined, CONFIGURATION_LIST_BYTES - 1);
+    return items;
+}
+
+// Returns what follows http:// or https://, or all of it.
+static const char *after_scheme(const char *text, bool *with_tls) {
+    if (g_str_has_prefix(text, "http://"))
+        *with_tls = false;
+    else if (g_str_has_prefix(text, "https://"))
+        *with_tls = true;
+    else
+        return text;
+    return strchr(text, '/') + 2;
+}
+
+static void check_endpoints(struct config_reader *reader) {
+    struct configuration *configuration = reader->config;
+    g_auto(GStrv) items = split_list(configuration->cluster.endpoints);
+    struct host_port address;
+    for (size_t i = 0; items[i] != NULL; i++) {
+        if (i < CONCLAVE_ENDPOINTS_MAX && host_port_parse(items[i], &address) == HOST_PORT_GOOD)
+            continue;
+        REFUSE(reader, "cluster", "endpoints",
+               "\"%.60s\" is %s; allowed: 1 to %u nodes of Conclave as HOST:PORT, separated by "
+               "commas",
+               items[i], i < CONCLAVE_ENDPOINTS_MAX ? "not a node" : "one node too many",
+               CONCLAVE_ENDPOINTS_MAX);
+        return;
+    }
+}
+
+// Only a listener can have port 0.
+static bool parse_listener(const char *item, struct listen_address *listener) {
+    g_autofree char *text = g_strdup(after_scheme(item, &listener->with_tls));
+    bool any_port = g_str_has_suffix(text, ":0");
+    if (any_port) text[strlen(text) - 1] = '1';
+    if (host_port_parse(text, &listener->address) != HOST_PORT_GOOD) return false;
+    if (any_port) listener->address.port = 0;
+    return true;
+}
+
+bool listen_address_is_loopback(const struct listen_address *listener) {
+    return g_ascii_strcasecmp(listener->address.host, "localhost") == 0 ||
+           endpoint_is_loopback(host_port_literal(&listener->address));
+}
+
+// Returns what is wrong, or NULL.
+static const char *add_listener(struct configuration *configuration, const char *item) {
+    struct listen_address listener = {.with_tls = configuration->tls.certificate[0] != 0};
+    if (configuration->listener_count == CONFIGURATION_LISTENERS_MAX)
+        return "is one address too many; use 0.0.0.0 or [::] for all addresses of this machine";
+    if (!parse_listener(item, &listener))
+        return "is not an address with a port; allowed: HOST:PORT or [IPV6]:PORT, also after "
+               "http:// or https://, separated by commas";
+    if (listener.with_tls && configuration->tls.certificate[0] == 0)
+        return "needs [tls] certificate and key";
+    if (!listener.with_tls && configuration->security.credentials[0] != 0 &&
+        !configuration->security.without_tls && !listen_address_is_loopback(&listener))
+        return "would open a secure cluster to the network without encryption; set [tls] "
+               "certificate and key, or allow it with [security] without_tls = on";
+    configuration->listeners[configuration->listener_count++] = listener;
+    return NULL;
+}
+
+static void check_listeners(struct config_reader *reader) {
+    struct configuration *configuration = reader->config;
+    g_auto(GStrv) items = split_list(configuration->etcd.listen);
+    for (char **item = items; *item != NULL; item++) {
+        const char *problem = add_listener(configuration, *item);
+        if (problem != NULL) REFUSE(reader, "etcd", "listen", "\"%.60s\" %s", *item, problem);
+    }
+}
+
+static void check_advertised(struct config_reader *reader) {
+    struct configuration *configuration = reader->config;
+    g_auto(GStrv) items = split_list(configuration->etcd.advertise);
+    for (char **item = items; *item != NULL; item++) {
+        struct host_port address;
+        const char *rest = after_scheme(*item, &(bool){0});
+        if (rest == *item || host_port_parse(rest, &address) != HOST_PORT_GOOD)
+            REFUSE(reader, "etcd", "advertise",
+                   "\"%.60s\" is not a URL; allowed: http://HOST:PORT or https://HOST:PORT, "
+                   "separated by commas",
+                   *item);
+    }
+}
+
+// ---------------------------------------------------------------- the rest
+
+// A [tls] section must never leave a listener open by mistake.
+static void check_tls(struct config_reader *reader) {
+    const struct configuration *configuration = reader->config;
+    bool has_certificate = configuration->tls.certificate[0] != 0;
+    bool has_authority = configuration->tls.client_authority[0] != 0;
+    if (has_certificate && configuration->tls.key[0] == 0)
+        REFUSE(reader, "tls", "certificate", "needs [tls] key, which may name the same file");
+    if (!has_certificate && configuration->tls.key[0] != 0)
+        REFUSE(reader, "tls", "key", "needs [tls] certificate");
+    if (!has_certificate && has_authority)
+        REFUSE(reader, "tls", "client_authority", "needs [tls] certificate and key");
+    if (!has_authority && line_of(reader, "tls", "client_certificates") != 0)
+        REFUSE(reader, "tls", "client_certificates", "needs [tls] client_authority");
+}
+
+void configuration_check(struct config_reader *reader) {
+    const struct configuration *configuration = reader->config;
+    check_endpoints(reader);
+    check_listeners(reader);
+    check_advertised(reader);
+    check_tls(reader);
+    if (!g_utf8_validate(configuration->etcd.name, -1, NULL))
+        REFUSE(reader, "etcd", "name", "is not valid UTF-8, which etcd's clients need");
+}
