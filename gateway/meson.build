@@ -28,3 +28,4 @@ gateway_common_dep = declare_dependency(include_directories: inc_gateway, depend
   link_with: static_library('gateway_common', 'common/metrics.c', include_directories: inc_gateway))
 
 subdir('serve')
+subdir('program')

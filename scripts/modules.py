@@ -96,6 +96,8 @@ MODULES: dict[str, tuple[str, str]] = {
     "gateway/serve": ("rpc.h server.h", "protocol/names gateway/common"),
     "gateway/cluster": ("cluster.h", "gateway/common"),
     "gateway/etcd": ("etcd.h", "gateway/common gateway/serve gateway/cluster"),
+    "gateway/program": ("", f"{PUBLIC} protocol/names dataplane/settings dataplane/daemon gateway/common "
+                            "gateway/serve gateway/cluster gateway/etcd"),
 }
 
 

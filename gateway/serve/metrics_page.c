@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "clocks.h"
+#include "logging.h"
 #include "serve/state.h"
 
 #define CALLS     "conclave_gateway_calls_total"
@@ -67,6 +68,11 @@ static void add_process(GString *page) {
     describe(page, "process_cpu_seconds_total", "counter", "CPU time of user and system.");
     g_string_append_printf(page, "process_cpu_seconds_total %.6f\n",
                            (double)clock_read_ns(CLOCK_PROCESS_CPUTIME_ID) / SECOND_NS);
+}
+
+void server_log_metrics(void) {
+    for (size_t i = 0; i < METRICS; i++)
+        if (metrics[i] != 0) log_line(LEVEL_INFO, "  %s %" PRIu64, described[i].name, metrics[i]);
 }
 
 char *metrics_page(const struct server *server) {

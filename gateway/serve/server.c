@@ -61,9 +61,8 @@ void server_reload(struct server *server) {
 }
 
 void server_warn(struct server *server, const char *format, ...) {
-    uint64_t now_ns = node_clock_ns();
-    if (now_ns < server->quiet_until_ns) return;
-    server->quiet_until_ns = now_ns + WARNING_INTERVAL_NS;
+    if (node_clock_ns() < server->quiet_until_ns) return;
+    server->quiet_until_ns = node_clock_ns() + WARNING_INTERVAL_NS;
     va_list list;
     va_start(list, format);
     g_autofree char *text = g_strdup_vprintf(format, list);

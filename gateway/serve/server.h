@@ -45,6 +45,7 @@ void server_start(struct server *server, const struct rpc_service *service);
 // is left, so call this again before the loop sleeps.
 bool server_flush(struct server *server);
 void server_reload(struct server *server); // reads the files for TLS again
+void server_log_metrics(void);             // those of metrics.def that are not 0
 
 // Closes the listeners, ends all streams, and tells clients to go elsewhere. Unary calls go on.
 void server_stop(struct server *server);

@@ -1,0 +1,241 @@
+// See gateway.h.
+#include "program/gateway.h"
+
+#include <event2/event.h>
+#include <glib.h>
+#include <signal.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <systemd/sd-daemon.h>
+
+#include "base.h"
+#include "etcd/etcd.h"
+#include "logging.h"
+#include "serve/server.h"
+
+#define GRACE_S     2    // for open calls, after a signal
+#define ROUNDS_MAX  4    // of flushing, before the loop looks at the sockets again
+#define SPARE_FILES 512u // for handles of the cluster, the mirror's file and those of TLS
+
+static const int signal_numbers[] = {SIGTERM, SIGINT, SIGHUP, SIGUSR1};
+
+struct gateway {
+    const struct configuration *configuration;
+    struct event_base *loop;
+    struct event *signals[G_N_ELEMENTS(signal_numbers)], *grace;
+    struct server_options server_options;
+    struct cluster_options cluster_options;
+    struct etcd_options etcd_options;
+    struct server *server;
+    struct cluster *cluster;
+    struct etcd *etcd;
+    GString *urls;
+    enum { LOADING, LOADED, SERVING, STOPPING, OVER } stage;
+    enum exit_status status;
+};
+
+// ---------------------------------------------------------------- events
+
+static void on_ready(void *context) {
+    struct gateway *gateway = context;
+    if (gateway->stage == LOADING) gateway->stage = LOADED;
+}
+
+static void on_failed(void *context, const char *text) {
+    struct gateway *gateway = context;
+    bool has_served = gateway->stage >= SERVING;
+    log_line(LEVEL_ERROR, "%s: %s", has_served ? "cannot go on" : "cannot start", text);
+    gateway->status = has_served ? EXIT_FAILED : EXIT_START;
+    gateway->stage = OVER;
+}
+
+static void on_grace_over(int fd, short what, void *context) {
+    ((struct gateway *)context)->stage = OVER;
+}
+
+// A second signal does not wait for open calls.
+static void stop(struct gateway *gateway) {
+    gateway->stage = gateway->stage == SERVING ? STOPPING : OVER;
+    sd_notify(0, "STOPPING=1");
+    server_stop(gateway->server);
+    event_add(gateway->grace, &(struct timeval){.tv_sec = GRACE_S});
+}
+
+static void on_signal(int number, short what, void *context) {
+    struct gateway *gateway = context;
+    if (number == SIGHUP)
+        server_reload(gateway->server);
+    else if (number == SIGUSR1)
+        server_log_metrics();
+    else
+        stop(gateway);
+}
+
+// ---------------------------------------------------------------- starting
+
+static struct server_options server_options_of(const struct configuration *configuration) {
+    return (struct server_options){.tls = {configuration->tls.certificate, configuration->tls.key,
+                                           configuration->tls.client_authority,
+                                           configuration->tls.requires_certificate},
+                                   .connections = configuration->limits.connections,
+                                   .streams = configuration->limits.streams,
+                                   .buffer_bytes = configuration->limits.buffer_bytes,
+                                   .handshake_ns = configuration->limits.handshake_ns,
+                                   .keepalive_ns = configuration->limits.keepalive_ns};
+}
+
+// Returns how many connections the limit of open files allows.
+static uint32_t raise_file_limit(uint32_t wanted) {
+    struct rlimit limit;
+    if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return wanted;
+    if (setrlimit(RLIMIT_NOFILE, &(struct rlimit){limit.rlim_max, limit.rlim_max}) == 0)
+        limit.rlim_cur = limit.rlim_max;
+    uint64_t possible = limit.rlim_cur - MIN(limit.rlim_cur / 2, SPARE_FILES);
+    if (possible >= wanted) return wanted;
+    log_line(LEVEL_INFO,
+             "the limit of open files allows only %u connections. For more, raise it to %u",
+             (unsigned)possible, wanted + SPARE_FILES);
+    return (uint32_t)possible;
+}
+
+static bool open_listener(struct gateway *gateway, struct listen_address listener,
+                          char error[SERVER_ERROR_BYTES]) {
+    if (!server_listen(gateway->server, &listener.address, listener.with_tls, error)) return false;
+    g_autofree char *url = g_uri_join(G_URI_FLAGS_NONE, listener.with_tls ? "https" : "http", NULL,
+                                      listener.address.host, listener.address.port, "", NULL, NULL);
+    g_string_append_printf(gateway->urls, "%s%s", gateway->urls->len > 0 ? ", " : "", url);
+    if (!listener.with_tls && !listen_address_is_loopback(&listener))
+        log_line(LEVEL_WARNING, "%s has no TLS, so use it only in a network that you trust", url);
+    return true;
+}
+
+static bool open_server(struct gateway *gateway, char error[SERVER_ERROR_BYTES]) {
+    const struct configuration *configuration = gateway->configuration;
+    gateway->server_options = server_options_of(configuration);
+    gateway->server_options.connections = raise_file_limit(configuration->limits.connections);
+    gateway->server = server_create(gateway->loop, &gateway->server_options, error);
+    if (gateway->server == NULL) return false;
+    for (uint32_t i = 0; i < configuration->listener_count; i++)
+        if (!open_listener(gateway, configuration->listeners[i], error)) return false;
+    return true;
+}
+
+static const char *text_or(const char *text, const char *otherwise) {
+    return text[0] != 0 ? text : otherwise;
+}
+
+static bool open_cluster(struct gateway *gateway, char error[SERVER_ERROR_BYTES]) {
+    const struct configuration *configuration = gateway->configuration;
+    gateway->cluster_options = (struct cluster_options){
+        .endpoints = configuration->cluster.endpoints,
+        .credentials = configuration->security.credentials,
+        .id = configuration->cluster.id,
+        .timeout_ms = (uint32_t)(configuration->cluster.timeout_ns / MS_NS),
+        .prefix = bytes_of_text(configuration->mirror.prefix),
+        .directory = text_or(configuration->mirror.data_dir, NULL),
+        .history_bytes = configuration->mirror.history_bytes,
+        .ready = on_ready,
+        .failed = on_failed,
+        .context = gateway};
+    sd_notifyf(0, "STATUS=loading the keys from %s", configuration->cluster.endpoints);
+    gateway->cluster = cluster_open(gateway->loop, &gateway->cluster_options, error);
+    return gateway->cluster != NULL;
+}
+
+static void open_etcd(struct gateway *gateway) {
+    const struct configuration *configuration = gateway->configuration;
+    gateway->etcd_options =
+        (struct etcd_options){.name = text_or(configuration->etcd.name, g_get_host_name()),
+                              .advertise = text_or(configuration->etcd.advertise, NULL),
+                              .progress_ms = (uint32_t)(configuration->etcd.progress_ns / MS_NS),
+                              .txn_ops = configuration->etcd.txn_operations};
+    gateway->etcd = etcd_create(gateway->loop, gateway->cluster, &gateway->etcd_options);
+}
+
+static bool open_parts(struct gateway *gateway, char error[SERVER_ERROR_BYTES]) {
+    for (size_t i = 0; i < G_N_ELEMENTS(signal_numbers); i++) {
+        gateway->signals[i] = evsignal_new(gateway->loop, signal_numbers[i], on_signal, gateway);
+        event_add(gateway->signals[i], NULL);
+    }
+    gateway->grace = evtimer_new(gateway->loop, on_grace_over, gateway);
+    if (!open_server(gateway, error) || !open_cluster(gateway, error)) return false;
+    open_etcd(gateway);
+    return true;
+}
+
+// `conclave dev` reads this line.
+static void begin_serving(struct gateway *gateway) {
+    gateway->stage = SERVING;
+    server_start(gateway->server, etcd_service(gateway->etcd));
+    log_line(LEVEL_INFO, "ready for etcd's clients at %s", gateway->urls->str);
+    sd_notifyf(0, "READY=1\nSTATUS=serving %s", gateway->urls->str);
+}
+
+// ---------------------------------------------------------------- running
+
+// True: work is left.
+static bool flush(struct gateway *gateway) {
+    for (unsigned round = 0; round < ROUNDS_MAX; round++) {
+        cluster_flush(gateway->cluster);
+        if (!server_flush(gateway->server)) return false;
+    }
+    return true;
+}
+
+static void run_loop(struct gateway *gateway) {
+    for (;;) {
+        bool is_busy = flush(gateway);
+        if (gateway->stage == LOADED) begin_serving(gateway);
+        if (gateway->stage == STOPPING && server_has_stopped(gateway->server)) return;
+        if (gateway->stage == OVER) return;
+        if (event_base_loop(gateway->loop, EVLOOP_ONCE | (is_busy ? EVLOOP_NONBLOCK : 0)) < 0)
+            on_failed(gateway, "the event loop has failed. Start the gateway again");
+    }
+}
+
+static void close_parts(struct gateway *gateway) {
+    if (gateway->cluster != NULL) {
+        server_close(gateway->server);
+        cluster_close(gateway->cluster);
+        while (server_flush(gateway->server)) continue;
+        etcd_free(gateway->etcd);
+        cluster_free(gateway->cluster);
+    }
+    if (gateway->server != NULL) server_free(gateway->server);
+    for (size_t i = 0; i < G_N_ELEMENTS(signal_numbers); i++) event_free(gateway->signals[i]);
+    event_free(gateway->grace);
+}
+
+enum exit_status gateway_run(const struct configuration *configuration) {
+    char error[SERVER_ERROR_BYTES];
+    signal(SIGXFSZ, SIG_IGN); // the write fails instead
+    // No core dumps with keys or passwords, and no debugger without privileges.
+    if (configuration->security.credentials[0] != 0) prctl(PR_SET_DUMPABLE, 0);
+    struct gateway gateway = {.configuration = configuration, .loop = event_base_new()};
+    if (gateway.loop == NULL) {
+        on_failed(&gateway, "no event loop. Check the limit of open files");
+        return gateway.status;
+    }
+    gateway.urls = g_string_new("");
+    if (open_parts(&gateway, error))
+        run_loop(&gateway);
+    else
+        on_failed(&gateway, error);
+    close_parts(&gateway);
+    g_string_free(gateway.urls, true);
+    event_base_free(gateway.loop);
+    if (gateway.status == EXIT_OK) log_line(LEVEL_INFO, "stopped");
+    return gateway.status;
+}
+
+bool gateway_check_files(const struct configuration *configuration) {
+    char error[SERVER_ERROR_BYTES];
+    const struct server_options options = server_options_of(configuration);
+    struct server *server = server_create(NULL, &options, error);
+    if (server == NULL) {
+        fprintf(stderr, "conclave-gateway: [tls]: %s\n", error);
+        return false;
+    }
+    server_free(server);
+    return true;
+}

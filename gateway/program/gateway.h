@@ -1,0 +1,15 @@
+// Puts the parts of a gateway together, and runs its event loop.
+#ifndef CONCLAVE_GATEWAY_GATEWAY_H
+#define CONCLAVE_GATEWAY_GATEWAY_H
+
+#include "program/configuration.h"
+
+// They are also in --help and docs/operating/gateway.md.
+enum exit_status { EXIT_OK = 0, EXIT_START = 1, EXIT_USAGE = 2, EXIT_FAILED = 3 };
+
+// Runs until a signal stops it, or until it fails.
+enum exit_status gateway_run(const struct configuration *configuration);
+// Reads the files of [tls]. False: it has printed the reason.
+bool gateway_check_files(const struct configuration *configuration);
+
+#endif

@@ -1,0 +1,111 @@
+// The command line of conclave-gateway.
+#include <getopt.h>
+#include <glib.h>
+
+#include "log.h"
+#include "program/gateway.h"
+#include "standard_files.h"
+
+static const char help[] =
+    "conclave-gateway: serves etcd's clients from a Conclave cluster\n"
+    "\n"
+    "  conclave-gateway --config FILE          run the gateway\n"
+    "  conclave-gateway --config FILE --check  check FILE, print all settings, and exit\n"
+    "  conclave-gateway --version | --help\n"
+    "\n"
+    "These options replace the values of the file. For a try, you need no file:\n"
+    "\n"
+    "  --endpoints HOST:PORT,...  the nodes (default 127.0.0.1:7100; without a file,\n"
+    "                             CONCLAVE_ENDPOINTS comes first)\n"
+    "  --listen HOST:PORT,...     for etcd's clients (default 127.0.0.1:2379)\n"
+    "  --prefix PREFIX            serve only the keys that begin with this\n"
+    "  --credentials FILE         of the gateway, for a secure cluster\n"
+    "  --data-dir DIR             keep the history of keys across restarts\n"
+    "\n"
+    "A configuration for clients on other machines:\n"
+    "\n"
+    "  [cluster]\n"
+    "  endpoints = 10.0.0.1:7100, 10.0.0.2:7100, 10.0.0.3:7100\n"
+    "\n"
+    "  [mirror]\n"
+    "  data_dir = /var/lib/conclave-gateway\n"
+    "\n"
+    "  [etcd]\n"
+    "  listen = 0.0.0.0:2379\n"
+    "\n"
+    "  [tls]\n"
+    "  certificate = server.crt\n"
+    "  key = server.key\n"
+    "  client_authority = clients.crt\n"
+    "\n"
+    "All settings: docs/operating/gateway.md. To try it with a cluster: conclave dev\n"
+    "\n"
+    "Signals   TERM, INT  stop cleanly          USR1  write all counters to the log\n"
+    "          HUP        read the files of [tls] again\n"
+    "Exit      0 stopped by a signal            1 cannot start\n"
+    "          2 usage or configuration error   3 gateway failed\n";
+
+enum { ENDPOINTS, LISTEN, PREFIX, CREDENTIALS, DATA_DIR, FLAGS };
+
+static const struct option options[] = {{"endpoints", required_argument, NULL, ENDPOINTS},
+                                        {"listen", required_argument, NULL, LISTEN},
+                                        {"prefix", required_argument, NULL, PREFIX},
+                                        {"credentials", required_argument, NULL, CREDENTIALS},
+                                        {"data-dir", required_argument, NULL, DATA_DIR},
+                                        {"config", required_argument, NULL, 'c'},
+                                        {"check", no_argument, NULL, 'k'},
+                                        {"version", no_argument, NULL, 'v'},
+                                        {"help", no_argument, NULL, 'h'},
+                                        {0}};
+
+static enum exit_status run(const struct configuration_source *source, bool only_check) {
+    static struct configuration configuration;
+    static struct config_errors errors;
+    if (!configuration_read(&configuration, source, &errors)) {
+        config_print_errors(&errors, stderr);
+        return EXIT_USAGE;
+    }
+    if (only_check) {
+        if (!gateway_check_files(&configuration)) return EXIT_USAGE;
+        configuration_print(&configuration, stdout);
+        return EXIT_OK;
+    }
+    log_begin();
+    log_line(LEVEL_INFO, "conclave-gateway %s", CONCLAVE_VERSION_TEXT);
+    return gateway_run(&configuration);
+}
+
+int main(int argc, char **argv) {
+    struct flag flags[FLAGS] = {[ENDPOINTS] = {"cluster", "endpoints"},
+                                [LISTEN] = {"etcd", "listen"},
+                                [PREFIX] = {"mirror", "prefix"},
+                                [CREDENTIALS] = {"security", "credentials"},
+                                [DATA_DIR] = {"mirror", "data_dir"}};
+    struct configuration_source source = {.flags = flags, .flag_count = FLAGS};
+    bool only_check = false;
+    standard_files_reserve();
+    for (int option; (option = getopt_long(argc, argv, "c:h", options, NULL)) != -1;) {
+        if (option < FLAGS) {
+            flags[option].value = optarg;
+        } else if (option == 'c') {
+            source.path = optarg;
+        } else if (option == 'k') {
+            only_check = true;
+        } else if (option == 'v' || option == 'h') {
+            fputs(option == 'h' ? help : "conclave-gateway " CONCLAVE_VERSION_TEXT "\n", stdout);
+            return EXIT_OK;
+        } else { // getopt has printed the reason
+            fputs("conclave-gateway: invalid command line; see conclave-gateway --help\n", stderr);
+            return EXIT_USAGE;
+        }
+    }
+    if (optind < argc) {
+        fprintf(stderr, "conclave-gateway: unexpected argument '%s'; use --config FILE\n",
+                argv[optind]);
+        return EXIT_USAGE;
+    }
+    const char *endpoints = getenv("CONCLAVE_ENDPOINTS");
+    if (source.path == NULL && flags[ENDPOINTS].value == NULL && g_strcmp0(endpoints, "") > 0)
+        flags[ENDPOINTS].value = endpoints;
+    return run(&source, only_check);
+}
