@@ -8,6 +8,7 @@ conclave_engine = static_library('conclave_engine',
   'engine/admit.c', 'engine/retry.c', 'engine/timers.c', 'engine/train.c', 'engine/members.c', 'engine/paths.c',
   'engine/feed.c', 'engine/mirror.c',
   'engine/revoked.c', 'engine/retired.c',
+  'engine/transfer.c', 'engine/commit.c', 'engine/steps.c', 'engine/fetch.c',
   include_directories: [inc_public, inc_wire])
 # For the simulator and the tests: the engine without the library.
 engine_dep = declare_dependency(link_with: conclave_engine, dependencies: wire_dep,

@@ -87,6 +87,7 @@ static inline uint32_t admit_changes(struct engine *engine, const struct list *q
 void admit_requests(struct engine *engine) {
     struct engine_waiting *waiting = &engine->waiting;
     if (engine->due_orphans.first) orphan_start_steps(engine);
+    if (engine->transfers.ready.first) transfer_start_requests(engine);
     if (engine->sessions->id == 0) {
         session_open_first(engine, waiting->renewals.first || waiting->urgent.first ||
                                        waiting->changes.first);

@@ -31,15 +31,19 @@ static uint32_t orphans_max(const struct engine_options *options) {
     return options->operations + ORPHANS_SPARE;
 }
 
+static uint32_t blocks_max(const struct engine_options *options) {
+    return orphans_max(options) + transfer_slots(options);
+}
+
 // Places all tables in the memory behind the engine. Returns the blocks for values.
 static uint8_t *place_tables(struct engine *engine, struct layout *layout) {
     const struct engine_options *options = &engine->options;
     uint32_t sessions = 1 + options->more_sessions;
-    uint32_t orphans = orphans_max(options);
-    // One for each operation of the caller or orphan, lease, watch, session and check of a grant.
+    uint32_t orphans = orphans_max(options), slots = transfer_slots(options);
+    // One for each operation of the caller or orphan, slot, lease, watch, session and check of a grant.
     // Two more ask for the leader, one for the members, and one for the cluster's id.
     engine->request_count =
-        orphans + options->leases + options->watches + sessions + GRANT_CHECKS_MAX + 4;
+        orphans + slots + options->leases + options->watches + sessions + GRANT_CHECKS_MAX + 4;
     (void)take_array(layout, 1, sizeof *engine);
     engine->sessions = take_array(layout, sessions, sizeof *engine->sessions);
     engine->requests = take_array(layout, engine->request_count, sizeof *engine->requests);
@@ -47,6 +51,7 @@ static uint8_t *place_tables(struct engine *engine, struct layout *layout) {
     engine->open_requests.size -= WIRE_SESSION_WINDOW; // see request_bucket()
     engine->releases = take_hash_table(layout, options->operations);
     engine->request_timers = take_timers(layout, engine->request_count);
+    engine->transfers.slots = take_array(layout, slots, sizeof *engine->transfers.slots);
     engine->claims = take_array(layout, options->operations, sizeof *engine->claims);
     engine->claims_by_name = take_hash_table(layout, options->operations);
     engine->claims_by_lease = take_hash_table(layout, options->operations);
@@ -62,7 +67,7 @@ static uint8_t *place_tables(struct engine *engine, struct layout *layout) {
     engine->lost = take_array(layout, options->leases, LOST_PER_LEASE * sizeof *engine->lost);
     engine->watches = take_array(layout, options->watches, sizeof *engine->watches);
     engine->watch_timers = take_timers(layout, options->watches);
-    return take_array(layout, orphans, WIRE_VALUE_MAX);
+    return take_array(layout, blocks_max(options), WIRE_VALUE_MAX);
 }
 
 static void list_free_slots(struct engine *engine, uint8_t *blocks) {
@@ -71,10 +76,12 @@ static void list_free_slots(struct engine *engine, uint8_t *blocks) {
         list_append(&engine->free_requests, &engine->requests[i].queue);
     for (uint32_t i = options->operations; i-- > 0;)
         list_append(&engine->free_claims, &engine->claims[i].by_name);
-    for (uint32_t i = orphans_max(options); i-- > 0;) {
+    for (uint32_t i = orphans_max(options); i-- > 0;)
         list_append(&engine->free_orphans, &engine->orphan_slots[i].link);
+    for (uint32_t i = blocks_max(options); i-- > 0;)
         engine_free_block(engine, blocks + (size_t)i * WIRE_VALUE_MAX);
-    }
+    for (uint32_t i = transfer_slots(options); i-- > 0;)
+        list_append(&engine->transfers.free_slots, &engine->transfers.slots[i].link);
     for (uint32_t i = options->locks; i-- > 0;)
         list_append(&engine->free_grants, &engine->grants[i].by_name);
     for (uint32_t i = options->leases; i-- > 0;)
@@ -130,6 +137,7 @@ void engine_close(struct engine *engine) {
     orphan_drop_all(engine);
     claim_close_all(engine);
     watch_end_all(engine, ENGINE_CLOSED);
+    transfer_close_all(engine);
     request_close_all(engine);
 }
 
@@ -149,7 +157,7 @@ uint64_t engine_backoff(struct engine *engine, uint64_t first_ns, uint64_t max_n
 
 void *engine_take_block(struct engine *engine) {
     void *block = engine->block;
-    assert(block); // there is one for each operation of the caller or orphan
+    assert(block); // there is one for each operation of the caller, orphan and slot
     memcpy(&engine->block, block, sizeof engine->block);
     return block;
 }
@@ -179,6 +187,7 @@ void engine_tick(struct engine *engine, uint64_t now_ns) {
     fire_timers(engine, &engine->claim_timers, claim_tick);
     if (engine->held_polls.first) claim_poll_held(engine);
     fire_timers(engine, &engine->watch_timers, watch_tick);
+    if (engine->transfers.all.first) transfer_tick(engine);
     seek_tick(engine);
     if (engine->open_watches | engine->lease_timers.count) members_tick(engine);
     while (request_young_ns(engine) <= engine->now_ns) request_start_timer(engine);
@@ -301,6 +310,8 @@ const char *engine_problem(const struct engine *engine) {
         [TROUBLE_CLUSTER] = "An endpoint belongs to another cluster: check the list of endpoints "
                             "and the cluster id.",
         [TROUBLE_NO_BACKUP] = LACKS("backup", ", which is part of 'admin'"),
+        [TROUBLE_TOO_OLD] = "The cluster is too old for this request: upgrade all nodes to release "
+                            "0.3.0 or later. 'conclave status' must show feature level 10.",
         [TROUBLE_GROUP] = "The cluster has fewer groups than requested: use a lower number.",
     };
     if (engine->trouble == TROUBLE_DENIED) return denial(engine->detail);
@@ -389,6 +400,9 @@ const char *engine_counter_name(uint32_t counter) {
         [ENGINE_COUNT_TRAINS_REFUSED] = "trains_refused",
         [ENGINE_COUNT_FEED_GAPS] = "feed_gaps",
         [ENGINE_COUNT_FEEDS_REFUSED] = "feeds_refused",
+        [ENGINE_COUNT_COMMITS_REPEATED] = "commits_repeated",
+        [ENGINE_COUNT_UPLOADS_REPEATED] = "uploads_repeated",
+        [ENGINE_COUNT_UPLOADS_DROPPED] = "uploads_dropped",
     };
     static_assert(sizeof names / sizeof *names == ENGINE_COUNTERS, "every counter has a name");
     return counter < ENGINE_COUNTERS ? names[counter] : NULL;

@@ -166,7 +166,8 @@ uint16_t engine_start(struct engine *engine, uint64_t now_ns, const struct engin
 
 // The steps and their bytes must stay valid until `done`. The engine uploads what does not fit into one
 // request. The result is that of WIRE_OP_COMMIT, with WIRE_UNKNOWN only if the commit itself was sent.
-// Also returns WIRE_TOO_LARGE, for a value. Commits with uploads queue, and others may overtake them.
+// It is WIRE_BUSY if the uploads got lost several times. Also returns WIRE_TOO_LARGE, for a value.
+// Commits with uploads queue, and others may overtake them.
 uint16_t engine_commit(struct engine *engine, uint64_t now_ns, const struct conclave_step *steps,
                        uint32_t count, engine_done_fn done, void *context);
 // Reads a large value into `buffer`, which has large.length bytes and must stay valid until `done`. The
@@ -174,6 +175,9 @@ uint16_t engine_commit(struct engine *engine, uint64_t now_ns, const struct conc
 uint16_t engine_fetch(struct engine *engine, uint64_t now_ns, const char *name,
                       uint32_t name_length, struct wire_large large, void *buffer,
                       engine_done_fn done, void *context);
+// Ends the fetch, or the commit with uploads, that has this context, if there is one. It calls `done` at once,
+// with WIRE_CANCELLED, or with WIRE_UNKNOWN if the commit itself was sent.
+void engine_give_up_transfer(struct engine *engine, const void *context);
 
 // ---------------------------------------------------------------- locks and elections
 
@@ -425,6 +429,9 @@ enum engine_counter {
     ENGINE_COUNT_TRAINS_REFUSED,      // always 0 here: the transport counts them
     ENGINE_COUNT_FEED_GAPS,           // frames of a watch that were lost, or came out of order
     ENGINE_COUNT_FEEDS_REFUSED,       // by a node that is too old for them
+    ENGINE_COUNT_COMMITS_REPEATED,    // because they had overtaken a part
+    ENGINE_COUNT_UPLOADS_REPEATED,    // commits that began again, because a part was missing
+    ENGINE_COUNT_UPLOADS_DROPPED,     // after a refusal
     ENGINE_COUNTERS
 };
 void engine_note(struct engine *engine, enum engine_counter counter);

@@ -12,6 +12,11 @@
 //              receive.c      datagrams from the network
 //              session.c      sessions, and what happens after fork() and in cloned machines
 //
+//   transfers  transfer.c     operations that consist of many requests
+//              commit.c       commits and their uploads
+//              steps.c        the steps of a commit
+//              fetch.c        reading a large value
+//
 //   nodes      route.c        the node that gets the requests
 //              seek.c         what to do when it is silent
 //              round_trip.c   how long replies take
@@ -234,6 +239,16 @@ static inline bool reply_refuses_client(uint16_t status, uint16_t detail) {
 // ---- revoked.c
 // For a denial of revoked credentials. False: the caller reports it.
 bool revoked_postpone(struct engine *engine, struct engine_request *request);
+
+// ---- transfer.c
+static inline uint32_t transfer_slots(const struct engine_options *options) {
+    return min_u32(max_u32(options->operations / 2, TRANSFER_SLOTS_MIN), TRANSFER_SLOTS_MAX);
+}
+void transfer_start_requests(struct engine *engine);
+void transfer_tick(struct engine *engine);
+void transfer_close_all(struct engine *engine);
+// The parent process completes them. The next tick reports WIRE_UNKNOWN.
+void transfer_abandon_changes(struct engine *engine);
 
 // ---- round_trip.c
 void round_trip_measure(struct engine *engine, const struct engine_request *answered);

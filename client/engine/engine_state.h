@@ -195,6 +195,24 @@ struct engine_more_sessions { // session.c: all but the first one
     uint64_t open_ns; // none is opened before this time
 };
 
+// ---------------------------------------------------------------- transfers
+
+#define TRANSFER_SLOTS_MIN 8u
+#define TRANSFER_SLOTS_MAX 512u
+
+struct engine_slot {  // for one request of a transfer
+    struct link link; // in its transfer, or in engine_transfers.free_slots
+    struct engine_request *request;
+    uint32_t label;
+};
+
+struct engine_transfers { // transfer.c
+    struct list all;      // by deadline
+    struct list ready;    // may have a request to start; by age
+    struct list free_slots;
+    struct engine_slot *slots;
+};
+
 // ---------------------------------------------------------------- locks and elections
 
 struct engine_name {
@@ -392,6 +410,7 @@ enum engine_trouble {
     TROUBLE_GROUP,
     TROUBLE_FULL,
     TROUBLE_DENIED,
+    TROUBLE_TOO_OLD,   // for commits
     TROUBLE_NO_BACKUP, // that denial names `admin`, which older clients know
 };
 
@@ -453,6 +472,8 @@ struct engine {
     struct timers request_timers;
     // The first free block of WIRE_VALUE_MAX bytes. It begins with the address of the next one.
     void *block;
+
+    struct engine_transfers transfers;
 
     struct engine_claim *claims;
     struct list free_claims;

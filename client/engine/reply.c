@@ -68,6 +68,14 @@ static bool note_refusal(struct engine *engine, const struct wire_reply *reply) 
     return true;
 }
 
+// The engine sends only valid requests. So if a node refuses one before the log, it lacks the feature.
+static bool is_too_new(const struct engine_request *request, const struct wire_reply *reply) {
+    const struct wire_request *wire = &request->wire;
+    if (reply->status != WIRE_BAD_REQUEST || reply->index != 0) return false;
+    return wire_request_level(wire) >= FEATURE_COMMITS ||
+           (wire->op == WIRE_OP_LEASE_GRANT && wire->ttl_ms > WIRE_TTL_MS_MAX);
+}
+
 // A refusal of the client itself does not come from its session, so an earlier copy may have been executed.
 static bool may_have_happened(const struct engine_request *request,
                               const struct wire_reply *reply) {
@@ -150,6 +158,7 @@ void request_reply(struct engine *engine, uint32_t from, const struct wire_reply
                may_have_happened(request, reply)) {
         request_fail(engine, request, WIRE_UNKNOWN);
     } else {
+        if (is_too_new(request, reply)) engine->trouble = TROUBLE_TOO_OLD;
         finish_with_reply(engine, request, reply);
     }
 }

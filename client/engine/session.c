@@ -268,6 +268,7 @@ void engine_forked(struct engine *engine, uint64_t now_ns, uint64_t seed) {
     abandon_all_sessions(engine);
     lease_expire_all(engine);
     claim_abandon_all(engine);
+    transfer_abandon_changes(engine);
     watch_ask_again(engine);
     for (uint32_t i = 0; i < engine->request_count; i++) {
         struct engine_request *request = &engine->requests[i];

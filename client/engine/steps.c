@@ -1,0 +1,87 @@
+// See steps.h.
+#include "steps.h"
+
+#include <assert.h>
+#include <string.h>
+
+#define SAME(ours, theirs) static_assert((int)CONCLAVE_##ours == (int)WIRE_##theirs, #ours)
+SAME(IF_MODIFIED, GUARD_MODIFIED);
+SAME(IF_VERSION, GUARD_VERSION);
+SAME(IF_RANGE, GUARD_RANGE);
+SAME(IF_LOCK, GUARD_LOCK);
+SAME(IF_LEADER, GUARD_LEADER);
+SAME(DO_PUT, ACTION_PUT);
+SAME(DO_DELETE, ACTION_DELETE);
+SAME(DO_DELETE_RANGE, ACTION_DELETE_RANGE);
+SAME(STEP_INTERNAL, STEP_INTERNAL);
+SAME(STEP_KEEP_VALUE, STEP_KEEP_VALUE);
+SAME(STEP_KEEP_LEASE, STEP_KEEP_LEASE);
+SAME(LARGE_MAX, LARGE_MAX);
+SAME(STEPS_MAX, STEPS_MAX);
+SAME(RANGE_KEYS_MAX, RANGE_KEYS_MAX);
+SAME(TAG_MAX, FORM_TAG);
+
+static uint16_t check_step(const struct conclave_step *step) {
+    static const uint8_t zeros[sizeof step->reserved];
+    if (step->name_length > WIRE_NAME_MAX || step->tag > CONCLAVE_TAG_MAX ||
+        (step->name_length && !step->name) || (step->value_length && !step->value) ||
+        memcmp(step->reserved, zeros, sizeof zeros) != 0)
+        return WIRE_BAD_REQUEST;
+    if (step->kind != CONCLAVE_DO_PUT)
+        return step->value_length > WIRE_NAME_MAX ? WIRE_BAD_REQUEST : WIRE_OK;
+    size_t longest = step->flags & CONCLAVE_STEP_INTERNAL ? WIRE_VALUE_MAX : WIRE_LARGE_MAX;
+    return step->value_length > longest ? WIRE_TOO_LARGE : WIRE_OK;
+}
+
+uint16_t steps_check(const struct steps *steps) {
+    if (steps->count == 0 || steps->count > WIRE_STEPS_MAX) return WIRE_BAD_REQUEST;
+    bool acts = false;
+    for (uint32_t i = 0; i < steps->count; i++) {
+        uint16_t status = check_step(&steps->list[i]);
+        if (status != WIRE_OK) return status;
+        bool is_action = steps->list[i].kind >= CONCLAVE_DO_PUT;
+        if (acts && !is_action) return WIRE_BAD_REQUEST;
+        acts = is_action;
+    }
+    return WIRE_OK;
+}
+
+bool step_needs_upload(const struct conclave_step *step) {
+    return sizeof(struct wire_step) + step->name_length + step->value_length > WIRE_VALUE_MAX;
+}
+
+// Returns its bytes. 0: there is no room.
+static uint32_t write_step(const struct conclave_step *step, uint64_t upload, uint8_t *to,
+                           uint32_t room) {
+    const struct wire_large large = {.upload = upload, .length = (uint32_t)step->value_length};
+    bool uploaded = step_needs_upload(step);
+    const struct wire_step head = {
+        .kind = step->kind,
+        .flags = step->flags,
+        .name_length = (uint8_t)step->name_length,
+        .form = (uint8_t)(step->tag | (uploaded ? WIRE_FORM_LARGE : 0)),
+        .value_length = (uint16_t)(uploaded ? sizeof large : step->value_length),
+        .number = step->revision,
+        .amount = step->count,
+    };
+    uint32_t bytes = PADDED((uint32_t)sizeof head + head.name_length + head.value_length);
+    if (bytes > room) return 0;
+    memset(to + bytes - sizeof(uint64_t), 0, sizeof(uint64_t));
+    memcpy(to, &head, sizeof head);
+    if (head.name_length) memcpy(to + sizeof head, step->name, head.name_length);
+    if (head.value_length)
+        memcpy(to + sizeof head + head.name_length, uploaded ? &large : step->value,
+               head.value_length);
+    return bytes;
+}
+
+uint16_t steps_pack(const struct steps *steps, uint32_t *next, void *pack) {
+    uint32_t used = 0;
+    for (; *next < steps->count; ++*next) {
+        uint32_t bytes = write_step(&steps->list[*next], steps->first_upload + *next,
+                                    (uint8_t *)pack + used, WIRE_VALUE_MAX - used);
+        if (bytes == 0) break;
+        used += bytes;
+    }
+    return (uint16_t)used;
+}
