@@ -91,8 +91,9 @@ void fake_open(struct fake_cluster *fake, uint64_t first_number) {
                                           .leases = FAKE_LEASES,
                                           .locks = 64,
                                           .claims = FAKE_CLAIMS,
-                                          .keys = 64,
-                                          .pieces = 1024};
+                                          .keys = max_u32(fake->limits.keys, 64),
+                                          .pieces =
+                                              fake->limits.pieces ? fake->limits.pieces : 1024};
     const struct wire_level level = {.birth = 1, .first_number = first_number};
     struct machine_reply reply;
     fake_close(fake);
@@ -129,6 +130,12 @@ void fake_tick(struct fake_cluster *fake, uint64_t now_ns) {
         struct wire_request expire = {.op = WIRE_OP_EXPIRE_WAITS,
                                       .value_length = (uint16_t)(due * sizeof *waits)};
         (void)apply_command(fake, expire, NULL, waits);
+    }
+    uint8_t keys[WIRE_VALUE_MAX];
+    for (uint32_t length, count;
+         (length = machine_due_keys(fake->machine, now_ns, keys, &count)) > 0;) {
+        struct wire_request expire = {.op = WIRE_OP_EXPIRE_KEYS, .value_length = (uint16_t)length};
+        (void)apply_command(fake, expire, NULL, keys);
     }
     fake_answer_watchers(fake);
 }

@@ -41,6 +41,7 @@ struct fake_cluster {
     uint64_t endpoints[FAKE_NODES];
     uint32_t leader; // FAKE_NOBODY: none
     struct machine *machine;
+    struct machine_limits limits; // for the next fake_open(): of keys and pieces. 0: a few
     struct journal journal;
     struct watch_past past;
     struct fake_waiter waiters[FAKE_CLAIMS];

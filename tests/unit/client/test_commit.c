@@ -1,0 +1,344 @@
+// Commits with uploads, and fetches of large values, on a network that loses and reorders their parts.
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "harness.h"
+#include "operations.h"
+#include "suite.h"
+
+#define BYTES (40u * WIRE_VALUE_MAX + 7)
+
+static uint8_t value[WIRE_LARGE_MAX], buffer[WIRE_LARGE_MAX];
+
+static struct harness *open_roomy(uint64_t seed, uint32_t pieces) {
+    struct harness *h = harness_open(seed);
+    h->fake.limits = (struct machine_limits){.keys = 2048, .pieces = pieces};
+    fake_open(&h->fake, 100);
+    for (uint32_t i = 0; i < sizeof value; i++) value[i] = (uint8_t)(i * 31 + i / 1021 + seed);
+    return h;
+}
+
+static struct conclave_step put(const char *name, size_t length) {
+    return (struct conclave_step){.kind = CONCLAVE_DO_PUT,
+                                  .name = name,
+                                  .name_length = strlen(name),
+                                  .value = value,
+                                  .value_length = length};
+}
+
+static void start(struct harness *h, const struct conclave_step *steps, uint32_t count,
+                  struct outcome *outcome) {
+    *outcome = (struct outcome){.harness = h};
+    assert_int_equal(engine_commit(h->engine, h->now_ns, steps, count, outcome_done, outcome),
+                     WIRE_OK);
+}
+
+static uint16_t finish(struct harness *h, struct outcome *outcome) {
+    assert_true(harness_until(h, &outcome->told, 10 * SECOND));
+    return outcome->result.status;
+}
+
+static struct engine_result commit(struct harness *h, const struct conclave_step *steps,
+                                   uint32_t count) {
+    struct outcome outcome;
+    start(h, steps, count, &outcome);
+    (void)finish(h, &outcome);
+    assert_int_equal(outcome.result.op, WIRE_OP_COMMIT);
+    return outcome.result;
+}
+
+struct found {
+    struct wire_key key;
+    struct wire_large large;
+};
+
+// From the state machine, without the engine. Version 0: there is no such key.
+static struct found find(struct harness *h, const char *name) {
+    struct {
+        struct wire_request request;
+        char name[WIRE_NAME_MAX];
+    } scan = {{.op = WIRE_OP_SCAN, .count = 1, .name_length = (uint8_t)strlen(name)}};
+    memcpy(scan.name, name, strlen(name));
+    _Alignas(8) uint8_t answer[WIRE_ANSWER_MAX];
+    struct machine_reply reply;
+    struct found found = {0};
+    if (machine_query(h->fake.machine, h->now_ns, &scan.request, &reply, answer) == 0) return found;
+    memcpy(&found.key, answer, sizeof found.key);
+    memcpy(&found.large, answer + sizeof found.key + found.key.name_length, sizeof found.large);
+    return found;
+}
+
+static uint16_t fetch(struct harness *h, const char *name, struct wire_large large) {
+    struct outcome outcome = {0};
+    memset(buffer, 0, large.length);
+    assert_int_equal(engine_fetch(h->engine, h->now_ns, name, (uint32_t)strlen(name), large, buffer,
+                                  outcome_done, &outcome),
+                     WIRE_OK);
+    return finish(h, &outcome);
+}
+
+static void expect_written_once(struct harness *h, const char *name, uint32_t length) {
+    struct found found = find(h, name);
+    assert_int_equal(found.key.version, 1);
+    assert_int_equal(found.large.length, length);
+    assert_int_equal(fetch(h, name, found.large), WIRE_OK);
+    assert_memory_equal(buffer, value, length);
+}
+
+static uint64_t counted(const struct harness *h, enum engine_counter counter) {
+    return engine_counter(h->engine, counter);
+}
+
+// ---------------------------------------------------------------- sizes
+
+static void only_what_does_not_fit_is_uploaded(void **state) {
+    struct harness *h = open_roomy(1, 65536);
+    const uint32_t fits = WIRE_VALUE_MAX - sizeof(struct wire_step) - 1;
+    const struct {
+        uint32_t length, parts;
+    } cases[] = {{0, 0}, {fits, 0}, {fits + 1, 1}, {WIRE_VALUE_MAX, 1}, {WIRE_VALUE_MAX + 1, 2}};
+    for (uint32_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct conclave_step step = put("k", cases[i].length);
+        uint64_t before = h->fake.by_op[WIRE_OP_UPLOAD];
+        assert_int_equal(commit(h, &step, 1).total, 1);
+        assert_int_equal(h->fake.by_op[WIRE_OP_UPLOAD] - before, cases[i].parts);
+        assert_int_equal(find(h, "k").key.form, cases[i].parts > 1 ? WIRE_FORM_LARGE : 0);
+    }
+    assert_int_equal(h->fake.by_op[WIRE_OP_COMMIT], sizeof cases / sizeof *cases);
+    struct conclave_step longest = put("longest", WIRE_LARGE_MAX);
+    assert_int_equal(commit(h, &longest, 1).status, WIRE_OK);
+    expect_written_once(h, "longest", WIRE_LARGE_MAX);
+    harness_close(h);
+}
+
+static void a_long_commit_has_one_revision_and_names_the_refused_step(void **state) {
+    static char names[WIRE_STEPS_MAX][8];
+    static struct conclave_step steps[WIRE_STEPS_MAX];
+    struct harness *h = open_roomy(2, 65536);
+    for (uint32_t i = 0; i < WIRE_STEPS_MAX; i++) {
+        (void)snprintf(names[i], sizeof names[i], "k%04u", i);
+        steps[i] = put(names[i], i < 500 ? 0 : i % 100 ? 20 : 3000);
+        if (i < 500) steps[i].kind = CONCLAVE_IF_VERSION;
+    }
+    steps[321].version = 9;
+    struct engine_result result = commit(h, steps, WIRE_STEPS_MAX);
+    assert_int_equal(result.status, WIRE_CONFLICT);
+    assert_int_equal(result.blocking, 321);
+    assert_int_equal(counted(h, ENGINE_COUNT_UPLOADS_DROPPED), 6);
+    steps[321].version = 0;
+    result = commit(h, steps, WIRE_STEPS_MAX);
+    assert_int_equal(result.total, WIRE_STEPS_MAX - 500);
+    assert_int_equal(find(h, "k0500").key.modified, result.revision);
+    assert_int_equal(find(h, "k1023").key.modified, result.revision);
+    expect_written_once(h, "k0700", 3000);
+    harness_close(h);
+}
+
+static void bad_steps_are_not_started(void **state) {
+    struct harness *h = harness_open(3);
+    const struct conclave_step guard = {.kind = CONCLAVE_IF_VERSION, .name = "k", .name_length = 1};
+    struct conclave_step bad[][2] = {{put("k", 990), guard}, {guard, put("", 1)},
+                                     {guard, put("k", 1)},   {guard, put("k", 1)},
+                                     {guard, put("k", 1)},   {guard, guard}};
+    bad[2][1].tag = CONCLAVE_TAG_MAX + 1;
+    bad[3][1].name_length = WIRE_NAME_MAX + 2;
+    bad[4][1].value = NULL;
+    bad[5][1].kind = 0;
+    for (uint32_t i = 0; i < sizeof bad / sizeof *bad; i++)
+        assert_int_equal(engine_commit(h->engine, h->now_ns, bad[i], 2, NULL, NULL),
+                         WIRE_BAD_REQUEST);
+    struct conclave_step huge = put("k", WIRE_LARGE_MAX + 1);
+    assert_int_equal(engine_commit(h->engine, h->now_ns, &huge, 1, NULL, NULL), WIRE_TOO_LARGE);
+    assert_int_equal(engine_commit(h->engine, h->now_ns, &guard, 0, NULL, NULL), WIRE_BAD_REQUEST);
+    harness_close(h);
+}
+
+// ---------------------------------------------------------------- faults
+
+static void a_bad_network_and_new_leaders_change_no_value(void **state) {
+    uint64_t repeated = 0;
+    for (uint64_t seed = 10; seed < 30; seed++) {
+        struct harness *h = open_roomy(seed, 4096);
+        h->loss = h->duplication = 10;
+        h->reorder = 30;
+        const struct conclave_step steps[] = {put("a", BYTES), put("b", 900), put("c", 2000)};
+        struct outcome outcome;
+        start(h, steps, 3, &outcome);
+        harness_run(h, seed * MS);
+        h->fake.leader = (uint32_t)(seed % FAKE_NODES);
+        assert_int_equal(finish(h, &outcome), WIRE_OK);
+        expect_written_once(h, "a", BYTES);
+        expect_written_once(h, "c", 2000);
+        assert_int_equal(counted(h, ENGINE_COUNT_UPLOADS_REPEATED), 0);
+        repeated += counted(h, ENGINE_COUNT_COMMITS_REPEATED);
+        harness_close(h);
+    }
+    assert_true(repeated > 0);
+}
+
+static uint32_t to_swallow;
+static bool swallow_first_parts(struct fake_cluster *fake, uint32_t node,
+                                const struct wire_request *request, struct wire_reply *reply) {
+    bool swallows = request->op == WIRE_OP_UPLOAD && request->mode == WIRE_UPLOAD_VALUE &&
+                    request->count == 0 && node == fake->leader && to_swallow > 0;
+    to_swallow -= swallows;
+    return swallows;
+}
+
+static void an_upload_that_is_gone_is_sent_again_a_few_times(void **state) {
+    struct harness *h = open_roomy(4, 4096);
+    struct conclave_step step = put("k", 3000);
+    h->fake.before = swallow_first_parts;
+    to_swallow = UINT32_MAX;
+    assert_int_equal(commit(h, &step, 1).status, WIRE_BUSY);
+    assert_int_equal(h->fake.by_op[WIRE_OP_COMMIT], 4);
+    to_swallow = 1;
+    assert_int_equal(commit(h, &step, 1).status, WIRE_OK);
+    expect_written_once(h, "k", 3000);
+    harness_close(h);
+}
+
+static void a_full_table_is_reported_and_the_upload_is_dropped(void **state) {
+    struct harness *h = open_roomy(5, 512);
+    const struct conclave_step steps[] = {put("a", 1), put("b", BYTES)}, fitting = put("b", 16000);
+    struct engine_result result = commit(h, steps, 2);
+    assert_int_equal(result.status, WIRE_FULL);
+    assert_int_equal(result.detail, WIRE_TABLE_PIECE);
+    assert_int_equal(result.blocking, 1);
+    assert_non_null(strstr(engine_problem(h->engine), "pieces"));
+    assert_int_equal(find(h, "a").key.version, 0);
+    harness_run(h, SECOND);
+    assert_int_equal(commit(h, &fitting, 1).status, WIRE_OK);
+    harness_close(h);
+}
+
+static void go_deaf_at_commit(struct harness *h, uint32_t node,
+                              const struct wire_request *request) {
+    if (request->op == WIRE_OP_COMMIT) h->deaf = true;
+}
+
+static void the_result_is_unknown_only_once_the_commit_was_sent(void **state) {
+    struct harness *h = open_roomy(6, 4096);
+    struct conclave_step step = put("k", BYTES);
+    (void)harness_must_grant(h);
+    h->deaf = true;
+    assert_int_equal(commit(h, &step, 1).status, ENGINE_TIMEOUT);
+    assert_int_equal(h->fake.by_op[WIRE_OP_COMMIT], 0);
+    h->deaf = false;
+    h->watch = go_deaf_at_commit;
+    assert_int_equal(commit(h, &step, 1).status, WIRE_UNKNOWN);
+    assert_int_equal(find(h, "k").key.version, 1);
+    harness_close(h);
+}
+
+static void a_session_that_is_lost_between_parts_costs_no_commit(void **state) {
+    struct harness *h = open_roomy(7, 4096);
+    struct conclave_step step = put("k", 2 * BYTES);
+    struct outcome outcome;
+    (void)harness_must_grant(h);
+    start(h, &step, 1, &outcome);
+    harness_run(h, 2 * MS);
+    fake_close_session(&h->fake, engine_session(h->engine));
+    assert_int_equal(finish(h, &outcome), WIRE_OK);
+    expect_written_once(h, "k", 2 * BYTES);
+    harness_close(h);
+}
+
+static void an_old_cluster_is_named_as_the_problem(void **state) {
+    struct harness *h = harness_open(8);
+    h->fake.first_release = true;
+    for (size_t length = 1; length < 10000; length *= 5000) {
+        struct conclave_step step = put("k", length);
+        assert_int_equal(commit(h, &step, 1).status, WIRE_BAD_REQUEST);
+        assert_non_null(strstr(engine_problem(h->engine), "upgrade"));
+    }
+    harness_close(h);
+}
+
+static void a_fetch_notices_that_the_key_has_changed(void **state) {
+    struct harness *h = open_roomy(9, 4096);
+    struct conclave_step step = put("k", BYTES);
+    assert_int_equal(commit(h, &step, 1).status, WIRE_OK);
+    struct wire_large large = find(h, "k").large, shorter = {large.upload, BYTES - 1};
+    assert_int_equal(fetch(h, "k", shorter), WIRE_MISMATCH);
+    fake_put(&h->fake, "k");
+    assert_int_equal(fetch(h, "k", large), WIRE_NOT_FOUND);
+    harness_close(h);
+}
+
+// ---------------------------------------------------------------- many at once
+
+static void small_commits_overtake_a_queue_of_large_ones(void **state) {
+    static char names[64][8];
+    struct conclave_step steps[64];
+    struct outcome outcomes[64];
+    struct harness *h = open_roomy(31, 65536);
+    for (uint32_t i = 0; i < 64; i++) {
+        (void)snprintf(names[i], sizeof names[i], "k%02u", i);
+        steps[i] = put(names[i], i < 63 ? 20000 : 1);
+        start(h, &steps[i], 1, &outcomes[i]);
+        harness_run(h, i == 62 ? 2 * MS : 0);
+    }
+    assert_int_equal(engine_commit(h->engine, h->now_ns, steps, 1, NULL, NULL), ENGINE_LIMIT);
+    for (uint32_t i = 0; i < 64; i++) assert_int_equal(finish(h, &outcomes[i]), WIRE_OK);
+    assert_true(outcomes[63].when_ns < outcomes[5].when_ns);
+    assert_true(outcomes[5].when_ns < outcomes[62].when_ns);
+    harness_close(h);
+}
+
+static void queued_commits_end_at_their_deadline_and_with_the_engine(void **state) {
+    struct harness *h = open_roomy(32, 4096);
+    struct conclave_step step = put("k", BYTES);
+    struct outcome outcomes[8];
+    uint64_t began_ns = h->now_ns;
+    h->deaf = true;
+    for (uint32_t i = 0; i < 8; i++) start(h, &step, 1, &outcomes[i]);
+    engine_give_up_transfer(h->engine, &outcomes[3]);
+    for (uint32_t i = 0; i < 8; i++)
+        assert_int_equal(finish(h, &outcomes[i]), i == 3 ? WIRE_CANCELLED : ENGINE_TIMEOUT);
+    assert_int_equal(outcomes[7].when_ns - began_ns, harness_options().timeout_ns);
+    for (uint32_t i = 0; i < 8; i++) start(h, &step, 1, &outcomes[i]);
+    harness_run(h, MS);
+    harness_close(h);
+    for (uint32_t i = 0; i < 8; i++) assert_int_equal(outcomes[i].result.status, ENGINE_CLOSED);
+}
+
+static void a_child_process_leaves_a_commit_to_its_parent(void **state) {
+    struct harness *h = open_roomy(33, 4096);
+    struct conclave_step step = put("k", 2 * BYTES);
+    struct outcome sending, queued;
+    (void)harness_must_grant(h);
+    start(h, &step, 1, &sending);
+    harness_run(h, MS);
+    start(h, &step, 1, &queued);
+    engine_forked(h->engine, h->now_ns, 77);
+    harness_run(h, SECOND);
+    assert_int_equal(sending.result.status, WIRE_UNKNOWN);
+    assert_int_equal(queued.result.status, WIRE_UNKNOWN);
+    assert_int_equal(h->fake.by_op[WIRE_OP_COMMIT], 0);
+    harness_close(h);
+}
+
+SUITE(client_commit) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_what_does_not_fit_is_uploaded),
+        cmocka_unit_test(a_long_commit_has_one_revision_and_names_the_refused_step),
+        cmocka_unit_test(bad_steps_are_not_started),
+        cmocka_unit_test(a_bad_network_and_new_leaders_change_no_value),
+        cmocka_unit_test(an_upload_that_is_gone_is_sent_again_a_few_times),
+        cmocka_unit_test(a_full_table_is_reported_and_the_upload_is_dropped),
+        cmocka_unit_test(the_result_is_unknown_only_once_the_commit_was_sent),
+        cmocka_unit_test(a_session_that_is_lost_between_parts_costs_no_commit),
+        cmocka_unit_test(an_old_cluster_is_named_as_the_problem),
+        cmocka_unit_test(a_fetch_notices_that_the_key_has_changed),
+        cmocka_unit_test(small_commits_overtake_a_queue_of_large_ones),
+        cmocka_unit_test(queued_commits_end_at_their_deadline_and_with_the_engine),
+        cmocka_unit_test(a_child_process_leaves_a_commit_to_its_parent),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
