@@ -343,7 +343,7 @@ static void limits_and_bad_arguments_are_refused_at_once(void **state) {
     assert_int_equal(engine_counter(h->engine, ENGINE_COUNT_LIMIT), 1);
     const struct engine_call bad[] = {
         {.op = WIRE_OP_LEASE_GRANT, .amount = 9},
-        {.op = WIRE_OP_LEASE_GRANT, .amount = WIRE_TTL_MS_MAX + 1ull},
+        {.op = WIRE_OP_LEASE_GRANT, .amount = WIRE_LONG_TTL_MS_MAX + 1},
         {.op = WIRE_OP_LEASE_KEEPALIVE},
         {.op = WIRE_OP_RELEASE, .token = 1},
         {.op = WIRE_OP_HOLDERS},

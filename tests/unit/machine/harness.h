@@ -1,8 +1,8 @@
 // A test bench for the replicated state machine. It applies entries to one machine one by one, and
 // keeps the replies and notices. All tests in this folder use it, because it checks these rules at
 // each entry, whatever the command is:
-//   - the reply repeats session, sequence and operation; its detail is 0, except with FULL, DENIED
-//     and renewals;
+//   - the reply repeats session, sequence and operation; its detail is 0, except with FULL, DENIED,
+//     renewals and missing uploads;
 //   - applied index and time are those of the entry, also during a notice;
 //   - the slot of a waiting claim belongs to this claim only, until its notice. The data plane has
 //     a table of addresses with the same slots;

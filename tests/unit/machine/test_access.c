@@ -99,7 +99,10 @@ static void no_operation_is_free_by_mistake(void **state) {
                                                  WIRE_OP_RANGE,        WIRE_OP_PLACES,
                                                  WIRE_OP_WATCH,        WIRE_OP_STATUS,
                                                  WIRE_OP_MEMBERS,      WIRE_OP_LEASE_IDENTITIES,
-                                                 WIRE_OP_REPORT};
+                                                 WIRE_OP_REPORT,       WIRE_OP_UPLOAD,
+                                                 WIRE_OP_COMMIT,       WIRE_OP_FEED,
+                                                 WIRE_OP_BARRIER,      WIRE_OP_SCAN,
+                                                 WIRE_OP_RIGHTS};
     for (uint16_t op = 1; op < 128; op++) {
         bool listed = false;
         for (size_t i = 0; i < sizeof checked_elsewhere / sizeof *checked_elsewhere; i++)

@@ -77,7 +77,7 @@ static void unknown_leases_are_named(void **state) {
 static void ttl_is_bounded(void **state) {
     struct lab *lab = *state;
     struct client client = client_open(lab);
-    static const uint64_t bad[] = {0,          WIRE_TTL_MS_MIN - 1, WIRE_TTL_MS_MAX + 1,
+    static const uint64_t bad[] = {0,          WIRE_TTL_MS_MIN - 1, WIRE_LONG_TTL_MS_MAX + 1,
                                    UINT64_MAX, UINT64_MAX / MS,     UINT64_MAX / MS + 1,
                                    1ull << 63};
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++)

@@ -56,6 +56,12 @@ static const struct ask good[] = {
     {.op = WIRE_OP_MEMBER_CHANGE, .sequence = 12},
     {.op = WIRE_OP_BACKUP, .sequence = 12},
     {.op = WIRE_OP_CONFIRM_UPGRADE, .sequence = 12},
+    {.op = WIRE_OP_COMMIT, .session = 3, .sequence = 2},
+    {.op = WIRE_OP_BARRIER, .sequence = 12},
+    {.op = WIRE_OP_SCAN, .sequence = 12, .name = "name"},
+    {.op = WIRE_OP_READ_PART, .sequence = 12, .name = "name", .token = 7},
+    {.op = WIRE_OP_RIGHTS, .sequence = 12, .amount = 2},
+    {.op = WIRE_OP_EXPIRE_KEYS, .value = "\2\1a", .value_length = 3},
     {.op = WIRE_OP_LIMIT_STATE, .amount = 7},
     {.op = WIRE_OP_EXPIRE_LEASES, .value = due, .value_length = 48},
     {.op = WIRE_OP_EXPIRE_WAITS, .value = due, .value_length = 24},
@@ -101,6 +107,7 @@ static uint32_t may_use(uint16_t op) {
     case WIRE_OP_DECIDE:
         return VALUE;
     case WIRE_OP_DELETE:
+    case WIRE_OP_COMMIT:
     case WIRE_OP_FORGET:
     case WIRE_OP_STATUS:
     case WIRE_OP_MEMBER_CHANGE:
@@ -111,6 +118,10 @@ static uint32_t may_use(uint16_t op) {
         return MODE;
     case WIRE_OP_RANGE:
         return MODE | COUNT | NAME | VALUE;
+    case WIRE_OP_SCAN:
+        return MODE | COUNT | NAME | VALUE | AMOUNT;
+    case WIRE_OP_READ_PART:
+        return COUNT;
     default:
         return 0;
     }
@@ -380,7 +391,7 @@ static void bounds_of_fields(void **state) {
         uint8_t modes;
         uint64_t token_max, amount_max;
     } bounds[] = {
-        {WIRE_OP_LEASE_GRANT, 1, WIRE_DELAY_MS_MAX, WIRE_TTL_MS_MAX},
+        {WIRE_OP_LEASE_GRANT, 1, WIRE_DELAY_MS_MAX, WIRE_LONG_TTL_MS_MAX},
         {WIRE_OP_RELEASE, 2, UINT64_MAX, 0},
         {WIRE_OP_CANCEL, 2, UINT64_MAX, 0},
         {WIRE_OP_FORCE_RELEASE, 2, UINT64_MAX, 0},
