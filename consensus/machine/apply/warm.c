@@ -16,6 +16,9 @@
 
 struct ahead {
     const struct wire_request *request;
+    const uint8_t *name;
+    uint8_t name_length;
+    bool deletes;
     const struct index *index; // contains the name; NULL: no index is searched
     const struct pool *pool;   // contains the record
     uint32_t hash;             // of the name
@@ -45,23 +48,37 @@ static inline void prefetch_beside(const struct index *index, uint32_t hash) {
         prefetch(index_home(index, hash + index_distance(hash)));
 }
 
+// Most commits concern one key, which their first step names. Returns its space, or WIRE_SPACES.
+__attribute__((noinline)) static uint8_t take_first_step(struct ahead *one) {
+    const struct wire_step *step = wire_request_value(one->request);
+    if (one->request->value_length == 0 || wire_step_is_range(step)) return WIRE_SPACES;
+    one->name = step_name(step);
+    one->name_length = step->name_length;
+    one->deletes = step->kind == WIRE_ACTION_DELETE;
+    return wire_step_space(step) != WIRE_SPACE_INTERNAL ? wire_step_space(step) : WIRE_SPACES;
+}
+
 // Step 1: the buckets of the indexes.
 static inline void fetch_buckets(const struct machine *m, struct ahead *one,
                                  const struct wire_request *request) {
-    *one = (struct ahead){.request = request};
+    *one = (struct ahead){.request = request,
+                          .name = wire_request_name(request),
+                          .name_length = request->name_length,
+                          .deletes = request->op == WIRE_OP_DELETE};
     uint8_t space = wire_request_space(request);
     enum machine_table listed = request->op == WIRE_OP_LOCK_ACQUIRE ? TABLE_CLAIM : TABLE_LEASE;
     if (request->lease != 0 && (m->pools[TABLE_LEASE].used | m->pools[listed].used) >= POOL_FEW) {
         one->lease_hash = index_hash_id(&m->leases, request->lease);
         prefetch(index_home(&m->leases, one->lease_hash));
     }
-    if (space == WIRE_SPACES) return;
+    if (space == WIRE_SPACES &&
+        (request->op != WIRE_OP_COMMIT || (space = take_first_step(one)) == WIRE_SPACES))
+        return;
     bool key = space == WIRE_SPACE_KEY || space == WIRE_SPACE_DECISION;
     one->pool = &m->pools[key ? TABLE_KEY : TABLE_LOCK];
     if (one->pool->used < POOL_FEW) return;
     one->index = key ? &m->keys : &m->locks;
-    one->hash = (uint32_t)label_hash(space, (const uint8_t *)request + sizeof *request,
-                                     request->name_length);
+    one->hash = (uint32_t)label_hash(space, one->name, one->name_length);
     if (space == WIRE_SPACE_KEY && request->op != WIRE_OP_GET) one->branch = m->names.root;
     prefetch(index_home(one->index, one->hash));
 }
@@ -77,8 +94,7 @@ static inline void fetch_records(const struct machine *m, struct ahead *one) {
     if (one->index != NULL) one->slot = index_first(one->index, one->hash).slot;
     prefetch_item(&m->pools[TABLE_LEASE], one->lease);
     prefetch_item(one->pool, one->slot);
-    if (one->branch != 0 && (one->slot != 0) != (one->request->op == WIRE_OP_DELETE))
-        one->branch = 0;
+    if (one->branch != 0 && (one->slot != 0) != one->deletes) one->branch = 0;
 }
 
 // Step 4: what the records refer to: the newest claim of a lease, the value of a key, or the first holder of a lock.
@@ -108,8 +124,7 @@ static uint32_t fetch_tree_level(const struct machine *m, struct ahead *ahead, u
     for (uint32_t left = set; left != 0; left &= left - 1) {
         struct ahead *one = &ahead[__builtin_ctz(left)];
         if (one->branch != 0 && !(one->branch & TREE_KEY))
-            one->branch =
-                tree_below(&m->names, one->branch, one->request + 1, one->request->name_length);
+            one->branch = tree_below(&m->names, one->branch, one->name, one->name_length);
         if (one->branch & TREE_KEY)
             prefetch_item(&m->pools[TABLE_KEY], one->branch & ~TREE_KEY);
         else
@@ -139,7 +154,7 @@ static inline void fetch_room(const struct machine *m, const struct ahead *one,
     } else if (op == WIRE_OP_LOCK_ACQUIRE) {
         fetch_freed(m, TABLE_LOCK, before->locks);
         fetch_freed(m, TABLE_CLAIM, before->locks++);
-    } else if (op == WIRE_OP_PUT && one->slot == 0) {
+    } else if ((op == WIRE_OP_PUT || op == WIRE_OP_COMMIT) && one->slot == 0) {
         fetch_freed(m, TABLE_KEY, before->keys);
         fetch_freed(m, TABLE_PIECE, before->keys++);
     }
