@@ -4,6 +4,7 @@
 
 // Entries applied in a round, so that the next burst of packets does not wait long.
 #define APPLY_MAX      256u
+#define APPLY_BYTES    (32u << 10) // the same for long entries
 #define POSTPONE_FROM  8u
 #define POSTPONE_UP_TO 512u
 
@@ -102,9 +103,9 @@ uint32_t service_apply(struct service *service, bool output_waits) {
     if (service->core->restoring || service->core->failure != NULL) return 0;
     uint64_t next = machine_applied(service->machine) + 1;
     uint64_t last = apply_limit(service);
-    uint32_t applied = 0;
+    uint32_t applied = 0, bytes = 0;
     if (next > last || postpone(service, output_waits, last + 1 - next)) return 0;
-    for (; next <= last && applied < APPLY_MAX; next++, applied++) {
+    for (; next <= last && applied < APPLY_MAX && bytes < APPLY_BYTES; next++, applied++) {
         if (applied % MACHINE_WARM_MAX == 0) prefetch_entries(service, next, last);
         struct raft_entry entry = raft_entry_at(service->raft, next);
         struct machine_reply reply;
@@ -115,6 +116,8 @@ uint32_t service_apply(struct service *service, bool output_waits) {
             fail_at(service, next, fault);
             return applied;
         }
+        bytes += reply.op == WIRE_OP_EXPIRE_KEYS ? APPLY_BYTES
+                                                 : entry.length; // it frees about that much
         if (reply.duplicate) core_count(service->core, CONSENSUS_COUNT_DUPLICATES, 1);
         uint64_t endpoint = proposer_of(&service->proposals, next, entry.term);
         if (audit_may_concern(&reply)) {
