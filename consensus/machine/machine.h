@@ -182,6 +182,8 @@ bool machine_may_read(const struct machine *machine, uint32_t stamp, uint8_t spa
 // Would a WIRE_OP_WATCH with this stamp, mode and name be allowed?
 bool machine_may_watch(const struct machine *machine, uint32_t stamp, uint8_t mode,
                        const void *name, uint32_t length);
+// The name in the step for which the last entry, a commit, was denied. Returns the length; 0: there is none.
+uint32_t machine_denied_name(const struct machine *machine, char name[WIRE_NAME_MAX]);
 // Has the identity got another stamp since? Each revocation does that, whichever credentials it covers.
 bool machine_stamp_is_outdated(const struct machine *machine, uint32_t stamp);
 // Changes with each revocation, and when the state is replaced. It is not part of the state.

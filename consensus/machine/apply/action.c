@@ -11,6 +11,22 @@ struct tree_span step_span(const struct machine *m, const struct wire_step *rang
                     range->value_length);
 }
 
+uint16_t step_denial(struct machine *m, const struct commit *commit, const struct wire_step *step,
+                     bool exists) {
+    uint16_t denial = commit->stamp != 0 ? access_check_step(m, commit->stamp, step, exists) : 0;
+    if (denial == 0) return 0;
+    m->commit->denied = m->number;
+    m->commit->denied_length = step->name_length;
+    memcpy(m->commit->denied_name, step_name(step), step->name_length);
+    return denial;
+}
+
+uint32_t machine_denied_name(const struct machine *m, char name[WIRE_NAME_MAX]) {
+    if (m->commit->denied != m->number) return 0;
+    memcpy(name, m->commit->denied_name, m->commit->denied_length);
+    return m->commit->denied_length;
+}
+
 // ---------------------------------------------------------------- names and uploads
 
 // The place of this name in the table of names. It contains 0 if no action has the name.
@@ -110,14 +126,14 @@ static struct key_change change_of(const struct machine *m, const struct commit_
 }
 
 // Returns the status, and sets *detail.
-static uint16_t plan_action(const struct machine *m, const struct commit *commit,
+static uint16_t plan_action(struct machine *m, const struct commit *commit,
                             struct commit_step *action, struct key_room *room, uint16_t *detail) {
     const struct wire_step *step = action->step;
     action->key = key_find(m, wire_step_space(step), step_name(step), step->name_length);
     if (action->key == 0 && step->kind == WIRE_ACTION_DELETE) return WIRE_OK;
     if (action->key == 0 && step->flags & WIRE_STEP_KEEP_VALUE) return WIRE_NOT_FOUND;
     if (action->key != 0 && step->flags & WIRE_STEP_INTERNAL &&
-        (*detail = access_check_step(m, commit->stamp, step, true)) != 0)
+        (*detail = step_denial(m, commit, step, true)) != 0)
         return WIRE_DENIED;
     if (step->number != 0 && !keeps_lease(m, action)) {
         uint16_t status = lease_check(m, step->number, m->head.time_ns, &action->lease);

@@ -40,6 +40,9 @@ bool actions_prepare(struct machine *m, struct commit *commit, struct machine_re
 bool actions_plan(struct machine *m, const struct commit *commit, struct machine_reply *reply);
 uint32_t actions_execute(struct machine *m,
                          const struct commit *commit); // returns the keys that changed
+// Like access_check_step(), and remembers the name for the audit log.
+uint16_t step_denial(struct machine *m, const struct commit *commit, const struct wire_step *step,
+                     bool exists);
 struct tree_span step_span(const struct machine *m, const struct wire_step *range);
 
 // growth.c

@@ -3,7 +3,6 @@
 // A commit first collects its steps, and checks what does not depend on the keys: permissions, uploads, and that
 // no name comes twice. Then it checks the guards, and plans the actions (action.c). After that it can't fail.
 // While it checks a step, `blocking` of the reply is the index of that step.
-#include "machine/access/access.h"
 #include "machine/apply/apply.h"
 #include "machine/keys/keys.h"
 #include "machine/locks/locks.h"
@@ -21,9 +20,8 @@ static bool add_steps(struct machine *m, struct commit *commit, const uint8_t *a
             reply->status = WIRE_BAD_REQUEST;
             return false;
         }
-        uint16_t denial = access_check_step(m, commit->stamp, step, false);
-        if (denial != 0) {
-            access_deny(reply, denial);
+        if ((reply->detail = step_denial(m, commit, step, false)) != 0) {
+            reply->status = WIRE_DENIED;
             return false;
         }
         m->commit->steps[commit->count++] = (struct commit_step){.step = step};

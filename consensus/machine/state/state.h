@@ -99,13 +99,16 @@ struct snapshot_in { // the snapshot that is being restored
 static_assert(sizeof(struct snapshot_mark) + JOURNAL_EVENT_MAX <= SNAPSHOT_UNIT_MAX,
               "an event fits the buffer");
 
-// Only apply/ uses these two structs, and only during one commit.
+// Only apply/ uses these two structs. They are not part of the replicated state.
 struct commit_step {
     const struct wire_step *step;
     uint32_t hash;               // of an action's name
     uint32_t key, lease, upload; // slots
 };
 struct commit_space {
+    uint64_t denied; // number of the last entry with a denied step
+    char denied_name[WIRE_NAME_MAX];
+    uint8_t denied_length;
     struct commit_step steps[WIRE_STEPS_MAX];
     uint16_t names[2 * WIRE_STEPS_MAX]; // a hash table of actions: the index + 1
     _Alignas(8) uint8_t uploaded[];     // the parts of the steps, one after the other

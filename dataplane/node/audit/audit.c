@@ -108,6 +108,11 @@ void audit_denial(struct audit *audit, uint64_t endpoint, const struct wire_requ
     core_count(audit->core, CONSENSUS_COUNT_DENIED, 1);
     if (record == NULL) return;
     record->denial = denial;
+    if (request->op == WIRE_OP_COMMIT && sender == NULL) {
+        record->request.name_length =
+            (uint8_t)machine_denied_name(audit->machine, (char *)record->text);
+        record->request.value_length = 0;
+    }
     if (sender != NULL) {
         record->who.name_length = sender->name_length;
         memcpy(record->who.name, sender->name, sender->name_length);
