@@ -56,7 +56,7 @@ struct history_name { // the same text in two spaces is two names, with two numb
 //   key         created  modified  version   lease                                        x     x
 //   lease       lease    left_ms   ttl_ms    delay_ms claims   keys
 // in watches:
-//   happened    revision lease     token     number                     what    space     x     x
+//   happened    revision lease     token     number            form     what    space     x     x
 // clang-format on
 struct history_part {
     uint64_t a, b, c, d;

@@ -238,6 +238,7 @@ void history_take_happened(struct history *history, struct history_part *part,
     part->b = happened->lease;
     part->c = happened->token;
     part->d = happened->number;
+    part->more = happened->form;
     part->what = happened->what;
     part->how = happened->space;
     part->name = history_name(history, happened->space, name, happened->name_length);

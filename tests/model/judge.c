@@ -100,7 +100,7 @@ bool judge_operation(const struct judge *j, const struct history_operation *o,
 
 bool judge_state(const struct judge *j, const struct history_state *s) {
     const struct model *m = j->model;
-    uint32_t keys = m->keys.count + m->decisions.count;
+    uint32_t keys = m->keys.count + m->decisions.count + m->internal.count;
     if (s->sessions == m->session_count && s->leases == m->lease_count &&
         s->locks == m->lock_count && s->claims == m->claim_count && s->keys == keys)
         return true;
@@ -116,6 +116,7 @@ bool judge_is_event(const struct judge *j, const struct history_part *told,
                     const struct model_event *event) {
     return told->a == event->revision && told->b == event->lease && told->c == event->token &&
            told->what == event->what && told->how == event->space &&
+           (!j->model->fed || told->more == event->form) &&
            model_compare(model_name(j->model, told->name), event->name) == 0 &&
            model_compare(model_text(j->model, told->text), event->value) == 0;
 }

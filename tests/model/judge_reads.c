@@ -1,4 +1,6 @@
 // See judge.h: what a read must be answered after the newest entry.
+#include <string.h>
+
 #include "judge.h"
 
 #define U(number) ((unsigned long)(number))
@@ -53,6 +55,7 @@ static uint32_t claims_of(const struct model *m, uint64_t lease) {
 static uint32_t keys_of(const struct model *m, uint64_t lease) {
     uint32_t count = 0;
     for (uint32_t i = 0; i < m->keys.count; i++) count += m->keys.key[i].lease == lease;
+    for (uint32_t i = 0; i < m->internal.count; i++) count += m->internal.key[i].lease == lease;
     return count;
 }
 
@@ -63,8 +66,9 @@ static bool judge_leases(const struct judge *j, const struct history_operation *
     for (uint32_t i = 0; well && i < o->list.count; i++) {
         const struct history_part *part = &j->history->parts[o->list.first + i];
         const struct model_lease *lease = model_lease(m, part->a);
-        well = lease != NULL && part->c == lease->ttl_ms && part->d == lease->delay_ms &&
-               part->count == claims_of(m, part->a) && part->more == keys_of(m, part->a);
+        well = lease != NULL && part->c == min_u64(lease->ttl_ms, UINT32_MAX) &&
+               part->d == lease->delay_ms && part->count == claims_of(m, part->a) &&
+               part->more == keys_of(m, part->a);
     }
     return well || wrong(j, o, "wrong number of leases, or one of them differs", m->lease_count, 0);
 }
@@ -162,6 +166,7 @@ static bool judge_get(const struct judge *j, const struct history_operation *o) 
     if (key == NULL) return o->status == WIRE_NOT_FOUND || wrong(j, o, "no such key", 0, 0);
     if (key->forgotten_ns != 0)
         return o->status == WIRE_COMPACTED || wrong(j, o, "it is forgotten", 0, 0);
+    if (key->upload != 0) return o->status == WIRE_TOO_LARGE || wrong(j, o, "it is large", 0, 0);
     return (o->status == WIRE_OK && o->list.count == 1 &&
             is_key(j, &j->history->parts[o->list.first], key, true)) ||
            wrong(j, o, "revision and version, or value", key->modified, key->version);
@@ -175,7 +180,8 @@ static bool judge_range(const struct judge *j, const struct history_operation *o
     struct model_text prefix = model_name(j->model, o->asked.name);
     struct model_text after = model_text(j->model, o->asked.value);
     uint32_t all = 0, listed = 0, room = WIRE_ANSWER_MAX;
-    bool well = o->status == WIRE_OK;
+    uint16_t status = WIRE_OK;
+    bool well = true;
     for (uint32_t i = 0; i < keys->count; i++) {
         const struct model_key *key = &keys->key[i];
         if (key->forgotten_ns != 0 || !model_begins(key->name, prefix)) continue;
@@ -183,15 +189,75 @@ static bool judge_range(const struct judge *j, const struct history_operation *o
         if (after.length > 0 && model_compare(key->name, after) <= 0) continue;
         uint32_t bytes = (uint32_t)sizeof(struct wire_key) + key->name.length;
         bytes = (bytes + (values ? key->value.length : 0) + 7u) & ~7u;
-        full |= bytes > room || (o->asked.count != 0 && listed == o->asked.count);
+        if (values && key->upload != 0 && listed == 0) status = WIRE_TOO_LARGE;
+        full |= (values && key->upload != 0) || bytes > room ||
+                (o->asked.count != 0 && listed == o->asked.count);
         if (full) continue;
         room -= bytes;
         well = well && listed < o->list.count &&
                is_key(j, &j->history->parts[o->list.first + listed], key, values);
         listed++;
     }
-    return (well && o->total == all && listed == o->list.count) ||
+    return (well && o->status == status && o->total == all && listed == o->list.count) ||
            wrong(j, o, "so many keys, so many of them listed", all, listed);
+}
+
+// Appends the key as SCAN lists it. False: it does not fit.
+static bool append_key(const struct model_key *key, bool values, char page[WIRE_ANSWER_MAX],
+                       uint32_t *bytes) {
+    const struct wire_key told = {key->created,
+                                  key->modified,
+                                  key->version,
+                                  key->lease + key->deadline_ns,
+                                  (uint8_t)key->name.length,
+                                  model_form(key),
+                                  (uint16_t)(values ? key->value.length : 0)};
+    uint32_t length = PADDED((uint32_t)sizeof told + told.name_length + told.value_length);
+    if (length > WIRE_ANSWER_MAX - *bytes) return false;
+    memcpy(page + *bytes, &told, sizeof told);
+    memcpy(page + *bytes + sizeof told, key->name.bytes, told.name_length);
+    if (told.value_length > 0)
+        memcpy(page + *bytes + sizeof told + told.name_length, key->value.bytes, told.value_length);
+    *bytes += length;
+    return true;
+}
+
+static bool judge_scan(const struct judge *j, const struct history_operation *o) {
+    const struct history_request *asked = &o->asked;
+    const struct model_keys *keys =
+        asked->mode & WIRE_SCAN_INTERNAL ? &j->model->internal : &j->model->keys;
+    struct model_text from = model_name(j->model, asked->name),
+                      to = model_text(j->model, asked->value);
+    char page[WIRE_ANSWER_MAX] = {0};
+    uint32_t all = 0, bytes = 0;
+    bool full = false;
+    for (const struct model_key *key = keys->key; key < keys->key + keys->count; key++) {
+        if (model_compare(key->name, from) < (asked->mode & WIRE_SCAN_AFTER ? 1 : 0) ||
+            (to.length > 0 && model_compare(key->name, to) >= 0) || all++ < asked->skip)
+            continue;
+        full = full || (asked->count != 0 && all - asked->skip > asked->count) ||
+               !append_key(key, !(asked->mode & WIRE_SCAN_NAMES), page, &bytes);
+    }
+    return (o->status == WIRE_OK && o->total == all &&
+            is_text(j, o->value, (struct model_text){page, bytes})) ||
+           wrong(j, o, "so many keys, so many bytes of them listed", all, bytes);
+}
+
+static bool judge_part(const struct judge *j, const struct history_operation *o) {
+    const struct model_key *key = model_key(&j->model->keys, model_name(j->model, o->asked.name));
+    const struct model_part *part = model_find_part(j->model, o->asked.upload, o->asked.count);
+    if (key == NULL || key->upload != o->asked.upload || part == NULL)
+        return o->status == WIRE_NOT_FOUND || wrong(j, o, "no such part", 0, 0);
+    return (o->status == WIRE_OK && is_text(j, o->value, part->bytes)) ||
+           wrong(j, o, "other bytes", part->bytes.length, 0);
+}
+
+static bool judge_barrier(const struct judge *j, const struct history_operation *o) {
+    struct wire_barrier told = {0};
+    if (o->value.length == sizeof told)
+        memcpy(&told, history_bytes(j->history, o->value), sizeof told);
+    return (told.changed == j->model->changed && told.touched == j->model->touched) ||
+           wrong(j, o, "changed, touched", j->model->changed, j->model->touched);
 }
 
 // ---------------------------------------------------------------- all reads
@@ -204,7 +270,8 @@ static const struct {
     {WIRE_OP_HOLDERS, judge_claims}, {WIRE_OP_QUEUE, judge_claims},
     {WIRE_OP_CLAIM, judge_claim},    {WIRE_OP_CHECK, judge_check},
     {WIRE_OP_LEADER, judge_leader},  {WIRE_OP_GET, judge_get},
-    {WIRE_OP_RANGE, judge_range},
+    {WIRE_OP_RANGE, judge_range},    {WIRE_OP_SCAN, judge_scan},
+    {WIRE_OP_READ_PART, judge_part}, {WIRE_OP_BARRIER, judge_barrier},
 };
 
 bool judge_read(const struct judge *j, const struct history_operation *o) {

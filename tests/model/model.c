@@ -15,7 +15,7 @@ struct model *model_create(const struct history *history) {
     struct model *m = malloc(sizeof *m);
     if (m == NULL) abort();
     memset(m, 0, offsetof(struct model, keys));
-    m->keys.count = m->decisions.count = 0;
+    m->keys.count = m->decisions.count = m->internal.count = 0;
     memset(m->locks, 0, sizeof m->locks);
     m->history = history;
     m->index = history->first_number;
@@ -118,9 +118,10 @@ static struct model_answer grant_lease(struct model *m, const struct history_req
     if (m->lease_count == MODEL_LEASES) m->beyond = true;
     if (m->lease_count >= m->limits.leases || m->beyond) return full(WIRE_TABLE_LEASE);
     struct model_lease *lease = &m->leases[m->lease_count++];
-    *lease = (struct model_lease){.id = m->index, .ttl_ms = r->ttl_ms, .delay_ms = r->delay_ms};
+    uint64_t ttl_ms = r->ttl_ms > WIRE_TTL_MS_MAX ? (r->ttl_ms + 999) / 1000 * 1000 : r->ttl_ms;
+    *lease = (struct model_lease){.id = m->index, .ttl_ms = ttl_ms, .delay_ms = r->delay_ms};
     extend(m, lease);
-    return (struct model_answer){.new_lease = m->index, .ttl_ms = r->ttl_ms};
+    return (struct model_answer){.new_lease = m->index, .ttl_ms = ttl_ms};
 }
 
 static struct model_answer renew_lease(struct model *m, const struct history_request *r) {
@@ -221,6 +222,7 @@ static struct model_answer begin_term(struct model *m, const struct history_requ
 }
 
 static struct model_answer raise_level(struct model *m, const struct history_request *r) {
+    if (m->level < 10) m->changed = m->touched = m->index;
     if (r->level > m->level) m->level = (uint32_t)r->level;
     return (struct model_answer){0};
 }
@@ -235,6 +237,12 @@ static bool only_frees_or_renews(uint16_t op) {
     return op == WIRE_OP_LEASE_KEEPALIVE || op == WIRE_OP_KEEPALIVE_MANY ||
            op == WIRE_OP_LEASE_REVOKE || op == WIRE_OP_RELEASE || op == WIRE_OP_FORCE_RELEASE ||
            op == WIRE_OP_CANCEL || op == WIRE_OP_DELETE || op == WIRE_OP_FORGET;
+}
+
+static struct model_answer change_access(struct model *m, const struct history_request *r) {
+    (void)r; // it ends no lease, and changes no name
+    m->touched = m->index;
+    return (struct model_answer){0};
 }
 
 static struct model_answer tick(struct model *m, const struct history_request *r) {
@@ -270,7 +278,10 @@ static const struct {
     {WIRE_OP_TXN, true, model_txn},
     {WIRE_OP_DECIDE, true, model_decide},
     {WIRE_OP_FORGET, true, model_forget},
-    {WIRE_OP_ACCESS_CHANGE, true, tick}, // it ends no lease, and changes no name
+    {WIRE_OP_UPLOAD, true, model_upload},
+    {WIRE_OP_COMMIT, true, model_commit},
+    {WIRE_OP_ACCESS_CHANGE, true, change_access},
+    {WIRE_OP_EXPIRE_KEYS, false, model_expire_keys},
     {WIRE_OP_EXPIRE_LEASES, false, expire_leases},
     {WIRE_OP_EXPIRE_WAITS, false, model_expire_waits},
     {WIRE_OP_TICK, false, tick},

@@ -8,19 +8,23 @@
 //   model.c         the table of operations; sessions and leases
 //   model_claims.c  locks, semaphores and elections
 //   model_keys.c    keys, decisions and transactions
+//   model_commit.c  commits, and keys that expire
+//   model_upload.c  uploads
 //
 // To add an operation, write its function and add it to `operations` in model.c. A read gets its
 // function in judge_reads.c instead.
 #ifndef CONCLAVE_TEST_MODEL_H
 #define CONCLAVE_TEST_MODEL_H
 
-#include "conclave_ops.h"
+#include "feed.h"
 #include "history.h"
 
 #define MODEL_SESSIONS 256u
 #define MODEL_LEASES   1024u
 #define MODEL_CLAIMS   1024u
 #define MODEL_KEYS     1024u
+#define MODEL_UPLOADS  1024u
+#define MODEL_PARTS    8192u
 #define MODEL_NOTICES  1024u
 #define MODEL_RESULTS  65536u
 #define MODEL_EVENTS   65536u
@@ -75,6 +79,23 @@ struct model_key {
     struct model_text name, value;
     uint64_t created, modified, version, lease;
     uint64_t forgotten_ns; // a decision whose name stays closed since then; else 0
+    uint64_t deadline_ns;  // 0: none
+    uint64_t upload;       // that has its large value; `value` is then the struct wire_large
+    uint8_t tag;
+};
+
+struct model_upload {
+    uint64_t id, deadline_ns; // no deadline: a key has it
+    struct model_text name;
+    uint32_t total, parts, freed;
+    uint8_t kind;
+    bool ended;
+};
+
+struct model_part {
+    uint64_t upload;
+    uint32_t number;
+    struct model_text bytes;
 };
 
 struct model_result { // of one action of a transaction
@@ -86,7 +107,7 @@ struct model_result { // of one action of a transaction
 struct model_event { // what watches report
     uint64_t revision, lease, token;
     struct model_text name, value;
-    uint8_t what, space;
+    uint8_t what, space, form;
 };
 
 struct model_notice { // what a client is told about its claim without asking
@@ -105,12 +126,14 @@ struct model {
     uint64_t term, time_ns;
     struct history_state limits; // the first entry sets them
     uint32_t session_count, lease_count, claim_count, lock_count, result_count, event_count;
-    uint32_t notice_count;
+    uint32_t notice_count, upload_count, part_count;
+    uint64_t changed, touched; // see feed.h
     uint32_t text_bytes;
     uint32_t level; // feature level
     bool beyond;    // the model's own arrays are full: it judges nothing from here on
     bool no_room;   // on the disks
     bool watched;   // record events
+    bool fed;       // as FEED reports them
     // The model does not count every table, for example the space for values. If the service says
     // that such a table is full, the caller sets this, and the change gets WIRE_FULL if it needs
     // room at all. Transactions: the number of the action that lacks room. MODEL_ROOM: none does.
@@ -118,6 +141,9 @@ struct model {
     bool in_txn;
     uint64_t action;                           // being executed
     struct model_keys keys, decisions, before; // before a transaction
+    struct model_keys internal;
+    struct model_upload uploads[MODEL_UPLOADS];
+    struct model_part parts[MODEL_PARTS];
     struct {
         uint64_t created; // index at which the name came into use
         uint32_t claims;  // holders and waiters
@@ -177,6 +203,9 @@ struct model_answer model_raise(struct model *model, const struct history_reques
 struct model_answer model_txn(struct model *model, const struct history_request *request);
 struct model_answer model_decide(struct model *model, const struct history_request *request);
 struct model_answer model_forget(struct model *model, const struct history_request *request);
+struct model_answer model_commit(struct model *model, const struct history_request *request);
+struct model_answer model_upload(struct model *model, const struct history_request *request);
+struct model_answer model_expire_keys(struct model *model, const struct history_request *request);
 // Frees the name of the decision that was forgotten first, as the service does when it needs room
 // for new ones. False: none was forgotten a minute ago.
 bool model_free_name(struct model *model);
@@ -189,5 +218,22 @@ void model_end_keys(struct model *model, uint64_t lease);
 uint32_t model_list(const struct model *model, uint16_t name, bool holders,
                     const struct model_claim *list[MODEL_CLAIMS]);
 struct model_key *model_key(struct model_keys *keys, struct model_text name); // NULL: no such key
+uint8_t model_form(const struct model_key *key);
+bool model_token_holds(struct model *model, uint16_t name,
+                       uint64_t token); // under a lease that is alive
+uint64_t model_key_bytes(struct model_text name, uint32_t value_length); // as full disks count them
+// These two change a key or an internal key, and report that. `to` has the name, value, lease and form.
+struct model_key *model_write_key(struct model *model, struct model_keys *keys,
+                                  struct model_key to);
+void model_remove_key(struct model *model, struct model_keys *keys, struct model_key *key,
+                      uint8_t what);
+
+struct model_upload *model_find_upload(struct model *model, uint64_t id); // NULL: there is none
+const struct model_part *model_find_part(const struct model *model, uint64_t id, uint32_t number);
+// Renews it if it is of this kind. NULL: it is not open, or lacks a part.
+struct model_upload *model_claim_upload(struct model *model, uint64_t id, enum wire_upload kind);
+void model_end_upload(struct model *model, struct model_upload *upload);
+void model_free_upload(struct model *model, struct model_upload *upload, uint32_t *budget);
+#define MODEL_FREED_AT_ONCE 64u // parts
 
 #endif

@@ -27,7 +27,7 @@ struct model_key *model_key(struct model_keys *keys, struct model_text name) {
 
 // The tables that have no room for a new value (`creates`: for a new key). 0: none is full.
 static uint32_t full_tables(struct model *m, const struct model_keys *keys, bool creates) {
-    uint32_t count = m->keys.count;
+    uint32_t count = m->keys.count + m->internal.count;
     uint32_t full = model_lacks_room(m) ? 1u << WIRE_TABLE_PIECE : 0;
     if (m->level == 0) count += m->decisions.count; // later these have room of their own
     if (keys->count == MODEL_KEYS) m->beyond = true;
@@ -43,11 +43,15 @@ static bool fills_disk(const struct model *m, const struct model_key *key, uint3
 }
 
 // As docs/operating/disks.md counts them.
+uint64_t model_key_bytes(struct model_text name, uint32_t value_length) {
+    return 96 + 64 * (model_pieces(value_length) +
+                      model_pieces(name.length > 38 ? name.length - 38 : 0));
+}
+
 static uint64_t bytes_of_keys(const struct model_keys *keys) {
     uint64_t bytes = 0;
     for (const struct model_key *key = keys->key; key < keys->key + keys->count; key++)
-        bytes += 96 + 64 * (model_pieces(key->value.length) +
-                            model_pieces(key->name.length > 38 ? key->name.length - 38 : 0));
+        bytes += model_key_bytes(key->name, key->value.length);
     return bytes;
 }
 
@@ -64,9 +68,18 @@ static struct model_key *add_key(struct model *m, struct model_keys *keys, struc
     return key;
 }
 
+uint8_t model_form(const struct model_key *key) {
+    return key->tag | (key->upload != 0 ? WIRE_FORM_LARGE : 0) |
+           (key->deadline_ns != 0 ? WIRE_FORM_EXPIRES : 0);
+}
+
 static void report_key(struct model *m, const struct model_key *key, uint8_t what, uint8_t space) {
     bool valued = what == WIRE_WHAT_PUT || what == WIRE_WHAT_DECIDED;
-    model_happened(m, (struct model_event){.lease = key->lease,
+    bool formed = valued && m->fed;
+    if (space == WIRE_SPACE_KEY) m->changed = m->index;
+    if (space != WIRE_SPACE_DECISION) m->touched = m->index;
+    model_happened(m, (struct model_event){.lease = key->lease + (formed ? key->deadline_ns : 0),
+                                           .form = formed ? model_form(key) : 0,
                                            .token = key->version,
                                            .name = key->name,
                                            .value = valued ? key->value : (struct model_text){0},
@@ -74,10 +87,32 @@ static void report_key(struct model *m, const struct model_key *key, uint8_t wha
                                            .space = space});
 }
 
-static struct model_answer changed(struct model *m, struct model_key *key) {
-    key->modified = m->index;
-    key->version++;
-    report_key(m, key, WIRE_WHAT_PUT, WIRE_SPACE_KEY);
+static uint8_t space_of(const struct model *m, const struct model_keys *keys) {
+    return keys == &m->internal ? WIRE_SPACE_INTERNAL : WIRE_SPACE_KEY;
+}
+
+// A transaction may still be undone, so it ends its uploads when it is complete.
+static void release_upload(struct model *m, const struct model_key *key, uint64_t next) {
+    if (key->upload != 0 && key->upload != next && !m->in_txn)
+        model_end_upload(m, model_find_upload(m, key->upload));
+}
+
+struct model_key *model_write_key(struct model *m, struct model_keys *keys, struct model_key to) {
+    struct model_key *key = model_key(keys, to.name);
+    if (keys->count == MODEL_KEYS) m->beyond = true;
+    if (key == NULL) key = add_key(m, keys, to.name);
+    if (m->beyond) return keys->key;
+    release_upload(m, key, to.upload);
+    to.created = key->created;
+    to.modified = m->index;
+    to.version = key->version + 1;
+    *key = to;
+    report_key(m, key, WIRE_WHAT_PUT, space_of(m, keys));
+    return key;
+}
+
+static struct model_answer changed(struct model *m, struct model_key to) {
+    const struct model_key *key = model_write_key(m, &m->keys, to);
     return (struct model_answer){.revision = m->index, .version = key->version};
 }
 
@@ -105,10 +140,7 @@ static struct model_answer put_key(struct model *m, const struct put *p) {
     if (fills_disk(m, key, p->value.length)) return refuse_full(MODEL_DISK_FULL);
     uint32_t full = full_tables(m, &m->keys, key == NULL);
     if (full != 0) return refuse_full(full);
-    if (key == NULL) key = add_key(m, &m->keys, p->name);
-    key->value = p->value;
-    key->lease = p->lease;
-    return changed(m, key);
+    return changed(m, (struct model_key){.name = p->name, .value = p->value, .lease = p->lease});
 }
 
 static void remove_key(struct model_keys *keys, struct model_key *key) {
@@ -116,13 +148,19 @@ static void remove_key(struct model_keys *keys, struct model_key *key) {
     memmove(key, key + 1, behind * sizeof *key);
 }
 
+void model_remove_key(struct model *m, struct model_keys *keys, struct model_key *key,
+                      uint8_t what) {
+    release_upload(m, key, 0);
+    report_key(m, key, what, space_of(m, keys));
+    remove_key(keys, key);
+}
+
 static struct model_answer delete (struct model *m, struct model_text name, uint64_t version) {
     struct model_key *key = model_key(&m->keys, name);
     if (key == NULL) return model_refusal(WIRE_NOT_FOUND);
     if (version != 0 && key->version != version) return conflict(key);
     struct model_answer answer = {.revision = m->index, .version = key->version};
-    report_key(m, key, WIRE_WHAT_DELETED, WIRE_SPACE_KEY);
-    remove_key(&m->keys, key);
+    model_remove_key(m, &m->keys, key, WIRE_WHAT_DELETED);
     return answer;
 }
 
@@ -142,10 +180,12 @@ static struct model_answer set_number(struct model *m, struct model_text name, i
     if (fills_disk(m, key, 1)) return refuse_full(MODEL_DISK_FULL); // a number takes one piece
     uint32_t full = full_tables(m, &m->keys, key == NULL);
     if (full != 0) return refuse_full(full);
-    if (key == NULL) key = add_key(m, &m->keys, name);
     int length = snprintf(digits, sizeof digits, "%" PRId64, number);
-    key->value = model_keep(m, digits, (uint32_t)length);
-    struct model_answer answer = changed(m, key);
+    struct model_answer answer =
+        changed(m, (struct model_key){.name = name,
+                                      .value = model_keep(m, digits, (uint32_t)length),
+                                      .lease = key != NULL ? key->lease : 0,
+                                      .deadline_ns = key != NULL ? key->deadline_ns : 0});
     answer.sum = (uint64_t)number;
     return answer;
 }
@@ -223,13 +263,19 @@ static bool relates(int order, uint8_t relation) {
     }
 }
 
-// Does the token hold the name, under a lease that is alive?
-static bool token_holds(struct model *m, uint16_t name, uint64_t token) {
+bool model_token_holds(struct model *m, uint16_t name, uint64_t token) {
     for (uint32_t i = 0; i < m->claim_count; i++)
         if (m->claims[i].name == name && m->claims[i].token == token && token != 0 &&
             model_lives(m, model_lease(m, m->claims[i].lease)))
             return true;
     return false;
+}
+
+// The first part of a large value is not shorter than any other value, and more parts follow it.
+static int compare_value(const struct model *m, const struct model_key *key,
+                         struct model_text other) {
+    if (key->upload == 0) return model_compare(key->value, other);
+    return model_compare(model_find_part(m, key->upload, 0)->bytes, other) < 0 ? -1 : 1;
 }
 
 static bool compare_holds(struct model *m, const struct history_part *part) {
@@ -238,10 +284,9 @@ static bool compare_holds(struct model *m, const struct history_part *part) {
     switch (part->what) {
     case WIRE_COMPARE_LOCK:
     case WIRE_COMPARE_LEADER:
-        return token_holds(m, part->name, part->a) == (part->how == WIRE_EQUAL);
+        return model_token_holds(m, part->name, part->a) == (part->how == WIRE_EQUAL);
     case WIRE_COMPARE_VALUE:
-        return key != NULL &&
-               relates(model_compare(key->value, model_text(m, part->text)), part->how);
+        return key != NULL && relates(compare_value(m, key, model_text(m, part->text)), part->how);
     case WIRE_COMPARE_VERSION:
         if (key != NULL) number = key->version;
         break;
@@ -258,7 +303,7 @@ static struct model_answer get_key(struct model *m, struct model_text name, uint
     if (key == NULL) return model_refusal(WIRE_NOT_FOUND);
     struct model_answer answer = {.revision = key->modified, .version = key->version};
     uint32_t bytes = (key->value.length + 7u) & ~7u;
-    if (bytes > *room) {
+    if (bytes > *room || key->upload != 0) {
         answer.status = WIRE_TOO_LARGE;
         return answer;
     }
@@ -289,12 +334,21 @@ static void copy_keys(struct model_keys *to, const struct model_keys *from) {
     memcpy(to->key, from->key, from->count * sizeof from->key[0]);
 }
 
+static void release_uploads_after_txn(struct model *m) {
+    for (const struct model_key *was = m->before.key; was < m->before.key + m->before.count;
+         was++) {
+        const struct model_key *key = was->upload != 0 ? model_key(&m->keys, was->name) : NULL;
+        release_upload(m, was, key != NULL ? key->upload : 0);
+    }
+}
+
 struct model_answer model_txn(struct model *m, const struct history_request *r) {
     const struct history_part *part = &m->history->parts[r->list.first],
                               *end = part + r->list.count;
     struct model_answer answer = {
         .revision = m->index, .succeeded = 1, .first_result = m->result_count};
     uint32_t events = m->event_count, room = WIRE_VALUE_MAX;
+    uint64_t was_changed = m->changed, was_touched = m->touched;
     for (; part < end && part->what < WIRE_COMPARES; part++)
         if (!compare_holds(m, part)) answer.succeeded = 0;
     for (const struct history_part *p = part; p < end; p++)
@@ -326,7 +380,11 @@ struct model_answer model_txn(struct model *m, const struct history_request *r) 
     if (failed.status == WIRE_OK && model_cannot_grow(m) &&
         bytes_of_keys(&m->keys) > bytes_of_keys(&m->before))
         failed = refuse_full(MODEL_DISK_FULL);
-    if (failed.status == WIRE_OK) return answer;
+    if (failed.status == WIRE_OK) {
+        release_uploads_after_txn(m);
+        return answer;
+    }
+    m->changed = was_changed, m->touched = was_touched;
     copy_keys(&m->keys, &m->before);
     m->event_count = events;
     return (struct model_answer){
@@ -369,13 +427,16 @@ struct model_answer model_raise(struct model *m, const struct history_request *r
     return set_number(m, name, least);
 }
 
-void model_end_keys(struct model *m, uint64_t lease) {
-    for (uint32_t i = 0; i < m->keys.count;) {
-        if (m->keys.key[i].lease != lease) {
+static void end_keys(struct model *m, struct model_keys *keys, uint64_t lease) {
+    for (uint32_t i = 0; i < keys->count;) {
+        if (keys->key[i].lease == lease)
+            model_remove_key(m, keys, &keys->key[i], WIRE_WHAT_ENDED);
+        else
             i++;
-            continue;
-        }
-        report_key(m, &m->keys.key[i], WIRE_WHAT_ENDED, WIRE_SPACE_KEY);
-        remove_key(&m->keys, &m->keys.key[i]);
     }
+}
+
+void model_end_keys(struct model *m, uint64_t lease) {
+    end_keys(m, &m->keys, lease);
+    end_keys(m, &m->internal, lease);
 }
