@@ -7,17 +7,19 @@
 // Each seed always gives the same life. A failed run ends its output with the seed that failed.
 #include "harness.h"
 #include "judge.h"
+#include "steps.h"
 #include "suite.h"
 
-#define SEEDS      70
-#define STEPS      6000
-#define RECORDS    (STEPS * 4u) // more than one life has
-#define CLIENTS    10
-#define NAMES      20
-#define LOCK_NAMES 12
-#define SENT       48
-#define REMEMBER   16
-#define STALLED    8
+#define SEEDS        70
+#define COMMIT_SEEDS 12 // further lives, with commits
+#define STEPS        6000
+#define RECORDS      (STEPS * 4u) // more than one life has
+#define CLIENTS      10
+#define NAMES        20
+#define LOCK_NAMES   12
+#define SENT         48
+#define REMEMBER     16
+#define STALLED      8
 
 struct held { // a client was told of it; it may be gone by now
     uint32_t name;
@@ -50,11 +52,13 @@ struct happened { // in all lives together
     uint64_t statuses[WIRE_STATUS_COUNT], notices[WIRE_STATUS_COUNT];
     uint64_t full[WIRE_TABLE_QUOTA];
     uint64_t duplicates, evicted, restores, closed, together, granted_together;
+    uint64_t commits[WIRE_STATUS_COUNT], expiries;
 };
 
 struct kind {      // of a life
     uint32_t keys; // percent of the commands that concern keys
     struct machine_limits limits;
+    uint32_t commits; // percent of the steps that concern commits
 };
 
 struct life {
@@ -74,6 +78,9 @@ struct life {
     struct machine_reply *replies; // to each entry
     struct parts parts;            // of the snapshot
     struct happened *all;
+    struct drawn_commits commits;
+    uint8_t due_keys[WIRE_VALUE_MAX]; // a proposal of the leader
+    uint32_t due_bytes;
 };
 
 static uint64_t draw(struct life *l, uint64_t below) {
@@ -85,6 +92,14 @@ static uint64_t draw(struct life *l, uint64_t below) {
 
 static bool one_in(struct life *l, uint64_t n) {
     return draw(l, n) == 0;
+}
+
+static uint64_t draw_for(void *life, uint64_t below) {
+    return draw(life, below);
+}
+
+static bool has_commits(const struct life *l) {
+    return l->kind->commits > 0 && l->model->level >= FEATURE_COMMITS;
 }
 
 // ---------------------------------------------------------------- judging
@@ -162,6 +177,10 @@ static void judge_full(const struct life *l, const struct record *record, uint32
     const struct machine_limits *limits = &l->kind->limits;
     uint32_t most = (record->length + 59) / 60 + 2; // pieces that the request can need
     if (parts > 0) most += parts + (WIRE_VALUE_MAX + 59) / 60;
+    if (reply->op == WIRE_OP_COMMIT) most += 8 * ((WIRE_VALUE_MAX + WIRE_NAME_MAX) / 60 + 2);
+    if (reply->op == WIRE_OP_UPLOAD && reply->detail == WIRE_TABLE_PIECE &&
+        l->model->upload_count + l->model->part_count + 2 > limits->pieces / 8 + 64)
+        return; // the room for parts
     if (reply->detail == WIRE_TABLE_PIECE)
         assert_true(machine_sizes(l->lab->machine).pieces + most > limits->pieces);
     else
@@ -176,7 +195,9 @@ static void judge_entry(struct life *l, const struct record *record,
     const struct history_entry *entry = &l->history->entries[l->lab->index - 1];
     bool txn = entry->asked.op == WIRE_OP_TXN, full = reply->status == WIRE_FULL;
     bool counted = reply->detail != WIRE_TABLE_PIECE && reply->detail != WIRE_TABLE_DECISION;
-    m->full_at = !full || counted ? MODEL_ROOM : txn ? reply->amount : 0;
+    m->full_at = !full || counted                     ? MODEL_ROOM
+                 : txn || reply->op == WIRE_OP_COMMIT ? reply->amount
+                                                      : 0;
     m->event_count = 0;
     struct model_answer must = model_apply(m, entry);
     if (record->type == RAFT_ENTRY_COMMAND && !wire_op_is_internal(entry->asked.op))
@@ -188,7 +209,9 @@ static void judge_entry(struct life *l, const struct record *record,
     judge_notices(l);
     judge_events(l);
     struct machine_sizes sizes = machine_sizes(l->lab->machine);
-    while (m->keys.count + m->decisions.count > sizes.keys && model_free_name(m)) continue;
+    while (m->keys.count + m->internal.count + m->decisions.count > sizes.keys &&
+           model_free_name(m))
+        continue;
     judge_state(&l->judge, &(struct history_state){l->lab->index, sizes.sessions, sizes.leases,
                                                    sizes.locks, sizes.claims, sizes.keys});
     assert_judged(l);
@@ -198,6 +221,8 @@ static void count_happened(struct life *l, const struct machine_reply *reply, ui
     struct happened *all = l->all;
     all->statuses[reply->status]++;
     if (reply->status == WIRE_FULL) all->full[reply->detail]++;
+    all->commits[reply->status] += reply->op == WIRE_OP_COMMIT;
+    all->expiries += reply->op == WIRE_OP_EXPIRE_KEYS;
     all->duplicates += reply->duplicate;
     all->evicted += reply->op == WIRE_OP_SESSION_OPEN && reply->status == WIRE_OK &&
                     !reply->duplicate && l->model->session_count == sessions;
@@ -608,6 +633,32 @@ static void look_for_due(struct life *l) {
     }
 }
 
+// A proposal is applied at the next turn, when its keys may have changed, or gets lost.
+static void expire_some_keys(struct life *l) {
+    uint32_t count;
+    if (l->due_bytes > 0 && !one_in(l, 8))
+        settle(l, lab_apply(l->lab, &(struct ask){WIRE_OP_EXPIRE_KEYS, .value = l->due_keys,
+                                                  .value_length = l->due_bytes}));
+    l->due_bytes = machine_due_keys(l->lab->machine, l->lab->time_ns, l->due_keys, &count);
+}
+
+// In the end, nothing is left that has a deadline. The restored machine must know that by itself.
+static void expire_all_keys(struct life *l, struct lab *leader) {
+    for (uint32_t turn = 0, count; turn < 200; turn++) {
+        lab_later(l->lab, SECOND);
+        l->due_bytes = machine_due_keys(leader->machine, l->lab->time_ns, l->due_keys, &count);
+        if (count == 0) continue;
+        settle(l, lab_apply(l->lab, &(struct ask){WIRE_OP_EXPIRE_KEYS, .value = l->due_keys,
+                                                  .value_length = l->due_bytes}));
+        (void)lab_follow(leader, l->lab);
+    }
+    const struct model *m = l->model;
+    for (uint32_t i = 0; i < m->keys.count; i++) assert_int_equal(m->keys.key[i].deadline_ns, 0);
+    for (uint32_t i = 0; i < m->internal.count; i++)
+        assert_int_equal(m->internal.key[i].deadline_ns, 0);
+    for (uint32_t i = 0; i < m->upload_count; i++) assert_int_equal(m->uploads[i].deadline_ns, 0);
+}
+
 static void lead(struct life *l) {
     struct ask ask = {.op = WIRE_OP_TICK,
                       .amount = machine_applied(l->lab->machine),
@@ -689,7 +740,9 @@ static void read_some(struct life *l) {
     // A leader's clock runs on between entries.
     uint64_t now = l->lab->time_ns;
     if (one_in(l, 3)) l->lab->time_ns += draw(l, 200 * MS);
-    if (draw(l, 100) < l->kind->keys)
+    if (has_commits(l) && one_in(l, 2))
+        read_page(l, (struct ask[]){draw_commit_read(&l->commits)});
+    else if (draw(l, 100) < l->kind->keys)
         read_keys(l);
     else
         read_claims(l, &l->actors[draw(l, CLIENTS)]);
@@ -739,6 +792,10 @@ static void take_step(struct life *l) {
     uint64_t kind = draw(l, 100);
     if (actor->client.session == 0)
         open_session(l, actor);
+    else if (has_commits(l) && one_in(l, 10))
+        expire_some_keys(l);
+    else if (has_commits(l) && draw(l, 100) < l->kind->commits)
+        send_new(l, actor, draw_commit_request(&l->commits));
     else if (draw(l, 100) < l->kind->keys)
         change_some(l, actor);
     else if (l->model->level > 0 && one_in(l, 16))
@@ -778,19 +835,28 @@ static struct life *begin_life(uint64_t seed) {
         // Mostly keys: keys are scarce, then pieces.
         {80, {.sessions = 14, .leases = 60, .locks = 12, .claims = 20, .keys = 20, .pieces = 500}},
         {80, {.sessions = 14, .leases = 60, .locks = 12, .claims = 20, .keys = 78, .pieces = 120}},
+        // With commits: the same.
+        {40,
+         {.sessions = 14, .leases = 60, .locks = 12, .claims = 20, .keys = 16, .pieces = 4000},
+         60},
+        {40,
+         {.sessions = 14, .leases = 60, .locks = 12, .claims = 20, .keys = 78, .pieces = 700},
+         60},
     };
     static const struct machine_limits larger = {
         .sessions = 64, .leases = 100, .locks = 33, .claims = 257, .keys = 100, .pieces = 8192};
     struct life *l = calloc(1, sizeof *l);
     assert_non_null(l);
-    l->kind = &kinds[seed % 5];
+    l->kind = &kinds[seed <= SEEDS ? seed % 5 : 5 + seed % 2];
     l->chance = seed * 0x9e3779b97f4a7c15ull + 1;
     l->replies = calloc(RECORDS, sizeof *l->replies);
     l->given = calloc(RECORDS, sizeof *l->given);
     assert_true(l->replies != NULL && l->given != NULL);
     l->history = history_create();
     l->model = model_create(l->history);
-    l->model->watched = true;
+    l->model->watched = l->model->fed = true;
+    l->commits.draw = draw_for, l->commits.context = l, l->commits.model = l->model;
+    l->commits.named = named, l->commits.names = NAMES;
     l->judge = (struct judge){.history = l->history, .model = l->model, .verdict = &l->verdict};
     for (uint32_t i = 0; i < 2 * NAMES; i++) {
         struct ask name = named(i % NAMES, (struct ask){0});
@@ -829,6 +895,7 @@ static void live_once(uint64_t seed, struct happened *all) {
     settle(l, lab_noop(l->lab, NULL));
     // A third of them at the first release's level, a third at the newest, a third upgraded.
     uint32_t raised_at = seed / 5 % 3 == 0 ? STEPS : seed / 5 % 3 == 1 ? 0 : STEPS / 2;
+    if (seed > SEEDS) raised_at = seed % 3 == 0 ? STEPS / 4 : 0;
     for (uint32_t i = 0; i < STEPS; i++) {
         if (i == raised_at) raise_level(l);
         if (i > raised_at && i % 400 >= 340 && i % 20 == 0) // the disks are full for a while
@@ -842,6 +909,7 @@ static void live_once(uint64_t seed, struct happened *all) {
     }
     catch_up(l);
     assert_equal_machines(l->lab, l->twin);
+    if (has_commits(l)) expire_all_keys(l, l->third);
     end_life(l);
 }
 
@@ -879,7 +947,21 @@ static void random_lives_agree_with_the_model(void **state) {
     assert_eventful(&all);
 }
 
+static void lives_with_commits_agree_with_the_model(void **state) {
+    static const uint16_t statuses[] = {WIRE_OK,          WIRE_CONFLICT, WIRE_NOT_FOUND,
+                                        WIRE_BAD_REQUEST, WIRE_FULL,     WIRE_NO_LEASE};
+    struct happened all = {0};
+    for (uint64_t seed = SEEDS + 1; seed <= SEEDS + COMMIT_SEEDS; seed++) live_once(seed, &all);
+    for (size_t i = 0; i < sizeof statuses / sizeof statuses[0]; i++)
+        if (all.commits[statuses[i]] < COMMIT_SEEDS)
+            fail_msg("few commits got status %u", statuses[i]);
+    assert_true(all.commits[WIRE_OK] > 200 * COMMIT_SEEDS && all.expiries > 50 * COMMIT_SEEDS);
+    assert_true(all.full[WIRE_TABLE_KEY] > 0 && all.full[WIRE_TABLE_PIECE] > 0 &&
+                all.full[WIRE_TABLE_DISK] > 0);
+}
+
 SUITE(machine_random) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(random_lives_agree_with_the_model)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(random_lives_agree_with_the_model),
+                                       cmocka_unit_test(lives_with_commits_agree_with_the_model)};
     return cmocka_run_group_tests_name("machine_random", tests, NULL, NULL);
 }

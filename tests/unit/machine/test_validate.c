@@ -173,7 +173,7 @@ static void unknown_operations_are_refused(void **state) {
     union command command;
     command_build(&command, &(struct ask){.token = 1});
     for (uint32_t op = 0; op <= UINT16_MAX; op++) {
-        bool known = false;
+        bool known = op == WIRE_OP_UPLOAD || op == WIRE_OP_FEED; // they have tests of their own
         for (size_t i = 0; i < GOOD; i++) known |= good[i].op == op;
         if (known) continue;
         command.request.op = (uint16_t)op;
