@@ -1,0 +1,229 @@
+// What roles and quotas allow in commits, uploads and scans.
+#include "machine/state/state.h"
+#include "steps.h"
+#include "suite.h"
+
+#define OK(reply) assert_int_equal((reply).status, WIRE_OK)
+#define PUT       WIRE_ACTION_PUT
+#define SHARED    .name = "\0lease", .name_length = 6, .flags = WIRE_STEP_INTERNAL
+
+static const struct machine_limits limits = {
+    .sessions = 8, .leases = 8, .locks = 4, .claims = 8, .keys = 64, .pieces = 2048};
+
+static struct lab *lab;
+static struct client admin, alice, bob;
+
+// Its role has the same name. `rules` is a list of wire_rule.
+static struct client add_identity(const char *name, const char *rules, uint64_t keys,
+                                  uint64_t bytes) {
+    struct {
+        uint64_t quotas[WIRE_QUOTAS];
+        uint8_t role[8];
+    } value = {{[WIRE_QUOTA_KEYS] = keys, [WIRE_QUOTA_BYTES] = bytes}, {0, (uint8_t)strlen(name)}};
+    memcpy(value.role + 2, name, value.role[1]);
+    OK(client_do(lab, &admin,
+                 (struct ask){WIRE_OP_ACCESS_CHANGE, WIRE_ACCESS_ROLE, .name = name, .value = rules,
+                              .value_length = (uint32_t)strlen(rules)}));
+    OK(client_do(lab, &admin,
+                 (struct ask){WIRE_OP_ACCESS_CHANGE, WIRE_ACCESS_IDENTITY, .name = name,
+                              .value = &value,
+                              .value_length = WIRE_QUOTA_BYTES_ALL + 2 + value.role[1]}));
+    return client_open_as(lab, machine_find_identity(lab->machine, name, value.role[1]).stamp);
+}
+
+// Read and write a/, a0 and z\xff; read r/.
+#define ALICE                                                                                      \
+    "\3\2a/"                                                                                       \
+    "\3\2a0"                                                                                       \
+    "\1\2r/"                                                                                       \
+    "\3\2z\xff"
+
+static int set_up(void **state) {
+    lab = lab_open(&limits);
+    lab_raise(lab, 0);
+    admin = client_open_as(lab, WIRE_OWNER_ADMINISTRATOR);
+    alice = add_identity("alice", ALICE, 0, 0);
+    bob = add_identity("bob",
+                       "\3\2b/"
+                       "\3\3a/b",
+                       2, 5000);
+    return 0;
+}
+
+static int tear_down(void **state) {
+    lab_close(lab);
+    return 0;
+}
+
+static struct machine_reply read_as(const struct client *client, struct ask ask, void *page,
+                                    uint32_t *bytes) {
+    ask.stamp = client->stamp;
+    return lab_query(lab, &ask, page, bytes);
+}
+
+static void guards_need_read_and_actions_write(void **state) {
+    char name[WIRE_NAME_MAX];
+    uint64_t foreign = grant(lab, &bob, 1000);
+    OK(COMMIT(lab, &alice, {WIRE_GUARD_VERSION, "r/x"}, {PUT, "a/x"},
+              {PUT, "a/x", .flags = WIRE_STEP_INTERNAL}));
+    assert_int_equal(machine_denied_name(lab->machine, name), 0);
+    assert_answer(COMMIT(lab, &alice, {WIRE_GUARD_VERSION, "b/x"}), WIRE_DENIED, WIRE_MAY_READ, 0);
+    assert_answer(COMMIT(lab, &alice, {WIRE_GUARD_LOCK, "b/x", .number = 1}), WIRE_DENIED,
+                  WIRE_MAY_READ, 0);
+    assert_answer(COMMIT(lab, &alice, {PUT, "b/x", .flags = WIRE_STEP_INTERNAL}), WIRE_DENIED,
+                  WIRE_MAY_WRITE, 0);
+    assert_answer(COMMIT(lab, &alice, {PUT, "a/y", .number = foreign}), WIRE_DENIED,
+                  WIRE_DENIED_OWNER, 0);
+    assert_answer(COMMIT(lab, &alice, {PUT, "a/y"}, {WIRE_ACTION_DELETE, "r/x"}), WIRE_DENIED,
+                  WIRE_MAY_WRITE, 1);
+    assert_int_equal(machine_denied_name(lab->machine, name), 3);
+    assert_memory_equal(name, "r/x", 3);
+    assert_value(lab, "a/y", NULL);
+}
+
+static void rules_must_cover_a_whole_range(void **state) {
+    static const struct {
+        const char *from, *to;
+        bool allowed;
+    } ranges[] = {{"a/", "a0", true},   {"a/x", "a1", true},    {"a/", "a1x", false},
+                  {"a", "a0", false},   {"a/", NULL, false},    {NULL, "a0", false},
+                  {"z\xff", "{", true}, {"z\xff", "{{", false}, {"r/", "r0", false},
+                  {"c", "b", true}};
+    for (size_t i = 0; i < sizeof ranges / sizeof *ranges; i++)
+        assert_int_equal(
+            COMMIT(lab, &alice, {WIRE_ACTION_DELETE_RANGE, ranges[i].from, ranges[i].to}).status,
+            ranges[i].allowed ? WIRE_OK : WIRE_DENIED);
+    OK(COMMIT(lab, &alice, {WIRE_GUARD_RANGE, "r/", "r0"}));
+    assert_answer(COMMIT(lab, &alice, {WIRE_GUARD_RANGE, "r/", "r1"}), WIRE_DENIED, WIRE_MAY_READ,
+                  0);
+}
+
+static void a_shared_key_can_only_be_created_with_an_own_lease(void **state) {
+    uint64_t own = grant(lab, &alice, 1000), other = grant(lab, &bob, 1000);
+    assert_int_equal(COMMIT(lab, &alice, {PUT, SHARED}).status, WIRE_DENIED);
+    assert_int_equal(COMMIT(lab, &alice, {PUT, SHARED, .number = other}).status, WIRE_DENIED);
+    assert_int_equal(COMMIT(lab, &alice, {PUT, "\0lease", .name_length = 6, .number = own}).status,
+                     WIRE_DENIED);
+    OK(COMMIT(lab, &alice, {WIRE_GUARD_VERSION, SHARED}, {PUT, SHARED, .number = own}));
+    assert_int_equal(
+        COMMIT(lab, &bob, {WIRE_GUARD_VERSION, SHARED}, {PUT, SHARED, .number = other}).status,
+        WIRE_CONFLICT);
+    assert_int_equal(COMMIT(lab, &bob, {PUT, SHARED, .number = other}).status, WIRE_DENIED);
+    assert_int_equal(COMMIT(lab, &bob, {WIRE_ACTION_DELETE, SHARED}).status, WIRE_DENIED);
+}
+
+static void a_scan_leaves_out_what_may_not_be_read(void **state) {
+    _Alignas(8) uint8_t page[WIRE_ANSWER_MAX];
+    struct told_key told[4];
+    uint32_t bytes;
+    OK(COMMIT(lab, &admin, {PUT, "a/1"}, {PUT, "a/2"}, {PUT, "b/1"}, {PUT, "r/1"},
+              {PUT, "\0", .name_length = 1}, {PUT, SHARED},
+              {PUT, "b/1", .flags = WIRE_STEP_INTERNAL},
+              {PUT, "r/1", .flags = WIRE_STEP_INTERNAL}));
+    assert_answer(read_as(&alice, (struct ask){WIRE_OP_SCAN, .amount = 2}, page, &bytes), WIRE_OK,
+                  0, 3);
+    assert_int_equal(keys_told(page, bytes, told, 4), 1);
+    assert_string_equal((char *)told[0].name, "r/1");
+    assert_answer(
+        read_as(&alice, (struct ask){WIRE_OP_SCAN, .name = "b/", .value = "b0", .value_length = 2},
+                page, &bytes),
+        WIRE_OK, 0, 0);
+    assert_answer(read_as(&alice, (struct ask){WIRE_OP_SCAN, WIRE_SCAN_INTERNAL}, page, &bytes),
+                  WIRE_OK, 0, 2);
+}
+
+static void everybody_can_read_their_rights(void **state) {
+    uint8_t page[WIRE_ANSWER_MAX];
+    uint32_t bytes;
+    struct machine_reply reply =
+        read_as(&alice, (struct ask){WIRE_OP_RIGHTS, .amount = 1}, page, &bytes);
+    assert_answer(reply, WIRE_OK, 0, 4);
+    assert_int_equal(reply.revision, machine_changes(lab->machine).access);
+    assert_int_equal(bytes, 12);
+    assert_memory_equal(page, &ALICE[4], bytes);
+    assert_answer(read_as(&admin, (struct ask){WIRE_OP_RIGHTS}, page, &bytes), WIRE_OK, 0, 1);
+    assert_true(bytes == 2 && page[0] == WIRE_MAY_ALL && page[1] == 0);
+}
+
+static void an_upload_belongs_to_its_identity(void **state) {
+    uint8_t page[WIRE_ANSWER_MAX];
+    struct wire_large large = upload_value(lab, &alice, "a/b", 2000);
+    assert_answer(send_part(lab, &alice, "r/x", (struct wire_large){1, 2000}, 0), WIRE_DENIED,
+                  WIRE_MAY_WRITE, 0);
+    assert_answer(send_part(lab, &bob, "a/b", large, 0), WIRE_DENIED, WIRE_DENIED_OWNER, 0);
+    assert_answer(
+        client_do(lab, &bob, (struct ask){WIRE_OP_UPLOAD, WIRE_UPLOAD_DROP, .token = large.upload}),
+        WIRE_DENIED, WIRE_DENIED_OWNER, 0);
+    assert_answer(COMMIT(lab, &bob, {PUT, "a/b", .large = large}), WIRE_DENIED, WIRE_DENIED_OWNER,
+                  0);
+    large = put_large(lab, &alice, "a/x", 2000);
+    struct ask ask = {WIRE_OP_READ_PART, .name = "a/x", .token = large.upload};
+    assert_int_equal(read_as(&bob, ask, page, &(uint32_t){0}).status, WIRE_DENIED);
+    ask.name = "b/x";
+    assert_int_equal(read_as(&bob, ask, page, &(uint32_t){0}).status, WIRE_NOT_FOUND);
+}
+
+static void uploaded_steps_are_checked_when_they_run(void **state) {
+    uint8_t list[WIRE_VALUE_MAX];
+    const struct ask part = {
+        WIRE_OP_UPLOAD, WIRE_UPLOAD_STEPS,
+        .token = 1,     .amount = 1,
+        .value = list,  .value_length = step_append(list, 0, (struct step){PUT, "a/x"})};
+    OK(client_do(lab, &alice, part));
+    alice = add_identity("alice", "\1\2a/", 0, 0);
+    assert_answer(client_do(lab, &alice, (struct ask){WIRE_OP_COMMIT, .token = 1}), WIRE_DENIED,
+                  WIRE_MAY_WRITE, 0);
+    assert_answer(client_do(lab, &alice, part), WIRE_DENIED, WIRE_MAY_WRITE, 0);
+}
+
+static void assert_used(const struct client *client, uint64_t keys, uint64_t bytes) {
+    const struct owner *owner = &lab->machine->owners[wire_stamp_owner(client->stamp)];
+    assert_int_equal(owner->used[WIRE_QUOTA_KEYS], keys);
+    assert_int_equal(owner->used[WIRE_QUOTA_BYTES], bytes);
+    struct stream stream = stream_of(lab);
+    struct lab *restored = lab_restored(&limits, &stream);
+    assert_equal_machines(lab, restored); // it counts the same
+    stream_free(&stream);
+    lab_close(restored);
+}
+
+static void a_large_value_counts_with_its_whole_length(void **state) {
+    (void)put_large(lab, &bob, "a/b", 4997);
+    (void)put_large(lab, &bob, "a/b", 4997); // a full quota allows a replacement
+    assert_used(&bob, 1, 5000);
+    assert_answer(send_part(lab, &bob, "b/x", (struct wire_large){1, 5001}, 0), WIRE_FULL,
+                  WIRE_TABLE_QUOTA + WIRE_QUOTA_BYTES, 0);
+    struct wire_large large = upload_value(lab, &bob, "b/x", 2000);
+    assert_used(&bob, 2, 5000 + sizeof(struct upload_name) + 2000);
+    assert_answer(COMMIT(lab, &bob, {PUT, "b/x", .large = large}), WIRE_FULL,
+                  WIRE_TABLE_QUOTA + WIRE_QUOTA_BYTES, 0);
+    OK(COMMIT(lab, &alice, {PUT, "a/b", .flags = WIRE_STEP_KEEP_VALUE}));
+    OK(COMMIT(lab, &bob, {PUT, "b/x", .large = large}));
+    assert_used(&alice, 1, 5000);
+    assert_used(&bob, 1, 2003);
+    OK(put(lab, &bob, "a/b", "x"));
+    OK(del(lab, &bob, "b/x"));
+    assert_used(&alice, 0, 0);
+    assert_used(&bob, 1, 4);
+    for (uint32_t i = 0; i < 3; i++) (void)upload_value(lab, &bob, "b/x", 1);
+    assert_answer(send_part(lab, &bob, "b/x", (struct wire_large){1, 1}, 0), WIRE_FULL,
+                  WIRE_TABLE_QUOTA + WIRE_QUOTA_KEYS, 0);
+    lab_later(lab, WIRE_UPLOAD_IDLE_MS * MS);
+    (void)expire_keys(lab);
+    assert_used(&bob, 1, 4);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+SUITE(machine_commit_access) {
+    const struct CMUnitTest tests[] = {
+        TEST(guards_need_read_and_actions_write),
+        TEST(rules_must_cover_a_whole_range),
+        TEST(a_shared_key_can_only_be_created_with_an_own_lease),
+        TEST(a_scan_leaves_out_what_may_not_be_read),
+        TEST(everybody_can_read_their_rights),
+        TEST(an_upload_belongs_to_its_identity),
+        TEST(uploaded_steps_are_checked_when_they_run),
+        TEST(a_large_value_counts_with_its_whole_length),
+    };
+    return cmocka_run_group_tests_name("machine_commit_access", tests, NULL, NULL);
+}
