@@ -77,6 +77,10 @@ build() {
     say "${DIM}done in $((SECONDS - started)) s${PLAIN}"
 }
 
+# go_build MODULE-FOLDER ARGUMENT...: `go build` there. All Go programs get the same flags, so they share Go's cache.
+GO_FLAGS=(-trimpath -gcflags=all=-dwarf=false '-ldflags=-s -w')
+go_build() { CGO_ENABLED=0 go build -C "$1" "${GO_FLAGS[@]}" "${@:2}"; }
+
 # The second build of the tests: clang with AddressSanitizer, UBSan and libFuzzer, and flags that compile quickly.
 build_sanitized() {
     local linker=bfd

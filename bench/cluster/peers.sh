@@ -34,7 +34,7 @@ peers_build_etcd() {
     fi
     say "building etcd from $(grep -o "$ETCD_MODULE v[0-9.]*" bench/peers/etcd/go.mod); this takes a few minutes, once"
     mkdir -p "$PEERS_BUILD"
-    if ! (cd bench/peers/etcd && go build -trimpath -o "$PEERS_BUILD/etcd" .) > "$PEERS_BUILD/etcd.log" 2>&1; then
+    if ! go_build bench/peers/etcd -o "$PEERS_BUILD/etcd" $ETCD_MODULE > "$PEERS_BUILD/etcd.log" 2>&1; then
         tail -n 5 "$PEERS_BUILD/etcd.log" >&2
         say "etcd is left out, because it could not be built: see the lines above"
         return 0
