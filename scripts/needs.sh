@@ -15,6 +15,7 @@ provided_by() { # PACKAGE
     btrfs-progs) echo program:mkfs.btrfs ;;
     nftables) echo program:nft ;;
     prometheus) echo program:prometheus program:promtool ;;
+    etcd-client) echo optional-program:etcdctl ;;
     lld) echo program:ld.lld ;;
     llvm) echo program:llvm-symbolizer ;;
     meson | pkg-config | jq | clang | clang-format | cppcheck | valgrind | shellcheck | python3 | mount | spin | gcovr | \
@@ -32,7 +33,7 @@ provided_by() { # PACKAGE
 
 is_present() { # KIND NAME
     case $1 in
-    program) PATH=$PATH:/usr/sbin:/sbin command -v "$2" ;;
+    program | optional-program) PATH=$PATH:/usr/sbin:/sbin command -v "$2" ;;
     library) pkg-config --exists "${2/>=/ >= }" ;;
     optional-header) cc -E -x c - <<< "#include <$2>" ;;
     module) /usr/bin/python3 -c "import $2" ;;
@@ -43,6 +44,7 @@ describe_need() { # KIND NAME
     case $1 in
     program) echo "the program $2" ;;
     library) echo "the library that pkg-config calls ${2/>=/ >= }" ;;
+    optional-program) echo "optional: the program $2" ;;
     optional-header) echo "optional: the header $2" ;;
     module) echo "the Python module $2" ;;
     esac
