@@ -1,0 +1,43 @@
+#!/usr/bin/env python3
+"""Reads expected_failures.txt. As a plugin of pytest, it marks those tests. As a program, it checks that
+docs/compatibility.md has the same list."""
+import sys
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+
+
+def rows():
+    lines = (HERE / "expected_failures.txt").read_text().splitlines()
+    return [line.split(" | ") for line in lines if line and not line.startswith("#")]
+
+
+def pytest_addoption(parser):
+    parser.addoption("--client")
+
+
+def pytest_collection_modifyitems(config, items):
+    import pytest
+
+    by_name = {item.nodeid.partition("::")[2]: item for item in items}
+    for client, name, reason in rows():
+        if client != config.getoption("client"):
+            continue
+        if name not in by_name:
+            raise pytest.UsageError(f"{client} has no test {name}: remove it from expected_failures.txt")
+        by_name[name].add_marker(pytest.mark.xfail(reason=reason, strict=True, run=not reason.startswith("Not run")))
+
+
+def main():
+    section = (HERE.parents[1] / "docs/compatibility.md").read_text().partition("\n## Tests of clients\n")[2]
+    documented = {line for line in section.splitlines() if line.startswith("| ") and "::" in line}
+    listed = {f"| {client} | `{name}` | {reason} |" for client, name, reason in rows()}
+    for line in sorted(listed - documented):
+        print(f"add to docs/compatibility.md: {line}")
+    for line in sorted(documented - listed):
+        print(f"only in docs/compatibility.md: {line}")
+    return listed != documented
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,33 @@
+#!/usr/bin/env bash
+# Runs the test suite of a Python client. expected_failures.txt lists the tests that do not pass.
+#
+#   python.sh BUILD etcd3|etcd3gw|tooz [PYTEST-OPTION...]
+. "$(dirname "$0")/lib.sh"
+
+needs_programs "$CACHE/python/bin/pytest"
+clients_begin "$1"
+url=http://$ETCDCTL_ENDPOINTS
+export PYTHONPATH=$PWD/tests/clients
+case $2 in
+etcd3)
+    needs_programs etcdctl-3.4
+    ln -s "$(command -v etcdctl-3.4)" "$CLUSTER_DIR/etcdctl"
+    cp -r "$CACHE/python/etcd3/tests" "$CLUSTER_DIR"
+    export PYTHON_ETCD_HTTP_URL=$url TEST_ETCD_VERSION=v3.7 PATH=$CLUSTER_DIR:$PATH
+    PYTHONPATH+=:$(echo "$CACHE"/python/lib/*/site-packages/etcd3) # its tests import etcdrpc from there
+    tests=(-p no:hypothesispytest tests/test_etcd3.py)             # the plugin refuses fixtures of this age
+    ;;
+etcd3gw)
+    tests=(--pyargs etcd3gw.tests.test_etcd3gw)
+    ;;
+tooz)
+    export TOOZ_TEST_URL=etcd3+$url
+    tests=(--pyargs tooz.tests.test_{coordination,partitioner})
+    ;;
+*) die "unknown client '$2'; use etcd3, etcd3gw or tooz" ;;
+esac
+# etcdctl refuses an address that is given twice.
+env --chdir "$CLUSTER_DIR" --unset ETCDCTL_ENDPOINTS "$CACHE/python/bin/pytest" \
+    -p expected_failures --client "$2" -c /dev/null --rootdir . -p no:cacheprovider --quiet --disable-warnings --tb short -r fE \
+    "${tests[@]}" "${@:3}"
+clients_end
