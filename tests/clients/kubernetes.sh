@@ -1,0 +1,78 @@
+#!/usr/bin/env bash
+# A Kubernetes control plane on three nodes and two gateways. While its controllers work, the leader and a gateway
+# are killed.
+#
+#   kubernetes.sh BUILD
+. "$(dirname "$0")/lib.sh"
+
+api_server_start() {
+    kube-apiserver --etcd-servers "http://$(gateway_address 1),http://$(gateway_address 2)" --etcd-compaction-interval 10s \
+        --bind-address 127.0.0.1 --advertise-address 127.0.0.1 --endpoint-reconciler-type none \
+        --service-cluster-ip-range 127.1.0.0/24 --cert-dir "$CLUSTER_DIR/certificates" \
+        --token-auth-file "$CLUSTER_DIR/users.csv" --authorization-mode AlwaysAllow --service-account-issuer test \
+        --service-account-{key,signing-key}-file="$CLUSTER_DIR/accounts.key" >> "$CLUSTER_DIR/api.log" 2>&1 &
+    API_SERVER=$!
+    eventually "the API server" k get --raw /readyz
+}
+
+control_plane_start() {
+    export KUBECONFIG=$CLUSTER_DIR/kubeconfig KUBECACHEDIR=$CLUSTER_DIR/cache
+    openssl genrsa -out "$CLUSTER_DIR/accounts.key" 2048 2> /dev/null
+    echo secret,tester,tester,system:masters > "$CLUSTER_DIR/users.csv"
+    cat > "$KUBECONFIG" << END
+{"apiVersion": "v1", "kind": "Config", "current-context": "test",
+ "clusters": [{"name": "test", "cluster": {"server": "https://127.0.0.1:6443", "insecure-skip-tls-verify": true}}],
+ "users": [{"name": "test", "user": {"token": "secret"}}],
+ "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test", "namespace": "shop"}}]}
+END
+    api_server_start
+    kube-controller-manager --kubeconfig "$KUBECONFIG" --secure-port 0 \
+        --service-account-private-key-file "$CLUSTER_DIR/accounts.key" > "$CLUSTER_DIR/controllers.log" 2>&1 &
+    CONTROLLERS=$!
+}
+
+k() { kubectl "$@" > "$CLUSTER_DIR/said" 2>&1 || { sleep 0.5; false; }; } # pauses, since kubectl needs much CPU time
+pods_are() { # TEST NUMBER, as for `test`
+    sleep 0.5
+    k get pods --output name --chunk-size 7 && test "$(wc -l < "$CLUSTER_DIR/said")" "$@"
+}
+
+# scale FROM TO GATEWAY: kills the leader and this gateway as soon as the controllers have begun.
+scale() {
+    local leader=''
+    uses_etcd || leader=$(a_leader)
+    expect 0 kubectl scale deployment web --replicas "$2"
+    eventually "the controllers to begin" pods_are -ne "$1"
+    kill_process "${GATEWAY_PID[$3]}"
+    cluster_kill $leader
+    say "killed the leader and gateway $3 at $(wc -l < "$CLUSTER_DIR/said") pods, on the way from $1 to $2"
+    eventually "$2 pods" pods_are -eq "$2"
+    cluster_start $leader
+    gateway_start "$3"
+}
+
+needs_programs kube-apiserver kube-controller-manager kubectl
+export CLUSTER_PATIENCE=240
+clients_begin "$1"
+gateway_start 2
+control_plane_start
+expect 0 kubectl create namespace shop
+expect 0 kubectl create deployment web --image none --replicas 0
+
+# Its key has more than 255 bytes, and its value 900 KB.
+large=$(printf 'large%0248d' 0)
+head -c 675000 /dev/urandom | base64 -w 0 > "$CLUSTER_DIR/large"
+expect 0 kubectl create configmap "$large" --from-file "text=$CLUSTER_DIR/large"
+
+scale 0 120 1
+scale 120 5 2
+kill -0 $CONTROLLERS || die "the controller manager has lost its leadership"
+
+kill_process $API_SERVER
+api_server_start
+expect 0 kubectl get configmap "$large" --output 'jsonpath={.data.text}'
+cmp "$CLUSTER_DIR/said" "$CLUSTER_DIR/large" || die "the large object has changed"
+pods_are -eq 5 || die "the new API server does not have 5 pods"
+kill_process $CONTROLLERS
+kill_process $API_SERVER
+clients_end
