@@ -293,6 +293,13 @@ static void close_sessions(conclave_t *handle) {
 
 // A callback or a signal handler may call exit(), and an atexit() handler then closes a handle that is in
 // use. It stays allocated, because the interrupted call might still continue.
+void handle_end_work(conclave_t *handle) {
+    if (!handle->engine || handle->closed) return;
+    close_sessions(handle);
+    handle->closed = handle->calling_back = true;
+    engine_close(handle->engine);
+}
+
 void conclave_close(conclave_t *handle) {
     if (!handle) return;
     POSTPONE_CANCEL();
@@ -303,11 +310,7 @@ void conclave_close(conclave_t *handle) {
     conclave_t *before = handle;
     while (before->next != handle) before = before->next;
     before->next = handle->next;
-    if (handle->engine && !handle->closed) {
-        close_sessions(handle);
-        handle->calling_back = true;
-        engine_close(handle->engine);
-    }
+    handle_end_work(handle);
     if (handle->sealing) sealing_close(handle->sealing, atomic_load(&handle_openssl_is_gone));
     if (handle->transport) handle->transport->ops->close(handle->transport);
     names_end(&handle->endpoints.lookup);

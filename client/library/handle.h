@@ -139,6 +139,8 @@ static inline void handle_transmit(conclave_t *handle, uint64_t now_ns,
 }
 // A random number that a copy of this process does not get, too.
 uint64_t handle_draw_random(void *context);
+// The first half of conclave_close(): ends all open operations, and frees nothing.
+void handle_end_work(conclave_t *handle);
 // Gives the handle and its ring a thread. After a failure, close them.
 enum conclave_status handle_start_background(conclave_t *handle, char *error);
 
