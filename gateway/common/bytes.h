@@ -16,6 +16,9 @@ struct range { // from `from` up to, but not including, `to`. An empty `to` mean
     struct bytes from, to;
 };
 
+// Like memcmp(), for numbers.
+#define ORDER_OF(a, b) (((a) > (b)) - ((a) < (b)))
+
 static inline struct bytes bytes_of_text(const char *text) {
     return (struct bytes){(const uint8_t *)text, strlen(text)};
 }
@@ -31,7 +34,7 @@ static inline struct bytes bytes_after(struct bytes bytes, size_t skipped) {
 static inline int bytes_compare(struct bytes a, struct bytes b) {
     size_t shorter = bytes_head(a, b.length).length;
     int order = shorter > 0 ? memcmp(a.data, b.data, shorter) : 0;
-    return order != 0 ? order : (a.length > b.length) - (a.length < b.length);
+    return order != 0 ? order : ORDER_OF(a.length, b.length);
 }
 
 static inline bool bytes_equal(struct bytes a, struct bytes b) {

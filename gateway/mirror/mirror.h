@@ -90,6 +90,8 @@ const struct mirror_state *mirror_state(const struct mirror *mirror);
 const struct version *mirror_get(const struct mirror *mirror, struct bytes name, uint64_t revision);
 const struct version *mirror_get_internal(const struct mirror *mirror, struct bytes name);
 const struct version *key_version(const struct key *key, uint64_t revision);
+// The revision of the last change of a key before this revision. 0: the history does not have it.
+uint64_t mirror_change_before(const struct mirror *mirror, uint64_t revision);
 
 // Visits the keys of a range in their order, including deleted ones. The mirror must not change meanwhile.
 struct cursor {

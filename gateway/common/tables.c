@@ -1,0 +1,37 @@
+// See tables.h.
+#include "tables.h"
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+// Clients choose the names, so they must not be able to predict collisions.
+static uint64_t seed;
+
+static guint hash(gconstpointer key) {
+    const struct bytes *bytes = key;
+    return (guint)XXH3_64bits_withSeed(bytes->data, bytes->length, seed);
+}
+
+static gboolean equal(gconstpointer a, gconstpointer b) {
+    return bytes_equal(*(const struct bytes *)a, *(const struct bytes *)b);
+}
+
+static gint compare(gconstpointer a, gconstpointer b) {
+    return bytes_compare(*(const struct bytes *)a, *(const struct bytes *)b);
+}
+
+GHashTable *table_of_bytes(GDestroyNotify free_key) {
+    while (seed == 0) seed = (uint64_t)g_random_int() << 32 | g_random_int();
+    return g_hash_table_new_full(hash, equal, free_key, NULL);
+}
+
+GTree *tree_of_bytes(void) {
+    return g_tree_new(compare);
+}
+
+struct bytes *bytes_copy(struct bytes bytes) {
+    struct bytes *copy = g_malloc(sizeof *copy + bytes.length);
+    if (bytes.length > 0) memcpy(copy + 1, bytes.data, bytes.length);
+    *copy = (struct bytes){(const uint8_t *)(copy + 1), bytes.length};
+    return copy;
+}

@@ -1,0 +1,321 @@
+// The keys of the mirror, and their versions. Each key has a list of them, newest first.
+#include "mirror_internal.h"
+
+static gint compare_bound(gconstpointer left, gconstpointer right) {
+    const struct version *a = left, *b = right;
+    if (a->lease != b->lease) return ORDER_OF(a->lease, b->lease);
+    return bytes_compare(a->key->name, b->key->name);
+}
+
+struct mirror *mirror_create(struct bytes prefix, uint64_t history_bytes) {
+    struct mirror *mirror = g_new(struct mirror, 1);
+    *mirror = (struct mirror){
+        .state = {.revision = 1, .generation = 1},
+        .prefix = prefix,
+        .keys = tree_of_bytes(),
+        .internal = tree_of_bytes(),
+        .long_names = table_of_bytes(g_free),
+        .lease_keys = g_hash_table_new(g_int64_hash, g_int64_equal),
+        .bound = g_tree_new(compare_bound),
+        .history = {.events = g_ptr_array_new(), .bytes_max = history_bytes},
+        .watchers = {.names = table_of_bytes(g_free), .prefixes = table_of_bytes(g_free)},
+    };
+    return mirror;
+}
+
+static gboolean free_key(gpointer name, gpointer value, gpointer unused) {
+    struct key *key = value;
+    for (struct version *version = key->newest, *older; version != NULL; version = older) {
+        older = version->older;
+        g_free(version);
+    }
+    g_free(key);
+    return FALSE;
+}
+
+void mirror_reset(struct mirror *mirror, bool other_cluster) {
+    watchers_detach(mirror, other_cluster);
+    mirror->state =
+        (struct mirror_state){.revision = 1, .generation = mirror->state.generation + 1};
+    history_clear(&mirror->history);
+    g_hash_table_remove_all(mirror->long_names);
+    g_hash_table_remove_all(mirror->lease_keys);
+    g_tree_remove_all(mirror->bound);
+    g_tree_foreach(mirror->keys, free_key, NULL);
+    g_tree_foreach(mirror->internal, free_key, NULL);
+    g_tree_remove_all(mirror->keys);
+    g_tree_remove_all(mirror->internal);
+    metrics[GAUGE_MIRROR_KEYS] = 0;
+    waits_wake(mirror);
+}
+
+void mirror_free(struct mirror *mirror) {
+    mirror_reset(mirror, false);
+    g_tree_unref(mirror->keys);
+    g_tree_unref(mirror->internal);
+    g_tree_unref(mirror->bound);
+    g_hash_table_unref(mirror->long_names);
+    g_hash_table_unref(mirror->lease_keys);
+    g_hash_table_unref(mirror->watchers.names);
+    g_hash_table_unref(mirror->watchers.prefixes);
+    g_ptr_array_unref(mirror->history.events);
+    g_free(mirror);
+}
+
+struct bytes mirror_prefix(const struct mirror *mirror) {
+    return mirror->prefix;
+}
+
+const struct mirror_state *mirror_state(const struct mirror *mirror) {
+    return &mirror->state;
+}
+
+// ---------------------------------------------------------------- keys
+
+static GTree *tree_of(const struct mirror *mirror, bool internal) {
+    return internal ? mirror->internal : mirror->keys;
+}
+
+static bool has_long_name(const struct mirror *mirror, const struct key *key) {
+    return !key->internal && names_is_long(mirror->prefix, key->name);
+}
+
+static struct key *add_key(struct mirror *mirror, struct bytes name, bool internal) {
+    struct key *key = g_malloc(sizeof *key + name.length);
+    if (name.length > 0) memcpy(key + 1, name.data, name.length);
+    *key = (struct key){.name = {(const uint8_t *)(key + 1), name.length}, .internal = internal};
+    g_tree_insert(tree_of(mirror, internal), &key->name, key);
+    if (has_long_name(mirror, key)) {
+        struct stored_name stored = names_store(mirror->prefix, name);
+        g_hash_table_insert(mirror->long_names, bytes_copy(stored_bytes(&stored)), key);
+    }
+    return key;
+}
+
+void mirror_remove_key(struct mirror *mirror, struct key *key) {
+    if (has_long_name(mirror, key)) {
+        struct stored_name stored = names_store(mirror->prefix, key->name);
+        struct bytes name = stored_bytes(&stored);
+        g_hash_table_remove(mirror->long_names, &name);
+    }
+    g_tree_remove(tree_of(mirror, key->internal), &key->name);
+    (void)free_key(NULL, key, NULL);
+}
+
+// ---------------------------------------------------------------- versions
+
+static bool is_bound(const struct version *version) {
+    return version->lease != 0 && !(version->form & WIRE_FORM_EXPIRES);
+}
+
+// A lease of a native client has no other id than the cluster's.
+static int64_t find_lease_id(const struct mirror *mirror, const struct version *version) {
+    if (!is_bound(version)) return 0;
+    const struct version *named = g_hash_table_lookup(mirror->lease_keys, &version->lease);
+    return named != NULL ? named->lease_id : (int64_t)version->lease;
+}
+
+static void index_internal(struct mirror *mirror, struct version *version) {
+    struct mirror_state *state = &mirror->state;
+    struct stored_name compaction = names_of_compaction(mirror->prefix);
+    if (bytes_equal(version->key->name, stored_bytes(&compaction))) {
+        state->compacted = max_u64(state->compacted, names_read_number(version_value(version)));
+        state->horizon = max_u64(state->horizon, state->compacted);
+        state->floor = max_u64(state->floor, state->compacted);
+    } else if (is_bound(version) &&
+               names_read_lease(mirror->prefix, version->key->name, &version->lease_id)) {
+        g_hash_table_replace(mirror->lease_keys, &version->lease, version);
+    }
+}
+
+static void index_version(struct mirror *mirror, struct version *version) {
+    if (version->key->internal) {
+        index_internal(mirror, version);
+        return;
+    }
+    metrics[GAUGE_MIRROR_KEYS]++;
+    version->lease_id = find_lease_id(mirror, version);
+    if (is_bound(version)) g_tree_insert(mirror->bound, version, version);
+}
+
+static void unindex_version(struct mirror *mirror, const struct version *version) {
+    if (!version->key->internal) {
+        metrics[GAUGE_MIRROR_KEYS]--;
+        if (is_bound(version)) g_tree_remove(mirror->bound, version);
+    } else if (g_hash_table_lookup(mirror->lease_keys, &version->lease) == version) {
+        g_hash_table_remove(mirror->lease_keys, &version->lease);
+    }
+}
+
+static void add_version(struct mirror *mirror, struct key *key, const struct record *record) {
+    struct version *version = g_malloc(sizeof *version + record->value.length);
+    *version = (struct version){.key = key, .older = key->newest, .modified = record->modified};
+    key->newest = version;
+    const struct version *before = version_before(version);
+    if (before != NULL) unindex_version(mirror, before);
+    if (record->number == 0) return;
+    version->created = record->created != 0                   ? record->created
+                       : record->number > 1 && before != NULL ? before->created
+                                                              : record->modified;
+    version->number = record->number;
+    version->lease = record->lease;
+    version->form = record->form;
+    version->length = (uint32_t)record->value.length;
+    if (version->length > 0) memcpy(version->value, record->value.data, version->length);
+    index_version(mirror, version);
+}
+
+void mirror_store(struct mirror *mirror, const struct record *record, bool is_event) {
+    struct key *key = g_tree_lookup(tree_of(mirror, record->internal), &record->name);
+    if (key != NULL && key->newest->modified > record->modified) return;
+    if (key == NULL) key = add_key(mirror, record->name, record->internal);
+    if (key->newest == NULL || key->newest->modified < record->modified)
+        add_version(mirror, key, record);
+    if (is_event) history_add(&mirror->history, key->newest);
+}
+
+// ---------------------------------------------------------------- stored names
+
+// The key that has this stored name of the greatest length now. It may have a long name, or this one.
+static const struct key *find_stored(const struct mirror *mirror, struct bytes stored) {
+    struct bytes plain = bytes_after(stored, mirror->prefix.length);
+    const struct key *a = g_hash_table_lookup(mirror->long_names, &stored),
+                     *b = g_tree_lookup(mirror->keys, &plain);
+    if (a == NULL || b == NULL) return a != NULL ? a : b;
+    if (a->newest->modified == b->newest->modified) return a->newest->number != 0 ? a : b;
+    return a->newest->modified > b->newest->modified ? a : b;
+}
+
+// A native client can overwrite a long name's key with a plain value, and the other way round. For the mirror,
+// one key is then deleted and another one written.
+static void store_maybe_long(struct mirror *mirror, struct bytes stored, struct record record,
+                             bool is_event) {
+    const struct key *known = find_stored(mirror, stored);
+    if (known != NULL && known->newest->modified > record.modified) return;
+    g_autofree uint8_t *whole = NULL;
+    size_t length;
+    if (record.number == 0 && known != NULL)
+        record.name = known->name;
+    else if ((record.form & WIRE_FORM_TAG) == NAMES_TAG_LONG &&
+             (whole = names_take_header(mirror->prefix, stored, &record.value, &length)) != NULL)
+        record.name = (struct bytes){whole, length};
+    if (known != NULL && known->newest->number != 0 && !bytes_equal(known->name, record.name)) {
+        record.created = known->newest->created;
+        mirror_store(mirror, &(struct record){.name = known->name, .modified = record.modified},
+                     is_event);
+    }
+    mirror_store(mirror, &record, is_event);
+}
+
+static void store_record(struct mirror *mirror, const struct record *stored, bool is_event) {
+    if (stored->internal) {
+        mirror_store(mirror, stored, is_event);
+        return;
+    }
+    if (!bytes_begin_with(stored->name, mirror->prefix)) return;
+    struct record record = *stored;
+    record.name = bytes_after(stored->name, mirror->prefix.length);
+    if (stored->name.length == WIRE_NAME_MAX)
+        store_maybe_long(mirror, stored->name, record, is_event);
+    else
+        mirror_store(mirror, &record, is_event);
+}
+
+void mirror_load(struct mirror *mirror, const struct record *record) {
+    store_record(mirror, record, false);
+}
+
+void mirror_apply(struct mirror *mirror, const struct record *record) {
+    metrics[COUNT_MIRROR_EVENTS]++;
+    store_record(mirror, record, true);
+}
+
+// ---------------------------------------------------------------- revisions
+
+void mirror_advance(struct mirror *mirror, uint64_t complete, uint64_t changed, uint64_t access) {
+    struct mirror_state *state = &mirror->state;
+    struct history *history = &mirror->history;
+    uint64_t from = history->visible;
+    state->complete = max_u64(state->complete, complete);
+    state->access = max_u64(state->access, access);
+    state->revision = max_u64(state->revision, changed);
+    for (; history->visible < history_end(history); history->visible++) {
+        const struct version *event = history_at(history, history->visible);
+        if (event->modified > state->complete) break;
+        if (!event->key->internal) state->revision = max_u64(state->revision, event->modified);
+    }
+    metrics[GAUGE_MIRROR_REVISION] = state->revision;
+    if (!state->open) return;
+    watchers_show(mirror, from, history->visible);
+    waits_wake(mirror);
+}
+
+// A key can be loaded before the key that gives its lease an id.
+static gboolean renew_lease_id(gpointer version, gpointer unused, gpointer mirror) {
+    ((struct version *)version)->lease_id = find_lease_id(mirror, version);
+    return FALSE;
+}
+
+void mirror_open(struct mirror *mirror, uint64_t horizon, uint64_t floor) {
+    g_tree_foreach(mirror->bound, renew_lease_id, mirror);
+    mirror->state.horizon = max_u64(mirror->state.horizon, horizon);
+    mirror->state.floor = max_u64(mirror->state.floor, floor);
+    mirror->state.open = true;
+}
+
+bool mirror_work(struct mirror *mirror) {
+    bool behind = mirror->state.open && watchers_catch_up(mirror);
+    return history_trim(mirror) || behind;
+}
+
+// ---------------------------------------------------------------- reading
+
+const struct version *key_version(const struct key *key, uint64_t revision) {
+    const struct version *version = key->newest;
+    while (version != NULL && version->modified > revision) version = version->older;
+    return version != NULL && version->number != 0 ? version : NULL;
+}
+
+const struct version *mirror_get(const struct mirror *mirror, struct bytes name,
+                                 uint64_t revision) {
+    const struct key *key = g_tree_lookup(mirror->keys, &name);
+    return key != NULL ? key_version(key, revision) : NULL;
+}
+
+const struct version *mirror_get_internal(const struct mirror *mirror, struct bytes name) {
+    const struct key *key = g_tree_lookup(mirror->internal, &name);
+    return key != NULL ? key_version(key, UINT64_MAX) : NULL;
+}
+
+struct cursor mirror_cursor(const struct mirror *mirror, struct range range, bool internal) {
+    return (struct cursor){g_tree_lower_bound(tree_of(mirror, internal), &range.from), range};
+}
+
+const struct key *cursor_next_key(struct cursor *cursor) {
+    if (cursor->node == NULL) return NULL;
+    const struct key *key = g_tree_node_value(cursor->node);
+    bool inside = range_ends_after(cursor->range, key->name);
+    cursor->node = inside ? g_tree_node_next(cursor->node) : NULL;
+    return inside ? key : NULL;
+}
+
+const struct version *cursor_next(struct cursor *cursor, uint64_t revision) {
+    for (const struct key *key; (key = cursor_next_key(cursor)) != NULL;) {
+        const struct version *version = key_version(key, revision);
+        if (version != NULL) return version;
+    }
+    return NULL;
+}
+
+GPtrArray *mirror_keys_of_lease(const struct mirror *mirror, uint64_t lease) {
+    GPtrArray *found = g_ptr_array_new();
+    struct key lowest = {0};
+    const struct version first = {.key = &lowest, .lease = lease};
+    for (GTreeNode *node = g_tree_lower_bound(mirror->bound, &first); node != NULL;
+         node = g_tree_node_next(node)) {
+        struct version *version = g_tree_node_value(node);
+        if (version->lease != lease) break;
+        g_ptr_array_add(found, version);
+    }
+    return found;
+}

@@ -1,0 +1,65 @@
+// What the files of the mirror share.
+#ifndef CONCLAVE_GATEWAY_MIRROR_INTERNAL_H
+#define CONCLAVE_GATEWAY_MIRROR_INTERNAL_H
+
+#include "common/metrics.h"
+#include "common/tables.h"
+#include "mirror.h"
+#include "names.h"
+
+// The events in the order in which they happened. A position counts all events that were ever added.
+struct history {
+    GPtrArray *events;
+    uint64_t offset;  // position of events[0]
+    uint64_t first;   // those before it are forgotten
+    uint64_t visible; // those from here on belong to revisions that are not complete
+    uint64_t forgotten; // revision of the last event that is forgotten
+    uint64_t bytes, bytes_max;
+    GQueue pins;
+};
+
+struct watchers {
+    GHashTable *names, *prefixes;        // struct bucket
+    uint32_t lengths[WIRE_NAME_MAX + 1]; // number of buckets for prefixes of each length
+    GQueue due, behind;
+    struct watcher *served; // during its hook. NULL afterwards if the hook has removed it
+};
+
+struct mirror {
+    struct mirror_state state;
+    struct bytes prefix;
+    GTree *keys, *internal; // struct key, by name
+    GHashTable *long_names; // struct key, by stored name
+    GHashTable *lease_keys; // the version that gives a lease its id, by the cluster's lease
+    GTree *bound;           // newest versions that have a lease, by lease and name
+    struct history history;
+    struct watchers watchers;
+    GQueue waits; // sorted by position
+};
+
+// mirror.c
+// Like mirror_load() and mirror_apply(), for a record that has its whole name, without the prefix.
+void mirror_store(struct mirror *mirror, const struct record *record, bool is_event);
+void mirror_remove_key(struct mirror *mirror, struct key *key);
+
+// history.c
+static inline uint64_t history_end(const struct history *history) {
+    return history->offset + history->events->len;
+}
+static inline struct version *history_at(const struct history *history, uint64_t position) {
+    return history->events->pdata[position - history->offset];
+}
+void history_add(struct history *history, struct version *event);
+uint64_t history_find(const struct history *history, uint64_t revision); // first event from there on
+bool history_trim(struct mirror *mirror); // true: there is more to forget
+void history_clear(struct history *history);
+
+// waits.c
+void waits_wake(struct mirror *mirror);
+
+// watchers.c
+void watchers_show(struct mirror *mirror, uint64_t from, uint64_t to); // positions of new events
+bool watchers_catch_up(struct mirror *mirror);                         // true: some are still behind
+void watchers_detach(struct mirror *mirror, bool other_cluster);       // before a reset
+
+#endif

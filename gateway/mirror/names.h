@@ -1,0 +1,51 @@
+// How gateways store in the cluster what it has no place for. All gateways and all releases must agree on this.
+//
+// A long name has more than WIRE_NAME_MAX bytes together with the prefix. It is stored under its first 223 bytes
+// and its SHA-256, with the tag NAMES_TAG_LONG. The value then begins with a header: the name's length in 4 bytes,
+// and the rest of the name.
+//
+// A lease that clients know by an id has the internal key 0, 'l', prefix, id in 8 bytes. That key is bound to the
+// cluster's lease. Its value is that lease's id in 8 bytes, and the name of the identity that has granted it.
+//
+// The internal key prefix, 0xff, "compacted" has the revision of the last compaction, in 8 bytes.
+//
+// Numbers in names have their highest byte first, and those in values their lowest.
+#ifndef CONCLAVE_GATEWAY_NAMES_H
+#define CONCLAVE_GATEWAY_NAMES_H
+
+#include "commit.h"
+#include "common/bytes.h"
+
+#define NAMES_PREFIX_MAX 128u
+#define NAMES_LONG_HEAD  223u // bytes of a long name that the stored name begins with
+#define NAMES_TAG_LONG   1u
+
+struct stored_name {
+    uint8_t data[WIRE_NAME_MAX];
+    uint8_t length;
+};
+
+static inline struct bytes stored_bytes(const struct stored_name *name) {
+    return (struct bytes){name->data, name->length};
+}
+
+static inline bool names_is_long(struct bytes prefix, struct bytes name) {
+    return prefix.length + name.length > WIRE_NAME_MAX;
+}
+
+// Writes the prefix and then the name to `room`, and cuts the name if that is too small.
+struct bytes names_join(struct bytes prefix, struct bytes name, uint8_t *room, size_t bytes);
+struct stored_name names_store(struct bytes prefix, struct bytes name);
+// The value of a long name, with its header. The caller frees it with g_free().
+uint8_t *names_add_header(struct bytes prefix, struct bytes name, struct bytes value, size_t *length);
+// The inverse. Returns the name without the prefix, which the caller frees, and removes the header from *value.
+// NULL: the header does not belong to this stored name.
+uint8_t *names_take_header(struct bytes prefix, struct bytes stored, struct bytes *value,
+                           size_t *length);
+
+struct stored_name names_of_lease(struct bytes prefix, int64_t id);
+bool names_read_lease(struct bytes prefix, struct bytes name, int64_t *id); // false: it is no such name
+struct stored_name names_of_compaction(struct bytes prefix);
+uint64_t names_read_number(struct bytes value); // at the beginning of a value. 0 if that is too short
+
+#endif
