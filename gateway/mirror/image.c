@@ -1,0 +1,218 @@
+// See image.h. A record is a struct frame, then the struct of its kind, and then bytes: the prefix, or a name and
+// a value. Nothing is aligned. An image is only a cache, so a change of the format needs only a new FORMAT.
+#include "image.h"
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+#include "mirror_internal.h"
+
+#define FORMAT 0x31726f7272696dull // "mirror1"
+
+enum kind { HEAD = 1, KEY, EVENT, MARK };
+
+struct frame {
+    uint64_t sum; // of the rest of the record. The previous record's sum is the seed
+    uint32_t kind;
+    uint32_t length; // of what follows
+};
+
+struct head {
+    uint64_t format;
+    struct origin origin;
+    uint64_t horizon, floor;
+};
+
+struct stored_version {
+    uint64_t created, modified, number, lease;
+    uint32_t name_length;
+    uint8_t form, internal;
+    uint16_t reserved;
+};
+
+struct mark {
+    uint64_t complete, revision;
+};
+static_assert(sizeof(struct frame) + sizeof(struct head) + sizeof(struct stored_version) +
+                      sizeof(struct mark) ==
+                  112,
+              "no padding");
+
+// ---------------------------------------------------------------- writing
+
+// Internal keys come first, because they give the leases of the others their ids.
+enum phase { WRITES_HEAD, WRITES_INTERNAL, WRITES_KEYS, WRITES_EVENTS };
+
+struct image_writer {
+    struct mirror *mirror;
+    struct head head;
+    enum phase phase;
+    struct mirror_pin pin;
+    uint64_t base;      // the revision of the keys
+    struct bytes *from; // the next key
+    uint64_t position;  // of the next event
+    uint64_t marked;    // `complete` of the last mark
+    uint64_t sum;
+};
+
+struct image_writer *image_begin(struct mirror *mirror, struct origin origin) {
+    const struct mirror_state *state = &mirror->state;
+    struct image_writer *writer = g_new(struct image_writer, 1);
+    // Internal keys may have been forgotten beyond the floor, but then no other key has changed in between.
+    uint64_t base = max_u64(state->floor - 1, mirror->history.forgotten);
+    *writer = (struct image_writer){.mirror = mirror,
+                                    .head = {FORMAT, origin, state->horizon, state->floor},
+                                    .base = base,
+                                    .from = bytes_copy((struct bytes){0}),
+                                    .position = history_find(&mirror->history, base + 1)};
+    mirror_pin(mirror, &writer->pin, base);
+    return writer;
+}
+
+void image_end(struct image_writer *writer) {
+    mirror_unpin(writer->mirror, &writer->pin);
+    g_free(writer->from);
+    g_free(writer);
+}
+
+static void write_record(struct image_writer *writer, GByteArray *out, enum kind kind,
+                         const struct bytes *parts, size_t count) {
+    guint start = out->len;
+    struct frame frame = {.kind = kind};
+    for (size_t i = 0; i < count; i++) frame.length += (uint32_t)parts[i].length;
+    g_byte_array_append(out, (const guint8 *)&frame, sizeof frame);
+    for (size_t i = 0; i < count; i++)
+        if (parts[i].length > 0) g_byte_array_append(out, parts[i].data, (guint)parts[i].length);
+    guint summed = start + sizeof frame.sum;
+    writer->sum = XXH3_64bits_withSeed(out->data + summed, out->len - summed, writer->sum);
+    memcpy(out->data + start, &writer->sum, sizeof writer->sum);
+}
+
+#define BYTES_OF(object) ((struct bytes){(const uint8_t *)&(object), sizeof(object)})
+
+static void write_version(struct image_writer *writer, GByteArray *out, enum kind kind,
+                          const struct version *version) {
+    const struct stored_version stored = {
+        version->created, version->modified,      version->number,
+        version->lease,   (uint32_t)version->key->name.length, version->form,
+        version->key->internal};
+    const struct bytes parts[] = {BYTES_OF(stored), version->key->name, version_value(version)};
+    write_record(writer, out, kind, parts, G_N_ELEMENTS(parts));
+}
+
+static void write_keys(struct image_writer *writer, GByteArray *out, size_t end) {
+    struct cursor cursor = mirror_cursor(writer->mirror, (struct range){*writer->from},
+                                         writer->phase == WRITES_INTERNAL);
+    const struct version *version;
+    while ((version = cursor_next(&cursor, writer->base)) != NULL && out->len < end)
+        write_version(writer, out, KEY, version);
+    struct bytes *from = bytes_copy(version != NULL ? version->key->name : (struct bytes){0});
+    g_free(writer->from);
+    writer->from = from;
+    if (version == NULL) writer->phase++;
+}
+
+static bool write_events(struct image_writer *writer, GByteArray *out, size_t end) {
+    const struct history *history = &writer->mirror->history;
+    const struct mirror_state *state = &writer->mirror->state;
+    for (; writer->position < history->visible && out->len < end; writer->position++)
+        write_version(writer, out, EVENT, history_at(history, writer->position));
+    bool all = writer->position == history->visible;
+    mirror_pin(writer->mirror, &writer->pin,
+               all ? state->complete : history_at(history, writer->position)->modified - 1);
+    if (!all || writer->marked == state->complete) return all;
+    const struct mark mark = {state->complete, state->revision};
+    write_record(writer, out, MARK, &BYTES_OF(mark), 1);
+    writer->marked = state->complete;
+    return true;
+}
+
+bool image_write(struct image_writer *writer, GByteArray *out, size_t bytes) {
+    size_t end = out->len + bytes;
+    if (writer->phase == WRITES_HEAD) {
+        const struct bytes parts[] = {BYTES_OF(writer->head), writer->mirror->prefix};
+        write_record(writer, out, HEAD, parts, G_N_ELEMENTS(parts));
+        writer->phase++;
+    }
+    while (writer->phase != WRITES_EVENTS && out->len < end) write_keys(writer, out, end);
+    return writer->phase == WRITES_EVENTS && write_events(writer, out, end);
+}
+
+// ---------------------------------------------------------------- reading
+
+struct item { // a record that has been read
+    enum kind kind;
+    union {
+        struct head head;
+        struct stored_version version;
+        struct mark mark;
+    };
+    struct bytes rest;
+};
+
+// Takes the next record from the image. False: there is none, or it is malformed. `sum` may be NULL.
+static bool read_item(struct bytes *image, uint64_t *sum, struct item *item) {
+    static const size_t sizes[] = {[HEAD] = sizeof item->head,
+                                   [KEY] = sizeof item->version,
+                                   [EVENT] = sizeof item->version,
+                                   [MARK] = sizeof item->mark};
+    struct frame frame;
+    if (image->length < sizeof frame) return false;
+    memcpy(&frame, image->data, sizeof frame);
+    if (frame.kind < HEAD || frame.kind > MARK || frame.length < sizes[frame.kind] ||
+        frame.length > image->length - sizeof frame)
+        return false;
+    if (sum != NULL) {
+        *sum = XXH3_64bits_withSeed(image->data + sizeof frame.sum,
+                                    sizeof frame - sizeof frame.sum + frame.length, *sum);
+        if (*sum != frame.sum) return false;
+    }
+    struct bytes body = {image->data + sizeof frame, frame.length};
+    item->kind = frame.kind;
+    memcpy(&item->head, body.data, sizes[frame.kind]);
+    item->rest = bytes_after(body, sizes[frame.kind]);
+    *image = bytes_after(*image, sizeof frame + frame.length);
+    return (item->kind != KEY && item->kind != EVENT) ||
+           item->version.name_length <= item->rest.length;
+}
+
+// The length of the records up to the last mark that has only sound ones before it.
+static size_t usable_length(struct bytes records, uint64_t sum) {
+    size_t usable = 0;
+    struct item item;
+    for (struct bytes left = records; read_item(&left, &sum, &item) && item.kind != HEAD;)
+        if (item.kind == MARK) usable = records.length - left.length;
+    return usable;
+}
+
+static void store_item(struct mirror *mirror, const struct item *item) {
+    const struct stored_version *stored = &item->version;
+    const struct record record = {.name = bytes_head(item->rest, stored->name_length),
+                                  .value = bytes_after(item->rest, stored->name_length),
+                                  .created = stored->created,
+                                  .modified = stored->modified,
+                                  .number = stored->number,
+                                  .lease = stored->lease,
+                                  .form = stored->form,
+                                  .internal = stored->internal != 0};
+    mirror_store(mirror, &record, item->kind == EVENT);
+}
+
+struct image_content image_read(struct mirror *mirror, struct bytes image) {
+    struct item first, item;
+    uint64_t sum = 0;
+    if (!read_item(&image, &sum, &first) || first.kind != HEAD || first.head.format != FORMAT ||
+        first.head.origin.birth == 0 || !bytes_equal(first.rest, mirror->prefix))
+        return (struct image_content){0};
+    image.length = usable_length(image, sum);
+    if (image.length == 0) return (struct image_content){0};
+    while (read_item(&image, NULL, &item)) {
+        if (item.kind != MARK) {
+            store_item(mirror, &item);
+            continue;
+        }
+        mirror_advance(mirror, item.mark.complete, item.mark.revision, 0);
+        while (history_trim(mirror)) continue;
+    }
+    return (struct image_content){first.head.origin, first.head.horizon, first.head.floor};
+}

@@ -1,0 +1,33 @@
+// The mirror as a stream of bytes, from which a gateway can fill it again after a restart.
+//
+// An image has a head, all keys at an old revision, and then all later events, with marks that say up to where
+// they are complete. It grows as the mirror does. Each record has a checksum that covers the records before it
+// too. Events are committed facts, so an image that ends early, or is damaged from some place on, is still right up
+// to its last mark.
+#ifndef CONCLAVE_GATEWAY_IMAGE_H
+#define CONCLAVE_GATEWAY_IMAGE_H
+
+#include "mirror.h"
+
+struct origin { // where a mirror's content is from
+    uint64_t birth;  // of the cluster. 0: nowhere
+    uint64_t rights; // differs if the gateway may read other keys
+};
+
+struct image_writer;
+
+// The mirror must be open. The writer keeps the history that it has not written yet, until the mirror is reset. It
+// must not be used after that.
+struct image_writer *image_begin(struct mirror *mirror, struct origin origin);
+// Appends about `bytes` to `out`. True: the image has all that the mirror has.
+bool image_write(struct image_writer *writer, GByteArray *out, size_t bytes);
+void image_end(struct image_writer *writer);
+
+struct image_content {
+    struct origin origin; // birth 0: the image is of no use, and the mirror is empty
+    uint64_t horizon, floor; // for mirror_open()
+};
+// Fills an empty mirror.
+struct image_content image_read(struct mirror *mirror, struct bytes image);
+
+#endif

@@ -1,0 +1,216 @@
+// See watchers.h.
+#include "watchers.h"
+
+#include "mirror_internal.h"
+
+// A batch ends with the revision that reaches one of these.
+#define BATCH_EVENTS 1000u
+#define BATCH_BYTES  (512 * KIB)
+// Events that a watcher that is behind looks at in its turn, and that all look at in one call.
+#define TURN_EVENTS 4096u
+#define CALL_EVENTS (4 * TURN_EVENTS)
+#define TURN_COST   64u // of a turn itself, in events
+
+struct bucket {
+    const struct bytes *name; // the table owns it
+    bool is_prefix;
+    GQueue watchers;
+};
+
+// ---------------------------------------------------------------- buckets
+
+// A prefix of all names of the range.
+static struct bytes shared_prefix(struct range range) {
+    uint8_t end[WIRE_NAME_MAX];
+    struct bytes prefix = bytes_head(range.from, sizeof end);
+    if (bytes_equal(range_of_prefix(prefix, end).to, range.to)) return prefix;
+    size_t length = 0, most = bytes_head(prefix, range.to.length).length;
+    while (length < most && prefix.data[length] == range.to.data[length]) length++;
+    return bytes_head(prefix, length);
+}
+
+static void join_bucket(struct watchers *watchers, struct watcher *watcher) {
+    bool is_prefix = !range_is_one_name(watcher->range);
+    struct bytes name = is_prefix ? shared_prefix(watcher->range) : watcher->range.from;
+    GHashTable *table = is_prefix ? watchers->prefixes : watchers->names;
+    struct bucket *bucket = g_hash_table_lookup(table, &name);
+    if (bucket == NULL) {
+        struct bytes *copy = bytes_copy(name);
+        bucket = g_new(struct bucket, 1);
+        *bucket = (struct bucket){.name = copy, .is_prefix = is_prefix};
+        g_hash_table_insert(table, copy, bucket);
+        if (is_prefix) watchers->lengths[name.length]++;
+    }
+    watcher->bucket = bucket;
+    watcher->in_bucket = (GList){.data = watcher};
+    g_queue_push_tail_link(&bucket->watchers, &watcher->in_bucket);
+}
+
+static void leave_bucket(struct watchers *watchers, struct watcher *watcher) {
+    struct bucket *bucket = watcher->bucket;
+    g_queue_unlink(&bucket->watchers, &watcher->in_bucket);
+    if (bucket->watchers.length > 0) return;
+    if (bucket->is_prefix) watchers->lengths[bucket->name->length]--;
+    g_hash_table_remove(bucket->is_prefix ? watchers->prefixes : watchers->names, bucket->name);
+    g_free(bucket);
+}
+
+// ---------------------------------------------------------------- states
+
+static void set_queue(struct watcher *watcher, GQueue *queue) {
+    if (watcher->queue != NULL) g_queue_unlink(watcher->queue, &watcher->in_queue);
+    watcher->queue = queue;
+    watcher->in_queue = (GList){.data = watcher};
+    if (queue != NULL) g_queue_push_tail_link(queue, &watcher->in_queue);
+}
+
+static void set_state(struct mirror *mirror, struct watcher *watcher, enum watcher_state state) {
+    watcher->state = state;
+    set_queue(watcher, state == WATCHER_BEHIND ? &mirror->watchers.behind : NULL);
+}
+
+// Is it certain, without a look at the history, that the watcher has missed nothing?
+static bool lacks_nothing(const struct mirror *mirror, const struct watcher *watcher) {
+    if (!mirror->state.open || watcher->next < mirror->state.floor) return false;
+    if (watcher->next > mirror->state.revision) return true;
+    if (!range_is_one_name(watcher->range)) return false;
+    const struct key *key = g_tree_lookup(mirror->keys, &watcher->range.from);
+    return key == NULL || key->newest->modified < watcher->next;
+}
+
+void watcher_add(struct mirror *mirror, struct watcher *watcher) {
+    watcher->events = g_ptr_array_new();
+    watcher->queue = NULL;
+    join_bucket(&mirror->watchers, watcher);
+    set_state(mirror, watcher, lacks_nothing(mirror, watcher) ? WATCHER_CURRENT : WATCHER_BEHIND);
+    metrics[GAUGE_WATCHERS]++;
+}
+
+void watcher_remove(struct mirror *mirror, struct watcher *watcher) {
+    if (mirror->watchers.served == watcher) mirror->watchers.served = NULL;
+    set_queue(watcher, NULL);
+    leave_bucket(&mirror->watchers, watcher);
+    g_ptr_array_unref(watcher->events);
+    metrics[GAUGE_WATCHERS]--;
+}
+
+void watcher_resume(struct mirror *mirror, struct watcher *watcher) {
+    if (watcher->state == WATCHER_PAUSED) set_state(mirror, watcher, WATCHER_BEHIND);
+}
+
+static void detach_table(struct mirror *mirror, GHashTable *table, bool other_cluster) {
+    GHashTableIter each;
+    g_hash_table_iter_init(&each, table);
+    for (gpointer bucket; g_hash_table_iter_next(&each, NULL, &bucket);) {
+        for (GList *link = ((struct bucket *)bucket)->watchers.head; link; link = link->next) {
+            struct watcher *watcher = link->data;
+            if (watcher->state == WATCHER_CURRENT)
+                watcher->next = max_u64(watcher->next, mirror->state.complete + 1);
+            if (other_cluster) watcher->next = 0; // below every floor
+            set_state(mirror, watcher, WATCHER_BEHIND);
+        }
+    }
+}
+
+void watchers_detach(struct mirror *mirror, bool other_cluster) {
+    detach_table(mirror, mirror->watchers.names, other_cluster);
+    detach_table(mirror, mirror->watchers.prefixes, other_cluster);
+}
+
+// ---------------------------------------------------------------- delivering
+
+static size_t batch_length(const struct version *const *events, size_t count) {
+    size_t length = 0, bytes = 0;
+    for (; length < count; length++) {
+        const struct version *event = events[length];
+        if ((length >= BATCH_EVENTS || bytes >= BATCH_BYTES) &&
+            event->modified != events[length - 1]->modified)
+            break;
+        bytes += event->key->name.length + event->length;
+        if (event->older != NULL) bytes += event->older->length;
+    }
+    return length;
+}
+
+// Passes on watcher->events. False: the watcher is paused or removed.
+static bool deliver(struct mirror *mirror, struct watcher *watcher) {
+    const struct version *const *events = (const struct version *const *)watcher->events->pdata;
+    bool taken = true;
+    for (size_t left = watcher->events->len, count; left > 0 && taken;
+         left -= count, events += count) {
+        count = batch_length(events, left);
+        mirror->watchers.served = watcher;
+        taken = watcher->hooks->deliver(watcher, events, count);
+        if (mirror->watchers.served == NULL) return false;
+        watcher->next = taken ? events[count - 1]->modified + 1 : events[0]->modified;
+    }
+    if (watcher->events->len > BATCH_EVENTS) g_free(g_ptr_array_steal(watcher->events, NULL));
+    g_ptr_array_set_size(watcher->events, 0);
+    if (taken) return true;
+    metrics[COUNT_WATCHERS_PAUSED]++;
+    set_state(mirror, watcher, WATCHER_PAUSED);
+    return false;
+}
+
+static bool concerns(const struct watcher *watcher, const struct version *event) {
+    return event->modified >= watcher->next && !event->key->internal &&
+           range_contains(watcher->range, event->key->name);
+}
+
+static void show_to_bucket(struct watchers *watchers, GHashTable *table, struct bytes name,
+                           struct version *event) {
+    const struct bucket *bucket = g_hash_table_lookup(table, &name);
+    for (GList *link = bucket != NULL ? bucket->watchers.head : NULL; link; link = link->next) {
+        struct watcher *watcher = link->data;
+        if (watcher->state != WATCHER_CURRENT || !concerns(watcher, event)) continue;
+        if (watcher->events->len == 0) set_queue(watcher, &watchers->due);
+        g_ptr_array_add(watcher->events, event);
+    }
+}
+
+void watchers_show(struct mirror *mirror, uint64_t from, uint64_t to) {
+    struct watchers *watchers = &mirror->watchers;
+    bool names = g_hash_table_size(watchers->names) > 0,
+         prefixes = g_hash_table_size(watchers->prefixes) > 0;
+    for (uint64_t at = from; at < to; at++) {
+        struct version *event = history_at(&mirror->history, at);
+        struct bytes name = event->key->name;
+        if (names) show_to_bucket(watchers, watchers->names, name, event);
+        for (size_t i = 0; prefixes && i <= min_u64(name.length, WIRE_NAME_MAX); i++)
+            if (watchers->lengths[i] > 0)
+                show_to_bucket(watchers, watchers->prefixes, bytes_head(name, i), event);
+    }
+    for (struct watcher *watcher; (watcher = g_queue_peek_head(&watchers->due)) != NULL;) {
+        set_queue(watcher, NULL);
+        (void)deliver(mirror, watcher);
+    }
+}
+
+// Returns the number of events that it has looked at.
+static uint64_t take_turn(struct mirror *mirror, struct watcher *watcher) {
+    const struct history *history = &mirror->history;
+    if (watcher->next < mirror->state.floor) {
+        metrics[COUNT_WATCHERS_COMPACTED]++;
+        watcher->hooks->compacted(watcher);
+        return 0;
+    }
+    uint64_t from = history_find(history, watcher->next), at = from, revision = 0;
+    for (; at < history->visible; at++) {
+        struct version *event = history_at(history, at);
+        if (at - from >= TURN_EVENTS && event->modified != revision) break;
+        revision = event->modified;
+        if (concerns(watcher, event)) g_ptr_array_add(watcher->events, event);
+    }
+    if (deliver(mirror, watcher)) {
+        if (at < history->visible) watcher->next = revision + 1;
+        set_state(mirror, watcher, at < history->visible ? WATCHER_BEHIND : WATCHER_CURRENT);
+    }
+    return at - from;
+}
+
+bool watchers_catch_up(struct mirror *mirror) {
+    GQueue *behind = &mirror->watchers.behind;
+    for (uint64_t work = 0; work < CALL_EVENTS && behind->length > 0;)
+        work += TURN_COST + take_turn(mirror, g_queue_peek_head(behind));
+    return behind->length > 0;
+}

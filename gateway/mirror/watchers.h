@@ -1,0 +1,39 @@
+// Watchers get the events of a range of the mirror, in order and without gaps.
+//
+// A watcher that is up to date is found by its name, or by the prefix that all names of its range share. So an
+// event costs nothing for most other watchers. One that is behind is only a revision, and reads the history in
+// slices. A slow reader therefore takes no memory, and ends when the history no longer reaches back to it.
+#ifndef CONCLAVE_GATEWAY_WATCHERS_H
+#define CONCLAVE_GATEWAY_WATCHERS_H
+
+#include "mirror.h"
+
+struct watcher;
+
+struct watcher_hooks { // they may remove any watcher
+    // Takes the events of whole revisions. False: not now. They come again after watcher_resume().
+    bool (*deliver)(struct watcher *watcher, const struct version *const *events, size_t count);
+    void (*compacted)(struct watcher *watcher); // it must remove the watcher
+};
+
+enum watcher_state { WATCHER_CURRENT, WATCHER_BEHIND, WATCHER_PAUSED };
+
+struct watcher { // the caller's memory, as are the bytes of its range
+    const struct watcher_hooks *hooks;
+    struct range range;
+    uint64_t next; // it gets no events before this revision
+
+    // Only watchers.c changes these.
+    enum watcher_state state;
+    struct bucket *bucket;
+    GPtrArray *events; // that it is about to get
+    GList in_bucket, in_queue;
+    GQueue *queue;
+};
+
+// Neither calls a hook.
+void watcher_add(struct mirror *mirror, struct watcher *watcher);
+void watcher_remove(struct mirror *mirror, struct watcher *watcher);
+void watcher_resume(struct mirror *mirror, struct watcher *watcher); // it need not be paused
+
+#endif
