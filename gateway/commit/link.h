@@ -18,12 +18,16 @@ struct keyspace { // what all links of a gateway share
     void *context;
 
     // Only commit/ changes these.
+    uint64_t birth;              // of the cluster that the mirror is from
     struct wire_barrier barrier; // the newest answer
     uint64_t barrier_index;      // the number of the last entry at that time
     uint64_t barrier_ns;         // when it came
     uint64_t acknowledged;       // the newest revision of this gateway's commits
     GHashTable *turns;           // see job.c
 };
+
+void keyspace_set_birth(struct keyspace *keyspace, uint64_t birth);
+bool keyspace_has_leader(const struct keyspace *keyspace); // has it answered a barrier lately?
 
 struct link {
     struct keyspace *keyspace;
@@ -40,6 +44,7 @@ struct link {
     struct rights rights, reading;
     uint64_t rights_access, reading_access; // `access` when they were read
     uint64_t rights_ns;                     // when they were read. 0: never
+    uint64_t needed_access;                 // the last change of roles that a barrier has named
     bool reads_rights;
 };
 // Call this after the engine has been closed.
@@ -56,6 +61,7 @@ struct link_wait { // the caller's memory, until `done`. That may be called at o
     void (*done)(void *context, uint16_t status); // WIRE_OK, or why not
     void *context;
     struct link *link;
+    bool only_barrier;
     struct mirror_wait mirror;
     GList node;
 };
@@ -64,6 +70,8 @@ void link_sync(struct link *link, struct link_wait *wait);
 // Waits until the mirror has all events up to `position`, and the link's rights are current. `changed` is as in
 // struct mirror_wait. A link whose credentials are not valid any more gets WIRE_DENIED or WIRE_UNAUTHENTICATED.
 void link_await(struct link *link, struct link_wait *wait, uint64_t position, uint64_t changed);
+// Waits only for a barrier, whose answer is then in the keyspace. The mirror need not be open.
+void link_await_barrier(struct link *link, struct link_wait *wait);
 // Waits only for current rights. The mirror need not be open.
 void link_await_rights(struct link *link, struct link_wait *wait);
 // Sends the barrier for those who wait. Call this before the engine's datagrams are sent.

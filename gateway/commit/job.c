@@ -1,0 +1,170 @@
+// See job.h. keyspace->turns has a queue for each name that a contended job guards at present.
+#include "job.h"
+
+#include "common/metrics.h"
+#include "common/tables.h"
+
+static void attempt(struct job *job);
+
+static struct mirror *mirror_of(const struct job *job) {
+    return job->link->keyspace->mirror;
+}
+
+// ---------------------------------------------------------------- turns
+
+static struct bytes guarded_name(const struct job *job, uint32_t guard) {
+    const struct conclave_step *step = &g_array_index(job->plan.steps, struct conclave_step, guard);
+    return (struct bytes){step->name, step->name_length};
+}
+
+// False: another job has the turn, and this one is attempted again afterwards.
+static bool take_turn(struct job *job) {
+    struct keyspace *keyspace = job->link->keyspace;
+    if (job->turn != NULL || job->plan.guards == 0) return true;
+    for (uint32_t i = 0; keyspace->turns != NULL && i < job->plan.guards; i++) {
+        struct bytes name = guarded_name(job, i);
+        GQueue *queue = g_hash_table_lookup(keyspace->turns, &name);
+        if (queue == NULL) continue;
+        metrics[COUNT_COMMITS_QUEUED] += !job->contended;
+        job->contended = true;
+        g_queue_push_tail(queue, job);
+        return false;
+    }
+    if (!job->contended) return true;
+    if (keyspace->turns == NULL) keyspace->turns = table_of_bytes(g_free);
+    job->turn = bytes_copy(guarded_name(job, 0));
+    g_hash_table_insert(keyspace->turns, job->turn, g_queue_new());
+    return true;
+}
+
+// Returns the jobs that have waited, or NULL.
+static GQueue *end_turn(struct job *job) {
+    struct keyspace *keyspace = job->link->keyspace;
+    if (job->turn == NULL) return NULL;
+    GQueue *queue = g_hash_table_lookup(keyspace->turns, job->turn);
+    g_hash_table_remove(keyspace->turns, g_steal_pointer(&job->turn));
+    if (g_hash_table_size(keyspace->turns) == 0)
+        g_clear_pointer(&keyspace->turns, g_hash_table_unref);
+    return queue;
+}
+
+// ---------------------------------------------------------------- steps
+
+static void await_attempt(struct job *job, uint64_t position);
+
+static void finish(struct job *job, uint16_t status) {
+    GQueue *waiting = end_turn(job);
+    mirror_unpin(mirror_of(job), &job->pin); // nothing is forgotten during `done`
+    plan_clear(&job->plan);
+    job->done(job, status);
+    if (waiting == NULL) return;
+    for (struct job *next; (next = g_queue_pop_head(waiting)) != NULL;) await_attempt(next, 0);
+    g_queue_free(waiting);
+}
+
+static void attempt_after_wait(void *context, uint16_t status) {
+    if (status == WIRE_OK)
+        attempt(context);
+    else
+        finish(context, status);
+}
+
+static void await_attempt(struct job *job, uint64_t position) {
+    job->wait = (struct link_wait){.done = attempt_after_wait, .context = job};
+    link_await(job->link, &job->wait, position, 0);
+}
+
+static void sync_and_attempt(struct job *job) {
+    job->synced = true;
+    job->wait = (struct link_wait){.done = attempt_after_wait, .context = job};
+    link_sync(job->link, &job->wait);
+}
+
+static void finish_with_view(void *context, uint16_t status) {
+    struct job *job = context;
+    if (status == WIRE_OK && mirror_state(mirror_of(job))->generation != job->generation)
+        status = WIRE_COMPACTED;
+    if (status == WIRE_OK && job->changed_keys > 0)
+        job->before = max_u64(job->before, mirror_change_before(mirror_of(job), job->after));
+    finish(job, job->wants_view ? status : WIRE_OK);
+}
+
+static void take_success(struct job *job, const struct engine_result *result) {
+    struct keyspace *keyspace = job->link->keyspace;
+    job->committed = true;
+    job->changed_keys = result->total;
+    job->after = max_u64(result->revision, 1);
+    if (job->changed_keys == 0) job->before = job->after;
+    if (mirror_state(keyspace->mirror)->generation == job->generation)
+        keyspace->acknowledged = max_u64(keyspace->acknowledged, job->after);
+    // The next in turn must see this change.
+    if (!job->wants_view && job->turn == NULL) {
+        finish(job, WIRE_OK);
+        return;
+    }
+    job->wait = (struct link_wait){.done = finish_with_view, .context = job};
+    link_await(job->link, &job->wait, result->revision, result->revision);
+}
+
+static void take_result(void *context, const struct engine_result *result) {
+    struct job *job = context;
+    bool no_lease = result->status == WIRE_NO_LEASE || result->status == WIRE_LEASE_EXPIRED;
+    if (result->status == WIRE_OK) {
+        take_success(job, result);
+    } else if (result->status == WIRE_CONFLICT) {
+        metrics[COUNT_COMMIT_CONFLICTS]++;
+        job->contended = job->synced = true; // the refusal is as good as a barrier
+        await_attempt(job, result->revision);
+    } else if (no_lease && !job->lease_failed) { // its id may belong to a new lease by now
+        metrics[COUNT_COMMIT_CONFLICTS]++;
+        job->lease_failed = true;
+        sync_and_attempt(job);
+    } else {
+        metrics[result->status == WIRE_UNKNOWN ? COUNT_COMMITS_UNKNOWN : COUNT_COMMITS_REFUSED]++;
+        finish(job, result->status);
+    }
+}
+
+static void commit(struct job *job) {
+    struct link *link = job->link;
+    uint64_t now_ns = link_now_ns(link);
+    if (job->deadline_ns == 0) job->deadline_ns = now_ns + link->keyspace->timeout_ns;
+    uint16_t status = now_ns >= job->deadline_ns                 ? ENGINE_TIMEOUT
+                      : job->plan.steps->len > CONCLAVE_STEPS_MAX ? WIRE_TOO_LARGE
+                                                                  : WIRE_OK;
+    if (status == WIRE_OK && !take_turn(job)) return;
+    if (status == WIRE_OK) {
+        link->wake(link);
+        status = engine_commit(link->engine, now_ns, (const void *)job->plan.steps->data,
+                               job->plan.steps->len, take_result, job);
+    }
+    metrics[status == WIRE_OK ? COUNT_COMMITS : COUNT_COMMITS_REFUSED]++;
+    if (status != WIRE_OK)
+        finish(job, status);
+    else if (job->wants_view)
+        mirror_pin(mirror_of(job), &job->pin, job->oldest != 0 ? job->oldest : job->before);
+}
+
+static void attempt(struct job *job) {
+    const struct mirror_state *state = mirror_state(mirror_of(job));
+    if (!state->open || (job->generation != 0 && job->generation != state->generation)) {
+        finish(job, WIRE_COMPACTED);
+        return;
+    }
+    job->generation = state->generation;
+    job->before = job->after = state->revision;
+    job->oldest = 0;
+    job->plan.mirror = mirror_of(job);
+    plan_clear(&job->plan);
+    job->make_plan(job);
+    if (job->plan.actions > 0)
+        commit(job);
+    else if (job->synced || job->serializable)
+        finish(job, WIRE_OK);
+    else
+        sync_and_attempt(job);
+}
+
+void job_run(struct job *job) {
+    await_attempt(job, job->serializable ? job->link->keyspace->acknowledged : 0);
+}

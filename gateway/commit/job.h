@@ -1,0 +1,46 @@
+// A job is one request of a client, made linearizable. It has no sockets and no clock.
+//
+// 1. The request is planned against the mirror, which may be out of date.
+// 2. A plan without actions is a read, and so is a refusal. It is planned again behind a barrier, and is then done.
+// 3. Otherwise the plan is committed. If a guard fails, it is planned again when the mirror has the change.
+// 4. What the client only wants to see, it reads from the mirror at `before` and `after`.
+//
+// A plan is never sent again after it may have run. Jobs whose guards fail on the same key take turns, so that a
+// busy key costs one commit for each of them.
+#ifndef CONCLAVE_GATEWAY_JOB_H
+#define CONCLAVE_GATEWAY_JOB_H
+
+#include "link.h"
+#include "plan.h"
+
+struct job { // the caller's memory until `done`. Start with zeros
+    struct link *link;
+    // Fills in job->plan, and may set the next three fields. It can be called several times.
+    void (*make_plan)(struct job *job);
+    // WIRE_OK, also if the last plan had no actions. Otherwise the cluster's or the engine's status, or WIRE_COMPACTED
+    // if the mirror was reset. After a failure with `committed`, or with WIRE_UNKNOWN, the plan may have run.
+    void (*done)(struct job *job, uint16_t status);
+
+    bool serializable; // a read needs no barrier, and only waits for this gateway's own commits
+    bool wants_view;   // after a commit, `done` reads the mirror
+    uint64_t oldest;   // ... at this old revision too. 0: none
+    struct plan plan;
+
+    // The results. Both revisions are the same unless the job has changed keys.
+    uint64_t before, after;
+    uint64_t changed_keys;
+    bool committed;
+
+    // Only job.c uses these.
+    bool synced;       // the mirror has all that was committed before the job began
+    bool lease_failed; // once
+    bool contended;
+    struct bytes *turn;
+    uint64_t deadline_ns, generation;
+    struct mirror_pin pin;
+    struct link_wait wait;
+};
+
+void job_run(struct job *job); // it may call `done` at once
+
+#endif

@@ -1,0 +1,215 @@
+// See link.h.
+#include "link.h"
+
+#include "common/metrics.h"
+#include "mirror/names.h"
+
+#define RIGHTS_NS (30 * SECOND_NS) // for which they are current
+#define LEADER_NS (3 * SECOND_NS)  // longer than an election, so that one does not end streams
+
+void keyspace_set_birth(struct keyspace *keyspace, uint64_t birth) {
+    if (keyspace->birth != birth) keyspace->acknowledged = 0;
+    keyspace->birth = birth;
+}
+
+bool keyspace_has_leader(const struct keyspace *keyspace) {
+    return keyspace->barrier.birth != 0 &&
+           keyspace->now_ns(keyspace->context) < keyspace->barrier_ns + LEADER_NS;
+}
+
+void link_clear(struct link *link) {
+    rights_clear(&link->rights);
+    rights_clear(&link->reading);
+}
+
+uint16_t link_call(struct link *link, const struct engine_call *call, engine_done_fn done,
+                   void *context) {
+    link->wake(link);
+    return engine_start(link->engine, link_now_ns(link), call, done, context);
+}
+
+static void enqueue(GQueue *queue, struct link *link, struct link_wait *wait) {
+    wait->link = link;
+    wait->node = (GList){.data = wait};
+    g_queue_push_tail_link(queue, &wait->node);
+}
+
+// Those who are called back may wait again, and must get into the empty queue.
+static GQueue take_all(GQueue *queue) {
+    GQueue all = *queue;
+    g_queue_init(queue);
+    return all;
+}
+
+static void end_all(GQueue *queue, uint16_t status) {
+    GQueue all = take_all(queue);
+    for (GList *node; (node = g_queue_pop_head_link(&all)) != NULL;) {
+        struct link_wait *wait = node->data;
+        wait->done(wait->context, status);
+    }
+}
+
+// ---------------------------------------------------------------- rights
+
+static bool rights_are_new_enough(const struct link *link) {
+    return link->rights_access >= link->needed_access &&
+           link->rights_access >= mirror_state(link->keyspace->mirror)->access;
+}
+
+bool link_rights_are_current(const struct link *link) {
+    return !link->secure || (link->rights_ns != 0 && rights_are_new_enough(link) &&
+                             link_now_ns(link) < link->rights_ns + RIGHTS_NS);
+}
+
+static void end_reading_rights(struct link *link, uint16_t status) {
+    link->reads_rights = false;
+    rights_clear(&link->reading);
+    if (status != WIRE_OK) link->rights_ns = 0;
+    end_all(&link->lack_rights, status);
+}
+
+static void take_rights(void *context, const struct engine_result *result);
+
+static void ask_for_rights(struct link *link) {
+    const struct engine_call call = {.op = WIRE_OP_RIGHTS, .skip = rights_count(&link->reading)};
+    link->reads_rights = true;
+    metrics[COUNT_RIGHTS_READ]++;
+    uint16_t status = link_call(link, &call, take_rights, link);
+    if (status != WIRE_OK) end_reading_rights(link, status);
+}
+
+static void take_rights(void *context, const struct engine_result *result) {
+    struct link *link = context;
+    if (result->status != WIRE_OK) {
+        end_reading_rights(link, result->status);
+        return;
+    }
+    if (rights_count(&link->reading) > 0 && result->revision != link->reading_access) {
+        rights_clear(&link->reading); // the roles have changed between two pages
+        ask_for_rights(link);
+        return;
+    }
+    link->reading_access = result->revision;
+    uint32_t added =
+        rights_add(&link->reading, (struct bytes){result->value, result->value_length});
+    if (rights_count(&link->reading) < result->total) {
+        if (added > 0)
+            ask_for_rights(link);
+        else
+            end_reading_rights(link, WIRE_BAD_REQUEST);
+        return;
+    }
+    rights_clear(&link->rights);
+    link->rights = link->reading;
+    link->reading = (struct rights){0};
+    // If a second answer is not newer than the first, the mirror is from another cluster.
+    bool outdated = link->rights_access != result->revision || link->rights_ns == 0;
+    link->rights_access = result->revision;
+    link->rights_ns = max_u64(link_now_ns(link), 1);
+    if (rights_are_new_enough(link))
+        end_reading_rights(link, WIRE_OK);
+    else if (outdated)
+        ask_for_rights(link);
+    else
+        end_reading_rights(link, WIRE_BUSY);
+}
+
+void link_await_rights(struct link *link, struct link_wait *wait) {
+    if (link_rights_are_current(link)) {
+        wait->done(wait->context, WIRE_OK);
+        return;
+    }
+    enqueue(&link->lack_rights, link, wait);
+    if (!link->reads_rights) ask_for_rights(link);
+}
+
+// Rules have at most WIRE_NAME_MAX bytes. Longer bounds can only be covered by the same rules as their first bytes.
+bool link_may(const struct link *link, uint8_t permission, struct range range) {
+    if (!link->secure) return true;
+    struct bytes prefix = mirror_prefix(link->keyspace->mirror);
+    uint8_t from[NAMES_PREFIX_MAX + WIRE_NAME_MAX + 1], to[sizeof from];
+    struct range whole = {names_join(prefix, range.from, from, sizeof from),
+                          range.to.length > 0 ? names_join(prefix, range.to, to, sizeof to)
+                                              : range_of_prefix(prefix, to).to};
+    return rights_cover(&link->rights, permission, whole) &&
+           (permission != WIRE_MAY_READ ||
+            rights_cover(&link->keyspace->own->rights, permission, whole));
+}
+
+// ---------------------------------------------------------------- the mirror
+
+static void after_mirror(void *context, uint16_t status) {
+    struct link_wait *wait = context;
+    if (status == WIRE_OK)
+        link_await_rights(wait->link, wait);
+    else
+        wait->done(wait->context, status);
+}
+
+void link_await(struct link *link, struct link_wait *wait, uint64_t position, uint64_t changed) {
+    struct mirror *mirror = link->keyspace->mirror;
+    bool waits = position > mirror_state(mirror)->complete;
+    wait->link = link;
+    wait->mirror = (struct mirror_wait){
+        .position = position,
+        .changed = changed,
+        .deadline_ns = waits ? link_now_ns(link) + link->keyspace->timeout_ns : 0,
+        .done = after_mirror,
+        .context = wait};
+    mirror_await(mirror, &wait->mirror);
+}
+
+// ---------------------------------------------------------------- barriers
+
+static void take_barrier(void *context, const struct engine_result *result) {
+    struct link *link = context;
+    struct keyspace *keyspace = link->keyspace;
+    struct wire_barrier barrier;
+    if (link->unsent.length > 0) link->wake(link);
+    if (result->status != WIRE_OK || result->value_length < sizeof barrier) {
+        metrics[COUNT_BARRIERS_FAILED]++;
+        end_all(&link->sent, result->status != WIRE_OK ? result->status : WIRE_BAD_REQUEST);
+        return;
+    }
+    memcpy(&barrier, result->value, sizeof barrier);
+    link->needed_access = barrier.access;
+    if (barrier.birth != keyspace->barrier.birth || result->index >= keyspace->barrier_index) {
+        keyspace->barrier = barrier;
+        keyspace->barrier_index = result->index;
+    }
+    keyspace->barrier_ns = link_now_ns(link);
+    GQueue all = take_all(&link->sent);
+    for (GList *node; (node = g_queue_pop_head_link(&all)) != NULL;) {
+        struct link_wait *wait = node->data;
+        if (wait->only_barrier)
+            wait->done(wait->context, WIRE_OK);
+        else if (barrier.birth != keyspace->birth)
+            wait->done(wait->context, WIRE_COMPACTED);
+        else
+            link_await(link, wait, barrier.touched, barrier.changed);
+    }
+}
+
+void link_flush(struct link *link) {
+    while (link->unsent.length > 0 && link->sent.length == 0) {
+        link->sent = take_all(&link->unsent);
+        metrics[COUNT_BARRIERS]++;
+        uint16_t status =
+            link_call(link, &(struct engine_call){.op = WIRE_OP_BARRIER}, take_barrier, link);
+        if (status != WIRE_OK) end_all(&link->sent, status);
+    }
+}
+
+static void await_barrier(struct link *link, struct link_wait *wait, bool only_barrier) {
+    wait->only_barrier = only_barrier;
+    enqueue(&link->unsent, link, wait);
+    link->wake(link);
+}
+
+void link_sync(struct link *link, struct link_wait *wait) {
+    await_barrier(link, wait, false);
+}
+
+void link_await_barrier(struct link *link, struct link_wait *wait) {
+    await_barrier(link, wait, true);
+}

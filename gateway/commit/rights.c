@@ -1,0 +1,62 @@
+// See rights.h.
+#include "rights.h"
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+#include "conclave_ops.h"
+
+static struct bytes prefix_of(const struct wire_rule *rule) {
+    return (struct bytes){(const uint8_t *)(rule + 1), rule->length};
+}
+
+static gint compare_rules(gconstpointer a, gconstpointer b) {
+    return bytes_compare(prefix_of(*(const struct wire_rule *const *)a),
+                         prefix_of(*(const struct wire_rule *const *)b));
+}
+
+uint32_t rights_add(struct rights *rights, struct bytes list) {
+    uint32_t count = 0;
+    if (rights->rules == NULL) rights->rules = g_ptr_array_new_with_free_func(g_free);
+    for (; list.length >= sizeof(struct wire_rule); count++) {
+        size_t bytes = sizeof(struct wire_rule) + ((const struct wire_rule *)list.data)->length;
+        if (bytes > list.length) break;
+        g_ptr_array_add(rights->rules, g_memdup2(list.data, bytes));
+        list = bytes_after(list, bytes);
+    }
+    g_ptr_array_sort(rights->rules, compare_rules);
+    return list.length == 0 ? count : 0;
+}
+
+void rights_clear(struct rights *rights) {
+    g_clear_pointer(&rights->rules, g_ptr_array_unref);
+}
+
+uint32_t rights_count(const struct rights *rights) {
+    return rights->rules != NULL ? rights->rules->len : 0;
+}
+
+// The rules are sorted, so one pass moves the beginning of the range over all that it covers.
+bool rights_cover(const struct rights *rights, uint8_t permission, struct range range) {
+    uint8_t end[WIRE_NAME_MAX];
+    for (uint32_t i = 0; i < rights_count(rights); i++) {
+        const struct wire_rule *rule = rights->rules->pdata[i];
+        if (!(rule->permissions & permission) || !bytes_begin_with(range.from, prefix_of(rule)))
+            continue;
+        range.from = range_of_prefix(prefix_of(rule), end).to;
+        if (range.from.length == 0 || range_is_empty(range)) return true;
+    }
+    return false;
+}
+
+uint64_t rights_mark(const struct rights *rights, struct bytes prefix) {
+    uint8_t end[WIRE_NAME_MAX];
+    if (rights_cover(rights, WIRE_MAY_READ, range_of_prefix(prefix, end))) return 0;
+    uint64_t mark = 0;
+    for (uint32_t i = 0; i < rights_count(rights); i++) {
+        const struct wire_rule *rule = rights->rules->pdata[i];
+        if (rule->permissions & WIRE_MAY_READ)
+            mark = XXH3_64bits_withSeed(rule + 1, rule->length, mark);
+    }
+    return mark | 1;
+}
