@@ -1,0 +1,17 @@
+// Reads all keys of the mirror's prefix, and all internal keys, into the mirror.
+//
+// Each page is read at its own revision, so the result is exact only together with the events since the start.
+// Several lanes read at once: a lane with many keys before it gives the second half of them to a new one.
+#ifndef CONCLAVE_GATEWAY_SCAN_H
+#define CONCLAVE_GATEWAY_SCAN_H
+
+#include "commit/link.h"
+
+struct scan;
+
+// `done` is called once, perhaps at once, and the scan is gone then. *handle is set before, and NULL afterwards.
+void scan_begin(struct link *link, struct scan **handle,
+                void (*done)(void *context, uint16_t status), void *context);
+void scan_abandon(struct scan **handle); // `done` is not called. *handle may be NULL
+
+#endif

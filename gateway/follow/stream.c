@@ -1,0 +1,186 @@
+// See stream.h.
+#include "stream.h"
+
+#include "common/metrics.h"
+#include "large.h"
+
+struct item { // of the queue
+    bool is_event;
+    union {
+        struct engine_progress progress;
+        struct wire_happened event; // name and value follow
+    };
+};
+static_assert(sizeof(struct wire_happened) >= sizeof(struct engine_progress), "no gap follows");
+
+struct stream { // a counted box of GLib: a read of a value, and a hook, can outlast stream_close()
+    struct link *link;
+    const struct stream_hooks *hooks; // NULL: it is closed
+    void *context;
+    uint64_t watch; // 0: it has ended
+    GHashTable *uploads;
+    GQueue queue;
+    bool held, fetching;
+    uint8_t *fetched; // the value of the queue's first event
+};
+
+static void clear_stream(gpointer box) {
+    struct stream *stream = box;
+    g_hash_table_unref(stream->uploads);
+    g_queue_clear_full(&stream->queue, g_free);
+    g_free(stream->fetched);
+}
+
+static void let_go(struct stream *stream) {
+    g_rc_box_release_full(stream, clear_stream);
+}
+
+static struct bytes name_of(const struct wire_happened *event) {
+    return (struct bytes){(const uint8_t *)(event + 1), event->name_length};
+}
+
+static struct bytes value_of(const struct wire_happened *event) {
+    return (struct bytes){(const uint8_t *)(event + 1) + event->name_length, event->value_length};
+}
+
+// ---------------------------------------------------------------- applying
+
+static void apply(struct stream *stream, const struct wire_happened *event, struct bytes value) {
+    const struct record record = {.name = name_of(event),
+                                  .value = value,
+                                  .modified = event->revision,
+                                  .number = event->what == WIRE_WHAT_PUT ? event->token : 0,
+                                  .lease = event->lease,
+                                  .form = event->form & ~WIRE_FORM_LARGE,
+                                  .internal = event->space == WIRE_SPACE_INTERNAL};
+    mirror_apply(stream->link->keyspace->mirror, &record);
+}
+
+// False: its value must be read from the cluster.
+static bool take_event(struct stream *stream, const struct wire_happened *event) {
+    if (event->what == WIRE_WHAT_PART) {
+        uploads_add_part(stream->uploads, event);
+    } else if (event->what == WIRE_WHAT_DROPPED) {
+        uploads_drop(stream->uploads, event->lease);
+    } else if (event->what == WIRE_WHAT_PUT && (event->form & WIRE_FORM_LARGE)) {
+        struct wire_large large = large_of(value_of(event));
+        g_autofree uint8_t *value = uploads_take(stream->uploads, large);
+        if (value == NULL) return false;
+        apply(stream, event, (struct bytes){value, large.length});
+    } else {
+        apply(stream, event, value_of(event));
+    }
+    return true;
+}
+
+static void take_fetched(void *context, const struct engine_result *result);
+
+static void fetch(struct stream *stream, const struct wire_happened *event) {
+    metrics[COUNT_VALUES_FETCHED]++;
+    uint16_t status = large_fetch(stream->link, name_of(event), large_of(value_of(event)),
+                                  &stream->fetched, take_fetched, stream);
+    stream->fetching = true;
+    if (status == WIRE_OK)
+        (void)g_rc_box_acquire(stream);
+    else
+        stream->hooks->ended(stream->context, status);
+}
+
+static void drain(struct stream *stream) {
+    (void)g_rc_box_acquire(stream);
+    while (stream->hooks != NULL && !stream->held && !stream->fetching &&
+           stream->queue.length > 0) {
+        struct item *item = g_queue_peek_head(&stream->queue);
+        if (!item->is_event) {
+            stream->hooks->progress(stream->context, &item->progress);
+        } else if (!take_event(stream, &item->event)) {
+            fetch(stream, &item->event);
+            break;
+        }
+        g_free(g_queue_pop_head(&stream->queue));
+    }
+    let_go(stream);
+}
+
+static void take_fetched(void *context, const struct engine_result *result) {
+    struct stream *stream = context;
+    bool gone = result->status == WIRE_NOT_FOUND;
+    bool usable = gone || result->status == WIRE_OK;
+    if (stream->hooks != NULL && gone) stream->hooks->missed(stream->context);
+    if (stream->hooks != NULL && usable) {
+        g_autofree struct item *item = g_queue_pop_head(&stream->queue);
+        size_t length = gone ? 0 : large_of(value_of(&item->event)).length;
+        apply(stream, &item->event, (struct bytes){stream->fetched, length});
+        g_clear_pointer(&stream->fetched, g_free);
+    }
+    stream->fetching = false;
+    if (stream->hooks != NULL && !usable && result->status != ENGINE_TIMEOUT)
+        stream->hooks->ended(stream->context, result->status);
+    drain(stream); // after a timeout, this asks again
+    let_go(stream);
+}
+
+// ---------------------------------------------------------------- the engine's watch
+
+static bool must_queue(const struct stream *stream) {
+    return stream->held || stream->queue.length > 0;
+}
+
+static void on_event(void *context, const struct wire_happened *event) {
+    struct stream *stream = context;
+    if (!must_queue(stream) && take_event(stream, event)) return;
+    size_t rest = (size_t)event->name_length + event->value_length;
+    struct item *item = g_malloc(sizeof *item + rest);
+    *item = (struct item){.is_event = true, .event = *event};
+    memcpy(item + 1, event + 1, rest);
+    g_queue_push_tail(&stream->queue, item);
+    drain(stream);
+}
+
+static void on_progress(void *context, const struct engine_progress *progress) {
+    struct stream *stream = context;
+    const struct item item = {.progress = *progress};
+    if (must_queue(stream))
+        g_queue_push_tail(&stream->queue, g_memdup2(&item, sizeof item));
+    else
+        stream->hooks->progress(stream->context, progress);
+}
+
+static void on_end(void *context, uint16_t status, uint64_t revision) {
+    struct stream *stream = context;
+    stream->watch = 0;
+    stream->hooks->ended(stream->context, status);
+}
+
+struct stream *stream_open(struct link *link, uint64_t from, bool held,
+                           const struct stream_hooks *hooks, void *context) {
+    struct stream *stream = g_rc_box_new(struct stream);
+    *stream = (struct stream){link, hooks, context, .uploads = uploads_create(), .held = held};
+    struct bytes prefix = mirror_prefix(link->keyspace->mirror);
+    const struct engine_watch_options options = {.space = WIRE_SPACE_KEY,
+                                                 .prefix = true,
+                                                 .mirrors = true,
+                                                 .name = (const char *)prefix.data,
+                                                 .name_length = (uint32_t)prefix.length,
+                                                 .from = from,
+                                                 .on_event = on_event,
+                                                 .on_progress = on_progress,
+                                                 .on_end = on_end,
+                                                 .context = stream};
+    link->wake(link);
+    if (engine_watch_open(link->engine, link_now_ns(link), &options, &stream->watch) == WIRE_OK)
+        return stream;
+    let_go(stream);
+    return NULL;
+}
+
+void stream_release(struct stream *stream) {
+    stream->held = false;
+    drain(stream);
+}
+
+void stream_close(struct stream *stream) {
+    if (stream->watch != 0) (void)engine_watch_close(stream->link->engine, stream->watch);
+    stream->hooks = NULL;
+    let_go(stream);
+}
