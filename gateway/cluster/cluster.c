@@ -1,0 +1,205 @@
+// See cluster.h.
+#include <event2/event.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "cluster_internal.h"
+#include "common/metrics.h"
+#include "feature_levels.h"
+#include "handle.h"
+#include "logging.h"
+#include "mirror/names.h"
+#include "mirror_file.h"
+
+#define TELL_NS (5 * SECOND_NS) // between log lines about a load or a failure
+
+static uint64_t now_ns(void *context) {
+    return handle_now_ns();
+}
+
+struct keyspace *cluster_keyspace(struct cluster *cluster) {
+    return &cluster->keyspace;
+}
+
+struct conclave_options cluster_handle_options(const struct cluster *cluster) {
+    const struct cluster_options *options = cluster->options;
+    return (struct conclave_options){.endpoints = options->endpoints,
+                                     .cluster = options->id,
+                                     .name = cluster->group_name,
+                                     .timeout_ms = options->timeout_ms,
+                                     .operations = ENGINE_OPERATIONS_MAX,
+                                     .leases = 1,
+                                     .locks = 1,
+                                     .watches = 2,
+                                     .credentials = options->credentials,
+                                     .size = sizeof(struct conclave_options)};
+}
+
+// ---------------------------------------------------------------- what the operator hears
+
+static void fail(struct cluster *cluster, const char *text) {
+    if (!cluster->has_failed) cluster->options->failed(cluster->options->context, text);
+    cluster->has_failed = true;
+}
+
+// Only text in braces puts all names with a prefix into the same group.
+static bool fits_groups(struct cluster *cluster) {
+    uint32_t groups = engine_groups(cluster->keyspace.own->engine);
+    const char *name = cluster->group_name, *open = name != NULL ? strchr(name, '{') : NULL,
+               *close = open != NULL ? strchr(open, '}') : NULL;
+    if (groups <= 1 || (close != NULL && close > open + 1)) return true;
+    g_autofree char *text = g_strdup_printf(
+        "The cluster has %u groups, but revisions and transactions do not span groups. Give the "
+        "gateway a prefix with a part in braces, such as {etcd}/.",
+        groups);
+    fail(cluster, text);
+    return false;
+}
+
+static void tell_opened(struct cluster *cluster) {
+    const struct mirror_state *state = mirror_state(cluster->keyspace.mirror);
+    if (!fits_groups(cluster)) return;
+    log_line(LEVEL_INFO,
+             "the mirror has %" PRIu64 " keys after %" PRIu64 " ms: revision %" PRIu64
+             ", history from %" PRIu64,
+             metrics[GAUGE_MIRROR_KEYS], (uint64_t)((handle_now_ns() - cluster->began_ns) / MS_NS),
+             state->revision, state->floor);
+    if (!cluster->was_ready) cluster->options->ready(cluster->options->context);
+    cluster->was_ready = true;
+}
+
+static void tell_failure(struct cluster *cluster, uint16_t status) {
+    const char *problem = conclave_problem(link_handle(cluster->keyspace.own));
+    if (cluster->failed_ns != 0 && handle_now_ns() < cluster->failed_ns + TELL_NS) return;
+    cluster->failed_ns = handle_now_ns();
+    if (status == WIRE_BAD_REQUEST)
+        log_line(LEVEL_WARNING,
+                 "the cluster has not reached feature level %u, which a gateway needs. Upgrade "
+                 "all nodes; `conclave upgrade status` shows them. The gateway tries again",
+                 FEATURE_COMMITS);
+    else
+        log_line(LEVEL_WARNING, "the gateway cannot follow the cluster, and tries again. %s %s",
+                 conclave_status_sentence((enum conclave_status)status),
+                 problem != NULL ? problem : "");
+}
+
+static void tell(void *context, enum follower_news news, uint16_t status) {
+    static const char *const reasons[] = {
+        [FOLLOWER_BEHIND] = "the nodes no longer have the events that it lacks. If that happens "
+                            "often, raise their [limits] history",
+        [FOLLOWER_OTHER_CLUSTER] = "the cluster has been restored or set up again",
+        [FOLLOWER_OTHER_RIGHTS] = "roles have changed, and the gateway may read only a part of "
+                                  "its prefix, or could before"};
+    struct cluster *cluster = context;
+    if (news == FOLLOWER_OPENED) {
+        tell_opened(cluster);
+    } else if (news == FOLLOWER_FAILED) {
+        tell_failure(cluster, status);
+    } else {
+        log_line(LEVEL_WARNING, "the mirror is loaded again: %s", reasons[news]);
+        cluster->began_ns = cluster->told_ns = handle_now_ns();
+    }
+}
+
+static void tell_progress(struct cluster *cluster) {
+    if (mirror_state(cluster->keyspace.mirror)->open || metrics[GAUGE_MIRROR_KEYS] == 0 ||
+        handle_now_ns() < cluster->told_ns + TELL_NS)
+        return;
+    cluster->told_ns = handle_now_ns();
+    log_line(LEVEL_INFO, "the mirror is loading, and has %" PRIu64 " keys so far",
+             metrics[GAUGE_MIRROR_KEYS]);
+}
+
+// ---------------------------------------------------------------- work
+
+// Long work is done in slices, with a turn of the loop between them.
+static void continue_soon(struct cluster *cluster) {
+    (void)event_add(cluster->more_work, &(struct timeval){0});
+}
+
+static void write_file(evutil_socket_t fd, short what, void *context) {
+    struct cluster *cluster = context;
+    if (cluster->file != NULL &&
+        mirror_file_work(cluster->file, follower_origin(cluster->follower), handle_now_ns()))
+        continue_soon(cluster);
+}
+
+static void tick(evutil_socket_t fd, short what, void *context) {
+    struct cluster *cluster = context;
+    follower_tick(cluster->follower);
+    tell_progress(cluster);
+    write_file(fd, what, cluster);
+    metrics[GAUGE_MIRROR_OPEN] = mirror_state(cluster->keyspace.mirror)->open;
+    metrics[GAUGE_HAS_LEADER] = keyspace_has_leader(&cluster->keyspace);
+}
+
+void cluster_flush(struct cluster *cluster) {
+    if (mirror_work(cluster->keyspace.mirror)) continue_soon(cluster);
+    handles_flush(cluster);
+}
+
+// ---------------------------------------------------------------- opening and closing
+
+static bool open_parts(struct cluster *cluster, char error[256]) {
+    const struct cluster_options *options = cluster->options;
+    struct conclave_options own = cluster_handle_options(cluster);
+    struct image_content content = {0};
+    conclave_t *handle;
+    if (options->directory != NULL) {
+        cluster->file =
+            mirror_file_open(options->directory, cluster->keyspace.mirror, &content, error);
+        if (cluster->file == NULL) return false;
+    }
+    if (conclave_open(&own, &handle, error) != CONCLAVE_OK) return false;
+    cluster->keyspace.own = cluster_adopt(cluster, handle, "");
+    cluster->follower = follower_create(&cluster->keyspace, content, tell, cluster);
+    return true;
+}
+
+struct cluster *cluster_open(struct event_base *loop, const struct cluster_options *options,
+                             char error[256]) {
+    struct bytes prefix = options->prefix;
+    if (prefix.length > NAMES_PREFIX_MAX || (prefix.length > 0 && prefix.data[0] == 0)) {
+        (void)snprintf(error, 256, "The prefix must be text of at most %u bytes.",
+                       NAMES_PREFIX_MAX);
+        return NULL;
+    }
+    struct cluster *cluster = g_new(struct cluster, 1);
+    *cluster = (struct cluster){
+        .options = options,
+        .loop = loop,
+        .keyspace = {.mirror = mirror_create(prefix, options->history_bytes),
+                     .timeout_ns = options->timeout_ms * MS_NS,
+                     .now_ns = now_ns},
+        .tick = event_new(loop, -1, EV_PERSIST, tick, cluster),
+        .more_work = evtimer_new(loop, write_file, cluster),
+        .group_name =
+            prefix.length > 0 ? g_strndup((const char *)prefix.data, prefix.length) : NULL,
+        .began_ns = handle_now_ns(),
+        .told_ns = handle_now_ns()};
+    if (!open_parts(cluster, error)) {
+        cluster_free(cluster);
+        return NULL;
+    }
+    (void)event_add(cluster->tick, &(struct timeval){.tv_usec = FOLLOWER_TICK_NS / US_NS});
+    follower_tick(cluster->follower);
+    return cluster;
+}
+
+void cluster_close(struct cluster *cluster) {
+    (void)event_del(cluster->tick);
+    follower_stop(cluster->follower);
+    handles_close(cluster);
+    g_clear_pointer(&cluster->file, mirror_file_close);
+}
+
+void cluster_free(struct cluster *cluster) {
+    g_clear_pointer(&cluster->file, mirror_file_close);
+    while (cluster->handles.length > 0) cluster_drop(g_queue_peek_head(&cluster->handles));
+    g_clear_pointer(&cluster->follower, follower_free);
+    event_free(cluster->tick);
+    event_free(cluster->more_work);
+    mirror_free(cluster->keyspace.mirror);
+    g_free(cluster->group_name);
+    g_free(cluster);
+}

@@ -1,0 +1,26 @@
+// What the files of this folder share.
+#ifndef CONCLAVE_GATEWAY_CLUSTER_INTERNAL_H
+#define CONCLAVE_GATEWAY_CLUSTER_INTERNAL_H
+
+#include "follow/follower.h"
+#include "handles.h"
+
+struct cluster {
+    const struct cluster_options *options;
+    struct event_base *loop;
+    struct keyspace keyspace;
+    struct follower *follower;
+    struct mirror_file *file; // NULL: there is none
+    struct event *tick, *more_work;
+    GQueue handles, woken;
+    char *group_name;
+    bool was_ready, has_failed;
+    uint64_t began_ns, told_ns; // of the load, and of the last log line about it
+    uint64_t failed_ns;         // of the last log line about a failure
+};
+
+// handles.c
+void handles_flush(struct cluster *cluster);
+void handles_close(struct cluster *cluster); // ends their requests, but frees nothing
+
+#endif

@@ -1,0 +1,101 @@
+// See handles.h. The gateway starts its requests in a handle's engine, as the simulator does. The handle adds the
+// socket, the clock and the sealing.
+#include <event2/event.h>
+
+#include "cluster_internal.h"
+#include "handle.h"
+
+struct driven {
+    struct link link; // first, so that the lists hold links too
+    struct cluster *cluster;
+    conclave_t *handle;
+    char *identity;
+    struct event *readable, *timer;
+    uint64_t timer_ns; // when the timer ends. 0: it does not run
+    GList in_all, in_woken;
+};
+
+static void wake(struct link *link) {
+    struct driven *driven = link->owner;
+    if (driven->in_woken.data != NULL) return;
+    driven->in_woken = (GList){.data = driven};
+    g_queue_push_tail_link(&driven->cluster->woken, &driven->in_woken);
+}
+
+static void process(evutil_socket_t fd, short what, void *context) {
+    struct driven *driven = context;
+    if (what & EV_TIMEOUT) driven->timer_ns = 0;
+    conclave_process(driven->handle);
+    wake(&driven->link);
+}
+
+// A timer that ends too early does no harm, so it is moved only when the handle needs it sooner.
+static void set_timer(struct driven *driven) {
+    int wait_ms = conclave_timeout_ms(driven->handle);
+    if (wait_ms < 0) return;
+    uint64_t end_ns = handle_now_ns() + (uint64_t)wait_ms * MS_NS;
+    if (driven->timer_ns != 0 && driven->timer_ns <= end_ns) return;
+    const struct timeval wait = {wait_ms / 1000, wait_ms % 1000 * 1000};
+    driven->timer_ns = end_ns;
+    (void)event_add(driven->timer, &wait);
+}
+
+void handles_flush(struct cluster *cluster) {
+    for (struct driven *driven; (driven = g_queue_peek_head(&cluster->woken)) != NULL;) {
+        link_flush(&driven->link);
+        g_queue_unlink(&cluster->woken, &driven->in_woken);
+        driven->in_woken.data = NULL;
+        if (driven->handle->closed) continue;
+        handle_flush(driven->handle);
+        set_timer(driven);
+    }
+}
+
+struct link *cluster_adopt(struct cluster *cluster, conclave_t *handle, const char *identity) {
+    struct driven *driven = g_new0(struct driven, 1);
+    driven->cluster = cluster;
+    driven->handle = handle;
+    driven->identity = g_strdup(identity);
+    driven->link = (struct link){.keyspace = &cluster->keyspace,
+                                 .engine = handle->engine,
+                                 .secure = handle->sealing != NULL,
+                                 .identity = driven->identity,
+                                 .wake = wake,
+                                 .owner = driven};
+    driven->readable =
+        event_new(cluster->loop, conclave_fd(handle), EV_READ | EV_PERSIST, process, driven);
+    driven->timer = evtimer_new(cluster->loop, process, driven);
+    (void)event_add(driven->readable, NULL);
+    driven->in_all.data = driven;
+    g_queue_push_tail_link(&cluster->handles, &driven->in_all);
+    wake(&driven->link);
+    return &driven->link;
+}
+
+static void end_requests(struct driven *driven) {
+    handle_end_work(driven->handle);
+    link_flush(&driven->link);
+    (void)event_del(driven->readable);
+}
+
+void handles_close(struct cluster *cluster) {
+    for (GList *each = cluster->handles.head; each != NULL; each = each->next)
+        end_requests(each->data);
+}
+
+void cluster_drop(struct link *link) {
+    struct driven *driven = link->owner;
+    end_requests(driven);
+    conclave_close(driven->handle);
+    event_free(driven->readable);
+    event_free(driven->timer);
+    g_queue_unlink(&driven->cluster->handles, &driven->in_all);
+    if (driven->in_woken.data != NULL) g_queue_unlink(&driven->cluster->woken, &driven->in_woken);
+    link_clear(link);
+    g_free(driven->identity);
+    g_free(driven);
+}
+
+conclave_t *link_handle(const struct link *link) {
+    return ((const struct driven *)link->owner)->handle;
+}
