@@ -1,0 +1,152 @@
+// The methods of etcd's API, and which calls are admitted.
+#include <event2/event.h>
+
+#include "cluster/handles.h"
+#include "lasting.h"
+
+#define TICK_US 100000
+
+#define WORKS_WHILE_LOADING 1u
+
+#define METHOD(path, json, kind, request, handler, ...)                                            \
+    { path, {json}, RPC_##kind, &etcd__##request##__descriptor, .handle = handler, __VA_ARGS__ }
+// Early releases of etcd had a second path for these.
+#define LEASE_METHOD(path, json, request, handler)                                                 \
+    { path, {json, "kv/" json}, RPC_UNARY, &etcd__##request##__descriptor, .handle = handler }
+
+// clang-format off
+static const struct rpc_method methods[] = {
+    METHOD("/etcdserverpb.KV/Range", "kv/range", UNARY, range_request, kv_range),
+    METHOD("/etcdserverpb.KV/RangeStream", NULL, SERVER_STREAM, range_request, kv_range_stream),
+    METHOD("/etcdserverpb.KV/Put", "kv/put", UNARY, put_request, kv_put),
+    METHOD("/etcdserverpb.KV/DeleteRange", "kv/deleterange", UNARY, delete_range_request, kv_delete),
+    METHOD("/etcdserverpb.KV/Txn", "kv/txn", UNARY, txn_request, kv_txn),
+    METHOD("/etcdserverpb.KV/Compact", "kv/compaction", UNARY, compaction_request, kv_compact),
+    METHOD("/etcdserverpb.Watch/Watch", "watch", STREAM, watch_request, watch_take),
+
+    METHOD("/etcdserverpb.Lease/LeaseGrant", "lease/grant", UNARY, lease_grant_request, lease_grant_call),
+    METHOD("/etcdserverpb.Lease/LeaseKeepAlive", "lease/keepalive", STREAM, lease_request, keepalive_take),
+    LEASE_METHOD("/etcdserverpb.Lease/LeaseRevoke", "lease/revoke", lease_request, lease_revoke_call),
+    LEASE_METHOD("/etcdserverpb.Lease/LeaseTimeToLive", "lease/timetolive", lease_time_to_live_request, lease_read_call),
+    LEASE_METHOD("/etcdserverpb.Lease/LeaseLeases", "lease/leases", empty, lease_list_call),
+
+    METHOD("/v3lockpb.Lock/Lock", "lock/lock", UNARY, lock_request, lock_acquire_call),
+    METHOD("/v3lockpb.Lock/Unlock", "lock/unlock", UNARY, unlock_request, lock_release_call),
+    METHOD("/v3electionpb.Election/Campaign", "election/campaign", UNARY, campaign_request, election_campaign),
+    METHOD("/v3electionpb.Election/Proclaim", "election/proclaim", UNARY, proclaim_request, election_proclaim),
+    METHOD("/v3electionpb.Election/Resign", "election/resign", UNARY, resign_request, election_resign),
+    METHOD("/v3electionpb.Election/Leader", "election/leader", UNARY, leader_request, election_leader),
+    METHOD("/v3electionpb.Election/Observe", "election/observe", SERVER_STREAM, leader_request, election_observe),
+
+    METHOD("/etcdserverpb.Cluster/MemberList", "cluster/member/list", UNARY, member_list_request, members_list,
+           .flags = WORKS_WHILE_LOADING),
+    METHOD("/etcdserverpb.Cluster/MemberAdd", "cluster/member/add", UNARY, empty, members_refuse),
+    METHOD("/etcdserverpb.Cluster/MemberRemove", "cluster/member/remove", UNARY, empty, members_refuse),
+    METHOD("/etcdserverpb.Cluster/MemberUpdate", "cluster/member/update", UNARY, empty, members_refuse),
+    METHOD("/etcdserverpb.Cluster/MemberPromote", "cluster/member/promote", UNARY, empty, members_refuse),
+
+    METHOD("/etcdserverpb.Maintenance/Status", "maintenance/status", UNARY, empty, maintenance_status,
+           .flags = WORKS_WHILE_LOADING),
+    METHOD("/etcdserverpb.Maintenance/Alarm", "maintenance/alarm", UNARY, alarm_request, maintenance_alarm),
+    METHOD("/etcdserverpb.Maintenance/Defragment", "maintenance/defragment", UNARY, empty, etcd_reply_with_header),
+    METHOD("/etcdserverpb.Maintenance/Hash", "maintenance/hash", UNARY, empty, maintenance_hash),
+    METHOD("/etcdserverpb.Maintenance/HashKV", "maintenance/hashkv", UNARY, hash_kvrequest, maintenance_hash_kv),
+    METHOD("/etcdserverpb.Maintenance/MoveLeader", "maintenance/transfer-leadership", UNARY, empty, members_refuse),
+    METHOD("/etcdserverpb.Maintenance/Downgrade", "maintenance/downgrade", UNARY, empty, maintenance_downgrade),
+    METHOD("/grpc.health.v1.Health/Check", NULL, UNARY, health_check_request, health_check,
+           .flags = WORKS_WHILE_LOADING),
+};
+// clang-format on
+
+static void admit(void *context, struct rpc_call *call) {
+    const struct etcd *etcd = context;
+    if (!mirror_state(etcd->mirror)->open && !(rpc_method(call)->flags & WORKS_WHILE_LOADING))
+        etcd_finish(call, ETCD_LOADING);
+    else if (rpc_requires_leader(call) && !keyspace_has_leader(etcd->keyspace))
+        etcd_finish(call, ETCD_NO_LEADER);
+    else
+        rpc_admit(call, etcd->keyspace->own);
+}
+
+static void release(void *context, void *user) {}
+
+// ---------------------------------------------------------------- for the handlers
+
+Etcd__ResponseHeader etcd_header(const struct etcd *etcd, uint64_t revision) {
+    Etcd__ResponseHeader header = ETCD__RESPONSE_HEADER__INIT;
+    header.cluster_id = engine_cluster(etcd->keyspace->own->engine);
+    header.member_id = etcd->member_id;
+    header.revision = (int64_t)revision;
+    header.raft_term = etcd->keyspace->barrier.term;
+    return header;
+}
+
+uint64_t etcd_revision(const struct etcd *etcd) {
+    return max_u64(mirror_state(etcd->mirror)->revision, etcd->keyspace->acknowledged);
+}
+
+void etcd_reply_with_header(struct rpc_call *call, const ProtobufCMessage *request) {
+    Etcd__ResponseHeader header = etcd_header(rpc_context(call), etcd_revision(rpc_context(call)));
+    Etcd__HeaderResponse response = ETCD__HEADER_RESPONSE__INIT;
+    response.header = &header;
+    rpc_reply(call, &response.base);
+}
+
+struct synced_call {
+    struct link_wait wait;
+    struct rpc_call *call;
+    const ProtobufCMessage *request;
+    etcd_handler *then;
+};
+
+static void continue_call(void *context, uint16_t status) {
+    g_autofree struct synced_call *synced = context;
+    if (status == WIRE_OK)
+        synced->then(synced->call, synced->request);
+    else
+        etcd_finish(synced->call, etcd_error_of(status));
+}
+
+void etcd_sync(struct rpc_call *call, const ProtobufCMessage *request, etcd_handler *then) {
+    struct synced_call *synced = g_new(struct synced_call, 1);
+    *synced = (struct synced_call){{continue_call, synced}, call, request, then};
+    link_sync(rpc_user(call), &synced->wait);
+}
+
+// ---------------------------------------------------------------- the service
+
+static void tick(evutil_socket_t fd, short what, void *etcd) {
+    lasting_tick(etcd);
+}
+
+static void sweep(evutil_socket_t fd, short what, void *etcd) {
+    lasting_sweep(etcd);
+}
+
+struct etcd *etcd_create(struct event_base *loop, struct cluster *cluster,
+                         const struct etcd_options *options) {
+    struct etcd *etcd = g_new(struct etcd, 1);
+    *etcd = (struct etcd){
+        .options = options,
+        .keyspace = cluster_keyspace(cluster),
+        .mirror = cluster_keyspace(cluster)->mirror,
+        .service = {methods, G_N_ELEMENTS(methods), etcd, admit, release, pages_get},
+        .member_id = members_id_of(options->name),
+        .tick = event_new(loop, -1, EV_PERSIST, tick, etcd),
+        .sweep = evtimer_new(loop, sweep, etcd),
+    };
+    (void)event_add(etcd->tick, &(struct timeval){.tv_usec = TICK_US});
+    return etcd;
+}
+
+const struct rpc_service *etcd_service(const struct etcd *etcd) {
+    return &etcd->service;
+}
+
+void etcd_free(struct etcd *etcd) {
+    while (etcd->lasting.length > 0) lasting_end(g_queue_peek_head(&etcd->lasting), ETCD_STOPPED);
+    lasting_sweep(etcd);
+    event_free(etcd->tick);
+    event_free(etcd->sweep);
+    g_free(etcd);
+}
