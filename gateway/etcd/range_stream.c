@@ -1,0 +1,107 @@
+// RangeStream: a range in chunks, as fast as the client takes them. It holds no history back, so a compaction can
+// end it, as in etcd.
+#include "common/tables.h"
+#include "kv.h"
+#include "lasting.h"
+#include "view.h"
+
+#define CHUNK_KEYS  1000u
+#define CHUNK_BYTES (256 * KIB)
+
+struct range_stream {
+    struct lasting lasting;
+    Etcd__RangeRequest counting;
+    struct view view;
+    struct range range;
+    struct bytes *from; // the next key. NULL: the keys are not counted yet
+    bool keys_only;
+    uint64_t revision, generation;
+    int64_t count, left; // of all keys, and of those that are still to be sent
+    bool more;
+    Etcd__ResponseHeader header;
+};
+
+static void send_chunk(struct range_stream *stream) {
+    g_autofree Etcd__KeyValue *messages = g_new(Etcd__KeyValue, CHUNK_KEYS);
+    Etcd__KeyValue *list[CHUNK_KEYS];
+    Etcd__RangeResponse chunk = ETCD__RANGE_RESPONSE__INIT;
+    struct cursor cursor = mirror_cursor(stream->lasting.etcd->mirror,
+                                         (struct range){*stream->from, stream->range.to}, false);
+    const struct version *version = cursor_next(&cursor, stream->revision);
+    for (size_t bytes = 0;
+         version != NULL && stream->left > 0 && chunk.n_kvs < CHUNK_KEYS && bytes < CHUNK_BYTES;
+         version = cursor_next(&cursor, stream->revision), stream->left--) {
+        Etcd__KeyValue *message = list[chunk.n_kvs] = &messages[chunk.n_kvs];
+        *message = view_key_value(version);
+        if (stream->keys_only) message->value.len = 0;
+        bytes += message->key.len + message->value.len;
+        chunk.n_kvs++;
+    }
+    chunk.kvs = list;
+    bool last = version == NULL || stream->left == 0;
+    if (last) {
+        chunk.header = &stream->header;
+        chunk.count = stream->count;
+        chunk.more = stream->more;
+    } else {
+        g_free(stream->from);
+        stream->from = bytes_copy(version->key->name);
+    }
+    Etcd__RangeStreamResponse response = ETCD__RANGE_STREAM_RESPONSE__INIT;
+    response.range_response = &chunk;
+    rpc_send(stream->lasting.call, &response.base);
+    if (last) lasting_end(&stream->lasting, ETCD_OK);
+}
+
+static void send_chunks(struct lasting *lasting) {
+    struct range_stream *stream = (struct range_stream *)lasting;
+    const struct mirror_state *state = mirror_state(lasting->etcd->mirror);
+    while (stream->from != NULL && lasting_can_send(lasting)) {
+        if (state->generation != stream->generation || state->horizon > stream->revision)
+            lasting_end(lasting, ETCD_COMPACTED);
+        else if (!link_may(lasting->link, WIRE_MAY_READ, stream->range))
+            lasting_end(lasting, ETCD_PERMISSION_DENIED);
+        else
+            send_chunk(stream);
+    }
+}
+
+static void take_count(void *context, enum etcd_error error, const Etcd__ResponseOp *response) {
+    struct range_stream *stream = context;
+    const Etcd__RangeRequest *request = &stream->counting;
+    if (error != ETCD_OK) lasting_end(&stream->lasting, error);
+    if (!lasting_let_go(&stream->lasting)) return;
+    stream->header = *response->response_range->header;
+    stream->revision =
+        (uint64_t)(request->revision > 0 ? request->revision : stream->header.revision);
+    stream->generation = mirror_state(stream->lasting.etcd->mirror)->generation;
+    stream->count = response->response_range->count;
+    stream->more = stream->left > 0 && stream->count > stream->left;
+    stream->from = bytes_copy(stream->range.from);
+    send_chunks(&stream->lasting);
+}
+
+static void clear(struct lasting *lasting) {
+    struct range_stream *stream = (struct range_stream *)lasting;
+    view_clear(&stream->view);
+    g_free(stream->from);
+}
+
+void kv_range_stream(struct rpc_call *call, const ProtobufCMessage *message) {
+    static const struct lasting_hooks hooks = {.resume = send_chunks, .clear = clear};
+    const Etcd__RangeRequest *request = (const void *)message;
+    if (!kv_accept(call, txn_op_of_range(request))) return;
+    if (view_is_sorted(request) || view_is_filtered(request)) {
+        etcd_finish(call, view_is_sorted(request) ? ETCD_STREAM_SORTED : ETCD_STREAM_FILTERED);
+        return;
+    }
+    struct range_stream *stream = lasting_begin(call, &hooks, sizeof *stream);
+    stream->range = view_range(&stream->view, request->key, request->range_end);
+    stream->keys_only = request->keys_only;
+    stream->left = request->count_only ? 0 : request->limit > 0 ? request->limit : INT64_MAX;
+    stream->counting = *request;
+    stream->counting.count_only = true;
+    lasting_hold(&stream->lasting);
+    txn_start(stream->lasting.etcd, stream->lasting.link, txn_op_of_range(&stream->counting),
+              take_count, stream);
+}
