@@ -1,0 +1,308 @@
+// Watch: one stream carries any number of watches. Each is a watcher of the mirror.
+#include "common/metrics.h"
+#include "lasting.h"
+#include "mirror/watchers.h"
+#include "view.h"
+
+#define NO_WATCH    (-1)
+#define WATCHES_MAX 1000000u // of a gateway
+#define EVENT_BYTES 96u      // at most what an event's encoding adds to names and values
+
+struct watch_stream {
+    struct lasting lasting;
+    GHashTable *watches; // by id
+    int64_t next_id;
+    struct watch *unchecked; // it is created as soon as the rights are current
+    bool owes_progress, has_paused;
+    uint64_t notify_ns;  // when watches next get their notifications
+    uint64_t checked_ns; // link->rights_ns when the permissions were last checked
+};
+
+struct watch {
+    struct watcher watcher; // first, so that a watcher is a watch
+    struct watch_stream *stream;
+    int64_t id, start;
+    bool no_put, no_delete, previous, fragment, notify;
+    bool had_events; // since the last notification
+    uint8_t names[];
+};
+
+static struct mirror *mirror_of(const struct watch_stream *stream) {
+    return stream->lasting.etcd->mirror;
+}
+
+static void send_response(struct watch_stream *stream, Etcd__WatchResponse *response, int64_t id,
+                          uint64_t revision) {
+    Etcd__ResponseHeader header = etcd_header(stream->lasting.etcd, revision);
+    response->header = &header;
+    response->watch_id = id;
+    rpc_send(stream->lasting.call, &response->base);
+    response->header = NULL;
+}
+
+static void free_watch(gpointer watch) {
+    watcher_remove(mirror_of(((struct watch *)watch)->stream), watch);
+    g_free(watch);
+}
+
+static void cancel(struct watch *watch, uint64_t compacted, const char *reason) {
+    struct watch_stream *stream = watch->stream;
+    g_autofree char *text = g_strdup(reason);
+    Etcd__WatchResponse response = ETCD__WATCH_RESPONSE__INIT;
+    response.canceled = true;
+    response.compact_revision = (int64_t)compacted;
+    response.cancel_reason = text;
+    send_response(stream, &response, watch->id,
+                  compacted != 0 ? 0 : etcd_revision(stream->lasting.etcd));
+    g_hash_table_remove(stream->watches, &watch->id);
+}
+
+// ---------------------------------------------------------------- events
+
+struct event_message {
+    Etcd__Event event;
+    Etcd__KeyValue now, previous;
+};
+
+// The version before an event at the horizon is not exact, and etcd does not have it either.
+static size_t describe(const struct watch *watch, const struct version *version,
+                       struct event_message *out) {
+    bool is_old = watch->watcher.state != WATCHER_CURRENT &&
+                  version->modified <= mirror_state(mirror_of(watch->stream))->horizon;
+    const struct version *previous = watch->previous && !is_old ? version_before(version) : NULL;
+    etcd__event__init(&out->event);
+    out->event.type =
+        version->number != 0 ? ETCD__EVENT__EVENT_TYPE__PUT : ETCD__EVENT__EVENT_TYPE__DELETE;
+    out->now = view_key_value(version);
+    out->event.kv = &out->now;
+    size_t bytes = EVENT_BYTES + out->now.key.len + out->now.value.len;
+    if (previous == NULL) return bytes;
+    out->previous = view_key_value(previous);
+    out->event.prev_kv = &out->previous;
+    return bytes + out->previous.key.len + out->previous.value.len;
+}
+
+static void send_events(struct watch *watch, const struct version *const *events, size_t count) {
+    g_autofree struct event_message *messages = g_new(struct event_message, count);
+    g_autofree Etcd__Event **list = g_new(Etcd__Event *, count);
+    uint64_t revision = mirror_state(mirror_of(watch->stream))->revision;
+    Etcd__WatchResponse response = ETCD__WATCH_RESPONSE__INIT;
+    response.events = list;
+    size_t bytes = 0;
+    for (size_t i = 0; i < count; i++) {
+        if (events[i]->number != 0 ? watch->no_put : watch->no_delete) continue;
+        size_t more = describe(watch, events[i], &messages[i]);
+        if (watch->fragment && response.n_events > 0 && bytes + more >= ETCD_REQUEST_BYTES) {
+            response.fragment = true;
+            send_response(watch->stream, &response, watch->id, revision);
+            response.n_events = bytes = 0;
+        }
+        list[response.n_events++] = &messages[i].event;
+        bytes += more;
+    }
+    if (response.n_events == 0) return;
+    response.fragment = false;
+    send_response(watch->stream, &response, watch->id, revision);
+    watch->had_events = true;
+}
+
+#define DENIED_TEXT "rpc error: code = PermissionDenied desc = etcdserver: permission denied"
+
+// False: it has cancelled the watch.
+static bool check_permission(struct watch *watch) {
+    if (link_may(watch->stream->lasting.link, WIRE_MAY_READ, watch->watcher.range)) return true;
+    metrics[COUNT_WATCHES_REFUSED]++;
+    cancel(watch, 0, DENIED_TEXT);
+    return false;
+}
+
+static bool deliver(struct watcher *watcher, const struct version *const *events, size_t count) {
+    struct watch *watch = (struct watch *)watcher;
+    struct watch_stream *stream = watch->stream;
+    if (!lasting_can_send(&stream->lasting)) {
+        stream->has_paused = true;
+        return false;
+    }
+    if (check_permission(watch)) send_events(watch, events, count);
+    return true;
+}
+
+static void compacted(struct watcher *watcher) {
+    struct watch *watch = (struct watch *)watcher;
+    cancel(watch, mirror_state(mirror_of(watch->stream))->floor, "");
+}
+
+// ---------------------------------------------------------------- progress
+
+// A client continues after the revision of a notification. So all its events must be sent, and the watch must
+// not begin later.
+static bool is_up_to_date(gpointer id, gpointer value, gpointer unused) {
+    const struct watch *watch = value;
+    return watch->watcher.state == WATCHER_CURRENT &&
+           watch->start <= (int64_t)mirror_state(mirror_of(watch->stream))->revision + 1;
+}
+
+static gboolean is_behind(gpointer id, gpointer watch, gpointer unused) {
+    return !is_up_to_date(id, watch, unused);
+}
+
+static void send_progress(struct watch_stream *stream, int64_t id) {
+    Etcd__WatchResponse response = ETCD__WATCH_RESPONSE__INIT;
+    send_response(stream, &response, id, mirror_state(mirror_of(stream))->revision);
+}
+
+static void try_progress(struct watch_stream *stream) {
+    if (!stream->owes_progress || g_hash_table_find(stream->watches, is_behind, NULL) != NULL)
+        return;
+    stream->owes_progress = false;
+    if (g_hash_table_size(stream->watches) > 0) send_progress(stream, NO_WATCH);
+}
+
+static void notify(gpointer id, gpointer value, gpointer unused) {
+    struct watch *watch = value;
+    if (watch->notify && !watch->had_events && is_up_to_date(id, watch, NULL))
+        send_progress(watch->stream, watch->id);
+    watch->had_events = false;
+}
+
+static void tick(struct lasting *lasting) {
+    struct watch_stream *stream = (struct watch_stream *)lasting;
+    uint64_t now_ns = link_now_ns(lasting->link);
+    if (stream->checked_ns != lasting->link->rights_ns) {
+        g_autoptr(GList) watches = g_hash_table_get_values(stream->watches);
+        for (GList *each = watches; each != NULL; each = each->next)
+            (void)check_permission(each->data);
+        stream->checked_ns = lasting->link->rights_ns;
+    }
+    if (rpc_is_congested(lasting->call)) return;
+    try_progress(stream);
+    if (now_ns < stream->notify_ns) return;
+    g_hash_table_foreach(stream->watches, notify, NULL);
+    stream->notify_ns = now_ns + lasting->etcd->options->progress_ms * MS_NS;
+}
+
+// ---------------------------------------------------------------- creating
+
+static const char *find_refusal(const struct watch_stream *stream, const struct watch *watch) {
+    if (watch->start < 0) return etcd_error_text(ETCD_COMPACTED);
+    if (!link_may(stream->lasting.link, WIRE_MAY_READ, watch->watcher.range)) return DENIED_TEXT;
+    if (range_is_empty(watch->watcher.range)) return "mvcc: watcher range is empty";
+    if (watch->id != 0 && g_hash_table_contains(stream->watches, &watch->id))
+        return "mvcc: duplicate watch ID provided on the WatchStream";
+    return metrics[GAUGE_WATCHERS] < WATCHES_MAX
+               ? NULL
+               : "conclave: the gateway has a million watches. Use another gateway";
+}
+
+static void create(struct watch_stream *stream, struct watch *watch) {
+    uint64_t revision = etcd_revision(stream->lasting.etcd);
+    g_autofree char *refusal = g_strdup(find_refusal(stream, watch));
+    Etcd__WatchResponse response = ETCD__WATCH_RESPONSE__INIT;
+    response.created = true;
+    if (refusal != NULL) {
+        metrics[COUNT_WATCHES_REFUSED]++;
+        response.canceled = true;
+        response.cancel_reason = refusal;
+        send_response(stream, &response, NO_WATCH, revision);
+        g_free(watch);
+        return;
+    }
+    if (watch->id == 0) {
+        while (g_hash_table_contains(stream->watches, &stream->next_id)) stream->next_id++;
+        watch->id = stream->next_id++;
+    }
+    if (watch->start == 0) watch->start = (int64_t)revision + 1;
+    watch->watcher.next = (uint64_t)watch->start;
+    g_hash_table_insert(stream->watches, &watch->id, watch);
+    watcher_add(mirror_of(stream), &watch->watcher);
+    send_response(stream, &response, watch->id, revision);
+}
+
+static struct range copy_range(struct range range, uint8_t *room) {
+    memcpy(room, range.from.data, range.from.length);
+    if (range.to.length > 0) memcpy(room + range.from.length, range.to.data, range.to.length);
+    return (struct range){{room, range.from.length}, {room + range.from.length, range.to.length}};
+}
+
+static struct watch *read_request(struct watch_stream *stream,
+                                  const Etcd__WatchCreateRequest *request) {
+    static const struct watcher_hooks hooks = {deliver, compacted};
+    uint8_t lowest = 0;
+    struct view view = {0};
+    struct range range =
+        view_range(&view, request->key.len > 0 ? request->key : (ProtobufCBinaryData){1, &lowest},
+                   request->range_end);
+    struct watch *watch = g_malloc(sizeof *watch + range.from.length + range.to.length);
+    *watch = (struct watch){.watcher.hooks = &hooks,
+                            .stream = stream,
+                            .id = request->watch_id,
+                            .start = request->start_revision,
+                            .previous = request->prev_kv,
+                            .fragment = request->fragment,
+                            .notify = request->progress_notify};
+    watch->watcher.range = copy_range(range, watch->names);
+    view_clear(&view);
+    for (size_t i = 0; i < request->n_filters; i++) {
+        watch->no_put |= request->filters[i] == ETCD__WATCH_CREATE_REQUEST__FILTER_TYPE__NOPUT;
+        watch->no_delete |=
+            request->filters[i] == ETCD__WATCH_CREATE_REQUEST__FILTER_TYPE__NODELETE;
+    }
+    return watch;
+}
+
+// ---------------------------------------------------------------- the stream
+
+static void try_creating(struct watch_stream *stream) {
+    if (stream->unchecked == NULL) return;
+    if (!mirror_state(mirror_of(stream))->open) lasting_end(&stream->lasting, ETCD_LOADING);
+    bool can = lasting_has_rights(&stream->lasting);
+    rpc_pause(stream->lasting.call, !can);
+    if (can) create(stream, g_steal_pointer(&stream->unchecked));
+}
+
+static void resume_watch(gpointer id, gpointer watch, gpointer mirror) {
+    watcher_resume(mirror, watch);
+}
+
+static void resume(struct lasting *lasting) {
+    struct watch_stream *stream = (struct watch_stream *)lasting;
+    if (stream->has_paused) g_hash_table_foreach(stream->watches, resume_watch, mirror_of(stream));
+    stream->has_paused = false;
+    try_creating(stream);
+}
+
+static void stop(struct lasting *lasting) {
+    g_hash_table_remove_all(((struct watch_stream *)lasting)->watches);
+}
+
+static void clear(struct lasting *lasting) {
+    struct watch_stream *stream = (struct watch_stream *)lasting;
+    g_hash_table_unref(stream->watches);
+    g_free(stream->unchecked);
+}
+
+static struct watch_stream *begin(struct rpc_call *call) {
+    static const struct lasting_hooks hooks = {resume, tick, .stop = stop, .clear = clear};
+    struct watch_stream *stream = lasting_begin(call, &hooks, sizeof *stream);
+    stream->watches = g_hash_table_new_full(g_int64_hash, g_int64_equal, NULL, free_watch);
+    stream->notify_ns =
+        link_now_ns(stream->lasting.link) + stream->lasting.etcd->options->progress_ms * MS_NS;
+    return stream;
+}
+
+void watch_take(struct rpc_call *call, const ProtobufCMessage *message) {
+    const Etcd__WatchRequest *request = (const void *)message;
+    struct watch_stream *stream = rpc_state(call) != NULL ? rpc_state(call) : begin(call);
+    if (stream->lasting.over) return;
+    if (request->request_union_case == ETCD__WATCH_REQUEST__REQUEST_UNION_CREATE_REQUEST) {
+        stream->unchecked = read_request(stream, request->create_request);
+        try_creating(stream);
+    } else if (request->request_union_case == ETCD__WATCH_REQUEST__REQUEST_UNION_CANCEL_REQUEST) {
+        struct watch *watch =
+            g_hash_table_lookup(stream->watches, &request->cancel_request->watch_id);
+        if (watch != NULL) cancel(watch, 0, "");
+    } else if (request->request_union_case == ETCD__WATCH_REQUEST__REQUEST_UNION_PROGRESS_REQUEST) {
+        stream->owes_progress = true;
+        try_progress(stream);
+    }
+}
