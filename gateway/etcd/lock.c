@@ -1,0 +1,202 @@
+// Lock and Campaign. A client writes its key, and then watches only the key that was created just before.
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "lasting.h"
+#include "lease.h"
+#include "mirror/watchers.h"
+#include "small_txn.h"
+
+#define DEFAULT_TTL_S 60 // of the lease for a client that has none
+#define HEX_BYTES     18 // of a lease id, with its sign and a zero
+
+struct claim {
+    struct lasting lasting;
+    bool campaigns;
+    ProtobufCBinaryData name;
+    struct bytes value, key; // key.data is NULL until it may have been written
+    int64_t lease, created;
+    struct view view, ahead; // the memory of `queue` and `key`, and that of the watcher's range
+    struct range queue;
+    struct small_txn txn;
+    struct watcher watcher;
+    bool writing, watching, granted;
+};
+
+static void stop_watching(struct claim *claim) {
+    if (claim->watching) watcher_remove(claim->lasting.etcd->mirror, &claim->watcher);
+    claim->watching = false;
+    view_clear(&claim->ahead);
+}
+
+static void grant(struct claim *claim, uint64_t revision) {
+    Etcd__ResponseHeader header = etcd_header(claim->lasting.etcd, revision);
+    Etcd__LockResponse locked = ETCD__LOCK_RESPONSE__INIT;
+    Etcd__CampaignResponse elected = ETCD__CAMPAIGN_RESPONSE__INIT;
+    Etcd__LeaderKey leader = ETCD__LEADER_KEY__INIT;
+    locked.header = elected.header = &header;
+    locked.key = leader.key = etcd_data(claim->key);
+    leader.name = claim->name;
+    leader.rev = claim->created;
+    leader.lease = claim->lease;
+    elected.leader = &leader;
+    rpc_send(claim->lasting.call, claim->campaigns ? &elected.base : &locked.base);
+    claim->granted = true;
+    lasting_end(&claim->lasting, ETCD_OK);
+}
+
+// ---------------------------------------------------------------- waiting
+
+static void look(struct lasting *lasting);
+
+static struct claim *claim_of(struct watcher *watcher) {
+    return (struct claim *)((char *)watcher - offsetof(struct claim, watcher));
+}
+
+static bool take_events(struct watcher *watcher, const struct version *const *events,
+                        size_t count) {
+    look(&claim_of(watcher)->lasting);
+    return true;
+}
+
+static void take_compaction(struct watcher *watcher) {
+    look(&claim_of(watcher)->lasting);
+}
+
+static const struct version *find_ahead(const struct claim *claim, uint64_t revision) {
+    const struct version *ahead = NULL;
+    struct cursor cursor = mirror_cursor(claim->lasting.etcd->mirror, claim->queue, false);
+    for (const struct version *each; (each = cursor_next(&cursor, revision)) != NULL;)
+        if ((int64_t)each->created < claim->created &&
+            (ahead == NULL || each->created > ahead->created))
+            ahead = each;
+    return ahead;
+}
+
+static bool has_lost_key(const struct claim *claim) {
+    const struct mirror *mirror = claim->lasting.etcd->mirror;
+    const struct version *own = mirror_get(mirror, claim->key, mirror_state(mirror)->revision);
+    return own == NULL || (int64_t)own->created != claim->created;
+}
+
+static void look(struct lasting *lasting) {
+    static const struct watcher_hooks hooks = {take_events, take_compaction};
+    struct claim *claim = (struct claim *)lasting;
+    const struct mirror_state *state = mirror_state(lasting->etcd->mirror);
+    stop_watching(claim);
+    if (claim->writing || claim->created == 0 || !state->open || !lasting_has_rights(lasting))
+        return;
+    const struct version *ahead = find_ahead(claim, state->revision);
+    if (!link_may(lasting->link, WIRE_MAY_READ, claim->queue)) {
+        lasting_end(lasting, ETCD_PERMISSION_DENIED);
+    } else if (has_lost_key(claim)) {
+        lasting_end(lasting, ETCD_SESSION_EXPIRED);
+    } else if (ahead == NULL) {
+        grant(claim, state->revision);
+    } else {
+        struct range range =
+            view_range(&claim->ahead, etcd_data(ahead->key->name), (ProtobufCBinaryData){0});
+        claim->watcher = (struct watcher){&hooks, range, state->revision + 1};
+        claim->watching = true;
+        watcher_add(lasting->etcd->mirror, &claim->watcher);
+    }
+}
+
+static void tick(struct lasting *lasting) {
+    const struct claim *claim = (struct claim *)lasting;
+    if (!claim->watching || has_lost_key(claim)) look(lasting);
+}
+
+// ---------------------------------------------------------------- the key
+
+static void start_txn(struct claim *claim, Etcd__RequestOp op, txn_done_fn *done) {
+    claim->writing = true;
+    lasting_hold(&claim->lasting);
+    txn_start(claim->lasting.etcd, claim->lasting.link, op, done, claim);
+}
+
+static void take_deleted(void *claim, enum etcd_error error, const Etcd__ResponseOp *response) {
+    (void)lasting_let_go(claim);
+}
+
+// A client that gives up must not block others until its lease ends.
+static void stop(struct lasting *lasting) {
+    struct claim *claim = (struct claim *)lasting;
+    stop_watching(claim);
+    if (claim->granted || claim->writing || claim->key.data == NULL) return;
+    (void)small_txn_delete(&claim->txn, claim->key, 0);
+    start_txn(claim, claim->txn.write, take_deleted);
+}
+
+static void take_key(void *context, enum etcd_error error, const Etcd__ResponseOp *response) {
+    struct claim *claim = context;
+    struct lasting *lasting = &claim->lasting;
+    const Etcd__KeyValue *key = error == ETCD_OK ? small_txn_key(response) : NULL;
+    bool proclaimed = claim->created != 0;
+    if (key == NULL) lasting_end(lasting, error != ETCD_OK ? error : ETCD_SESSION_EXPIRED);
+    claim->writing = false;
+    if (lasting->over) stop(lasting);
+    if (!lasting_let_go(lasting) || key == NULL) return;
+    if (!proclaimed) claim->created = key->create_revision;
+    if (!proclaimed && claim->campaigns && !bytes_equal(etcd_bytes(key->value), claim->value))
+        start_txn(
+            claim,
+            small_txn_put(&claim->txn, claim->key, claim->created, claim->value, claim->lease),
+            take_key);
+    else
+        look(lasting);
+}
+
+static void write_key(struct claim *claim) {
+    struct bytes prefix = claim->queue.from;
+    char *key = view_take(&claim->view, prefix.length + HEX_BYTES);
+    memcpy(key, prefix.data, prefix.length);
+    uint64_t id = (uint64_t)claim->lease;
+    int digits = snprintf(key + prefix.length, HEX_BYTES, "%s%" PRIx64, claim->lease < 0 ? "-" : "",
+                          claim->lease < 0 ? -id : id);
+    claim->key = (struct bytes){(const uint8_t *)key, prefix.length + (size_t)digits};
+    start_txn(claim, small_txn_put(&claim->txn, claim->key, 0, claim->value, claim->lease),
+              take_key);
+}
+
+static void take_lease(void *context, enum etcd_error error, int64_t id, int64_t ttl_s) {
+    struct claim *claim = context;
+    claim->lease = id;
+    if (error != ETCD_OK) lasting_end(&claim->lasting, error);
+    if (lasting_let_go(&claim->lasting)) write_key(claim);
+}
+
+static void clear(struct lasting *lasting) {
+    view_clear(&((struct claim *)lasting)->view);
+}
+
+static void begin(struct rpc_call *call, ProtobufCBinaryData name, int64_t lease,
+                  const ProtobufCBinaryData *value) {
+    static const struct lasting_hooks hooks = {look, tick, .stop = stop, .clear = clear};
+    struct claim *claim = lasting_begin(call, &hooks, sizeof *claim);
+    claim->campaigns = value != NULL;
+    claim->name = name;
+    claim->lease = lease;
+    claim->queue = queue_range(&claim->view, name);
+    if (value != NULL) claim->value = etcd_bytes(*value);
+    if (rpc_request_bytes(call) + HEX_BYTES > ETCD_REQUEST_BYTES) {
+        lasting_end(&claim->lasting, ETCD_TOO_LARGE);
+    } else if (lease != 0) {
+        write_key(claim);
+    } else {
+        lasting_hold(&claim->lasting);
+        lease_grant_id(claim->lasting.link, 0, DEFAULT_TTL_S, take_lease, claim);
+    }
+}
+
+// ---------------------------------------------------------------- methods
+
+void lock_acquire_call(struct rpc_call *call, const ProtobufCMessage *message) {
+    const Etcd__LockRequest *request = (const void *)message;
+    begin(call, request->name, request->lease, NULL);
+}
+
+void election_campaign(struct rpc_call *call, const ProtobufCMessage *message) {
+    const Etcd__CampaignRequest *request = (const void *)message;
+    begin(call, request->name, request->lease, &request->value);
+}

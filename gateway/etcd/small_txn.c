@@ -1,0 +1,53 @@
+// See small_txn.h.
+#include "small_txn.h"
+
+static Etcd__RequestOp complete(struct small_txn *txn, struct bytes key, int64_t created) {
+    etcd__compare__init(&txn->compare);
+    txn->compare.key = etcd_data(key);
+    txn->compare.target = ETCD__COMPARE__COMPARE_TARGET__CREATE;
+    txn->compare.target_union_case = ETCD__COMPARE__TARGET_UNION_CREATE_REVISION;
+    txn->compare.create_revision = created;
+    txn->compares[0] = &txn->compare;
+    etcd__range_request__init(&txn->read);
+    txn->read.key = etcd_data(key);
+    txn->read_op = txn_op_of_range(&txn->read);
+    txn->ops[0] = &txn->write;
+    txn->ops[1] = &txn->read_op;
+    etcd__txn_request__init(&txn->txn);
+    txn->txn.compare = txn->compares;
+    txn->txn.success = txn->ops;
+    txn->txn.failure = txn->ops + 1;
+    txn->txn.n_compare = txn->txn.n_failure = 1;
+    txn->txn.n_success = 2;
+    return txn_op_of_txn(&txn->txn);
+}
+
+Etcd__RequestOp small_txn_put(struct small_txn *txn, struct bytes key, int64_t created,
+                              struct bytes value, int64_t lease) {
+    etcd__put_request__init(&txn->put);
+    txn->put.key = etcd_data(key);
+    txn->put.value = etcd_data(value);
+    txn->put.lease = lease;
+    txn->write = txn_op_of_put(&txn->put);
+    return complete(txn, key, created);
+}
+
+Etcd__RequestOp small_txn_delete(struct small_txn *txn, struct bytes key, int64_t created) {
+    etcd__delete_range_request__init(&txn->deletion);
+    txn->deletion.key = etcd_data(key);
+    txn->write = txn_op_of_delete(&txn->deletion);
+    return complete(txn, key, created);
+}
+
+const Etcd__KeyValue *small_txn_key(const Etcd__ResponseOp *response) {
+    const Etcd__TxnResponse *txn = response->response_txn;
+    const Etcd__RangeResponse *read = txn->responses[txn->n_responses - 1]->response_range;
+    return read->n_kvs > 0 ? read->kvs[0] : NULL;
+}
+
+struct range queue_range(struct view *view, ProtobufCBinaryData name) {
+    uint8_t *prefix = view_take(view, name.len + 1);
+    if (name.len > 0) memcpy(prefix, name.data, name.len);
+    prefix[name.len] = '/';
+    return range_of_prefix((struct bytes){prefix, name.len + 1}, view_take(view, name.len + 1));
+}
