@@ -92,10 +92,14 @@ MODULES: dict[str, tuple[str, str]] = {
     "client/cli/offline": ("offline.h", f"{PUBLIC} client/cli/base protocol/wire security storage dataplane/daemon "
                                         "dataplane/salvage client/cli/tune"),
     "client/cli": ("", "client/cli/base client/cli/verbs client/cli/shell client/cli/tune client/cli/offline"),
-    "gateway/common": ("bytes.h metrics.h metrics.def", ""),
+    "gateway/common": ("bytes.h metrics.h metrics.def tables.h", ""),
     "gateway/serve": ("rpc.h server.h", "protocol/names gateway/common"),
-    "gateway/cluster": ("cluster.h", "gateway/common"),
-    "gateway/etcd": ("etcd.h", "gateway/common gateway/serve gateway/cluster"),
+    "gateway/mirror": ("image.h mirror.h names.h watchers.h", "protocol/wire client/engine gateway/common"),
+    "gateway/commit": ("job.h link.h plan.h", f"{PUBLIC} protocol/wire client/engine gateway/common gateway/mirror"),
+    "gateway/follow": ("follower.h", "gateway/common gateway/mirror gateway/commit"),
+    "gateway/cluster": ("cluster.h handles.h", "protocol/wire client/library gateway/common gateway/mirror gateway/commit "
+                                               "gateway/follow"),
+    "gateway/etcd": ("etcd.h", "gateway/common gateway/serve gateway/mirror gateway/commit gateway/cluster"),
     "gateway/program": ("", f"{PUBLIC} protocol/names dataplane/settings dataplane/daemon gateway/common "
                             "gateway/serve gateway/cluster gateway/etcd"),
 }

@@ -1,0 +1,10 @@
+etcd_messages = custom_target('etcd_messages', input: 'etcd.proto', output: ['etcd.pb-c.c', 'etcd.pb-c.h'],
+  command: [protoc_c, '--proto_path=@CURRENT_SOURCE_DIR@', '--c_out=@OUTDIR@', '@INPUT@'])
+etcd_messages_dep = declare_dependency(sources: etcd_messages[1], dependencies: protobuf_c,
+  link_with: static_library('etcd_messages', etcd_messages, dependencies: protobuf_c, c_args: '-w'))
+gateway_etcd_dep = declare_dependency(dependencies: [gateway_cluster_dep, etcd_messages_dep],
+  link_with: static_library('gateway_etcd',
+    'check.c', 'compact.c', 'delete.c', 'election.c', 'errors.c', 'etcd.c', 'keepalive.c', 'kv.c', 'lasting.c',
+    'lease.c', 'lock.c', 'maintenance.c', 'members.c', 'pages.c', 'range_stream.c', 'small_txn.c', 'txn.c', 'view.c',
+    'watch.c',
+    dependencies: [gateway_cluster_dep, etcd_messages_dep, gateway_libraries['zlib']]))
