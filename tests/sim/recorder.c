@@ -222,6 +222,11 @@ void recorder_told(struct recorder *recorder, uint32_t watch, uint64_t now_ns,
         history->watches[watch].next = happened->revision;
 }
 
+void recorder_complete(struct recorder *recorder, uint32_t watch, uint64_t revision) {
+    struct history_watch *seen = &recorder->history->watches[watch];
+    seen->next = max_u64(seen->next, revision + 1);
+}
+
 void recorder_compacted(struct recorder *recorder, uint32_t watch, uint64_t revision) {
     recorder->history->watches[watch].compacted = revision;
 }

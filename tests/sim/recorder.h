@@ -61,6 +61,8 @@ uint32_t recorder_watch(struct recorder *recorder, uint8_t client, uint64_t now_
                         const struct engine_watch_options *look);
 void recorder_told(struct recorder *recorder, uint32_t watch, uint64_t now_ns,
                    const struct wire_happened *happened);
+// The watch says that it has reported all events up to this revision.
+void recorder_complete(struct recorder *recorder, uint32_t watch, uint64_t revision);
 void recorder_compacted(struct recorder *recorder, uint32_t watch, uint64_t revision);
 
 #endif

@@ -72,9 +72,11 @@ struct belief { // token 0: it believes nothing
 
 struct watch {
     struct client *client;
-    uint64_t id;     // of the engine
-    uint32_t number; // of the history
-    uint32_t view;   // what it sees
+    uint64_t id;      // of the engine
+    uint32_t number;  // of the history
+    uint32_t view;    // what it sees
+    uint64_t changed; // revision of its last event of a key
+    bool mirrors;
     bool open;
 };
 

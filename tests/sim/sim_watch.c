@@ -7,7 +7,25 @@
 static void on_happened(void *context, const struct wire_happened *happened) {
     struct watch *watch = context;
     struct sim *sim = watch->client->sim;
+    if (happened->space == WIRE_SPACE_INTERNAL || happened->what == WIRE_WHAT_PART ||
+        happened->what == WIRE_WHAT_DROPPED) {
+        if (!watch->mirrors) sim_broken(sim, "watch %u gets an event for mirrors", watch->number);
+        return;
+    }
+    if (happened->space == WIRE_SPACE_KEY) watch->changed = happened->revision;
     recorder_told(&sim->recorder, watch->number, sim->now_ns, happened);
+}
+
+// The checkers then miss each event up to `complete` that has not been reported.
+static void on_progress(void *context, const struct engine_progress *progress) {
+    struct watch *watch = context;
+    struct sim *sim = watch->client->sim;
+    if (progress->changed > progress->complete ||
+        (progress->changed != 0 && progress->changed < watch->changed))
+        sim_broken(sim, "watch %u is complete up to %lu with a change at %lu, but is told %lu",
+                   watch->number, (unsigned long)progress->complete, (unsigned long)watch->changed,
+                   (unsigned long)progress->changed);
+    if (watch->mirrors) recorder_complete(&sim->recorder, watch->number, progress->complete);
 }
 
 static void on_end(void *context, uint16_t status, uint64_t revision) {
@@ -61,9 +79,10 @@ void watch_do(struct client *client) {
         .on_event = on_happened,
         .on_end = on_end,
         .context = watch,
+        .mirrors = views[view].space == WIRE_SPACE_KEY && client->number % 2 == 1,
+        .on_progress = on_progress,
     };
-    watch->client = client;
-    watch->view = view;
+    *watch = (struct watch){.client = client, .view = view, .mirrors = look.mirrors};
     watch->number = recorder_watch(&sim->recorder, (uint8_t)client->number, sim->now_ns, &look);
     if (watch->number == RECORDER_NONE) return;
     watch->open =
