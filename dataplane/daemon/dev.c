@@ -30,6 +30,7 @@ _Static_assert((int)TOPOLOGY_SLEEP == DEV_SLEEP, "DEV_IDLES has their order");
 #define DEV_LOG_ENTRIES   16384u
 #define DEV_LOG_BYTES     (4u * 1024 * 1024)
 #define DEV_SEGMENT_BYTES (4u * 1024 * 1024)
+#define DEV_HISTORY_BYTES (64u * 1024 * 1024) // it takes memory only as it fills
 #define WATCH_NS          (50 * MS_NS)
 // An election takes much less than a second. After this long, something is wrong, and the user gets
 // a hint.
@@ -99,6 +100,8 @@ static void fill_config(const struct dev *dev, uint32_t number, struct config *c
     o->log_entries = DEV_LOG_ENTRIES;
     o->log_bytes = DEV_LOG_BYTES;
     o->segment_bytes = DEV_SEGMENT_BYTES;
+    o->history_bytes = DEV_HISTORY_BYTES;
+    o->history_grows = true;
     o->limits = (struct machine_limits){.sessions = 4096,
                                         .leases = 8192,
                                         .locks = 8192,

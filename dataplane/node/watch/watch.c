@@ -35,7 +35,9 @@ struct watches *watches_create(struct core *core, struct machine *machine, char 
     const struct node_options *o = &core->options;
     uint32_t history_bytes = o->history_bytes != 0 ? o->history_bytes : JOURNAL_BYTES_MIN;
     struct watches *watches = core_take(core, sizeof *watches, error);
-    void *history = core_take(core, history_bytes, error);
+    void *history = o->history_grows
+                        ? node_memory_reserve(&core->memory, history_bytes, false, error)
+                        : core_take(core, history_bytes, error);
     uint8_t *table = core_take(core, watch_table_bytes(o->watches), error);
     if (watches == NULL || history == NULL || table == NULL) return NULL;
     watches->core = core;
