@@ -450,6 +450,8 @@ static inline bool watch_is_starting(const struct engine *engine) {
 }
 
 // ---- feed.c
+#define FEED_FRAMES_FIRST 32u // the window of a new watch
+#define FEED_WAIT_MS      10u // of a question while events keep coming
 // Turns the question into a FEED, unless its node is too old.
 void feed_prepare(const struct engine_watch *watch, struct watch_question *question);
 void feed_take_frame(struct engine *engine, struct engine_request *request,
@@ -462,9 +464,9 @@ void feed_set_busy(struct engine_watch *watch, bool busy);
 static inline bool watch_mirrors(const struct engine_watch *watch) {
     return (watch->feed.flags & WIRE_FEED_MIRROR) != 0;
 }
-void mirror_prepare(const struct engine_watch *watch, struct watch_question *question);
+uint64_t mirror_wait_ms(const struct engine_watch *watch); // of its next question
 void mirror_note_frame(struct engine_watch *watch, const struct wire_feed *frame, bool has_events);
-void mirror_note_timeout(struct engine_watch *watch);
+void mirror_find_leader(struct engine *engine); // unless that was just done
 // After the last frame of an answer. False: the mirror knows no better node than other watches.
 bool mirror_choose_node(struct engine_watch *watch, const struct wire_feed *frame);
 

@@ -361,13 +361,15 @@ enum watch_state {
 struct watch_feed {    // feed.c
     uint8_t flags;     // of its questions
     uint8_t window;    // it asks for at most this many frames
-    bool busy;         // its last answer needed several frames
+    uint8_t timeouts;  // in a row
+    bool busy;         // an answer has needed several frames ...
+    uint64_t busy_ns;  // ... at this time, which is not long ago
+    uint64_t delay_ns; // by which recent answers came after the end of their wait
     uint64_t until_ns; // when the open question times out, unless a frame is overdue before
 };
 
 struct watch_mirror {   // mirror.c
     bool hurries;       // it does not know yet that it has all events
-    uint8_t timeouts;   // in a row
     uint64_t events_ns; // when it last got any
 };
 

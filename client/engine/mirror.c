@@ -7,23 +7,15 @@
 // long as it has had no events, within narrow limits.
 #include "engine_internal.h"
 
-#define WAIT_MS_MIN   10u
-#define WAIT_MS_MAX   100u
-#define FIND_NS       (100 * MS_NS) // between two searches for the leader
-#define DOUBLINGS_MAX 6u
+#define WAIT_MS_MAX 100u
+#define FIND_NS     (100 * MS_NS) // between two searches for the leader
 
-void mirror_prepare(const struct engine_watch *watch, struct watch_question *question) {
-    const struct engine *engine = watch->engine;
-    uint64_t idle_ms = (engine->now_ns - watch->mirror.events_ns) / MS_NS;
-    question->wait_ms =
-        watch->mirror.hurries ? 0 : max_u64(WAIT_MS_MIN, min_u64(idle_ms, WAIT_MS_MAX));
-    // The cause of a timeout may also be a slow node, or a caller that is busy.
-    uint64_t patience_ns = round_trip_patience_ns(engine) << watch->mirror.timeouts / 2;
-    question->patience_ns = min_u64(patience_ns, RETRY_NS_MAX);
+uint64_t mirror_wait_ms(const struct engine_watch *watch) {
+    uint64_t idle_ms = (watch->engine->now_ns - watch->mirror.events_ns) / MS_NS;
+    return watch->mirror.hurries ? 0 : max_u64(FEED_WAIT_MS, min_u64(idle_ms, WAIT_MS_MAX));
 }
 
 void mirror_note_frame(struct engine_watch *watch, const struct wire_feed *frame, bool has_events) {
-    watch->mirror.timeouts = 0;
     watch->mirror.hurries = has_events && !(frame->flags & WIRE_FEED_NEWEST);
     if (has_events) watch->mirror.events_ns = watch->engine->now_ns;
 }
@@ -34,7 +26,7 @@ static void on_leader_found(void *context, const struct engine_result *answer) {
 }
 
 // The reply to any read tells the engine who leads.
-static void find_leader(struct engine *engine) {
+void mirror_find_leader(struct engine *engine) {
     bool recent =
         engine->mirror_asked_ns != 0 && engine->now_ns - engine->mirror_asked_ns < FIND_NS;
     if (engine->mirror_request != NULL || recent || engine->closed) return;
@@ -42,15 +34,10 @@ static void find_leader(struct engine *engine) {
     engine->mirror_request = watch_read_revision(engine, on_leader_found, engine);
 }
 
-void mirror_note_timeout(struct engine_watch *watch) {
-    if (watch->mirror.timeouts < 2 * DOUBLINGS_MAX) watch->mirror.timeouts++;
-    find_leader(watch->engine);
-}
-
 bool mirror_choose_node(struct engine_watch *watch, const struct wire_feed *frame) {
     struct engine *engine = watch->engine;
     if (frame->flags & WIRE_FEED_LEADS) return true;
-    find_leader(engine);
+    mirror_find_leader(engine);
     uint32_t leader = engine->leader;
     if (leader != engine->leader_confirmed || leader == watch->endpoint ||
         engine->endpoints[leader].silent > 0)

@@ -194,7 +194,7 @@ static void on_answer(void *context, const struct engine_result *answer) {
             uint64_t pause_ns = watch_mirrors(watch) ? RETRY_NS_MIN : POLL_NS_FIRST;
             watch->ask_ns = engine->now_ns + engine_jitter(engine, pause_ns);
         } else if (watch_mirrors(watch)) {
-            mirror_note_timeout(watch);
+            mirror_find_leader(engine);
         }
         if (watch->compacted) { // this node may have the event, but the search must end
             on_compacted(engine, watch, 0);
@@ -335,7 +335,7 @@ uint16_t engine_watch_open(struct engine *engine, uint64_t now_ns,
     watch->context = options->context;
     watch->feed.flags = (options->mirrors ? WIRE_FEED_MIRROR | WIRE_FEED_PARTS : 0) |
                         (options->parts ? WIRE_FEED_PARTS : 0);
-    watch->feed.window = WIRE_FEED_FRAMES_MAX;
+    watch->feed.window = FEED_FRAMES_FIRST;
     watch->mirror.hurries = true;
     ask_again(watch);
     *id = watch->id;
@@ -388,7 +388,6 @@ static void ask_for_events(struct engine *engine, struct engine_watch *watch) {
         .wait_ms = is_searching(engine, watch) ? SEARCH_WAIT_MS : WATCH_WAIT_MS,
     };
     feed_prepare(watch, &question);
-    if (watch_mirrors(watch)) mirror_prepare(watch, &question);
     watch->request = watch_ask(engine, &question, on_answer, watch);
     watch->feed.until_ns = watch->request->deadline_ns;
 }

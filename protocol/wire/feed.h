@@ -39,7 +39,10 @@ static_assert(sizeof(struct wire_barrier) == 64, "no padding");
 //
 // An ordinary answer ends when it has reached the node's newest entry. A mirror's answer goes on until its frames
 // or its `wait_ms` are used up, so that new events need not wait for the next question.
-#define WIRE_FEED_FRAMES_MAX 32u
+//
+// A question waits at the node behind the requests of all writers, and a value of 1 KiB fills a frame. So it needs
+// many frames to keep up. A socket with Linux's default limit still has room for these.
+#define WIRE_FEED_FRAMES_MAX 128u
 
 struct wire_feed_question { // the value of FEED
     // From an earlier frame of this node. It shows that the client receives at its address. Without that, or a

@@ -97,8 +97,8 @@ static void frames_are_lost_repeated_and_reordered(void **state) {
 
 static void one_question_brings_many_frames(void **state) {
     struct harness *h = open_watch(1, false);
-    put_many(h, 2 + 4 * WIRE_FEED_FRAMES_MAX);
-    (void)await_events(h, 2 + 4 * WIRE_FEED_FRAMES_MAX);
+    put_many(h, 130);
+    (void)await_events(h, 130);
     assert_in_range(questions(h), 3, 4); // the first one has no proof; the last one waits
     harness_run(h, 3 * SECOND);
     assert_int_equal(h->fake.frames_asked, 1);
@@ -113,9 +113,32 @@ static void a_lost_frame_is_asked_for_soon(void **state) {
         h->fake.frames_to_loss = lost;
         assert_true(await_events(h, 2 * FRAMES) < (lost < FRAMES ? 10 : 40) * MS);
         assert_int_equal(engine_counter(h->engine, ENGINE_COUNT_FEED_GAPS), lost < FRAMES);
-        assert_true(h->fake.frames_asked < WIRE_FEED_FRAMES_MAX * 3 / 4);
+        assert_true(h->fake.frames_asked < 24);
         harness_close(h);
     }
+}
+
+static void a_lost_question_delays_a_busy_watch_briefly(void **state) {
+    struct harness *h = open_watch(9, false);
+    put_many(h, 20);
+    (void)await_events(h, 20);
+    h->fake.frames_to_loss = 1;
+    put_many(h, 1);
+    assert_true(await_events(h, 21) < 40 * MS);
+    harness_close(h);
+}
+
+static void a_busy_watch_gets_used_to_a_slow_node(void **state) {
+    struct harness *h = open_watch(10, false);
+    put_many(h, 4);
+    (void)await_events(h, 4);
+    h->latency_ns = 35 * MS;
+    for (int i = 1; i <= 10; i++) {
+        put_many(h, 30);
+        (void)await_events(h, 4 + 30 * i);
+    }
+    assert_in_range(engine_counter(h->engine, ENGINE_COUNT_TIMEOUTS), 1, 6);
+    harness_close(h);
 }
 
 static void a_watch_that_falls_behind_the_history_ends(void **state) {
@@ -244,6 +267,8 @@ SUITE(client_feed) {
         cmocka_unit_test(frames_are_lost_repeated_and_reordered),
         cmocka_unit_test(one_question_brings_many_frames),
         cmocka_unit_test(a_lost_frame_is_asked_for_soon),
+        cmocka_unit_test(a_lost_question_delays_a_busy_watch_briefly),
+        cmocka_unit_test(a_busy_watch_gets_used_to_a_slow_node),
         cmocka_unit_test(a_watch_that_falls_behind_the_history_ends),
         cmocka_unit_test(older_nodes_get_the_older_operation),
         cmocka_unit_test(a_large_value_right_after_an_upgrade_ends_no_watch),

@@ -90,12 +90,13 @@ static uint32_t next_revisions(void) {
 }
 
 static void each_frame_begins_where_the_last_one_ends(void **state) {
+    enum { FRAMES = 32 };
     for (uint32_t i = 0; i < 40; i++) (void)put('k', WIRE_NAME_MAX, WIRE_VALUE_MAX);
     for (uint32_t i = 1; i <= 40; i++) {
-        bool first = i == 1 || i == 1 + WIRE_FEED_FRAMES_MAX;
-        bool last = i == 40 || i == WIRE_FEED_FRAMES_MAX;
+        bool first = i == 1 || i == 1 + FRAMES;
+        bool last = i == 40 || i == FRAMES;
         struct journal_place from = first ? (struct journal_place){i} : answer.next;
-        if (first) ask(i, WIRE_FEED_FRAMES_MAX, 0);
+        if (first) ask(i, FRAMES, 0);
         const struct wire_feed *frame = next_frame();
         assert_true(frame->from_revision == from.revision && frame->from_number == from.number);
         assert_int_equal(frame->flags, (first ? WIRE_FEED_FIRST : 0) | (last ? WIRE_FEED_LAST : 0) |
