@@ -121,3 +121,8 @@ foreach way : ['worker', 'separate']
   test('stalled_disk_' + way, find_program('stalled_disk.sh'), args: [meson.project_build_root(), way],
     depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: 3)
 endforeach
+torrent = executable('torrent', 'torrent.c', include_directories: inc_wire, dependencies: client_dep)
+foreach how : [['udp', 'open'], ['udp', 'secure'], ['dpdk', 'open']]
+  test('torrent_' + '_'.join(how), find_program('torrent.sh'), args: [meson.project_build_root(), how],
+    depends: [cluster_programs, torrent], suite: ['cluster', 'full'], timeout: cluster_timeout, priority: 20)
+endforeach
