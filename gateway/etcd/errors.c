@@ -42,11 +42,6 @@ const char *etcd_error_text(enum etcd_error error) {
     return errors[error].text;
 }
 
-void etcd_finish(struct rpc_call *call, enum etcd_error error) {
-    rpc_finish(call, errors[error].code, errors[error].text);
-}
-
-void etcd_answer(struct rpc_call *call, enum etcd_error error, const ProtobufCMessage *response) {
-    if (error == ETCD_OK) rpc_send(call, response);
-    etcd_finish(call, error);
+enum rpc_code etcd_error_code(enum etcd_error error) {
+    return errors[error].code;
 }

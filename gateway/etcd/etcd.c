@@ -72,17 +72,13 @@ static void release(void *context, void *user) {}
 
 // ---------------------------------------------------------------- for the handlers
 
-Etcd__ResponseHeader etcd_header(const struct etcd *etcd, uint64_t revision) {
-    Etcd__ResponseHeader header = ETCD__RESPONSE_HEADER__INIT;
-    header.cluster_id = engine_cluster(etcd->keyspace->own->engine);
-    header.member_id = etcd->member_id;
-    header.revision = (int64_t)revision;
-    header.raft_term = etcd->keyspace->barrier.term;
-    return header;
+void etcd_finish(struct rpc_call *call, enum etcd_error error) {
+    rpc_finish(call, etcd_error_code(error), etcd_error_text(error));
 }
 
-uint64_t etcd_revision(const struct etcd *etcd) {
-    return max_u64(mirror_state(etcd->mirror)->revision, etcd->keyspace->acknowledged);
+void etcd_answer(struct rpc_call *call, enum etcd_error error, const ProtobufCMessage *response) {
+    if (error == ETCD_OK) rpc_send(call, response);
+    etcd_finish(call, error);
 }
 
 void etcd_reply_with_header(struct rpc_call *call, const ProtobufCMessage *request) {

@@ -4,6 +4,8 @@
 
 #include "service.h"
 
+const struct version *lease_find_key(const struct mirror *mirror,
+                                     int64_t id); // NULL: there is none
 // The cluster's lease with this id, if keys can be bound to it. 0: the mirror has none. A restore gives each lease
 // a new number, so that it runs out.
 uint64_t lease_find_usable(const struct mirror *mirror, int64_t id);

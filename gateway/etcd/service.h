@@ -36,13 +36,16 @@ struct etcd {
 // errors.c
 enum etcd_error etcd_error_of(uint16_t status); // of the cluster or the engine
 const char *etcd_error_text(enum etcd_error error);
+enum rpc_code etcd_error_code(enum etcd_error error);
+
+// header.c
+Etcd__ResponseHeader etcd_header(const struct etcd *etcd, uint64_t revision);
+uint64_t etcd_revision(const struct etcd *etcd); // the newest one that this gateway has heard of
+
+// etcd.c
 void etcd_finish(struct rpc_call *call, enum etcd_error error);
 // Replies with the message, or with the error if there is one.
 void etcd_answer(struct rpc_call *call, enum etcd_error error, const ProtobufCMessage *response);
-
-// etcd.c
-Etcd__ResponseHeader etcd_header(const struct etcd *etcd, uint64_t revision);
-uint64_t etcd_revision(const struct etcd *etcd); // the newest one that this gateway has heard of
 // Calls `then` behind a barrier, with current rights. After a failure, it finishes the call instead.
 void etcd_sync(struct rpc_call *call, const ProtobufCMessage *request,
                void (*then)(struct rpc_call *call, const ProtobufCMessage *request));
