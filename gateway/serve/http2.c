@@ -3,11 +3,15 @@
 // The window of the connection is always open, so a call that takes no input stops only its own stream. The
 // bodies of responses go straight from the call to the connection, and not through the library's buffer.
 #include <nghttp2/nghttp2.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 #include "serve/call.h"
 
 #define CONNECTION_WINDOW_BYTES (16 * MIB)
 #define FRAME_HEADER_BYTES      9u
+#define FRAME_BUFFER_BYTES      (16 * KIB)
+#define HEADER_TABLE_BYTES      256u  // for the few headers of responses
 #define STATUS_TEXT_BYTES       1024u // clients refuse long headers
 // A stream can have two headers, a window update and a reset in the queue. The rest is for a client that sends
 // without reading.
@@ -66,7 +70,10 @@ static int on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *
 
 static int on_invalid_frame(nghttp2_session *session, const nghttp2_frame *frame, int problem,
                             void *context) {
-    metrics[problem == NGHTTP2_ERR_REFUSED_STREAM ? COUNT_STREAMS_REFUSED : COUNT_HTTP_ERRORS]++;
+    const struct connection *connection = context;
+    bool is_one_too_many = frame->hd.type == NGHTTP2_HEADERS &&
+                           connection->calls.length >= connection->server->options->streams;
+    metrics[is_one_too_many ? COUNT_STREAMS_REFUSED : COUNT_HTTP_ERRORS]++;
     return 0;
 }
 
@@ -204,6 +211,28 @@ static void produce(struct connection *connection) {
 
 // ---------------------------------------------------------------- sessions
 
+static void *take_memory(size_t bytes, void *context) {
+    return malloc(bytes);
+}
+
+static void *take_zeroed_memory(size_t count, size_t bytes, void *context) {
+    return calloc(count, bytes);
+}
+
+// The library gets a session's buffer for frames from here. Only its first bytes are ever used, so the kernel
+// can have the other pages back, in case they were in use before.
+static void *resize_memory(void *memory, size_t bytes, void *context) {
+    if (memory != NULL || bytes < FRAME_BUFFER_BYTES) return realloc(memory, bytes);
+    size_t page = (size_t)getpagesize(), whole = ROUND_UP(bytes, page);
+    memory = aligned_alloc(page, whole);
+    if (memory != NULL) (void)madvise(memory, whole, MADV_DONTNEED);
+    return memory;
+}
+
+static void free_memory(void *memory, void *context) {
+    free(memory);
+}
+
 static void set_callbacks(nghttp2_session_callbacks *callbacks) {
     nghttp2_session_callbacks_set_on_begin_headers_callback(callbacks, on_begin_headers);
     nghttp2_session_callbacks_set_on_header_callback(callbacks, on_header);
@@ -217,6 +246,7 @@ static void set_callbacks(nghttp2_session_callbacks *callbacks) {
 
 static void set_options(nghttp2_option *options) {
     nghttp2_option_set_no_auto_window_update(options, 1);
+    nghttp2_option_set_max_deflate_dynamic_table_size(options, HEADER_TABLE_BYTES);
     nghttp2_option_set_no_closed_streams(options, 1);
 #ifdef HAVE_RESET_RATE_LIMIT
     // Clients cancel calls all the time, but the library allows only 33 a second. A cancelled call counts
@@ -229,6 +259,7 @@ static void open_session(struct connection *connection) {
     const nghttp2_settings_entry settings[] = {
         {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, connection->server->options->streams},
         {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, CALL_WINDOW_BYTES}};
+    nghttp2_mem memory = {NULL, take_memory, free_memory, take_zeroed_memory, resize_memory};
     nghttp2_session_callbacks *callbacks;
     nghttp2_option *options;
     nghttp2_session *session;
@@ -236,7 +267,7 @@ static void open_session(struct connection *connection) {
         g_error("out of memory");
     set_callbacks(callbacks);
     set_options(options);
-    if (nghttp2_session_server_new2(&session, callbacks, connection, options) != 0)
+    if (nghttp2_session_server_new3(&session, callbacks, connection, options, &memory) != 0)
         g_error("out of memory");
     nghttp2_session_callbacks_del(callbacks);
     nghttp2_option_del(options);
