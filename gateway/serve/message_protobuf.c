@@ -51,7 +51,7 @@ static const char *check(const ProtobufCMessageDescriptor *type, struct bytes re
         if (!take_varint(&rest, &tag) || tag >> 3 == 0 || tag > UINT32_MAX ||
             !take_value(&rest, tag & 7, &content))
             return MALFORMED;
-        if (content.length == 0) continue;
+        if ((tag & 7) != PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED) continue;
         const ProtobufCFieldDescriptor *field =
             protobuf_c_message_descriptor_get_field(type, (unsigned)(tag >> 3));
         if (field == NULL) continue;
