@@ -13,6 +13,9 @@ subdir('sim')
 subdir('exhaustive')
 subdir('porcupine')
 subdir('tune')
+if gateway
+  subdir('serve')
+endif
 subdir('fuzz')
 subdir('cluster')
 subdir('monitor')

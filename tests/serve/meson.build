@@ -1,0 +1,16 @@
+# The gateway's server with a service of its own, and the program with a cluster.
+probe_code = custom_target(input: 'probe.proto', output: ['probe.pb-c.c', 'probe.pb-c.h'],
+  command: [protoc_c, '--proto_path=' + meson.current_source_dir(), '--c_out=@OUTDIR@', 'probe.proto'])
+probe_dep = declare_dependency(sources: probe_code[1], include_directories: include_directories('.'),
+  dependencies: gateway_serve_dep,
+  link_with: static_library('probe', 'probe.c', probe_code, dependencies: gateway_serve_dep,
+    c_args: '-Wno-cast-qual')) # for the generated code
+probe_server = executable('probe_server', 'probe_server.c', dependencies: [probe_dep, jemalloc_dep])
+
+serve_python = find_program('python3', native: true)
+serve_environment = {'PYTHONPATH': meson.current_source_dir(), 'PYTHONDONTWRITEBYTECODE': '1',
+  'PROBE_SERVER': probe_server.full_path()}
+foreach name : ['grpc', 'json', 'limits', 'tls']
+  test('serve_' + name, serve_python, args: ['-m', 'unittest', 'test_' + name], env: serve_environment,
+    depends: probe_server, suite: 'unit', timeout: 180)
+endforeach

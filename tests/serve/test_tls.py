@@ -1,0 +1,54 @@
+"""TLS, certificates of clients, and files that change."""
+import os
+import ssl
+import tempfile
+
+from support import ServerTest, make_certificate, probe, tls_client
+from wire import Address, eventually, field, framed
+
+
+class Tls(ServerTest):
+    def setUp(self):
+        super().setUp()
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.folder = folder.name
+        self.authority = make_certificate(self.folder, "authority")
+        self.own = make_certificate(self.folder, "gateway", self.authority)
+
+    def serve_tls(self, **settings):
+        return self.serve(tls=tls_client(self.authority), certificate=self.own, key=self.own, **settings)
+
+    def about(self, server, certificate):
+        return Address(server.port, tls=tls_client(self.authority, certificate)).post("/v3/about", {})[1]["text"]
+
+    def test_large_messages_and_many_records(self):
+        client = self.serve_tls().http2()
+        self.assertEqual(client.socket.selected_alpn_protocol(), "h2")
+        messages = [field(1, os.urandom(size)) for size in [1500000] + [10] * 3000]
+        self.assertTrue(client.call(probe("Chat"), b"".join(map(framed, messages))).messages() == messages)
+
+    def test_certificates_of_clients(self):
+        alice, stranger = make_certificate(self.folder, "alice", self.authority), make_certificate(self.folder, "eve")
+        optional, required = (self.serve_tls(authority=self.authority, required=flag) for flag in (0, 1))
+        self.assertEqual(self.about(required, alice), f"https://localhost:{required.port} /CN=alice -")
+        self.assertEqual(self.about(optional, None), f"https://localhost:{optional.port} - -")
+        for server, certificate in (required, None), (required, stranger), (optional, stranger):
+            with self.assertRaises((ssl.SSLError, ConnectionError)):
+                self.about(server, certificate)
+
+    def test_a_plain_client_is_counted(self):
+        server = self.serve_tls()
+        with self.assertRaises(Exception):
+            Address(server.port).fetch("GET", "/metrics")
+        eventually(lambda: server.metric("tls_failures_total") == 1)
+
+    def test_changed_files_are_read_again(self):
+        server = self.serve_tls()
+        earlier = server.http2()
+        os.rename(make_certificate(self.folder, "renewed", self.authority), self.own)
+        self.assertIn("renewed", str(server.connect().getpeercert()))
+        os.truncate(self.own, 10)
+        self.assertIn("renewed", str(server.connect().getpeercert()))
+        self.assertEqual(server.metric("tls_reload_failures_total"), 1)
+        self.assert_alive(earlier)
