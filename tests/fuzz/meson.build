@@ -16,6 +16,9 @@ fuzz_targets = {
   'report': view_dep,
   'wal': [fakes_dep, storage_dep],
 }
+if gateway
+  fuzz_targets += {'connection': probe_dep, 'gateway_config': gateway_configuration_dep}
+endif
 foreach name, dependency : fuzz_targets
   corpus = meson.current_source_dir() / 'corpus' / name
   replay = executable((get_option('fuzz') ? 'replay_' : 'fuzz_') + name, 'fuzz_' + name + '.c', 'replay.c',

@@ -1,0 +1,39 @@
+// Any text as a gateway's configuration. An accepted one must print as a file that gives the same
+// configuration, and must not open a secure cluster without TLS unless it says so.
+#include <string.h>
+
+#include "fuzz.h"
+#include "program/configuration.h"
+
+static bool parse(struct configuration *configuration, const char *text, size_t bytes) {
+    static struct config_errors errors;
+    const struct configuration_source source = {.path = "f", .text = text, .bytes = bytes};
+    bool good = configuration_read(configuration, &source, &errors);
+    MUST(good == (errors.count == 0));
+    return good;
+}
+
+static char *print(const struct configuration *configuration) {
+    char *text = NULL;
+    size_t bytes;
+    FILE *out = open_memstream(&text, &bytes);
+    configuration_print(configuration, out);
+    fclose(out);
+    return text;
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
+    static struct configuration first, second;
+    if (size == 0 || !parse(&first, (const char *)data, size)) return 0;
+    MUST(first.listener_count > 0);
+    for (uint32_t i = 0; i < first.listener_count; i++)
+        MUST(first.listeners[i].with_tls || listen_address_is_loopback(&first.listeners[i]) ||
+             first.security.credentials[0] == 0 || first.security.without_tls);
+    char *text = print(&first);
+    MUST(parse(&second, text, strlen(text)));
+    char *again = print(&second);
+    MUST(strcmp(text, again) == 0);
+    free(text);
+    free(again);
+    return 0;
+}
