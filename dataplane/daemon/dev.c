@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "base.h"
+#include "dev_gateway.h"
 #include "groups_status.h"
 #include "host_report.h"
 
@@ -26,7 +27,7 @@ enum { EXIT_OK = 0, EXIT_SYSTEM = 1, EXIT_USAGE = 2 };
 // Longer than in production, because a laptop suspends, compiles and swaps.
 #define DEV_ELECTION_NS (300 * MS_NS)
 _Static_assert((int)TOPOLOGY_SLEEP == DEV_SLEEP, "DEV_IDLES has their order");
-// Small tables, so that three nodes start at once and need about 160 MB.
+// Small logs and tables, so that three nodes start at once and need about 160 MB.
 #define DEV_LOG_ENTRIES   16384u
 #define DEV_LOG_BYTES     (4u * 1024 * 1024)
 #define DEV_SEGMENT_BYTES (4u * 1024 * 1024)
@@ -35,6 +36,8 @@ _Static_assert((int)TOPOLOGY_SLEEP == DEV_SLEEP, "DEV_IDLES has their order");
 // An election takes much less than a second. After this long, something is wrong, and the user gets
 // a hint.
 #define LEADER_PATIENCE_ROUNDS (10u * 20)
+// Unless --etcd-port asks for it, the gateway does not delay the other clients for longer.
+#define GATEWAY_PATIENCE_ROUNDS (3u * 20)
 
 struct dev {
     uint32_t nodes;
@@ -49,6 +52,7 @@ struct dev {
     bool reported[RAFT_NODES_MAX];       // the node's failure was printed
     struct topology *topology;
     struct status_port *status; // of node 1. NULL: none
+    struct dev_gateway gateway;
 };
 
 // ---------------------------------------------------------------- the data directory
@@ -102,12 +106,9 @@ static void fill_config(const struct dev *dev, uint32_t number, struct config *c
     o->segment_bytes = DEV_SEGMENT_BYTES;
     o->history_bytes = DEV_HISTORY_BYTES;
     o->history_grows = true;
-    o->limits = (struct machine_limits){.sessions = 4096,
-                                        .leases = 8192,
-                                        .locks = 8192,
-                                        .claims = 16384,
-                                        .keys = 8192,
-                                        .pieces = 65536};
+    o->limits.sessions = 4096; // keys and leases keep their defaults, for etcd's clients
+    o->limits.locks = 8192;
+    o->limits.claims = 16384;
     config->durability = dev->memory ? CONFIG_MEMORY : CONFIG_DISK;
     snprintf(config->data_dir, sizeof config->data_dir, "%s/node%u", dev->data, number + 1);
     config_derive(config);
@@ -144,7 +145,7 @@ static bool open_nodes(struct dev *dev) {
 // A cluster that was started without --status-port must not fail because of that port.
 static bool open_status_port(struct dev *dev) {
     char error[256];
-    bool chosen = dev->status_port != DEV_ANY_STATUS_PORT;
+    bool chosen = dev->status_port != DEV_ANY_PORT;
     uint16_t port = (uint16_t)(chosen ? dev->status_port : dev->base_port);
     if (port == 0) return true;
     dev->status = groups_open_status(&dev->parts[0], dev->topology,
@@ -158,7 +159,19 @@ static bool open_status_port(struct dev *dev) {
     return dev->status != NULL || !chosen;
 }
 
+static void describe_gateway(struct dev *dev) {
+    struct dev_gateway *gateway = &dev->gateway;
+    size_t used = 0;
+    for (uint32_t i = 0; i < dev->nodes; i++)
+        used += (size_t)snprintf(gateway->endpoints + used, sizeof gateway->endpoints - used,
+                                 "%s127.0.0.1:%u", i > 0 ? "," : "", port_of(dev, i));
+    if (dev->groups > 1) strcpy(gateway->prefix, DEV_GATEWAY_PREFIX);
+    if (!dev->temporary && !dev->memory)
+        snprintf(gateway->directory, sizeof gateway->directory, "%s/gateway", dev->data);
+}
+
 static void close_nodes(struct dev *dev) {
+    dev_gateway_stop(&dev->gateway);
     status_port_close(dev->status);
     if (dev->topology != NULL) topology_stop(dev->topology);
     for (uint32_t i = 0; i < dev->nodes; i++) groups_close(&dev->parts[i]);
@@ -166,11 +179,6 @@ static void close_nodes(struct dev *dev) {
 }
 
 // ---------------------------------------------------------------- what is printed
-
-static void print_endpoints(const struct dev *dev) {
-    for (uint32_t i = 0; i < dev->nodes; i++)
-        printf("%s127.0.0.1:%u", i > 0 ? "," : "", port_of(dev, i));
-}
 
 static void print_start(const struct dev *dev) {
     printf("conclave dev: %u node%s in this process, durability %s\n", dev->nodes,
@@ -180,13 +188,24 @@ static void print_start(const struct dev *dev) {
     fflush(stdout);
 }
 
+// Scripts read the standard output, so it has these lines only if --etcd-port has asked for them.
+static void print_gateway(const struct dev_gateway *gateway) {
+    FILE *out = gateway->wanted_port == DEV_ANY_PORT ? stderr : stdout;
+    const char *key = gateway->prefix[0] != 0 ? "'" DEV_GATEWAY_PREFIX "greeting'" : "greeting";
+    fflush(stdout);
+    fprintf(out, "With etcd's clients%s%s:\n\n  etcdctl --endpoints 127.0.0.1:%u put %s hello\n\n",
+            gateway->prefix[0] != 0 ? ", for keys that begin with " DEV_GATEWAY_PREFIX : "",
+            out == stderr && gateway->port != DEV_ETCD_PORT ? " (port 2379 is in use)" : "",
+            gateway->port, key);
+}
+
 static void print_ready(const struct dev *dev, uint32_t leader) {
     printf("\nready: node %u leads", leader);
     if (dev->groups > 1) printf(" group 0; the others have leaders too");
-    printf("\n\nIn another terminal:\n\n  export CONCLAVE_ENDPOINTS=");
-    print_endpoints(dev);
+    printf("\n\nIn another terminal:\n\n  export CONCLAVE_ENDPOINTS=%s", dev->gateway.endpoints);
     printf("\n  conclave status -w table\n"
            "  conclave lock demo -- sh -c 'echo $CONCLAVE_TOKEN'\n\n");
+    if (dev->gateway.stage == GATEWAY_READY) print_gateway(&dev->gateway);
     if (dev->status != NULL)
         printf("In a browser: http://127.0.0.1:%u/\n\n",
                (uint16_t)status_port_endpoint(dev->status));
@@ -233,20 +252,53 @@ static bool report_nodes(struct dev *dev, bool ready) {
     return alive > 0;
 }
 
-static int watch_nodes(struct dev *dev, const sigset_t *signals) {
-    const struct timespec interval = {.tv_nsec = WATCH_NS};
-    bool ready = false;
+static bool has_leaders(const struct dev *dev) {
+    for (uint32_t g = 0; g < dev->groups; g++)
+        if (find_leader(dev, g) == 0) return false;
+    return true;
+}
+
+// Waits for a moment. Returns -1 to go on, otherwise the exit status.
+static int run_round(struct dev *dev, const sigset_t *signals, bool ready) {
+    if (sigtimedwait(signals, NULL, &(struct timespec){.tv_nsec = WATCH_NS}) > 0) return EXIT_OK;
+    dev_gateway_tend(&dev->gateway);
+    return report_nodes(dev, ready) ? -1 : EXIT_SYSTEM;
+}
+
+static int await_leaders(struct dev *dev, const sigset_t *signals) {
     for (uint32_t round = 0;; round++) {
-        if (sigtimedwait(signals, NULL, &interval) > 0) return EXIT_OK;
-        if (!report_nodes(dev, ready)) return EXIT_SYSTEM;
-        if (ready) continue;
-        ready = true;
-        for (uint32_t g = 0; g < dev->groups; g++) ready = ready && find_leader(dev, g) != 0;
-        if (ready) print_ready(dev, find_leader(dev, 0));
-        if (!ready && round == LEADER_PATIENCE_ROUNDS)
+        int code = run_round(dev, signals, false);
+        if (code >= 0 || has_leaders(dev)) return code;
+        if (round == LEADER_PATIENCE_ROUNDS)
             fprintf(stderr, "conclave dev: still no leader after 10 s: check whether this machine "
                             "is overloaded, or a packet filter drops UDP on loopback\n");
     }
+}
+
+static int await_gateway(struct dev *dev, const sigset_t *signals) {
+    bool chosen = dev->gateway.wanted_port != DEV_ANY_PORT;
+    describe_gateway(dev);
+    dev_gateway_start(&dev->gateway);
+    for (uint32_t round = 0;
+         dev->gateway.stage == GATEWAY_STARTING && (chosen || round < GATEWAY_PATIENCE_ROUNDS);
+         round++) {
+        int code = run_round(dev, signals, false);
+        if (code >= 0) return code;
+    }
+    return chosen && dev->gateway.stage == GATEWAY_FAILED ? EXIT_SYSTEM : -1;
+}
+
+static int watch_nodes(struct dev *dev, const sigset_t *signals) {
+    int code = await_leaders(dev, signals);
+    uint32_t leader = find_leader(dev, 0);
+    if (code < 0) code = await_gateway(dev, signals);
+    if (code < 0) print_ready(dev, leader);
+    while (code < 0) {
+        bool was_starting = dev->gateway.stage == GATEWAY_STARTING;
+        code = run_round(dev, signals, true);
+        if (was_starting && dev->gateway.stage == GATEWAY_READY) print_gateway(&dev->gateway);
+    }
+    return code;
 }
 
 static int run_cluster(struct dev *dev) {
@@ -257,7 +309,8 @@ static int run_cluster(struct dev *dev) {
     sigaddset(&signals, SIGTERM);
     sigaddset(&signals, SIGHUP);
     pthread_sigmask(SIG_BLOCK, &signals, NULL);
-    signal(SIGPIPE, SIG_IGN); // the nodes continue if nobody reads the output
+    unsetenv("NOTIFY_SOCKET"); // the gateway must not speak for this process
+    signal(SIGPIPE, SIG_IGN);  // the nodes continue if nobody reads the output
     if (!create_data_dir(dev)) return EXIT_SYSTEM;
     int code = EXIT_SYSTEM;
     print_start(dev);
@@ -276,6 +329,7 @@ int dev_run(const struct dev_options *options) {
         .groups = (uint32_t)options->groups,
         .base_port = (uint32_t)options->base_port,
         .status_port = options->status_port,
+        .gateway.wanted_port = options->etcd_port,
         .memory = options->durability == DEV_MEMORY,
         .idle = (enum topology_idle)options->idle,
     };

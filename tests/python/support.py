@@ -15,7 +15,7 @@ CLI = os.environ["CONCLAVE_CLI"]
 def start_cluster():
     for _ in range(20):  # the ports may be in use
         port = str(random.randrange(20000, 32000))
-        command = [CLI, "dev", "--durability", "memory", "--groups", "2", "--base-port", port]
+        command = [CLI, "dev", "--durability", "memory", "--groups", "2", "--etcd-port", "0", "--base-port", port]
         process = subprocess.Popen(["setpriv", "--pdeathsig", "KILL", *command], stdout=subprocess.PIPE, text=True)
         for line in process.stdout:
             if "export" in line:

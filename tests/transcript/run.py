@@ -353,7 +353,7 @@ class Transcript:
     def cluster(self):
         for _ in range(20):  # another may take a port between the look and the start
             base = free_ports()
-            process = Process("exec conclave dev --durability memory --base-port %d" % base,
+            process = Process("exec conclave dev --durability memory --etcd-port 0 --base-port %d" % base,
                               self.work_dir, self.env)
             process.until(lambda text: re.search("^ready", text, re.M))
             if re.search("^ready", process.text(), re.M):

@@ -15,9 +15,8 @@ trap 'rm -rf "$programs"' EXIT
 # program for everything else.
 cat > "$programs/conclave" << SCRIPT
 #!/bin/sh
-program=$OLD/client/conclave
-[ "\$1" != dev ] || program=$NEW/client/conclave
-exec "\$program" "\$@"
+[ "\$1" != dev ] || exec $NEW/client/conclave "\$@" --etcd-port 0
+exec $OLD/client/conclave "\$@"
 SCRIPT
 chmod +x "$programs/conclave"
 for example in "$source"/examples/*.c; do

@@ -19,6 +19,9 @@ static const struct option_spec options[] = {
     {0, "status-port", "PORT", OPTION_NUMBER, AT(status_port), 0, UINT16_MAX,
      "serve the status page and metrics of node 1 on this TCP port of 127.0.0.1; 0: do not "
      "(default: the base port, or a free one)"},
+    {0, "etcd-port", "PORT", OPTION_NUMBER, AT(etcd_port), 0, UINT16_MAX,
+     "serve etcd's clients on this TCP port of 127.0.0.1; 0: do not (default: 2379, or a free "
+     "one)"},
     {0, "durability", DEV_DURABILITIES, OPTION_CHOICE, AT(durability), 0, 0,
      "disk (default): acknowledged changes survive a restart, as in production; memory: faster, "
      "but nothing survives a restart"},
@@ -31,7 +34,8 @@ static int run_dev(struct cli *cli, struct args *args) {
     struct dev_options dev = {.nodes = 3,
                               .groups = 1,
                               .base_port = 7100,
-                              .status_port = DEV_ANY_STATUS_PORT,
+                              .status_port = DEV_ANY_PORT,
+                              .etcd_port = DEV_ANY_PORT,
                               .idle = DEV_SLEEP,
                               .data = ""};
     struct words words;
@@ -43,8 +47,8 @@ const struct verb verb_dev = {
     .name = "dev",
     .summary = "run a test cluster on this machine",
     .options = options,
-    .help = "Runs the same nodes as in production, but in one process and on loopback. Ctrl-C "
-            "stops them.",
+    .help = "Runs the same nodes as in production, but in one process and on loopback, and a "
+            "gateway for etcd's clients. Ctrl-C stops them.",
     .example = "  $ conclave dev --durability memory\n",
     .run = run_dev,
 };

@@ -60,7 +60,7 @@ wait_for() { # PATTERN
     fail "no '$1' in: $(cat "$work/words")"
 }
 
-serve "$conclave" dev --base-port $((20000 + $$ % 9000)) --durability memory
+serve "$conclave" dev --etcd-port 0 --base-port $((20000 + $$ % 9000)) --durability memory
 wait_for "^ready"
 at=$(sed -n 's,^ *export CONCLAVE_ENDPOINTS=,,p' "$work/words")
 measured lock -d conclave -e "$at" -c 40 --pids $server

@@ -33,7 +33,7 @@ static bool start_at(int port) {
         (void)dup2(out[1], STDOUT_FILENO);
         (void)close(out[0]);
         execl(live_conclave, live_conclave, "dev", "--durability", "memory", "--base-port", base,
-              "--groups", groups, NULL);
+              "--groups", groups, "--etcd-port", "0", NULL);
         _exit(127);
     }
     (void)close(out[1]);
