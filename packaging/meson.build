@@ -8,6 +8,7 @@ foreach name : ['conclave-config.cmake', 'conclave-config-version.cmake']
 endforeach
 
 programs = (is_variable('conclave_cli') ? [conclave_cli] : []) + (server ? [conclaved] : [])
+programs += gateway ? [conclave_gateway] : []
 installable = programs + [libconclave_shared, libconclave_static] + (server ? [libconclave_dpdk] : [])
 installable += get_option('python') ? [python_native] : []
 foreach program : meson.can_run_host_binaries() ? programs : []
@@ -20,7 +21,8 @@ alias_target('installable', installable)
 
 if server
   # The units name the default prefix, so that they also work as they are.
-  foreach unit : files('../scripts/conclave.service', 'systemd/conclave-keys.service')
+  units = files('../scripts/conclave.service', 'systemd/conclave-keys.service')
+  foreach unit : units + (gateway ? files('systemd/conclave-gateway.service') : [])
     configure_file(input: unit, output: '@PLAINNAME@', capture: true, install_dir: 'lib/systemd/system',
       command: ['sed', '-e', '/^#/!s|/usr/local/bin|' + prefix / get_option('bindir') + '|',
         '-e', '/^#/!s|/usr/local/libexec|' + prefix / get_option('libexecdir') + '|',
@@ -31,4 +33,7 @@ if server
     install_dir: get_option('datadir') / 'conclave/systemd')
   install_data('systemd/sysusers.conf', rename: 'conclave.conf', install_dir: 'lib/sysusers.d')
   install_data('systemd/60-conclave.rules', install_dir: 'lib/udev/rules.d')
+endif
+if gateway
+  install_data('systemd/sysusers-gateway.conf', rename: 'conclave-gateway.conf', install_dir: 'lib/sysusers.d')
 endif

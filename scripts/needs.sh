@@ -25,7 +25,12 @@ provided_by() { # PACKAGE
     libssl-dev) echo 'library:openssl>=3' ;;
     libjemalloc-dev | libnuma-dev | libinih-dev | libjansson-dev | libcmocka-dev | libbenchmark-dev) sed 's/^lib\(.*\)-dev$/library:\1/' <<< "$1" ;;
     libisal-dev | libxxhash-dev | libsystemd-dev | libedit-dev | libseccomp-dev | libxdp-dev | libbpf-dev | \
-        libmicrohttpd-dev) echo "library:${1%-dev}" ;;
+        libmicrohttpd-dev | libnghttp2-dev | libprotobuf-c-dev) echo "library:${1%-dev}" ;;
+    libglib2.0-dev) echo library:glib-2.0 ;;
+    libevent-dev) echo library:libevent_core ;;
+    zlib1g-dev) echo library:zlib ;;
+    protobuf-c-compiler) echo program:protoc-c ;;
+    libhttp-parser-dev) echo optional-header:http_parser.h ;;
     libipsec-mb-dev) echo optional-header:intel-ipsec-mb.h ;;
     python3-*) echo "module:${1#python3-}" ;;
     esac

@@ -17,7 +17,7 @@ run_example() { [[ $("$@") =~ ^token\ [0-9]+$ ]] || die "$* did not print its to
 headline "everything, installed"
 quietly meson install -C "$build" --no-rebuild --destdir "$work/all"
 prefix=$work/all$(meson introspect "$build" --buildoptions | jq -r '.[] | select(.name == "prefix").value')
-for file in bin/conclaved lib/systemd/system/conclave.service share/doc/conclave/{configuration.md,examples/leader.c}; do
+for file in bin/conclave{d,-gateway} lib/systemd/system/conclave{,-gateway}.service share/doc/conclave/{configuration.md,examples/leader.c}; do
     [ -e "$prefix/$file" ] || die "$file is not installed"
 done
 while IFS=: read -r page link; do
@@ -33,7 +33,7 @@ run_example "$prefix/bin/conclave" lock backup --wait 30s -- sh -c "$token"
 
 # A repository with the files of this checkout, even if they are not committed.
 mkdir "$work/repository"
-tar -c README.md meson.build meson_options.txt base client dataplane docs examples include monitor packaging protocol python scripts security |
+tar -c README.md meson.build meson_options.txt base client dataplane docs examples gateway include monitor packaging protocol python scripts security |
     tar -x -C "$work/repository"
 git -C "$work/repository" init -q -b main
 git -C "$work/repository" add .

@@ -5,9 +5,10 @@
 dpkg --add-architecture arm64
 # With ipsec-mb for x86, whose header the cross compiler sees too.
 need build-essential gcc-aarch64-linux-gnu meson ninja-build pkgconf pkgconf:arm64 qemu-user jq procps libipsec-mb-dev \
-    lib{c6,dpdk,uring,jemalloc,inih,jansson,isal,xxhash,systemd,cmocka,edit,ssl,seccomp,microhttpd}-dev:arm64
+    lib{c6,dpdk,uring,jemalloc,inih,jansson,isal,xxhash,systemd,cmocka,edit,ssl,seccomp,microhttpd}-dev:arm64 \
+    lib{glib2.0,event,nghttp2,http-parser,protobuf-c}-dev:arm64 zlib1g-dev:arm64 protobuf-c-compiler
 
-build_targets="dataplane/conclaved client/conclave client/libconclave.a python/_conclave.so
+build_targets="dataplane/conclaved client/conclave gateway/program/conclave-gateway client/libconclave.a python/_conclave.so
     $(echo tests/unit/{wire/unit_wire,raft/unit_raft,machine/unit_machine,security/unit_security,client/unit_engine})" \
     build_strictly=yes build build-arm64 --cross-file tests/systems/arm64.ini -Dbench=false -Ddebug=false
 

@@ -6,14 +6,14 @@ cd "$(dirname "$0")/../../.."
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-# A system that has everything for the build, apart from the optional header.
+# A system that has everything for the build, apart from the optional headers.
 mkdir "$work/bin" "$work/pc"
 for name in bash dirname sed uname id pkg-config; do ln -s "$(command -v $name)" "$work/bin"; done
-for name in cc c++ objcopy meson ninja ip ping ps jq; do ln -s "$(type -P false)" "$work/bin/$name"; done
+for name in cc c++ objcopy meson ninja ip ping ps jq protoc-c; do ln -s "$(type -P false)" "$work/bin/$name"; done
 printf '#!/bin/sh\n: > %s/installed\n' "$work" | install /dev/stdin "$work/bin/apt-get"
 library() { printf 'Name: %s\nDescription: x\nVersion: %s\n' "$1" "$2" > "$work/pc/$1.pc"; } # NAME VERSION
 for name in libdpdk liburing jemalloc inih jansson libisal libxxhash libsystemd cmocka benchmark libedit openssl libseccomp libmicrohttpd \
-    numa libxdp libbpf; do
+    numa libxdp libbpf glib-2.0 libevent_core libnghttp2 libprotobuf-c zlib; do
     library $name 99
 done
 setup() { PATH=$work/bin PKG_CONFIG_LIBDIR=$work/pc PKG_CONFIG_PATH='' ./scripts/setup --group build > "$work/said" 2>&1; }
