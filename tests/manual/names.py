@@ -46,9 +46,12 @@ def counters() -> set[str]:
 
 @functools.cache
 def settings() -> set[tuple[str, str]]:
-    """The test config_page compares these tables with the parser."""
+    """The tests config_page and serve_program compare these tables with the parser."""
     sections = re.findall(r"^## \[(\w+)\](.*?)(?=^## )", (ROOT / "docs/configuration.md").read_text(), re.M | re.S)
-    return {(section, key) for section, text in sections for key in re.findall(r"^\| `(\w+)` \|", text, re.M)}
+    of_nodes = {(section, key) for section, text in sections for key in re.findall(r"^\| `(\w+)` \|", text, re.M)}
+    return of_nodes | set(
+        re.findall(r"^\| `\[(\w+)\] (\w+)` \|", (ROOT / "docs/operating/gateway.md").read_text(), re.M)
+    )
 
 
 @functools.cache
