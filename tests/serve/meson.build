@@ -9,8 +9,15 @@ probe_server = executable('probe_server', 'probe_server.c', dependencies: [probe
 
 serve_python = find_program('python3', native: true)
 serve_environment = {'PYTHONPATH': meson.current_source_dir(), 'PYTHONDONTWRITEBYTECODE': '1',
-  'PROBE_SERVER': probe_server.full_path()}
+  'PROBE_SERVER': probe_server.full_path(), 'GATEWAY': conclave_gateway.full_path(), 'CONCLAVE': conclave_cli.full_path()}
 foreach name : ['grpc', 'json', 'limits', 'tls']
   test('serve_' + name, serve_python, args: ['-m', 'unittest', 'test_' + name], env: serve_environment,
     depends: probe_server, suite: 'unit', timeout: 180)
+endforeach
+test('serve_program', serve_python, args: ['-m', 'unittest', 'test_program'], env: serve_environment,
+  depends: conclave_gateway, suite: 'unit', timeout: 180)
+foreach name, suites : {'Dev': ['cluster'], 'Gateway': ['cluster'], 'Crowd': ['cluster', 'full']}
+  test('serve_' + name.to_lower(), find_program('../own_network.sh'),
+    args: [serve_python.full_path(), '-m', 'unittest', 'test_running.' + name], env: serve_environment,
+    depends: [conclave_gateway, conclave_cli], suite: suites, timeout: 300, priority: 5)
 endforeach

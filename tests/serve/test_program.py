@@ -1,0 +1,90 @@
+"""The command line and the configuration of conclave-gateway, and its page in the manual."""
+import os
+import re
+import socket
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+from support import make_certificate
+
+ROOT = Path(__file__).resolve().parents[2]
+PAGE = (ROOT / "docs/operating/gateway.md").read_text()
+
+
+class Program(unittest.TestCase):
+    def setUp(self):
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.file = Path(folder.name, "g.ini")
+
+    def run_gateway(self, *words):
+        done = subprocess.run([os.environ["GATEWAY"], *words], capture_output=True, text=True, timeout=60)
+        return done.returncode, (done.stdout + done.stderr).replace(f"{self.file.parent}/", "")
+
+    def check(self, text, *words):
+        self.file.write_text(text)
+        return self.run_gateway("--check", "--config", self.file, *words)
+
+    def test_flags_replace_the_file(self):
+        status, text = self.check("[Mirror]\r\nPrefix = 'a' ; b\r\nhistory = 1 gib\r\n", "--endpoints", "a:1, b:2")
+        self.assertEqual(status, 0)
+        for line in "endpoints = a:1,b:2", "prefix = a", "history = 1GiB", "listen = 127.0.0.1:2379":
+            self.assertIn(line + "\n", text)
+        self.assertEqual(self.check(text), (0, text))
+
+    def test_mistakes_are_explained(self):
+        for text, message in [
+            ("[etcd]\nport = 1", "g.ini:2: [etcd] port: no such key; allowed: listen, "),
+            ("[mirror]\nhistory = 64MB", 'g.ini:2: [mirror] history: "64MB" is not a size'),
+            ("[etcd]\nlisten = 2379", 'g.ini:2: [etcd] listen: "2379" is not an address with a port'),
+            ("[etcd]\nlisten = https://a:1", "needs [tls] certificate and key"),
+            ("[etcd]\nadvertise = a:1", "is not a URL"),
+            ("[cluster]\nendpoints = http://a:2379", "is not a node"),
+            ("[tls]\nkey = k", "needs [tls] certificate"),
+            ("[tls]\nclient_certificates = required", "needs [tls] client_authority"),
+            ("[tls]\ncertificate = c\nkey = c", "cannot use c: No such file or directory"),
+        ]:
+            status, said = self.check(text)
+            self.assertEqual(status, 2, text)
+            self.assertIn(message, said)
+        self.assertEqual(
+            [self.run_gateway(word)[0] for word in ("--what", "file", "--help", "--version")], [2, 2, 0, 0]
+        )
+
+    def test_a_secure_cluster_is_not_opened_by_mistake(self):
+        secure = "[security]\ncredentials = g.pem\n"
+        make_certificate(self.file.parent, "own")
+        tls = "[tls]\ncertificate = own.pem\nkey = own.pem\n"
+        for text, listen, status in [
+            (secure, "0.0.0.0:2379", 2),
+            (secure + tls, "http://[::]:2379", 2),
+            (secure, "localhost:2379, [::1]:2380", 0),
+            (secure + "without_tls = on\n", "0.0.0.0:2379", 0),
+            (secure + tls, "0.0.0.0:2379", 0),
+        ]:
+            self.assertEqual(self.check(text, "--listen", listen)[0], status, (text, listen))
+
+    def test_a_port_in_use_is_reported_without_a_cluster(self):
+        with socket.create_server(("127.0.0.1", 0)) as other:
+            address = "%s:%d" % other.getsockname()
+            status, said = self.run_gateway("--listen", address, "--endpoints", address)
+        self.assertEqual(status, 1)
+        self.assertIn("Address already in use", said)
+
+    def test_the_manual_has_every_setting_with_its_default(self):
+        rows = dict(re.findall(r"^\| `(\[\w+\] \w+)` \| (.*?) \|", PAGE, re.M))
+        sections = re.findall(r"\[(\w+)\]", self.check("[none]")[1].partition("allowed")[2])
+        allowed = {name: self.check(f"[{name}]\nnone = 1")[1].partition("allowed: ")[2] for name in sections}
+        self.assertEqual(
+            set(rows), {f"[{name}] {key}" for name in sections for key in re.findall(r"\w+", allowed[name])}
+        )
+        for section, lines in re.findall(r"(\[\w+\])\n([^\[]*)", self.check("")[1]):
+            for key, value in re.findall(r"(\w+) = (.*)", lines):
+                self.assertEqual(rows[f"{section} {key}"], f"`{value}`")
+
+    def test_the_metrics_of_the_manual_exist(self):
+        names = re.findall(r'^[A-Z]+\(\w+,\s*"(\w+)"', (ROOT / "gateway/common/metrics.def").read_text(), re.M)
+        for name in re.findall(r"`([a-z]+_\w+)`", PAGE.partition("## Metrics")[2].partition("\n## ")[0]):
+            self.assertIn(name.removesuffix("_total"), names + ["calls", "call_duration_seconds"])

@@ -1,0 +1,147 @@
+"""conclave-gateway with a cluster, and the gateway of `conclave dev`. They run in a network of their own."""
+import base64
+import os
+import re
+import resource
+import signal
+import socket
+import subprocess
+import tempfile
+import unittest
+import warnings
+
+from wire import PATIENCE_S, Address, eventually, field, framed
+
+MIB = 2**20
+PUT, RANGE, WATCH = "/etcdserverpb.KV/Put", "/etcdserverpb.KV/Range", "/etcdserverpb.Watch/Watch"
+
+
+def is_listening(port):
+    with socket.socket() as probe:
+        return probe.connect_ex(("127.0.0.1", port)) == 0
+
+
+def has_own_network():
+    try:
+        return os.readlink("/proc/self/ns/net") != os.readlink(f"/proc/{os.getppid()}/ns/net")
+    except PermissionError:  # this is another user namespace
+        return True
+
+
+@unittest.skipUnless(has_own_network(), "the usual ports may belong to others")
+class Running(unittest.TestCase):
+    def setUp(self):
+        warnings.simplefilter("ignore", ResourceWarning)
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.folder = folder.name
+
+    def start(self, *command, **variables):
+        environment = {**os.environ, "TMPDIR": self.folder, **variables}
+        pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "text": True}
+        process = subprocess.Popen(["setpriv", "--pdeathsig", "KILL", *command], env=environment, **pipes)
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+        return process
+
+    def start_dev(self, *words):
+        """Returns the process, and its standard output until it is ready."""
+        dev, text = self.start(os.environ["CONCLAVE"], "dev", "--durability", "memory", *words), ""
+        while "Ctrl-C" not in text and (line := dev.stdout.readline()):
+            text += line
+        return dev, text
+
+    def put(self, client, key, value):
+        self.assertEqual(client.call(PUT, framed(field(1, key) + field(2, value))).status(), (0, ""))
+
+
+class Dev(Running):
+    def test_the_usual_port_or_another_and_the_same_standard_output(self):
+        (first, text), (second, _) = self.start_dev(), self.start_dev("--base-port", "7200")
+        self.assertNotIn("etcd", text)
+        self.put(Address(2379).http2(), b"greeting", b"hello")
+        for dev in first, second:
+            dev.terminate()
+        self.assertIn("etcdctl --endpoints 127.0.0.1:2379 put", first.communicate()[1])
+        self.assertRegex(second.communicate()[1], r"2379 is in use\):\s+etcdctl --endpoints 127.0.0.1:\d{5} put")
+        self.assertFalse(is_listening(2379))
+
+    def test_groups_and_a_kill(self):
+        dev, text = self.start_dev("--groups", "2", "--etcd-port", "2400")
+        self.assertIn("etcdctl --endpoints 127.0.0.1:2400 put '{etcd}/greeting' hello", text)
+        self.put(Address(2400).http2(), b"{etcd}/greeting", b"hello")
+        dev.kill()
+        eventually(lambda: not is_listening(2400))
+
+    def test_a_chosen_port_must_be_free(self):
+        with socket.create_server(("127.0.0.1", 2401)):
+            dev, _ = self.start_dev("--etcd-port", "2401")
+            self.assertIn("Address already in use", dev.communicate()[1])
+        self.assertEqual(dev.returncode, 1)
+
+
+class WithGateway(Running):
+    def setUp(self):
+        super().setUp()
+        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd:
+            systemd.bind(path := self.folder + "/notify")
+            systemd.settimeout(PATIENCE_S)
+            words = ["--endpoints", "127.0.0.1:7100", "--listen", "127.0.0.1:0"]
+            self.gateway = self.start(os.environ["GATEWAY"], *words, NOTIFY_SOCKET=path)
+            self.start_dev("--nodes", "1", "--etcd-port", "0")
+            while "READY=1" not in (message := systemd.recv(1000).decode()):
+                pass
+        self.server = Address(int(re.search(r":(\d+)$", message)[1]))
+        self.client = self.server.http2()
+
+
+class Gateway(WithGateway):
+    def test_wrong_requests_and_signals(self):
+        for body, code, text in [
+            (framed(b"\xff"), 13, "grpc: error unmarshalling request"),
+            (framed(bytes(3 * MIB)), 8, "grpc: received message larger than max"),
+            (framed(field(1, b"k") + field(2, bytes(1700000))), 3, "etcdserver: request is too large"),
+        ]:
+            status = self.client.call(PUT, body).status()
+            self.assertEqual((status[0], status[1][: len(text)]), (code, text))
+        self.assertEqual(self.server.post("/v3/kv/put", {"key": "?"})[0], 400)
+        for number in signal.SIGHUP, signal.SIGUSR1:
+            self.gateway.send_signal(number)
+        self.put(self.client, b"k", b"v")
+        self.assertEqual(
+            base64.b64decode(self.server.post("/v3/kv/range", {"key": "aw=="})[1]["kvs"][0]["value"]), b"v"
+        )
+        watch = self.client.begin(WATCH)
+        self.client.send(watch, framed(field(1, field(1, b"k"))))
+        self.client.until(self.client.streams[watch].messages)
+        self.gateway.terminate()
+        self.assertEqual(self.client.finish(watch).status()[0], 14)
+        self.assertIn("conclave_gateway_requests_oversized_total 1", self.gateway.communicate()[1])
+        self.assertEqual(self.gateway.returncode, 0)
+
+
+class Crowd(WithGateway):
+    def test_ten_thousand_idle_connections(self):
+        most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+        if most < 11000:
+            self.skipTest("the limit of open files is too low")
+        resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
+        clients = [self.server.http2() for _ in range(10000)]
+        for client in clients:
+            self.assertEqual(client.call(RANGE, framed(field(1, b"k"))).status(), (0, ""))
+        memory = self.server.metric("process_resident_memory_bytes")
+        print(f"{memory / MIB:.0f} MiB")
+        if "jemalloc" in open(f"/proc/{self.gateway.pid}/maps").read():  # sanitizers have their own allocator
+            self.assertLess(memory, 200 * MIB)
+
+    def test_slow_readers_affect_nobody(self):
+        self.put(self.client, b"k", bytes(100000))
+        watcher, reader = self.server.http2(), self.server.http2()
+        watcher.start(WATCH, framed(field(1, field(1, b"k"))))
+        for _ in range(3000):
+            reader.start(RANGE, framed(field(1, b"k")))
+        for _ in range(300):
+            self.put(self.client, b"k", bytes(100000))
+        self.assertLess(self.server.metric("response_bytes"), 140 * MIB)
+        reader.close()
+        eventually(lambda: self.server.metric("response_bytes") < 8 * MIB)
