@@ -11,6 +11,7 @@ fuzz_targets = {
   'net': net_dep,
   'config': config_dep,
   'machine': machine_dep,
+  'steps': machine_dep,
   'backup': salvage_dep,
   'tune': tune_dep,
   'report': view_dep,
