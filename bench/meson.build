@@ -61,7 +61,7 @@ load = executable('load', load_core, load_sources, load_registry, 'load/main.c',
 # Google Benchmark needs C++. Only harness.cc is written in it.
 add_languages('cpp', native: false)
 bench_worlds = files('micro/bench_wire.c', 'micro/bench_raft.c', 'micro/burst.c', 'micro/bench_lock.c', 'micro/bench_key.c',
-  'micro/bench_wal.c', 'micro/bench_client.c', 'micro/bench_node.c')
+  'micro/bench_commit.c', 'micro/bench_wal.c', 'micro/bench_client.c', 'micro/bench_node.c')
 micro = executable('micro', 'micro/harness.cc', 'micro/bench_ring.c', bench_worlds,
   cpp_args: ['-Wshadow', '-fno-exceptions'],
   dependencies: [fakes_dep, node_dep, engine_dep, threads, dependency('benchmark')])

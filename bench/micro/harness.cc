@@ -162,6 +162,7 @@ int main(int argc, char **argv) {
     bench_raft();
     bench_lock();
     bench_key();
+    bench_commit();
     bench_wal();
     bench_client();
     bench_node();

@@ -47,6 +47,7 @@ void bench_wire(void);
 void bench_raft(void);
 void bench_lock(void);
 void bench_key(void);
+void bench_commit(void);
 void bench_wal(void);
 void bench_client(void);
 void bench_node(void);

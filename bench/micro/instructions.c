@@ -30,6 +30,9 @@ static const struct path paths[] = {
     {"machine/put", 1000, 30},
     {"machine/put_with_role", 1000, 30},
     {"machine/get", 1000, 30},
+    {"machine/commit", 1000, 30},
+    {"machine/commit_128", 1000, 5},
+    {"machine/large_value", 1000, 1},
     {"machine/acquire_release", 1000000, 30},
     {"machine/keepalive", 1000000, 30},
     {"wire/append_encode", 8, 100},
@@ -96,6 +99,7 @@ int main(void) {
     bench_raft();
     bench_lock();
     bench_key();
+    bench_commit();
     bench_wal();
     bench_client();
     bench_node();
