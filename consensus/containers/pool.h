@@ -77,6 +77,15 @@ static inline bool pool_is_live(const struct pool *pool, uint32_t slot) {
     return pool->groups[slot / POOL_GROUP].live >> slot % POOL_GROUP & 1;
 }
 
+// Loads the object into the cache, and the bits that say whether it is live and whether it has changed.
+static inline void pool_prefetch(const struct pool *pool, size_t slot) {
+    if (slot == 0) return;
+    __builtin_prefetch(pool->items + slot * pool->item_bytes);
+    __builtin_prefetch(pool->items + (slot + 1) * pool->item_bytes - 1);
+    __builtin_prefetch(&pool->groups[slot / POOL_GROUP]);
+    __asm__ volatile(""); // otherwise gcc removes calls of this function
+}
+
 static inline void pool_set_high(struct pool *pool, uint32_t slot) {
     __atomic_store_n(&pool->high, slot, __ATOMIC_RELAXED);
 }

@@ -60,6 +60,10 @@ struct journal_place journal_floor(const struct journal *journal);
 struct wire_happened *journal_add(struct journal *journal, uint64_t revision, uint32_t name_length,
                                   uint32_t value_length);
 
+// The newest event, whose name and value have these lengths.
+struct wire_happened *journal_last(struct journal *journal, uint32_t name_length,
+                                   uint32_t value_length);
+
 // The offset of about the newest `bytes` of the journal, or of all events if there are fewer. From
 // *from on, no event is missing after that offset.
 uint64_t journal_newest(const struct journal *journal, uint64_t bytes, struct journal_place *from);

@@ -42,7 +42,6 @@ static bool is_shared(uint8_t space, struct prefix name) {
 // The first of the needed permissions that is missing, or 0.
 static uint16_t missing(const struct machine *m, uint32_t stamp, uint32_t needed, uint8_t space,
                         struct prefix name) {
-    if (needed == WIRE_MAY_READ && is_shared(space, name)) return 0;
     EACH_RULE(m, stamp, rule) {
         if (has_prefix(name, prefix_of(rule)) && (needed &= ~permissions_of(rule, space)) == 0)
             return 0;
@@ -68,7 +67,8 @@ bool machine_may_read(const struct machine *m, uint32_t stamp, uint8_t space, co
                       uint32_t length) {
     return !is_limited(stamp) ||
            (access_check_stamp(m, stamp) == 0 &&
-            missing(m, stamp, WIRE_MAY_READ, space, (struct prefix){name, length}) == 0);
+            (is_shared(space, (struct prefix){name, length}) ||
+             missing(m, stamp, WIRE_MAY_READ, space, (struct prefix){name, length}) == 0));
 }
 
 uint32_t access_read_rights(const struct machine *m, uint64_t time_ns,
@@ -269,7 +269,9 @@ uint16_t access_check_step(const struct machine *m, uint32_t stamp, const struct
     if (wire_step_is_range(step))
         return missing_for_range(m, stamp, needed, name,
                                  (struct prefix){name.bytes + name.length, step->value_length});
-    if (is_shared(space, name) && !exists && binds_to_own_lease(m, stamp, step)) return 0;
+    if (is_shared(space, name) &&
+        (wire_step_is_guard(step) || (!exists && binds_to_own_lease(m, stamp, step))))
+        return 0;
     uint16_t denial = missing(m, stamp, needed, space, name);
     return denial == 0 && step->kind == WIRE_ACTION_PUT ? check_lease(m, stamp, step->number)
                                                         : denial;

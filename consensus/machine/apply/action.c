@@ -2,6 +2,8 @@
 // action can be planned against the state before the commit.
 //
 // The plan does not count on the room that a range frees, because it would have to visit all its keys twice.
+//
+// Each pass over the actions loads into the cache what the next one needs, as warm.c does for a burst.
 #include "machine/access/access.h"
 #include "machine/apply/apply.h"
 #include "machine/keys/keys.h"
@@ -131,6 +133,7 @@ static uint16_t plan_action(struct machine *m, const struct commit *commit,
     const struct wire_step *step = action->step;
     action->key = key_find(m, wire_step_space(step), step_name(step), step->name_length);
     if (action->key == 0 && step->kind == WIRE_ACTION_DELETE) return WIRE_OK;
+    if (action->key != 0) pool_prefetch(&m->pools[TABLE_PIECE], key_at(m, action->key)->value);
     if (action->key == 0 && step->flags & WIRE_STEP_KEEP_VALUE) return WIRE_NOT_FOUND;
     if (action->key != 0 && step->flags & WIRE_STEP_INTERNAL &&
         (*detail = step_denial(m, commit, step, true)) != 0)
@@ -156,8 +159,10 @@ bool actions_plan(struct machine *m, const struct commit *commit, struct machine
     struct key_room room = before;
     uint32_t deleted = 0;
     discount_upload(m, commit->upload, &room);
-    for (uint32_t i = commit->guards; i < commit->count; i++)
+    for (uint32_t i = commit->guards; i < commit->count; i++) {
         discount_upload(m, m->commit->steps[i].upload, &room);
+        pool_prefetch(&m->pools[TABLE_KEY], index_first(&m->keys, m->commit->steps[i].hash).slot);
+    }
     for (uint32_t i = commit->guards; i < commit->count && reply->status == WIRE_OK; i++) {
         struct commit_step *action = &m->commit->steps[i];
         reply->blocking = i;

@@ -16,30 +16,20 @@
 
 struct ahead {
     const struct wire_request *request;
-    const uint8_t *name;
-    uint8_t name_length;
-    bool deletes;
-    const struct index *index; // contains the name; NULL: no index is searched
-    const struct pool *pool;   // contains the record
-    uint32_t hash;             // of the name
-    uint32_t slot;             // of the record
-    uint32_t lease_hash;       // 0: no lease is searched
-    uint32_t lease;            // slot
-    uint32_t branch;           // of the tree of names; 0: the tree is not searched
+    const struct wire_step *step; // of a commit: it has the name
+    const struct index *index;    // contains the name; NULL: no index is searched
+    const struct pool *pool;      // contains the record
+    uint32_t hash;                // of the name
+    uint32_t slot;                // of the record
+    uint32_t lease_hash;          // 0: no lease is searched
+    uint32_t lease;               // slot
+    uint32_t branch;              // of the tree of names; 0: the tree is not searched
 };
 
 // gcc removes calls of functions that only prefetch. The empty statement prevents that.
 static inline void prefetch(const void *memory) {
     __builtin_prefetch(memory);
     __asm__ volatile("");
-}
-
-// The object, and the bits that say whether it is live and whether it has changed.
-static inline void prefetch_item(const struct pool *pool, size_t slot) {
-    if (slot == 0) return;
-    prefetch(pool->items + slot * pool->item_bytes);
-    prefetch(pool->items + (slot + 1) * pool->item_bytes - 1);
-    prefetch(&pool->groups[slot / POOL_GROUP]);
 }
 
 // Loads the second bucket of a search into the cache, if there may be one.
@@ -52,19 +42,27 @@ static inline void prefetch_beside(const struct index *index, uint32_t hash) {
 __attribute__((noinline)) static uint8_t take_first_step(struct ahead *one) {
     const struct wire_step *step = wire_request_value(one->request);
     if (one->request->value_length == 0 || wire_step_is_range(step)) return WIRE_SPACES;
-    one->name = step_name(step);
-    one->name_length = step->name_length;
-    one->deletes = step->kind == WIRE_ACTION_DELETE;
+    one->step = step;
     return wire_step_space(step) != WIRE_SPACE_INTERNAL ? wire_step_space(step) : WIRE_SPACES;
+}
+
+static inline const void *name_of(const struct ahead *one) {
+    return one->step != NULL ? step_name(one->step) : wire_request_name(one->request);
+}
+
+static inline uint32_t name_length_of(const struct ahead *one) {
+    return one->step != NULL ? one->step->name_length : one->request->name_length;
+}
+
+static inline bool deletes(const struct ahead *one) {
+    return one->step != NULL ? one->step->kind == WIRE_ACTION_DELETE
+                             : one->request->op == WIRE_OP_DELETE;
 }
 
 // Step 1: the buckets of the indexes.
 static inline void fetch_buckets(const struct machine *m, struct ahead *one,
                                  const struct wire_request *request) {
-    *one = (struct ahead){.request = request,
-                          .name = wire_request_name(request),
-                          .name_length = request->name_length,
-                          .deletes = request->op == WIRE_OP_DELETE};
+    *one = (struct ahead){.request = request};
     uint8_t space = wire_request_space(request);
     enum machine_table listed = request->op == WIRE_OP_LOCK_ACQUIRE ? TABLE_CLAIM : TABLE_LEASE;
     if (request->lease != 0 && (m->pools[TABLE_LEASE].used | m->pools[listed].used) >= POOL_FEW) {
@@ -78,7 +76,7 @@ static inline void fetch_buckets(const struct machine *m, struct ahead *one,
     one->pool = &m->pools[key ? TABLE_KEY : TABLE_LOCK];
     if (one->pool->used < POOL_FEW) return;
     one->index = key ? &m->keys : &m->locks;
-    one->hash = (uint32_t)label_hash(space, one->name, one->name_length);
+    one->hash = (uint32_t)label_hash(space, name_of(one), name_length_of(one));
     if (space == WIRE_SPACE_KEY && request->op != WIRE_OP_GET) one->branch = m->names.root;
     prefetch(index_home(one->index, one->hash));
 }
@@ -92,19 +90,19 @@ static inline void fetch_beside(const struct ahead *one) {
 static inline void fetch_records(const struct machine *m, struct ahead *one) {
     if (one->lease_hash != 0) one->lease = index_first(&m->leases, one->lease_hash).slot;
     if (one->index != NULL) one->slot = index_first(one->index, one->hash).slot;
-    prefetch_item(&m->pools[TABLE_LEASE], one->lease);
-    prefetch_item(one->pool, one->slot);
-    if (one->branch != 0 && (one->slot != 0) != one->deletes) one->branch = 0;
+    pool_prefetch(&m->pools[TABLE_LEASE], one->lease);
+    pool_prefetch(one->pool, one->slot);
+    if (one->branch != 0 && (one->slot != 0) != deletes(one)) one->branch = 0;
 }
 
 // Step 4: what the records refer to: the newest claim of a lease, the value of a key, or the first holder of a lock.
 static inline void fetch_linked(const struct machine *m, const struct ahead *one) {
-    if (one->lease != 0) prefetch_item(&m->pools[TABLE_CLAIM], lease_at(m, one->lease)->claims);
+    if (one->lease != 0) pool_prefetch(&m->pools[TABLE_CLAIM], lease_at(m, one->lease)->claims);
     if (one->slot == 0) return;
     if (one->index == &m->keys)
-        prefetch_item(&m->pools[TABLE_PIECE], key_at(m, one->slot)->value);
+        pool_prefetch(&m->pools[TABLE_PIECE], key_at(m, one->slot)->value);
     else
-        prefetch_item(&m->pools[TABLE_CLAIM], lock_at(m, one->slot)->first_holder);
+        pool_prefetch(&m->pools[TABLE_CLAIM], lock_at(m, one->slot)->first_holder);
 }
 
 // Step 5: for a release, the claims next to the holder.
@@ -114,8 +112,8 @@ static inline void fetch_neighbours(const struct machine *m, const struct ahead 
     if (holder == 0) return;
     const struct claim *claim = claim_at(m, holder);
     if (claim->lease != 0) prefetch(&lease_at(m, claim->lease)->claims);
-    prefetch_item(&m->pools[TABLE_CLAIM], claim->lease_prev);
-    prefetch_item(&m->pools[TABLE_CLAIM], claim->lease_next);
+    pool_prefetch(&m->pools[TABLE_CLAIM], claim->lease_prev);
+    pool_prefetch(&m->pools[TABLE_CLAIM], claim->lease_next);
 }
 
 // After step 3, a key that will be created or deleted goes down the tree of names. Each of the requests in the
@@ -124,9 +122,9 @@ static uint32_t fetch_tree_level(const struct machine *m, struct ahead *ahead, u
     for (uint32_t left = set; left != 0; left &= left - 1) {
         struct ahead *one = &ahead[__builtin_ctz(left)];
         if (one->branch != 0 && !(one->branch & TREE_KEY))
-            one->branch = tree_below(&m->names, one->branch, one->name, one->name_length);
+            one->branch = tree_below(&m->names, one->branch, name_of(one), name_length_of(one));
         if (one->branch & TREE_KEY)
-            prefetch_item(&m->pools[TABLE_KEY], one->branch & ~TREE_KEY);
+            pool_prefetch(&m->pools[TABLE_KEY], one->branch & ~TREE_KEY);
         else
             prefetch(&m->names.nodes[one->branch]);
         if (one->branch == 0 || one->branch & TREE_KEY) set ^= left & -left;
@@ -137,7 +135,7 @@ static uint32_t fetch_tree_level(const struct machine *m, struct ahead *ahead, u
 static inline void fetch_freed(const struct machine *m, enum machine_table table, uint32_t skip) {
     const struct pool *pool = &m->pools[table];
     uint32_t slot = pool->used >= POOL_FEW ? pool_next_freed(pool, skip) : 0;
-    prefetch_item(pool, slot);
+    pool_prefetch(pool, slot);
     if (table == TABLE_LEASE) prefetch(&m->lease_wheel.links[slot]);
 }
 

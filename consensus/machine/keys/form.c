@@ -48,14 +48,16 @@ void key_clear_form(struct machine *m, uint32_t slot, const struct key_change *n
     owner_charge_key(m, key, 1);
 }
 
-void key_set_form(struct machine *m, const struct key_change *change, struct wire_happened *event) {
+void key_set_form(struct machine *m, const struct key_change *change) {
     struct key *key = key_edit(m, change->slot);
     owner_charge_key(m, key, -1);
     key->form = change->form;
     key->length = change->large_length & KEY_LENGTH_MASK;
     owner_charge_key(m, key, 1);
     if (change->form & WIRE_FORM_EXPIRES) key_set_deadline(m, change->slot, change->deadline_ns);
-    if (event == NULL) return;
+    if (m->journal == NULL) return;
+    struct wire_happened *event =
+        journal_last(m->journal, change->name_length, change->value_length);
     event->form = change->form;
     if (change->form & WIRE_FORM_EXPIRES) event->lease = change->deadline_ns;
 }

@@ -87,8 +87,7 @@ static uint32_t key_create(struct machine *m, uint8_t space, const void *name, u
 }
 
 // Reports a change to watchers, with the new value if there is one.
-static struct wire_happened *key_write_event(struct machine *m, uint32_t slot,
-                                             enum wire_what what) {
+static void key_write_event(struct machine *m, uint32_t slot, enum wire_what what) {
     const struct key *key = key_at(m, slot);
     uint64_t lease = key->lease != 0 ? lease_at(m, key->lease)->id : 0;
     bool there = what == WIRE_WHAT_PUT || what == WIRE_WHAT_DECIDED;
@@ -96,15 +95,15 @@ static struct wire_happened *key_write_event(struct machine *m, uint32_t slot,
         m->newest.key = m->number;
     else if (key->label.space == WIRE_SPACE_INTERNAL)
         m->newest.internal_key = m->number;
-    return journal_write(m, what, &key->label, lease, key->version, key->value,
-                         there ? key->value_length : 0);
+    journal_write(m, what, &key->label, lease, key->version, key->value,
+                  there ? key->value_length : 0);
 }
 
 void key_destroy(struct machine *m, uint32_t slot, enum wire_what why) {
     const struct key *key = key_at(m, slot);
     uint8_t name[WIRE_NAME_MAX];
     if (key->form != 0) key_clear_form(m, slot, NULL);
-    (void)key_write_event(m, slot, why);
+    key_write_event(m, slot, why);
     owner_charge_key(m, key, -1);
     label_copy(m, &key->label, name);
     key_unbind(m, slot);
@@ -115,15 +114,17 @@ void key_destroy(struct machine *m, uint32_t slot, enum wire_what why) {
     pool_free(&m->pools[TABLE_KEY], slot);
 }
 
-static void key_store(struct machine *m, uint32_t slot, const void *value, uint32_t length) {
-    struct key *key = key_edit(m, slot);
+static void key_store(struct machine *m, const struct key_change *change) {
+    struct key *key = key_edit(m, change->slot);
+    uint32_t length = change->value_length;
+    if (__builtin_expect(key->form != 0, 0)) key_clear_form(m, change->slot, change);
     if (key->owner != m->owner) {
         owner_charge_key(m, key, -1);
         key->owner = (uint16_t)m->owner;
         owner_charge_key(m, key, 1);
     }
     owner_charge(m, m->owner, WIRE_QUOTA_BYTES, (int64_t)length - key->value_length);
-    key->value = text_replace(m, key->value, value, length);
+    key->value = text_replace(m, key->value, change->value, length);
     key->value_length = (uint16_t)length;
     key->modified = m->number;
     key->version++;
@@ -215,11 +216,9 @@ static uint16_t reserve_quota(const struct machine *m, const struct key_change *
                : 0;
 }
 
-uint16_t key_reserve(const struct machine *m, const struct key_change *change,
-                     struct key_room *room) {
+static inline uint16_t reserve_tables(const struct machine *m, const struct key_change *change,
+                                      struct key_room *room) {
     bool creates = change->slot == 0;
-    uint16_t quota = has_key_quotas(m) ? reserve_quota(m, change, room) : 0;
-    if (quota != 0) return quota;
     uint32_t name = label_pieces(change->name_length), value = text_pieces(change->value_length);
     if (!creates) room->pieces += text_pieces(key_at(m, change->slot)->value_length);
     if (change->op == WIRE_OP_DELETE) {
@@ -238,6 +237,17 @@ uint16_t key_reserve(const struct machine *m, const struct key_change *change,
     return 0;
 }
 
+__attribute__((noinline)) static uint16_t
+reserve_both(const struct machine *m, const struct key_change *change, struct key_room *room) {
+    uint16_t quota = reserve_quota(m, change, room);
+    return quota != 0 ? quota : reserve_tables(m, change, room);
+}
+
+uint16_t key_reserve(const struct machine *m, const struct key_change *change,
+                     struct key_room *room) {
+    return has_key_quotas(m) ? reserve_both(m, change, room) : reserve_tables(m, change, room);
+}
+
 void key_change(struct machine *m, struct key_change *change) {
     change->revision = m->number;
     if (change->op == WIRE_OP_DELETE) {
@@ -246,13 +256,11 @@ void key_change(struct machine *m, struct key_change *change) {
     }
     if (change->slot == 0)
         change->slot = key_create(m, change->space, change->name, change->name_length);
-    else if (key_at(m, change->slot)->form != 0)
-        key_clear_form(m, change->slot, change);
-    key_store(m, change->slot, change->value, change->value_length);
+    key_store(m, change);
     key_bind(m, change->slot, change->lease_slot);
-    struct wire_happened *event = key_write_event(
-        m, change->slot, change->space == WIRE_SPACE_DECISION ? WIRE_WHAT_DECIDED : WIRE_WHAT_PUT);
-    if (change->form != 0) key_set_form(m, change, event);
+    key_write_event(m, change->slot,
+                    change->space == WIRE_SPACE_DECISION ? WIRE_WHAT_DECIDED : WIRE_WHAT_PUT);
+    if (change->form != 0) key_set_form(m, change);
     if (change->op != WIRE_OP_ADD) change->number = key_at(m, change->slot)->version;
 }
 

@@ -9,8 +9,10 @@
 
 #include "machine/state/state.h"
 
-static inline uint32_t key_find_in(const struct machine *m, const struct index *index,
-                                   uint8_t space, const void *name, uint32_t length) {
+__attribute__((always_inline)) static inline uint32_t key_find_in(const struct machine *m,
+                                                                  const struct index *index,
+                                                                  uint8_t space, const void *name,
+                                                                  uint32_t length) {
     uint64_t hash = label_hash(space, name, length);
     for (struct index_at at = index_first(index, (uint32_t)hash); at.slot != 0;
          at = index_next(index, (uint32_t)hash, at))
@@ -72,8 +74,8 @@ void key_sort(struct machine *m, uint32_t slot); // adds the key to the tree of 
 struct wire_large key_large(const struct machine *m, const struct key *key);
 // Makes the key a plain one, and ends its upload unless `next` keeps it. `next` may be NULL.
 void key_clear_form(struct machine *m, uint32_t slot, const struct key_change *next);
-// For a key that has just been written as a plain one, and for its event, which may be NULL.
-void key_set_form(struct machine *m, const struct key_change *change, struct wire_happened *event);
+// For a key that has just been written as a plain one, and for the event that says so.
+void key_set_form(struct machine *m, const struct key_change *change);
 void key_set_deadline(struct machine *m, uint32_t slot, uint64_t deadline_ns); // 0: none
 void key_index_deadline(struct machine *m, uint32_t slot);
 

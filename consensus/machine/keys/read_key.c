@@ -4,8 +4,8 @@
 
 // Writes a struct wire_key with name and value, and returns its length. If there is not enough room
 // for all of it, writes nothing and returns 0.
-static uint32_t write_key(const struct machine *m, uint32_t slot, bool with_value, bool with_form,
-                          uint8_t *out, uint32_t room) {
+static uint32_t write_key(const struct machine *m, uint32_t slot, bool with_value, uint8_t *out,
+                          uint32_t room) {
     const struct key *key = key_at(m, slot);
     uint32_t value_length = with_value ? key->value_length : 0;
     uint32_t bytes = (uint32_t)sizeof(struct wire_key) + key->label.length + value_length;
@@ -16,8 +16,6 @@ static uint32_t write_key(const struct machine *m, uint32_t slot, bool with_valu
                             .lease = key->lease != 0 ? lease_at(m, key->lease)->id : 0,
                             .name_length = key->label.length,
                             .value_length = (uint16_t)value_length};
-    if (with_form) told.form = key_form(key);
-    if (told.form & WIRE_FORM_EXPIRES) told.lease = key_deadline(key);
     memcpy(out, &told, sizeof told);
     label_copy(m, &key->label, out + sizeof told);
     text_copy(m, key->value, out + sizeof told + told.name_length, value_length);
@@ -32,12 +30,13 @@ uint32_t key_get(const struct machine *m, uint64_t time_ns, const struct wire_re
         reply->status = WIRE_NOT_FOUND;
         return 0;
     }
-    const struct key *key = key_at(m, slot);
-    if (key_is_forgotten(key) || key_form(key) & WIRE_FORM_LARGE) {
+    const struct key *key =
+        key_at(m, slot); // for most, the first test is enough: it covers the form
+    if (key->forgotten_s != 0 && (key_is_forgotten(key) || key->form & WIRE_FORM_LARGE)) {
         reply->status = key_is_forgotten(key) ? WIRE_COMPACTED : WIRE_TOO_LARGE;
         return 0;
     }
-    return write_key(m, slot, true, false, out, WIRE_ANSWER_MAX);
+    return write_key(m, slot, true, out, WIRE_ANSWER_MAX);
 }
 
 // The first place at which a name differs from the key that has the longest common beginning.
@@ -97,6 +96,11 @@ static struct page begin_page(const struct wire_request *request, void *out, boo
                          .forms = request->op == WIRE_OP_SCAN};
 }
 
+static void add_form(const struct key *key, struct wire_key *told) {
+    told->form = key->form;
+    if (key->form & WIRE_FORM_EXPIRES) told->lease = key_deadline(key);
+}
+
 static void list_span(const struct machine *m, const struct tree *tree, struct tree_span span,
                       struct page *page) {
     struct tree_walk walk;
@@ -106,10 +110,10 @@ static void list_span(const struct machine *m, const struct tree *tree, struct t
         uint32_t slot = tree_next(&walk);
         page->too_large =
             page->values && !page->forms && key_form(key_at(m, slot)) & WIRE_FORM_LARGE;
-        uint32_t more = page->too_large
-                            ? 0
-                            : write_key(m, slot, page->values, page->forms, page->out + page->bytes,
-                                        WIRE_ANSWER_MAX - page->bytes);
+        uint32_t more = page->too_large ? 0
+                                        : write_key(m, slot, page->values, page->out + page->bytes,
+                                                    WIRE_ANSWER_MAX - page->bytes);
+        if (more != 0 && page->forms) add_form(key_at(m, slot), (void *)(page->out + page->bytes));
         page->left = more != 0 ? page->left - 1 : 0;
         page->bytes += more;
     }

@@ -83,11 +83,14 @@ struct wire_happened *journal_add(struct journal *j, uint64_t revision, uint32_t
     return event;
 }
 
-struct wire_happened *journal_write(struct machine *m, enum wire_what what,
-                                    const struct label *label, uint64_t lease, uint64_t token,
-                                    uint32_t value, uint32_t value_length) {
+struct wire_happened *journal_last(struct journal *j, uint32_t name_length, uint32_t value_length) {
+    return journal_at(j, j->last - journal_event_bytes(name_length, value_length));
+}
+
+void journal_write(struct machine *m, enum wire_what what, const struct label *label,
+                   uint64_t lease, uint64_t token, uint32_t value, uint32_t value_length) {
     struct journal *j = m->journal;
-    if (j == NULL) return NULL;
+    if (j == NULL) return;
     struct wire_happened *event =
         reserve_event(j, m->number, journal_event_bytes(label->length, value_length));
     *event = (struct wire_happened){
@@ -105,7 +108,6 @@ struct wire_happened *journal_write(struct machine *m, enum wire_what what,
     if (label->more != 0)
         text_copy(m, label->more, text + LABEL_INLINE, label->length - LABEL_INLINE);
     if (value_length > 0) text_copy(m, value, text + label->length, value_length);
-    return event;
 }
 
 static bool form_is_valid(const struct wire_happened *event) {

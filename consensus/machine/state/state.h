@@ -292,10 +292,9 @@ void label_copy(const struct machine *m, const struct label *label, uint8_t out[
 // Reports an event to watches. Call this once for each event, in the order in which watches should
 // get them, and before the label is freed. `lease` is an id, or 0. `token` is the token of the
 // grant or the version of the key. `value` is the first piece of the value of a leader, key or
-// decision. Returns the event, or NULL if there is no journal.
-struct wire_happened *journal_write(struct machine *m, enum wire_what what,
-                                    const struct label *label, uint64_t lease, uint64_t token,
-                                    uint32_t value, uint32_t value_length);
+// decision.
+void journal_write(struct machine *m, enum wire_what what, const struct label *label,
+                   uint64_t lease, uint64_t token, uint32_t value, uint32_t value_length);
 // Adds an event from a snapshot. False: it is malformed, does not follow the newest event, or is
 // newer than the snapshot (`applied`).
 bool journal_restore(struct journal *journal, uint64_t applied, const struct wire_happened *event,
