@@ -107,6 +107,7 @@ struct sim_options {
     sim_fault_set with;    // faults that strike at their highest rate
     uint32_t nodes;        // 0: drawn from the seed
     uint32_t clients;      // 0: drawn from the seed
+    uint32_t more_keys;    // than the few that the tables usually have room for
     bool open;             // no security. Otherwise the seed decides
     bool verbose;
     bool check_wake;     // checks that polls before the due time do nothing

@@ -69,7 +69,7 @@ void sim_boot(struct sim *sim, struct sim_machine *machine) {
                    .leases = 256 + machine->larger,
                    .locks = 256,
                    .claims = 512,
-                   .keys = 64,
+                   .keys = 64 + sim->options.more_keys,
                    .pieces = 8192},
         .history_bytes = JOURNAL_BYTES_MIN,
         .watches = 64,
