@@ -28,11 +28,11 @@ TOP_LEVEL = ("base include protocol security monitor consensus storage dataplane
 # Module: (headers that others may include, modules that it may use). It may use only modules above it.
 MODULES: dict[str, tuple[str, str]] = {
     "include": ("conclave.h", "include/conclave"),
-    "include/conclave": ("access.h admin.h call.h dpdk.h election.h groups.h holders.h keys.h recipes.h trace.h "
+    "include/conclave": ("access.h admin.h call.h commit.h dpdk.h election.h groups.h holders.h keys.h recipes.h trace.h "
                          "watch.h", "include"),
     "base": ("base.h clocks.h conclave_random.h histogram.h logging.h published.h standard_files.h", ""),
     "protocol/wire": ("address.h conclave_wire.h conclave_ops.h feature_levels.h members.h operations.h path.h "
-                      "operations.def node_report.h wire.h", ""),
+                      "operations.def node_report.h wire.h commit.h feed.h", ""),
     "protocol/names": ("names.h trains.h", "protocol/wire"),
     "security": ("acceptor.h authority.h cleanup.h dialer.h handshake.h handshake_queue.h keeper.h key_text.h "
                  "summary.h", "protocol/wire"),
@@ -43,7 +43,8 @@ MODULES: dict[str, tuple[str, str]] = {
     "consensus/containers": ("carve.h index.h pack.h pool.h tree.h wheel.h", "protocol/wire"),
     "consensus/raft": ("raft.h", "protocol/wire"),
     "consensus/machine": ("machine.h journal.h", "protocol/wire"),
-    "consensus/machine/format": ("hash.h records.h snapshot_format.h", "consensus/containers consensus/machine"),
+    "consensus/machine/format": ("hash.h records.h snapshot_format.h", "protocol/wire consensus/containers "
+                                                                        "consensus/machine"),
     "consensus/machine/state": ("state.h", "protocol/wire consensus/containers consensus/machine "
                                            "consensus/machine/format"),
     "consensus/machine/access": ("access.h", machine_parts("format state")),
@@ -107,7 +108,8 @@ MODULES: dict[str, tuple[str, str]] = {
 
 def headers_included(source: str) -> list[str]:
     text = (ROOT / source).read_text(encoding="utf-8")
-    return re.findall(r'^\s*#\s*include\s*["<]([^">]+)[">]', text, re.M)
+    # Of the project's headers, only the public ones can stand in angle brackets.
+    return re.findall(r'^\s*#\s*include\s*(?:"|<(?=conclave))([^">]+)[">]', text, re.M)
 
 
 def module_of(source: str, include: str, headers: list[str]) -> str | None:
