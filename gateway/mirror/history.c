@@ -11,6 +11,7 @@ static uint64_t cost(const struct version *event) {
 }
 
 void history_add(struct history *history, struct version *event) {
+    event->in_history = true;
     g_ptr_array_add(history->events, event);
     metrics[GAUGE_HISTORY_BYTES] = history->bytes += cost(event);
 }
@@ -83,7 +84,7 @@ static void forget_first(struct mirror *mirror) {
         state->floor = max_u64(state->floor, event->modified + 1);
     }
     history->forgotten = event->modified;
-    g_clear_pointer(&event->older, g_free);
+    g_clear_pointer(&event->older, mirror_free_versions);
     if (event->number == 0 && event->key->newest == event) mirror_remove_key(mirror, event->key);
 }
 

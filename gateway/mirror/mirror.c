@@ -23,12 +23,16 @@ struct mirror *mirror_create(struct bytes prefix, uint64_t history_bytes) {
     return mirror;
 }
 
-static gboolean free_key(gpointer name, gpointer value, gpointer unused) {
-    struct key *key = value;
-    for (struct version *version = key->newest, *older; version != NULL; version = older) {
+void mirror_free_versions(struct version *version) {
+    for (struct version *older; version != NULL; version = older) {
         older = version->older;
         g_free(version);
     }
+}
+
+static gboolean free_key(gpointer name, gpointer value, gpointer unused) {
+    struct key *key = value;
+    mirror_free_versions(key->newest);
     g_free(key);
     return FALSE;
 }
@@ -168,10 +172,11 @@ static void add_version(struct mirror *mirror, struct key *key, const struct rec
 void mirror_store(struct mirror *mirror, const struct record *record, bool is_event) {
     struct key *key = g_tree_lookup(tree_of(mirror, record->internal), &record->name);
     if (key != NULL && key->newest->modified > record->modified) return;
+    if (key != NULL && !is_event && key->newest->in_history) return;
     if (key == NULL) key = add_key(mirror, record->name, record->internal);
     if (key->newest == NULL || key->newest->modified < record->modified)
         add_version(mirror, key, record);
-    if (is_event) history_add(&mirror->history, key->newest);
+    if (is_event && !key->newest->in_history) history_add(&mirror->history, key->newest);
 }
 
 // ---------------------------------------------------------------- stored names

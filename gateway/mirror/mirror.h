@@ -32,6 +32,7 @@ struct version { // of a key. It is also the event that made it
     int64_t lease_id; // what clients of gateways call the lease
     uint32_t length;
     uint8_t form; // WIRE_FORM_TAG and WIRE_FORM_EXPIRES
+    bool in_history;
     uint8_t value[];
 };
 

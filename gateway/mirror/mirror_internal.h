@@ -40,6 +40,7 @@ struct mirror {
 // mirror.c
 // Like mirror_load() and mirror_apply(), for a record that has its whole name, without the prefix.
 void mirror_store(struct mirror *mirror, const struct record *record, bool is_event);
+void mirror_free_versions(struct version *version); // and all older ones
 void mirror_remove_key(struct mirror *mirror, struct key *key);
 
 // history.c
