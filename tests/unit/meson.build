@@ -13,6 +13,9 @@ subdir('daemon')
 subdir('monitor')
 subdir('client')
 subdir('scripts')
+if gateway
+  subdir('mirror')
+endif
 if get_option('bench')
   subdir('bench')
 endif

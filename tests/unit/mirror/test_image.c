@@ -1,0 +1,58 @@
+// Images of the mirror that are cut, damaged, or meant for another gateway.
+#include "filling.h"
+#include "mirror/image.h"
+
+static const char *const values[] = {[2] = "two", "three", NULL, "five", "six"};
+
+// Each revision changes two keys, so a half of one would show.
+static GByteArray *write_image(void) {
+    struct mirror *mirror = open_mirror(MIB);
+    GByteArray *image = g_byte_array_new();
+    struct image_writer *writer = image_begin(mirror, (struct origin){77, 5});
+    for (uint64_t revision = 2; revision < G_N_ELEMENTS(values); revision++) {
+        add(mirror, revision, "a", values[revision]);
+        change(mirror, revision, "b", values[revision]);
+        while (!image_write(writer, image, 1)) continue;
+    }
+    image_end(writer);
+    mirror_free(mirror);
+    return image;
+}
+
+// Returns the revision that it has. 0: it is of no use.
+static uint64_t read_image(const uint8_t *bytes, size_t length, const char *prefix) {
+    struct mirror *mirror = mirror_create(TEXT(prefix), MIB);
+    struct image_content content = image_read(mirror, (struct bytes){bytes, length});
+    uint64_t newest = content.origin.birth != 0 ? mirror_state(mirror)->complete : 0;
+    assert_true(newest == 0 || (content.origin.birth == 77 && content.origin.rights == 5));
+    for (uint64_t revision = 2; revision <= newest; revision++)
+        assert_true(has(mirror, revision, "a", values[revision]) &&
+                    has(mirror, revision, "b", values[revision]));
+    assert_true(has(mirror, UINT64_MAX, "a", values[newest]));
+    mirror_free(mirror);
+    return newest;
+}
+
+static void an_image_is_right_up_to_where_it_is_cut_or_damaged(void **state) {
+    g_autoptr(GByteArray) image = write_image();
+    assert_int_equal(read_image(image->data, image->len, ""), 6);
+    for (size_t at = 0; at < image->len; at++) {
+        uint64_t cut = read_image(image->data, at, "");
+        image->data[at] ^= 0x10;
+        assert_int_equal(read_image(image->data, image->len, ""), cut);
+        image->data[at] ^= 0x10;
+    }
+}
+
+static void an_image_of_another_prefix_is_not_used(void **state) {
+    g_autoptr(GByteArray) image = write_image();
+    assert_int_equal(read_image(image->data, image->len, "other/"), 0);
+}
+
+SUITE(mirror_image) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(an_image_is_right_up_to_where_it_is_cut_or_damaged),
+        cmocka_unit_test(an_image_of_another_prefix_is_not_used),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,82 @@
+// Long names, and what native clients can do to them.
+#include "filling.h"
+
+#define PREFIX TEXT("p/")
+
+static char *long_name(const char *end) {
+    g_autofree char *head = g_strnfill(300, 'n');
+    return g_strconcat(head, end, NULL);
+}
+
+// Writes the key that `name` is stored under, with a header that names `claimed`.
+static void put_long(struct mirror *mirror, uint64_t revision, const char *name,
+                     const char *claimed) {
+    struct stored_name stored = names_store(PREFIX, TEXT(name));
+    struct record record = {stored_bytes(&stored), .modified = revision, .number = 1,
+                            .form = NAMES_TAG_LONG};
+    g_autofree uint8_t *value =
+        names_add_header(PREFIX, TEXT(claimed), TEXT(name), &record.value.length);
+    record.value.data = value;
+    mirror_apply(mirror, &record);
+}
+
+static void stored_names_never_change(void **state) {
+    g_autofree char *name = long_name("");
+    struct stored_name stored = names_store(PREFIX, TEXT(name));
+    assert_int_equal(stored.length, 255);
+    assert_memory_equal(stored.data + 221, "nn\x23\xc4\x3a\xdd", 6); // from sha256sum
+    assert_int_equal(names_store(PREFIX, bytes_head(TEXT(name), 253)).data[254], 'n');
+    assert_memory_equal(names_of_lease(PREFIX, 258).data, "\0lp/\0\0\0\0\0\0\1\2", 12);
+    assert_memory_equal(names_of_compaction(PREFIX).data, "p/\377compacted", 12);
+}
+
+static void a_header_cannot_pose_as_another_key(void **state) {
+    g_autofree char *victim = long_name("victim"), *own = long_name("own");
+    struct mirror *mirror = mirror_create(PREFIX, MIB);
+    put_long(mirror, 2, victim, victim);
+    put_long(mirror, 3, own, victim);
+    assert_true(has(mirror, 3, victim, victim));
+    mirror_free(mirror);
+}
+
+static void a_plain_value_under_its_stored_name_deletes_a_long_key(void **state) {
+    g_autofree char *name = long_name("");
+    struct stored_name stored = names_store(PREFIX, TEXT(name));
+    struct bytes plain = bytes_after(stored_bytes(&stored), PREFIX.length);
+    struct mirror *mirror = mirror_create(PREFIX, MIB);
+    put_long(mirror, 2, name, name);
+    mirror_apply(mirror, &(struct record){stored_bytes(&stored), TEXT("plain"), 0, 3, 2});
+    assert_true(has(mirror, 3, name, NULL) && mirror_get(mirror, plain, 3) != NULL);
+    put_long(mirror, 4, name, name);
+    assert_true(has(mirror, 4, name, name) && mirror_get(mirror, plain, 4) == NULL);
+    mirror_apply(mirror, &(struct record){stored_bytes(&stored), .modified = 5});
+    assert_true(has(mirror, 5, name, NULL) && mirror_get(mirror, plain, 5) == NULL);
+    mirror_free(mirror);
+}
+
+static void old_versions_keep_the_id_of_a_lease_that_has_ended(void **state) {
+    struct stored_name lease = names_of_lease(PREFIX, -4);
+    struct mirror *mirror = mirror_create(PREFIX, MIB);
+    mirror_load(mirror, &(struct record){TEXT("p/a"), {0}, 11, 11, 1, .lease = 9});
+    mirror_load(mirror, &(struct record){TEXT("p/native"), {0}, 11, 11, 1, .lease = 8});
+    mirror_load(mirror,
+                &(struct record){stored_bytes(&lease), {0}, 10, 10, 1, 9, .internal = true});
+    mirror_open(mirror, 11, 11);
+    mirror_apply(mirror, &(struct record){stored_bytes(&lease), .modified = 12, .internal = true});
+    mirror_apply(mirror, &(struct record){TEXT("p/a"), .modified = 12});
+    assert_int_equal(mirror_get(mirror, TEXT("a"), 11)->lease_id, -4);
+    assert_int_equal(mirror_get(mirror, TEXT("native"), 11)->lease_id, 8);
+    g_autoptr(GPtrArray) keys = mirror_keys_of_lease(mirror, 9);
+    assert_int_equal(keys->len, 0);
+    mirror_free(mirror);
+}
+
+SUITE(mirror_names) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(stored_names_never_change),
+        cmocka_unit_test(a_header_cannot_pose_as_another_key),
+        cmocka_unit_test(a_plain_value_under_its_stored_name_deletes_a_long_key),
+        cmocka_unit_test(old_versions_keep_the_id_of_a_lease_that_has_ended),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
