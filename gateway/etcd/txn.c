@@ -93,6 +93,10 @@ static bool plan_compare(struct run *run, const Etcd__Compare *compare) {
 static enum etcd_error plan_range(struct run *run, const Etcd__RangeRequest *range) {
     struct job *job = &run->job;
     job->wants_view = true;
+    // For etcd, a negative revision is the newest one only outside transactions.
+    if (range->revision < 0 && run->op.request_case == ETCD__REQUEST_OP__REQUEST_REQUEST_TXN &&
+        mirror_state(run->etcd->mirror)->compacted != 0)
+        return ETCD_COMPACTED;
     if (range->revision > 0 && (job->oldest == 0 || (uint64_t)range->revision < job->oldest))
         job->oldest = (uint64_t)range->revision;
     return view_check_revision(run->etcd->mirror, range->revision);
