@@ -18,6 +18,7 @@ import (
 //  4. The order of keys that are equal in the sorted field, if the range has more than 12 keys.
 //     etcd's sort is not stable then.
 //  5. How events are divided into responses, and the headers of those responses (watches.go).
+//  6. The order of deletions that follow each other within one revision (sortDeletions).
 //
 // One kind of request is never sent: see changesKeyTwice.
 func tolerate(request, reply proto.Message) {
@@ -90,6 +91,18 @@ func sortedField(target pb.RangeRequest_SortTarget, kv *mvccpb.KeyValue) *mvccpb
 		return &mvccpb.KeyValue{ModRevision: kv.ModRevision}
 	}
 	return &mvccpb.KeyValue{Value: kv.Value}
+}
+
+func sortDeletions(events []*mvccpb.Event) {
+	for len(events) > 0 {
+		first, count := events[0], 1
+		for first.Type == mvccpb.Event_DELETE && count < len(events) && events[count].Type == first.Type &&
+			events[count].Kv.ModRevision == first.Kv.ModRevision {
+			count++
+		}
+		slices.SortFunc(events[:count], func(a, b *mvccpb.Event) int { return bytes.Compare(a.Kv.Key, b.Kv.Key) })
+		events = events[count:]
+	}
 }
 
 // changesKeyTwice finds transactions that put and delete one key, and that etcd fails to refuse: its check

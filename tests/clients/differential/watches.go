@@ -172,6 +172,8 @@ func (w *watchPair) compareEvents() {
 	w.atGateway.catchUp(w.revisions.exact(w.revisions.newest()))
 	for _, id := range w.open {
 		want, got := w.atEtcd.events[id], w.atGateway.events[id]
+		sortDeletions(want)
+		sortDeletions(got)
 		for i := range max(len(want), len(got)) {
 			w.compareReplies("Watch: event", w.requests[id], oneEvent(want, i), oneEvent(got, i))
 		}
