@@ -24,7 +24,7 @@ needs_programs curl
 cluster_test_prepare "$1" udp
 port=$(endpoint 1 | cut -d: -f2)
 export ETCDCTL_ENDPOINTS=127.0.0.1:$((port + 3))
-"$BIN/client/conclave" dev --data "$CLUSTER_DIR/dev" --base-port "$port" --status-port 0 --etcd-port $((port + 3)) \
+"$BIN/client/conclave" dev --durability memory --base-port "$port" --status-port 0 --etcd-port $((port + 3)) \
     > "$CLUSTER_DIR/dev.log" 2>&1 &
 dev=$!
 eventually "conclave dev to print a command for etcdctl" grep -qs "etcdctl.*$ETCDCTL_ENDPOINTS" "$CLUSTER_DIR/dev.log"

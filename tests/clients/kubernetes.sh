@@ -52,7 +52,7 @@ scale() {
 }
 
 needs_programs kube-apiserver kube-controller-manager kubectl
-export CLUSTER_PATIENCE=240
+export CLUSTER_PATIENCE=240 CLUSTER_PROFILE=default TEST_DURABILITY=disk
 clients_begin "$1"
 gateway_start 2
 control_plane_start

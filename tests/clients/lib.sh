@@ -7,6 +7,8 @@
 . tests/clients/cache.sh
 
 declare -A GATEWAY_PID
+# Clients do not repeat a write that has timed out. So a busy processor or disk must not cause elections.
+export CLUSTER_PROFILE=wide-area TEST_DURABILITY=memory
 export no_proxy='*'
 unset "${!ETCD@}"
 

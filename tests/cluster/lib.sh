@@ -47,7 +47,7 @@ cluster_test_prepare() {
     [ "$CLUSTER_HUGEPAGES" = 0 ] || lock_hugepages
     export LIBXDP_SKIP_DISPATCHER=1
     trap cluster_test_clean EXIT
-    cluster_init "$port" disk "$driver"
+    cluster_init "$port" "${TEST_DURABILITY:-disk}" "$driver"
     say "nodes: $CLUSTER_NODES, over $(cluster_port_words)"
 }
 cluster_test_begin() { # BUILD PORT [DRIVER]
