@@ -6,6 +6,7 @@
 #define CONCLAVE_GATEWAY_CONNECTION_H
 
 #include "serve/buffer.h"
+#include "serve/session_memory.h"
 #include "serve/state.h"
 
 // A connection takes about this much from its calls for one write.
@@ -20,8 +21,9 @@ enum connection_stage {
 
 struct connection {
     struct server *server;
-    const struct protocol *protocol; // NULL: not known yet
-    void *session;                   // of the protocol
+    const struct protocol *protocol;      // NULL: not known yet
+    void *session;                        // of the protocol
+    struct session_memory session_memory; // of HTTP/2
     struct ssl_st *tls;
     enum connection_stage stage;
     bool is_dirty, is_reading;

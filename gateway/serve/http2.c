@@ -3,14 +3,11 @@
 // The window of the connection is always open, so a call that takes no input stops only its own stream. The
 // bodies of responses go straight from the call to the connection, and not through the library's buffer.
 #include <nghttp2/nghttp2.h>
-#include <sys/mman.h>
-#include <unistd.h>
 
 #include "serve/call.h"
 
 #define CONNECTION_WINDOW_BYTES (16 * MIB)
 #define FRAME_HEADER_BYTES      9u
-#define FRAME_BUFFER_BYTES      (16 * KIB)
 #define HEADER_TABLE_BYTES      256u  // for the few headers of responses
 #define STATUS_TEXT_BYTES       1024u // clients refuse long headers
 // A stream can have two headers, a window update and a reset in the queue. The rest is for a client that sends
@@ -198,6 +195,7 @@ static int on_frame_sent(nghttp2_session *session, const nghttp2_frame *frame, v
 
 static void produce(struct connection *connection) {
     nghttp2_session *session = connection->session;
+    session_memory_use(&connection->session_memory);
     while (buffer_length(&connection->output) < CONNECTION_WRITE_BYTES) {
         const uint8_t *data;
         ssize_t length = nghttp2_session_mem_send(session, &data);
@@ -205,33 +203,13 @@ static void produce(struct connection *connection) {
         if (length <= 0) break;
         buffer_add(&connection->output, (struct bytes){data, (size_t)length});
     }
+    if (buffer_length(&connection->output) < CONNECTION_WRITE_BYTES)
+        session_memory_rest(&connection->session_memory);
     connection->is_ending =
         !nghttp2_session_want_read(session) && !nghttp2_session_want_write(session);
 }
 
 // ---------------------------------------------------------------- sessions
-
-static void *take_memory(size_t bytes, void *context) {
-    return malloc(bytes);
-}
-
-static void *take_zeroed_memory(size_t count, size_t bytes, void *context) {
-    return calloc(count, bytes);
-}
-
-// The library gets a session's buffer for frames from here. Only its first bytes are ever used, so the kernel
-// can have the other pages back, in case they were in use before.
-static void *resize_memory(void *memory, size_t bytes, void *context) {
-    if (memory != NULL || bytes < FRAME_BUFFER_BYTES) return realloc(memory, bytes);
-    size_t page = (size_t)getpagesize(), whole = ROUND_UP(bytes, page);
-    memory = aligned_alloc(page, whole);
-    if (memory != NULL) (void)madvise(memory, whole, MADV_DONTNEED);
-    return memory;
-}
-
-static void free_memory(void *memory, void *context) {
-    free(memory);
-}
 
 static void set_callbacks(nghttp2_session_callbacks *callbacks) {
     nghttp2_session_callbacks_set_on_begin_headers_callback(callbacks, on_begin_headers);
@@ -259,7 +237,7 @@ static void open_session(struct connection *connection) {
     const nghttp2_settings_entry settings[] = {
         {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, connection->server->options->streams},
         {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, CALL_WINDOW_BYTES}};
-    nghttp2_mem memory = {NULL, take_memory, free_memory, take_zeroed_memory, resize_memory};
+    nghttp2_mem memory = session_memory_allocator(&connection->session_memory);
     nghttp2_session_callbacks *callbacks;
     nghttp2_option *options;
     nghttp2_session *session;

@@ -104,6 +104,7 @@ class Grpc(ServerTest):
 
     def test_late_admission(self):
         first, second = (self.client.start(probe("Echo"), framed(b""), {"token": "later"}) for _ in range(2))
+        self.client.sync()
         self.client.cancel(second)
         self.client.sync()
         self.assertFalse(self.client.streams[first].ended)

@@ -129,6 +129,7 @@ class Crowd(WithGateway):
         clients = [self.server.http2() for _ in range(10000)]
         for client in clients:
             self.assertEqual(client.call(RANGE, framed(field(1, b"k"))).status(), (0, ""))
+            client.start(WATCH, framed(field(1, field(1, b"k"))))
         memory = self.server.metric("process_resident_memory_bytes")
         print(f"{memory / MIB:.0f} MiB")
         if "jemalloc" in open(f"/proc/{self.gateway.pid}/maps").read():  # sanitizers have their own allocator
