@@ -2,10 +2,12 @@
 //
 // Output slows its source down first: a call is congested if it has much output, or if its connection has.
 // Calls are refused only beyond that. Large messages are refused earlier than small ones, so that locks and
-// leases keep working.
+// leases keep working. If all memory for output is taken, slow readers lose their connections.
+#include "clocks.h"
 #include "serve/call.h"
 
 #define FULL_BYTES  (256 * KIB) // of one call's output
+#define CATCH_UP_NS SECOND_NS
 #define SMALL_BYTES (16 * KIB)
 
 static size_t share_of_connection(const struct connection *connection) {
@@ -14,6 +16,8 @@ static size_t share_of_connection(const struct connection *connection) {
 
 static void set_held(struct rpc_call *call, struct held now) {
     struct held *totals[] = {&call->connection->held, &call->connection->server->held};
+    if (now.output > 0 && totals[0]->output == 0)
+        call->connection->behind_since_ns = clock_read_ns(CLOCK_MONOTONIC_COARSE);
     for (size_t i = 0; i < G_N_ELEMENTS(totals); i++) {
         totals[i]->input += now.input - call->held.input;
         totals[i]->output += now.output - call->held.output;
@@ -69,14 +73,46 @@ bool budget_check_input(struct rpc_call *call) {
     return false;
 }
 
+// The connection with the most output among those that have not caught up for a while, or NULL. *leaving gets the
+// output of those that are about to be closed.
+static struct connection *find_slow_reader(const struct server *server, size_t *leaving) {
+    struct connection *worst = NULL;
+    uint64_t now_ns = clock_read_ns(CLOCK_MONOTONIC_COARSE);
+    *leaving = 0;
+    for (GList *link = server->connections.head; link != NULL; link = link->next) {
+        struct connection *other = link->data;
+        if (other->stage == CONNECTION_BROKEN)
+            *leaving += other->held.output;
+        else if (other->held.output > (worst != NULL ? worst->held.output : 0) &&
+                 now_ns - other->behind_since_ns > CATCH_UP_NS)
+            worst = other;
+    }
+    return worst;
+}
+
+static bool make_room(struct server *server, size_t bytes) {
+    for (size_t leaving;;) {
+        struct connection *worst = find_slow_reader(server, &leaving);
+        if (is_within(server->held.output - leaving, server->options->buffer_bytes, bytes))
+            return true;
+        if (worst == NULL) return false;
+        metrics[COUNT_SLOW_READERS]++;
+        server_warn(server,
+                    "disconnected a client that had not read %llu KiB, because [limits] buffers is "
+                    "full",
+                    worst->held.output / KIB);
+        connection_break(worst);
+    }
+}
+
 // The response itself does not count, so one of any size can be sent.
 bool budget_allows_output(const struct rpc_call *call, size_t bytes) {
     const struct connection *connection = call->connection;
-    const struct server *server = connection->server;
+    struct server *server = connection->server;
     if (bytes <= SMALL_BYTES && connection->held.output <= FULL_BYTES) return true;
     return is_within(connection->held.output, share_of_connection(connection), bytes) &&
-           (connection->held.output == 0 ||
-            is_within(server->held.output, server->options->buffer_bytes, bytes));
+           (is_within(server->held.output, server->options->buffer_bytes, bytes) ||
+            make_room(server, bytes));
 }
 
 bool rpc_is_congested(const struct rpc_call *call) {

@@ -33,6 +33,7 @@ struct connection {
     bool is_crowded; // its calls hold so much output that all of them are congested
     struct buffer input, output;
     struct held held;
+    uint64_t behind_since_ns; // when held.output was last 0
     GQueue calls;
     GList link, dirty_link;
     struct event readable, writable, timer;

@@ -38,6 +38,16 @@ class Limits(ServerTest):
             client.grant(number, 2 * MIB)
         self.assertEqual({client.finish(number).status() for number in numbers}, {(0, "")})
 
+    def test_slow_readers_make_room_for_others(self):
+        server, request = self.serve(), framed(field(6, 4000000))
+        stalled = [server.http2(window=0) for _ in range(15)]
+        for client in stalled:
+            client.start(probe("Large"), request)
+            client.sync()
+        good = server.http2()
+        eventually(lambda: good.call(probe("Large"), request).status()[0] == 0)
+        self.assertEqual(server.metric("slow_readers_total"), 1)
+
     def test_large_requests_are_shed_before_small_ones(self):
         server = self.serve()
         client = server.http2()
