@@ -185,11 +185,14 @@ static void announce(struct rpc_call *call) {
                               : send_head(call));
 }
 
-// If the response is complete before the request, the client can stop sending: RFC 9113, section 8.1.
+// If the response is complete before the request, the client can stop sending: RFC 9113, section 8.1. Only
+// gRPC's clients are told so, because some releases of curl would then report an error instead of the response.
 static int on_frame_sent(nghttp2_session *session, const nghttp2_frame *frame, void *context) {
     int32_t stream = frame->hd.stream_id;
     if (!ends_stream(frame) || nghttp2_session_get_stream_remote_close(session, stream) != 0)
         return 0;
+    const struct rpc_call *call = call_of(session, stream);
+    if (call != NULL && !call->head.is_grpc) return 0;
     return nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, stream, NGHTTP2_NO_ERROR);
 }
 
