@@ -1,8 +1,7 @@
 // The functions that a service calls (rpc.h), and the answers that the server gives in its place.
-#include <openssl/ssl.h>
-
 #include "clocks.h"
 #include "serve/call.h"
+#include "serve/tls.h"
 
 // ---------------------------------------------------------------- what a call has
 
@@ -22,9 +21,16 @@ const char *rpc_token(const struct rpc_call *call) {
     return call->head.token != NULL ? call->head.token : call->head.authorization;
 }
 
-struct x509_st *rpc_certificate(const struct rpc_call *call) {
-    const SSL *tls = call->connection->tls;
-    return tls != NULL ? SSL_get0_peer_certificate(tls) : NULL;
+struct bytes rpc_certificates(const struct rpc_call *call) {
+    struct connection *connection = call->connection;
+    if (connection->tls == NULL) return (struct bytes){0};
+    if (connection->certificates == NULL)
+        connection->certificates = tls_peer_chain(connection->tls);
+    return (struct bytes){connection->certificates->data, connection->certificates->len};
+}
+
+uint64_t rpc_network(const struct rpc_call *call) {
+    return call->connection->network;
 }
 
 bool rpc_requires_leader(const struct rpc_call *call) {

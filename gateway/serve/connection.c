@@ -184,11 +184,22 @@ void connection_set_waiting(struct connection *connection, bool waiting) {
         timer_start(&connection->timer, connection->server->options->handshake_ns);
 }
 
+static uint64_t network_of_peer(int fd) {
+    union socket_address peer = {0};
+    uint64_t network;
+    (void)getpeername(fd, &peer.any, &(socklen_t){sizeof peer});
+    if (peer.any.sa_family != AF_INET6) return peer.v4.sin_addr.s_addr;
+    if (IN6_IS_ADDR_V4MAPPED(&peer.v6.sin6_addr)) return peer.v6.sin6_addr.s6_addr32[3];
+    memcpy(&network, &peer.v6.sin6_addr, sizeof network);
+    return ~network;
+}
+
 void connection_open(struct server *server, int fd, bool with_tls) {
     struct connection *connection = g_new0(struct connection, 1);
     connection->server = server;
     connection->link.data = connection->dirty_link.data = connection;
     (void)getsockname(fd, &connection->own_address.any, &(socklen_t){sizeof(union socket_address)});
+    connection->network = network_of_peer(fd);
     event_assign(&connection->readable, server->loop, fd, EV_READ | EV_PERSIST, on_readable,
                  connection);
     event_assign(&connection->writable, server->loop, fd, EV_WRITE, on_writable, connection);
@@ -276,5 +287,6 @@ void connection_free_if_unused(struct connection *connection) {
     if (connection->stage != CONNECTION_CLOSED || connection->calls.length > 0) return;
     g_queue_unlink(&connection->server->connections, &connection->link);
     g_free(connection->own_url);
+    g_clear_pointer(&connection->certificates, g_byte_array_unref);
     g_free(connection);
 }

@@ -15,6 +15,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "common/bytes.h"
+
 enum rpc_code { // gRPC's status codes
     RPC_OK = 0,
     RPC_CANCELLED = 1,
@@ -36,7 +38,6 @@ enum rpc_code { // gRPC's status codes
 };
 
 struct rpc_call;
-struct x509_st; // OpenSSL's X509
 
 enum rpc_kind {
     RPC_UNARY,         // one request, one response
@@ -77,8 +78,10 @@ void *rpc_context(const struct rpc_call *call); // of the service
 void *rpc_user(const struct rpc_call *call);    // from rpc_admit()
 // The metadata `token` or `authorization`, or the header Authorization. NULL: there is none.
 const char *rpc_token(const struct rpc_call *call);
-// The verified certificate of the client. NULL: it has shown none, or is gone.
-struct x509_st *rpc_certificate(const struct rpc_call *call);
+// The verified certificates of the client in DER, its own first. Empty: it has shown none, or is gone.
+struct bytes rpc_certificates(const struct rpc_call *call);
+// The same number for all clients at one IPv4 address, or in one IPv6 /64.
+uint64_t rpc_network(const struct rpc_call *call);
 bool rpc_requires_leader(const struct rpc_call *call); // the metadata `hasleader` is "true"
 // "http://HOST:PORT" or "https://...": the address at which the client has reached this listener.
 const char *rpc_own_url(const struct rpc_call *call);

@@ -160,6 +160,19 @@ SSL *tls_accept(struct tls *tls, int fd) {
     return ssl;
 }
 
+GByteArray *tls_peer_chain(const SSL *ssl) {
+    GByteArray *bytes = g_byte_array_new();
+    STACK_OF(X509) *chain =
+        SSL_get_verify_result(ssl) == X509_V_OK ? SSL_get0_verified_chain(ssl) : NULL;
+    for (int i = 0; i < sk_X509_num(chain); i++) {
+        uint8_t *der = NULL;
+        int length = i2d_X509(sk_X509_value(chain, i), &der);
+        if (length > 0) g_byte_array_append(bytes, der, (guint)length);
+        OPENSSL_free(der);
+    }
+    return bytes;
+}
+
 void tls_free(struct tls *tls) {
     SSL_CTX_free(tls->context);
     g_free(tls);

@@ -2,6 +2,7 @@
 #ifndef CONCLAVE_GATEWAY_TLS_H
 #define CONCLAVE_GATEWAY_TLS_H
 
+#include <glib.h>
 #include <openssl/ssl.h>
 
 #include "serve/server.h"
@@ -15,6 +16,8 @@ void tls_reload(struct tls *tls);
 SSL *tls_accept(struct tls *tls, int fd);
 void tls_free(struct tls *tls);
 
+// The verified certificates of a connection's client, as rpc_certificates() returns them.
+GByteArray *tls_peer_chain(const SSL *ssl);
 const char *tls_take_error(void); // the reason of OpenSSL's last failure
 
 #endif

@@ -50,8 +50,10 @@ static void large(struct rpc_call *call, const ProtobufCMessage *request) {
 
 static void about(struct rpc_call *call, const ProtobufCMessage *request) {
     char name[80] = "-";
-    if (rpc_certificate(call) != NULL)
-        X509_NAME_oneline(X509_get_subject_name(rpc_certificate(call)), name, sizeof name);
+    struct bytes chain = rpc_certificates(call);
+    X509 *own = chain.length > 0 ? d2i_X509(NULL, &chain.data, (long)chain.length) : NULL;
+    if (own != NULL) X509_NAME_oneline(X509_get_subject_name(own), name, sizeof name);
+    X509_free(own);
     g_autofree char *text = g_strdup_printf("%s %s %s", rpc_own_url(call), name,
                                             rpc_token(call) != NULL ? rpc_token(call) : "-");
     Probe__Thing response = PROBE__THING__INIT;
