@@ -74,6 +74,20 @@ static SSL_CTX *open_credentials(struct key_file *file, const char *path,
                : NULL;
 }
 
+void handshake_name_user(const struct handshake_user *user, char name[WIRE_IDENTITY_MAX + 1]) {
+    struct key_file file = {0};
+    struct identity identity = {0};
+    const uint8_t *bytes = user->bytes;
+    if (user->kind == HANDSHAKE_USER_PRE_SHARED) {
+        if (key_file_of_pre_shared(&file, bytes, user->length))
+            identity = file.pre_shared.label.identity;
+    } else if ((file.own = openssl.d2i_X509(NULL, &bytes, user->length)) != NULL) {
+        (void)certificate_identity(file.own, &identity);
+    }
+    key_file_close(&file);
+    snprintf(name, WIRE_IDENTITY_MAX + 1, "%.*s", identity.name_length, identity.name);
+}
+
 static enum tls_caller caller_of(const struct handshake_client *client) {
     if (client->node.tls != NULL) return TLS_NODE;
     return client->user != NULL && client->user->kind == HANDSHAKE_USER_CERTIFICATES ? TLS_GATEWAY

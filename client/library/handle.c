@@ -68,7 +68,7 @@ static bool set_error(char *error, const char *sentence) {
 
 struct opening {
     const struct transport_source *source;
-    const conclave_t *own; // with `user`: see handle_open_for(). Otherwise both are NULL
+    const conclave_t *own; // these two are NULL, except in handle_open_for()
     const struct handshake_user *user;
 };
 

@@ -123,7 +123,7 @@ static inline void handle_end_callback(const struct handle_callback *callback) {
 __attribute__((visibility("hidden"))) extern atomic_bool handle_openssl_is_gone;
 
 // Opens a handle for a client of a gateway, without blocking. `own` is the gateway's own handle, and options
-// has its credentials. The new handle takes its endpoints, and copies `user` (handshake.h).
+// has its credentials. The new handle takes its endpoints, and copies `user` (handshake.h), which may be NULL.
 enum conclave_status handle_open_for(const conclave_t *own, const struct handshake_user *user,
                                      const struct conclave_options *options, conclave_t **result,
                                      char *error);
