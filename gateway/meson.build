@@ -38,5 +38,6 @@ gateway_core_dep = declare_dependency(include_directories: gateway_core_includes
     include_directories: gateway_core_includes, dependencies: glib))
 subdir('serve')
 subdir('cluster')
+subdir('users')
 subdir('etcd')
 subdir('program')

@@ -1,0 +1,75 @@
+// See trials.h.
+#include "trials.h"
+
+void trials_clear(struct trials *trials) {
+    g_clear_pointer(&trials->calls, g_hash_table_unref);
+}
+
+// ---------------------------------------------------------------- calls
+
+static uint32_t calls_of(const struct trials *trials, uint64_t network) {
+    return GPOINTER_TO_UINT(g_hash_table_lookup(trials->calls, &network));
+}
+
+static void set_calls(struct trials *trials, uint64_t network, uint32_t count) {
+    if (count == 0)
+        g_hash_table_remove(trials->calls, &network);
+    else
+        g_hash_table_insert(trials->calls, g_memdup2(&network, sizeof network),
+                            GUINT_TO_POINTER(count));
+}
+
+bool trials_add_call(struct trials *trials, uint64_t network) {
+    if (trials->calls == NULL)
+        trials->calls = g_hash_table_new_full(g_int64_hash, g_int64_equal, g_free, NULL);
+    uint32_t count = calls_of(trials, network);
+    if (count >= TRIALS_CALLS - trials->call_count) return false;
+    set_calls(trials, network, count + 1);
+    trials->call_count++;
+    return true;
+}
+
+void trials_remove_call(struct trials *trials, uint64_t network) {
+    set_calls(trials, network, calls_of(trials, network) - 1);
+    trials->call_count--;
+}
+
+// ---------------------------------------------------------------- places
+
+void trials_add(struct trials *trials, struct trial *trial) {
+    trial->place = NULL;
+    g_queue_push_tail_link(&trials->waiting, &trial->node);
+}
+
+static uint32_t places_of(const struct trials *trials, uint64_t network, uint64_t now_ns) {
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < TRIALS_PLACES; i++)
+        count += trials->places[i].network == network && trials->places[i].free_ns > now_ns;
+    return count;
+}
+
+struct trial *trials_start_next(struct trials *trials, uint64_t now_ns) {
+    struct trial_place *place = trials->places;
+    while (place->free_ns > now_ns)
+        if (++place == trials->places + TRIALS_PLACES) return NULL;
+    struct trial *next = NULL;
+    uint32_t fewest = TRIALS_NETWORK_PLACES;
+    for (GList *node = trials->waiting.head; node != NULL && fewest > 0; node = node->next) {
+        struct trial *trial = (struct trial *)((char *)node - offsetof(struct trial, node));
+        uint32_t places = places_of(trials, trial->network, now_ns);
+        if (places < fewest) next = trial;
+        fewest = MIN(fewest, places);
+    }
+    if (next == NULL) return NULL;
+    g_queue_unlink(&trials->waiting, &next->node);
+    *place = (struct trial_place){next->network, UINT64_MAX};
+    next->place = place;
+    return next;
+}
+
+void trials_end(struct trials *trials, struct trial *trial, uint64_t now_ns, bool failed) {
+    if (trial->place == NULL)
+        g_queue_unlink(&trials->waiting, &trial->node);
+    else
+        trial->place->free_ns = failed ? now_ns + TRIALS_PENALTY_NS : 0;
+}
