@@ -1,0 +1,351 @@
+// See users.h. A user is found by its whole credentials, so a wrong password never meets the user whose name it
+// has. It waits for its trial (trials.h), and is proved when the cluster has told its rights.
+#include "users.h"
+
+#include <conclave/groups.h>
+#include <event2/event.h>
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+#include "cluster/handles.h"
+#include "common/metrics.h"
+#include "handle.h"
+#include "handshake.h"
+#include "logging.h"
+#include "trials.h"
+
+#define TEND_US      100000
+#define LOG_PAUSE_NS SECOND_NS // between two lines about refusals
+
+struct user_key {
+    guint hash;
+    struct handshake_user credentials;
+};
+
+struct user {
+    struct user_key key;
+    struct users *users;
+    struct link *link;                          // NULL: it waits for its trial
+    struct link *in_group[CONCLAVE_GROUPS_MAX]; // the other groups
+    bool is_proved;
+    uint32_t calls;    // that use the link, or wait for it
+    uint64_t since_ns; // when it began to wait, or to be idle
+    GArray *logins;    // struct login, without credentials. They wait for `wait`
+    struct link_wait wait;
+    struct trial trial;
+    GList idle_node;
+    char name[WIRE_IDENTITY_MAX + 1]; // as the credentials claim
+    uint8_t bytes[];
+};
+
+struct users {
+    const struct users_options *options;
+    struct cluster *cluster;
+    struct keyspace *keyspace;
+    struct event *timer;
+    uint64_t seed; // so that nobody can choose credentials with the same hash
+    uint64_t quiet_ns;
+    uint32_t proved;
+    GHashTable *by_key, *by_link;
+    GQueue idle;      // the oldest first
+    GQueue ended;     // their handles cannot be closed in a callback
+    struct user *own; // only for its links to other groups
+    struct trials trials;
+};
+
+static uint64_t now_ns(const struct users *users) {
+    return link_now_ns(users->keyspace->own);
+}
+
+static void tend_soon(struct users *users, bool at_once) {
+    if (at_once || !evtimer_pending(users->timer, NULL))
+        evtimer_add(users->timer, &(struct timeval){.tv_usec = at_once ? 0 : TEND_US});
+}
+
+static void log_rarely(struct users *users, const char *what, const char *reason) {
+    if (now_ns(users) < users->quiet_ns) return;
+    users->quiet_ns = now_ns(users) + LOG_PAUSE_NS;
+    log_line(LEVEL_WARNING, "%s: %s", what, reason);
+}
+
+// ---------------------------------------------------------------- handles
+
+static struct link *open_link(struct user *user, uint32_t group) {
+    struct users *users = user->users;
+    const conclave_t *own = link_handle(users->keyspace->own);
+    struct conclave_options options = cluster_handle_options(users->cluster);
+    char error[CONCLAVE_ERROR_BYTES];
+    conclave_t *handle;
+    options.name = NULL;
+    options.cluster = conclave_cluster(own);
+    options.groups = conclave_groups(own);
+    options.group = group;
+    options.operations = users->options->operations;
+    options.leases = options.locks = options.watches = 1;
+    if (handle_open_for(own, user != users->own ? &user->key.credentials : NULL, &options, &handle,
+                        error) == CONCLAVE_OK)
+        return cluster_adopt(users->cluster, handle, user->name);
+    metrics[COUNT_USER_HANDLES_FAILED]++;
+    log_rarely(users, "cannot open a handle for a user", error);
+    return NULL;
+}
+
+static uint32_t own_group(const struct users *users) {
+    return conclave_group(link_handle(users->keyspace->own));
+}
+
+struct link *users_link_to_group(struct users *users, struct link *link, uint32_t group) {
+    struct user *user =
+        link == users->keyspace->own ? users->own : g_hash_table_lookup(users->by_link, link);
+    if (group == own_group(users)) return link;
+    if (user->in_group[group] == NULL) user->in_group[group] = open_link(user, group);
+    return user->in_group[group];
+}
+
+// ---------------------------------------------------------------- the table
+
+static guint hash_key(gconstpointer key) {
+    return ((const struct user_key *)key)->hash;
+}
+
+static gboolean keys_are_equal(gconstpointer one, gconstpointer other) {
+    const struct handshake_user *a = &((const struct user_key *)one)->credentials,
+                                *b = &((const struct user_key *)other)->credentials;
+    if (a->kind != b->kind || a->length != b->length) return false;
+    uint8_t difference = 0; // its time must not tell how much of a password is right
+    for (uint32_t i = 0; i < a->length; i++) difference |= a->bytes[i] ^ b->bytes[i];
+    return difference == 0;
+}
+
+static struct user *create_user(struct users *users, struct user_key key) {
+    struct user *user = g_malloc0(sizeof *user + key.credentials.length);
+    user->key = key;
+    user->key.credentials.bytes =
+        memcpy(user->bytes, key.credentials.bytes, key.credentials.length);
+    user->users = users;
+    user->since_ns = now_ns(users);
+    user->logins = g_array_new(false, false, sizeof(struct login));
+    user->idle_node.data = user->trial.node.data = user;
+    return user;
+}
+
+static void free_user(struct user *user) {
+    if (user->link != NULL) cluster_drop(user->link);
+    for (uint32_t i = 0; i < CONCLAVE_GROUPS_MAX; i++)
+        if (user->in_group[i] != NULL) cluster_drop(user->in_group[i]);
+    g_array_unref(user->logins);
+    explicit_bzero(user->bytes, user->key.credentials.length);
+    g_free(user);
+}
+
+static void end_user(struct user *user) {
+    struct users *users = user->users;
+    g_hash_table_remove(users->by_key, &user->key);
+    g_queue_push_tail(&users->ended, user);
+    tend_soon(users, true);
+}
+
+static void close_oldest(struct users *users) {
+    struct user *user = g_queue_pop_head_link(&users->idle)->data;
+    g_hash_table_remove(users->by_link, user->link);
+    metrics[GAUGE_USERS] = --users->proved;
+    end_user(user);
+}
+
+static void add_call(struct user *user) {
+    if (user->calls++ == 0 && user->is_proved) g_queue_unlink(&user->users->idle, &user->idle_node);
+}
+
+static void remove_call(struct user *user) {
+    if (--user->calls > 0 || !user->is_proved) return;
+    user->since_ns = now_ns(user->users);
+    g_queue_push_tail_link(&user->users->idle, &user->idle_node);
+    tend_soon(user->users, false);
+}
+
+void users_release(struct users *users, struct link *link) {
+    if (link != users->keyspace->own) remove_call(g_hash_table_lookup(users->by_link, link));
+}
+
+// ---------------------------------------------------------------- logins
+
+static void refuse(struct users *users, const struct login *login, enum login_result result,
+                   const char *reason) {
+    metrics[result == LOGIN_FULL          ? COUNT_LOGINS_OVER_LIMIT
+            : result == LOGIN_UNAVAILABLE ? COUNT_LOGINS_UNAVAILABLE
+                                          : COUNT_LOGINS_REFUSED]++;
+    log_rarely(users, login->has_password ? "refused a password" : "refused a certificate", reason);
+    login->done(login->context, result, NULL, reason);
+}
+
+static void answer_logins(struct user *user, enum login_result result, const char *reason) {
+    g_autoptr(GArray) logins = user->logins;
+    user->logins = g_array_new(false, false, sizeof(struct login));
+    for (guint i = 0; i < logins->len; i++) {
+        const struct login *login = &g_array_index(logins, struct login, i);
+        if (result == LOGIN_ACCEPTED) {
+            login->done(login->context, result, user->link, NULL);
+        } else {
+            remove_call(user);
+            refuse(user->users, login, result, reason);
+        }
+    }
+}
+
+static void end_trial(struct user *user, enum login_result result, const char *reason) {
+    struct users *users = user->users;
+    trials_end(&users->trials, &user->trial, now_ns(users), result != LOGIN_ACCEPTED);
+    for (guint i = 0; i < user->logins->len; i++)
+        trials_remove_call(&users->trials, g_array_index(user->logins, struct login, i).network);
+    if (result == LOGIN_ACCEPTED) {
+        user->is_proved = true;
+        g_hash_table_insert(users->by_link, user->link, user);
+        metrics[GAUGE_USERS] = ++users->proved;
+        metrics[COUNT_USERS_OPENED]++;
+        tend_soon(users, true);
+    } else {
+        end_user(user);
+    }
+    answer_logins(user, result, reason);
+}
+
+static bool make_room(struct users *users) {
+    if (users->proved < users->options->limit) return true;
+    if (users->idle.length == 0) return false;
+    metrics[COUNT_USERS_EVICTED]++;
+    close_oldest(users);
+    return true;
+}
+
+static enum login_result judge(const struct user *user, uint16_t status, const char **reason) {
+    const char *problem = status != WIRE_OK ? conclave_problem(link_handle(user->link)) : NULL;
+    *reason = problem != NULL ? problem : conclave_status_sentence((enum conclave_status)status);
+    if (status == WIRE_OK) return LOGIN_ACCEPTED;
+    if (status == WIRE_DENIED) return LOGIN_DENIED;
+    if (status != WIRE_UNAUTHENTICATED) return LOGIN_UNAVAILABLE;
+    bool has_password = user->key.credentials.kind == HANDSHAKE_USER_PRE_SHARED;
+    return has_password && strstr(*reason, HANDSHAKE_PRE_SHARED_OFF) != NULL ? LOGIN_TURNED_OFF
+                                                                             : LOGIN_REFUSED;
+}
+
+static void take_rights(void *context, uint16_t status) {
+    struct user *user = context;
+    const char *reason;
+    enum login_result result = judge(user, status, &reason);
+    if (user->is_proved)
+        answer_logins(user, result, reason);
+    else if (result == LOGIN_ACCEPTED && !make_room(user->users))
+        end_trial(user, LOGIN_FULL,
+                  "The gateway serves as many users as [users] limit allows: raise it, or use "
+                  "another gateway.");
+    else
+        end_trial(user, result, reason);
+}
+
+static void await_rights(struct user *user) {
+    user->wait = (struct link_wait){.done = take_rights, .context = user};
+    link_await_rights(user->link, &user->wait);
+}
+
+static void start_trials(struct users *users) {
+    for (struct trial *trial; (trial = trials_start_next(&users->trials, now_ns(users))) != NULL;) {
+        struct user *user = trial->node.data;
+        handshake_name_user(&user->key.credentials, user->name);
+        if ((user->link = open_link(user, own_group(users))) != NULL)
+            await_rights(user);
+        else
+            end_trial(user, LOGIN_UNAVAILABLE,
+                      "The gateway cannot open a handle: its log says why.");
+    }
+}
+
+#define CROWDED "Too many logins are waiting at this gateway: try again."
+
+static void wait_for_trial(struct users *users, struct user *user, struct user_key key,
+                           const struct login *login) {
+    if (!trials_add_call(&users->trials, login->network)) {
+        refuse(users, login, LOGIN_UNAVAILABLE, CROWDED);
+        return;
+    }
+    if (user == NULL) {
+        user = create_user(users, key);
+        user->trial.network = login->network;
+        g_hash_table_insert(users->by_key, &user->key, user);
+        trials_add(&users->trials, &user->trial);
+        tend_soon(users, users->trials.waiting.length <= TRIALS_PLACES);
+    }
+    add_call(user);
+    g_array_append_vals(user->logins, login, 1);
+}
+
+void users_log_in(struct users *users, const struct login *login) {
+    const struct bytes bytes = login->credentials;
+    const struct user_key key = {
+        (guint)XXH3_64bits_withSeed(bytes.data, bytes.length, users->seed),
+        {login->has_password ? HANDSHAKE_USER_PRE_SHARED : HANDSHAKE_USER_CERTIFICATES,
+         (uint32_t)bytes.length, bytes.data}};
+    struct user *user = g_hash_table_lookup(users->by_key, &key);
+    if (bytes.length > HANDSHAKE_USER_MAX) {
+        refuse(users, login, LOGIN_REFUSED,
+               "The certificates have more than 8 KiB: use a shorter chain.");
+    } else if (user == NULL || !user->is_proved) {
+        wait_for_trial(users, user, key, login);
+    } else if (link_rights_are_current(user->link)) {
+        add_call(user);
+        login->done(login->context, LOGIN_ACCEPTED, user->link, NULL);
+    } else {
+        add_call(user);
+        if (g_array_append_vals(user->logins, login, 1)->len == 1) await_rights(user);
+    }
+}
+
+// ---------------------------------------------------------------- time, beginning and end
+
+static bool is_older(const struct users *users, const GQueue *queue, uint64_t age_ns) {
+    return queue->head != NULL &&
+           now_ns(users) - ((const struct user *)queue->head->data)->since_ns >= age_ns;
+}
+
+static void expire(struct users *users, uint64_t wait_ns, uint64_t idle_ns) {
+    while (is_older(users, &users->trials.waiting, wait_ns))
+        end_trial(users->trials.waiting.head->data, LOGIN_UNAVAILABLE, CROWDED);
+    while (is_older(users, &users->idle, idle_ns)) close_oldest(users);
+    while (users->ended.length > 0) free_user(g_queue_pop_head(&users->ended));
+}
+
+static void tend(int fd, short what, void *context) {
+    struct users *users = context;
+    expire(users, users->keyspace->timeout_ns, users->options->idle_ns);
+    start_trials(users);
+    if (users->trials.waiting.length + users->idle.length > 0) tend_soon(users, false);
+}
+
+struct users *users_create(struct event_base *loop, struct cluster *cluster,
+                           const struct users_options *options) {
+    struct users *users = g_new(struct users, 1);
+    *users = (struct users){options,
+                            cluster,
+                            cluster_keyspace(cluster),
+                            evtimer_new(loop, tend, users),
+                            .seed = handle_draw_random(NULL),
+                            .by_key = g_hash_table_new(hash_key, keys_are_equal),
+                            .by_link = g_hash_table_new(NULL, NULL)};
+    users->own = create_user(users, (struct user_key){.credentials.bytes = (const uint8_t *)""});
+    return users;
+}
+
+bool users_must_log_in(const struct users *users) {
+    return users->keyspace->own->secure && !users->options->as_gateway;
+}
+
+void users_free(struct users *users) {
+    expire(users, 0, 0);
+    g_list_free_full(g_hash_table_get_values(users->by_key), (GDestroyNotify)free_user);
+    free_user(users->own);
+    trials_clear(&users->trials);
+    g_hash_table_unref(users->by_key);
+    g_hash_table_unref(users->by_link);
+    event_free(users->timer);
+    g_free(users);
+}

@@ -1,0 +1,51 @@
+// The end users of a gateway. Each has a handle with its own credentials, so the cluster applies its roles, quotas
+// and revocations, and names it in the audit log. Calls with the same credentials share the handle.
+#ifndef CONCLAVE_GATEWAY_USERS_H
+#define CONCLAVE_GATEWAY_USERS_H
+
+#include "cluster/cluster.h"
+
+struct users_options {   // must outlive the users
+    bool as_gateway;     // everybody is served with the gateway's own identity
+    uint32_t limit;      // of users with a handle
+    uint32_t operations; // that each of them can have open at the cluster
+    uint64_t idle_ns;    // a handle that no call has used for this long is closed
+};
+
+struct users;
+struct link;
+
+struct users *users_create(struct event_base *loop, struct cluster *cluster,
+                           const struct users_options *options);
+// Ends the logins that wait. Call it after cluster_close(). All links become invalid.
+void users_free(struct users *users);
+// False: the cluster is open, or everybody is served with the gateway's own link.
+bool users_must_log_in(const struct users *users);
+
+enum login_result {
+    LOGIN_ACCEPTED,
+    LOGIN_REFUSED,    // the nodes give no ticket for these credentials
+    LOGIN_TURNED_OFF, // they accept no passwords at all
+    LOGIN_DENIED,     // the credentials were revoked, or their name is no identity
+    LOGIN_FULL,       // the limit of users is reached
+    LOGIN_UNAVAILABLE,
+};
+
+struct login {
+    bool has_password;        // or else certificates
+    struct bytes credentials; // as in struct handshake_user. They are copied
+    uint64_t network;         // that the client has come from
+    // May be called at once. With LOGIN_ACCEPTED there is a link with current rights, for users_release().
+    // Otherwise `reason` says why not, and what to do.
+    void (*done)(void *context, enum login_result result, struct link *link, const char *reason);
+    void *context;
+};
+void users_log_in(struct users *users, const struct login *login);
+void users_release(struct users *users,
+                   struct link *link); // does nothing for the gateway's own link
+
+// The same user's link to any group of the cluster, only for link_call(). It lasts as long as `link`.
+// NULL: the system has refused a handle, and the log says why.
+struct link *users_link_to_group(struct users *users, struct link *link, uint32_t group);
+
+#endif
