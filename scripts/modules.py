@@ -34,8 +34,8 @@ MODULES: dict[str, tuple[str, str]] = {
     "protocol/wire": ("address.h conclave_wire.h conclave_ops.h feature_levels.h members.h operations.h path.h "
                       "operations.def node_report.h wire.h commit.h feed.h", ""),
     "protocol/names": ("names.h trains.h", "protocol/wire"),
-    "security": ("acceptor.h authority.h cleanup.h dialer.h handshake.h handshake_queue.h keeper.h key_text.h "
-                 "summary.h", "protocol/wire"),
+    "security": ("acceptor.h authority.h cleanup.h dialer.h handshake.h handshake_queue.h keeper.h key_file.h "
+                 "key_text.h summary.h", "protocol/wire"),
     "monitor/counters": ("descriptions.h", ""),
     "monitor/health": ("health.h", "protocol/wire"),
     "monitor/http": ("http.h", "protocol/names"),
@@ -74,7 +74,7 @@ MODULES: dict[str, tuple[str, str]] = {
                        + node_parts("core edge persist trace serve reports")),
     "dataplane/status": ("status_port.h", "protocol/names monitor/counters monitor/health monitor/http monitor/view "
                                           "dataplane/node " + node_parts("reports")),
-    "dataplane/salvage": ("salvage.h backup_file.h", "protocol/wire consensus/machine storage"),
+    "dataplane/salvage": ("salvage.h backup_file.h backup_format.h", "protocol/wire consensus/machine storage"),
     "dataplane/settings": ("settings.h", ""),
     "dataplane/daemon": ("config.h dev.h hold_file.h log.h", "protocol/wire protocol/names dataplane/port dataplane/node "
                                                        "storage security dataplane/status dataplane/settings"),
@@ -100,7 +100,9 @@ MODULES: dict[str, tuple[str, str]] = {
     "gateway/follow": ("follower.h", "gateway/common gateway/mirror gateway/commit"),
     "gateway/cluster": ("cluster.h handles.h", "protocol/wire client/library gateway/common gateway/mirror gateway/commit "
                                                "gateway/follow"),
-    "gateway/etcd": ("etcd.h", "gateway/common gateway/serve gateway/mirror gateway/commit gateway/cluster"),
+    "gateway/users": ("password.h users.h", f"{PUBLIC} security client/library gateway/common gateway/cluster"),
+    "gateway/etcd": ("etcd.h", f"{PUBLIC} protocol/wire dataplane/salvage gateway/common gateway/serve gateway/mirror "
+                               "gateway/commit gateway/cluster gateway/users"),
     "gateway/program": ("", f"{PUBLIC} protocol/names dataplane/settings dataplane/daemon gateway/common "
                             "gateway/serve gateway/cluster gateway/etcd"),
 }

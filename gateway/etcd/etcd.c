@@ -1,12 +1,14 @@
 // The methods of etcd's API, and which calls are admitted.
 #include <event2/event.h>
 
+#include "auth.pb-c.h"
 #include "cluster/handles.h"
 #include "lasting.h"
 
 #define TICK_US 100000
 
 #define WORKS_WHILE_LOADING 1u
+#define NEEDS_NO_USER       2u // clients call it before they have logged in
 
 #define METHOD(path, json, kind, request, handler, ...)                                            \
     { path, {json}, RPC_##kind, &etcd__##request##__descriptor, .handle = handler, __VA_ARGS__ }
@@ -39,7 +41,7 @@ static const struct rpc_method methods[] = {
     METHOD("/v3electionpb.Election/Observe", "election/observe", SERVER_STREAM, leader_request, election_observe),
 
     METHOD("/etcdserverpb.Cluster/MemberList", "cluster/member/list", UNARY, member_list_request, members_list,
-           .flags = WORKS_WHILE_LOADING),
+           .flags = WORKS_WHILE_LOADING | NEEDS_NO_USER),
     METHOD("/etcdserverpb.Cluster/MemberAdd", "cluster/member/add", UNARY, empty, members_refuse),
     METHOD("/etcdserverpb.Cluster/MemberRemove", "cluster/member/remove", UNARY, empty, members_refuse),
     METHOD("/etcdserverpb.Cluster/MemberUpdate", "cluster/member/update", UNARY, empty, members_refuse),
@@ -54,7 +56,13 @@ static const struct rpc_method methods[] = {
     METHOD("/etcdserverpb.Maintenance/MoveLeader", "maintenance/transfer-leadership", UNARY, empty, members_refuse),
     METHOD("/etcdserverpb.Maintenance/Downgrade", "maintenance/downgrade", UNARY, empty, maintenance_downgrade),
     METHOD("/grpc.health.v1.Health/Check", NULL, UNARY, health_check_request, health_check,
-           .flags = WORKS_WHILE_LOADING),
+           .flags = WORKS_WHILE_LOADING | NEEDS_NO_USER),
+
+    METHOD("/etcdserverpb.Auth/Authenticate", "auth/authenticate", UNARY, authenticate_request, login_authenticate,
+           .flags = WORKS_WHILE_LOADING | NEEDS_NO_USER),
+    METHOD("/etcdserverpb.Auth/AuthStatus", "auth/status", UNARY, empty, login_status, .flags = NEEDS_NO_USER),
+    METHOD("/etcdserverpb.Auth/AuthEnable", "auth/enable", UNARY, empty, login_enable),
+    METHOD("/etcdserverpb.Auth/AuthDisable", "auth/disable", UNARY, empty, login_disable),
 };
 // clang-format on
 
@@ -64,11 +72,15 @@ static void admit(void *context, struct rpc_call *call) {
         etcd_finish(call, ETCD_LOADING);
     else if (rpc_requires_leader(call) && !keyspace_has_leader(etcd->keyspace))
         etcd_finish(call, ETCD_NO_LEADER);
+    else if (users_must_log_in(etcd->users) && !(rpc_method(call)->flags & NEEDS_NO_USER))
+        login_admit(call);
     else
         rpc_admit(call, etcd->keyspace->own);
 }
 
-static void release(void *context, void *user) {}
+static void release(void *context, void *user) {
+    users_release(((struct etcd *)context)->users, user);
+}
 
 // ---------------------------------------------------------------- for the handlers
 
@@ -130,6 +142,7 @@ struct etcd *etcd_create(struct event_base *loop, struct cluster *cluster,
         .member_id = members_id_of(options->name),
         .tick = event_new(loop, -1, EV_PERSIST, tick, etcd),
         .sweep = evtimer_new(loop, sweep, etcd),
+        .users = users_create(loop, cluster, &options->users),
     };
     (void)event_add(etcd->tick, &(struct timeval){.tv_usec = TICK_US});
     return etcd;
@@ -142,6 +155,7 @@ const struct rpc_service *etcd_service(const struct etcd *etcd) {
 void etcd_free(struct etcd *etcd) {
     while (etcd->lasting.length > 0) lasting_end(g_queue_peek_head(&etcd->lasting), ETCD_STOPPED);
     lasting_sweep(etcd);
+    users_free(etcd->users);
     event_free(etcd->tick);
     event_free(etcd->sweep);
     g_free(etcd);

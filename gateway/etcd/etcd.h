@@ -4,14 +4,16 @@
 
 #include "cluster/cluster.h"
 #include "serve/rpc.h"
+#include "users/users.h"
 
 struct etcd_options { // must outlive the service
     const char *name; // of this gateway, in the list of members
     // The URLs of all gateways that clients may use, with commas between them. NULL: the one at which
     // the client has reached this gateway.
     const char *advertise;
-    uint32_t progress_ms; // between the notifications that a watch can ask for
-    uint32_t txn_ops;     // most operations in a branch of a transaction
+    uint32_t progress_ms;  // between the notifications that a watch can ask for
+    uint32_t txn_ops;      // most operations in a branch of a transaction
+    struct users_options users;
 };
 
 struct etcd;

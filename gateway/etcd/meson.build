@@ -1,13 +1,15 @@
-etcd_messages = custom_target('etcd_messages', input: 'etcd.proto', output: ['etcd.pb-c.c', 'etcd.pb-c.h'],
+etcd_messages = custom_target('etcd_messages', input: ['etcd.proto', 'auth.proto'],
+  output: ['etcd.pb-c.c', 'etcd.pb-c.h', 'auth.pb-c.c', 'auth.pb-c.h'],
   command: [protoc_c, '--proto_path=@CURRENT_SOURCE_DIR@', '--c_out=@OUTDIR@', '@INPUT@'])
-etcd_messages_dep = declare_dependency(sources: etcd_messages[1], dependencies: protobuf_c,
+etcd_messages_dep = declare_dependency(sources: [etcd_messages[1], etcd_messages[3]], dependencies: protobuf_c,
   link_with: static_library('etcd_messages', etcd_messages, dependencies: protobuf_c, c_args: '-w'))
 # What needs no calls and no event loop. The simulator runs it too.
 gateway_txn_dep = declare_dependency(dependencies: [gateway_core_dep, etcd_messages_dep],
   link_with: static_library('gateway_txn', 'check.c', 'errors.c', 'header.c', 'lease.c', 'txn.c', 'view.c',
     dependencies: [gateway_core_dep, etcd_messages_dep]))
-gateway_etcd_dep = declare_dependency(dependencies: [gateway_cluster_dep, gateway_txn_dep],
+gateway_etcd_dep = declare_dependency(dependencies: [gateway_users_dep, gateway_txn_dep],
   link_with: static_library('gateway_etcd',
     'compact.c', 'delete.c', 'election.c', 'etcd.c', 'keepalive.c', 'kv.c', 'lasting.c', 'lease_calls.c', 'lock.c',
     'maintenance.c', 'members.c', 'pages.c', 'range_stream.c', 'small_txn.c', 'watch.c',
+    'login.c',
     dependencies: [gateway_cluster_dep, gateway_txn_dep, gateway_libraries['zlib']]))

@@ -5,6 +5,7 @@
 //   txn.h           runs all of these             lease.h      leases; keepalive.c renews them
 //   check.h         is a request valid, allowed?  lock.c       Lock and Campaign
 //   view.h          what a request sees           election.c   the other methods of elections
+//   login.c         who a call is from            auth.c       users and roles
 #ifndef CONCLAVE_GATEWAY_ETCD_SERVICE_H
 #define CONCLAVE_GATEWAY_ETCD_SERVICE_H
 
@@ -31,6 +32,7 @@ struct etcd {
     uint64_t member_id;
     GQueue lasting, ended; // see lasting.c
     struct event *tick, *sweep;
+    struct users *users;
 };
 
 // errors.c
@@ -67,7 +69,10 @@ etcd_handler lock_acquire_call, lock_release_call, election_campaign, election_p
 etcd_handler members_list, members_refuse;
 etcd_handler maintenance_status, maintenance_alarm, maintenance_hash, maintenance_hash_kv,
     maintenance_downgrade, health_check;
+etcd_handler login_authenticate, login_status, login_enable, login_disable;
 
+// login.c: admits the call with the link of its token or certificate, or finishes it.
+void login_admit(struct rpc_call *call);
 // members.c
 uint64_t members_id_of(const char *name);
 // pages.c

@@ -51,6 +51,12 @@ static const struct config_key keys[] = {
     {"tls", "client_certificates", CONFIG_KIND_CHOICE, FIELD(tls.requires_certificate),
      .fallback = "required", .choices = {"optional", "required"}},
 
+    {"users", "identity", CONFIG_KIND_CHOICE, FIELD(users.as_gateway), .fallback = "client",
+     .choices = {"client", "gateway"}},
+    RANGE(users, "limit", NUMBER, limit, "256", 1, 65536),
+    RANGE(users, "operations", NUMBER, operations, "512", 64, 4096),
+    RANGE(users, "idle", DURATION, idle_ns, "300s", SECOND_NS, HOUR_NS),
+
     RANGE(limits, "connections", NUMBER, connections, "16384", 1, 1000000),
     RANGE(limits, "streams", NUMBER, streams, "16384", 1, 1000000),
     // A quarter of the least holds the largest request.

@@ -44,6 +44,11 @@ struct configuration {
         uint32_t connections, streams;
         uint64_t buffer_bytes, handshake_ns, keepalive_ns;
     } limits;
+    struct {
+        bool as_gateway;
+        uint32_t limit, operations;
+        uint64_t idle_ns;
+    } users;
     struct listen_address listeners[CONFIGURATION_LISTENERS_MAX]; // from etcd.listen
     uint32_t listener_count;
     uint32_t lines[CONFIGURATION_KEYS_MAX];

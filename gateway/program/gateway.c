@@ -15,7 +15,7 @@
 
 #define GRACE_S     2    // for open calls, after a signal
 #define ROUNDS_MAX  4    // of flushing, before the loop looks at the sockets again
-#define SPARE_FILES 512u // for handles of the cluster, the mirror's file and those of TLS
+#define SPARE_FILES 256u // for handles of the cluster, the mirror's file and those of TLS
 
 static const int signal_numbers[] = {SIGTERM, SIGINT, SIGHUP, SIGUSR1};
 
@@ -85,16 +85,16 @@ static struct server_options server_options_of(const struct configuration *confi
 }
 
 // Returns how many connections the limit of open files allows.
-static uint32_t raise_file_limit(uint32_t wanted) {
+static uint32_t raise_file_limit(uint32_t wanted, uint32_t spare) {
     struct rlimit limit;
     if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return wanted;
     if (setrlimit(RLIMIT_NOFILE, &(struct rlimit){limit.rlim_max, limit.rlim_max}) == 0)
         limit.rlim_cur = limit.rlim_max;
-    uint64_t possible = limit.rlim_cur - MIN(limit.rlim_cur / 2, SPARE_FILES);
+    uint64_t possible = limit.rlim_cur - MIN(limit.rlim_cur / 2, spare);
     if (possible >= wanted) return wanted;
     log_line(LEVEL_INFO,
              "the limit of open files allows only %u connections. For more, raise it to %u",
-             (unsigned)possible, wanted + SPARE_FILES);
+             (unsigned)possible, wanted + spare);
     return (uint32_t)possible;
 }
 
@@ -112,7 +112,8 @@ static bool open_listener(struct gateway *gateway, struct listen_address listene
 static bool open_server(struct gateway *gateway, char error[SERVER_ERROR_BYTES]) {
     const struct configuration *configuration = gateway->configuration;
     gateway->server_options = server_options_of(configuration);
-    gateway->server_options.connections = raise_file_limit(configuration->limits.connections);
+    gateway->server_options.connections = raise_file_limit(
+        configuration->limits.connections, SPARE_FILES + configuration->users.limit);
     gateway->server = server_create(gateway->loop, &gateway->server_options, error);
     if (gateway->server == NULL) return false;
     for (uint32_t i = 0; i < configuration->listener_count; i++)
@@ -144,11 +145,13 @@ static bool open_cluster(struct gateway *gateway, char error[SERVER_ERROR_BYTES]
 
 static void open_etcd(struct gateway *gateway) {
     const struct configuration *configuration = gateway->configuration;
-    gateway->etcd_options =
-        (struct etcd_options){.name = text_or(configuration->etcd.name, g_get_host_name()),
-                              .advertise = text_or(configuration->etcd.advertise, NULL),
-                              .progress_ms = (uint32_t)(configuration->etcd.progress_ns / MS_NS),
-                              .txn_ops = configuration->etcd.txn_operations};
+    gateway->etcd_options = (struct etcd_options){
+        .name = text_or(configuration->etcd.name, g_get_host_name()),
+        .advertise = text_or(configuration->etcd.advertise, NULL),
+        .progress_ms = (uint32_t)(configuration->etcd.progress_ns / MS_NS),
+        .txn_ops = configuration->etcd.txn_operations,
+        .users = {configuration->users.as_gateway, configuration->users.limit,
+                  configuration->users.operations, configuration->users.idle_ns}};
     gateway->etcd = etcd_create(gateway->loop, gateway->cluster, &gateway->etcd_options);
 }
 

@@ -1,0 +1,133 @@
+// Who a call is from: tokens, certificates, and the methods of Auth that are about logging in.
+#include "auth.pb-c.h"
+#include "common/metrics.h"
+#include "service.h"
+#include "users/password.h"
+
+// `if_wrong`: the error for credentials that the cluster does not take.
+static void refuse(struct rpc_call *call, enum login_result result, enum etcd_error if_wrong) {
+    etcd_finish(call, result == LOGIN_TURNED_OFF    ? ETCD_PASSWORDS_OFF
+                      : result == LOGIN_FULL        ? ETCD_TOO_MANY_USERS
+                      : result == LOGIN_UNAVAILABLE ? ETCD_LOGIN_UNAVAILABLE
+                                                    : if_wrong);
+}
+
+static struct users *users_of(const struct rpc_call *call) {
+    return ((const struct etcd *)rpc_context(call))->users;
+}
+
+// False: the text is no password, or not that of this name. `name` may be NULL.
+static bool log_in_with(struct rpc_call *call, const char *name, const char *text,
+                        struct login login) {
+    struct password password;
+    bool fits = password_read(text, &password) &&
+                (name == NULL || bytes_equal(password_name(&password), bytes_of_text(name)));
+    login.has_password = true;
+    login.credentials = (struct bytes){password.bytes, password.length};
+    login.network = rpc_network(call);
+    if (fits) users_log_in(users_of(call), &login);
+    metrics[COUNT_LOGINS_REFUSED] += !fits;
+    explicit_bzero(&password, sizeof password);
+    return fits;
+}
+
+// ---------------------------------------------------------------- each call
+
+// etcd's clients authenticate again after exactly this error.
+static void take_token(void *call, enum login_result result, struct link *link,
+                       const char *reason) {
+    if (result == LOGIN_ACCEPTED)
+        rpc_admit(call, link);
+    else
+        refuse(call, result, ETCD_INVALID_TOKEN);
+}
+
+// The certificate is verified, so its owner may learn what is wrong.
+static void take_certificate(void *call, enum login_result result, struct link *link,
+                             const char *reason) {
+    if (result == LOGIN_ACCEPTED) {
+        rpc_admit(call, link);
+    } else if (result == LOGIN_REFUSED) {
+        g_autofree char *text = g_strconcat("conclave: ", reason, NULL);
+        rpc_finish(call, RPC_PERMISSION_DENIED, text);
+    } else {
+        refuse(call, result, ETCD_PERMISSION_DENIED);
+    }
+}
+
+void login_admit(struct rpc_call *call) {
+    const char *token = rpc_token(call);
+    if (token != NULL && token[0] != 0) {
+        if (g_str_has_prefix(token, "Bearer ")) token += strlen("Bearer ");
+        if (!log_in_with(call, NULL, token, (struct login){.done = take_token, .context = call}))
+            etcd_finish(call, ETCD_INVALID_TOKEN);
+    } else if (rpc_certificates(call).length > 0) {
+        users_log_in(users_of(call), &(struct login){false, rpc_certificates(call),
+                                                     rpc_network(call), take_certificate, call});
+    } else {
+        metrics[COUNT_LOGINS_MISSING]++;
+        etcd_finish(call, ETCD_USER_EMPTY);
+    }
+}
+
+// ---------------------------------------------------------------- methods
+
+struct authentication {
+    struct rpc_call *call;
+    const Etcd__AuthenticateRequest *request;
+};
+
+static void take_password(void *context, enum login_result result, struct link *link,
+                          const char *reason) {
+    g_autofree struct authentication *asked = context;
+    const struct etcd *etcd = rpc_context(asked->call);
+    if (result != LOGIN_ACCEPTED) {
+        refuse(asked->call, result, ETCD_AUTH_FAILED);
+        return;
+    }
+    g_autofree char *token = password_token(asked->request->password);
+    Etcd__ResponseHeader header = etcd_header(etcd, etcd_revision(etcd));
+    Etcd__AuthenticateResponse response = ETCD__AUTHENTICATE_RESPONSE__INIT;
+    response.header = &header;
+    response.token = token;
+    rpc_reply(asked->call, &response.base);
+    users_release(etcd->users, link);
+}
+
+void login_authenticate(struct rpc_call *call, const ProtobufCMessage *message) {
+    const Etcd__AuthenticateRequest *request = (const void *)message;
+    if (!users_must_log_in(users_of(call))) {
+        etcd_finish(call, ETCD_AUTH_NOT_ENABLED);
+        return;
+    }
+    struct authentication *asked = g_new(struct authentication, 1);
+    *asked = (struct authentication){call, request};
+    if (!log_in_with(call, request->name, request->password,
+                     (struct login){.done = take_password, .context = asked}))
+        take_password(asked, LOGIN_REFUSED, NULL, NULL);
+}
+
+void login_status(struct rpc_call *call, const ProtobufCMessage *request) {
+    const struct etcd *etcd = rpc_context(call);
+    Etcd__ResponseHeader header = etcd_header(etcd, etcd_revision(etcd));
+    Etcd__AuthStatusResponse response = ETCD__AUTH_STATUS_RESPONSE__INIT;
+    response.header = &header;
+    response.enabled = users_must_log_in(etcd->users);
+    response.authrevision = mirror_state(etcd->mirror)->access;
+    rpc_reply(call, &response.base);
+}
+
+static void switch_to(struct rpc_call *call, bool enabled) {
+    if (enabled == users_must_log_in(users_of(call)))
+        etcd_reply_with_header(call, NULL);
+    else
+        etcd_finish(call, ETCD_AUTH_SWITCH_REFUSED);
+}
+
+void login_enable(struct rpc_call *call, const ProtobufCMessage *request) {
+    switch_to(call, true);
+}
+
+void login_disable(struct rpc_call *call, const ProtobufCMessage *request) {
+    switch_to(call, false);
+}
