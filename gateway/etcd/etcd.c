@@ -63,6 +63,22 @@ static const struct rpc_method methods[] = {
     METHOD("/etcdserverpb.Auth/AuthStatus", "auth/status", UNARY, empty, login_status, .flags = NEEDS_NO_USER),
     METHOD("/etcdserverpb.Auth/AuthEnable", "auth/enable", UNARY, empty, login_enable),
     METHOD("/etcdserverpb.Auth/AuthDisable", "auth/disable", UNARY, empty, login_disable),
+    METHOD("/etcdserverpb.Auth/UserAdd", "auth/user/add", UNARY, auth_user_add_request, auth_add_user),
+    METHOD("/etcdserverpb.Auth/UserGet", "auth/user/get", UNARY, auth_name_request, auth_get_user),
+    METHOD("/etcdserverpb.Auth/UserList", "auth/user/list", UNARY, empty, auth_list_users),
+    METHOD("/etcdserverpb.Auth/UserDelete", "auth/user/delete", UNARY, auth_name_request, auth_delete_user),
+    METHOD("/etcdserverpb.Auth/UserChangePassword", "auth/user/changepw", UNARY, empty, auth_change_password),
+    METHOD("/etcdserverpb.Auth/UserGrantRole", "auth/user/grant", UNARY, auth_user_grant_role_request, auth_grant_role),
+    METHOD("/etcdserverpb.Auth/UserRevokeRole", "auth/user/revoke", UNARY, auth_user_revoke_role_request,
+           auth_revoke_role),
+    METHOD("/etcdserverpb.Auth/RoleAdd", "auth/role/add", UNARY, auth_name_request, auth_add_role),
+    METHOD("/etcdserverpb.Auth/RoleGet", "auth/role/get", UNARY, auth_role_request, auth_get_role),
+    METHOD("/etcdserverpb.Auth/RoleList", "auth/role/list", UNARY, empty, auth_list_roles),
+    METHOD("/etcdserverpb.Auth/RoleDelete", "auth/role/delete", UNARY, auth_role_request, auth_delete_role),
+    METHOD("/etcdserverpb.Auth/RoleGrantPermission", "auth/role/grant", UNARY, auth_role_grant_permission_request,
+           auth_grant_permission),
+    METHOD("/etcdserverpb.Auth/RoleRevokePermission", "auth/role/revoke", UNARY, auth_role_revoke_permission_request,
+           auth_revoke_permission),
 };
 // clang-format on
 

@@ -12,5 +12,5 @@ gateway_etcd_dep = declare_dependency(dependencies: [gateway_users_dep, gateway_
     'compact.c', 'delete.c', 'election.c', 'etcd.c', 'keepalive.c', 'kv.c', 'lasting.c', 'lease_calls.c', 'lock.c',
     'maintenance.c', 'members.c', 'pages.c', 'range_stream.c', 'small_txn.c', 'watch.c',
     'login.c',
-    'auth_rules.c', 'auth_task.c',
+    'auth.c', 'auth_rules.c', 'auth_task.c',
     dependencies: [gateway_cluster_dep, gateway_txn_dep, gateway_libraries['zlib']]))
