@@ -13,10 +13,6 @@
 
 #define COPY_BYTES 65536u
 
-uint64_t backup_header_crc(const struct backup_header *header) {
-    return backup_crc(0, (const uint8_t *)header, offsetof(struct backup_header, crc));
-}
-
 uint64_t backup_stream_offset(const struct backup_header *header, uint32_t group) {
     uint64_t offset = sizeof *header;
     for (uint32_t i = 0; i < group; i++) offset += header->streams[i].bytes;

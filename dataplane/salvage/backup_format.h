@@ -3,6 +3,7 @@
 #define CONCLAVE_BACKUP_FORMAT_H
 
 #include <assert.h>
+#include <string.h>
 
 #include "backup_file.h"
 
@@ -22,7 +23,6 @@ struct backup_header {
     uint64_t crc; // of the fields above
 };
 static_assert(sizeof(struct backup_header) == 304, "no padding");
-uint64_t backup_header_crc(const struct backup_header *header);
 uint64_t backup_stream_offset(const struct backup_header *header, uint32_t group); // in the file
 
 struct backup_reader {
@@ -40,6 +40,16 @@ bool backup_describe(const struct backup_reader *reader, struct backup_summary *
 
 // ---- backup_state.c, or backup_plain.c in a build without the server
 uint64_t backup_crc(uint64_t crc, const void *bytes, uint64_t length); // begin with 0
+static inline uint64_t backup_header_crc(const struct backup_header *header) {
+    return backup_crc(0, header, offsetof(struct backup_header, crc));
+}
+// For a header that has its time and all its streams.
+static inline void backup_complete_header(struct backup_header *header, uint64_t cluster) {
+    memcpy(header->magic, BACKUP_MAGIC, sizeof header->magic);
+    header->version = BACKUP_VERSION;
+    header->cluster = cluster;
+    header->crc = backup_header_crc(header);
+}
 // Passes on what a backup keeps of a leader's snapshot, in pieces.
 typedef bool (*backup_sink_fn)(void *context, const void *bytes, size_t length, char *error);
 bool backup_condense(const uint8_t *stream, uint64_t bytes, backup_sink_fn sink, void *context,

@@ -76,10 +76,7 @@ bool backup_finish(struct backup_writer *writer, uint64_t cluster, struct backup
     struct backup_header *header = &writer->header;
     struct backup_reader reader;
     if (!finish_group(writer, error)) return false;
-    memcpy(header->magic, BACKUP_MAGIC, sizeof header->magic);
-    header->version = BACKUP_VERSION;
-    header->cluster = cluster;
-    header->crc = backup_header_crc(header);
+    backup_complete_header(header, cluster);
     if (!write_at(writer->file, 0, header, sizeof *header, error) ||
         backup_map_file(&reader, writer->file, error) != SALVAGE_DONE)
         return false;

@@ -53,6 +53,7 @@ static const struct rpc_method methods[] = {
     METHOD("/etcdserverpb.Maintenance/Defragment", "maintenance/defragment", UNARY, empty, etcd_reply_with_header),
     METHOD("/etcdserverpb.Maintenance/Hash", "maintenance/hash", UNARY, empty, maintenance_hash),
     METHOD("/etcdserverpb.Maintenance/HashKV", "maintenance/hashkv", UNARY, hash_kvrequest, maintenance_hash_kv),
+    METHOD("/etcdserverpb.Maintenance/Snapshot", "maintenance/snapshot", SERVER_STREAM, empty, snapshot_call),
     METHOD("/etcdserverpb.Maintenance/MoveLeader", "maintenance/transfer-leadership", UNARY, empty, members_refuse),
     METHOD("/etcdserverpb.Maintenance/Downgrade", "maintenance/downgrade", UNARY, empty, maintenance_downgrade),
     METHOD("/grpc.health.v1.Health/Check", NULL, UNARY, health_check_request, health_check,

@@ -13,6 +13,7 @@ struct etcd_options { // must outlive the service
     const char *advertise;
     uint32_t progress_ms;  // between the notifications that a watch can ask for
     uint32_t txn_ops;      // most operations in a branch of a transaction
+    const char *directory; // for a backup on its way to a client. NULL: that for temporary files
     struct users_options users;
 };
 

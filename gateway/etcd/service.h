@@ -36,6 +36,7 @@ struct etcd {
     GQueue changes; // of roles and users, which wait for `change`: see auth_task.c
     struct task *change;
     bool starts_changes;
+    bool has_snapshot; // its file exists
 };
 
 // errors.c
@@ -72,7 +73,7 @@ etcd_handler lock_acquire_call, lock_release_call, election_campaign, election_p
 etcd_handler members_list, members_refuse;
 etcd_handler maintenance_status, maintenance_alarm, maintenance_hash, maintenance_hash_kv,
     maintenance_downgrade, health_check;
-etcd_handler login_authenticate, login_status, login_enable, login_disable;
+etcd_handler snapshot_call, login_authenticate, login_status, login_enable, login_disable;
 etcd_handler auth_list_users, auth_get_user, auth_add_user, auth_delete_user, auth_change_password,
     auth_grant_role, auth_revoke_role, auth_list_roles, auth_get_role, auth_add_role,
     auth_delete_role, auth_grant_permission, auth_revoke_permission;

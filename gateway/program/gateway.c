@@ -150,6 +150,7 @@ static void open_etcd(struct gateway *gateway) {
         .advertise = text_or(configuration->etcd.advertise, NULL),
         .progress_ms = (uint32_t)(configuration->etcd.progress_ns / MS_NS),
         .txn_ops = configuration->etcd.txn_operations,
+        .directory = gateway->cluster_options.directory,
         .users = {configuration->users.as_gateway, configuration->users.limit,
                   configuration->users.operations, configuration->users.idle_ns}};
     gateway->etcd = etcd_create(gateway->loop, gateway->cluster, &gateway->etcd_options);

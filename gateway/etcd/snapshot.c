@@ -1,0 +1,122 @@
+// Maintenance.Snapshot: a backup of Conclave, in the wrapping that etcd's clients check. They want a multiple of
+// 512 bytes, and then its SHA-256. Readers of backups ignore what follows the last group.
+#include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "common/metrics.h"
+#include "lasting.h"
+#include "logging.h"
+#include "snapshot_copy.h"
+
+#define CHUNK_BYTES  (32 * KIB) // as in etcd
+#define SECTOR_BYTES 512u
+#define DIGEST_BYTES 32u
+
+struct snapshot {
+    struct lasting lasting;
+    struct snapshot_order order;
+    int file;
+    uint64_t bytes, sent; // `bytes` is 0 until the file is complete
+    GChecksum *hash;
+};
+
+static const char *directory_of(const struct snapshot *snapshot) {
+    const char *directory = snapshot->lasting.etcd->options->directory;
+    return directory != NULL ? directory : g_get_tmp_dir();
+}
+
+static void fail_with_errno(struct snapshot *snapshot) {
+    log_line(LEVEL_WARNING,
+             "cannot keep a backup in %s: %s. Make room there, or set [mirror] data_dir",
+             directory_of(snapshot), g_strerror(errno));
+    lasting_end(&snapshot->lasting, ETCD_SNAPSHOT_FAILED);
+}
+
+static void send_blob(struct snapshot *snapshot, struct bytes blob) {
+    char version[] = ETCD_VERSION;
+    Etcd__SnapshotResponse response = ETCD__SNAPSHOT_RESPONSE__INIT;
+    response.remaining_bytes = snapshot->bytes - snapshot->sent;
+    response.blob = etcd_data(blob);
+    response.version = version;
+    rpc_send(snapshot->lasting.call, &response.base);
+}
+
+static void send_more(struct lasting *lasting) {
+    struct snapshot *snapshot = (struct snapshot *)lasting;
+    uint8_t chunk[CHUNK_BYTES];
+    while (snapshot->bytes != 0 && lasting_can_send(lasting)) {
+        if (snapshot->sent == snapshot->bytes) {
+            g_checksum_get_digest(snapshot->hash, chunk, &(gsize){DIGEST_BYTES});
+            send_blob(snapshot, (struct bytes){chunk, DIGEST_BYTES});
+            metrics[COUNT_SNAPSHOTS]++;
+            lasting_end(lasting, ETCD_OK);
+            return;
+        }
+        ssize_t got = pread(snapshot->file, chunk, sizeof chunk, (off_t)snapshot->sent);
+        if (got <= 0) {
+            fail_with_errno(snapshot);
+            return;
+        }
+        g_checksum_update(snapshot->hash, chunk, got);
+        snapshot->sent += (uint64_t)got;
+        send_blob(snapshot, (struct bytes){chunk, (size_t)got});
+    }
+}
+
+// Only a caller with the permission gets here, so nobody else can keep the others from their backups.
+static int open_file(void *context) {
+    struct snapshot *snapshot = context;
+    struct etcd *etcd = snapshot->lasting.etcd;
+    if (etcd->has_snapshot) {
+        lasting_end(&snapshot->lasting, ETCD_SNAPSHOT_BUSY);
+        return -1;
+    }
+    g_autofree char *path = g_build_filename(directory_of(snapshot), "backup-XXXXXX", NULL);
+    snapshot->file = g_mkstemp_full(path, O_RDWR | O_CLOEXEC, 0600);
+    etcd->has_snapshot = snapshot->file >= 0;
+    if (etcd->has_snapshot) (void)unlink(path);
+    return snapshot->file;
+}
+
+static void take_copy(void *context, uint16_t status, uint64_t bytes) {
+    struct snapshot *snapshot = context;
+    struct lasting *lasting = &snapshot->lasting;
+    bytes += -bytes % SECTOR_BYTES;
+    if (!lasting_let_go(lasting)) return;
+    if (status == CONCLAVE_SYSTEM ||
+        (status == WIRE_OK && ftruncate(snapshot->file, (off_t)bytes) != 0)) {
+        fail_with_errno(snapshot);
+    } else if (status != WIRE_OK) {
+        lasting_end(lasting, status == WIRE_COMPACTED ? ETCD_TIMEOUT : etcd_error_of(status));
+    } else {
+        snapshot->bytes = bytes;
+        send_more(lasting);
+    }
+}
+
+static void stop(struct lasting *lasting) {
+    struct snapshot *snapshot = (struct snapshot *)lasting;
+    snapshot->order.is_cancelled = true;
+    metrics[COUNT_SNAPSHOTS_FAILED] += lasting->error != ETCD_OK;
+}
+
+static void clear(struct lasting *lasting) {
+    struct snapshot *snapshot = (struct snapshot *)lasting;
+    g_checksum_free(snapshot->hash);
+    if (snapshot->file < 0) return;
+    close(snapshot->file);
+    lasting->etcd->has_snapshot = false;
+}
+
+void snapshot_call(struct rpc_call *call, const ProtobufCMessage *request) {
+    static const struct lasting_hooks hooks = {send_more, .stop = stop, .clear = clear};
+    struct snapshot *snapshot = lasting_begin(call, &hooks, sizeof *snapshot);
+    struct lasting *lasting = &snapshot->lasting;
+    snapshot->order = (struct snapshot_order){lasting->etcd->users, lasting->link, open_file,
+                                              take_copy, snapshot};
+    snapshot->file = -1;
+    snapshot->hash = g_checksum_new(G_CHECKSUM_SHA256);
+    lasting_hold(lasting);
+    snapshot_copy(&snapshot->order);
+}
