@@ -18,7 +18,8 @@ fuzz_targets = {
   'wal': [fakes_dep, storage_dep],
 }
 if gateway
-  fuzz_targets += {'connection': probe_dep, 'gateway_config': gateway_configuration_dep, 'mirror': gateway_core_dep}
+  fuzz_targets += {'connection': probe_dep, 'gateway_config': gateway_configuration_dep, 'mirror': gateway_core_dep,
+    'users': gateway_etcd_dep}
 endif
 foreach name, dependency : fuzz_targets
   corpus = meson.current_source_dir() / 'corpus' / name
