@@ -18,6 +18,7 @@ if gateway
 endif
 subdir('fuzz')
 subdir('cluster')
+subdir('users')
 subdir('monitor')
 subdir('upgrade')
 subdir('formats')

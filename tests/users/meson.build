@@ -1,0 +1,13 @@
+# The end users of gateways in a secure cluster, with etcdctl and curl.
+if not gateway
+  subdir_done()
+endif
+test('gateway_users', executable('test_users', 'test_users.c', dependencies: [cmocka, gateway_etcd_dep]), suite: 'unit')
+
+# For each test: about its seconds, whether it runs by default, its script, and the script's arguments.
+foreach name, how : {'certificates': [8, true, 'roles', 'certificate'], 'passwords': [8, false, 'roles', 'password'],
+    'logins': [20, false, 'logins'], 'auth': [6, false, 'auth', '1'], 'auth_groups': [6, true, 'auth', '2']}
+  test('users_' + name, find_program(how[2] + '.sh'), args: [meson.project_build_root(), how.get(3, [])],
+    depends: [conclaved, conclave_cli, conclave_gateway], suite: how[1] ? 'cluster' : ['cluster', 'full'],
+    timeout: cluster_timeout, priority: how[0])
+endforeach
