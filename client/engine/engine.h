@@ -252,10 +252,9 @@ typedef void (*engine_event_fn)(void *context, const struct wire_happened *event
 typedef void (*engine_watch_end_fn)(void *context, uint16_t status, uint64_t revision);
 struct engine_progress {
     uint64_t complete; // all events up to and including this revision have been reported
-    // feed.h defines these two. They are as of `complete`, or 0 if the answer did not reach the
-    // node's newest entry.
-    uint64_t changed, access;
-    uint64_t time_ns; // cluster time of that newest entry
+    uint64_t changed;  // see feed.h. As of `complete`, or 0 if the node has later entries
+    uint64_t access;   // as of the node's newest entry
+    uint64_t time_ns;  // cluster time of that entry
 };
 typedef void (*engine_progress_fn)(void *context, const struct engine_progress *progress);
 struct engine_watch_options { // conclave/watch.h describes watches

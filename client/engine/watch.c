@@ -135,7 +135,7 @@ static void report_progress(const struct engine_watch *watch, const struct engin
     bool current = answer->revision == watch->revision; // otherwise the frame was a repeated one
     const struct engine_progress progress = {.complete = watch->revision - 1,
                                              .changed = current ? frame->changed : 0,
-                                             .access = current ? frame->access : 0,
+                                             .access = frame->access,
                                              .time_ns = frame->time_ns};
     watch->on_progress(watch->context, &progress);
 }

@@ -67,9 +67,10 @@ struct wire_feed {          // followed by wire_happened[], with their `form`
     uint64_t from_revision; // where the frame begins
     uint32_t from_number;
     uint32_t flags;
-    uint64_t changed, access; // only with WIRE_FEED_NEWEST, else 0
-    uint64_t time_ns;         // cluster time of the node's newest entry
-    uint64_t proof;           // for later questions to this node
+    uint64_t changed; // only with WIRE_FEED_NEWEST, else 0
+    uint64_t access;  // of the node's newest entry, so a mirror that lags still hears of new roles
+    uint64_t time_ns; // cluster time of the node's newest entry
+    uint64_t proof;   // for later questions to this node
 };
 static_assert(sizeof(struct wire_feed) + PADDED(40u + WIRE_NAME_MAX + WIRE_VALUE_MAX) <=
                   WIRE_ANSWER_MAX,

@@ -148,11 +148,9 @@ void watches_ask(struct watches *watches, uint64_t endpoint, const struct wire_r
 // Adds what the table does not know.
 static void complete_frame(const struct watches *watches, bool leads, struct watch_answer *answer) {
     struct wire_feed *frame = (void *)answer->value;
-    if (frame->flags & WIRE_FEED_NEWEST) {
-        struct machine_changes changes = machine_changes(watches->machine);
-        frame->changed = changes.changed;
-        frame->access = changes.access;
-    }
+    struct machine_changes changes = machine_changes(watches->machine);
+    if (frame->flags & WIRE_FEED_NEWEST) frame->changed = changes.changed;
+    frame->access = changes.access;
     if (leads) frame->flags |= WIRE_FEED_LEADS;
     frame->time_ns = machine_time(watches->machine);
     if (!endpoint_is_channel(answer->endpoint)) frame->proof = proof_for(watches, answer->endpoint);
