@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "commit.h"
 #include "suite.h"
 #include "wire.h"
 
@@ -162,6 +163,27 @@ static void all_parts_of_a_transaction_count(void **state) {
     }
 }
 
+static void add_step(uint8_t kind, uint8_t flags, char name) {
+    add(&(struct wire_step){kind, flags, .name_length = 1}, sizeof(struct wire_step));
+    add((char[8]){name}, 8);
+}
+
+static void all_keys_of_a_commit_count(void **state) {
+    (void)state;
+    for (uint32_t uploaded = 0; uploaded < 2; uploaded++) {
+        make(uploaded ? WIRE_OP_UPLOAD : WIRE_OP_COMMIT, uploaded ? WIRE_UPLOAD_STEPS : 0, "");
+        add_step(WIRE_GUARD_VERSION, 0, 'a');
+        add_step(WIRE_ACTION_DELETE_RANGE, 0, 'b');
+        add_step(WIRE_ACTION_PUT, WIRE_STEP_INTERNAL, 'b');
+        assert_true(is_of_its_own("a"));
+        add_step(WIRE_ACTION_PUT, 0, 'b');
+        assert_false(is_of_its_own("a") || is_of_its_own("b"));
+    }
+    make(WIRE_OP_UPLOAD, WIRE_UPLOAD_VALUE, "a");
+    request.head.total = WIRE_VALUE_MAX + 1;
+    assert_true(is_of_its_own("a") && !is_of_its_own("b"));
+}
+
 SUITE(group) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(hashes_never_change),
@@ -173,6 +195,7 @@ SUITE(group) {
         cmocka_unit_test(sequential_keys_need_braces),
         cmocka_unit_test(all_of_several_names_count),
         cmocka_unit_test(all_parts_of_a_transaction_count),
+        cmocka_unit_test(all_keys_of_a_commit_count),
     };
     return cmocka_run_group_tests_name("group", tests, NULL, NULL);
 }

@@ -1,0 +1,82 @@
+// What a leader does for commits: it refuses them below their level, and ends keys by itself (serve/upkeep.c).
+#include "one_fixture.h"
+#include "operations.h"
+#include "suite.h"
+
+static uint64_t session, sequence;
+
+static void lead_for(uint32_t ms) {
+    for (uint32_t i = 0; i < ms; i += 10) {
+        one_wait(10);
+        one_ack_all(term);
+        one_run(5);
+    }
+}
+
+static void others_support(uint8_t level) {
+    one_others_are(&(struct wire_hello){.state = WIRE_DISK_BLANK, .level = level}, false);
+    lead_for(2000);
+    assert_int_equal(machine_level(node_machine(one_node())), level);
+}
+
+static int open_leader(void **state) {
+    one_open(3);
+    one_lead(&term);
+    others_support(FEATURE_COMMITS - 1);
+    session = open_session(7);
+    return 0;
+}
+
+static uint16_t put_with_ttl(uint64_t ttl_ms) {
+    const struct {
+        struct wire_step step;
+        char name[8];
+    } put = {{WIRE_ACTION_PUT, .name_length = 1, .amount = ttl_ms}, "a"};
+    struct wire_request *request =
+        one_say(ONE_CLIENT, WIRE_REQUEST, 0, sizeof *request + sizeof put);
+    *request = (struct wire_request){request->head, session, ++sequence, WIRE_OP_COMMIT,
+                                     .value_length = sizeof put};
+    memcpy(request + 1, &put, sizeof put);
+    lead_for(10);
+    return answer()->status;
+}
+
+static uint32_t keys(void) {
+    return machine_sizes(node_machine(one_node())).keys;
+}
+
+static void nothing_new_works_below_the_level(void **state) {
+    struct wire_request grant = {
+        .op = WIRE_OP_LEASE_GRANT, .session = session, .ttl_ms = WIRE_TTL_MS_MAX + 1};
+    for (uint32_t risen = 0; risen < 2; risen++) {
+        uint16_t status = risen ? WIRE_OK : WIRE_BAD_REQUEST;
+        if (risen) others_support(FEATURE_COMMITS);
+        assert_int_equal(put_with_ttl(1000), status);
+        grant.sequence = ++sequence;
+        one_request(&grant, NULL);
+        lead_for(10);
+        assert_int_equal(answer()->status, status);
+    }
+}
+
+// Without ticks, a new leader would count the time since the last entry again.
+static void the_leader_ticks_until_it_has_ended_a_key(void **state) {
+    others_support(FEATURE_COMMITS);
+    assert_int_equal(put_with_ttl(2000), WIRE_OK);
+    uint64_t ticks = one_counter("node.ticks_proposed");
+    lead_for(1900);
+    assert_true(one_counter("node.ticks_proposed") >= ticks + 6);
+    assert_int_equal(keys(), 1);
+    lead_for(150);
+    assert_int_equal(keys(), 0);
+    assert_int_equal(one_counter("node.expiries_proposed"), 1);
+}
+
+SUITE(one_commit) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(nothing_new_works_below_the_level, open_leader, close_node),
+        cmocka_unit_test_setup_teardown(the_leader_ticks_until_it_has_ended_a_key, open_leader,
+                                        close_node),
+    };
+    return cmocka_run_group_tests_name("one_commit", tests, NULL, NULL);
+}
