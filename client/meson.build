@@ -26,7 +26,7 @@ conclave_whole = static_library('conclave_whole',
   'library/watch.c', 'library/blocking.c', 'library/blocking_keys.c', 'library/transport_socket.c',
   'library/members.c', 'library/backup.c', 'library/drive.c', 'library/background.c', 'library/holders.c',
   'library/access.c', 'library/revocation.c', 'library/call.c', 'library/unsized.c', crc_plain_source,
-  'library/upgrade.c',
+  'library/upgrade.c', 'library/commit.c', 'library/entry.c', 'library/read.c', 'library/key_watch.c',
   openssl.found() ? ['library/sealing.c', 'library/search.c', 'library/turns.c', 'library/tickets.c', 'library/credentials.c'] : 'library/without_openssl.c',
   'recipes/wait.c', 'recipes/guard.c', 'recipes/count.c', 'recipes/barrier.c', 'recipes/group.c',
   'recipes/rate.c', 'recipes/observer.c', 'recipes/follower.c',
@@ -59,7 +59,7 @@ install_headers('../include/conclave.h')
 install_headers('../include/conclave/election.h', '../include/conclave/groups.h', '../include/conclave/keys.h',
   '../include/conclave/watch.h', '../include/conclave/recipes.h', '../include/conclave/access.h',
   '../include/conclave/trace.h', '../include/conclave/admin.h', '../include/conclave/holders.h',
-  '../include/conclave/access.h', '../include/conclave/call.h', subdir: 'conclave')
+  '../include/conclave/access.h', '../include/conclave/call.h', '../include/conclave/commit.h', subdir: 'conclave')
 import('pkgconfig').generate(libconclave_shared, name: 'conclave', filebase: 'conclave',
   description: 'Locks, elections, agreed values and watches of a Conclave cluster')
 

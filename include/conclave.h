@@ -3,6 +3,7 @@
 //
 //     conclave/election.h  leader elections             conclave/watch.h  streams of changes
 //     conclave/keys.h      keys, decisions, transactions
+//     conclave/commit.h    large values, long transactions, ranges, keys that expire, names with any bytes
 //     conclave/groups.h    clusters that divide their names among several Raft groups
 //     conclave/recipes.h   barriers, latches, membership, rate limits, guards for fenced resources
 //     conclave/trace.h     where a node spends the time of a request
@@ -97,7 +98,7 @@
 //
 // Memory. The handle owns everything that it returns. A result, and everything it points to, is
 // valid only during the callback that receives it. The library copies the strings and values that
-// you pass. It allocates all memory in conclave_open() and frees it in conclave_close(). Only the TLS
+// you pass, except for a commit. It allocates all memory in conclave_open() and frees it in conclave_close(). Only the TLS
 // handshake with a secure cluster allocates in between.
 //
 // Units. Names that end in _ms are milliseconds of CLOCK_MONOTONIC_RAW, which no time daemon slews,
@@ -185,8 +186,8 @@ enum conclave_notice {
     CONCLAVE_NOTICE_LEADER = 3,         // value: address << 16 | port of the new leader
 };
 
-// Zero or NULL selects the default of a field. A handle with default limits uses 520 KB of memory.
-// Each additional operation takes 2.9 KB, each lease 1.0, each lock 0.4, each watch 1.2. Under
+// Zero or NULL selects the default of a field. A handle with default limits uses 690 KB of memory.
+// Each additional operation takes 4.3 KB, each lease 1.0, each lock 0.4, each watch 2.2. Under
 // heavy load, buffers for packets take up to 300 KB more.
 struct conclave_options {
     // Required: "HOST:PORT,HOST:PORT,...", one to CONCLAVE_ENDPOINTS_MAX nodes of one cluster. A
@@ -258,8 +259,8 @@ uint64_t conclave_cluster(const conclave_t *handle);
 uint32_t conclave_endpoint_count(const conclave_t *handle);
 const char *conclave_endpoint_name(const conclave_t *handle, uint32_t endpoint);
 // One sentence about the current problem, NULL while the cluster answers. Print it together with
-// CONCLAVE_TIMEOUT, _UNKNOWN, _UNAUTHENTICATED, _FULL (it then names the full table or quota) and _DENIED (it
-// then names the missing permission).
+// CONCLAVE_TIMEOUT, _UNKNOWN, _UNAUTHENTICATED, _FULL (it then names the full table or quota), _DENIED (it
+// then names the missing permission) and _BAD_REQUEST from a callback (the cluster may be too old).
 const char *conclave_problem(const conclave_t *handle);
 
 // The library's own counters: packets, retries, drops by reason, and so on. Indices start at 0; the
@@ -375,6 +376,7 @@ struct conclave_counter {
 
 struct conclave_key;        // conclave/keys.h
 struct conclave_txn_result; // conclave/keys.h
+struct conclave_entry;      // conclave/commit.h
 struct conclave_trace;      // conclave/trace.h
 struct conclave_holder;     // conclave/holders.h
 struct conclave_place;      // conclave/holders.h
@@ -413,6 +415,8 @@ struct conclave_result {
     const struct conclave_place *places;    // places
     const struct conclave_holder *holder;   // lease_holder
     const struct conclave_release *release; // node_status
+    const struct conclave_entry *entries;   // read, scan; with get and range, the same as `keys`
+    uint64_t time_ms;                       // time
 };
 
 // Called exactly once for each operation that was started, and never inside the starting call.
@@ -464,7 +468,7 @@ struct conclave_lease_options {
     uint32_t reserved;
 };
 
-// Grants a lease of ttl_ms (10 ms to 24 h) that you renew yourself.
+// Grants a lease of ttl_ms (10 ms to 24 h; conclave/commit.h allows more) that you renew yourself.
 // CONCLAVE_OK, _FULL, _UNKNOWN, _TIMEOUT.
 enum conclave_status conclave_lease_grant_start(conclave_t *handle, uint64_t ttl_ms,
                                                 conclave_done_fn done, void *context);
@@ -698,6 +702,7 @@ enum conclave_status conclave_node_counters(conclave_t *handle, uint32_t endpoin
 #endif
 
 #include "conclave/call.h"
+#include "conclave/commit.h"
 #include "conclave/election.h"
 #include "conclave/groups.h"
 #include "conclave/holders.h"

@@ -80,8 +80,8 @@ MODULES: dict[str, tuple[str, str]] = {
                                                        "storage security dataplane/status dataplane/settings"),
     "client/engine": ("engine.h", f"{PUBLIC} protocol/wire"),
     "client/announce": ("announce.h", ""),
-    "client/library": ("handle.h sized.h transport.h", f"{PUBLIC} protocol/wire protocol/names client/engine "
-                                                       "client/announce security"),
+    "client/library": ("entry.h handle.h sized.h transport.h", f"{PUBLIC} protocol/wire protocol/names client/engine "
+                                                               "client/announce security"),
     "client/dpdk": ("", f"{PUBLIC} protocol/wire dataplane/port client/library"),
     "client/recipes": ("", f"{PUBLIC} client/library"),
     "client/cli/base": ("cli.h", PUBLIC),

@@ -19,6 +19,13 @@ static const void *move_to_room(struct waiter *waiter, const void *text, uint32_
 }
 
 static void move_texts(struct waiter *waiter, uint32_t listed) {
+    struct conclave_entry *entries = waiter->result.entries ? waiter->entries : NULL;
+    for (uint32_t i = 0; entries && i < listed; i++) {
+        entries[i] = waiter->result.entries[i];
+        entries[i].name = move_to_room(waiter, entries[i].name, entries[i].name_length);
+        if (entries[i].value)
+            entries[i].value = move_to_room(waiter, entries[i].value, entries[i].value_length);
+    }
     struct conclave_key *keys = waiter->result.keys ? waiter->list : NULL;
     struct conclave_txn_result *results = waiter->result.results ? waiter->list : NULL;
     for (uint32_t i = 0; keys && i < listed; i++) {
@@ -41,6 +48,7 @@ void waiter_done(void *context, const struct conclave_result *result) {
     waiter->done = true;
     waiter->result = *result;
     if (result->node) waiter->node = *result->node;
+    if (result->entries && waiter->entry) *waiter->entry = *result->entries;
     if (result->name && waiter->name) strcpy(waiter->name, result->name);
     if (result->value) move_value(waiter, result);
     if (waiter->result.listed > waiter->max) waiter->result.listed = waiter->max;

@@ -11,7 +11,9 @@ struct waiter {
     uint32_t max;
     char *room; // room for the texts of the records, or for one value
     size_t room_bytes;
-    char *name; // room for result.name, or NULL
+    char *name;                     // room for result.name, or NULL
+    struct conclave_entry *entries; // instead of `list`, for a scan
+    struct conclave_entry *entry;   // for a read, whose texts stay where they are
 
     bool done;
     bool too_small; // `room` was too small

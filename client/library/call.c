@@ -68,15 +68,25 @@ static bool takes_space(const struct conclave_request *request) {
     return row->space == WIRE_IN_MODE || row->names == WIRE_CLAIM_PREFIX;
 }
 
+static bool allows_zeros(const struct conclave_request *request) {
+    const struct wire_operation *row = wire_operation((uint16_t)request->operation);
+    return request->mode & CONCLAVE_ANY_BYTES &&
+           (row->space == WIRE_SPACE_KEY || row->names == WIRE_KEY_PREFIX ||
+            request->operation == CONCLAVE_OP_GET);
+}
+
 static bool is_sound(const struct conclave_request *request) {
     if (!SIZED_FITS(request) || !is_offered(request->operation) || has_private_field(request))
         return false;
-    if ((takes_space(request) ? request->mode : request->space) != 0) return false;
+    bool zeros = allows_zeros(request);
+    uint32_t mode = request->mode ^ (zeros ? CONCLAVE_ANY_BYTES : 0);
+    if ((takes_space(request) ? mode : request->space) != 0) return false;
     if (request->name_length > CONCLAVE_NAME_MAX) return false;
-    if (request->name_length && (!request->name || memchr(request->name, 0, request->name_length)))
+    if (request->name_length &&
+        (!request->name || (!zeros && memchr(request->name, 0, request->name_length))))
         return false;
-    return (request->value || request->value_length == 0) &&
-           (request->mode | request->space) <= UINT8_MAX && request->count <= UINT16_MAX &&
+    return (request->value || request->value_length == 0) && (mode | request->space) <= UINT8_MAX &&
+           request->count <= UINT16_MAX &&
            (request->txn != NULL) == (request->operation == CONCLAVE_OP_TXN) &&
            (request->endpoint == 0 || wire_op_is_local((uint16_t)request->operation));
 }

@@ -24,7 +24,11 @@ uint32_t conclave_group(const conclave_t *handle) {
     return engine_group(handle->engine);
 }
 uint32_t conclave_group_of(const char *name, uint32_t groups) {
-    return (uint32_t)(wire_name_hash(name, (uint32_t)strlen(name)) % groups);
+    return conclave_group_of_bytes(name, strlen(name), groups);
+}
+
+uint32_t conclave_group_of_bytes(const void *name, size_t length, uint32_t groups) {
+    return (uint32_t)(wire_name_hash(name, (uint32_t)length) % groups);
 }
 
 // ---------------------------------------------------------------- opening

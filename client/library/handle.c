@@ -143,11 +143,15 @@ static enum conclave_status create_engine(conclave_t *handle, struct engine_opti
     options->nonce = random[1];
     handle->call_count = options->operations;
     handle->calls = calloc(options->operations, sizeof *handle->calls);
+    handle->reads = calloc(options->operations, sizeof *handle->reads);
+    handle->timeout_ns = options->timeout_ns;
     handle->watch_count = options->watches;
+    handle->key_watches = calloc(handle->watch_count, sizeof *handle->key_watches);
     handle->watches = calloc(handle->watch_count, sizeof *handle->watches);
     size_t bytes = engine_bytes(options);
     handle->memory = allocate_tables(bytes);
-    if (!handle->calls || !handle->watches || !handle->memory) {
+    if (!handle->calls || !handle->reads || !handle->watches || !handle->key_watches ||
+        !handle->memory) {
         (void)snprintf(error, CONCLAVE_ERROR_BYTES,
                        "Not enough memory: %zu bytes are needed, lower the limits in the options.",
                        bytes);
@@ -316,7 +320,9 @@ void conclave_close(conclave_t *handle) {
     names_end(&handle->endpoints.lookup);
     owner_end(&handle->owner);
     free(handle->calls);
+    free(handle->reads);
     free(handle->watches);
+    free(handle->key_watches);
     free(handle->memory);
     free(handle);
 }

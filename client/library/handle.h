@@ -10,6 +10,7 @@
 #include "cancel.h"
 #include "endpoints.h"
 #include "engine.h"
+#include "key_watch.h"
 #include "owner.h"
 #include "sealing.h"
 #include "sized.h"
@@ -28,6 +29,20 @@ struct handle_call { // an operation of the caller, until its callback
     pthread_t waiter; // the thread whose blocking call waits for it; 0: none
 };
 
+struct handle_read { // read.c: what a call needs beside its handle_call
+    char *buffer;
+    size_t buffer_bytes;
+    uint64_t end_ns; // it does not start again after this time
+    struct conclave_entry entry;
+    uint64_t index;
+    uint8_t name_length;
+    bool cannot_scan; // the cluster is too old
+    char name[CONCLAVE_NAME_MAX + 1];
+};
+
+#define HANDLE_WATCH_CLOSING                                                                       \
+    UINT64_MAX // as an id: the watch is closed, but a request still uses its slot
+
 struct handle_watch {
     conclave_t *handle;
     pthread_t waiter; // as in handle_call
@@ -35,6 +50,7 @@ struct handle_watch {
     void (*on_event)(void *context, const struct conclave_event *event);
     void (*on_end)(void *context, enum conclave_status status, uint64_t revision);
     void *context;
+    bool of_keys; // key_watch.c has opened it, and has chosen its id
 };
 
 struct conclave {
@@ -62,8 +78,12 @@ struct conclave {
     uint32_t call_count;
     struct handle_call *calls;
     struct handle_call *free_calls;
+    struct handle_read *reads; // one for each call
+    uint64_t timeout_ns;
     uint32_t watch_count;
     struct handle_watch *watches;
+    struct key_watch *key_watches; // one for each watch
+    uint64_t key_watches_opened;
     void (*on_notice)(void *context, enum conclave_notice notice, uint64_t value);
     void (*on_taken)(void *context, const char *name, uint64_t token, enum conclave_status reason);
     void *context;          // for both
@@ -186,12 +206,18 @@ enum conclave_status handle_started(conclave_t *handle, const struct handle_targ
 // Does all of this for engine_start(), and takes a turn.
 enum conclave_status handle_start(conclave_t *handle, const struct engine_call *engine_call,
                                   conclave_done_fn done, void *context);
+static inline bool handle_call_is_dropped(const struct handle_call *call) {
+    return call->waiter != 0 && call->context == NULL;
+}
 // The thread does not return to its blocking call, and its stack gets reused. 0: all threads.
 void handle_drop_blocking(conclave_t *handle, pthread_t thread);
 // Ends the acquire that this thread waits for, if any, with CONCLAVE_CANCELLED. With leases_too, also a
 // lease that it is opening.
 void handle_give_up(conclave_t *handle, bool leases_too);
 bool handle_take_name(const char *name, uint32_t *length); // false: its length is invalid
+static inline bool handle_bytes_fit(const void *name, size_t length) { // it may be empty
+    return length <= CONCLAVE_NAME_MAX && (name || length == 0);
+}
 
 // ---- locks.c: like handle_start(), for locks and leaderships
 enum conclave_status handle_acquire(conclave_t *handle,
@@ -226,5 +252,15 @@ struct conclave_holder holder_read(const char *note, uint32_t length);
 // ---- results.c
 // Reports the result of an operation to the caller. context: its struct handle_call.
 void handle_tell(void *context, const struct engine_result *from);
+void handle_report(struct handle_call *call,
+                   const struct conclave_result *result); // frees the call
+
+// ---- watch.c
+struct handle_watch *handle_find_watch(const conclave_t *handle, uint64_t id); // 0: a free slot
+void handle_close_watch(struct handle_watch *watch);                           // without a callback
+// The texts of the event need no zero after them, unless the value is large.
+void handle_tell_event(const struct handle_watch *watch, struct conclave_event event);
+void handle_end_watch(struct handle_watch *watch, uint16_t status,
+                      uint64_t revision); // frees the slot
 
 #endif

@@ -6,6 +6,8 @@
 #include <time.h>
 
 #include "base.h"
+#include "entry.h"
+#include "feed.h"
 #include "handle.h"
 #include "node_report.h"
 #include "operations.h"
@@ -23,7 +25,10 @@ struct room {
         struct conclave_claim claims[ROOM_RECORDS(struct wire_claim)];
         struct conclave_counter counters[ROOM_RECORDS(struct wire_counter)];
         struct conclave_lease leases[ROOM_RECORDS(struct wire_lease)];
-        struct conclave_key keys[ROOM_RECORDS(struct wire_key)];
+        struct {
+            struct conclave_key keys[ROOM_RECORDS(struct wire_key)];
+            struct conclave_entry entries[ROOM_RECORDS(struct wire_key)];
+        };
         struct conclave_txn_result results[ROOM_RECORDS(struct wire_result)];
         struct conclave_trace traces[ROOM_RECORDS(struct wire_trace)];
         struct conclave_place places[ROOM_RECORDS(struct wire_place)];
@@ -282,28 +287,24 @@ const char *conclave_hop_name(enum conclave_hop hop) {
 
 // ---------------------------------------------------------------- keys
 
-// If the last record is incomplete, the list ends before it.
 static void take_keys(struct conclave_result *to, const struct engine_result *from,
                       struct room *room) {
-    uint32_t at = 0;
-    to->keys = room->keys;
-    while (at + sizeof(struct wire_key) <= from->value_length) {
-        const uint8_t *bytes = (const uint8_t *)from->value + at;
-        struct wire_key key;
-        memcpy(&key, bytes, sizeof key);
-        uint32_t length = (uint32_t)sizeof key + key.name_length + key.value_length;
-        if (at + length > from->value_length) break;
-        const uint8_t *name = bytes + sizeof key;
-        room->keys[to->listed++] = (struct conclave_key){
-            .name = copy_text(room, name, key.name_length),
-            .value = copy_text(room, name + key.name_length, key.value_length),
-            .value_length = key.value_length,
-            .created = key.created,
-            .modified = key.modified,
-            .version = key.version,
-            .lease = key.lease,
+    to->entries = room->entries;
+    if (from->op != WIRE_OP_SCAN) to->keys = room->keys;
+    struct wire_large large;
+    for (uint32_t at = 0; entry_next(from, &at, &room->entries[to->listed], &large); to->listed++) {
+        struct conclave_entry *entry = &room->entries[to->listed];
+        entry->name = copy_text(room, entry->name, entry->name_length);
+        if (entry->value) entry->value = copy_text(room, entry->value, entry->value_length);
+        room->keys[to->listed] = (struct conclave_key){
+            .name = entry->name,
+            .value = entry->value,
+            .value_length = entry->value_length,
+            .created = entry->created,
+            .modified = entry->modified,
+            .version = entry->version,
+            .lease = entry->lease,
         };
-        at += PADDED(length);
     }
 }
 
@@ -313,6 +314,7 @@ static void take_key(struct conclave_result *to, const struct engine_result *fro
     if (to->listed != 1) {
         to->status = CONCLAVE_BAD_REQUEST;
         to->keys = NULL;
+        to->entries = NULL;
         return;
     }
     to->revision = room->keys->modified;
@@ -321,6 +323,7 @@ static void take_key(struct conclave_result *to, const struct engine_result *fro
     to->value = room->keys->value;
     to->value_length = room->keys->value_length;
     to->keys = NULL;
+    to->entries = NULL;
     to->listed = 0;
 }
 
@@ -349,6 +352,12 @@ static void take_value(struct conclave_result *to, const struct engine_result *f
                        struct room *room) {
     to->value = copy_text(room, from->value, from->value_length);
     to->value_length = from->value_length;
+}
+
+static void take_time(struct conclave_result *to, const struct engine_result *from) {
+    struct wire_barrier barrier = {0};
+    memcpy(&barrier, from->value, min_u32(from->value_length, sizeof barrier));
+    to->time_ms = barrier.time_ns / MS_NS;
 }
 
 // The name that was written. A sequential key's name ends with its revision.
@@ -470,19 +479,23 @@ static void take_answer(struct conclave_result *to, const struct engine_result *
     if (operation->must & WIRE_FIELD_LEASE) to->lease = from->lease;
     take_number(to, operation->tells.token, from->token);
     take_number(to, operation->tells.amount, from->amount);
-    if (operation->tells.value != TELL_NOTHING) take[operation->tells.value](to, from, room);
+    if (from->op == WIRE_OP_BARRIER)
+        take_time(to, from);
+    else if (operation->tells.value != TELL_NOTHING)
+        take[operation->tells.value](to, from, room);
 }
 
 // Some errors have details beside their status.
 static void take_refusal(struct conclave_result *to, const struct engine_result *from) {
-    if (from->op == WIRE_OP_TXN || from->op == WIRE_OP_ACQUIRE_ALL) to->count = from->blocking;
+    if (from->op == WIRE_OP_TXN || from->op == WIRE_OP_ACQUIRE_ALL || from->op == WIRE_OP_COMMIT)
+        to->count = from->blocking;
     switch (from->status) {
     case WIRE_WOULD_BLOCK:
     case WIRE_STALE_TOKEN:
         to->token = from->token;
         break;
     case WIRE_CONFLICT:
-        if (from->op == WIRE_OP_TXN) break;
+        if (from->op == WIRE_OP_TXN || from->op == WIRE_OP_COMMIT) break;
         to->revision = from->revision;
         to->version = from->version;
         break;
@@ -491,9 +504,18 @@ static void take_refusal(struct conclave_result *to, const struct engine_result 
     }
 }
 
+void handle_report(struct handle_call *slot, const struct conclave_result *result) {
+    struct handle_call call = *slot;
+    handle_free_call(slot);
+    if (call.waiter) { // the library's own function
+        call.done(call.context, result);
+        return;
+    }
+    HANDLE_CALLBACK(call.handle);
+    call.done(call.context, result);
+}
+
 void handle_tell(void *context, const struct engine_result *from) {
-    struct handle_call call = *(struct handle_call *)context;
-    handle_free_call(context);
     struct room room;
     room.used = 0;
     struct conclave_result result = {
@@ -507,10 +529,5 @@ void handle_tell(void *context, const struct engine_result *from) {
     } else {
         take_refusal(&result, from);
     }
-    if (call.waiter) { // the library's own function
-        call.done(call.context, &result);
-        return;
-    }
-    HANDLE_CALLBACK(call.handle);
-    call.done(call.context, &result);
+    handle_report(context, &result);
 }

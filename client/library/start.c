@@ -53,12 +53,11 @@ void handle_drop_blocking(conclave_t *handle, pthread_t thread) {
         if (!is_waiter(call->waiter, thread)) continue;
         call->done = ignore_result;
         call->context = NULL;
+        engine_give_up_transfer(handle->engine, call); // it uses the thread's memory
     }
     for (struct handle_watch *watch = handle->watches;
          watch < handle->watches + handle->watch_count; watch++) {
-        if (!is_waiter(watch->waiter, thread) || watch->id == 0) continue;
-        (void)engine_watch_close(handle->engine, watch->id);
-        watch->id = 0;
+        if (is_waiter(watch->waiter, thread) && watch->id != 0) handle_close_watch(watch);
     }
 }
 

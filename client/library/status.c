@@ -35,6 +35,7 @@ SAME(OTHER_GROUP);
 SAME(NAME_MAX);
 SAME(TTL_MS_MIN);
 SAME(TTL_MS_MAX);
+static_assert(CONCLAVE_LONG_TTL_MS_MAX == WIRE_LONG_TTL_MS_MAX, "long TTLs");
 static_assert(CONCLAVE_WAIT_FOREVER == WIRE_WAIT_FOREVER, "waiting for ever");
 static_assert(WIRE_STATUS_COUNT == 26, "a new wire status needs its twin in conclave.h");
 static_assert((int)CONCLAVE_TIMEOUT == (int)ENGINE_TIMEOUT, "TIMEOUT");

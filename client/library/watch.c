@@ -1,6 +1,7 @@
 // Watches of the public API: converts the engine's events, and adds a zero to their texts.
 #include <string.h>
 
+#include "entry.h"
 #include "handle.h"
 
 #define SAME(name, wire) static_assert((int)CONCLAVE_##name == (int)WIRE_##wire, #name)
@@ -32,45 +33,60 @@ const char *conclave_what_name(enum conclave_what what) {
     };
     static_assert(sizeof names / sizeof *names == WIRE_WHAT_PART,
                   "every event of a watch has a name");
+    if (what == CONCLAVE_PUT_UNREAD) return "put_unread";
     bool known = what >= CONCLAVE_GRANTED && (uint32_t)what < WIRE_WHAT_PART;
     return known ? names[what] : "unknown";
 }
 
-static void tell_event(void *context, const struct wire_happened *from) {
-    const struct handle_watch *watch = context;
+void handle_tell_event(const struct handle_watch *watch, struct conclave_event event) {
     char name[WIRE_NAME_MAX + 1];
     char value[WIRE_VALUE_MAX + 1];
-    uint32_t bytes = from->value_length < WIRE_VALUE_MAX ? from->value_length : WIRE_VALUE_MAX;
-    const char *text = (const char *)(from + 1);
-    memcpy(name, text, from->name_length);
-    memcpy(value, text + from->name_length, bytes);
-    name[from->name_length] = 0;
-    value[bytes] = 0;
-    bool versioned = from->space == WIRE_SPACE_KEY;
-    struct conclave_event event = {
-        .what = (enum conclave_what)from->what,
-        .space = (enum conclave_space)from->space,
-        .name = name,
-        .value = value,
-        .value_length = bytes,
-        .revision = from->revision,
-        .token = versioned ? 0 : from->token,
-        .version = versioned ? from->token : 0,
-        .lease = from->lease,
-    };
+    event.name = memcpy(name, event.name, event.name_length);
+    name[event.name_length] = 0;
+    if (event.value_length <= WIRE_VALUE_MAX) {
+        event.value = memcpy(value, event.value, event.value_length);
+        value[event.value_length] = 0;
+    }
     struct handle_watch copy = *watch;
     HANDLE_CALLBACK(copy.handle);
     copy.on_event(copy.context, &event);
 }
 
-static void tell_end(void *context, uint16_t status, uint64_t revision) {
-    struct handle_watch watch = *(struct handle_watch *)context;
-    ((struct handle_watch *)context)->id = 0;
+void handle_end_watch(struct handle_watch *slot, uint16_t status, uint64_t revision) {
+    struct handle_watch watch = *slot;
+    slot->id = 0;
     HANDLE_CALLBACK(watch.handle);
     if (watch.on_end) watch.on_end(watch.context, (enum conclave_status)status, revision);
 }
 
-static struct handle_watch *find_watch(const conclave_t *handle, uint64_t id) { // 0: a free slot
+void handle_close_watch(struct handle_watch *watch) {
+    conclave_t *handle = watch->handle;
+    if (watch->of_keys) {
+        key_watch_close(&handle->key_watches[watch - handle->watches]);
+        return;
+    }
+    (void)engine_watch_close(handle->engine, watch->id);
+    watch->id = 0;
+}
+
+static void on_event(void *context, const struct wire_happened *from) {
+    struct handle_watch *watch = context;
+    struct wire_large large;
+    struct conclave_event event = entry_event(from, &large);
+    if (event.what != CONCLAVE_PUT_UNREAD) {
+        handle_tell_event(watch, event);
+        return;
+    }
+    // The program may not know large values, and would take this one for empty.
+    handle_close_watch(watch);
+    handle_end_watch(watch, WIRE_TOO_LARGE, from->revision);
+}
+
+static void on_end(void *context, uint16_t status, uint64_t revision) {
+    handle_end_watch(context, status, revision);
+}
+
+struct handle_watch *handle_find_watch(const conclave_t *handle, uint64_t id) {
     for (uint32_t i = 0; i < handle->watch_count; i++) {
         if (handle->watches[i].id == id) return &handle->watches[i];
     }
@@ -84,7 +100,7 @@ enum conclave_status conclave_watch_open(conclave_t *handle, const struct concla
     size_t length = watch->name ? strnlen(watch->name, CONCLAVE_NAME_MAX + 1) : 0;
     if (length > CONCLAVE_NAME_MAX || !watch->on_event) return CONCLAVE_BAD_REQUEST;
     handle_enter(handle);
-    struct handle_watch *slot = find_watch(handle, 0);
+    struct handle_watch *slot = handle_find_watch(handle, 0);
     if (!slot) return CONCLAVE_LIMIT;
     struct engine_watch_options look = {
         .space = (uint8_t)watch->space,
@@ -92,8 +108,8 @@ enum conclave_status conclave_watch_open(conclave_t *handle, const struct concla
         .name = watch->name,
         .name_length = (uint32_t)length,
         .from = watch->from,
-        .on_event = tell_event,
-        .on_end = tell_end,
+        .on_event = on_event,
+        .on_end = on_end,
         .context = slot,
     };
     uint64_t opened = 0;
@@ -112,8 +128,9 @@ enum conclave_status conclave_watch_open(conclave_t *handle, const struct concla
 enum conclave_status conclave_watch_close(conclave_t *handle, uint64_t id) {
     HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     handle_enter(handle);
-    struct handle_watch *slot = id ? find_watch(handle, id) : NULL;
-    if (!slot || !engine_watch_close(handle->engine, id)) return CONCLAVE_NOT_FOUND;
-    slot->id = 0;
+    struct handle_watch *slot =
+        id && id != HANDLE_WATCH_CLOSING ? handle_find_watch(handle, id) : NULL;
+    if (!slot) return CONCLAVE_NOT_FOUND;
+    handle_close_watch(slot);
     return CONCLAVE_OK;
 }

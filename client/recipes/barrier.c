@@ -33,7 +33,7 @@ static enum conclave_status is_lifted(conclave_t *handle, void *context) {
     struct conclave_key key;
     char room[CONCLAVE_ROOM_BYTES];
     enum conclave_status status = conclave_get(handle, *name, &key, room, sizeof room);
-    if (status == CONCLAVE_OK) return CONCLAVE_QUEUED;
+    if (status == CONCLAVE_OK || status == CONCLAVE_TOO_LARGE) return CONCLAVE_QUEUED;
     return status == CONCLAVE_NOT_FOUND ? CONCLAVE_OK : status;
 }
 

@@ -10,7 +10,7 @@ enum conclave_status conclave_count(conclave_t *handle, const char *name, int64_
     struct conclave_key key;
     char room[CONCLAVE_ROOM_BYTES];
     enum conclave_status status = conclave_get(handle, name, &key, room, sizeof room);
-    if (status != CONCLAVE_OK) return status;
+    if (status != CONCLAVE_OK) return status == CONCLAVE_TOO_LARGE ? CONCLAVE_MISMATCH : status;
     const char *text = key.value;
     char *end;
     errno = 0;

@@ -3,24 +3,10 @@
 // and no key goes back to an older value.
 #include <string.h>
 
+#include "entry.h"
 #include "handle.h"
 
 static enum conclave_status read_page(struct conclave_follower *follower);
-
-static void report_key(const struct conclave_follower *follower, const struct conclave_key *key) {
-    bool decision = follower->space == CONCLAVE_SPACE_DECISION;
-    struct conclave_event event = {
-        .what = decision ? CONCLAVE_DECIDED : CONCLAVE_PUT,
-        .space = follower->space,
-        .name = key->name,
-        .value = key->value,
-        .value_length = key->value_length,
-        .revision = key->modified,
-        .version = decision ? 0 : key->version,
-        .lease = key->lease,
-    };
-    follower->on_event(follower->context, &event);
-}
 
 static enum conclave_status open_watch(struct conclave_follower *follower) {
     struct conclave_watch watch = {
@@ -39,17 +25,19 @@ static enum conclave_status open_watch(struct conclave_follower *follower) {
 static enum conclave_status take_page(struct conclave_follower *follower,
                                       const struct conclave_result *page) {
     if (follower->revision == 0) follower->revision = page->index;
-    const char *last = page->listed ? page->keys[page->listed - 1].name : "";
-    // A name with a zero byte looks shorter than it is, so the next page contains it again.
-    if (strcmp(last, follower->after) <= 0) return open_watch(follower);
     for (uint32_t i = 0; i < page->listed && !follower->stopped; i++) {
-        const struct conclave_key *key = &page->keys[i];
-        bool wanted = follower->prefix || strcmp(key->name, follower->name) == 0;
-        if (wanted && key->modified <= follower->revision) report_key(follower, key);
+        const struct conclave_entry *key = &page->entries[i];
+        const struct conclave_event event = entry_present(key, follower->space);
+        bool wanted = follower->prefix || key->name_length == strlen(follower->name);
+        if (wanted && key->modified <= follower->revision)
+            follower->on_event(follower->context, &event);
     }
     if (follower->stopped) return CONCLAVE_OK;
-    if (!follower->prefix || page->listed == page->count) return open_watch(follower);
-    strcpy(follower->after, last);
+    if (!follower->prefix || page->listed == 0 || page->listed == page->count)
+        return open_watch(follower);
+    const struct conclave_entry *last = &page->entries[page->listed - 1];
+    follower->after_length = (uint8_t)last->name_length;
+    memcpy(follower->after, last->name, last->name_length);
     return read_page(follower);
 }
 
@@ -57,6 +45,7 @@ static enum conclave_status take_page(struct conclave_follower *follower,
 static void on_page(void *context, const struct conclave_result *page) {
     struct conclave_follower *follower = context;
     enum conclave_status status = follower->stopped ? CONCLAVE_OK : page->status;
+    if (status == CONCLAVE_NOT_FOUND) status = CONCLAVE_OK;
     if (status == CONCLAVE_TIMEOUT) // no majority of nodes at present
         status = read_page(follower);
     else if (status == CONCLAVE_OK && !follower->stopped)
@@ -68,9 +57,19 @@ static void on_page(void *context, const struct conclave_result *page) {
 
 static enum conclave_status read_page(struct conclave_follower *follower) {
     bool decisions = follower->space == CONCLAVE_SPACE_DECISION;
-    enum conclave_status status = (decisions ? conclave_decisions_start : conclave_range_start)(
-        follower->handle, follower->name, follower->after, follower->prefix ? 0 : 1, false, on_page,
-        follower);
+    if (!decisions && !follower->prefix) { // a longer name may have a large value
+        enum conclave_status started =
+            conclave_get_start(follower->handle, follower->name, on_page, follower);
+        return started == CONCLAVE_OK ? CONCLAVE_QUEUED : started;
+    }
+    const struct engine_call call = {.op = WIRE_OP_RANGE,
+                                     .mode = decisions ? WIRE_RANGE_DECISIONS : 0,
+                                     .count = follower->prefix ? 0 : 1,
+                                     .name = follower->name,
+                                     .name_length = (uint8_t)strlen(follower->name),
+                                     .value = follower->after,
+                                     .value_length = follower->after_length};
+    enum conclave_status status = handle_start(follower->handle, &call, on_page, follower);
     return status == CONCLAVE_OK ? CONCLAVE_QUEUED : status;
 }
 

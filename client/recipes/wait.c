@@ -1,6 +1,7 @@
 // Waits for a condition on some keys. The watch is opened before each check, so that no change is
 // missed between the two.
 #include <stdio.h>
+#include <string.h>
 
 #include "base.h"
 #include "handle.h"
@@ -51,9 +52,9 @@ enum conclave_status recipe_wait(conclave_t *handle, const char *name, bool pref
     uint64_t end_ns = limited ? now_ns + wait_ms * MS_NS : UINT64_MAX;
     struct changes changes = {.watch_ended = true};
     uint64_t watch = 0;
-    struct conclave_watch wanted = {
-        .space = CONCLAVE_SPACE_KEY,
+    struct conclave_key_watch wanted = {
         .name = name,
+        .name_length = strlen(name),
         .prefix = prefix,
         .on_event = on_event,
         .on_end = on_end,
@@ -63,7 +64,7 @@ enum conclave_status recipe_wait(conclave_t *handle, const char *name, bool pref
         if (changes.reason != CONCLAVE_OK) return changes.reason;
         if (changes.watch_ended) {
             handle->starts_blocking = true;
-            status = conclave_watch_open(handle, &wanted, &watch);
+            status = conclave_key_watch_open(handle, &wanted, &watch);
             handle->starts_blocking = false;
             if (status != CONCLAVE_OK) return status;
         }

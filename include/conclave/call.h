@@ -7,7 +7,7 @@
 //
 // Each operation has the results and statuses of its _start function, and the handle keeps track of its
 // locks in the same way. Leases that the handle renews, several locks at once, watches, and the calls of
-// admin.h and access.h have only their own functions.
+// commit.h, admin.h and access.h have only their own functions.
 #ifndef CONCLAVE_CALL_H
 #define CONCLAVE_CALL_H
 
@@ -66,6 +66,9 @@ enum conclave_lock_mode {
 // Flags in `mode` of CONCLAVE_OP_RANGE.
 #define CONCLAVE_RANGE_NAMES     1u // leave out the values
 #define CONCLAVE_RANGE_DECISIONS 2u // list decisions instead of keys
+// A flag in `mode` of PUT, DELETE, ADD, RAISE, GET and RANGE: the name may contain zero bytes. The results have
+// such names in `entries` (conclave/commit.h), because the other fields are C strings.
+#define CONCLAVE_ANY_BYTES 0x8000u
 
 struct conclave_txn; // conclave/keys.h
 
@@ -75,7 +78,7 @@ struct conclave_request {
     uint32_t operation; // enum conclave_operation
     uint16_t mode;
     uint16_t space;   // enum conclave_space. Only for the operations that list it
-    const char *name; // must not contain a zero byte, because results have their names as C strings
+    const char *name; // without zero bytes, unless `mode` has CONCLAVE_ANY_BYTES
     size_t name_length;
     const void *value;
     size_t value_length;

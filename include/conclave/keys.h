@@ -45,7 +45,7 @@ enum conclave_status
 conclave_put_start(conclave_t *handle, const char *name, const void *value, uint32_t value_length,
                    const struct conclave_put_options *options, conclave_done_fn done, void *context)
     CONCLAVE_SIZED(conclave_put_start);
-// Reads a key: result.keys[0]. CONCLAVE_OK, _NOT_FOUND, _TIMEOUT.
+// Reads a key: result.keys[0]. CONCLAVE_OK, _NOT_FOUND, _TOO_LARGE (use conclave_read()), _TIMEOUT.
 enum conclave_status conclave_get_start(conclave_t *handle, const char *name, conclave_done_fn done,
                                         void *context);
 // Deletes a key, if it has this version; 0: any version. Results: result.revision, and .version,
@@ -70,7 +70,8 @@ enum conclave_status conclave_raise_start(conclave_t *handle, const char *name, 
 // and .count, the number of all keys with this prefix. For the next page, pass the last name as
 // `after`, until you have .count keys or a page is empty. Each page is read at its own revision,
 // result.index. A watch from that of the first page + 1 reports every change that the list lacks.
-// conclave_follower_start() does both for you. CONCLAVE_OK, _TIMEOUT.
+// conclave_follower_start() does both for you. CONCLAVE_OK, _TOO_LARGE (the next key has a large value: see
+// conclave/commit.h), _TIMEOUT.
 enum conclave_status conclave_range_start(conclave_t *handle, const char *prefix, const char *after,
                                           uint32_t max, bool names_only, conclave_done_fn done,
                                           void *context);

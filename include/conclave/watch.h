@@ -20,16 +20,18 @@ enum conclave_space { // the same name in two spaces means two different things
     CONCLAVE_SPACE_DECISION = 3,
 };
 
-enum conclave_what {        // what happened
-    CONCLAVE_GRANTED = 1,   // a client acquired the lock, or was elected
-    CONCLAVE_RELEASED,      // the holder released the lock, or the leader resigned
-    CONCLAVE_ENDED,         // its lease expired or was revoked: a grant, or a key
+enum conclave_what {      // what happened
+    CONCLAVE_GRANTED = 1, // a client acquired the lock, or was elected
+    CONCLAVE_RELEASED,    // the holder released the lock, or the leader resigned
+    CONCLAVE_ENDED, // its lease expired or was revoked: a grant, or a key. Or a key's TTL is over
     CONCLAVE_WAS_FORCED,    // an operator released it by force
     CONCLAVE_WAS_PREEMPTED, // a candidate with higher priority replaced the leader
     CONCLAVE_PROCLAIMED,    // the leader changed its value
     CONCLAVE_PUT,
     CONCLAVE_DELETED,
     CONCLAVE_DECIDED,
+    CONCLAVE_PUT_UNREAD =
+        32, // only from conclave_key_watch_open(): the event lacks the large value
 };
 // Short name for logs and scripts, such as "granted". Never NULL; valid forever.
 const char *conclave_what_name(enum conclave_what what);
@@ -40,10 +42,15 @@ struct conclave_event { // valid only during the callback
     const char *name;
     const void *value; // of a leader, key or decision; a zero byte follows that does not count
     uint32_t value_length;
-    uint64_t revision; // several events can have the same one; they still arrive in order
-    uint64_t token;    // of the grant
-    uint64_t version;  // of the key
-    uint64_t lease;    // of the grant or the key, 0: none
+    uint64_t revision;      // several events can have the same one; they still arrive in order
+    uint64_t token;         // of the grant
+    uint64_t version;       // of the key
+    uint64_t lease;         // of the grant or the key, 0: none
+    uint32_t name_length;   // the name of a key can contain zero bytes
+    uint32_t unread_length; // CONCLAVE_PUT_UNREAD: of the value
+    // These two as in struct conclave_entry. They are 0 for the keys that were present at the start.
+    uint64_t deadline_ms;
+    uint32_t tag;
 };
 
 struct conclave_watch {
@@ -64,6 +71,8 @@ struct conclave_watch {
     //   CONCLAVE_CLOSED       the handle was closed.
     //   CONCLAVE_TIMEOUT      the nodes now belong to another cluster: open a new handle. A cluster
     //                         that does not answer never ends a watch.
+    //   CONCLAVE_TOO_LARGE    a key got a large value in `revision`. To follow such keys, use
+    //                         conclave_key_watch_open() of conclave/commit.h.
     //   CONCLAVE_BAD_REQUEST  the cluster refused the watch.
     void (*on_end)(void *context, enum conclave_status status, uint64_t revision);
     void *context;
@@ -85,13 +94,15 @@ enum conclave_status conclave_watch_close(conclave_t *handle, uint64_t id);
 // A follower is a watch that begins with the present state. It reports each key that exists as
 // CONCLAVE_PUT, or each decision as CONCLAVE_DECIDED, in the order of their names and with the revision
 // of their last change. Then it reports every later change. A key that changes while the others are read
-// arrives with that change, so its first event can also be its deletion. It never blocks.
+// arrives with that change, so its first event can also be its deletion. It never blocks. Like a watch,
+// it ends at a large value: for those, see `present` in struct conclave_key_watch.
 
 struct conclave_follower { // your memory; keep it until the follower is stopped or has ended
     bool reading;          // the present state is not complete yet
     // For the library only.
     bool prefix;
     bool stopped;
+    uint8_t after_length;
     enum conclave_space space;
     conclave_t *handle;
     void (*on_event)(void *context, const struct conclave_event *event);

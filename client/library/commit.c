@@ -1,0 +1,93 @@
+// Commits, scans, and the ends of ranges. read.c and key_watch.c have the rest of conclave/commit.h.
+#include <string.h>
+
+#include "blocking.h"
+#include "feed.h"
+
+static_assert(sizeof(struct conclave_scan) ==
+                  offsetof(struct conclave_scan, names_only) + sizeof(uint16_t),
+              "no padding at the end");
+
+size_t conclave_prefix_end(const void *prefix, size_t length, char end[CONCLAVE_NAME_MAX]) {
+    const uint8_t *bytes = prefix;
+    while (length > 0 && bytes[length - 1] == UINT8_MAX) length--;
+    if (length == 0) return 0;
+    memmove(end, bytes, length);
+    end[length - 1] = (char)(bytes[length - 1] + 1);
+    return length;
+}
+
+size_t conclave_name_end(const void *name, size_t length, char end[CONCLAVE_NAME_MAX]) {
+    if (length == CONCLAVE_NAME_MAX) return conclave_prefix_end(name, length, end);
+    memmove(end, name, length);
+    end[length] = 0;
+    return length + 1;
+}
+
+enum conclave_status conclave_commit_start(conclave_t *handle, const struct conclave_step *steps,
+                                           uint32_t count, conclave_done_fn done, void *context) {
+    HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
+    struct handle_target target;
+    if (!steps) return CONCLAVE_BAD_REQUEST;
+    if (!handle_take_call(handle, done, context, &target)) return CONCLAVE_LIMIT;
+    return handle_started(
+        handle, &target,
+        engine_commit(handle->engine, handle_now_ns(), steps, count, target.done, target.call));
+}
+
+enum conclave_status conclave_scan_start(conclave_t *handle, const struct conclave_scan *scan,
+                                         conclave_done_fn done, void *context) {
+    if (!SIZED_FITS(scan) || !handle_bytes_fit(scan->from, scan->from_length) ||
+        !handle_bytes_fit(scan->to, scan->to_length))
+        return CONCLAVE_BAD_REQUEST;
+    const struct engine_call call = {
+        .op = WIRE_OP_SCAN,
+        .mode = (uint8_t)((scan->after ? WIRE_SCAN_AFTER : 0) |
+                          (scan->names_only ? WIRE_SCAN_NAMES : 0)),
+        .count =
+            (uint16_t)(scan->max < CONCLAVE_LIST_MAX ? scan->max : 0), // more do not fit anyway
+        .name = scan->from,
+        .name_length = (uint8_t)scan->from_length,
+        .value = scan->to,
+        .value_length = (uint16_t)scan->to_length,
+    };
+    return handle_start(handle, &call, done, context);
+}
+
+enum conclave_status conclave_time_start(conclave_t *handle, conclave_done_fn done, void *context) {
+    return handle_start(handle, &(struct engine_call){.op = WIRE_OP_BARRIER}, done, context);
+}
+
+// ---------------------------------------------------------------- blocking calls
+
+enum conclave_status conclave_commit(conclave_t *handle, const struct conclave_step *steps,
+                                     uint32_t count, uint64_t *revision, uint64_t *changed) {
+    struct waiter waiter = {0};
+    enum conclave_status status = WAIT_FOR(&waiter, conclave_commit_start, handle, steps, count);
+    if (status == CONCLAVE_OK) store(revision, waiter.result.revision);
+    store(changed, waiter.result.count);
+    return status;
+}
+
+enum conclave_status conclave_scan_run(conclave_t *handle, const struct conclave_scan *scan,
+                                       struct conclave_entry *entries, void *room,
+                                       size_t room_bytes, uint32_t *listed, uint64_t *count,
+                                       uint64_t *revision) {
+    struct waiter waiter = {.entries = entries,
+                            .max = scan->max ? scan->max : CONCLAVE_LIST_MAX,
+                            .room = room,
+                            .room_bytes = room_bytes};
+    enum conclave_status status = WAIT_FOR(&waiter, conclave_scan_start, handle, scan);
+    if (status != CONCLAVE_OK) return status;
+    store_list(&waiter, listed, count);
+    store(revision, waiter.result.index);
+    return status;
+}
+
+enum conclave_status conclave_time(conclave_t *handle, uint64_t *time_ms) {
+    struct waiter waiter = {0};
+    const struct engine_call call = {.op = WIRE_OP_BARRIER};
+    enum conclave_status status = WAIT_FOR(&waiter, handle_start, handle, &call);
+    if (status == CONCLAVE_OK) store(time_ms, waiter.result.time_ms);
+    return status;
+}

@@ -1,0 +1,17 @@
+// Converts the keys of answers and events. The results point into the engine's packet, so no zero follows
+// their texts.
+#ifndef CONCLAVE_CLIENT_ENTRY_H
+#define CONCLAVE_CLIENT_ENTRY_H
+
+#include "engine.h"
+
+// Reads the key at *at, which starts at 0, and moves *at behind it. False: there are no more. If
+// entry->value is NULL, *large says where the value is.
+bool entry_next(const struct engine_result *answer, uint32_t *at, struct conclave_entry *entry,
+                struct wire_large *large);
+// The same for an event. One with a large value becomes CONCLAVE_PUT_UNREAD.
+struct conclave_event entry_event(const struct wire_happened *from, struct wire_large *large);
+// The event for a key or decision that existed when a watch began.
+struct conclave_event entry_present(const struct conclave_entry *entry, enum conclave_space space);
+
+#endif
