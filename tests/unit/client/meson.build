@@ -54,7 +54,7 @@ test('client_library', files('library.sh'), suite: 'unit', timeout: 60,
     meson.project_build_root() / 'meson-private'])
 
 # The library itself against three real nodes on loopback.
-names = ['live', 'call', 'recipes', 'follower', 'handles', 'fork', 'threads', 'program', 'stack']
+names = ['live', 'call', 'recipes', 'follower', 'handles', 'fork', 'threads', 'program', 'stack', 'large']
 sources = ['live.c']
 foreach name : names
   sources += 'test_' + name + '.c'
