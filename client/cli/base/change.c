@@ -9,7 +9,6 @@ void change_told(void *context, const struct conclave_result *result) {
     struct change *change = context;
     change->result = *result;
     change->told = true;
-    if (result->name) (void)snprintf(change->written, sizeof change->written, "%s", result->name);
 }
 
 static int wait_and_finish(struct change *change) {

@@ -6,7 +6,7 @@
 #ifndef CONCLAVE_CLI_CHANGE_H
 #define CONCLAVE_CLI_CHANGE_H
 
-#include "context.h"
+#include "key_name.h"
 
 #define PIPELINE_DEPTH 31u  // with 32 operations, a handle would open more sessions
 #define CHANGE_PENDING (-2) // instead of an exit status: it will be in pipeline.status
@@ -14,11 +14,10 @@
 struct change {
     // Prints the result, and returns the exit status.
     int (*finish)(struct cli *cli, const struct change *change);
-    const struct column *columns; // for `finish`
-    bool sequential;              // for `finish`
-    char name[CONCLAVE_NAME_MAX + 1];
-    char written[CONCLAVE_NAME_MAX + 1]; // put: the complete name
-    struct conclave_result result;       // only its numbers are valid
+    const struct column *columns;  // for `finish`
+    bool sequential;               // for `finish`
+    char name[KEY_SHOWN_BYTES];    // as it is shown
+    struct conclave_result result; // only its numbers are valid
     bool told;
     struct cli cli;
     struct output_manner manner;

@@ -14,6 +14,7 @@
 #include "context.h"
 #include "exit_status.h"
 #include "help.h"
+#include "key_name.h"
 #include "lexer.h"
 #include "loop.h"
 #include "network.h"

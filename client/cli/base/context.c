@@ -9,6 +9,7 @@
 #include "change.h"
 #include "command.h"
 #include "help.h"
+#include "key_name.h"
 
 #define AT(field) offsetof(struct cli, field)
 const struct option_spec cli_options[] = {
@@ -38,6 +39,8 @@ const struct option_spec output_options[] = {
      "output format (default simple); with json, errors are JSON too, on standard error"},
     {0, "hex", NULL, OPTION_FLAG, offsetof(struct output_manner, hex), 0, 0,
      "read and print values as hexadecimal digits"},
+    {0, "escapes", NULL, OPTION_FLAG, offsetof(struct output_manner, escapes), 0, 0,
+     "read and print the names of keys with escapes: \\xHH for any byte, \\\\ for a backslash"},
     {0},
 };
 
@@ -170,15 +173,8 @@ enum exit_status cli_open_for(struct cli *cli, const char *name) {
     return cli_open_with(cli, (struct conclave_options){.name = name});
 }
 
-// All names that begin with the same part in braces belong to one group.
-static bool has_braces(const char *prefix) {
-    const char *open = strchr(prefix, '{'), *close = open ? strchr(open, '}') : NULL;
-    return close && close > open + 1;
-}
-
 enum exit_status cli_open_prefix(struct cli *cli, const char *prefix) {
-    cli->one_group = cli->group || has_braces(prefix);
-    return has_braces(prefix) ? cli_open_for(cli, prefix) : cli_open(cli);
+    return key_open_prefix(cli, prefix, strlen(prefix));
 }
 
 bool cli_next_group(struct cli *cli) {

@@ -66,6 +66,21 @@ static void take_escape(struct reader *reader) {
     }
 }
 
+const char *unescape(char *text, size_t *length) {
+    struct reader reader = {.at = text, .end = text + strlen(text), .to = text};
+    while (reader.at < reader.end && !reader.trouble) {
+        char c = take_character(&reader);
+        if (c == '\\') {
+            take_escape(&reader);
+        } else {
+            *reader.to++ = c;
+        }
+    }
+    *reader.to = 0;
+    *length = (size_t)(reader.to - text);
+    return reader.trouble;
+}
+
 static void take_quoted(struct reader *reader, char quote) {
     int line = reader->line, column = reader->column;
     (void)take_character(reader);

@@ -29,6 +29,8 @@ struct tokens {
 // see `trouble`. Always call tokens_free() afterwards.
 bool tokens_read(struct tokens *tokens, const char *text, size_t length, const char *separators);
 void tokens_free(struct tokens *tokens);
+// Replaces the escapes of a C string by their bytes, and sets its new length. Returns the trouble, or NULL.
+const char *unescape(char *text, size_t *length);
 bool is_utf16(const char *text, size_t length); // does it begin with the mark of UTF-16?
 
 #endif

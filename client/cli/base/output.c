@@ -208,6 +208,19 @@ void cell_text(struct cell *cell, const char *text) {
     free(shown);
 }
 
+char *output_name(const char *name, size_t length) {
+    if (output_manner.escapes || memchr(name, 0, length)) return escaped(name, length);
+    char *text = strndup(name, length);
+    if (!text) output_no_memory();
+    return text;
+}
+
+void cell_name(struct cell *cell, const char *name, size_t length) {
+    char *text = output_name(name, length);
+    cell_text(cell, text);
+    free(text);
+}
+
 void cell_bytes(struct cell *cell, const void *bytes, size_t length) {
     bool json = output_manner.format == OUTPUT_JSON;
     bool hex = output_manner.hex || (json && !is_text(bytes, length));
@@ -440,6 +453,7 @@ json_t *records_json(const struct records *records) {
         json_t *object = json_object();
         for (size_t i = 0; i < records->column_count; i++) {
             const struct cell *cell = &records->cells[row * records->column_count + i];
+            if (records->columns[i].rare && !cell->present) continue;
             if (records->columns[i].kind == COLUMN_BYTES) {
                 add_bytes(object, records->columns[i].key, cell);
                 continue;

@@ -26,6 +26,7 @@ enum { OUTPUT_SIMPLE, OUTPUT_TABLE, OUTPUT_JSON }; // in the order of OUTPUT_FOR
 extern struct output_manner {
     unsigned format;
     bool hex;
+    bool escapes;  // in all names of keys
     bool one_line; // JSON without line breaks
     bool syslog;   // errors go there, because nobody reads stderr any more
     uint64_t line; // of the shell's input, which errors name. 0: there is none
@@ -52,6 +53,7 @@ struct column {
     enum column_kind kind;
     bool bare;     // simple format: prints the value without its name
     bool optional; // a table leaves it out if no record has it
+    bool rare;     // JSON leaves it out of a record that does not have it
 };
 struct cell {
     bool present;
@@ -75,6 +77,7 @@ struct cell *records_add(struct records *records);
 void cell_number(struct cell *cell, uint64_t number);
 // Copies the text. If it has characters that could harm a terminal, they are escaped as in a value.
 void cell_text(struct cell *cell, const char *text);
+void cell_name(struct cell *cell, const char *name, size_t length); // of a key
 void cell_raw(struct cell *cell, const char *text); // never escaped: for cells that are not printed
 void cell_bytes(struct cell *cell, const void *bytes, size_t length); // escaped, or hexadecimal
 void records_cut(struct records *records, size_t count); // keeps only the first `count`
@@ -93,6 +96,8 @@ void output_json(json_t *json);
 void output_json_line(json_t *json);
 // Returns the bytes in a printable form: escaped, or as hexadecimal digits. The caller frees it.
 char *output_shown(const char *bytes, size_t length);
+// Returns the name of a key as a C string: escaped with --escapes, or if it has a zero byte. The caller frees it.
+char *output_name(const char *name, size_t length);
 // Prints the bytes unchanged, or as hexadecimal digits with --hex.
 void output_bytes(const char *bytes, size_t length);
 // The same as a line. Verbs that print only a value use it, so that $( ) gets the value.

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
@@ -104,15 +105,19 @@ static bool take_part(const char **text, size_t *unit, uint64_t *ms) {
     return false;
 }
 
+bool duration_of(const char *text, uint64_t *ms) {
+    size_t unit = 0;
+    bool good;
+    *ms = 0;
+    do good = take_part(&text, &unit, ms);
+    while (good && *text);
+    return good;
+}
+
 bool parse_duration(const char *what, const char *text, uint64_t min_ms, uint64_t max_ms,
                     uint64_t *ms) {
-    uint64_t value = 0;
-    size_t unit = 0;
-    const char *at = text;
-    bool good;
-    do good = take_part(&at, &unit, &value);
-    while (good && *at);
-    if (!good) {
+    uint64_t value;
+    if (!duration_of(text, &value)) {
         uint64_t number;
         size_t digits = take_digits(text, &number);
         if (digits > 0 && text[digits] == 0) {
@@ -186,6 +191,10 @@ bool check_prefix(const char *text) {
                      CONCLAVE_NAME_MAX, bytes);
         return false;
     }
+    if (output_manner.escapes && strchr(text, '\\')) {
+        output_error("usage", "Only the names of keys can have escapes: leave out --escapes.");
+        return false;
+    }
     for (size_t at = 0, step; at < bytes; at += step) {
         step = shown_character(text + at, bytes - at);
         if (step > 0) continue;
@@ -206,16 +215,13 @@ bool check_name(const char *text) {
 
 // ---------------------------------------------------------------- values
 
-#define FILE_BYTES_MAX (3 * (VALUE_BYTES_MAX + 1)) // two digits and a space each
-
-// Reads at most FILE_BYTES_MAX bytes of a file, enough to notice that it is too long. path NULL:
-// standard input. Returns -1 after it printed an error.
-static ssize_t read_file(const char *path, char bytes[FILE_BYTES_MAX]) {
+// Reads at most `room` bytes of a file. path NULL: standard input. Returns -1 after it printed an error.
+static ssize_t read_file(const char *path, char *bytes, size_t room) {
     int file = path ? open(path, O_RDONLY | O_CLOEXEC) : STDIN_FILENO;
     size_t have = 0;
     ssize_t got = file < 0 ? -1 : 1;
-    while (got > 0 && have < FILE_BYTES_MAX) {
-        got = read(file, bytes + have, FILE_BYTES_MAX - have);
+    while (got > 0 && have < room) {
+        got = read(file, bytes + have, room - have);
         if (got > 0) have += (size_t)got;
         if (got < 0 && errno == EINTR) got = 1;
     }
@@ -233,53 +239,62 @@ int hex_digit(char c) {
     return c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
 }
 
-bool bytes_of_hex(const char *text, size_t length, struct value *value) {
+bool bytes_of_hex(const char *text, size_t length, char *bytes, uint32_t most, uint32_t *count) {
     size_t digits = 0;
     for (size_t i = 0; i < length; i++) {
         int digit = hex_digit(text[i]);
         if (text[i] && strchr(" \t\r\n", text[i])) continue;
-        if (digit < 0 || digits == 2 * VALUE_BYTES_MAX) return false;
-        char *byte = &value->bytes[digits / 2];
+        if (digit < 0 || digits == 2 * (size_t)most) return false;
+        char *byte = &bytes[digits / 2];
         *byte = (char)(digits % 2 ? (unsigned char)*byte << 4 | digit : digit);
         digits++;
     }
-    value->length = (uint32_t)(digits / 2);
-    value->bytes[value->length] = 0;
+    *count = (uint32_t)(digits / 2);
+    bytes[*count] = 0;
     return digits % 2 == 0;
 }
 
-bool read_value(const char *text, bool hex, struct value *value) {
-    char bytes[FILE_BYTES_MAX];
-    bool file = text[0] == '@' && text[1] != '@';
-    size_t length = strlen(text);
-    if (file || strcmp(text, "-") == 0) {
-        ssize_t got = read_file(file ? text + 1 : NULL, bytes);
-        if (got < 0) return false;
-        text = bytes;
-        length = (size_t)got;
-    } else if (text[0] == '@') {
-        text++;
-        length--;
-    }
+static bool take_bytes(const char *text, size_t size, bool hex, char *bytes, uint32_t most,
+                       uint32_t *length) {
     if (hex) {
-        if (bytes_of_hex(text, length, value)) return true;
+        if (bytes_of_hex(text, size, bytes, most, length)) return true;
         output_error("usage",
                      "With --hex, write a value with two hexadecimal digits for each byte, and at "
                      "most %u bytes.",
-                     VALUE_BYTES_MAX);
+                     most);
         return false;
     }
-    if (length > VALUE_BYTES_MAX) {
+    if (size > most) {
         output_error("usage",
                      "The value has more than %u bytes: store large data elsewhere, and keep only "
                      "its location here.",
-                     VALUE_BYTES_MAX);
+                     most);
         return false;
     }
-    memcpy(value->bytes, text, length);
-    value->bytes[length] = 0;
-    value->length = (uint32_t)length;
+    memcpy(bytes, text, size);
+    bytes[size] = 0;
+    *length = (uint32_t)size;
     return true;
+}
+
+bool read_bytes(const char *text, bool hex, char *bytes, uint32_t most, uint32_t *length) {
+    bool file = text[0] == '@' && text[1] != '@';
+    if (!file && strcmp(text, "-") != 0) {
+        text += text[0] == '@';
+        return take_bytes(text, strlen(text), hex, bytes, most, length);
+    }
+    size_t room = 4 * ((size_t)most + 1); // two digits for each byte, and white space
+    char *content = malloc(room);
+    if (!content) output_no_memory();
+    ssize_t got = read_file(file ? text + 1 : NULL, content, room);
+    bool good = got >= 0 &&
+                take_bytes(content, (size_t)got, hex && (size_t)got < room, bytes, most, length);
+    free(content);
+    return good;
+}
+
+bool read_value(const char *text, bool hex, struct value *value) {
+    return read_bytes(text, hex, value->bytes, VALUE_BYTES_MAX, &value->length);
 }
 
 const char *date_text(uint64_t seconds, char text[DATE_BYTES]) {

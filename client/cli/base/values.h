@@ -16,7 +16,8 @@
 // writes. It must be within the bounds.
 bool parse_duration(const char *what, const char *text, uint64_t min_ms, uint64_t max_ms,
                     uint64_t *ms);
-// Like parse_number() and parse_integer(), but without a message.
+// Like parse_duration(), parse_number() and parse_integer(), but without a message.
+bool duration_of(const char *text, uint64_t *ms);
 bool number_of(const char *text, uint64_t *number);
 bool integer_of(const char *text, int64_t *number);
 // Reads a decimal number within [min, max].
@@ -34,12 +35,15 @@ struct value {
     uint32_t length;
     char bytes[VALUE_BYTES_MAX + 1]; // followed by a zero, which `length` does not count
 };
-// Reads two hexadecimal digits for each byte; white space between them is allowed. False: invalid.
-bool bytes_of_hex(const char *text, size_t length, struct value *value);
+// Reads two hexadecimal digits for each byte; white space between them is allowed. `bytes` may be the text
+// itself, and has room for `most` bytes and a zero. False: invalid, or too long.
+bool bytes_of_hex(const char *text, size_t length, char *bytes, uint32_t most, uint32_t *count);
 // Reads a value: "-" means standard input, "@FILE" that file, "@@x" the text "@x", and everything
 // else itself. With `hex`, the content is hexadecimal digits, and white space between them is
 // allowed.
 bool read_value(const char *text, bool hex, struct value *value);
+// The same for a value of at most `most` bytes. `bytes` has room for them and a zero.
+bool read_bytes(const char *text, bool hex, char *bytes, uint32_t most, uint32_t *length);
 
 int hex_digit(char c); // the value of the digit; -1: not a hexadecimal digit
 // Returns the length of the UTF-8 character at `text`, or 0 if it is invalid or a control

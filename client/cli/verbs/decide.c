@@ -1,5 +1,6 @@
 // conclave decide, decided, forget: values that are decided once and never change.
 #include <stdio.h>
+#include <string.h>
 
 #include "keys.h"
 #include "verbs.h"
@@ -131,7 +132,7 @@ static int run_forget(struct cli *cli, struct args *args) {
     if (choice.prefix ? !check_prefix(name) : !check_name(name)) return EXIT_USAGE;
     enum exit_status opened = choice.prefix ? cli_open_prefix(cli, name) : cli_open_for(cli, name);
     if (opened != EXIT_DONE) return (int)opened;
-    if (choice.prefix) return keys_delete(cli, name, true);
+    if (choice.prefix) return keys_delete(cli, name, strlen(name), true);
     enum conclave_status status = conclave_forget(cli->handle, name, 0);
     if (status != CONCLAVE_NOT_FOUND)
         return status == CONCLAVE_OK ? EXIT_DONE : (int)cli_failed(cli, "The decision", status);

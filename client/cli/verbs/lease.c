@@ -68,12 +68,15 @@ static int run_grant(struct cli *cli, struct args *args) {
     uint64_t ttl_ms;
     int ends = cli_read(cli, args, &lease, &words);
     if (ends >= 0) return ends;
-    if (!parse_duration("TTL", words.word[0], CONCLAVE_TTL_MS_MIN, CONCLAVE_TTL_MS_MAX, &ttl_ms))
+    if (!parse_duration("TTL", words.word[0], CONCLAVE_TTL_MS_MIN, CONCLAVE_LONG_TTL_MS_MAX,
+                        &ttl_ms))
         return EXIT_USAGE;
     enum exit_status opened = open_group(cli);
     if (opened != EXIT_DONE) return (int)opened;
     struct conclave_lease_options terms = {.ttl_ms = ttl_ms, .delay_ms = (uint32_t)lease.delay_ms};
     enum conclave_status status = conclave_lease_grant_with(cli->handle, &terms, &lease.number);
+    if (status == CONCLAVE_BAD_REQUEST)
+        return (int)cli_admin_failed(cli, "A TTL of more than 24h", status);
     if (status != CONCLAVE_OK) return report_failure(&lease, status);
     // The simple format prints only the number, for $( ).
     print_lease(&lease, output_manner.format == OUTPUT_SIMPLE ? NULL : &ttl_ms, NULL);
@@ -90,7 +93,8 @@ const struct verb verb_lease_grant = {
     .words = "TTL",
     .options = grant_options,
     .summary = "create a lease, which you must renew yourself",
-    .help = "TTL is a duration from 10ms to 24h. Only the number of the lease is printed, so that "
+    .help = "TTL is a duration from 10ms to 136 years. Only the number of the lease is printed, so "
+            "that "
             "you can use it in $( ).",
     .example = "  $ LEASE=$(conclave lease grant 60s)\n"
                "  $ conclave lease keepalive \"$LEASE\" --once\n"

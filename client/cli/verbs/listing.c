@@ -13,14 +13,20 @@
 
 #define READERS 32u // or as many operations as the handle allows
 
+struct bound {
+    size_t length;
+    char bytes[CONCLAVE_NAME_MAX];
+};
+
 struct part { // the names after `after`, up to and including `until`
     struct reading *reading;
     struct part *next; // in the order of the names
     struct listing_page *pages, **end;
-    uint32_t reader; // position in reading.readers
-    size_t shared;   // all names of its last page begin with the same so many bytes
-    char after[CONCLAVE_NAME_MAX + 1];
-    char until[CONCLAVE_NAME_MAX + 1]; // "": no end
+    uint32_t reader;  // position in reading.readers
+    size_t shared;    // all names of its last page begin with the same so many bytes
+    bool skips_value; // the open page has only the name of a key with a large value
+    struct bound after;
+    struct bound until; // empty: no end
 };
 
 struct reading {
@@ -32,18 +38,25 @@ struct reading {
     uint64_t listed, total, revision;
 };
 
-static size_t shared_length(const char *a, const char *b) {
+static size_t shared_length(const char *name, size_t name_length, const struct bound *bound) {
     size_t length = 0;
-    while (a[length] && a[length] == b[length]) length++;
+    while (length < name_length && length < bound->length && name[length] == bound->bytes[length])
+        length++;
     return length;
+}
+
+static bool is_beyond(const struct conclave_entry *key, const struct bound *until) {
+    size_t shared = shared_length(key->name, key->name_length, until);
+    if (until->length == 0 || shared == key->name_length) return false;
+    return shared == until->length || (uint8_t)key->name[shared] > (uint8_t)until->bytes[shared];
 }
 
 // ---------------------------------------------------------------- reading a part
 
 // False: out of memory.
-static bool add_page(struct part *part, const struct conclave_key *keys, uint32_t count) {
+static bool add_page(struct part *part, const struct conclave_entry *keys, uint32_t count) {
     size_t bytes = sizeof(struct listing_page) + count * sizeof *keys;
-    for (uint32_t i = 0; i < count; i++) bytes += strlen(keys[i].name) + 1 + keys[i].value_length;
+    for (uint32_t i = 0; i < count; i++) bytes += keys[i].name_length + 1 + keys[i].value_length;
     struct listing_page *page = malloc(bytes);
     if (!page) return false;
     *page = (struct listing_page){.count = count};
@@ -51,7 +64,8 @@ static bool add_page(struct part *part, const struct conclave_key *keys, uint32_
     for (uint32_t i = 0; i < count; i++) {
         page->keys[i] = keys[i];
         page->keys[i].name = text;
-        page->keys[i].value = text = stpcpy(text, keys[i].name) + 1;
+        text = mempcpy(text, keys[i].name, keys[i].name_length + 1);
+        page->keys[i].value = part->skips_value ? NULL : text;
         text = mempcpy(text, keys[i].value, keys[i].value_length);
     }
     *part->end = page;
@@ -63,28 +77,29 @@ static bool add_page(struct part *part, const struct conclave_key *keys, uint32_
 static uint32_t count_wanted(const struct part *part, const struct conclave_result *page) {
     uint64_t limit = part->reading->options->limit, listed = part->reading->listed;
     uint32_t count = page->listed;
-    while (count > 0 && part->until[0] && strcmp(page->keys[count - 1].name, part->until) > 0)
-        count--;
+    while (count > 0 && is_beyond(&page->entries[count - 1], &part->until)) count--;
     return limit && count > limit - listed ? (uint32_t)(limit - listed) : count;
 }
 
-static enum conclave_status ask_for_page(struct part *part);
+static enum conclave_status ask_for_page(struct part *part, bool skips_value);
 
 static enum conclave_status take_page(struct part *part, const struct conclave_result *page) {
     struct reading *reading = part->reading;
+    if (page->status == CONCLAVE_TOO_LARGE && !part->skips_value) return ask_for_page(part, true);
+    if (page->status != CONCLAVE_OK) return page->status;
     uint32_t count = count_wanted(part, page);
     if (reading->revision == 0) reading->revision = page->index; // all others are asked for later
     reading->total = page->count;
     reading->listed += count;
     if (count == 0) return CONCLAVE_OK;
-    const char *last = page->keys[count - 1].name;
-    // A name with a zero byte looks shorter than it is, so the next page contains it again.
-    if (strcmp(last, part->after) <= 0) return CONCLAVE_OK;
-    if (!add_page(part, page->keys, count)) return CONCLAVE_SYSTEM;
+    const struct conclave_entry *first = page->entries, *last = first + count - 1;
+    if (!add_page(part, first, count)) return CONCLAVE_SYSTEM;
     if (count < page->listed || count == page->count) return CONCLAVE_OK;
-    part->shared = shared_length(count > 1 ? page->keys[0].name : part->after, last);
-    memcpy(part->after, last, strlen(last) + 1);
-    return ask_for_page(part);
+    part->shared = shared_length(last->name, last->name_length, &part->after);
+    part->after.length = last->name_length;
+    memcpy(part->after.bytes, last->name, last->name_length);
+    if (count > 1) part->shared = shared_length(first->name, first->name_length, &part->after);
+    return ask_for_page(part, false);
 }
 
 static void on_page(void *context, const struct conclave_result *page) {
@@ -92,16 +107,25 @@ static void on_page(void *context, const struct conclave_result *page) {
     struct reading *reading = part->reading;
     struct part *moved = reading->readers[--reading->reader_count];
     reading->readers[moved->reader = part->reader] = moved;
-    if (reading->status == CONCLAVE_OK) reading->status = page->status;
     if (reading->status == CONCLAVE_OK) reading->status = take_page(part, page);
 }
 
-static enum conclave_status ask_for_page(struct part *part) {
+static enum conclave_status ask_for_page(struct part *part, bool skips_value) {
     struct reading *reading = part->reading;
     const struct listing_options *options = reading->options;
-    enum conclave_status status =
-        (options->decisions ? conclave_decisions_start : conclave_range_start)(
-            reading->handle, options->prefix, part->after, 0, options->names_only, on_page, part);
+    const struct conclave_request request = {
+        .operation = CONCLAVE_OP_RANGE,
+        .mode =
+            (uint16_t)(CONCLAVE_ANY_BYTES | (options->decisions ? CONCLAVE_RANGE_DECISIONS : 0) |
+                       (options->names_only || skips_value ? CONCLAVE_RANGE_NAMES : 0)),
+        .count = skips_value,
+        .name = options->prefix,
+        .name_length = options->prefix_length,
+        .value = part->after.bytes,
+        .value_length = part->after.length,
+    };
+    part->skips_value = skips_value;
+    enum conclave_status status = conclave_call(reading->handle, &request, on_page, part);
     if (status == CONCLAVE_OK) reading->readers[part->reader = reading->reader_count++] = part;
     return status;
 }
@@ -111,9 +135,13 @@ static enum conclave_status ask_for_page(struct part *part) {
 // The part can be split at the first so many bytes of `after`, followed by the highest byte. That
 // name lies between `after` and `until`. SIZE_MAX: too few keys seem to be left.
 static size_t split_length(const struct part *part) {
-    size_t length = 1 + (part->until[0] ? shared_length(part->after, part->until)
-                                        : strlen(part->reading->options->prefix));
-    return length <= part->shared && part->after[length] != '\xff' ? length : SIZE_MAX;
+    const struct bound *after = &part->after;
+    size_t length =
+        1 + (part->until.length ? shared_length(after->bytes, after->length, &part->until)
+                                : part->reading->options->prefix_length);
+    return length <= part->shared && (length == after->length || after->bytes[length] != '\xff')
+               ? length
+               : SIZE_MAX;
 }
 
 // Splits the part that seems to be the largest. False: that is not possible now.
@@ -128,15 +156,18 @@ static bool split_a_part(struct reading *reading) {
     }
     struct part *rest = part ? malloc(sizeof *rest) : NULL;
     if (!rest) return false;
-    *rest = (struct part){.reading = reading, .next = part->next, .end = &rest->pages};
-    memcpy(rest->after, part->after, length);
-    rest->after[length] = '\xff';
-    memcpy(rest->until, part->until, sizeof rest->until);
-    if (ask_for_page(rest) != CONCLAVE_OK) {
+    *rest = (struct part){.reading = reading,
+                          .next = part->next,
+                          .end = &rest->pages,
+                          .after = part->after,
+                          .until = part->until};
+    rest->after.bytes[length] = '\xff';
+    rest->after.length = length + 1;
+    if (ask_for_page(rest, false) != CONCLAVE_OK) {
         free(rest);
         return false;
     }
-    memcpy(part->until, rest->after, sizeof part->until);
+    part->until = rest->after;
     part->next = rest;
     return true;
 }
@@ -156,7 +187,7 @@ enum conclave_status listing_read(conclave_t *handle, const struct listing_optio
                                   struct listing *listing) {
     struct reading reading = {.handle = handle, .options = options};
     struct part first = {.reading = &reading, .end = &first.pages};
-    reading.status = ask_for_page(&first);
+    reading.status = ask_for_page(&first, false);
     while (reading.reader_count > 0) {
         struct pollfd socket = {.fd = conclave_fd(handle), .events = POLLIN};
         (void)poll(&socket, 1, conclave_timeout_ms(handle));

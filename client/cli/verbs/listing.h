@@ -8,6 +8,7 @@
 
 struct listing_options {
     const char *prefix;
+    size_t prefix_length;
     bool decisions; // instead of keys
     bool names_only;
     uint64_t limit; // list only the first so many keys; 0: all
@@ -16,7 +17,8 @@ struct listing_options {
 struct listing_page {
     struct listing_page *next;
     uint32_t count;
-    struct conclave_key keys[]; // their names and values follow
+    struct conclave_entry
+        keys[]; // their names and values follow. A large value is NULL: read it yourself
 };
 
 struct listing {

@@ -6,7 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli.h"
+#include "txn_commit.h"
+
+static char old_value[CONCLAVE_BUFFER_BYTES], new_value[CONCLAVE_BUFFER_BYTES];
 
 // What was written. In the simple format, the important number comes without a name, for $( ).
 static const struct column written_columns[] = {
@@ -21,34 +23,74 @@ void key_written(const char *name, uint64_t version, uint64_t revision) {
     records_begin(&records, written_columns);
     struct cell *cells = records_add(&records);
     cell_text(&cells[0], name);
-    cell_number(&cells[1], version);
+    if (version) cell_number(&cells[1], version);
     cell_number(&cells[2], revision);
     cli_print(&records, NULL, NULL);
 }
 
-int key_failed(struct cli *cli, const char *name, enum conclave_status status,
-               const struct conclave_result *result) {
+int key_failed(struct cli *cli, const char *name, enum conclave_status status, uint64_t version) {
     if (status == CONCLAVE_CONFLICT) {
         output_error("conflict",
                      "Key '%s' already has version %ju, so nothing was changed: read it before you "
                      "try again.",
-                     name, (uintmax_t)result->version);
+                     name, (uintmax_t)version);
         return EXIT_CONFLICT;
     }
     if (status == CONCLAVE_NOT_FOUND) {
         output_error("not_found", "There is no key '%s'.", name);
         return EXIT_ABSENT;
     }
-    char what[32 + CONCLAVE_NAME_MAX];
+    char what[32 + KEY_SHOWN_BYTES];
     (void)snprintf(what, sizeof what, "Key '%s'", name);
     return (int)cli_failed(cli, what, status);
+}
+
+// For a cas that has failed. `status` is that of reading the key; `value` is NULL if it was not read.
+static int report_other_value(const char *name, enum conclave_status status, const char *value,
+                              size_t length) {
+    if (status == CONCLAVE_NOT_FOUND) {
+        output_error(
+            "not_found",
+            "There is no key '%s', so nothing was written. To create it: conclave put --create.",
+            name);
+        return EXIT_ABSENT;
+    }
+    char *shown = value ? output_shown(value, length) : NULL;
+    if (shown) {
+        output_error("conflict", "The value of key '%s' is '%s', so nothing was written.", name,
+                     shown);
+    } else {
+        output_error("conflict", "Key '%s' has another value, so nothing was written.", name);
+    }
+    free(shown);
+    return EXIT_CONFLICT;
+}
+
+// Reads the key again, because a commit does not report versions. Returns the exit status.
+static int commit_key(struct cli *cli, const struct key_name *name, const struct txn_part *parts,
+                      int count) {
+    pipeline_drain(cli->pipeline);
+    struct txn_outcome outcome = txn_commit(cli->handle, parts, count);
+    if (outcome.status == CONCLAVE_BAD_REQUEST)
+        return (int)txn_commit_failed(cli, "A large value, a TTL, or a zero byte in cas",
+                                      outcome.status);
+    struct conclave_entry key = {0};
+    enum conclave_status read = CONCLAVE_OK;
+    if (outcome.status == CONCLAVE_OK || outcome.status == CONCLAVE_CONFLICT)
+        read = key_look_up(cli->handle, name->bytes, name->length, &key);
+    if (outcome.status == CONCLAVE_CONFLICT && parts->kind == TXN_VALUE)
+        return report_other_value(name->shown, read, NULL, 0);
+    if (outcome.status != CONCLAVE_OK)
+        return key_failed(cli, name->shown, outcome.status, key.version);
+    key_written(name->shown, key.modified == outcome.revision ? key.version : 0, outcome.revision);
+    return EXIT_DONE;
 }
 
 // ---------------------------------------------------------------- put
 
 struct put {
     bool create, replace, sequential;
-    uint64_t version, lease;
+    uint64_t version, lease, ttl_ms;
 };
 
 static const struct option_spec put_options[] = {
@@ -62,49 +104,89 @@ static const struct option_spec put_options[] = {
      "create a new key, named NAME and a rising number of 20 digits; only its name is printed"},
     {0, "lease", "LEASE", OPTION_NUMBER, offsetof(struct put, lease), 1, UINT64_MAX - 1,
      "delete the key when this lease ends (an ephemeral key)"},
+    {0, "ttl", "DURATION", OPTION_MS, offsetof(struct put, ttl_ms), 1, CONCLAVE_LONG_TTL_MS_MAX,
+     "delete the key after this time, unless it is written again"},
     {0},
 };
 
 int key_changed(struct cli *cli, const struct change *change) {
     const struct conclave_result *result = &change->result;
-    if (result->status != CONCLAVE_OK) return key_failed(cli, change->name, result->status, result);
+    if (result->status != CONCLAVE_OK)
+        return key_failed(cli, change->name, result->status, result->version);
+    char name[KEY_SHOWN_BYTES + CONCLAVE_SEQUENTIAL_DIGITS];
+    if (change->sequential)
+        (void)snprintf(name, sizeof name, "%s%0*ju", change->name, CONCLAVE_SEQUENTIAL_DIGITS,
+                       (uintmax_t)result->revision);
     if (change->sequential && output_manner.format == OUTPUT_SIMPLE) {
-        (void)puts(change->written);
+        (void)puts(name);
     } else {
-        key_written(change->written, result->version, result->revision);
+        key_written(change->sequential ? name : change->name, result->version, result->revision);
     }
     return EXIT_DONE;
+}
+
+static int put_by_commit(struct cli *cli, const struct put *put, const struct key_name *name,
+                         const char *value, uint32_t length) {
+    const struct txn_part parts[] = {
+        {.kind = TXN_VERSION,
+         .name = name->bytes,
+         .name_length = name->length,
+         .number = put->version},
+        {.kind = put->create    ? TXN_CREATE
+                 : put->replace ? TXN_REPLACE
+                                : TXN_PUT,
+         .name = name->bytes,
+         .name_length = name->length,
+         .value = value,
+         .value_length = length,
+         .lease = put->lease,
+         .ttl_ms = put->ttl_ms},
+    };
+    return put->version ? commit_key(cli, name, parts, 2) : commit_key(cli, name, parts + 1, 1);
+}
+
+static const char *contradiction(const struct put *put) {
+    if (put->create + put->replace + put->sequential + (put->version > 0) > 1)
+        return "--create, --replace, --if-version and --sequential cannot be combined: choose one.";
+    return put->ttl_ms && (put->lease || put->sequential)
+               ? "--ttl cannot be combined with --lease or --sequential."
+               : NULL;
 }
 
 static int run_put(struct cli *cli, struct args *args) {
     struct put put = {0};
     struct words words;
-    struct value value;
+    struct key_name name;
+    uint32_t length;
     int ends = cli_read(cli, args, &put, &words);
     if (ends >= 0) return ends;
-    if (put.create + put.replace + put.sequential + (put.version > 0) > 1) {
-        output_error(
-            "usage",
-            "--create, --replace, --if-version and --sequential cannot be combined: choose one.");
+    if (contradiction(&put)) {
+        output_error("usage", "%s", contradiction(&put));
         return EXIT_USAGE;
     }
-    if (!check_name(words.word[0]) || !read_value(words.word[1], output_manner.hex, &value))
+    uint32_t most = put.sequential ? CONCLAVE_VALUE_MAX : CONCLAVE_LARGE_MAX;
+    if (!key_name_read(words.word[0], false, &name) ||
+        !read_bytes(words.word[1], output_manner.hex, new_value, most, &length))
         return EXIT_USAGE;
-    enum exit_status opened = cli_open_for(cli, words.word[0]);
+    enum exit_status opened = key_open_for(cli, name.bytes, name.length);
     if (opened != EXIT_DONE) return (int)opened;
-    struct conclave_put_options how = {
-        .how = put.create       ? CONCLAVE_PUT_CREATE
-               : put.replace    ? CONCLAVE_PUT_REPLACE
-               : put.sequential ? CONCLAVE_PUT_SEQUENTIAL
-                                : CONCLAVE_PUT_ANY,
-        .version = put.version,
-        .lease = put.lease,
-    };
-    struct change *change = change_begin(cli, words.word[0], key_changed);
+    if (put.ttl_ms || length > CONCLAVE_VALUE_MAX)
+        return put_by_commit(cli, &put, &name, new_value, length);
+    enum conclave_put how = put.create       ? CONCLAVE_PUT_CREATE
+                            : put.replace    ? CONCLAVE_PUT_REPLACE
+                            : put.sequential ? CONCLAVE_PUT_SEQUENTIAL
+                                             : CONCLAVE_PUT_ANY;
+    const struct conclave_request request = {.operation = CONCLAVE_OP_PUT,
+                                             .mode = (uint16_t)(how | CONCLAVE_ANY_BYTES),
+                                             .name = name.bytes,
+                                             .name_length = name.length,
+                                             .value = new_value,
+                                             .value_length = length,
+                                             .version = put.version,
+                                             .lease = put.lease};
+    struct change *change = change_begin(cli, name.shown, key_changed);
     change->sequential = put.sequential;
-    return change_end(cli, change,
-                      conclave_put_start(cli->handle, words.word[0], value.bytes, value.length,
-                                         &how, change_told, change));
+    return change_end(cli, change, conclave_call(cli->handle, &request, change_told, change));
 }
 
 const struct verb verb_put = {
@@ -113,7 +195,7 @@ const struct verb verb_put = {
     .summary = "write a key",
     .options = put_options,
     .help = "The VALUE - is read from standard input, @FILE from a file; @@x means the text @x. "
-            "Put -- before a VALUE that begins with a dash.",
+            "Put -- before a VALUE that begins with a dash. A value has at most 1.5 MiB.",
     .example = "  $ conclave put config/mode blue\n"
                "  config/mode version=1 revision=1885657522765966\n"
                "  $ conclave put config/mode green --if-version 1\n"
@@ -136,7 +218,7 @@ static int number_changed(struct cli *cli, const struct change *change) {
                      change->name);
         return EXIT_REFUSED;
     }
-    if (result->status != CONCLAVE_OK) return key_failed(cli, change->name, result->status, result);
+    if (result->status != CONCLAVE_OK) return key_failed(cli, change->name, result->status, 0);
     struct records records;
     records_begin(&records, change->columns);
     struct cell *cells = records_add(&records);
@@ -150,19 +232,22 @@ static int number_changed(struct cli *cli, const struct change *change) {
 }
 
 static int change_number(struct cli *cli, struct args *args, const struct column *columns,
-                         enum conclave_status (*start)(conclave_t *, const char *, int64_t,
-                                                       conclave_done_fn, void *)) {
+                         enum conclave_operation operation) {
     struct words words;
-    int64_t operand;
+    struct key_name name;
+    struct conclave_request request = {.operation = operation, .mode = CONCLAVE_ANY_BYTES};
     int ends = cli_read(cli, args, NULL, &words);
     if (ends >= 0) return ends;
-    char *name = words.word[0];
-    if (!check_name(name) || !parse_integer("N", words.word[1], &operand)) return EXIT_USAGE;
-    enum exit_status opened = cli_open_for(cli, name);
+    if (!key_name_read(words.word[0], false, &name) ||
+        !parse_integer("N", words.word[1], &request.addend))
+        return EXIT_USAGE;
+    enum exit_status opened = key_open_for(cli, name.bytes, name.length);
     if (opened != EXIT_DONE) return (int)opened;
-    struct change *change = change_begin(cli, name, number_changed);
+    struct change *change = change_begin(cli, name.shown, number_changed);
     change->columns = columns;
-    return change_end(cli, change, start(cli->handle, name, operand, change_told, change));
+    request.name = name.bytes;
+    request.name_length = name.length;
+    return change_end(cli, change, conclave_call(cli->handle, &request, change_told, change));
 }
 
 static int run_add(struct cli *cli, struct args *args) {
@@ -172,7 +257,7 @@ static int run_add(struct cli *cli, struct args *args) {
         {"revision", "REVISION", COLUMN_NUMBER, false},
         {NULL, NULL, COLUMN_TEXT, false},
     };
-    return change_number(cli, args, columns, conclave_add_start);
+    return change_number(cli, args, columns, CONCLAVE_OP_ADD);
 }
 
 const struct verb verb_add = {
@@ -195,7 +280,7 @@ static int run_raise(struct cli *cli, struct args *args) {
         {"revision", "REVISION", COLUMN_NUMBER, false},
         {NULL, NULL, COLUMN_TEXT, false},
     };
-    return change_number(cli, args, columns, conclave_raise_start);
+    return change_number(cli, args, columns, CONCLAVE_OP_RAISE);
 }
 
 const struct verb verb_raise = {
@@ -216,8 +301,7 @@ const struct verb verb_raise = {
 // ---------------------------------------------------------------- cas
 
 struct cas {
-    const char *name;
-    bool swapped;
+    struct key_name name;
     int exit_status;
 };
 
@@ -225,42 +309,41 @@ static void read_cas(void *context, const struct conclave_result *result) {
     struct cas *cas = context;
     const struct conclave_txn_result *first = &result->results[0];
     if (result->succeeded) {
-        key_written(cas->name, first->version, first->revision);
-    } else if (first->status == CONCLAVE_NOT_FOUND) {
-        output_error(
-            "not_found",
-            "There is no key '%s', so nothing was written. To create it: conclave put --create.",
-            cas->name);
-        cas->exit_status = EXIT_ABSENT;
+        key_written(cas->name.shown, first->version, first->revision);
     } else {
-        char *value = output_shown(first->value, first->value_length);
-        output_error("conflict", "The value of key '%s' is '%s', so nothing was written.",
-                     cas->name, value);
-        free(value);
-        cas->exit_status = EXIT_CONFLICT;
+        cas->exit_status = report_other_value(cas->name.shown, first->status,
+                                              first->status == CONCLAVE_OK ? first->value : NULL,
+                                              first->value_length);
     }
 }
 
 static int run_cas(struct cli *cli, struct args *args) {
     struct words words;
-    struct value old, new;
+    struct cas cas = {0};
+    const char *name = cas.name.bytes;
+    struct txn_part parts[] = {{.kind = TXN_VALUE, .name = name, .value = old_value},
+                               {.kind = TXN_PUT, .name = name, .value = new_value}};
     int ends = cli_read(cli, args, NULL, &words);
     if (ends >= 0) return ends;
-    struct cas cas = {.name = words.word[0]};
-    if (!check_name(cas.name) || !read_value(words.word[1], output_manner.hex, &old) ||
-        !read_value(words.word[2], output_manner.hex, &new))
+    if (!key_name_read(words.word[0], false, &cas.name) ||
+        !read_bytes(words.word[1], output_manner.hex, old_value, CONCLAVE_LARGE_MAX,
+                    &parts[0].value_length) ||
+        !read_bytes(words.word[2], output_manner.hex, new_value, CONCLAVE_LARGE_MAX,
+                    &parts[1].value_length))
         return EXIT_USAGE;
-    enum exit_status opened = cli_open_for(cli, words.word[0]);
+    parts[0].name_length = parts[1].name_length = cas.name.length;
+    enum exit_status opened = key_open_for(cli, name, cas.name.length);
     if (opened != EXIT_DONE) return (int)opened;
     struct conclave_txn txn = {0};
-    conclave_txn_if_value(&txn, cas.name, CONCLAVE_EQUAL, old.bytes, old.length);
-    conclave_txn_put(&txn, cas.name, new.bytes, new.length, NULL);
+    bool is_short = txn_add_part(&txn, &parts[0]) && txn_add_part(&txn, &parts[1]);
     conclave_txn_else(&txn);
-    conclave_txn_get(&txn, cas.name);
+    conclave_txn_get(&txn, name);
+    if (!is_short || txn.status != CONCLAVE_OK) return commit_key(cli, &cas.name, parts, 2);
     struct answer answer = {.read = read_cas, .context = &cas};
     enum conclave_status status =
         answer_wait(cli, &answer, conclave_txn_start(cli->handle, &txn, answer_told, &answer));
-    if (status != CONCLAVE_OK) return key_failed(cli, cas.name, status, &answer.result);
+    if (status != CONCLAVE_OK)
+        return key_failed(cli, cas.name.shown, status, answer.result.version);
     return cas.exit_status;
 }
 

@@ -5,10 +5,11 @@
 #include <unistd.h>
 
 #include "cli.h"
-#include "txn_text.h"
+#include "txn_commit.h"
 #include "verbs.h"
 
-#define TEXT_MAX 16384u // limit for standard input, far more than a transaction needs
+#define TEXT_MAX  (64u << 20) // limit for standard input
+#define SHOWN_MAX 200u        // a longer line is not repeated in an error
 
 // ---------------------------------------------------------------- reading
 
@@ -24,19 +25,25 @@ static void report_txn_error(const char *trouble, const char *text, int line, in
     output_error("usage", "Line %d, column %d: %s", line, column, trouble);
     if (output_manner.format == OUTPUT_JSON) return;
     for (int i = 1; i < line; i++) text += strcspn(text, "\n") + 1;
+    if (strcspn(text, "\n") > SHOWN_MAX) return;
     (void)fprintf(stderr, "  %.*s\n  %*s^\n", (int)strcspn(text, "\n"), text, column - 1, "");
 }
 
 // Takes the arguments of the command line as words. A single argument is a text, and is not handled
 // here.
-static void take_words(struct tokens *tokens, const struct words *words) {
+static bool take_words(struct tokens *tokens, const struct words *words) {
     *tokens = (struct tokens){.list = calloc((size_t)words->count, sizeof *tokens->list)};
     if (!tokens->list) output_no_memory();
     for (; tokens->count < words->count; tokens->count++) {
         char *word = words->word[tokens->count];
-        tokens->list[tokens->count] =
-            (struct token){.text = word, .length = strlen(word), .column = tokens->count + 1};
+        struct token *token = &tokens->list[tokens->count];
+        *token = (struct token){.text = word, .length = strlen(word), .column = tokens->count + 1};
+        const char *trouble = output_manner.escapes ? unescape(word, &token->length) : NULL;
+        if (!trouble) continue;
+        report_txn_error(trouble, NULL, 0, token->column);
+        return false;
     }
+    return true;
 }
 
 static char *read_input(size_t *length) { // the caller frees it; NULL: an error was printed
@@ -81,29 +88,29 @@ static const struct column columns[] = {
     {"value", "VALUE", COLUMN_BYTES, false},        {NULL, NULL, COLUMN_TEXT, false},
 };
 
-static void add_result(struct records *records, const struct txn_action *action,
+static void add_result(struct records *records, const struct txn_part *action,
                        const struct conclave_txn_result *result) {
     struct cell *cells = records_add(records);
-    cell_text(&cells[0], action->verb);
-    cell_text(&cells[1], action->name);
+    cell_text(&cells[0], action->word->text);
+    cell_name(&cells[1], action->name, action->name_length);
     cell_text(&cells[2], conclave_status_name(result->status));
     if (result->status != CONCLAVE_OK) return;
-    bool adds = strcmp(action->verb, "add") == 0;
-    if (!adds) cell_number(&cells[3], result->version);
+    if (action->kind != TXN_ADD && result->version) cell_number(&cells[3], result->version);
     cell_number(&cells[4], result->revision);
-    if (adds) cell_number(&cells[5], (uint64_t)result->sum);
-    if (strcmp(action->verb, "get") == 0)
-        cell_bytes(&cells[6], result->value, result->value_length);
+    if (action->kind == TXN_ADD) cell_number(&cells[5], (uint64_t)result->sum);
+    if (action->kind == TXN_GET) cell_bytes(&cells[6], result->value, result->value_length);
 }
 
+// A commit has no results of its actions.
 static void print_txn_result(void *context, const struct conclave_result *result) {
     const struct txn_text *txn = context;
+    const struct txn_part *actions =
+        txn->parts + txn->condition_count + (result->succeeded ? 0 : txn->then_count);
+    const struct conclave_txn_result committed = {.revision = result->revision};
     struct records records;
     records_begin(&records, columns);
-    for (uint32_t i = 0; i < result->listed; i++) {
-        add_result(&records, result->succeeded ? &txn->thens[i] : &txn->elses[i],
-                   &result->results[i]);
-    }
+    for (uint32_t i = 0; i < result->listed; i++)
+        add_result(&records, &actions[i], txn->is_long ? &committed : &result->results[i]);
     json_t *object = NULL;
     if (output_manner.format == OUTPUT_JSON) {
         object = json_pack("{s:b, s:I}", "succeeded", result->succeeded, "revision",
@@ -113,26 +120,66 @@ static void print_txn_result(void *context, const struct conclave_result *result
     cli_print(&records, object, "results");
 }
 
-static int run_text(struct cli *cli, const struct txn_text *txn) {
-    enum exit_status opened = cli_open_for(cli, txn->name);
-    if (opened != EXIT_DONE) return (int)opened;
-    struct answer answer = {.read = print_txn_result, .context = (void *)(uintptr_t)txn};
-    enum conclave_status status =
-        answer_wait(cli, &answer, conclave_txn_start(cli->handle, &txn->txn, answer_told, &answer));
-    if (status != CONCLAVE_OK) {
-        char what[64];
-        (void)snprintf(what, sizeof what, "Action %ju of the transaction",
-                       (uintmax_t)answer.result.count + 1);
-        bool refused = status != CONCLAVE_TIMEOUT && status != CONCLAVE_UNKNOWN &&
-                       status != CONCLAVE_OTHER_GROUP && answer.told;
-        return (int)cli_failed(cli, refused ? what : "The transaction", status);
-    }
-    if (answer.result.succeeded) return EXIT_DONE;
+// ---------------------------------------------------------------- running
+
+// `action` counts from 0. Below 0, no action in particular was refused.
+static int report_failure(struct cli *cli, const struct txn_text *txn, enum conclave_status status,
+                          int action) {
+    char what[64] = "The transaction";
+    if (action >= 0) (void)snprintf(what, sizeof what, "Action %d of the transaction", action + 1);
+    return (int)(txn->is_long ? txn_commit_failed : cli_failed)(cli, what, status);
+}
+
+static int report_false_condition(const struct txn_text *txn) {
     if (output_manner.format == OUTPUT_JSON) return EXIT_CONFLICT; // "succeeded" says it
     output_error("conflict", "A condition does not hold, so %s.",
                  txn->else_count ? "the actions after 'else' were executed"
                                  : "nothing was changed");
     return EXIT_CONFLICT;
+}
+
+static int run_short(struct cli *cli, struct txn_text *txn) {
+    struct answer answer = {.read = print_txn_result, .context = txn};
+    enum conclave_status status =
+        answer_wait(cli, &answer, conclave_txn_start(cli->handle, &txn->txn, answer_told, &answer));
+    if (status == CONCLAVE_OK)
+        return answer.result.succeeded ? EXIT_DONE : report_false_condition(txn);
+    bool refused = status != CONCLAVE_TIMEOUT && status != CONCLAVE_UNKNOWN &&
+                   status != CONCLAVE_OTHER_GROUP && answer.told;
+    return report_failure(cli, txn, status, refused ? (int)answer.result.count : -1);
+}
+
+// The cluster refuses a name of another group, but it would delete only its own part of a range.
+static enum exit_status check_ranges(struct cli *cli, const struct txn_text *txn) {
+    for (int i = 0; i < txn->condition_count + txn->then_count; i++) {
+        const struct txn_part *part = &txn->parts[i];
+        if (part->kind < TXN_DEL_PREFIX) continue;
+        enum exit_status checked = key_require_group(cli, part->name, txn_part_shared_length(part));
+        if (checked != EXIT_DONE) return checked;
+    }
+    return EXIT_DONE;
+}
+
+static int run_long(struct cli *cli, struct txn_text *txn) {
+    enum exit_status checked = check_ranges(cli, txn);
+    if (checked != EXIT_DONE) return (int)checked;
+    struct txn_outcome outcome =
+        txn_commit(cli->handle, txn->parts, txn->condition_count + txn->then_count);
+    bool succeeded = outcome.status == CONCLAVE_OK;
+    int action = outcome.refused - txn->condition_count;
+    if (!succeeded && (outcome.status != CONCLAVE_CONFLICT || action >= 0))
+        return report_failure(cli, txn, outcome.status, action);
+    print_txn_result(
+        txn, &(struct conclave_result){.succeeded = succeeded,
+                                       .revision = outcome.revision,
+                                       .listed = succeeded ? (uint32_t)txn->then_count : 0});
+    return succeeded ? EXIT_DONE : report_false_condition(txn);
+}
+
+static int run_text(struct cli *cli, struct txn_text *txn) {
+    enum exit_status opened = key_open_for(cli, txn->parts->name, txn->parts->name_length);
+    if (opened != EXIT_DONE) return (int)opened;
+    return txn->is_long ? run_long(cli, txn) : run_short(cli, txn);
 }
 
 // ---------------------------------------------------------------- the verb
@@ -154,7 +201,7 @@ static int run_txn(struct cli *cli, struct args *args) {
     if (text) {
         good = read_tokens(&tokens, text, length);
     } else {
-        take_words(&tokens, &words);
+        good = take_words(&tokens, &words);
     }
     good = good && read_txn(&txn, &tokens, text);
     int exit_status = good ? run_text(cli, &txn) : EXIT_USAGE;
@@ -179,9 +226,16 @@ const struct verb verb_txn = {
         "ACTION is one of\n"
         "  put NAME VALUE          create NAME VALUE       replace NAME VALUE\n"
         "  get NAME                del NAME                add NAME N\n"
-        "After VALUE you can write `lease LEASE`: the key is then deleted when that lease ends. "
+        "  del-prefix NAME         del-range NAME END      (END is not included)\n"
+        "After VALUE you can write `lease LEASE` or `ttl DURATION`: the key is then deleted when "
+        "that lease ends, or after that time. "
         "Separate actions with spaces, ; or new lines; # starts a comment. Quote words with "
-        "spaces, and < and > for your shell. Either all actions of a branch are executed, or none.",
+        "spaces, and < and > for your shell. Either all actions of a branch are executed, or "
+        "none.\n"
+        "\n"
+        "A transaction with get, add or else has at most 32 conditions and actions, about 1000 "
+        "bytes, "
+        "and no ttl or ranges. Others can have 1024, and values of 1.5 MiB.",
     .example = "  $ conclave txn if version config/mode = 3 then put config/mode green\n"
                "  put config/mode status=ok version=4 revision=1885657522765967\n"
                "  $ conclave txn 'if lock deploy = 1885657522765966 then put deployed v2'\n",

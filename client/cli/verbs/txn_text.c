@@ -11,7 +11,7 @@ struct reader {
     struct txn_text *text;
     const struct token *at, *end;
     bool hex;
-    int parts;
+    int parts, steps; // read so far, and what they would need in a commit
 };
 
 __attribute__((format(printf, 3, 4))) static bool
@@ -42,14 +42,14 @@ static const struct token *take_any(struct reader *reader, const char *what, con
     return NULL;
 }
 
-static const char *take_name(struct reader *reader, const char *after) {
+static bool take_name(struct reader *reader, const char *after, const char **name,
+                      uint32_t *length) {
     const struct token *token = take_any(reader, "A name", after);
-    if (!token) return NULL;
-    bool good = token->length > 0 && token->length <= CONCLAVE_NAME_MAX &&
-                strlen(token->text) == token->length;
-    if (good) return token->text;
-    (void)fail(reader, token, "A name has 1 to %d bytes, none of them zero.", CONCLAVE_NAME_MAX);
-    return NULL;
+    if (!token) return false;
+    *name = token->text;
+    *length = (uint32_t)token->length;
+    return (token->length > 0 && token->length <= CONCLAVE_NAME_MAX) ||
+           fail(reader, token, "A name has 1 to %d bytes.", CONCLAVE_NAME_MAX);
 }
 
 static bool take_number(struct reader *reader, const char *after, uint64_t *number) {
@@ -60,19 +60,29 @@ static bool take_number(struct reader *reader, const char *after, uint64_t *numb
                 token->text);
 }
 
-static bool take_value(struct reader *reader, const char *after, struct value *value) {
+static bool take_value(struct reader *reader, const char *after, struct txn_part *part) {
     const struct token *token = take_any(reader, "A value", after);
     if (!token) return false;
-    if (token->length > (reader->hex ? 2 : 1) * VALUE_BYTES_MAX)
-        return fail(reader, token, "A value has at most %u bytes.", VALUE_BYTES_MAX);
-    if (reader->hex) {
-        return bytes_of_hex(token->text, token->length, value) ||
-               fail(reader, token,
-                    "With --hex, write a value with two hexadecimal digits for each byte.");
-    }
-    memcpy(value->bytes, token->text, token->length + 1);
-    value->length = (uint32_t)token->length;
-    return true;
+    if (token->length > (reader->hex ? 2u : 1u) * CONCLAVE_LARGE_MAX)
+        return fail(reader, token, "A value has at most %d bytes.", CONCLAVE_LARGE_MAX);
+    part->value = token->text;
+    part->value_length = (uint32_t)token->length;
+    return !reader->hex ||
+           bytes_of_hex(token->text, token->length, token->text, CONCLAVE_LARGE_MAX,
+                        &part->value_length) ||
+           fail(reader, token,
+                "With --hex, write a value with two hexadecimal digits for each byte.");
+}
+
+// Reads the keyword of a part, one from `first` to `last`. False: it is none of these.
+static bool take_kind(struct reader *reader, enum txn_kind first, enum txn_kind last,
+                      struct txn_part *part) {
+    static const char *const words[TXN_KINDS] = {
+        "version", "revision", "value", "lock", "leader", "exists",     "missing",  "put",
+        "create",  "replace",  "get",   "del",  "add",    "del-prefix", "del-range"};
+    *part = (struct txn_part){.word = reader->at, .kind = first};
+    while (part->kind <= last && !take_word(reader, words[part->kind])) part->kind++;
+    return part->kind <= last;
 }
 
 // ---------------------------------------------------------------- compares
@@ -91,146 +101,161 @@ static bool take_relation(struct reader *reader, const char *after,
     return fail(reader, reader->at, "Expected =, !=, < or > after '%s'.", after);
 }
 
-enum compared { VERSION, REVISION, VALUE, LOCK, LEADER, EXISTS, MISSING, NO_COMPARE };
-static const char *const compares[] = {"version", "revision", "value",  "lock",
-                                       "leader",  "exists",   "missing"};
-
-// Reads what follows the name: the relation and the operand.
-static bool read_operands(struct reader *reader, enum compared what, const char *name) {
-    struct conclave_txn *txn = &reader->text->txn;
-    const struct token *sign = reader->at;
-    enum conclave_relation relation = CONCLAVE_EQUAL;
-    struct value value;
-    uint64_t number = 0;
-    if (!take_relation(reader, name, &relation)) return false;
-    if ((what == LOCK || what == LEADER) && relation != CONCLAVE_EQUAL)
-        return fail(reader, sign, "A token can only be compared with =.");
-    if (what == VALUE) {
-        if (!take_value(reader, sign->text, &value)) return false;
-        conclave_txn_if_value(txn, name, relation, value.bytes, value.length);
-        return true;
-    }
-    if (!take_number(reader, sign->text, &number)) return false;
-    if (what == VERSION) conclave_txn_if_version(txn, name, relation, number);
-    if (what == REVISION) conclave_txn_if_revision(txn, name, relation, number);
-    if (what == LOCK) conclave_txn_if_lock(txn, name, number);
-    if (what == LEADER) conclave_txn_if_leader(txn, name, number);
-    return true;
-}
-
-static bool read_compare(struct reader *reader) {
-    const struct token *begin = reader->at;
-    enum compared what = VERSION;
-    while (what < NO_COMPARE && !take_word(reader, compares[what])) what++;
-    if (what == NO_COMPARE) {
+static bool read_compare(struct reader *reader, struct txn_part *part) {
+    if (!take_kind(reader, TXN_VERSION, TXN_MISSING, part)) {
         return fail(
-            reader, begin,
+            reader, part->word,
             "Expected a condition: version, revision, value, exists, missing, lock or leader.");
     }
-    const char *name = take_name(reader, begin->text);
-    if (!name) return false;
-    reader->text->name = name;
-    if (what != EXISTS && what != MISSING) return read_operands(reader, what, name);
-    conclave_txn_if_version(&reader->text->txn, name,
-                            what == EXISTS ? CONCLAVE_GREATER : CONCLAVE_EQUAL, 0);
-    return true;
+    if (!take_name(reader, part->word->text, &part->name, &part->name_length)) return false;
+    if (part->kind == TXN_EXISTS || part->kind == TXN_MISSING) return true;
+    const struct token *sign = reader->at;
+    if (!take_relation(reader, part->name, &part->relation)) return false;
+    if ((part->kind == TXN_LOCK || part->kind == TXN_LEADER) && part->relation != CONCLAVE_EQUAL)
+        return fail(reader, sign, "A token can only be compared with =.");
+    return part->kind == TXN_VALUE ? take_value(reader, sign->text, part)
+                                   : take_number(reader, sign->text, &part->number);
 }
 
 // ---------------------------------------------------------------- actions
 
-static bool read_put(struct reader *reader, const char *name, enum conclave_put how) {
-    struct conclave_put_options options = {.how = how};
-    struct value value;
-    if (!take_value(reader, name, &value)) return false;
-    if (take_word(reader, "lease") && !take_number(reader, "lease", &options.lease)) return false;
-    conclave_txn_put(&reader->text->txn, name, value.bytes, value.length, &options);
-    return true;
+static bool read_put(struct reader *reader, struct txn_part *part) {
+    if (!take_value(reader, part->name, part)) return false;
+    if (take_word(reader, "lease")) return take_number(reader, "lease", &part->lease);
+    if (!take_word(reader, "ttl")) return true;
+    const struct token *token = take_any(reader, "A duration", "ttl");
+    if (!token) return false;
+    return (duration_of(token->text, &part->ttl_ms) && part->ttl_ms > 0 &&
+            part->ttl_ms <= CONCLAVE_LONG_TTL_MS_MAX) ||
+           fail(reader, token, "'%s' is not a TTL: write, for example, 500ms, 30s or 1h30m.",
+                token->text);
 }
 
-static bool read_add(struct reader *reader, const char *name) {
-    const struct token *token = take_any(reader, "A number", name);
+static bool read_add(struct reader *reader, struct txn_part *part) {
+    const struct token *token = take_any(reader, "A number", part->name);
     int64_t addend;
     if (!token) return false;
     if (!integer_of(token->text, &addend))
         return fail(reader, token, "'%s' is not a whole number, or does not fit into 64 bits.",
                     token->text);
-    conclave_txn_add(&reader->text->txn, name, addend);
+    part->number = (uint64_t)addend;
     return true;
 }
 
-static bool read_action(struct reader *reader, struct txn_action *action) {
-    struct conclave_txn *txn = &reader->text->txn;
-    const struct token *begin = reader->at;
-    bool put = take_word(reader, "put"), create = !put && take_word(reader, "create");
-    bool replace = !put && !create && take_word(reader, "replace");
-    bool add = begin == reader->at && take_word(reader, "add");
-    bool get = begin == reader->at && take_word(reader, "get");
-    if (begin == reader->at && !take_word(reader, "del")) {
-        return fail(reader, begin, "Expected %sput, create, replace, get, del or add.",
+static bool read_action(struct reader *reader, struct txn_part *part) {
+    if (!take_kind(reader, TXN_PUT, TXN_DEL_RANGE, part)) {
+        return fail(reader, part->word, "Expected %sput, create, replace, get, del or add.",
                     reader->parts ? "" : "'if' or an action: ");
     }
-    const char *name = take_name(reader, begin->text);
-    if (!name) return false;
-    *action = (struct txn_action){begin->text, name};
-    reader->text->name = name;
-    if (add) return read_add(reader, name);
-    if (put) return read_put(reader, name, CONCLAVE_PUT_ANY);
-    if (create) return read_put(reader, name, CONCLAVE_PUT_CREATE);
-    if (replace) return read_put(reader, name, CONCLAVE_PUT_REPLACE);
-    if (get) {
-        conclave_txn_get(txn, name);
-    } else {
-        conclave_txn_delete(txn, name);
-    }
-    return true;
+    if (!take_name(reader, part->word->text, &part->name, &part->name_length)) return false;
+    if (part->kind == TXN_ADD) return read_add(reader, part);
+    if (part->kind == TXN_DEL_RANGE)
+        return take_name(reader, part->name, &part->value, &part->value_length);
+    return part->kind > TXN_REPLACE || read_put(reader, part);
+}
+
+// ---------------------------------------------------------------- parts
+
+bool txn_add_part(struct conclave_txn *txn, const struct txn_part *part) {
+    const char *name = part->name;
+    if (strlen(name) != part->name_length || part->ttl_ms || part->kind >= TXN_DEL_PREFIX)
+        return false;
+    const struct conclave_put_options options = {
+        .how = part->kind == TXN_CREATE    ? CONCLAVE_PUT_CREATE
+               : part->kind == TXN_REPLACE ? CONCLAVE_PUT_REPLACE
+                                           : CONCLAVE_PUT_ANY,
+        .lease = part->lease};
+    if (part->kind == TXN_VERSION || part->kind == TXN_MISSING)
+        conclave_txn_if_version(txn, name, part->relation, part->number);
+    if (part->kind == TXN_EXISTS) conclave_txn_if_version(txn, name, CONCLAVE_GREATER, 0);
+    if (part->kind == TXN_REVISION)
+        conclave_txn_if_revision(txn, name, part->relation, part->number);
+    if (part->kind == TXN_VALUE)
+        conclave_txn_if_value(txn, name, part->relation, part->value, part->value_length);
+    if (part->kind == TXN_LOCK) conclave_txn_if_lock(txn, name, part->number);
+    if (part->kind == TXN_LEADER) conclave_txn_if_leader(txn, name, part->number);
+    if (part->kind >= TXN_PUT && part->kind <= TXN_REPLACE)
+        conclave_txn_put(txn, name, part->value, part->value_length, &options);
+    if (part->kind == TXN_GET) conclave_txn_get(txn, name);
+    if (part->kind == TXN_DEL) conclave_txn_delete(txn, name);
+    if (part->kind == TXN_ADD) conclave_txn_add(txn, name, (int64_t)part->number);
+    return txn->status == CONCLAVE_OK;
+}
+
+size_t txn_part_shared_length(const struct txn_part *part) {
+    if (part->kind != TXN_DEL_RANGE) return part->name_length;
+    const uint8_t *from = (const uint8_t *)part->name, *to = (const uint8_t *)part->value;
+    size_t length = 0;
+    while (length < part->name_length && length < part->value_length && from[length] == to[length])
+        length++;
+    // From "ab" up to "ac" are the names that begin with "ab".
+    return length + (length < part->name_length && length + 1 == part->value_length &&
+                     from[length] + 1 == to[length]);
 }
 
 // ---------------------------------------------------------------- the whole
 
-// Did the library accept the part that began at `begin`?
-static bool was_accepted(struct reader *reader, const struct token *begin) {
-    reader->parts++;
-    if (reader->text->txn.status == CONCLAVE_OK) return true;
-    return fail(reader, begin,
-                "The transaction is too long from here on: it can have at most %d conditions and "
-                "actions, and about 1000 bytes.",
-                TXN_PARTS);
+static bool read_part(struct reader *reader, bool (*read)(struct reader *, struct txn_part *),
+                      int *count) {
+    struct txn_text *text = reader->text;
+    struct txn_part part;
+    if (!read(reader, &part)) return false;
+    reader->steps += part.kind == TXN_CREATE || part.kind == TXN_REPLACE ? 2 : 1;
+    if (reader->steps > CONCLAVE_STEPS_MAX)
+        return fail(reader, part.word,
+                    "The transaction is too long from here on: it can have at most %d conditions "
+                    "and actions. Create and replace count twice.",
+                    CONCLAVE_STEPS_MAX);
+    text->parts[reader->parts++] = part;
+    ++*count;
+    if (!txn_add_part(&text->txn, &part)) text->is_long = true;
+    return true;
 }
 
-static bool read_actions(struct reader *reader, struct txn_action *actions, int *count) {
+static bool read_actions(struct reader *reader, int *count) {
     while (reader->at < reader->end && !word_is(reader, "else")) {
-        const struct token *begin = reader->at;
         if (*count > 0 && take_word(reader, "and")) continue;
-        struct txn_action action;
-        if (!read_action(reader, &action) || !was_accepted(reader, begin)) return false;
-        actions[(*count)++] = action;
+        if (!read_part(reader, read_action, count)) return false;
     }
     return true;
 }
 
 static bool read_conditions(struct reader *reader) {
     do {
-        const struct token *begin = reader->at;
-        if (!read_compare(reader) || !was_accepted(reader, begin)) return false;
+        if (!read_part(reader, read_compare, &reader->text->condition_count)) return false;
     } while (take_word(reader, "and"));
     return word_is(reader, "then") ||
            fail(reader, reader->at, "Expected 'and' or 'then' after a condition.");
 }
 
+static bool fits_commit(struct reader *reader) {
+    const struct txn_text *text = reader->text;
+    for (int i = text->condition_count; i < reader->parts; i++) {
+        const struct txn_part *part = &text->parts[i];
+        if (part->kind != TXN_GET && part->kind != TXN_ADD && i < reader->parts - text->else_count)
+            continue;
+        return fail(reader, part->word,
+                    "A transaction with get, add or else can have at most 32 conditions and "
+                    "actions, about 1000 bytes, and no ttl, range or zero byte in a name.");
+    }
+    return true;
+}
+
 bool txn_text_read(struct txn_text *text, const struct tokens *tokens, bool hex) {
-    *text = (struct txn_text){0};
+    memset(text, 0, sizeof *text);
     struct reader reader = {.text = text, .at = tokens->list, .end = tokens->list, .hex = hex};
     if (tokens->count > 0) reader.end += tokens->count; // an empty list is NULL
     if (take_word(&reader, "if") && !read_conditions(&reader)) return false;
     (void)take_word(&reader, "then");
-    if (!read_actions(&reader, text->thens, &text->then_count)) return false;
+    if (!read_actions(&reader, &text->then_count)) return false;
     if (take_word(&reader, "else")) {
         conclave_txn_else(&text->txn);
-        if (!read_actions(&reader, text->elses, &text->else_count)) return false;
+        if (!read_actions(&reader, &text->else_count)) return false;
     }
     if (reader.at < reader.end)
         return fail(&reader, reader.at, "A transaction can have only one 'else'.");
-    return reader.parts > 0 ||
-           fail(&reader, reader.at,
-                "The transaction has no conditions and no actions: see conclave txn --help.");
+    if (reader.parts == 0)
+        return fail(&reader, reader.at,
+                    "The transaction has no conditions and no actions: see conclave txn --help.");
+    return !text->is_long || fits_commit(&reader);
 }

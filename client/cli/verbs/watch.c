@@ -15,10 +15,13 @@
 
 // A dead node delays a watch by about a second. This is longer than a minority of them can take.
 #define LOST_MS 6000u
+// The system does not start a command with a much longer variable.
+#define VARIABLE_BYTES_MAX 65536u
 
 struct watch {
     bool prefix, lock, election, decision, present;
     uint64_t from, count;
+    struct key_name name;
     struct cli *cli;
     char **command;
     struct loop loop;
@@ -169,17 +172,35 @@ static int wait_for_events(struct watch *watch) {
     return -1;
 }
 
+static enum conclave_status open_key_watch(struct watch *watch, const struct conclave_watch *wanted,
+                                           uint64_t *id) {
+    static char buffer[CONCLAVE_BUFFER_BYTES];
+    const struct conclave_key_watch keys = {.name = watch->name.bytes,
+                                            .name_length = watch->name.length,
+                                            .prefix = wanted->prefix,
+                                            .present = watch->present,
+                                            .from = wanted->from,
+                                            .buffer = buffer,
+                                            .buffer_bytes = sizeof buffer,
+                                            .on_event = wanted->on_event,
+                                            .on_end = wanted->on_end,
+                                            .context = watch};
+    return conclave_key_watch_open(watch->cli->handle, &keys, id);
+}
+
 static int follow_watch(struct watch *watch, const struct conclave_watch *wanted) {
     uint64_t id;
     watch->over = false;
-    enum conclave_status status = conclave_watch_open(watch->cli->handle, wanted, &id);
+    enum conclave_status status = wanted->space == CONCLAVE_SPACE_KEY
+                                      ? open_key_watch(watch, wanted, &id)
+                                      : conclave_watch_open(watch->cli->handle, wanted, &id);
     if (status != CONCLAVE_OK) return (int)cli_failed(watch->cli, "Cannot start the watch", status);
     int exit_status = wait_for_events(watch);
     if (!watch->over) (void)conclave_watch_close(watch->cli->handle, id);
     return exit_status;
 }
 
-static int follow_present(struct watch *watch, const struct conclave_watch *wanted) {
+static int follow_decisions(struct watch *watch, const struct conclave_watch *wanted) {
     struct conclave_follower follower;
     enum conclave_status status =
         conclave_follower_start(watch->cli->handle, wanted->space, wanted->name, wanted->prefix,
@@ -193,10 +214,15 @@ static int follow_present(struct watch *watch, const struct conclave_watch *want
 // ---------------------------------------------------------------- watch
 
 static const struct column columns[] = {
-    {"event", NULL, COLUMN_TEXT, true},      {"name", NULL, COLUMN_TEXT, true},
-    {"space", NULL, COLUMN_TEXT, false},     {"revision", NULL, COLUMN_NUMBER, false},
-    {"version", NULL, COLUMN_NUMBER, false}, {"token", NULL, COLUMN_NUMBER, false},
-    {"lease", NULL, COLUMN_NUMBER, false},   {"value", NULL, COLUMN_BYTES, false},
+    {"event", NULL, COLUMN_TEXT, true},
+    {"name", NULL, COLUMN_TEXT, true},
+    {"space", NULL, COLUMN_TEXT, false},
+    {"revision", NULL, COLUMN_NUMBER, false},
+    {"version", NULL, COLUMN_NUMBER, false},
+    {"token", NULL, COLUMN_NUMBER, false},
+    {"lease", NULL, COLUMN_NUMBER, false},
+    {"value", NULL, COLUMN_BYTES, false},
+    {"length", NULL, COLUMN_NUMBER, .rare = true},
     {NULL, NULL, COLUMN_TEXT, false},
 };
 
@@ -206,8 +232,12 @@ static void add_event(struct records *records, const struct conclave_event *even
                                          [CONCLAVE_SPACE_KEY] = "key",
                                          [CONCLAVE_SPACE_DECISION] = "decision"};
     struct cell *cells = records_add(records);
-    cell_text(&cells[0], conclave_what_name(event->what));
-    (raw ? cell_raw : cell_text)(&cells[1], event->name);
+    bool too_long = raw && event->value_length * (output_manner.hex ? 2 : 1) > VARIABLE_BYTES_MAX;
+    enum conclave_what what = too_long ? CONCLAVE_PUT_UNREAD : event->what;
+    cell_text(&cells[0], conclave_what_name(what));
+    char *name = output_name(event->name, event->name_length);
+    (raw ? cell_raw : cell_text)(&cells[1], name);
+    free(name);
     cell_text(&cells[2], spaces[event->space]);
     cell_number(&cells[3], event->revision);
     if (event->version) cell_number(&cells[4], event->version);
@@ -216,7 +246,9 @@ static void add_event(struct records *records, const struct conclave_event *even
     if (event->lease) cell_number(&cells[6], event->lease);
     bool valued = event->space != CONCLAVE_SPACE_LOCK && event->what != CONCLAVE_DELETED;
     if (!valued) return;
-    if (raw && !output_manner.hex) {
+    if (what == CONCLAVE_PUT_UNREAD) {
+        cell_number(&cells[8], event->value_length + event->unread_length);
+    } else if (raw && !output_manner.hex) {
         cell_raw(&cells[7], event->value ? event->value : "");
     } else {
         cell_bytes(&cells[7], event->value, event->value_length);
@@ -274,11 +306,12 @@ static int begin_watch(struct watch *watch, struct args *args, struct words *wor
         output_error("usage", "NAME is missing. To watch all names: conclave watch --prefix.");
         return EXIT_USAGE;
     }
-    if (words->count && !(watch->prefix ? check_prefix : check_name)(words->word[0]))
-        return EXIT_USAGE;
     const char *name = words->count ? words->word[0] : "";
-    enum exit_status opened =
-        watch->prefix ? cli_open_prefix(watch->cli, name) : cli_open_for(watch->cli, name);
+    bool of_keys = !watch->lock && !watch->election && !watch->decision;
+    if ((!of_keys && !check_prefix(name)) || !key_name_read(name, watch->prefix, &watch->name))
+        return EXIT_USAGE;
+    enum exit_status opened = (watch->prefix ? key_open_prefix : key_open_for)(
+        watch->cli, watch->name.bytes, watch->name.length);
     if (opened != EXIT_DONE) return (int)opened;
     return loop_begin(&watch->loop, watch->cli->handle) ? -1 : EXIT_SYSTEM;
 }
@@ -301,7 +334,8 @@ static int run_watch(struct cli *cli, struct args *args) {
         .context = &watch,
     };
     records_begin(&watch.waiting, columns);
-    int exit_status = (watch.present ? follow_present : follow_watch)(&watch, &wanted);
+    int exit_status =
+        (watch.present && watch.decision ? follow_decisions : follow_watch)(&watch, &wanted);
     records_end(&watch.waiting);
     return exit_status >= 0 ? exit_status : ended(&watch);
 }
@@ -320,7 +354,11 @@ const struct verb verb_watch = {
             "proclaimed; decided), CONCLAVE_NAME and CONCLAVE_REVISION, and, if the event has "
             "them, CONCLAVE_VALUE, CONCLAVE_VERSION, CONCLAVE_TOKEN and CONCLAVE_LEASE. If CMD "
             "fails, conclave reports that and continues. With --count, its exit status is that of "
-            "the last CMD that failed.",
+            "the last CMD that failed.\n"
+            "\n"
+            "The event put_unread has a length instead of a value. CMD gets it for a value of more "
+            "than 64 KiB. "
+            "Otherwise it is rare: a large value was replaced before the watch could read it.",
     .example = "  $ conclave watch config/ --prefix\n"
                "  put config/mode space=key revision=1885657522765966 version=1 value=blue\n"
                "  $ conclave watch config/mode -- sh -c './reload.sh \"$CONCLAVE_VALUE\"'\n",
@@ -371,7 +409,7 @@ static void on_present(void *context, const struct conclave_result *result) {
 }
 
 static int run_observe(struct cli *cli, struct args *args) {
-    struct watch watch = {.cli = cli};
+    struct watch watch = {.cli = cli, .election = true};
     struct words words;
     int ends = begin_watch(&watch, args, &words);
     bool told = false;

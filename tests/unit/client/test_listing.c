@@ -37,30 +37,25 @@ int conclave_timeout_ms(const conclave_t *c) {
     return 0;
 }
 
-enum conclave_status conclave_range_start(conclave_t *c, const char *prefix, const char *after,
-                                          uint32_t max, bool names_only, conclave_done_fn done,
-                                          void *context) {
+enum conclave_status conclave_call(conclave_t *c, const struct conclave_request *request,
+                                   conclave_done_fn done, void *context) {
     if (c->open_count == OPERATIONS) return CONCLAVE_LIMIT;
     struct question *question = &c->open[c->open_count++];
     *question = (struct question){.done = done, .context = context};
-    assert_in_range(snprintf(question->after, sizeof question->after, "%s", after), 0,
-                    CONCLAVE_NAME_MAX);
+    assert_in_range(request->value_length, 0, CONCLAVE_NAME_MAX);
+    memcpy(question->after, request->value, request->value_length);
     return CONCLAVE_OK;
 }
 
-enum conclave_status conclave_decisions_start(conclave_t *c, const char *prefix, const char *after,
-                                              uint32_t max, bool names_only, conclave_done_fn done,
-                                              void *context) {
-    return CONCLAVE_BAD_REQUEST;
-}
-
 static void answer(conclave_t *c, const struct question *question) {
-    struct conclave_key keys[CONCLAVE_LIST_MAX];
-    struct conclave_result page = {.keys = keys, .count = c->count, .index = 1000 + c->answers};
+    struct conclave_entry keys[CONCLAVE_LIST_MAX];
+    struct conclave_result page = {.entries = keys, .count = c->count, .index = 1000 + c->answers};
     for (uint32_t i = 0; i < c->count && page.listed < c->page; i++) {
         if (strcmp(c->names[i], question->after) <= 0) continue;
-        keys[page.listed++] =
-            (struct conclave_key){.name = c->names[i], .value = c->names[i], .value_length = 2};
+        keys[page.listed++] = (struct conclave_entry){.name = c->names[i],
+                                                      .name_length = (uint32_t)strlen(c->names[i]),
+                                                      .value = c->names[i],
+                                                      .value_length = 2};
     }
     if (++c->answers == c->failing) page.status = CONCLAVE_TIMEOUT;
     question->done(question->context, &page);

@@ -75,18 +75,20 @@ static void integers_have_64_bits_and_a_sign(void **state) {
 
 static void hexadecimal_values_are_whole_bytes(void **state) {
     struct value value;
-    assert_true(bytes_of_hex("00 fF\n0a", 8, &value));
+    assert_true(bytes_of_hex("00 fF\n0a", 8, value.bytes, VALUE_BYTES_MAX, &value.length));
     assert_int_equal(value.length, 3);
     assert_memory_equal(value.bytes, "\x00\xff\x0a", 3);
-    assert_true(bytes_of_hex("", 0, &value));
+    assert_true(bytes_of_hex("", 0, value.bytes, VALUE_BYTES_MAX, &value.length));
     assert_int_equal(value.length, 0);
-    assert_false(bytes_of_hex("0", 1, &value));
-    assert_false(bytes_of_hex("0g", 2, &value));
-    assert_false(bytes_of_hex("00\0", 3, &value));
+    assert_false(bytes_of_hex("0", 1, value.bytes, VALUE_BYTES_MAX, &value.length));
+    assert_false(bytes_of_hex("0g", 2, value.bytes, VALUE_BYTES_MAX, &value.length));
+    assert_false(bytes_of_hex("00\0", 3, value.bytes, VALUE_BYTES_MAX, &value.length));
     char longest[2 * VALUE_BYTES_MAX + 2];
     memset(longest, '7', sizeof longest);
-    assert_true(bytes_of_hex(longest, 2 * VALUE_BYTES_MAX, &value));
-    assert_false(bytes_of_hex(longest, 2 * VALUE_BYTES_MAX + 2, &value));
+    assert_true(
+        bytes_of_hex(longest, 2 * VALUE_BYTES_MAX, value.bytes, VALUE_BYTES_MAX, &value.length));
+    assert_false(bytes_of_hex(longest, 2 * VALUE_BYTES_MAX + 2, value.bytes, VALUE_BYTES_MAX,
+                              &value.length));
 }
 
 static void an_at_sign_names_a_file_and_two_are_one(void **state) {
