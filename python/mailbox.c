@@ -21,7 +21,8 @@
          (sizeof(struct record) + NUMBERS_MAX * sizeof(uint64_t) + MODE_BYTES))
 
 struct record { // followed by its numbers, name and value. _native.py has the same layout
-    uint16_t numbers, name_length, value_length;
+    uint16_t numbers, name_length;
+    uint32_t value_length;
 };
 struct message {
     struct message *next;
@@ -30,6 +31,8 @@ struct message {
 };
 struct draft {
     size_t length;
+    const void *large; // the value of the last record, if `bytes` has no room for it
+    size_t large_length;
     char bytes[MESSAGE_BYTES];
 };
 
@@ -64,24 +67,37 @@ static void add_bytes(struct draft *draft, const void *bytes, size_t length) {
     draft->length += length;
 }
 
-static void add_record(struct draft *draft, const char *name, const void *value,
+static size_t length_of(const char *text) {
+    return text ? strlen(text) : 0;
+}
+
+static void add_record(struct draft *draft, const char *name, size_t name_length, const void *value,
                        size_t value_length, const uint64_t *numbers, size_t count) {
-    struct record record = {(uint16_t)count, name ? (uint16_t)strlen(name) : 0,
-                            value ? (uint16_t)value_length : 0};
+    struct record record = {(uint16_t)count, (uint16_t)name_length,
+                            value ? (uint32_t)value_length : 0};
+    assert(draft->large_length == 0);
     add_bytes(draft, &record, sizeof record);
     add_bytes(draft, numbers, count * sizeof *numbers);
     add_bytes(draft, name, record.name_length);
-    add_bytes(draft, value, record.value_length);
+    if (record.value_length <= sizeof draft->bytes - draft->length) {
+        add_bytes(draft, value, record.value_length);
+    } else {
+        draft->large = value;
+        draft->large_length = record.value_length;
+    }
 }
-#define ADD(draft, name, value, value_length, ...)                                                 \
-    add_record(draft, name, value, value_length, (const uint64_t[]){__VA_ARGS__},                  \
+#define ADD_BYTES(draft, name, name_length, value, value_length, ...)                              \
+    add_record(draft, name, name_length, value, value_length, (const uint64_t[]){__VA_ARGS__},     \
                sizeof(const uint64_t[]){__VA_ARGS__} / sizeof(uint64_t))
+#define ADD(draft, name, ...) ADD_BYTES(draft, name, length_of(name), __VA_ARGS__)
 
 static void post(const struct draft *draft) {
-    struct message *message = malloc(sizeof *message + draft->length);
+    struct message *message = malloc(sizeof *message + draft->length + draft->large_length);
     if (!message) abort(); // a program that misses the loss of its lock must not continue
-    *message = (struct message){.length = draft->length};
+    *message = (struct message){.length = draft->length + draft->large_length};
     memcpy(message->bytes, draft->bytes, draft->length);
+    if (draft->large_length)
+        memcpy(message->bytes + draft->length, draft->large, draft->large_length);
     pthread_mutex_lock(&mailbox.mutex);
     *(mailbox.first ? &mailbox.last->next : &mailbox.first) = message;
     mailbox.last = message;
@@ -91,7 +107,7 @@ static void post(const struct draft *draft) {
 #define POST(...)                                                                                  \
     do {                                                                                           \
         struct draft draft;                                                                        \
-        draft.length = 0;                                                                          \
+        draft.length = draft.large_length = 0;                                                     \
         ADD(&draft, __VA_ARGS__);                                                                  \
         post(&draft);                                                                              \
     } while (0)
@@ -106,10 +122,11 @@ static void add_place(struct draft *draft, const char *name, const struct concla
 }
 
 static void add_item(struct draft *draft, const struct conclave_result *result, uint32_t i) {
-    if (result->keys) {
-        const struct conclave_key *key = &result->keys[i];
-        ADD(draft, key->name, key->value, key->value_length, key->version, key->modified,
-            key->lease, key->created);
+    if (result->entries) {
+        const struct conclave_entry *key = &result->entries[i];
+        ADD_BYTES(draft, key->name, key->name_length, key->value, key->value_length, key->version,
+                  key->modified, key->lease, key->created, key->value_length, key->deadline_ms,
+                  key->tag);
     } else if (result->results) {
         const struct conclave_txn_result *action = &result->results[i];
         ADD(draft, NULL, action->value, action->value_length, action->status, action->version,
@@ -128,12 +145,12 @@ static void add_item(struct draft *draft, const struct conclave_result *result, 
 
 void conclave_mailbox_done(void *context, const struct conclave_result *result) {
     struct draft draft;
-    draft.length = 0;
+    draft.length = draft.large_length = 0;
     ADD(&draft, result->name, result->value, result->value_length, (uintptr_t)context,
         result->status, result->revision, result->token, result->lease, result->version,
         result->ours || result->succeeded, result->index, result->count, result->next,
         (uint64_t)result->sum, result->ttl_ms, result->remaining_ms, result->renewed[0],
-        result->renewed[1]);
+        result->renewed[1], result->time_ms);
     for (uint32_t i = 0; i < result->listed; i++) add_item(&draft, result, i);
     if (result->holder)
         add_place(&draft, NULL, &(struct conclave_claim){.mode = ""}, result->holder);
@@ -141,8 +158,12 @@ void conclave_mailbox_done(void *context, const struct conclave_result *result) 
 }
 
 void conclave_mailbox_event(void *context, const struct conclave_event *event) {
-    POST(event->name, event->value, event->value_length, (uintptr_t)context, CONCLAVE_OK,
-         event->revision, event->token, event->lease, event->version, event->what);
+    struct draft draft;
+    draft.length = draft.large_length = 0;
+    ADD_BYTES(&draft, event->name, event->name_length, event->value, event->value_length,
+              (uintptr_t)context, CONCLAVE_OK, event->revision, event->token, event->lease,
+              event->version, event->what);
+    post(&draft);
 }
 
 void conclave_mailbox_end(void *context, enum conclave_status status, uint64_t revision) {
@@ -165,7 +186,7 @@ void conclave_mailbox_post(uint64_t context, const void *unused) {
 // ---------------------------------------------------------------- reading them
 
 size_t conclave_mailbox_room(void) {
-    return MESSAGE_BYTES;
+    return MESSAGE_BYTES + CONCLAVE_LARGE_MAX;
 }
 
 static void wait_for_message(int64_t wait_ms) {

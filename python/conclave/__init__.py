@@ -27,13 +27,14 @@ from ._errors import (
 from ._grants import Lease, Token
 from ._hold import Hold
 from ._recipes import Guard
-from ._values import Claim, Decision, Event, Holder, Key, Keys, Leader, LeaseId, LeaseInfo, Written
+from ._values import Claim, Committed, Decision, Event, Holder, Key, Keys, Leader, LeaseId, LeaseInfo, Written
 
 __version__ = _native.VERSION
 __all__ = [
     "Busy",
     "Claim",
     "Client",
+    "Committed",
     "Compacted",
     "Conflict",
     "Decision",

@@ -5,13 +5,13 @@ import functools
 import time
 from typing import TYPE_CHECKING, Any, Callable, Coroutine, Generic, Optional, Sequence, TypeVar
 
-from . import _claims, _connection, _keys, _leases, _recipes, _transactions
+from . import _claims, _commits, _connection, _keys, _leases, _reading, _recipes, _transactions
 from ._base import BaseClient, documented_as
 from ._connection import Link
 from ._events import Events, Leaders, Stream
 from ._grants import Lease, OnLost, Token
 from ._hold import Hold
-from ._values import Event, Leader, Policy, Space, Value, in_seconds
+from ._values import Event, Leader, Name, Policy, Space, Value, in_seconds
 from ._waiting import block
 from ._worker import T
 
@@ -84,7 +84,7 @@ class Client(BaseClient[Hold[Token], Hold[Lease]]):
         self.close()
 
     def watch(
-        self, name: str, *, prefix: bool = False, space: Space = "key", start: int | None = None, present: bool = False
+        self, name: Name, *, prefix: bool = False, space: Space = "key", start: int | None = None, present: bool = False
     ) -> Watch:
         """Follows the changes after this call, or those from the revision `start` on.
 
@@ -96,20 +96,25 @@ class Client(BaseClient[Hold[Token], Hold[Lease]]):
         """Follows the leader of an election."""
         return Observer(Leaders(self._connection.link, name))
 
-    get = _blocking(_keys.get)
-    keys = _blocking(_keys.keys)
+    get = _blocking(_reading.get)
+    keys = _blocking(_reading.keys)
+    scan = _blocking(_reading.scan)
+    key_remaining = _blocking(_reading.key_remaining)
     put = _blocking(_keys.put)
     put_sequential = _blocking(_keys.put_sequential)
     delete = _blocking(_keys.delete)
+    delete_prefix = _blocking(_commits.delete_prefix)
+    delete_range = _blocking(_commits.delete_range)
     add = _blocking(_keys.add)
     raise_to = _blocking(_keys.raise_to)
     count = _blocking(_keys.count)
     decide = _blocking(_keys.decide)
     decided = _blocking(_keys.decided)
-    decisions = _blocking(_keys.decisions)
+    decisions = _blocking(_reading.decisions)
     forget = _blocking(_keys.forget)
 
     transaction = _blocking(_transactions.transaction)
+    commit = _blocking(_commits.commit)
 
     holders = _blocking(_claims.holders)
     waiters = _blocking(_claims.waiters)
@@ -199,7 +204,7 @@ def elect(
 
 
 def watch(
-    name: str, *, prefix: bool = False, space: Space = "key", start: int | None = None, present: bool = False
+    name: Name, *, prefix: bool = False, space: Space = "key", start: int | None = None, present: bool = False
 ) -> Watch:
     """Client.watch() with a client for the default endpoints."""
     return _default().watch(name, prefix=prefix, space=space, start=start, present=present)

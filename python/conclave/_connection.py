@@ -184,7 +184,7 @@ class Link:
 
     def group_of(self, name: bytes) -> int:
         self._check_open()
-        return int(_native.group_of(name, self.groups)) if self.groups > 1 else 0
+        return int(_native.group_of(name, len(name), self.groups)) if self.groups > 1 else 0
 
     def groups_of_prefix(self, prefix: bytes) -> list[int]:
         """A part in braces decides the group of all names that begin with it."""
@@ -227,7 +227,8 @@ class Link:
 
     def _error(self, answer: Answer, group: int) -> Error:
         error = error_of(answer.status)
-        if isinstance(error, (Unavailable, UnknownOutcome, Denied)) or error.status == "full":
+        too_new = error.status == "bad_request" and answer.context != 0  # the cluster has refused it
+        if isinstance(error, (Unavailable, UnknownOutcome, Denied)) or error.status == "full" or too_new:
             error = error_of(answer.status, self.explained(str(error), group))
         error._answer = answer
         return error
@@ -236,7 +237,8 @@ class Link:
         """Calls a function of the library that ends in _start. Statuses other than OK become exceptions."""
         pending: Pending[Answer] = Pending()
 
-        def finish(answer: Answer) -> None:
+        # The library may use the arguments until the end, even if the caller is cancelled.
+        def finish(answer: Answer, _kept: object = arguments) -> None:
             worker.unregister(context)
             if answer.read_at:
                 self._answered = time.monotonic()
@@ -316,6 +318,24 @@ class Link:
 
     async def change(self, function: Any, name: bytes, *arguments: Any) -> Answer:
         return await self.request(function, name, name, *arguments)
+
+    async def ask(
+        self,
+        operation: int,
+        name: bytes,
+        value: bytes = b"",
+        *,
+        mode: int = 0,
+        group: int | None = None,
+        began: float | None = None,
+        **numbers: int,
+    ) -> Answer:
+        """An operation on keys. numbers: further fields of _native.Request."""
+        texts = {"name": name, "name_length": len(name), "value": value, "value_length": len(value)}
+        request = _native.Request(operation=operation, mode=mode | _native.ANY_BYTES, **texts, **numbers)
+        where: bytes | int = name if group is None else group
+        reads = operation in (_native.OP_GET, _native.OP_RANGE)
+        return await self.request(_native.call, where, ctypes.byref(request), reads=reads, began=began)
 
     async def within(self, wait: float | None, work: Callable[[], Coroutine[Any, Any, T]]) -> T:
         """Runs a coroutine that waits for `wait` seconds, and cancels it if a silent cluster keeps it longer."""

@@ -5,42 +5,61 @@ import collections
 import contextlib
 import ctypes
 import functools
+import mmap
 import os
 from typing import Callable, Generic, Optional, get_args
 
-from . import _keys, _native
+from . import _native, _reading
 from ._claims import leader_of
 from ._connection import Link
 from ._errors import Compacted, Error, NotFound, Unavailable, error_of, invalid
 from ._native import Answer
-from ._values import Event, Leader, LeaseId, Space, choice, decode_text, encode_text, in_range
+from ._values import LARGE_BYTES_MAX, VALUE_BYTES_MAX, Event, Leader, LeaseId, Name, Space
+from ._values import choice, decode_text, encode_name, encode_text, in_range
 from ._worker import Pending, T, Task, until, worker
 
 # With this many unread events, the watch pauses until they are read. So a slow reader needs little memory.
 UNREAD_MAX = 10000
+UNREAD_BYTES_MAX = 64 << 20  # the same for the values since the reader was last up to date
 
 
 class Subscription:
-    """One watch of the library. `receive` gets its events, and its end, which has a status."""
+    """One watch of the library. `receive` gets its events, and its end, which has a status.
+
+    values: the events of keys have their large values.
+    """
 
     def __init__(
-        self, link: Link, space: Space, name: bytes, prefix: bool, start: int, receive: Callable[[Answer], None]
+        self,
+        link: Link,
+        space: Space,
+        name: bytes,
+        prefix: bool,
+        start: int,
+        receive: Callable[[Answer], None],
+        values: bool = False,
     ) -> None:
         self.group = link.group_of_prefix(name) if prefix else link.group_of(name)
-        self._link, self._id = link, ctypes.c_uint64()
-        self._context = worker.register(receive)
-        options = _native.WatchOptions(
-            space=get_args(Space).index(space),
-            name=name,
-            prefix=prefix,
-            start=start,
-            on_event=_native.ON_EVENT,
-            on_end=_native.ON_END,
-            context=self._context,
-        )
-        if status := link.call(_native.watch_open, self.group, ctypes.byref(options), ctypes.byref(self._id)):
+        self._link, self._id, self._receive = link, ctypes.c_uint64(), receive
+        self._context = worker.register(self._deliver)  # which keeps the buffer alive
+        common = {"on_event": _native.ON_EVENT, "on_end": _native.ON_END, "context": self._context}
+        options: _native.Sized
+        if space != "key":
+            options = _native.WatchOptions(space=get_args(Space).index(space), name=name, **common)
+        else:
+            options = _native.KeyWatchOptions(name=name, name_length=len(name), **common)
+        if space == "key" and values:
+            self._buffer = mmap.mmap(-1, LARGE_BYTES_MAX + 1, mmap.MAP_PRIVATE)  # takes memory only once it is used
+            options.buffer = ctypes.addressof(ctypes.c_char.from_buffer(self._buffer))
+            options.buffer_bytes = len(self._buffer)
+        options.prefix, options.start = prefix, start
+        function = _native.key_watch_open if space == "key" else _native.watch_open
+        if status := link.call(function, self.group, ctypes.byref(options), ctypes.byref(self._id)):
             worker.unregister(self._context)
             raise error_of(status)
+
+    def _deliver(self, answer: Answer) -> None:
+        self._receive(answer)
 
     def close(self) -> None:
         worker.unregister(self._context)
@@ -58,7 +77,7 @@ class Stream(Generic[T]):
         self._opening = Task(self._open)
         self._opening.then(self._wake)
         self._subscription: Subscription | None = None
-        self._group = self._newest = 0
+        self._group = self._newest = self._unread_bytes = 0
         self._paused_at = 0  # a revision
         self._error: Error | None = None
 
@@ -114,7 +133,7 @@ class Stream(Generic[T]):
 
     def _subscribe(self, start: int) -> None:
         self._link = self._get_link()
-        self._subscription = Subscription(self._link, self._space, self._name, self._prefix, start, self._receive)
+        self._subscription = Subscription(self._link, self._space, self._name, self._prefix, start, self._receive, True)
         self._group, self._paused_at = self._subscription.group, 0
         self._link.on_close.add(self._close)
 
@@ -124,12 +143,15 @@ class Stream(Generic[T]):
             subscription.close()
 
     def _receive(self, answer: Answer) -> None:
+        self._unread_bytes = self._unread_bytes + len(answer.value) if self._unread else 0
+        full = len(self._unread) >= UNREAD_MAX or self._unread_bytes >= UNREAD_BYTES_MAX
         if answer.status != 0:
             self._unsubscribe()
             self._on_end(self._link.watch_error(answer.status, self._group))
-        elif len(self._unread) >= UNREAD_MAX and answer.revision != self._newest:
+        elif full and answer.revision != self._newest:
             self._unsubscribe()
-            self._paused_at = answer.revision
+            has_parts = len(answer.value) > VALUE_BYTES_MAX and self._newest  # they come before its revision
+            self._paused_at = self._newest + 1 if has_parts else answer.revision
         else:
             self._newest = answer.revision
             self._on_event(answer._replace(group=self._group))
@@ -150,14 +172,16 @@ class Stream(Generic[T]):
 
 class Events(Stream[Event]):
     def __init__(
-        self, link: Callable[[], Link], name: str, prefix: bool, space: Space, start: int | None, present: bool
+        self, link: Callable[[], Link], name: Name, prefix: bool, space: Space, start: int | None, present: bool
     ) -> None:
         choice("space", space, get_args(Space))
         if present and (start is not None or space not in ("key", "decision")):
             raise invalid("present=True is for keys and decisions, and without start. For a leader, use observe().")
         self._start = 0 if start is None else in_range("start", start, 1)
         self._present = present
-        super().__init__(link, space, encode_text(name, least=0 if prefix else 1), bool(prefix))
+        super().__init__(link, space, encode_name(name, least=0 if prefix else 1), bool(prefix))
+        if space != "key" and b"\0" in self._name:
+            raise invalid("Only the name of a key can contain a zero byte.")
 
     async def _open(self) -> None:
         link = self._get_link()
@@ -167,8 +191,8 @@ class Events(Stream[Event]):
     async def _read_present(self, link: Link) -> int:
         """Returns the revision of the read. Keys that have changed since then are left to the watch."""
         group = link.group_of_prefix(self._name) if self._prefix else link.group_of(self._name)
-        function, what = (_native.key_range, "put") if self._space == "key" else (_native.decisions, "decided")
-        keys = await _keys.list_group(link, function, group, self._name, b"", None if self._prefix else 1, False)
+        mode, what = (0, "put") if self._space == "key" else (_native.RANGE_DECISIONS, "decided")
+        keys = await _reading.list_group(link, mode, group, self._name, b"", None if self._prefix else 1)
         revision = keys.revision or 0
         for key in keys:
             if key.revision <= revision and (self._prefix or key.name == decode_text(self._name)):

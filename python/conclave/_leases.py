@@ -10,7 +10,7 @@ from ._connection import Link
 from ._errors import InvalidArgument, LockLost
 from ._grants import AnyLease, Terms, locate_lease
 from ._native import Answer
-from ._values import Holder, LeaseId, LeaseInfo, decode_text, encode_text
+from ._values import LONG_TTL_S_MAX, Holder, LeaseId, LeaseInfo, Name, decode_text, encode_name, to_ms
 
 
 def _locate(link: Link, lease: AnyLease) -> tuple[int, int]:
@@ -26,9 +26,11 @@ async def _ask(link: Link, function: object, lease: AnyLease, *arguments: object
     return await link.request(function, *_locate(link, lease), *arguments, reads=reads, began=began)
 
 
-async def grant_lease(link: Link, name: str, *, ttl: float, delay: float = 0) -> LeaseId:
+async def grant_lease(link: Link, name: Name, *, ttl: float, delay: float = 0) -> LeaseId:
     """Creates a lease that ends after `ttl` unless you renew it. `name` is one of the keys that it is for."""
-    answer = await link.request(_native.lease_grant, encode_text(name), ctypes.byref(Terms(ttl, delay).options()))
+    options = Terms(1, delay).options()
+    options.ttl_ms = to_ms("ttl", ttl, 0.01, LONG_TTL_S_MAX)
+    answer = await link.request(_native.lease_grant, encode_name(name), ctypes.byref(options))
     return LeaseId(answer.lease, answer.group)
 
 

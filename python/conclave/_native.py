@@ -3,7 +3,7 @@ from __future__ import annotations
 
 import ctypes
 import struct
-from ctypes import c_bool, c_char_p, c_int, c_int64, c_size_t, c_uint32, c_uint64, c_void_p
+from ctypes import c_bool, c_char_p, c_int, c_int64, c_size_t, c_uint8, c_uint16, c_uint32, c_uint64, c_void_p
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -14,6 +14,13 @@ ALL_MAX = 16
 FORCED = 24  # a status
 KEEPALIVE_MAX = 128
 PUT_ANY, PUT_CREATE, PUT_REPLACE, PUT_SEQUENTIAL = range(4)
+OP_PUT, OP_DELETE, OP_ADD, OP_RAISE, OP_GET, OP_RANGE = 13, 14, 15, 20, 70, 71
+RANGE_NAMES, RANGE_DECISIONS, ANY_BYTES = 1, 2, 0x8000  # in the mode of a request
+SPACE_KEY = 2
+IF_MODIFIED, IF_VERSION, IF_RANGE, IF_LOCK, IF_LEADER, DO_PUT, DO_DELETE, DO_DELETE_RANGE = range(1, 9)
+KEEP_VALUE, KEEP_LEASE = 2, 4
+STEPS_MAX = 1024
+TAG_MAX = 15
 
 
 class Sized(ctypes.Structure):
@@ -87,6 +94,69 @@ class WatchOptions(Sized):
     )
 
 
+class KeyWatchOptions(Sized):
+    _fields_ = _fields(
+        size=c_size_t,
+        name=c_char_p,
+        name_length=c_size_t,
+        prefix=c_uint32,
+        present=c_uint32,
+        start=c_uint64,
+        buffer=c_void_p,
+        buffer_bytes=c_size_t,
+        on_event=c_void_p,
+        on_end=c_void_p,
+        context=c_void_p,
+    )
+
+
+class Request(Sized):
+    _fields_ = _fields(
+        size=c_size_t,
+        operation=c_uint32,
+        mode=c_uint16,
+        space=c_uint16,
+        name=c_char_p,
+        name_length=c_size_t,
+        value=c_char_p,
+        value_length=c_size_t,
+        txn=c_void_p,
+        count=c_uint32,
+        endpoint=c_uint32,
+        lease=c_uint64,
+        version=c_uint64,
+        number=c_int64,
+    )
+
+
+class Scan(Sized):
+    _fields_ = _fields(
+        size=c_size_t,
+        start=c_char_p,
+        start_length=c_size_t,
+        end=c_char_p,
+        end_length=c_size_t,
+        most=c_uint32,
+        after=c_uint16,
+        names_only=c_uint16,
+    )
+
+
+class Step(ctypes.Structure):
+    _fields_ = _fields(
+        kind=c_uint8,
+        flags=c_uint8,
+        tag=c_uint8,
+        reserved=c_uint8 * 5,
+        name=c_char_p,
+        name_length=c_size_t,
+        value=c_char_p,
+        value_length=c_size_t,
+        number=c_uint64,
+        amount=c_uint64,
+    )
+
+
 class Txn(ctypes.Structure):
     _fields_ = _fields(status=c_int, counts=c_uint32, length=c_uint32, bytes=c_uint64 * 128)
 
@@ -120,7 +190,9 @@ status_name = _function("status_name", c_char_p, c_int)
 status_sentence = _function("status_sentence", c_char_p, c_int)
 what_name = _function("what_name", c_char_p, c_int)
 problem = _function("problem", c_char_p, c_void_p)
-group_of = _function("group_of", c_uint32, c_char_p, c_uint32)
+group_of = _function("group_of_bytes", c_uint32, c_char_p, c_size_t, c_uint32)
+prefix_end = _function("prefix_end", c_size_t, c_char_p, c_size_t, c_char_p)
+name_end = _function("name_end", c_size_t, c_char_p, c_size_t, c_char_p)
 handles_open = _function("handles_open_v1", c_int, c_void_p, c_void_p, c_char_p)
 handles_close = _function("mailbox_close", None, c_void_p)
 handles_count = _function("handles_count", c_uint32, c_void_p)
@@ -131,6 +203,7 @@ counter_name = _function("client_counter_name", c_char_p, c_uint32)
 counter = _function("client_counter", c_uint64, c_void_p, c_uint32)
 guard_admit = _function("guard_admit", c_bool, c_void_p, c_uint64)
 watch_open = _function("watch_open_v1", c_int, c_void_p, c_void_p, c_void_p)
+key_watch_open = _function("key_watch_open_v1", c_int, c_void_p, c_void_p, c_void_p)
 watch_close = _function("watch_close", c_int, c_void_p, c_uint64)
 lease_open = _start("lease_open_start_v1", c_void_p)
 lease_close = _start("lease_close_start", c_uint64)
@@ -154,15 +227,13 @@ campaign = _start("campaign_start_v1", c_char_p, c_uint64, c_void_p)
 proclaim = _start("proclaim_start", c_char_p, c_uint64, c_char_p, c_uint32)
 resign = _start("resign_start", c_char_p, c_uint64)
 leader = _start("leader_start", c_char_p)
-put = _start("put_start_v1", c_char_p, c_char_p, c_uint32, c_void_p)
-get = _start("get_start", c_char_p)
-delete = _start("delete_start", c_char_p, c_uint64)
-add = _start("add_start", c_char_p, c_int64)
+call = _start("call_v1", c_void_p)
+commit = _start("commit_start", c_void_p, c_uint32)
+read = _start("read_start", c_char_p, c_size_t, c_void_p, c_size_t)
+scan = _start("scan_start_v1", c_void_p)
+cluster_time = _start("time_start")
 decide = _start("decide_start", c_char_p, c_char_p, c_uint32)
-key_range = _start("range_start", c_char_p, c_char_p, c_uint32, c_bool)
-raise_to = _start("raise_start", c_char_p, c_int64)
 decided = _start("decided_start", c_char_p)
-decisions = _start("decisions_start", c_char_p, c_char_p, c_uint32, c_bool)
 forget = _start("forget_start", c_char_p, c_uint64)
 txn = _start("txn_start", c_void_p)
 txn_if_version = _part("if_version", c_char_p, c_int, c_uint64)
@@ -211,6 +282,7 @@ class Answer(NamedTuple):
     remaining_ms: int = 0
     renewed_low: int = 0
     renewed_high: int = 0
+    time_ms: int = 0
     group: int = 0  # set by the receiver
 
 
@@ -218,7 +290,7 @@ def signed(number: int) -> int:
     return number - 2**64 if number >= 2**63 else number
 
 
-_RECORD = struct.Struct("=3H")
+_RECORD = struct.Struct("=2HI")
 _NUMBERS = [struct.Struct(f"={count}Q") for count in range(17)]
 
 

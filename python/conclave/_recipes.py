@@ -11,7 +11,7 @@ import functools
 import time
 from typing import Awaitable, Callable
 
-from . import _keys, _native, txn
+from . import _keys, _reading, _native, txn
 from ._connection import Link
 from ._errors import Busy, Compacted, Conflict, Error, LockLost, NotFound, Unavailable, UnknownOutcome
 from ._events import Subscription
@@ -110,7 +110,7 @@ async def wait_barrier(link: Link, name: str, *, wait: float | None = None) -> N
     """Waits until a barrier is not set. Raises Busy after `wait`."""
 
     async def is_lifted() -> bool:
-        return await _keys.get(link, name) is None
+        return await _reading.get(link, name) is None
 
     await _wait(link, name, False, wait, is_lifted)
 
@@ -124,7 +124,7 @@ class _DoubleBarrier:
         self.entered = 0  # the revision of `key`
 
     async def round(self) -> int:
-        key = await _keys.get(self.link, self.name)
+        key = await _reading.get(self.link, self.name)
         return key.created if key else 0
 
     async def our_round(self) -> int:
@@ -132,10 +132,10 @@ class _DoubleBarrier:
         return number if number > self.entered else 0
 
     async def is_complete(self) -> bool:
-        return (await _keys.keys(self.link, self.name + "/", limit=1, names_only=True)).total >= self.count
+        return (await _reading.keys(self.link, self.name + "/", limit=1, names_only=True)).total >= self.count
 
     async def end_if_empty(self, number: int) -> bool:
-        if any(key.created < number for key in await _keys.keys(self.link, self.name + "/", names_only=True)):
+        if any(key.created < number for key in await _reading.keys(self.link, self.name + "/", names_only=True)):
             return False
         await transaction(self.link, [txn.revision(self.name) == number], map(txn.delete, (self.name, self.opening)))
         return True
@@ -168,7 +168,7 @@ class _DoubleBarrier:
             sentence = f"The member '{self.member}' has already entered the barrier '{self.name}'"
             raise Conflict(f"{sentence}: leave it first, or use another name.", error.status) from None
         except UnknownOutcome:  # a key under our lease must be this one
-            key = await _keys.get(self.link, self.key)
+            key = await _reading.get(self.link, self.key)
             if not key or not key.lease or key.lease != lease_for(self.link, self.lease, encode_text(self.key)):
                 raise
             self.entered = key.created
@@ -210,7 +210,7 @@ class _DoubleBarrier:
             except Busy:
                 if not (number := await self.give_up()):
                     raise
-            key = await _keys.get(self.link, self.key)
+            key = await _reading.get(self.link, self.key)
         except (Error, Cancelled) as error:
             if not isinstance(error, Busy):
                 self.abandon_soon(creating)
@@ -259,7 +259,7 @@ async def join_group(link: Link, group: str, member: str, value: Value = b"", *,
     try:
         await _keys.put(link, name, value, if_exists=False, lease=lease)
     except Conflict:
-        key = await _keys.get(link, name)
+        key = await _reading.get(link, name)
         if not key or key.lease != lease_for(link, lease, encode_text(name)):
             raise
         await _keys.put(link, name, value, if_version=key.version, lease=lease)
@@ -275,7 +275,7 @@ async def wait_group(link: Link, group: str, count: int, *, wait: float | None =
     in_range("count", count, 1)
 
     async def members() -> int:
-        total = (await _keys.keys(link, group + "/", limit=1, names_only=True)).total
+        total = (await _reading.keys(link, group + "/", limit=1, names_only=True)).total
         return total if total >= count else 0
 
     return await _wait(link, group + "/", True, wait, members)

@@ -5,11 +5,11 @@ import contextlib
 import ctypes
 from typing import Iterable, Sequence, Union
 
-from . import _native, txn
+from . import _native, _reading, txn
 from ._connection import Link
 from ._errors import Conflict, Error, Full, InvalidArgument, LockLost, Mismatch, NotFound, error_of, invalid
 from ._grants import Grant, Token, grant_of, lease_for, plain_numbers_explained
-from ._values import decode_text, encode_text, encode_value, in_int64, in_range
+from ._values import decode_text, encode_name, encode_value, in_int64, in_range
 from .txn import Action, Comparison, Outcome, Result
 
 Fence = Union[Token, Comparison]
@@ -20,7 +20,7 @@ def put_mode(if_exists: bool | None) -> int:
     return _native.PUT_ANY if if_exists is None else _native.PUT_REPLACE if if_exists else _native.PUT_CREATE
 
 
-def _comparisons(part: Fence | Grant) -> list[Comparison]:
+def comparisons_of(part: Fence | Grant) -> list[Comparison]:
     """A token stands for all of its names."""
     if grant := grant_of(part):
         return [(txn.leads if grant.election else txn.holds)(decode_text(name), grant.token) for name in grant.names]
@@ -32,10 +32,17 @@ def _comparisons(part: Fence | Grant) -> list[Comparison]:
     return [part]
 
 
+def _short_name(part: Comparison | Action) -> bytes:
+    name = encode_name(part.name)
+    if b"\0" in name:
+        raise invalid("A transaction cannot have a name with a zero byte: use commit().")
+    return name
+
+
 def _add_comparison(built: object, part: Comparison) -> None:
-    name, relation = encode_text(part.name), _RELATIONS.index(part.relation)
+    name, relation = _short_name(part), _RELATIONS.index(part.relation)
     if isinstance(part.operand, int) == (part.what == "value"):
-        raise TypeError(f"The {part.what} of '{part.name}' cannot be compared with {part.operand!r}.")
+        raise TypeError(f"The {part.what} of {part.name!r} cannot be compared with {part.operand!r}.")
     if not isinstance(part.operand, int):
         data = encode_value(part.operand)
         _native.txn_if_value(built, name, relation, data, len(data))
@@ -50,7 +57,9 @@ def _add_comparison(built: object, part: Comparison) -> None:
 def _add_action(link: Link, built: object, part: Action) -> None:
     if not isinstance(part, Action):
         raise TypeError(f"{part!r} is no action: use txn.get(), txn.put(), txn.delete() or txn.add().")
-    name = encode_text(part.name)
+    if part.what not in ("get", "put", "delete", "add") or part.ttl is not None or part.tag or part.keep_lease:
+        raise invalid("A transaction cannot have ranges, touch(), ttl, tag or keep_lease: use commit().")
+    name = _short_name(part)
     if part.what == "put":
         data = encode_value(part.value)
         options = _native.PutOptions(how=put_mode(part.if_exists), lease=lease_for(link, part.lease, name))
@@ -71,14 +80,14 @@ async def _result(link: Link, action: Action, item: _native.Item) -> Result:
     if status == 0:
         return Result(action.name, found, value, version, revision, 0)
     with contextlib.suppress(Error):  # the value did not fit. The caller must still learn the outcome
-        _, value, _, modified, _, _ = (await link.read(_native.get, encode_text(action.name))).items[0]
-        if modified == revision:
-            return Result(action.name, found, value, version, revision, 0)
+        key = await _reading.get(link, action.name)
+        if key and key.revision == revision:
+            return Result(action.name, found, key.value, version, revision, 0)
     return Result(action.name, found, None, version, revision, 0, _too_large=True)
 
 
 async def _run(link: Link, compare: Iterable[Fence | Grant], success: list[Action], failure: list[Action]) -> Outcome:
-    comparisons, branches = [each for part in compare for each in _comparisons(part)], (failure, success)
+    comparisons, branches = [each for part in compare for each in comparisons_of(part)], (failure, success)
     if not (comparisons or any(branches)):
         raise InvalidArgument("The transaction is empty: pass compare, success or failure.", "bad_request")
     began = await link.connect()
@@ -93,13 +102,13 @@ async def _run(link: Link, compare: Iterable[Fence | Grant], success: list[Actio
     first = (comparisons or branches[True] or branches[False])[0]
     try:
         with plain_numbers_explained(*(action.lease for action in success + failure)):
-            answer = await link.request(_native.txn, encode_text(first.name), built, began=began)
+            answer = await link.request(_native.txn, encode_name(first.name), built, began=began)
     except InvalidArgument as error:
         if error.status == "other_group":
             raise
         raise InvalidArgument(
-            "A transaction, and so a write with if_token or lease=token, has at most 32 parts and about 1,000 bytes "
-            "of names and values. A list of actions can change each key only once.",
+            "A transaction has at most 32 parts and about 1,000 bytes of names and values; commit() allows more. "
+            "A list of actions can change each key only once.",
             error.status,
         ) from None
     except (Conflict, NotFound, Mismatch, Full) as error:
@@ -111,25 +120,25 @@ async def _run(link: Link, compare: Iterable[Fence | Grant], success: list[Actio
     return Outcome(succeeded, results, answer.revision)
 
 
-def _implied(actions: list[Action], compared: Sequence[Fence]) -> list[Grant]:
+def implied_by(actions: list[Action], compared: Sequence[Fence]) -> list[Grant]:
     """The grants under whose leases these actions write, unless they are compared anyway."""
     grants = dict.fromkeys(grant_of(action.lease) for action in actions if isinstance(action, Action))
     return [grant for grant in grants if grant and grant not in map(grant_of, compared)]
 
 
-def _refusal(part: Fence | Grant, fence: Comparison) -> LockLost:
+def refusal_of(part: Fence | Grant, fence: Comparison) -> LockLost:
     if grant := grant_of(part):
-        grant.taken(encode_text(fence.name), LockLost("The cluster has refused its token.", "stale_token"))
-    sentence = f"The token {int(fence.operand)} no longer holds '{fence.name}', so nothing was changed: stop the work."
+        grant.taken(encode_name(fence.name), LockLost("The cluster has refused its token.", "stale_token"))
+    sentence = f"The token {int(fence.operand)} no longer holds {fence.name!r}, so nothing was changed: stop the work."
     return LockLost(sentence, "stale_token")
 
 
 async def check_fences(link: Link, parts: Sequence[Fence | Grant], refused: bool = False) -> None:
     """Raises LockLost for the first name that is no longer held. refused: one of them is known to be lost."""
-    fences = [(part, fence) for part in parts for fence in _comparisons(part)]
+    fences = [(part, fence) for part in parts for fence in comparisons_of(part)]
     for position, (part, fence) in enumerate(fences, 1):
         if (refused and position == len(fences)) or not await _run(link, [fence], [], []):
-            raise _refusal(part, fence)
+            raise refusal_of(part, fence)
 
 
 async def transaction(
@@ -137,21 +146,25 @@ async def transaction(
 ) -> Outcome:
     """Executes all of `success` if all comparisons are true, and otherwise all of `failure`. See conclave.txn."""
     compared, first, second = list(compare), list(success), list(failure)
-    if _implied(second, []):
+    if implied_by(second, []):
         raise invalid("A token cannot fence the actions of `failure`: use lease=token only in `success`.")
-    implied = _implied(first, compared)
+    implied = implied_by(first, compared)
     outcome = await _run(link, [*compared, *implied], first, second)
     if not outcome and all(action.what == "get" for action in second):
         await check_fences(link, implied)
     return outcome
 
 
+def tokens_of(if_token: Fence | None) -> list[Fence]:
+    if if_token is not None and any(fence.what not in ("lock", "leader") for fence in comparisons_of(if_token)):
+        raise TypeError("if_token takes a Token, txn.holds() or txn.leads(). For other comparisons, use transaction().")
+    return [] if if_token is None else [if_token]
+
+
 async def fenced(link: Link, if_token: Fence | None, action: Action, if_version: int | None = None) -> Result:
     """Executes the action only while this token and that of its lease hold, and the key has this version."""
-    tokens = [] if if_token is None else [if_token]
-    if any(fence.what not in ("lock", "leader") for token in tokens for fence in _comparisons(token)):
-        raise TypeError("if_token takes a Token, txn.holds() or txn.leads(). For other comparisons, use transaction().")
-    fences: list[Fence | Grant] = [*tokens, *_implied([action], tokens)]
+    tokens = tokens_of(if_token)
+    fences: list[Fence | Grant] = [*tokens, *implied_by([action], tokens)]
     if if_version is None:
         outcome = await _run(link, fences, [action], [])
     else:
@@ -163,6 +176,6 @@ async def fenced(link: Link, if_token: Fence | None, action: Action, if_version:
     await check_fences(link, fences, refused=if_version in (None, version))
     if not version and (action.if_exists or action.what == "delete"):
         raise NotFound("Nothing exists under this name.", "not_found")
-    conflict = Conflict(f"'{action.name}' has version {version}, so nothing was changed.", "conflict")
+    conflict = Conflict(f"{action.name!r} has version {version}, so nothing was changed.", "conflict")
     conflict._answer = _native.Answer([], version=version)
     raise conflict

@@ -10,12 +10,15 @@ from typing import Any, Literal, NamedTuple, Union
 from ._errors import InvalidArgument, invalid
 
 Value = Union[str, bytes]
+Name = Union[str, bytes]  # of a key. Only bytes can contain a zero byte
 Space = Literal["lock", "election", "key", "decision"]
 Policy = Literal["fifo", "priority", "preempt"]
 NUMBER_MAX = 2**64 - 1
 _TEXT_BYTES_MAX = 255
-_VALUE_BYTES_MAX = 1024
+VALUE_BYTES_MAX = 1024
+LARGE_BYTES_MAX = 1536 * 1024  # of the value of a key
 _DAY_S = 86400
+LONG_TTL_S_MAX = 2**32 - 1
 
 
 class Omitted(enum.Enum):
@@ -61,6 +64,12 @@ class _Key(NamedTuple):
 
 class Key(_Key):
     created = 0  # a revision
+    tag = 0  # only from scan()
+    ttl: float | None = None  # only from scan(): the time that remained. None: the key does not expire
+
+    @property
+    def raw_name(self) -> bytes:
+        return self.name.encode("utf-8", "surrogateescape")
 
 
 class Keys(list[Key]):
@@ -71,8 +80,13 @@ class Keys(list[Key]):
 
 
 class Written(NamedTuple):
-    version: int
+    version: int  # 0: not known. The write needed a commit, and the key has changed again or may not be read
     revision: int
+
+
+class Committed(NamedTuple):
+    revision: int  # if no key has changed: of the last change of any key
+    changed: int  # keys
 
 
 class Decision(bytes):
@@ -92,7 +106,7 @@ class Leader(_Leader):
 
 
 class _Event(NamedTuple):
-    what: str  # put, deleted, ended; granted, released, forced, preempted, proclaimed; decided
+    what: str  # put, put_unread, deleted, ended; granted, released, forced, preempted, proclaimed; decided
     name: str
     value: bytes
     revision: int
@@ -102,6 +116,10 @@ class _Event(NamedTuple):
 
 class Event(_Event):
     lease = 0
+
+    @property
+    def raw_name(self) -> bytes:
+        return self.name.encode("utf-8", "surrogateescape")
 
 
 class Holder(NamedTuple):
@@ -145,17 +163,30 @@ def encode_text(text: str, what: str = "name", least: int = 1) -> bytes:
     return encoded
 
 
+def encode_name(name: Name, what: str = "name", least: int = 1) -> bytes:
+    """For the name of a key."""
+    if isinstance(name, str):
+        if "\0" in name:
+            raise invalid(f"A {what} with a zero byte must be bytes, such as the raw_name of a Key.")
+        return encode_text(name, what, least)
+    if not isinstance(name, bytes):
+        raise TypeError(f"A {what} must be str or bytes, not {type(name).__name__}.")
+    if not least <= len(name) <= _TEXT_BYTES_MAX:
+        raise invalid(f"A {what} has {least} to {_TEXT_BYTES_MAX} bytes, not {len(name)}.")
+    return name
+
+
 def decode_text(text: bytes) -> str:
     return text.decode("utf-8", "surrogateescape")
 
 
-def encode_value(value: Value) -> bytes:
+def encode_value(value: Value, most: int = VALUE_BYTES_MAX) -> bytes:
     try:
         data = value.encode() if isinstance(value, str) else bytes(memoryview(value))
     except TypeError:
         raise TypeError(f"A value must be str or bytes, not {type(value).__name__}.") from None
-    if len(data) > _VALUE_BYTES_MAX:
-        raise InvalidArgument(f"A value has at most {_VALUE_BYTES_MAX} bytes, not {len(data)}.", "too_large")
+    if len(data) > most:
+        raise InvalidArgument(f"A value has at most {most} bytes, not {len(data)}.", "too_large")
     return data
 
 

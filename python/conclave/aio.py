@@ -11,13 +11,13 @@ from __future__ import annotations
 import functools
 from typing import TYPE_CHECKING, Any, Callable, Coroutine, Generic, Optional, TypeVar
 
-from . import _claims, _connection, _keys, _leases, _recipes, _transactions
+from . import _claims, _commits, _connection, _keys, _leases, _reading, _recipes, _transactions
 from ._base import BaseClient, documented_as
 from ._connection import Link
 from ._events import Events, Leaders, Stream
 from ._grants import Lease, Token
 from ._hold import AsyncHold
-from ._values import Event, Leader, Space
+from ._values import Event, Leader, Name, Space
 from ._waiting import suspend
 from ._worker import T
 
@@ -86,7 +86,7 @@ class Client(BaseClient[AsyncHold[Token], AsyncHold[Lease]]):
             await suspend(self._connection.closing)
 
     def watch(
-        self, name: str, *, prefix: bool = False, space: Space = "key", start: int | None = None, present: bool = False
+        self, name: Name, *, prefix: bool = False, space: Space = "key", start: int | None = None, present: bool = False
     ) -> Watch:
         """Follows the changes after this call, or those from the revision `start` on.
 
@@ -98,20 +98,25 @@ class Client(BaseClient[AsyncHold[Token], AsyncHold[Lease]]):
         """Follows the leader of an election."""
         return Observer(Leaders(self._connection.link, name))
 
-    get = _awaiting(_keys.get)
-    keys = _awaiting(_keys.keys)
+    get = _awaiting(_reading.get)
+    keys = _awaiting(_reading.keys)
+    scan = _awaiting(_reading.scan)
+    key_remaining = _awaiting(_reading.key_remaining)
     put = _awaiting(_keys.put)
     put_sequential = _awaiting(_keys.put_sequential)
     delete = _awaiting(_keys.delete)
+    delete_prefix = _awaiting(_commits.delete_prefix)
+    delete_range = _awaiting(_commits.delete_range)
     add = _awaiting(_keys.add)
     raise_to = _awaiting(_keys.raise_to)
     count = _awaiting(_keys.count)
     decide = _awaiting(_keys.decide)
     decided = _awaiting(_keys.decided)
-    decisions = _awaiting(_keys.decisions)
+    decisions = _awaiting(_reading.decisions)
     forget = _awaiting(_keys.forget)
 
     transaction = _awaiting(_transactions.transaction)
+    commit = _awaiting(_commits.commit)
 
     holders = _awaiting(_claims.holders)
     waiters = _awaiting(_claims.waiters)

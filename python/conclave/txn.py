@@ -1,4 +1,4 @@
-"""The parts of a transaction, for Client.transaction().
+"""The parts of a transaction, for Client.transaction() and Client.commit().
 
     from conclave import txn
 
@@ -15,7 +15,7 @@ from typing import Generic, TypeVar
 
 from ._errors import Error
 from ._grants import AnyLease
-from ._values import OMITTED, Omitted, Value, given
+from ._values import OMITTED, Name, Omitted, Value, given
 
 __all__ = [
     "Action",
@@ -23,13 +23,18 @@ __all__ = [
     "Field",
     "Outcome",
     "Result",
+    "Unchanged",
     "add",
     "delete",
+    "delete_prefix",
+    "delete_range",
     "get",
     "holds",
     "leads",
     "put",
     "revision",
+    "touch",
+    "unchanged",
     "value",
     "version",
 ]
@@ -40,7 +45,7 @@ _T = TypeVar("_T", int, Value)
 @dataclass(frozen=True)
 class Comparison:
     what: str  # version, revision, value, lock, leader
-    name: str
+    name: Name
     relation: str  # ==, !=, <, >
     operand: int | Value
 
@@ -51,7 +56,7 @@ class Comparison:
 class Field(Generic[_T]):
     """Compare it with ==, !=, < or >."""
 
-    def __init__(self, what: str, name: str) -> None:
+    def __init__(self, what: str, name: Name) -> None:
         self._what, self._name = what, name
 
     def __eq__(self, operand: _T) -> Comparison:  # type: ignore[override]
@@ -67,17 +72,17 @@ class Field(Generic[_T]):
         return Comparison(self._what, self._name, ">", operand)
 
 
-def version(name: str) -> Field[int]:
+def version(name: Name) -> Field[int]:
     """The version of a key. A missing key has version 0."""
     return Field("version", name)
 
 
-def revision(name: str) -> Field[int]:
+def revision(name: Name) -> Field[int]:
     """The revision of a key's last change. A missing key has revision 0."""
     return Field("revision", name)
 
 
-def value(name: str) -> Field[Value]:
+def value(name: Name) -> Field[Value]:
     """The value of a key. For a missing key, every comparison is false."""
     return Field("value", name)
 
@@ -93,32 +98,78 @@ def leads(name: str, token: int) -> Comparison:
 
 
 @dataclass(frozen=True)
+class Unchanged:
+    start: Name
+    end: Name
+    count: int
+    revision: int
+
+
+def unchanged(start: Name, end: Name, *, count: int, revision: int) -> Unchanged:
+    """For commit(): the range has `count` keys, and none is newer than `revision`. See delete_range()."""
+    return Unchanged(start, end, count, revision)
+
+
+@dataclass(frozen=True)
 class Action:
-    what: str  # get, put, delete, add
-    name: str
+    what: str  # get, put, delete, add; touch, delete_range, delete_prefix
+    name: Name
     value: Value = b""
     number: int = 0
     lease: AnyLease | None = None
     if_exists: bool | None = None
+    ttl: float | None = None
+    tag: int = 0
+    keep_lease: bool = False
 
 
-def get(name: str) -> Action:
+def get(name: Name) -> Action:
     return Action("get", name)
 
 
-def put(name: str, value: Value, *, lease: AnyLease | Omitted = OMITTED, if_exists: bool | None = None) -> Action:
+def put(
+    name: Name,
+    value: Value,
+    *,
+    lease: AnyLease | Omitted = OMITTED,
+    if_exists: bool | None = None,
+    ttl: float | None = None,
+    tag: int = 0,
+    keep_lease: bool = False,
+) -> Action:
     """if_exists: True or False make the whole transaction raise NotFound or Conflict if it is otherwise.
 
     lease: a token is also added to the comparisons, so it is allowed only in `success`.
+
+    Only for commit(): `ttl` deletes the key after this time. `tag`, up to 15, is stored with the value.
+    `keep_lease` keeps the key's lease or deadline, if it has one.
     """
-    return Action("put", name, value, lease=given("lease", lease), if_exists=if_exists)
+    return Action("put", name, value, 0, given("lease", lease), if_exists, ttl, tag, keep_lease)
 
 
-def delete(name: str) -> Action:
+def touch(name: Name, *, lease: AnyLease | Omitted = OMITTED, ttl: float | None = None) -> Action:
+    """For commit(): keeps the value of a key, and gives it this lease, this TTL, or neither. The key must exist."""
+    return Action("touch", name, lease=given("lease", lease), ttl=ttl)
+
+
+def delete(name: Name) -> Action:
     return Action("delete", name)
 
 
-def add(name: str, number: int = 1) -> Action:
+def delete_range(start: Name, end: Name) -> Action:
+    """For commit(): deletes the keys from `start` up to, but not including, `end`. Empty means no bound.
+
+    It leaves out the keys that other actions name.
+    """
+    return Action("delete_range", start, end)
+
+
+def delete_prefix(prefix: Name) -> Action:
+    """For commit(): like delete_range(), for the keys that begin with `prefix`."""
+    return Action("delete_prefix", prefix)
+
+
+def add(name: Name, number: int = 1) -> Action:
     return Action("add", name, number=number)
 
 
@@ -126,7 +177,7 @@ def add(name: str, number: int = 1) -> Action:
 class Result:
     """Of one action."""
 
-    name: str
+    name: Name
     found: bool  # False: get or delete found no key
     _value: bytes | None
     version: int  # not after add
@@ -139,7 +190,7 @@ class Result:
         """Of get. None: there is no such key."""
         if self._too_large:
             raise Error(
-                f"The transaction was executed, but the value of '{self.name}' did not fit into its answer, and could "
+                f"The transaction was executed, but the value of {self.name!r} did not fit into its answer, and could "
                 "not be read afterwards at the same revision: read fewer keys in one transaction.",
                 "too_large",
             )

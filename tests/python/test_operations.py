@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
 import conclave
-from conclave import _connection, _keys, _native, txn
+from conclave import _connection, _native, _reading, txn
 from support import cli, frozen_cluster, soon
 
 
@@ -54,7 +54,6 @@ class Fencing(WithClient):
                 self.assertRaises(conclave.Conflict, c.delete, "{same}/k", if_version=1, **fence)
                 self.assertEqual([c.delete("{same}/k", if_version=3, **fence) for _ in range(2)], [True, False])
             self.assertRaisesRegex(TypeError, "txn.holds", c.put, "{same}/k", "", if_token=int(token))
-            self.assertRaisesRegex(conclave.InvalidArgument, "if_token", c.put, "{same}/k", "x" * 1024, if_token=token)
             with self.assertRaisesRegex(conclave.InvalidArgument, "braces"):
                 for i in range(40):  # some are in the other group
                     c.put(f"elsewhere/{i}", "", if_token=token)
@@ -303,7 +302,7 @@ class Keys(WithClient):
         self.assertGreater(c.counters()["requests_sent"], 10)
 
     def change_after_the_first_page(self, *words):
-        key = _keys._key
+        key = _reading._key
         changes = [words]
 
         def change_once(item, group):
@@ -311,7 +310,7 @@ class Keys(WithClient):
                 cli(*changes.pop())
             return key(item, group)
 
-        return mock.patch.object(_keys, "_key", change_once)
+        return mock.patch.object(_reading, "_key", change_once)
 
     def test_a_list_has_the_revision_of_its_oldest_page(self):
         c = self.client

@@ -143,7 +143,7 @@ class Keys(unittest.TestCase):
         for call in (
             lambda: c.put("a\0b", ""),
             lambda: c.put("", ""),
-            lambda: c.put("a", "x" * 1025),
+            lambda: c.put("a", "x" * (1536 * 1024 + 1)),
             lambda: c.add("a", 2**63),
             lambda: c.lock("a", ttl=-1).__enter__(),
             lambda: c.lock("a", wait=float("nan")).__enter__(),

@@ -190,7 +190,7 @@ class Limits(unittest.TestCase):
     def test_every_exception_reaches_the_caller(self):
         with conclave.Client() as c:
             for call in (
-                lambda: c.put(b"a", ""),
+                lambda: c.put(1, ""),
                 lambda: c.put("a", 1),
                 lambda: c.put("a", "", lease="mine"),
                 lambda: c.put("a", "", unknown=1),

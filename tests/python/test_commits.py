@@ -1,0 +1,105 @@
+"""Large values, commits, ranges, TTLs, and names with any bytes. The cluster has two groups."""
+import asyncio
+import gc
+import random
+import unittest
+
+import conclave
+from conclave import txn
+from support import soon
+
+LONGEST = random.Random(1).randbytes(1536 * 1024)
+LARGE = LONGEST[:70000]
+
+
+class Commits(unittest.TestCase):
+    def setUp(self):
+        self.client = conclave.Client()
+        self.addCleanup(self.client.close)
+
+    def test_large_values_are_read_listed_and_watched(self):
+        c = self.client
+        with c.watch("{big}/", prefix=True) as events:
+            self.assertEqual(c.put("{big}/a", LONGEST).version, 1)
+            self.assertEqual(c.get("{big}/a").value, LONGEST)
+            self.assertEqual(c.put("{big}/a", LARGE, if_version=1).version, 2)
+            self.assertEqual([next(events).value for _ in range(2)], [LONGEST, LARGE])
+        c.put("{big}/b", "small")
+        c.put("{big}/c", LARGE[:2000])
+        values = [LARGE, b"small", LARGE[:2000]]
+        self.assertEqual([key.value for key in c.keys("{big}/")], values)
+        self.assertEqual([key.value for key in c.scan("{big}/", "{big}0")], values)
+        with c.watch("{big}/", prefix=True, present=True) as events:
+            self.assertEqual([next(events).value for _ in values], values)
+        self.assertEqual(c.transaction([], [txn.get("{big}/a")]).results[0].value, LARGE)
+        self.assertEqual(c.delete_prefix("{big}/"), 3)
+
+    def test_conditions_mean_the_same_for_large_values(self):
+        c = self.client
+        self.assertRaises(conclave.NotFound, c.put, "{if}/k", LARGE, if_exists=True)
+        hold = c.lock("{if}")
+        token = hold.acquire()
+        self.assertEqual(c.put("{if}/k", "x" * 1024, if_token=token).version, 1)
+        self.assertEqual(c.put("{if}/k", LARGE, lease=token, if_exists=True).version, 2)
+        with self.assertRaises(conclave.Conflict) as caught:
+            c.put("{if}/k", LARGE, if_version=0)
+        self.assertEqual(caught.exception.version, 2)
+        c.put(b"{if}/\0", "", if_token=token)
+        self.assertEqual([c.delete(b"{if}/\0", if_token=token) for _ in range(2)], [True, False])
+        hold.release()
+        self.assertRaises(conclave.LockLost, c.put, "{if}/k", LARGE, if_token=txn.holds("{if}", int(token)))
+
+    def test_a_commit_is_long_and_atomic(self):
+        c = self.client
+        names = [f"{{long}}/{i:04}" for i in range(1023)]
+        done = c.commit([txn.version(names[0]) == 0], [txn.put(name, name, tag=5) for name in names])
+        self.assertEqual(done.changed, 1023)
+        keys = c.scan("{long}/", "{long}0")
+        self.assertEqual({(key.revision, key.tag, key.ttl) for key in keys}, {(done.revision, 5, None)})
+        same = txn.unchanged("{long}/", "{long}0", count=keys.total, revision=keys.revision)
+        self.assertEqual(c.commit([same], [txn.delete_range(names[1], names[23])]).changed, 22)
+        self.assertRaisesRegex(conclave.Conflict, "long", c.commit, [same], [txn.delete_prefix("{long}/")])
+        self.assertRaisesRegex(conclave.InvalidArgument, "once", c.commit, [], [txn.delete(names[0])] * 2)
+        self.assertRaisesRegex(conclave.InvalidArgument, "commit", c.transaction, [], [txn.put("k", "", ttl=1)])
+        self.assertRaisesRegex(conclave.InvalidArgument, "several groups", c.delete_prefix, "long/")
+        self.assertEqual(c.delete_range("{long}/", "{long}0"), 1001)
+
+    def test_keys_expire_and_leases_last(self):
+        c = self.client
+        c.put("expires", "kept", ttl=3600)
+        self.assertAlmostEqual(c.key_remaining("expires"), 3600, delta=60)
+        c.commit([], [txn.put("expires", "new", keep_lease=True)])
+        self.assertAlmostEqual(c.scan("expires", limit=1)[0].ttl, 3600, delta=60)
+        c.commit([], [txn.touch("expires")])
+        self.assertEqual((c.key_remaining("expires"), c.get("expires").value), (None, b"new"))
+        c.commit([], [txn.touch("expires", ttl=0.001)])
+        self.assertTrue(soon(lambda: c.get("expires") is None))
+        self.assertGreater(c.lease_remaining(c.grant_lease("expires", ttl=400 * 86400)), 399 * 86400)
+
+    def test_names_can_have_any_bytes(self):
+        c = self.client
+        names = [b"odd\0" + bytes([byte]) for byte in (0, 1, 2, 3, 255)]
+        for name in names:
+            c.put(name, "x" * 1000)
+        self.assertEqual([key.raw_name for key in c.keys(b"odd\0")], names)
+        with c.watch(names[0]) as events:
+            self.assertTrue(c.delete(names[0]))
+            self.assertEqual(next(events).raw_name, names[0])
+        self.assertEqual((c.add(names[0], 2), c.raise_to(names[0], 5), c.count(names[0])), (2, 5, 5))
+        self.assertEqual(c.get(c.put_sequential(b"{odd}\0", "x").encode()).value, b"x")
+
+    def test_a_cancelled_task_does_not_change_its_value(self):
+        async def write():
+            async with conclave.aio.Client() as c:
+                await c.put("cancelled", "")
+                task = asyncio.create_task(c.put("cancelled", bytearray(LARGE * 4)))
+                await asyncio.sleep(0.001)
+                task.cancel()
+                await asyncio.gather(task, return_exceptions=True)
+                gc.collect()
+                await c.put("behind", LARGE * 4)
+                return (await c.get("cancelled")).value
+
+        self.assertIn(asyncio.run(write()), (b"", LARGE * 4))
+        self.client.delete("behind")
+        self.client.delete("cancelled")
