@@ -2,7 +2,7 @@
 transcript_runner = find_program('run.py')
 foreach name : ['usage', 'help', 'unreachable', 'lock', 'queue', 'lost', 'lease', 'status',
     'contradictions', 'terminal', 'dev', 'shell', 'shared', 'force', 'elect', 'keys', 'txn', 'watch', 'groups', 'trace', 'recover',
-    'guard', 'container', 'holders', 'backup', 'taken', 'leftovers', 'unkillable', 'import']
+    'guard', 'container', 'holders', 'backup', 'taken', 'leftovers', 'unkillable', 'import', 'large']
   test('transcript_' + name, transcript_runner, args: [conclave_cli, files(name + '.txt')],
     suite: 'transcript', timeout: 180, priority: 5)
 endforeach
@@ -10,6 +10,8 @@ test('transcript_upgrade', transcript_runner, args: [conclave_cli, files('upgrad
   suite: 'transcript', timeout: 180, priority: 5)
 # Runs the examples of the manual.
 test('transcript_manual', transcript_runner, args: [conclave_cli, files('../../docs/cli.md')],
+  suite: 'transcript', timeout: 180, priority: 5)
+test('transcript_large_values', transcript_runner, args: [conclave_cli, files('../../docs/large-values.md')],
   suite: 'transcript', timeout: 180, priority: 5)
 # The daemon by itself.
 test('transcript_conclaved', transcript_runner, args: [conclaved, files('conclaved.txt')],
