@@ -9,6 +9,7 @@
 #include <systemd/sd-daemon.h>
 
 #include "base.h"
+#include "conclave.h"
 #include "etcd/etcd.h"
 #include "logging.h"
 #include "serve/server.h"
@@ -232,6 +233,19 @@ enum exit_status gateway_run(const struct configuration *configuration) {
     return gateway.status;
 }
 
+// ---------------------------------------------------------------- --check
+
+// A new handle reads its credentials, but sends nothing. So any address will do.
+static bool check_credentials(const char *path) {
+    const struct conclave_options options = {.endpoints = "127.0.0.1:7100", .credentials = path};
+    char error[CONCLAVE_ERROR_BYTES];
+    conclave_t *handle;
+    bool good = conclave_open(&options, &handle, error) == CONCLAVE_OK;
+    if (!good) fprintf(stderr, "conclave-gateway: [security] credentials: %s\n", error);
+    conclave_close(handle);
+    return good;
+}
+
 bool gateway_check_files(const struct configuration *configuration) {
     char error[SERVER_ERROR_BYTES];
     const struct server_options options = server_options_of(configuration);
@@ -241,5 +255,5 @@ bool gateway_check_files(const struct configuration *configuration) {
         return false;
     }
     server_free(server);
-    return true;
+    return check_credentials(configuration->security.credentials);
 }

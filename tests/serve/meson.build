@@ -15,7 +15,7 @@ foreach name : ['grpc', 'json', 'limits', 'tls']
     depends: probe_server, suite: 'unit', timeout: 180)
 endforeach
 test('serve_program', serve_python, args: ['-m', 'unittest', 'test_program'], env: serve_environment,
-  depends: conclave_gateway, suite: 'unit', timeout: 180)
+  depends: [conclave_gateway, conclave_cli], suite: 'unit', timeout: 180)
 foreach name, suites : {'Dev': ['cluster'], 'Gateway': ['cluster'], 'Crowd': ['cluster', 'full']}
   test('serve_' + name.to_lower(), find_program('../own_network.sh'),
     args: [serve_python.full_path(), '-m', 'unittest', 'test_running.' + name], env: serve_environment,

@@ -42,6 +42,7 @@ class Program(unittest.TestCase):
             ("[etcd]\nlisten = https://a:1", "needs [tls] certificate and key"),
             ("[etcd]\nadvertise = a:1", "is not a URL"),
             ("[cluster]\nendpoints = http://a:2379", "is not a node"),
+            ("[security]\ncredentials = c", "Cannot read the key file c: No such file"),
             ("[tls]\nkey = k", "needs [tls] certificate"),
             ("[tls]\nclient_certificates = required", "needs [tls] client_authority"),
             ("[tls]\ncertificate = c\nkey = c", "cannot use c: No such file or directory"),
@@ -54,7 +55,9 @@ class Program(unittest.TestCase):
         )
 
     def test_a_secure_cluster_is_not_opened_by_mistake(self):
-        secure = "[security]\ncredentials = g.pem\n"
+        new = [os.environ["CONCLAVE"], "cluster", "new", "--nodes", "1@127.0.0.1:7100"]
+        subprocess.run(new, cwd=self.file.parent, capture_output=True, check=True)
+        secure = f"[security]\ncredentials = {next(self.file.parent.glob('cluster/admin*/*.pem'))}\n"
         make_certificate(self.file.parent, "own")
         tls = "[tls]\ncertificate = own.pem\nkey = own.pem\n"
         for text, listen, status in [
