@@ -27,7 +27,7 @@ enum { EXIT_OK = 0, EXIT_SYSTEM = 1, EXIT_USAGE = 2 };
 // Longer than in production, because a laptop suspends, compiles and swaps.
 #define DEV_ELECTION_NS (300 * MS_NS)
 _Static_assert((int)TOPOLOGY_SLEEP == DEV_SLEEP, "DEV_IDLES has their order");
-// Small logs and tables, so that three nodes start at once and need about 160 MB.
+// Small logs and tables, so that three nodes start at once and need about 320 MB.
 #define DEV_LOG_ENTRIES   16384u
 #define DEV_LOG_BYTES     (4u * 1024 * 1024)
 #define DEV_SEGMENT_BYTES (4u * 1024 * 1024)
