@@ -43,7 +43,8 @@ def make_certificate(folder, name, issuer=None):
 
 
 def tls_client(authority, certificate=None):
-    context = ssl.create_default_context(cafile=authority)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.load_verify_locations(authority)
     context.set_alpn_protocols(["h2"])
     if certificate:
         context.load_cert_chain(certificate)
