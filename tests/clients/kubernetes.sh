@@ -68,11 +68,11 @@ scale 0 120 1
 scale 120 5 2
 kill -0 $CONTROLLERS || die "the controller manager has lost its leadership"
 
+kill_process $CONTROLLERS # it would end by itself without an API server
 kill_process $API_SERVER
 api_server_start
 expect 0 kubectl get configmap "$large" --output 'jsonpath={.data.text}'
 cmp "$CLUSTER_DIR/said" "$CLUSTER_DIR/large" || die "the large object has changed"
 pods_are -eq 5 || die "the new API server does not have 5 pods"
-kill_process $CONTROLLERS
 kill_process $API_SERVER
 clients_end
