@@ -15,7 +15,7 @@ etcd3)
     cp -r "$CACHE/python/etcd3/tests" "$CLUSTER_DIR"
     export PYTHON_ETCD_HTTP_URL=$url TEST_ETCD_VERSION=v3.7 PATH=$CLUSTER_DIR:$PATH
     PYTHONPATH+=:$(echo "$CACHE"/python/lib/*/site-packages/etcd3) # its tests import etcdrpc from there
-    tests=(-p no:hypothesispytest tests/test_etcd3.py)             # the plugin refuses fixtures of this age
+    tests=(-p few_examples -p no:hypothesispytest tests/test_etcd3.py) # that plugin refuses how they use fixtures
     ;;
 etcd3gw)
     tests=(--pyargs etcd3gw.tests.test_etcd3gw)
