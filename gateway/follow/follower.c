@@ -25,6 +25,7 @@ struct follower {
     enum phase phase;
     enum way way;
     struct image_content content;
+    bool has_gap; // it cannot continue. The next barrier tells why
     struct stream *stream;
     struct scan *scan;
     uint64_t from;              // the first revision of the stream
@@ -54,6 +55,7 @@ static void enter(struct follower *follower, enum phase phase) {
 static void start_over(struct follower *follower, enum way way, bool other_cluster) {
     enter(follower, ASKS);
     follower->way = way;
+    follower->has_gap = false;
     follower->content = (struct image_content){0};
     mirror_reset(mirror_of(follower), other_cluster);
     ask(follower);
@@ -63,6 +65,12 @@ static void lose_mirror(struct follower *follower, enum follower_news why) {
     metrics[COUNT_MIRROR_RELOADS]++;
     follower->tell(follower->context, why, WIRE_OK);
     start_over(follower, REPLAY, why == FOLLOWER_OTHER_CLUSTER);
+}
+
+static void note_gap(struct follower *follower) {
+    enter(follower, ASKS);
+    follower->has_gap = true;
+    ask(follower);
 }
 
 static void note_failure(struct follower *follower, uint16_t status) {
@@ -110,7 +118,7 @@ static void on_progress(void *context, const struct engine_progress *progress) {
 static void on_missed(void *context) {
     struct follower *follower = context;
     if (follower->way == CONTINUE) {
-        lose_mirror(follower, FOLLOWER_BEHIND);
+        note_gap(follower);
     } else if (follower->way == REPLAY) {
         start_over(follower, SCAN_FROM_CHANGE, false);
     } else {
@@ -123,7 +131,7 @@ static void on_ended(void *context, uint16_t status) {
     struct follower *follower = context;
     if (status != WIRE_COMPACTED) note_failure(follower, status);
     if (status == WIRE_COMPACTED && follower->way == CONTINUE)
-        lose_mirror(follower, FOLLOWER_BEHIND);
+        note_gap(follower);
     else if (status == WIRE_COMPACTED)
         start_over(follower, MIN(follower->way + 1, SCAN_FROM_NOW), false);
     else if (follower->way != CONTINUE)
@@ -184,8 +192,11 @@ static void use_answer(struct follower *follower) {
     const struct origin origin = {
         keyspace->barrier.birth,
         own->secure ? rights_mark(&own->rights, mirror_prefix(keyspace->mirror)) : 0};
-    if (had.birth != 0 && had.birth != origin.birth) {
+    if (keyspace->birth != 0 && keyspace->birth != origin.birth) {
+        keyspace_set_birth(keyspace, origin.birth);
         lose_mirror(follower, FOLLOWER_OTHER_CLUSTER);
+    } else if (follower->has_gap) {
+        lose_mirror(follower, FOLLOWER_BEHIND);
     } else if (had.birth != 0 && had.rights != origin.rights) {
         lose_mirror(follower, FOLLOWER_OTHER_RIGHTS);
     } else if (follower->phase == ASKS) {
@@ -235,6 +246,7 @@ struct follower *follower_create(struct keyspace *keyspace, struct image_content
     struct follower *follower = g_new(struct follower, 1);
     *follower = (struct follower){keyspace, tell, context, ASKS,
                                   content.origin.birth != 0 ? CONTINUE : REPLAY, content};
+    keyspace_set_birth(keyspace, content.origin.birth);
     return follower;
 }
 
