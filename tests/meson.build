@@ -19,6 +19,9 @@ endif
 subdir('fuzz')
 subdir('cluster')
 subdir('users')
+if gateway
+  subdir('gateway')
+endif
 subdir('monitor')
 subdir('upgrade')
 subdir('formats')

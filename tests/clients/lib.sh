@@ -44,10 +44,10 @@ etcd_start() { # PORT [ADDRESS-FOR-CLIENTS]: a real etcd
     eventually "etcd to start" is_healthy "127.0.0.1:$1"
 }
 
-gateway_start() { # NUMBER
+gateway_start() { # NUMBER [OPTION...]
     local address command
     address=$(gateway_address "$1")
-    command=("$BIN/gateway/program/conclave-gateway" --endpoints "$ENDPOINTS" --listen "$address")
+    command=("$BIN/gateway/program/conclave-gateway" --endpoints "$ENDPOINTS" --listen "$address" "${@:2}")
     ! uses_etcd || command=(etcd gateway start --endpoints 127.0.0.1:4379 --listen-addr "$address")
     "${command[@]}" >> "$CLUSTER_DIR/gateway$1.log" 2>&1 &
     GATEWAY_PID[$1]=$!
