@@ -173,6 +173,7 @@ void etcd_free(struct etcd *etcd) {
     while (etcd->lasting.length > 0) lasting_end(g_queue_peek_head(&etcd->lasting), ETCD_STOPPED);
     lasting_sweep(etcd);
     users_free(etcd->users);
+    counts_clear(&etcd->counts);
     event_free(etcd->tick);
     event_free(etcd->sweep);
     g_free(etcd);

@@ -10,6 +10,7 @@
 #define CONCLAVE_GATEWAY_ETCD_SERVICE_H
 
 #include "commit/link.h"
+#include "counts.h"
 #include "etcd.h"
 #include "etcd.pb-c.h"
 
@@ -30,6 +31,7 @@ struct etcd {
     struct mirror *mirror;
     struct rpc_service service;
     uint64_t member_id;
+    struct counts counts;
     GQueue lasting, ended; // see lasting.c
     struct event *tick, *sweep;
     struct users *users;

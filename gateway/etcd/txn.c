@@ -290,6 +290,6 @@ void txn_start(struct etcd *etcd, struct link *link, Etcd__RequestOp op, txn_don
                         op,
                         done,
                         context,
-                        .view.mirror = etcd->mirror};
+                        .view = {etcd->mirror, .counts = &etcd->counts}};
     job_run(&run->job);
 }

@@ -100,20 +100,47 @@ static gint compare_versions(gconstpointer left, gconstpointer right, gpointer c
     return compare_by(request->sort_target, descends ? b : a, descends ? a : b);
 }
 
+// NULL at the end.
+static const struct version *see_next(const struct view *view, struct cursor *cursor,
+                                      int64_t revision) {
+    if (revision > 0) return cursor_next(cursor, (uint64_t)revision);
+    for (const struct key *key; (key = cursor_next_key(cursor)) != NULL;) {
+        const struct version *version = see(view, key);
+        if (version != NULL) return version;
+    }
+    return NULL;
+}
+
+// `found` has a page of the range, and the first key of the next one. The cursor is behind them.
+static int64_t count_after_page(struct view *view, struct cursor *cursor, int64_t revision,
+                                const GArray *found) {
+    struct counted keys = {
+        mirror_state(view->mirror)->generation,
+        revision > 0 ? (uint64_t)revision : view->before,
+        {g_array_index(found, struct version *, 0)->key->name, cursor->range.to}};
+    bool is_revision = revision > 0 || view->written == NULL;
+    int64_t count = is_revision ? counts_find(view->counts, keys) : 0;
+    if (count == 0)
+        for (count = found->len; see_next(view, cursor, revision) != NULL;) count++;
+    keys.range.from = g_array_index(found, struct version *, found->len - 1)->key->name;
+    if (is_revision) counts_add(view->counts, keys, count - (found->len - 1));
+    return count;
+}
+
 // If a request names a target but no order, etcd cuts the range before it sorts. Clients get the same here.
 static GArray *gather(struct view *view, const Etcd__RangeRequest *request, int64_t *count) {
-    bool all = request->limit <= 0 || view_is_sorted(request) || view_is_filtered(request);
+    bool is_page = request->limit > 0 && !view_is_sorted(request) && !view_is_filtered(request);
     GArray *found = g_array_new(FALSE, FALSE, sizeof(const struct version *));
     struct cursor cursor =
         mirror_cursor(view->mirror, view_range(view, request->key, request->range_end), false);
-    for (const struct key *key; (key = cursor_next_key(&cursor)) != NULL;) {
-        const struct version *version =
-            request->revision > 0 ? key_version(key, (uint64_t)request->revision) : see(view, key);
-        if (version == NULL) continue;
+    for (const struct version *version; (version = see_next(view, &cursor, request->revision));) {
         ++*count;
-        if (!request->count_only && (all || found->len <= request->limit) &&
-            passes_filters(request, version))
+        if (!request->count_only && passes_filters(request, version))
             g_array_append_val(found, version);
+        if (is_page && found->len > request->limit) {
+            *count = count_after_page(view, &cursor, request->revision, found);
+            break;
+        }
     }
     return found;
 }

@@ -10,8 +10,9 @@
 struct view {
     const struct mirror *mirror;
     uint64_t before, after;
-    GArray *written;   // struct range
-    GPtrArray *memory; // of the messages
+    struct counts *counts; // only for view_read()
+    GArray *written;       // struct range
+    GPtrArray *memory;     // of the messages
 };
 
 void view_clear(struct view *view);

@@ -76,6 +76,7 @@ void host_crash(struct host *host) {
     end_writing(host);
     follower_free(host->follower);
     link_clear(&host->link);
+    counts_clear(&host->etcd.counts);
     mirror_free(host->keyspace.mirror);
     g_clear_pointer(&host->engine, free);
     spoil_file(world, host->file);

@@ -20,6 +20,19 @@ fill "$long/" 25
 etcd 1 put short0 stays > /dev/null
 etcd 1 put "${long}0" stays > /dev/null
 
+headline "each page of a range has the number of keys that are left at its revision"
+revision=$(revision_of 1)
+page() { post 1 kv/range "{\"key\": \"$1\", \"range_end\": \"$(encoded short0)\", \"limit\": 3, \"revision\": $2}"; } # FROM REVISION
+from=$(encoded short/)
+for left in 70000 69997 69994; do
+    equal "$(page "$from" "$revision" | jq -r .count)" $left "the count"
+    from=$( (page "$from" "$revision" | jq -j '.kvs[2].key | @base64d' && printf '\0') | base64)
+    etcd 1 put short/9z new > /dev/null
+done
+equal "$(page "$from" 0 | jq -r .count)" 69992 "the count at the newest revision"
+etcd 1 del short/9z > /dev/null
+
+headline "a deletion takes several revisions, and is refused in a transaction"
 for case in short:70000 "$long:2500"; do
     prefix=${case%:*} keys=${case#*:}
     ends_with 0 "Split it" post 1 kv/txn "{\"success\": [{\"request_delete_range\": {$(range_of "$prefix")}}]}" ||
