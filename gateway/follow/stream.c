@@ -4,6 +4,8 @@
 #include "common/metrics.h"
 #include "large.h"
 
+#define QUEUE_BYTES_MAX (1024 * MIB) // beyond this, the stream ends with ENGINE_LIMIT
+
 struct item { // of the queue
     bool is_event;
     union {
@@ -20,6 +22,7 @@ struct stream { // a counted box of GLib: a read of a value, and a hook, can out
     uint64_t watch; // 0: it has ended
     GHashTable *uploads;
     GQueue queue;
+    uint64_t queued_bytes; // of events, since the queue was last empty
     bool held, fetching;
     uint8_t *fetched; // the value of the queue's first event
 };
@@ -133,8 +136,13 @@ static void on_event(void *context, const struct wire_happened *event) {
     struct item *item = g_malloc(sizeof *item + rest);
     *item = (struct item){.is_event = true, .event = *event};
     memcpy(item + 1, event + 1, rest);
+    if (stream->queue.length == 0) stream->queued_bytes = 0;
+    stream->queued_bytes += sizeof *item + rest;
     g_queue_push_tail(&stream->queue, item);
-    drain(stream);
+    if (stream->queued_bytes > QUEUE_BYTES_MAX)
+        stream->hooks->ended(stream->context, ENGINE_LIMIT);
+    else
+        drain(stream);
 }
 
 static void on_progress(void *context, const struct engine_progress *progress) {
