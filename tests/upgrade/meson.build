@@ -25,6 +25,8 @@ upgrade_tests = {
   '7792acd_clients': ['7792acd1ad66', 30, true, 'clients.sh', []],
   '7792acd_certificates': ['7792acd1ad66', 17, true, 'secure.sh', ['certificates']],
   'e8ad88e_hold_certificates': ['e8ad88e97fcb', 70, true, 'hold.sh', ['certificates']],
+  '48722f6_commits': ['48722f681788', 70, true, 'commits.sh', []],
+  '48722f6_leader_first': ['48722f681788', 10, true, 'rolling.sh', ['leader']],
 }
 foreach name, row : upgrade_tests
   test('upgrade_' + name, find_program(row[3]), args: [meson.project_build_root()] + row[4],
