@@ -96,6 +96,15 @@ write_records() { # PREFIX
     conclave identity revoke "$p-removed" --older-than 1d 2> /dev/null
     since 8 || return 0
     conclave role set "$p-saver" backup
+    since 9 || return 0
+    conclave put "$p/large" "$(seq -s, 300)"
+    CONCLAVE_CREDENTIALS=$CLUSTER_DIR/$p.pem conclave put "$p/large" "$(seq -s, 600)"
+    conclave put "$p/expires" later --ttl 24h
+    conclave put "$p/expired" gone --ttl 1ms
+    conclave put --escapes "$p/zero\\x00" byte
+    conclave put "$p/lasting" here --lease "$(conclave lease grant 100d)"
+    seq -f "put $p/steps/%g x" 40 | conclave txn
+    conclave del "$p/steps/1" --until "$p/steps/8"
 }
 
 questions() {
@@ -138,7 +147,8 @@ conclave del filler/0 > /dev/null
 result=$CLUSTER_DIR/result
 mkdir "$result"
 # These fields change with time.
-questions | answers | jq -s 'del(.. | .since_ms?, .remaining_ms?, .behind?, .state?, .waits_for?)' |
+questions | answers | jq -s 'del(.. | .since_ms?, .remaining_ms?, .behind?, .state?, .waits_for?,
+    (objects | select(has("version")) | .ttl_ms))' |
     xz -9 > "$result/content.json.xz"
 jq -n --arg commit "$commit" --argjson level "$(node_says level)" '{commit: $commit, level: $level}' > "$result/origin.json"
 cluster_kill 1
