@@ -99,6 +99,7 @@ static uint32_t line_up(const struct history *h, struct verdict *verdict, uint32
 static bool is_watched(const struct judge *j, const struct history_watch *watch,
                        const struct model_event *event) {
     struct model_text name = model_name(j->model, watch->name);
+    if (event->what == WIRE_WHAT_PART || event->what == WIRE_WHAT_DROPPED) return false;
     if (event->space != j->history->names[watch->name].space) return false;
     if (!watch->prefix) return model_compare(event->name, name) == 0;
     return model_begins(event->name, name);
@@ -185,6 +186,7 @@ void check_replay(const struct history *h, struct verdict *verdict) {
     uint32_t *next = malloc((h->operation_count + 1) * sizeof *next);
     uint32_t waiting = line_up(h, verdict, first, next);
     struct judge j = {.history = h, .model = model_create(h), .verdict = verdict};
+    j.model->fed = true; // the engine's watches get the forms of keys
     uint64_t checked = verdict->checked;
     if (!verdict->broken) replay(&j, first, next);
     checked = verdict->checked - checked;

@@ -122,6 +122,7 @@ static void begin_life(struct client *client) {
     sim_net_forget(sim->net, client->endpoint);
     if (sim_strikes(sim, SIM_NARROW)) sim_net_narrow(sim->net, client->endpoint);
     recorder_begin(&sim->recorder, (uint8_t)client->number);
+    client->commits.writing = client->commits.reading = false;
     struct engine_options options = {
         .seed = sim_draw(sim, UINT32_MAX),
         .nonce = sim_draw(sim, UINT64_MAX - 1) + 1,
@@ -171,7 +172,7 @@ static void do_more(struct client *client) {
     if (sim_strikes(sim, SIM_CAMPAIGN)) mischief_proclaim(client);
     if (sim_strikes(sim, SIM_KEYS)) keys_do(client);
     if (sim_strikes(sim, SIM_DECIDE)) keys_decide(client);
-    if (sim_strikes(sim, SIM_TXN)) keys_transact(client);
+    if (sim_strikes(sim, SIM_TXN)) (sim_draw(sim, 3) == 0 ? commits_do : keys_transact)(client);
     if (sim_strikes(sim, SIM_WATCH)) watch_do(client);
 }
 

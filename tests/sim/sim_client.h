@@ -1,20 +1,22 @@
 // A simulated client, shared by its files: its life (sim_client.c), its tasks with locks
-// (sim_task.c), what it believes to hold (sim_belief.c), keys (sim_keys.c), watches (sim_watch.c)
-// and misuse (sim_mischief.c).
+// (sim_task.c), what it believes to hold (sim_belief.c), keys (sim_keys.c), large values
+// (sim_commits.c), watches (sim_watch.c) and misuse (sim_mischief.c).
 #ifndef CONCLAVE_SIM_CLIENT_H
 #define CONCLAVE_SIM_CLIENT_H
 
 #include "engine.h"
 #include "sim_internal.h"
 
-#define CLIENT_LOCKS   8u
-#define CLIENT_CALLS   128u // of one task; more than can be open
-#define CLIENT_TASKS   3u
-#define CLIENT_LEASES  2u
-#define CLIENT_OLD     8u // tokens remembered for mischief
-#define CLIENT_AT_ONCE 3u // names in a task that takes several
-#define CLIENT_KEYS    6u
-#define CLIENT_WATCHES 2u
+#define CLIENT_LOCKS       8u
+#define CLIENT_CALLS       128u // of one task; more than can be open
+#define CLIENT_TASKS       3u
+#define CLIENT_LEASES      2u
+#define CLIENT_OLD         8u // tokens remembered for mischief
+#define CLIENT_AT_ONCE     3u // names in a task that takes several
+#define CLIENT_KEYS        6u
+#define CLIENT_WATCHES     2u
+#define CLIENT_COMMITS     256u
+#define CLIENT_LARGE_BYTES 5000u
 
 enum stage { STAGE_NO_LEASE, STAGE_FREE, STAGE_ACQUIRING, STAGE_HOLDING, STAGE_RELEASING };
 
@@ -80,6 +82,17 @@ struct watch {
     bool open;
 };
 
+enum fate { FATE_READ = 1, FATE_REFUSED = 2 };
+
+struct commits {
+    bool writing, reading;
+    uint16_t count;                // also the number of the newest one
+    uint8_t fates[CLIENT_COMMITS]; // bits of enum fate
+    struct conclave_step steps[3];
+    uint32_t read_length;
+    uint8_t written[CLIENT_LARGE_BYTES], read[CLIENT_LARGE_BYTES];
+};
+
 struct client {
     struct sim *sim;
     struct sim_workload *workload;
@@ -109,6 +122,7 @@ struct client {
     } hidden;
     uint64_t versions[CLIENT_KEYS]; // of keys, as last reported
     uint64_t writes;
+    struct commits commits;
     uint64_t index; // newest index that it was told
     struct watch watches[CLIENT_WATCHES];
     struct { // a lease that nobody renews, with a place in a queue
@@ -164,6 +178,9 @@ bool belief_is_contested(const struct client *client, uint32_t target);
 void keys_do(struct client *client);
 void keys_decide(struct client *client);
 void keys_transact(struct client *client);
+
+// sim_commits.c: the same.
+void commits_do(struct client *client);
 
 // sim_watch.c
 void watch_do(struct client *client); // opens or closes a watch
