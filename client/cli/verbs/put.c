@@ -72,8 +72,7 @@ static int commit_key(struct cli *cli, const struct key_name *name, const struct
     pipeline_drain(cli->pipeline);
     struct txn_outcome outcome = txn_commit(cli->handle, parts, count);
     if (outcome.status == CONCLAVE_BAD_REQUEST)
-        return (int)txn_commit_failed(cli, "A large value, a TTL, or a zero byte in cas",
-                                      outcome.status);
+        return (int)txn_commit_failed(cli, "This write", outcome.status);
     struct conclave_entry key = {0};
     enum conclave_status read = CONCLAVE_OK;
     if (outcome.status == CONCLAVE_OK || outcome.status == CONCLAVE_CONFLICT)
