@@ -89,5 +89,6 @@ class Program(unittest.TestCase):
 
     def test_the_metrics_of_the_manual_exist(self):
         names = re.findall(r'^[A-Z]+\(\w+,\s*"(\w+)"', (ROOT / "gateway/common/metrics.def").read_text(), re.M)
-        for name in re.findall(r"`([a-z]+_\w+)`", PAGE.partition("## Metrics")[2].partition("\n## ")[0]):
+        cells = re.findall(r"^\| (`.*?) \|", PAGE.partition("## Metrics")[2].partition("\n## ")[0], re.M)
+        for name in re.findall(r"`(\w+)`", " ".join(cells)):
             self.assertIn(name.removesuffix("_total"), names + ["calls", "call_duration_seconds"])
