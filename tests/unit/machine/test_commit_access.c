@@ -201,6 +201,9 @@ static void a_large_value_counts_with_its_whole_length(void **state) {
     OK(COMMIT(lab, &bob, {PUT, "b/x", .large = large}));
     assert_used(&alice, 1, 5000);
     assert_used(&bob, 1, 2003);
+    large = upload_value(lab, &bob, "b/y", 2995); // one byte too many
+    assert_int_equal(COMMIT(lab, &bob, {PUT, "b/y", .large = large}).status, WIRE_FULL);
+    OK(client_do(lab, &bob, (struct ask){WIRE_OP_UPLOAD, WIRE_UPLOAD_DROP, .token = large.upload}));
     OK(put(lab, &bob, "a/b", "x"));
     OK(del(lab, &bob, "b/x"));
     assert_used(&alice, 0, 0);
