@@ -12,6 +12,7 @@ failover = executable('failover', 'clients/failover.c', link_with: locker, depen
 growth_client = executable('growth_client', 'growth/main.c', 'growth/run.c', 'growth/kinds.c',
   dependencies: client_dep)
 executable('crowd', 'clients/crowd.c', dependencies: client_dep)
+executable('large', 'clients/large.c', dependencies: client_dep)
 executable('watch_conclave', 'watch/main.c', 'watch/conclave.c', dependencies: client_dep)
 
 # The load generator. A driver for another system is built only if the client library of that system is
