@@ -25,6 +25,7 @@ endif
 subdir('monitor')
 subdir('upgrade')
 subdir('formats')
+subdir('clients')
 test('manual_names', find_program('manual/names.py'), args: [conclave_cli, conclaved], suite: 'transcript', timeout: 120)
 test('python', find_program('python/run.sh'), args: meson.project_build_root(),
   depends: [conclave_cli, python_native], suite: 'python', timeout: 300, priority: 40)

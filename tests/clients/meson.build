@@ -1,0 +1,19 @@
+# etcd's clients with the gateway. Those of the suite installed_clients run only with ./scripts/test --clients, which
+# installs them.
+test('expected_failures', find_program('expected_failures.py'), suite: 'clients')
+if not gateway
+  subdir_done()
+endif
+clients_programs = [conclaved, conclave_cli, conclave_gateway]
+test('clients_dev', find_program('dev.sh'), args: meson.project_build_root(), depends: clients_programs,
+  suite: 'clients', timeout: cluster_timeout, priority: 5)
+
+# For each test: about its seconds, its script, and the script's arguments.
+foreach name, how : {'patroni': [300, 'patroni'], 'differential': [150, 'differential'],
+    'kubernetes': [60, 'kubernetes'], 'clientv3': [10, 'clientv3'],
+    'python_etcd3': [150, 'python', 'etcd3'], 'etcd3gw': [25, 'python', 'etcd3gw'], 'tooz': [60, 'python', 'tooz'],
+    'etcdctl_3.4': [10, 'etcdctl', '3.4'], 'etcdctl_3.5': [10, 'etcdctl', '3.5'],
+    'etcdctl_3.6': [10, 'etcdctl', '3.6'], 'etcdctl_3.7': [10, 'etcdctl', '3.7']}
+  test(name, find_program(how[1] + '.sh'), args: [meson.project_build_root(), how.get(2, [])],
+    depends: clients_programs, suite: ['clients', 'installed_clients'], timeout: cluster_timeout, priority: how[0])
+endforeach
