@@ -20,8 +20,9 @@ static void start_changes(struct etcd *etcd) {
     if (etcd->starts_changes) return;
     etcd->starts_changes = true;
     while (etcd->change == NULL && etcd->changes.length > 0) {
-        etcd->change = g_queue_pop_head_link(&etcd->changes)->data;
-        etcd->change->then(etcd->change);
+        struct task *task = g_queue_pop_head_link(&etcd->changes)->data;
+        etcd->change = task;
+        task->then(task);
     }
     etcd->starts_changes = false;
 }
