@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # auth.sh BUILD GROUPS: etcdctl manages users and roles, and saves a backup.
-CLUSTER_NODES=1 CLUSTER_GROUPS=$2
+export CLUSTER_NODES=1 CLUSTER_GROUPS=$2
 . "$(dirname "$0")/lib.sh"
 
 users_prepare "$1"

@@ -19,7 +19,7 @@ expect 0 etcd_as alice put team-a/one 1
 token=$(log_in alice "$(sed 's/$/\r/' alice.key)" | jq -r .token)
 gateway_stop 1
 gateway_start 1 '[users]\nlimit = 2'
-for AT in 2 1; do says kvs with_token "$token"; done
+for number in 2 1; do AT=$number says kvs with_token "$token"; done
 GATEWAY_URL[3]=${GATEWAY_URL[1]},${GATEWAY_URL[2]}
 AT=3 WAY=password expect 0 etcd_as alice lock team-a/lock true
 
@@ -89,11 +89,10 @@ kill -KILL "${GATEWAY_PID[1]}" 2> /dev/null || true
 unset 'GATEWAY_PID[1]'
 
 headline "nodes that accept no passwords"
-AT=2
 for node in 1 2 3; do
     set_key $node pre_shared off
     restart $node
 done
-WAY=password says 'pre_shared = off' etcd_as carol get team-a/one
-prints 3 etcd_as carol get team-a/one --print-value-only
+AT=2 WAY=password says 'pre_shared = off' etcd_as carol get team-a/one
+AT=2 prints 3 etcd_as carol get team-a/one --print-value-only
 users_end

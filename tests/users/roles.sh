@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # roles.sh BUILD certificate|password: a role that is limited to team-a/ can read, watch and change nothing else
 # through a gateway.
-CLUSTER_NODES=1
+export CLUSTER_NODES=1
 . "$(dirname "$0")/lib.sh"
 WAY=$2
 
