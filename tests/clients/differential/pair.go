@@ -20,14 +20,15 @@ type pair struct {
 	revisions     revisions
 	seed          uint64
 	sent          int
-	outcomes      map[string]int // shows what the requests have covered
+	outcomes      map[string]int          // shows what the requests have covered
+	changes       map[int64]proto.Message // the request of each revision since the last comparison of events
 }
 
 type withHeader interface{ GetHeader() *pb.ResponseHeader }
 
 func newPair(etcd, gateway string, seed uint64) *pair {
 	return &pair{etcd: dial(etcd), gateway: dial(gateway), seed: seed, outcomes: map[string]int{},
-		revisions: revisions{gaps: rand.New(rand.NewPCG(seed, 1))}}
+		changes: map[int64]proto.Message{}, revisions: revisions{gaps: rand.New(rand.NewPCG(seed, 1))}}
 }
 
 func (p *pair) compare(request proto.Message) {
@@ -49,7 +50,11 @@ func (p *pair) compare(request proto.Message) {
 		p.compareErrors(method, request, outcome(want, err), outcome(got, gotError), err)
 		return
 	}
-	p.revisions.learn(want.(withHeader).GetHeader().GetRevision(), got.(withHeader).GetHeader().GetRevision())
+	revision := want.(withHeader).GetHeader().GetRevision()
+	if revision > p.revisions.newest() {
+		p.changes[revision] = request
+	}
+	p.revisions.learn(revision, got.(withHeader).GetHeader().GetRevision())
 	p.compareReplies(method, request, want, got)
 	if compaction, ok := request.(*pb.CompactionRequest); ok {
 		p.revisions.compacted = compaction.Revision
@@ -78,6 +83,11 @@ func (p *pair) compareReplies(method string, request, want, got proto.Message) {
 	tolerate(request, want)
 	tolerate(request, got)
 	if !proto.Equal(want, got) {
+		if watched, ok := want.(*pb.WatchResponse); ok && len(watched.Events) > 0 {
+			if change := p.changes[watched.Events[0].Kv.ModRevision]; change != nil {
+				fmt.Printf("An event of this request differs: %s\n", show(change))
+			}
+		}
 		p.fail(method, request, show(want), show(got))
 	}
 	p.outcomes[method]++

@@ -180,6 +180,7 @@ func (w *watchPair) compareEvents() {
 		delete(w.atGateway.events, id)
 	}
 	clear(w.atEtcd.events)
+	clear(w.changes)
 	for id, events := range w.atGateway.events {
 		w.fail(fmt.Sprint("Watch ", id, ", which is not open"), w.requests[id], "no events", show(oneEvent(events, 0)))
 	}
