@@ -7,11 +7,9 @@ Keys with a lease are left out. If a key does not fit, it names all such keys an
 """
 import base64
 import json
-import shlex
 import sys
-import unicodedata
 
-NAME_MAX, VALUE_MAX = 255, 1024
+NAME_MAX, VALUE_MAX = 255, 1536 * 1024
 
 
 def misfit(name: bytes, value: bytes) -> str:
@@ -20,9 +18,12 @@ def misfit(name: bytes, value: bytes) -> str:
         return f"the name has more than {NAME_MAX} bytes"
     if len(value) > VALUE_MAX:
         return f"the value has more than {VALUE_MAX} bytes"
-    if any(unicodedata.category(letter) in ("Cc", "Cs") for letter in name.decode(errors="surrogateescape")):
-        return "the name has a control character or invalid UTF-8"
     return ""
+
+
+def escaped(name: bytes) -> str:
+    """For --escapes, between single quotes."""
+    return "".join(chr(byte) if 32 <= byte < 127 and byte not in b"'\\" else f"\\x{byte:02x}" for byte in name)
 
 
 def main() -> None:
@@ -36,7 +37,7 @@ def main() -> None:
     if problems:
         sys.exit("\n".join(problems + ["Change or delete these keys in etcd, and try again."]))
     for name, value in keys:
-        sys.stdout.buffer.write(f"put --hex -- {shlex.quote(name.decode())} '{value.hex()}'\n".encode())
+        sys.stdout.buffer.write(f"put --hex --escapes -- '{escaped(name)}' '{value.hex()}'\n".encode())
 
 
 main()
