@@ -130,16 +130,19 @@ void plan_put(struct plan *plan, struct bytes name, struct bytes value, uint64_t
     add_step(plan, step, same ? name : store_name(plan, name), value);
 }
 
-// Deletions may overlap, but the cluster accepts each name only once.
+static bool deletes(const struct conclave_step *step, struct bytes stored) {
+    const struct range range = {{step->name, step->name_length}, {step->value, step->value_length}};
+    return step->kind == CONCLAVE_DO_DELETE_RANGE
+               ? range_contains(range, stored)
+               : step->kind == CONCLAVE_DO_DELETE && bytes_equal(stored, range.from);
+}
+
+// Deletions may overlap. The cluster accepts each name only once, and the event belongs to the first deletion.
 static void delete_name(struct plan *plan, struct bytes name) {
     if (plan->actions > CONCLAVE_STEPS_MAX) return; // the plan will be refused
     struct bytes stored = store_name(plan, name);
-    for (uint32_t i = plan->guards; i < plan->guards + plan->actions; i++) {
-        const struct conclave_step *step = &g_array_index(plan->steps, struct conclave_step, i);
-        if (step->kind == CONCLAVE_DO_DELETE &&
-            bytes_equal(stored, (struct bytes){step->name, step->name_length}))
-            return;
-    }
+    for (uint32_t i = plan->guards; i < plan->guards + plan->actions; i++)
+        if (deletes(&g_array_index(plan->steps, struct conclave_step, i), stored)) return;
     add_step(plan, (struct conclave_step){.kind = CONCLAVE_DO_DELETE}, stored, (struct bytes){0});
 }
 
