@@ -19,7 +19,8 @@ void maintenance_status(struct rpc_call *call, const ProtobufCMessage *request) 
     Etcd__StatusResponse response = ETCD__STATUS_RESPONSE__INIT;
     response.header = &header;
     response.version = response.storageversion = version;
-    response.dbsize = response.dbsizeinuse = (int64_t)keyspace->barrier.state_bytes;
+    // etcdctl divides by the size.
+    response.dbsize = response.dbsizeinuse = (int64_t)max_u64(keyspace->barrier.state_bytes, 1);
     response.leader = keyspace_has_leader(keyspace) ? etcd->member_id : 0;
     response.raftterm = keyspace->barrier.term;
     response.raftappliedindex = mirror_state(etcd->mirror)->complete;

@@ -31,6 +31,7 @@ struct gateway {
     struct cluster *cluster;
     struct etcd *etcd;
     GString *urls;
+    char *default_name; // several gateways on a host are different members
     enum { LOADING, LOADED, SERVING, STOPPING, OVER } stage;
     enum exit_status status;
 };
@@ -104,6 +105,8 @@ static bool open_listener(struct gateway *gateway, struct listen_address listene
     if (!server_listen(gateway->server, &listener.address, listener.with_tls, error)) return false;
     g_autofree char *url = g_uri_join(G_URI_FLAGS_NONE, listener.with_tls ? "https" : "http", NULL,
                                       listener.address.host, listener.address.port, "", NULL, NULL);
+    if (gateway->default_name == NULL)
+        gateway->default_name = g_strdup_printf("%s:%u", g_get_host_name(), listener.address.port);
     g_string_append_printf(gateway->urls, "%s%s", gateway->urls->len > 0 ? ", " : "", url);
     if (!listener.with_tls && !listen_address_is_loopback(&listener))
         log_line(LEVEL_WARNING, "%s has no TLS, so use it only in a network that you trust", url);
@@ -147,7 +150,7 @@ static bool open_cluster(struct gateway *gateway, char error[SERVER_ERROR_BYTES]
 static void open_etcd(struct gateway *gateway) {
     const struct configuration *configuration = gateway->configuration;
     gateway->etcd_options = (struct etcd_options){
-        .name = text_or(configuration->etcd.name, g_get_host_name()),
+        .name = text_or(configuration->etcd.name, gateway->default_name),
         .advertise = text_or(configuration->etcd.advertise, NULL),
         .progress_ms = (uint32_t)(configuration->etcd.progress_ns / MS_NS),
         .txn_ops = configuration->etcd.txn_operations,
@@ -228,6 +231,7 @@ enum exit_status gateway_run(const struct configuration *configuration) {
         on_failed(&gateway, error);
     close_parts(&gateway);
     g_string_free(gateway.urls, true);
+    g_free(gateway.default_name);
     event_base_free(gateway.loop);
     if (gateway.status == EXIT_OK) log_line(LEVEL_INFO, "stopped");
     return gateway.status;

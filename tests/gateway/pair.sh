@@ -7,6 +7,10 @@ cluster_test_begin "$1" udp
 gateway_start 1 --data-dir "$CLUSTER_DIR/mirror1"
 gateway_start 2
 
+headline "they are two members, and have a size from the start"
+for gateway in 1 2; do post $gateway maintenance/status {}; done > "$CLUSTER_DIR/statuses"
+equal "$(jq -s 'map(select(.dbSize) | .header.member_id) | unique | length' "$CLUSTER_DIR/statuses")" 2 "members"
+
 headline "there is one key space"
 watch_start native 2 shared
 etcd 1 put shared a > /dev/null
