@@ -108,7 +108,8 @@ static bool write_step(struct mirror_file *file, struct output *output, bool *mo
 
 static bool begin_next(struct mirror_file *file, struct origin origin) {
     (void)unlinkat(file->directory, NEW_NAME, 0);
-    file->next.fd = openat(file->directory, NEW_NAME, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    file->next.fd =
+        openat(file->directory, NEW_NAME, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (file->next.fd < 0) return false;
     file->next.writer = image_begin(file->mirror, origin);
     return true;

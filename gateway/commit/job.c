@@ -129,7 +129,7 @@ static void commit(struct job *job) {
     struct link *link = job->link;
     uint64_t now_ns = link_now_ns(link);
     if (job->deadline_ns == 0) job->deadline_ns = now_ns + link->keyspace->timeout_ns;
-    uint16_t status = now_ns >= job->deadline_ns                 ? ENGINE_TIMEOUT
+    uint16_t status = now_ns >= job->deadline_ns                  ? ENGINE_TIMEOUT
                       : job->plan.steps->len > CONCLAVE_STEPS_MAX ? WIRE_TOO_LARGE
                                                                   : WIRE_OK;
     if (status == WIRE_OK && !take_turn(job)) return;

@@ -11,10 +11,10 @@
 enum way { CONTINUE, REPLAY, SCAN_FROM_CHANGE, SCAN_FROM_NOW };
 
 enum phase {
-    ASKS,      // for a barrier, with which it can begin
+    ASKS, // for a barrier, with which it can begin
     SCANS,
-    SETTLES,   // waits for a later barrier, and then for the events up to it
-    FOLLOWS,   // the mirror is open
+    SETTLES, // waits for a later barrier, and then for the events up to it
+    FOLLOWS, // the mirror is open
     STOPPED,
 };
 
@@ -244,8 +244,8 @@ static void ask(struct follower *follower) {
 struct follower *follower_create(struct keyspace *keyspace, struct image_content content,
                                  follower_news_fn tell, void *context) {
     struct follower *follower = g_new(struct follower, 1);
-    *follower = (struct follower){keyspace, tell, context, ASKS,
-                                  content.origin.birth != 0 ? CONTINUE : REPLAY, content};
+    *follower = (struct follower){
+        keyspace, tell, context, ASKS, content.origin.birth != 0 ? CONTINUE : REPLAY, content};
     keyspace_set_birth(keyspace, content.origin.birth);
     return follower;
 }

@@ -156,8 +156,7 @@ static void load_page(struct lane *lane) {
     if (lane->left == 0 || lane->at == 0)
         end_lane(lane, WIRE_OK);
     else if (lane->left >= SPLIT_KEYS && lane->scan->lanes < LANES_MAX)
-        ask(lane,
-            (struct engine_call){.mode = WIRE_SCAN_NAMES, .count = 1, .skip = lane->left / 2},
+        ask(lane, (struct engine_call){.mode = WIRE_SCAN_NAMES, .count = 1, .skip = lane->left / 2},
             take_middle);
     else
         read_page(lane);

@@ -92,10 +92,13 @@ static void write_record(struct image_writer *writer, GByteArray *out, enum kind
 
 static void write_version(struct image_writer *writer, GByteArray *out, enum kind kind,
                           const struct version *version) {
-    const struct stored_version stored = {
-        version->created, version->modified,      version->number,
-        version->lease,   (uint32_t)version->key->name.length, version->form,
-        version->key->internal};
+    const struct stored_version stored = {version->created,
+                                          version->modified,
+                                          version->number,
+                                          version->lease,
+                                          (uint32_t)version->key->name.length,
+                                          version->form,
+                                          version->key->internal};
     const struct bytes parts[] = {BYTES_OF(stored), version->key->name, version_value(version)};
     write_record(writer, out, kind, parts, G_N_ELEMENTS(parts));
 }

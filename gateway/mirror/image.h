@@ -9,7 +9,7 @@
 
 #include "mirror.h"
 
-struct origin { // where a mirror's content is from
+struct origin {      // where a mirror's content is from
     uint64_t birth;  // of the cluster. 0: nowhere
     uint64_t rights; // differs if the gateway may read other keys
 };
@@ -24,7 +24,7 @@ bool image_write(struct image_writer *writer, GByteArray *out, size_t bytes);
 void image_end(struct image_writer *writer);
 
 struct image_content {
-    struct origin origin; // birth 0: the image is of no use, and the mirror is empty
+    struct origin origin;    // birth 0: the image is of no use, and the mirror is empty
     uint64_t horizon, floor; // for mirror_open()
 };
 // Fills an empty mirror.

@@ -10,9 +10,9 @@
 // The events in the order in which they happened. A position counts all events that were ever added.
 struct history {
     GPtrArray *events;
-    uint64_t offset;  // position of events[0]
-    uint64_t first;   // those before it are forgotten
-    uint64_t visible; // those from here on belong to revisions that are not complete
+    uint64_t offset;    // position of events[0]
+    uint64_t first;     // those before it are forgotten
+    uint64_t visible;   // those from here on belong to revisions that are not complete
     uint64_t forgotten; // revision of the last event that is forgotten
     uint64_t bytes, bytes_max;
     GQueue pins;
@@ -51,7 +51,8 @@ static inline struct version *history_at(const struct history *history, uint64_t
     return history->events->pdata[position - history->offset];
 }
 void history_add(struct history *history, struct version *event);
-uint64_t history_find(const struct history *history, uint64_t revision); // first event from there on
+uint64_t history_find(const struct history *history,
+                      uint64_t revision); // first event from there on
 bool history_trim(struct mirror *mirror); // true: there is more to forget
 void history_clear(struct history *history);
 
@@ -60,7 +61,7 @@ void waits_wake(struct mirror *mirror);
 
 // watchers.c
 void watchers_show(struct mirror *mirror, uint64_t from, uint64_t to); // positions of new events
-bool watchers_catch_up(struct mirror *mirror);                         // true: some are still behind
-void watchers_detach(struct mirror *mirror, bool other_cluster);       // before a reset
+bool watchers_catch_up(struct mirror *mirror);                   // true: some are still behind
+void watchers_detach(struct mirror *mirror, bool other_cluster); // before a reset
 
 #endif

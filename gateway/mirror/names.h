@@ -37,15 +37,18 @@ static inline bool names_is_long(struct bytes prefix, struct bytes name) {
 struct bytes names_join(struct bytes prefix, struct bytes name, uint8_t *room, size_t bytes);
 struct stored_name names_store(struct bytes prefix, struct bytes name);
 // The value of a long name, with its header. The caller frees it with g_free().
-uint8_t *names_add_header(struct bytes prefix, struct bytes name, struct bytes value, size_t *length);
+uint8_t *names_add_header(struct bytes prefix, struct bytes name, struct bytes value,
+                          size_t *length);
 // The inverse. Returns the name without the prefix, which the caller frees, and removes the header from *value.
 // NULL: the header does not belong to this stored name.
 uint8_t *names_take_header(struct bytes prefix, struct bytes stored, struct bytes *value,
                            size_t *length);
 
 struct stored_name names_of_lease(struct bytes prefix, int64_t id);
-bool names_read_lease(struct bytes prefix, struct bytes name, int64_t *id); // false: it is no such name
+bool names_read_lease(struct bytes prefix, struct bytes name,
+                      int64_t *id); // false: it is no such name
 struct stored_name names_of_compaction(struct bytes prefix);
-uint64_t names_read_number(struct bytes value); // at the beginning of a value. 0 if that is too short
+uint64_t
+names_read_number(struct bytes value); // at the beginning of a value. 0 if that is too short
 
 #endif
