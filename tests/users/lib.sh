@@ -3,7 +3,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../cluster/lib_keys.sh"
 
 declare -A GATEWAY_PID GATEWAY_URL
-export no_proxy='*' ETCDCTL_API=3
+export no_proxy='*'
 WAY=certificate # or password: how `etcd_as` and `post` log in
 AT=1            # the gateway that they use
 BACKGROUND=()
