@@ -141,7 +141,7 @@ static bool deliver(struct mirror *mirror, struct watcher *watcher) {
         count = batch_length(events, left);
         mirror->watchers.served = watcher;
         taken = watcher->hooks->deliver(watcher, events, count);
-        if (mirror->watchers.served == NULL) return false;
+        if (mirror->watchers.served != watcher) return false;
         watcher->next = taken ? events[count - 1]->modified + 1 : events[0]->modified;
     }
     if (watcher->events->len > BATCH_EVENTS) g_free(g_ptr_array_steal(watcher->events, NULL));

@@ -6,7 +6,7 @@
 cluster_test_begin "$1" udp
 mkdir "$CLUSTER_DIR/mirror"
 mount -t tmpfs -o size=256k tmpfs "$CLUSTER_DIR/mirror"
-MOUNTS=$CLUSTER_DIR/mirror
+MOUNTS="$MOUNTS $CLUSTER_DIR/mirror"
 gateway_start 1 --data-dir "$CLUSTER_DIR/mirror"
 gateway_start 2
 etcd 1 put key a > /dev/null
