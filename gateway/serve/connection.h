@@ -27,10 +27,11 @@ struct connection {
     struct ssl_st *tls;
     enum connection_stage stage;
     bool is_dirty, is_reading;
-    bool is_blocked; // the socket is full
-    bool has_unread; // OpenSSL holds input, which the socket does not announce
-    bool is_ending;  // the protocol will produce nothing more
-    bool is_crowded; // its calls hold so much output that all of them are congested
+    bool is_blocked;  // the socket is full
+    bool has_unread;  // OpenSSL holds input, which the socket does not announce
+    bool is_ending;   // the protocol will produce nothing more
+    bool is_crowded;  // its calls hold so much output that all of them are congested
+    bool is_stopping; // the client has been told, or will be, that further calls do not run
     struct buffer input, output;
     struct held held;
     uint64_t behind_since_ns; // when held.output was last 0

@@ -35,6 +35,10 @@ static bool ends_stream(const nghttp2_frame *frame) {
 
 static int on_begin_headers(nghttp2_session *session, const nghttp2_frame *frame, void *context) {
     if (!is_request_head(frame)) return 0;
+    // The library accepts streams until GOAWAY has left. The client would repeat them at another gateway.
+    if (((struct connection *)context)->is_stopping)
+        return nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, frame->hd.stream_id,
+                                         NGHTTP2_REFUSED_STREAM);
     struct rpc_call *call = call_create(context);
     call->stream = frame->hd.stream_id;
     return nghttp2_session_set_stream_user_data(session, call->stream, call);
@@ -262,6 +266,7 @@ static void open_session(struct connection *connection) {
 // Clients repeat the calls that came after the last one named here.
 static void stop(struct connection *connection) {
     nghttp2_session *session = connection->session;
+    connection->is_stopping = true;
     check(connection, nghttp2_submit_goaway(session, NGHTTP2_FLAG_NONE,
                                             nghttp2_session_get_last_proc_stream_id(session),
                                             NGHTTP2_NO_ERROR, NULL, 0));
