@@ -103,16 +103,26 @@ static void write_version(struct image_writer *writer, GByteArray *out, enum kin
     write_record(writer, out, kind, parts, G_N_ELEMENTS(parts));
 }
 
+// An internal key that was loaded can be newer than the base, although it has no event.
+static const struct version *version_before_events(const struct key *key, uint64_t base) {
+    const struct version *version = key->newest;
+    while (version != NULL && version->in_history && version->modified > base)
+        version = version->older;
+    return version;
+}
+
 static void write_keys(struct image_writer *writer, GByteArray *out, size_t end) {
     struct cursor cursor = mirror_cursor(writer->mirror, (struct range){*writer->from},
                                          writer->phase == WRITES_INTERNAL);
-    const struct version *version;
-    while ((version = cursor_next(&cursor, writer->base)) != NULL && out->len < end)
-        write_version(writer, out, KEY, version);
-    struct bytes *from = bytes_copy(version != NULL ? version->key->name : (struct bytes){0});
+    const struct key *key;
+    while ((key = cursor_next_key(&cursor)) != NULL && out->len < end) {
+        const struct version *version = version_before_events(key, writer->base);
+        if (version != NULL && version->number != 0) write_version(writer, out, KEY, version);
+    }
+    struct bytes *from = bytes_copy(key != NULL ? key->name : (struct bytes){0});
     g_free(writer->from);
     writer->from = from;
-    if (version == NULL) writer->phase++;
+    if (key == NULL) writer->phase++;
 }
 
 static bool write_events(struct image_writer *writer, GByteArray *out, size_t end) {

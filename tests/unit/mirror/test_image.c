@@ -49,10 +49,31 @@ static void an_image_of_another_prefix_is_not_used(void **state) {
     assert_int_equal(read_image(image->data, image->len, "other/"), 0);
 }
 
+static void a_loaded_lease_that_is_newer_than_all_keys_is_in_each_later_image(void **state) {
+    struct stored_name lease = names_of_lease(TEXT(""), 7);
+    struct mirror *mirror = mirror_create(TEXT(""), MIB);
+    mirror_load(mirror,
+                &(struct record){stored_bytes(&lease), {0}, 90, 90, 1, 89, .internal = true});
+    mirror_advance(mirror, 100, 50, 0);
+    mirror_open(mirror, 50, 51);
+    for (int restart = 0; restart < 2; restart++) {
+        g_autoptr(GByteArray) image = g_byte_array_new();
+        struct image_writer *writer = image_begin(mirror, (struct origin){77});
+        assert_true(image_write(writer, image, MIB));
+        image_end(writer);
+        mirror_reset(mirror, false);
+        struct image_content content = image_read(mirror, (struct bytes){image->data, image->len});
+        mirror_open(mirror, content.horizon, content.floor);
+        assert_non_null(mirror_get_internal(mirror, stored_bytes(&lease)));
+    }
+    mirror_free(mirror);
+}
+
 SUITE(mirror_image) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_image_is_right_up_to_where_it_is_cut_or_damaged),
         cmocka_unit_test(an_image_of_another_prefix_is_not_used),
+        cmocka_unit_test(a_loaded_lease_that_is_newer_than_all_keys_is_in_each_later_image),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
