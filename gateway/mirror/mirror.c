@@ -197,6 +197,9 @@ static void store_maybe_long(struct mirror *mirror, struct bytes stored, struct 
                              bool is_event) {
     const struct key *known = find_stored(mirror, stored);
     if (known != NULL && known->newest->modified > record.modified) return;
+    // The key was deleted before a load could read its whole name, so no watcher can be told of it.
+    if (known == NULL && record.number == 0)
+        mirror->state.floor = max_u64(mirror->state.floor, record.modified + 1);
     g_autofree uint8_t *whole = NULL;
     size_t length;
     if (record.number == 0 && known != NULL)

@@ -54,6 +54,16 @@ static void a_plain_value_under_its_stored_name_deletes_a_long_key(void **state)
     mirror_free(mirror);
 }
 
+static void watches_begin_after_the_deletion_of_a_key_that_was_never_loaded(void **state) {
+    g_autofree char *name = long_name("");
+    struct stored_name stored = names_store(PREFIX, TEXT(name));
+    struct mirror *mirror = mirror_create(PREFIX, MIB);
+    mirror_apply(mirror, &(struct record){stored_bytes(&stored), .modified = 5});
+    mirror_open(mirror, 5, 5);
+    assert_int_equal(mirror_state(mirror)->floor, 6);
+    mirror_free(mirror);
+}
+
 static void old_versions_keep_the_id_of_a_lease_that_has_ended(void **state) {
     struct stored_name lease = names_of_lease(PREFIX, -4);
     struct mirror *mirror = mirror_create(PREFIX, MIB);
@@ -77,6 +87,7 @@ SUITE(mirror_names) {
         cmocka_unit_test(a_header_cannot_pose_as_another_key),
         cmocka_unit_test(a_plain_value_under_its_stored_name_deletes_a_long_key),
         cmocka_unit_test(old_versions_keep_the_id_of_a_lease_that_has_ended),
+        cmocka_unit_test(watches_begin_after_the_deletion_of_a_key_that_was_never_loaded),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
