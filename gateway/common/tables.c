@@ -9,7 +9,12 @@ static uint64_t seed;
 
 static guint hash(gconstpointer key) {
     const struct bytes *bytes = key;
+    while (seed == 0) seed = (uint64_t)g_random_int() << 32 | g_random_int();
     return (guint)XXH3_64bits_withSeed(bytes->data, bytes->length, seed);
+}
+
+static guint hash_number(gconstpointer key) {
+    return hash(&(struct bytes){key, sizeof(uint64_t)});
 }
 
 static gboolean equal(gconstpointer a, gconstpointer b) {
@@ -21,8 +26,11 @@ static gint compare(gconstpointer a, gconstpointer b) {
 }
 
 GHashTable *table_of_bytes(GDestroyNotify free_key) {
-    while (seed == 0) seed = (uint64_t)g_random_int() << 32 | g_random_int();
     return g_hash_table_new_full(hash, equal, free_key, NULL);
+}
+
+GHashTable *table_of_numbers(GDestroyNotify free_value) {
+    return g_hash_table_new_full(hash_number, g_int64_equal, NULL, free_value);
 }
 
 GTree *tree_of_bytes(void) {

@@ -1,5 +1,6 @@
 // Watch: one stream carries any number of watches. Each is a watcher of the mirror.
 #include "common/metrics.h"
+#include "common/tables.h"
 #include "lasting.h"
 #include "mirror/watchers.h"
 #include "view.h"
@@ -284,7 +285,7 @@ static void clear(struct lasting *lasting) {
 static struct watch_stream *begin(struct rpc_call *call) {
     static const struct lasting_hooks hooks = {resume, tick, .stop = stop, .clear = clear};
     struct watch_stream *stream = lasting_begin(call, &hooks, sizeof *stream);
-    stream->watches = g_hash_table_new_full(g_int64_hash, g_int64_equal, NULL, free_watch);
+    stream->watches = table_of_numbers(free_watch);
     stream->notify_ns =
         link_now_ns(stream->lasting.link) + stream->lasting.etcd->options->progress_ms * MS_NS;
     return stream;

@@ -1,6 +1,8 @@
 // See large.h. An upload keeps only the parts that have come, so an unfinished one takes little memory.
 #include "large.h"
 
+#include "common/tables.h"
+
 struct wire_large large_of(struct bytes value) {
     struct wire_large large = {0};
     if (value.length == sizeof large) memcpy(&large, value.data, sizeof large);
@@ -32,7 +34,7 @@ static void free_upload(gpointer upload) {
 }
 
 GHashTable *uploads_create(void) {
-    return g_hash_table_new_full(g_int64_hash, g_int64_equal, NULL, free_upload);
+    return table_of_numbers(free_upload);
 }
 
 void uploads_add_part(GHashTable *uploads, const struct wire_happened *event) {
