@@ -37,6 +37,7 @@ struct link {
     // Called when the engine has something to send. It must not call back.
     void (*wake)(struct link *link);
     void *owner;
+    uint64_t watch_bytes; // for the services: the memory that its watches take
 
     // Only link.c changes these.
     GQueue unsent, sent; // waits for the next barrier, and for the one that is on its way

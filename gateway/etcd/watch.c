@@ -5,9 +5,12 @@
 #include "mirror/watchers.h"
 #include "view.h"
 
-#define NO_WATCH    (-1)
-#define WATCHES_MAX 1000000u // of a gateway
-#define EVENT_BYTES 96u      // at most what an event's encoding adds to names and values
+#define NO_WATCH (-1)
+// The memory of all watches, and of those of one user. It has room for more than a million with usual keys.
+#define GATEWAY_BYTES_MAX (1024 * MIB)
+#define USER_BYTES_MAX    (GATEWAY_BYTES_MAX / 4)
+#define WATCH_BYTES       512u // without its range
+#define EVENT_BYTES       96u  // at most what an event's encoding adds to names and values
 
 struct watch_stream {
     struct lasting lasting;
@@ -41,7 +44,23 @@ static void send_response(struct watch_stream *stream, Etcd__WatchResponse *resp
     response->header = NULL;
 }
 
+static uint64_t bytes_of(const struct watch *watch) {
+    return WATCH_BYTES + 2 * watch->watcher.range.from.length + watch->watcher.range.to.length;
+}
+
+static bool has_room(const struct watch *watch) {
+    const struct link *link = watch->stream->lasting.link;
+    return metrics[GAUGE_WATCH_BYTES] + bytes_of(watch) <= GATEWAY_BYTES_MAX &&
+           (link == link->keyspace->own || link->watch_bytes + bytes_of(watch) <= USER_BYTES_MAX);
+}
+
+static void charge(const struct watch *watch, int64_t sign) {
+    metrics[GAUGE_WATCH_BYTES] += (uint64_t)sign * bytes_of(watch);
+    watch->stream->lasting.link->watch_bytes += (uint64_t)sign * bytes_of(watch);
+}
+
 static void free_watch(gpointer watch) {
+    charge(watch, -1);
     watcher_remove(mirror_of(((struct watch *)watch)->stream), watch);
     g_free(watch);
 }
@@ -190,9 +209,9 @@ static const char *find_refusal(const struct watch_stream *stream, const struct 
     if (range_is_empty(watch->watcher.range)) return "mvcc: watcher range is empty";
     if (watch->id != 0 && g_hash_table_contains(stream->watches, &watch->id))
         return "mvcc: duplicate watch ID provided on the WatchStream";
-    return metrics[GAUGE_WATCHERS] < WATCHES_MAX
+    return has_room(watch)
                ? NULL
-               : "conclave: the gateway has a million watches. Use another gateway";
+               : "conclave: watches take too much memory. Close some, or use another gateway";
 }
 
 static void create(struct watch_stream *stream, struct watch *watch) {
@@ -215,6 +234,7 @@ static void create(struct watch_stream *stream, struct watch *watch) {
     if (watch->start == 0) watch->start = (int64_t)revision + 1;
     watch->watcher.next = (uint64_t)watch->start;
     g_hash_table_insert(stream->watches, &watch->id, watch);
+    charge(watch, 1);
     watcher_add(mirror_of(stream), &watch->watcher);
     send_response(stream, &response, watch->id, revision);
 }
