@@ -9,8 +9,10 @@
 // The memory of all watches, and of those of one user. It has room for more than a million with usual keys.
 #define GATEWAY_BYTES_MAX (1024 * MIB)
 #define USER_BYTES_MAX    (GATEWAY_BYTES_MAX / 4)
-#define WATCH_BYTES       512u // without its range
-#define EVENT_BYTES       96u  // at most what an event's encoding adds to names and values
+#define CHECKED_WATCHES_MAX                                                                        \
+    10000u               // beyond this, the next tick answers all requests for progress together
+#define WATCH_BYTES 512u // without its range
+#define EVENT_BYTES 96u  // at most what an event's encoding adds to names and values
 
 struct watch_stream {
     struct lasting lasting;
@@ -18,8 +20,9 @@ struct watch_stream {
     int64_t next_id;
     struct watch *unchecked; // it is created as soon as the rights are current
     bool owes_progress, has_paused;
-    uint64_t notify_ns;  // when watches next get their notifications
-    uint64_t checked_ns; // link->rights_ns when the permissions were last checked
+    uint64_t checked_watches; // for requests for progress since the last tick
+    uint64_t notify_ns;       // when watches next get their notifications
+    uint64_t checked_ns;      // link->rights_ns when the permissions were last checked
 };
 
 struct watch {
@@ -194,6 +197,7 @@ static void tick(struct lasting *lasting) {
             (void)check_permission(each->data);
         stream->checked_ns = lasting->link->rights_ns;
     }
+    stream->checked_watches = 0;
     if (rpc_is_congested(lasting->call)) return;
     try_progress(stream);
     if (now_ns < stream->notify_ns) return;
@@ -324,6 +328,7 @@ void watch_take(struct rpc_call *call, const ProtobufCMessage *message) {
         if (watch != NULL) cancel(watch, 0, "");
     } else if (request->request_union_case == ETCD__WATCH_REQUEST__REQUEST_UNION_PROGRESS_REQUEST) {
         stream->owes_progress = true;
-        try_progress(stream);
+        if (stream->checked_watches < CHECKED_WATCHES_MAX) try_progress(stream);
+        stream->checked_watches += g_hash_table_size(stream->watches);
     }
 }

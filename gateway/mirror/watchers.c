@@ -10,6 +10,8 @@
 #define TURN_EVENTS 4096u
 #define CALL_EVENTS (4 * TURN_EVENTS)
 #define TURN_COST   64u // of a turn itself, in events
+// Pairs of watchers and new events that one call compares. Beyond that, the watchers read the history in turns.
+#define SHOWN_PAIRS_MAX 500000u
 
 struct bucket {
     const struct bytes *name; // the table owns it
@@ -98,23 +100,29 @@ void watcher_resume(struct mirror *mirror, struct watcher *watcher) {
     if (watcher->state == WATCHER_PAUSED) set_state(mirror, watcher, WATCHER_BEHIND);
 }
 
-static void detach_table(struct mirror *mirror, GHashTable *table, bool other_cluster) {
+static void leave_table_behind(struct mirror *mirror, GHashTable *table, uint64_t next,
+                               bool other_cluster) {
     GHashTableIter each;
     g_hash_table_iter_init(&each, table);
     for (gpointer bucket; g_hash_table_iter_next(&each, NULL, &bucket);) {
         for (GList *link = ((struct bucket *)bucket)->watchers.head; link; link = link->next) {
             struct watcher *watcher = link->data;
-            if (watcher->state == WATCHER_CURRENT)
-                watcher->next = max_u64(watcher->next, mirror->state.complete + 1);
+            if (watcher->state == WATCHER_CURRENT) watcher->next = max_u64(watcher->next, next);
             if (other_cluster) watcher->next = 0; // below every floor
+            g_free(g_ptr_array_steal(watcher->events, NULL));
             set_state(mirror, watcher, WATCHER_BEHIND);
         }
     }
 }
 
+// Those that were up to date continue at the revision `next`.
+static void leave_all_behind(struct mirror *mirror, uint64_t next, bool other_cluster) {
+    leave_table_behind(mirror, mirror->watchers.names, next, other_cluster);
+    leave_table_behind(mirror, mirror->watchers.prefixes, next, other_cluster);
+}
+
 void watchers_detach(struct mirror *mirror, bool other_cluster) {
-    detach_table(mirror, mirror->watchers.names, other_cluster);
-    detach_table(mirror, mirror->watchers.prefixes, other_cluster);
+    leave_all_behind(mirror, mirror->state.complete + 1, other_cluster);
 }
 
 // ---------------------------------------------------------------- delivering
@@ -157,8 +165,9 @@ static bool concerns(const struct watcher *watcher, const struct version *event)
            range_contains(watcher->range, event->key->name);
 }
 
-static void show_to_bucket(struct watchers *watchers, GHashTable *table, struct bytes name,
-                           struct version *event) {
+// Returns the number of its watchers.
+static guint show_to_bucket(struct watchers *watchers, GHashTable *table, struct bytes name,
+                            struct version *event) {
     const struct bucket *bucket = g_hash_table_lookup(table, &name);
     for (GList *link = bucket != NULL ? bucket->watchers.head : NULL; link; link = link->next) {
         struct watcher *watcher = link->data;
@@ -166,19 +175,24 @@ static void show_to_bucket(struct watchers *watchers, GHashTable *table, struct 
         if (watcher->events->len == 0) set_queue(watcher, &watchers->due);
         g_ptr_array_add(watcher->events, event);
     }
+    return bucket != NULL ? bucket->watchers.length : 0;
 }
 
 void watchers_show(struct mirror *mirror, uint64_t from, uint64_t to) {
     struct watchers *watchers = &mirror->watchers;
     bool names = g_hash_table_size(watchers->names) > 0,
          prefixes = g_hash_table_size(watchers->prefixes) > 0;
-    for (uint64_t at = from; at < to; at++) {
+    for (uint64_t at = from, pairs = 0; at < to; at++) {
+        if (pairs > SHOWN_PAIRS_MAX) {
+            leave_all_behind(mirror, history_at(&mirror->history, from)->modified, false);
+            return;
+        }
         struct version *event = history_at(&mirror->history, at);
         struct bytes name = event->key->name;
-        if (names) show_to_bucket(watchers, watchers->names, name, event);
+        if (names) pairs += show_to_bucket(watchers, watchers->names, name, event);
         for (size_t i = 0; prefixes && i <= min_u64(name.length, WIRE_NAME_MAX); i++)
             if (watchers->lengths[i] > 0)
-                show_to_bucket(watchers, watchers->prefixes, bytes_head(name, i), event);
+                pairs += show_to_bucket(watchers, watchers->prefixes, bytes_head(name, i), event);
     }
     for (struct watcher *watcher; (watcher = g_queue_peek_head(&watchers->due)) != NULL;) {
         set_queue(watcher, NULL);
@@ -192,6 +206,10 @@ static uint64_t take_turn(struct mirror *mirror, struct watcher *watcher) {
     if (watcher->next < mirror->state.floor) {
         metrics[COUNT_WATCHERS_COMPACTED]++;
         watcher->hooks->compacted(watcher);
+        return 0;
+    }
+    if (lacks_nothing(mirror, watcher)) {
+        set_state(mirror, watcher, WATCHER_CURRENT);
         return 0;
     }
     uint64_t from = history_find(history, watcher->next), at = from, revision = 0;

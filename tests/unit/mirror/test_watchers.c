@@ -55,6 +55,24 @@ static void long_histories_come_in_batches_of_whole_revisions(void **state) {
     mirror_free(mirror);
 }
 
+static void many_watchers_get_a_large_revision_in_turns(void **state) {
+    struct mirror *mirror = open_mirror(64 * MIB);
+    struct reader readers[100];
+    for (size_t i = 0; i < G_N_ELEMENTS(readers); i++) watch(mirror, &readers[i], "k", "l", 2);
+    for (uint32_t i = 0; i < 10000; i++) {
+        g_autofree char *name = g_strdup_printf("k%u", i);
+        add(mirror, 7, name, "v");
+    }
+    mirror_advance(mirror, 7, 0, 0);
+    assert_int_equal(readers[0].events, 0);
+    work(mirror);
+    for (size_t i = 0; i < G_N_ELEMENTS(readers); i++) {
+        assert_int_equal(readers[i].events, 10000);
+        watcher_remove(mirror, &readers[i].watcher);
+    }
+    mirror_free(mirror);
+}
+
 static void a_slow_watcher_continues_or_is_told_that_it_cannot(void **state) {
     struct mirror *mirror = open_mirror(MIB);
     struct reader slow, slower;
@@ -112,6 +130,7 @@ SUITE(mirror_watchers) {
         cmocka_unit_test(a_slow_watcher_continues_or_is_told_that_it_cannot),
         cmocka_unit_test(a_hook_can_remove_watchers_that_are_due),
         cmocka_unit_test(a_watcher_survives_a_new_load_only_without_a_gap),
+        cmocka_unit_test(many_watchers_get_a_large_revision_in_turns),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
