@@ -6,6 +6,9 @@
 #include "lease.h"
 #include "view.h"
 
+// A short transaction can name the same large range thousands of times. Its ranges may have so many keys together.
+#define TXN_KEYS_MAX 2000000u
+
 struct run {
     struct job job; // first, so that a job is a run
     struct etcd *etcd;
@@ -15,6 +18,7 @@ struct run {
     enum etcd_error error; // of the last plan
     GByteArray *branches;  // whether each transaction has succeeded, in the order of their planning
     struct view view;
+    uint64_t keys; // in the ranges of the last plan, or more
     size_t branches_read;
     bool has_changed; // by the operations whose responses are made
 };
@@ -31,6 +35,20 @@ WRAP(txn_op_of_range, Etcd__RangeRequest, request_range, RANGE)
 WRAP(txn_op_of_put, Etcd__PutRequest, request_put, PUT)
 WRAP(txn_op_of_delete, Etcd__DeleteRangeRequest, request_delete_range, DELETE_RANGE)
 WRAP(txn_op_of_txn, Etcd__TxnRequest, request_txn, TXN)
+
+// False: the transaction has too many keys. One range alone is never refused, and few are not even counted.
+static bool charge_range(struct run *run, ProtobufCBinaryData key, ProtobufCBinaryData end) {
+    if (end.len == 0) return true;
+    uint64_t all = mirror_key_count(run->etcd->mirror);
+    if (run->keys == 0 || run->keys + all <= TXN_KEYS_MAX / 4) {
+        run->keys += 1 + min_u64(all, TXN_KEYS_MAX / 4);
+        return true;
+    }
+    struct cursor cursor =
+        mirror_cursor(run->etcd->mirror, view_range(&run->view, key, end), false);
+    while (run->keys <= TXN_KEYS_MAX && cursor_next_key(&cursor) != NULL) run->keys++;
+    return run->keys <= TXN_KEYS_MAX;
+}
 
 // ---------------------------------------------------------------- comparisons
 
@@ -92,6 +110,7 @@ static bool plan_compare(struct run *run, const Etcd__Compare *compare) {
 
 static enum etcd_error plan_range(struct run *run, const Etcd__RangeRequest *range) {
     struct job *job = &run->job;
+    if (!charge_range(run, range->key, range->range_end)) return ETCD_READS_TOO_MUCH;
     job->wants_view = true;
     // For etcd, a negative revision is the newest one only outside transactions.
     if (range->revision < 0 && run->op.request_case == ETCD__REQUEST_OP__REQUEST_REQUEST_TXN &&
@@ -118,7 +137,11 @@ static enum etcd_error plan_op(struct run *run, const Etcd__RequestOp *op);
 
 static enum etcd_error plan_txn(struct run *run, const Etcd__TxnRequest *txn) {
     guint8 holds = true;
-    for (size_t i = 0; i < txn->n_compare && holds; i++) holds = plan_compare(run, txn->compare[i]);
+    for (size_t i = 0; i < txn->n_compare && holds; i++) {
+        const Etcd__Compare *compare = txn->compare[i];
+        if (!charge_range(run, compare->key, compare->range_end)) return ETCD_READS_TOO_MUCH;
+        holds = plan_compare(run, compare);
+    }
     if (run->branches == NULL) run->branches = g_byte_array_new();
     g_byte_array_append(run->branches, &holds, 1);
     enum etcd_error error = ETCD_OK;
@@ -135,6 +158,7 @@ static enum etcd_error plan_op(struct run *run, const Etcd__RequestOp *op) {
     case ETCD__REQUEST_OP__REQUEST_REQUEST_PUT:
         return plan_one_put(run, op->request_put);
     case ETCD__REQUEST_OP__REQUEST_REQUEST_DELETE_RANGE:
+        if (!charge_range(run, deletion->key, deletion->range_end)) return ETCD_READS_TOO_MUCH;
         // The cluster counts the keys of a request that is only this deletion.
         run->job.wants_view |= deletion->prev_kv || op != &run->op;
         plan_delete(&run->job.plan, view_range(&run->view, deletion->key, deletion->range_end));
@@ -149,6 +173,7 @@ static void make_plan(struct job *job) {
     view_clear(&run->view);
     if (run->branches != NULL) g_byte_array_set_size(run->branches, 0);
     job->wants_view = false;
+    run->keys = 0;
     run->error =
         check_permissions(job->link, &run->op) ? plan_op(run, &run->op) : ETCD_PERMISSION_DENIED;
     if (run->error != ETCD_OK) plan_clear(&job->plan);

@@ -278,6 +278,10 @@ bool mirror_work(struct mirror *mirror) {
 
 // ---------------------------------------------------------------- reading
 
+uint64_t mirror_key_count(const struct mirror *mirror) {
+    return (uint64_t)g_tree_nnodes(mirror->keys);
+}
+
 const struct version *key_version(const struct key *key, uint64_t revision) {
     const struct version *version = key->newest;
     while (version != NULL && version->modified > revision) version = version->older;

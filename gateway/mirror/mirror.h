@@ -87,6 +87,7 @@ struct mirror_state {
 };
 const struct mirror_state *mirror_state(const struct mirror *mirror);
 
+uint64_t mirror_key_count(const struct mirror *mirror); // with deleted ones that it still knows
 // NULL: there is no such key at this revision.
 const struct version *mirror_get(const struct mirror *mirror, struct bytes name, uint64_t revision);
 const struct version *mirror_get_internal(const struct mirror *mirror, struct bytes name);

@@ -32,6 +32,11 @@ done
 equal "$(page "$from" 0 | jq -r .count)" 69992 "the count at the newest revision"
 etcd 1 del short/9z > /dev/null
 
+headline "a transaction cannot read them without end"
+read_often() { jq -cn "{success: [range($1) | {request_range: {$(range_of short), count_only: true}}]}" | post 1 kv/txn @-; }
+equal "$(read_often 20 | jq '.responses | length')" 20 "responses"
+ends_with 0 "keys together" read_often 40 || die "it is not refused"
+
 headline "a deletion takes several revisions, and is refused in a transaction"
 for case in short:70000 "$long:2500"; do
     prefix=${case%:*} keys=${case#*:}
