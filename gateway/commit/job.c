@@ -17,13 +17,17 @@ static struct bytes guarded_name(const struct job *job, uint32_t guard) {
     return (struct bytes){step->name, step->name_length};
 }
 
+static GQueue *find_queue(const struct keyspace *keyspace, const struct bytes *name) {
+    return keyspace->turns != NULL ? g_hash_table_lookup(keyspace->turns, name) : NULL;
+}
+
 // False: another job has the turn, and this one is attempted again afterwards.
 static bool take_turn(struct job *job) {
     struct keyspace *keyspace = job->link->keyspace;
     if (job->turn != NULL || job->plan.guards == 0) return true;
-    for (uint32_t i = 0; keyspace->turns != NULL && i < job->plan.guards; i++) {
+    for (uint32_t i = 0; i < job->plan.guards; i++) {
         struct bytes name = guarded_name(job, i);
-        GQueue *queue = g_hash_table_lookup(keyspace->turns, &name);
+        GQueue *queue = find_queue(keyspace, &name);
         if (queue == NULL) continue;
         metrics[COUNT_COMMITS_QUEUED] += !job->contended;
         job->contended = true;
@@ -31,35 +35,40 @@ static bool take_turn(struct job *job) {
         return false;
     }
     if (!job->contended) return true;
-    if (keyspace->turns == NULL) keyspace->turns = table_of_bytes(g_free);
+    if (keyspace->turns == NULL) keyspace->turns = table_of_bytes(NULL);
     job->turn = bytes_copy(guarded_name(job, 0));
     g_hash_table_insert(keyspace->turns, job->turn, g_queue_new());
     return true;
 }
 
-// Returns the jobs that have waited, or NULL.
-static GQueue *end_turn(struct job *job) {
-    struct keyspace *keyspace = job->link->keyspace;
-    if (job->turn == NULL) return NULL;
-    GQueue *queue = g_hash_table_lookup(keyspace->turns, job->turn);
-    g_hash_table_remove(keyspace->turns, g_steal_pointer(&job->turn));
+static void await_attempt(struct job *job, uint64_t position);
+
+// Attempts the jobs that have waited, until one of them has the turn. The others go on waiting, behind that one.
+static void pass_turn(struct keyspace *keyspace, struct bytes *turn) {
+    g_autofree struct bytes *name = turn;
+    GQueue *waiting = find_queue(keyspace, name), *next;
+    g_hash_table_remove(keyspace->turns, name);
     if (g_hash_table_size(keyspace->turns) == 0)
         g_clear_pointer(&keyspace->turns, g_hash_table_unref);
-    return queue;
+    while ((next = find_queue(keyspace, name)) == NULL && waiting->length > 0)
+        await_attempt(g_queue_pop_head(waiting), 0);
+    if (next != NULL) {
+        while (next->length > 0) g_queue_push_tail(waiting, g_queue_pop_head(next));
+        *next = *waiting;
+        g_queue_init(waiting);
+    }
+    g_queue_free(waiting);
 }
 
 // ---------------------------------------------------------------- steps
 
-static void await_attempt(struct job *job, uint64_t position);
-
 static void finish(struct job *job, uint16_t status) {
-    GQueue *waiting = end_turn(job);
+    struct keyspace *keyspace = job->link->keyspace;
+    struct bytes *turn = job->turn;
     mirror_unpin(mirror_of(job), &job->pin); // nothing is forgotten during `done`
     plan_clear(&job->plan);
     job->done(job, status);
-    if (waiting == NULL) return;
-    for (struct job *next; (next = g_queue_pop_head(waiting)) != NULL;) await_attempt(next, 0);
-    g_queue_free(waiting);
+    if (turn != NULL) pass_turn(keyspace, turn);
 }
 
 static void attempt_after_wait(void *context, uint16_t status) {
