@@ -31,7 +31,7 @@ static void finish(struct job *job, uint16_t status) {
     g_autofree struct compaction *compaction = (struct compaction *)job;
     enum etcd_error error = status != WIRE_OK ? etcd_error_of(status) : compaction->error;
     if (error == ETCD_OK)
-        etcd_sync(compaction->call, NULL, etcd_reply_with_header);
+        etcd_reply_after_sync(compaction->call);
     else
         etcd_finish(compaction->call, error);
 }

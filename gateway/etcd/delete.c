@@ -28,6 +28,8 @@ static void finish(struct deletion *deletion, enum etcd_error error, Etcd__Respo
         response.n_prev_kvs = deletion->previous->len;
         response.prev_kvs = (Etcd__KeyValue **)deletion->previous->pdata;
     }
+    // Other errors say that nothing has happened.
+    if (error != ETCD_OK && deletion->deleted > 0) error = ETCD_TIMEOUT;
     etcd_answer(deletion->call, error, &response.base);
     g_clear_pointer(&deletion->previous, g_ptr_array_unref);
     g_free(deletion->from);

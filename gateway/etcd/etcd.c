@@ -122,20 +122,29 @@ struct synced_call {
     struct rpc_call *call;
     const ProtobufCMessage *request;
     etcd_handler *then;
+    bool has_run; // so it succeeds in any case
 };
 
 static void continue_call(void *context, uint16_t status) {
     g_autofree struct synced_call *synced = context;
-    if (status == WIRE_OK)
+    if (status == WIRE_OK || synced->has_run)
         synced->then(synced->call, synced->request);
     else
         etcd_finish(synced->call, etcd_error_of(status));
 }
 
+static void sync_call(struct synced_call given) {
+    struct synced_call *synced = g_memdup2(&given, sizeof given);
+    synced->wait = (struct link_wait){continue_call, synced};
+    link_sync(rpc_user(synced->call), &synced->wait);
+}
+
 void etcd_sync(struct rpc_call *call, const ProtobufCMessage *request, etcd_handler *then) {
-    struct synced_call *synced = g_new(struct synced_call, 1);
-    *synced = (struct synced_call){{continue_call, synced}, call, request, then};
-    link_sync(rpc_user(call), &synced->wait);
+    sync_call((struct synced_call){.call = call, .request = request, .then = then});
+}
+
+void etcd_reply_after_sync(struct rpc_call *call) {
+    sync_call((struct synced_call){.call = call, .then = etcd_reply_with_header, .has_run = true});
 }
 
 // ---------------------------------------------------------------- the service

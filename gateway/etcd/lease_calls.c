@@ -26,7 +26,7 @@ void lease_grant_call(struct rpc_call *call, const ProtobufCMessage *message) {
 static void take_revoked(void *call, enum etcd_error error, int64_t id,
                          const struct engine_result *result) {
     if (error == ETCD_OK)
-        etcd_sync(call, NULL, etcd_reply_with_header);
+        etcd_reply_after_sync(call);
     else
         etcd_finish(call, error);
 }

@@ -54,6 +54,8 @@ uint64_t etcd_revision(const struct etcd *etcd); // the newest one that this gat
 void etcd_finish(struct rpc_call *call, enum etcd_error error);
 // Replies with the message, or with the error if there is one.
 void etcd_answer(struct rpc_call *call, enum etcd_error error, const ProtobufCMessage *response);
+// For a change that has run: replies with a header behind a barrier, even if that fails.
+void etcd_reply_after_sync(struct rpc_call *call);
 // Calls `then` behind a barrier, with current rights. After a failure, it finishes the call instead.
 void etcd_sync(struct rpc_call *call, const ProtobufCMessage *request,
                void (*then)(struct rpc_call *call, const ProtobufCMessage *request));

@@ -115,7 +115,8 @@ void rpc_send(struct rpc_call *call, const ProtobufCMessage *response) {
                   "grpc: trying to send message larger than max (%zu vs. %d)", bytes, INT32_MAX);
     else if (!budget_allows_output(call, bytes))
         call_fail(call, COUNT_RESPONSES_SHED, RPC_UNAVAILABLE,
-                  "too many responses wait for this client; read them, and try again");
+                  "too many responses wait for this client, so this one was dropped. The request "
+                  "has run");
     else
         call->form->encode(call, response, bytes);
     if (call_streams(call)) announce(call);
