@@ -62,39 +62,41 @@ static bool is_within(size_t held, size_t limit, size_t own) {
     return held <= (own > SMALL_BYTES ? limit - limit / 8 : limit);
 }
 
-bool budget_check_input(struct rpc_call *call) {
-    struct connection *connection = call->connection;
-    struct server *server = connection->server;
-    budget_update(call);
-    if (is_within(connection->held.input, share_of_connection(connection), call->held.input) &&
-        is_within(server->held.input, server->options->buffer_bytes, call->held.input))
-        return true;
-    call_fail(call, COUNT_REQUESTS_SHED, RPC_RESOURCE_EXHAUSTED, "etcdserver: too many requests");
-    return false;
+// ---------------------------------------------------------------- slow readers
+
+// An answered call holds its input too, until the client has read the answer.
+enum direction { INPUT, OUTPUT };
+
+static size_t amount(struct held held, enum direction direction) {
+    return direction == INPUT ? held.input : held.output;
 }
 
-// The connection with the most output among those that have not caught up for a while, or NULL. *leaving gets the
-// output of those that are about to be closed.
-static struct connection *find_slow_reader(const struct server *server, size_t *leaving) {
+// The connection that holds most among those that have not caught up for a while, or NULL. *leaving gets what those
+// hold that are about to be closed.
+static struct connection *find_slow_reader(const struct server *server, enum direction direction,
+                                           size_t *leaving) {
     struct connection *worst = NULL;
     uint64_t now_ns = clock_read_ns(CLOCK_MONOTONIC_COARSE);
     *leaving = 0;
     for (GList *link = server->connections.head; link != NULL; link = link->next) {
         struct connection *other = link->data;
         if (other->stage == CONNECTION_BROKEN)
-            *leaving += other->held.output;
-        else if (other->held.output > (worst != NULL ? worst->held.output : 0) &&
-                 now_ns - other->behind_since_ns > CATCH_UP_NS)
+            *leaving += amount(other->held, direction);
+        else if (amount(other->held, direction) >
+                     (worst != NULL ? amount(worst->held, direction) : 0) &&
+                 other->held.output > 0 && now_ns - other->behind_since_ns > CATCH_UP_NS)
             worst = other;
     }
     return worst;
 }
 
-static bool make_room(struct server *server, size_t bytes) {
+// `own`: the bytes of the message that needs it.
+static bool make_room(struct server *server, enum direction direction, size_t own) {
+    size_t limit = server->options->buffer_bytes;
+    if (is_within(amount(server->held, direction), limit, own)) return true;
     for (size_t leaving;;) {
-        struct connection *worst = find_slow_reader(server, &leaving);
-        if (is_within(server->held.output - leaving, server->options->buffer_bytes, bytes))
-            return true;
+        struct connection *worst = find_slow_reader(server, direction, &leaving);
+        if (is_within(amount(server->held, direction) - leaving, limit, own)) return true;
         if (worst == NULL) return false;
         metrics[COUNT_SLOW_READERS]++;
         server_warn(server,
@@ -105,14 +107,24 @@ static bool make_room(struct server *server, size_t bytes) {
     }
 }
 
+// ---------------------------------------------------------------- decisions
+
+bool budget_check_input(struct rpc_call *call) {
+    struct connection *connection = call->connection;
+    budget_update(call);
+    if (is_within(connection->held.input, share_of_connection(connection), call->held.input) &&
+        make_room(connection->server, INPUT, call->held.input))
+        return true;
+    call_fail(call, COUNT_REQUESTS_SHED, RPC_RESOURCE_EXHAUSTED, "etcdserver: too many requests");
+    return false;
+}
+
 // The response itself does not count, so one of any size can be sent.
 bool budget_allows_output(const struct rpc_call *call, size_t bytes) {
     const struct connection *connection = call->connection;
-    struct server *server = connection->server;
     if (bytes <= SMALL_BYTES && connection->held.output <= FULL_BYTES) return true;
     return is_within(connection->held.output, share_of_connection(connection), bytes) &&
-           (is_within(server->held.output, server->options->buffer_bytes, bytes) ||
-            make_room(server, bytes));
+           make_room(connection->server, OUTPUT, bytes);
 }
 
 bool rpc_is_congested(const struct rpc_call *call) {

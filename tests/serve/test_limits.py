@@ -2,7 +2,7 @@
 import socket
 
 from support import ServerTest, probe
-from wire import PREFACE, SETTINGS, eventually, field, frame, framed
+from wire import END_HEADERS, END_STREAM, HEADERS, PREFACE, SETTINGS, eventually, field, frame, framed, header_block
 
 MIB = 2**20
 
@@ -47,6 +47,19 @@ class Limits(ServerTest):
         good = server.http2()
         eventually(lambda: good.call(probe("Large"), request).status()[0] == 0)
         self.assertEqual(server.metric("slow_readers_total"), 1)
+
+    def test_unread_refusals_do_not_lock_others_out(self):
+        server, stalled = self.serve(streams=100000), []
+        good = server.http2()
+        head = header_block({":method": "GET", ":scheme": "http", ":path": "/none", ":authority": "x"})
+        while server.metric("request_bytes") < 64 * MIB:
+            stalled.append(client := server.http2(window=0))
+            for first in range(1, 40000, 2000):
+                calls = (frame(HEADERS, END_HEADERS | END_STREAM, n, head) for n in range(first, first + 2000, 2))
+                client.socket.sendall(b"".join(calls))
+                client.sync()
+        eventually(lambda: good.call(probe("Echo"), framed(b"")).status()[0] == 0)
+        self.assertGreater(server.metric("slow_readers_total"), 0)
 
     def test_large_requests_are_shed_before_small_ones(self):
         server = self.serve()
