@@ -151,6 +151,7 @@ void etcd_reply_after_sync(struct rpc_call *call) {
 
 static void tick(evutil_socket_t fd, short what, void *etcd) {
     lasting_tick(etcd);
+    lasting_retry(etcd, false);
 }
 
 static void sweep(evutil_socket_t fd, short what, void *etcd) {
@@ -180,6 +181,7 @@ const struct rpc_service *etcd_service(const struct etcd *etcd) {
 
 void etcd_free(struct etcd *etcd) {
     while (etcd->lasting.length > 0) lasting_end(g_queue_peek_head(&etcd->lasting), ETCD_STOPPED);
+    lasting_retry(etcd, true);
     lasting_sweep(etcd);
     users_free(etcd->users);
     counts_clear(&etcd->counts);

@@ -3,6 +3,8 @@
 
 #include <event2/event.h>
 
+#include "common/metrics.h"
+
 static void run_hook(struct lasting *lasting, void (*hook)(struct lasting *lasting)) {
     if (hook != NULL && !lasting->over) hook(lasting);
 }
@@ -50,6 +52,20 @@ void lasting_end(struct lasting *lasting, enum etcd_error error) {
     lasting_hold(lasting);
     if (lasting->hooks->stop != NULL) lasting->hooks->stop(lasting);
     (void)lasting_let_go(lasting);
+}
+
+void lasting_stop_again(struct lasting *lasting) {
+    metrics[COUNT_CLEANUPS_REPEATED]++;
+    lasting_hold(lasting);
+    g_queue_push_tail(&lasting->etcd->unfinished, lasting);
+}
+
+void lasting_retry(struct etcd *etcd, bool gives_up) {
+    for (guint left = etcd->unfinished.length; left > 0; left--) {
+        struct lasting *lasting = g_queue_pop_head(&etcd->unfinished);
+        if (!gives_up) lasting->hooks->stop(lasting);
+        (void)lasting_let_go(lasting);
+    }
 }
 
 void lasting_sweep(struct etcd *etcd) {

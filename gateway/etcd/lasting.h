@@ -36,6 +36,9 @@ struct lasting { // the first member of the state of a call
 void *lasting_begin(struct rpc_call *call, const struct lasting_hooks *hooks, size_t bytes);
 void lasting_end(struct lasting *lasting, enum etcd_error error); // only the first call counts
 
+// For a call that is over and held: the next tick runs `stop` again.
+void lasting_stop_again(struct lasting *lasting);
+
 // Hold the call while a request to the cluster is open. False: the call is over.
 void lasting_hold(struct lasting *lasting);
 bool lasting_let_go(struct lasting *lasting);
@@ -45,6 +48,7 @@ bool lasting_has_rights(struct lasting *lasting); // are they current?
 bool lasting_can_send(struct lasting *lasting);   // ... and does the client keep up?
 
 void lasting_tick(struct etcd *etcd);
+void lasting_retry(struct etcd *etcd, bool gives_up); // what lasting_stop_again() has asked for
 void lasting_sweep(struct etcd *etcd);
 
 #endif

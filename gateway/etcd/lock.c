@@ -1,4 +1,7 @@
 // Lock and Campaign. A client writes its key, and then watches only the key that was created just before.
+//
+// A client that gives up must not block others until its lease ends, so its key is deleted. But it may call again with
+// the same lease, before or after that. So each call writes the key anew, and deletes only what it has written itself.
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -7,20 +10,23 @@
 #include "mirror/watchers.h"
 #include "small_txn.h"
 
-#define DEFAULT_TTL_S 60 // of the lease for a client that has none
-#define HEX_BYTES     18 // of a lease id, with its sign and a zero
+#define DEFAULT_TTL_S 60   // of the lease for a client that has none
+#define DELETIONS_MAX 600u // one in each tick
+#define HEX_BYTES     18   // of a lease id, with its sign and a zero
 
 struct claim {
     struct lasting lasting;
     bool campaigns;
     ProtobufCBinaryData name;
-    struct bytes value, key; // key.data is NULL until it may have been written
-    int64_t lease, created;
+    struct bytes value, key;
+    int64_t lease, created, modified; // the revisions are 0 until the key is written
+    uint32_t deletions;               // attempts
     struct view view, ahead; // the memory of `queue` and `key`, and that of the watcher's range
     struct range queue;
     struct small_txn txn;
     struct watcher watcher;
-    bool writing, watching, granted;
+    bool watching;
+    bool is_pending; // the key is certainly not that of a holder who has been told so
 };
 
 static void stop_watching(struct claim *claim) {
@@ -41,7 +47,7 @@ static void grant(struct claim *claim, uint64_t revision) {
     leader.lease = claim->lease;
     elected.leader = &leader;
     rpc_send(claim->lasting.call, claim->campaigns ? &elected.base : &locked.base);
-    claim->granted = true;
+    claim->is_pending = false;
     lasting_end(&claim->lasting, ETCD_OK);
 }
 
@@ -84,8 +90,7 @@ static void look(struct lasting *lasting) {
     struct claim *claim = (struct claim *)lasting;
     const struct mirror_state *state = mirror_state(lasting->etcd->mirror);
     stop_watching(claim);
-    if (claim->writing || claim->created == 0 || !state->open || !lasting_has_rights(lasting))
-        return;
+    if (claim->created == 0 || !state->open || !lasting_has_rights(lasting)) return;
     const struct version *ahead = find_ahead(claim, state->revision);
     if (!link_may(lasting->link, WIRE_MAY_READ, claim->queue)) {
         lasting_end(lasting, ETCD_PERMISSION_DENIED);
@@ -97,7 +102,7 @@ static void look(struct lasting *lasting) {
         struct range range =
             view_range(&claim->ahead, etcd_data(ahead->key->name), (ProtobufCBinaryData){0});
         claim->watcher = (struct watcher){&hooks, range, state->revision + 1};
-        claim->watching = true;
+        claim->watching = claim->is_pending = true;
         watcher_add(lasting->etcd->mirror, &claim->watcher);
     }
 }
@@ -110,41 +115,39 @@ static void tick(struct lasting *lasting) {
 // ---------------------------------------------------------------- the key
 
 static void start_txn(struct claim *claim, Etcd__RequestOp op, txn_done_fn *done) {
-    claim->writing = true;
     lasting_hold(&claim->lasting);
     txn_start(claim->lasting.etcd, claim->lasting.link, op, done, claim);
 }
 
-static void take_deleted(void *claim, enum etcd_error error, const Etcd__ResponseOp *response) {
-    (void)lasting_let_go(claim);
+static void take_deleted(void *context, enum etcd_error error, const Etcd__ResponseOp *response) {
+    struct claim *claim = context;
+    bool passes = error == ETCD_TOO_MANY_REQUESTS || error == ETCD_LOADING || error == ETCD_TIMEOUT;
+    if (passes && ++claim->deletions < DELETIONS_MAX) lasting_stop_again(&claim->lasting);
+    (void)lasting_let_go(&claim->lasting);
 }
 
-// A client that gives up must not block others until its lease ends.
 static void stop(struct lasting *lasting) {
     struct claim *claim = (struct claim *)lasting;
     stop_watching(claim);
-    if (claim->granted || claim->writing || claim->key.data == NULL) return;
-    (void)small_txn_delete(&claim->txn, claim->key, 0);
-    start_txn(claim, claim->txn.write, take_deleted);
+    if (!claim->is_pending) return;
+    Etcd__RequestOp op = small_txn_delete(&claim->txn, claim->key, 0);
+    small_txn_if_modified(&claim->txn, claim->modified);
+    start_txn(claim, op, take_deleted);
 }
 
+// After an error the key stays, as in etcd, since it may be that of a holder.
 static void take_key(void *context, enum etcd_error error, const Etcd__ResponseOp *response) {
     struct claim *claim = context;
     struct lasting *lasting = &claim->lasting;
-    const Etcd__KeyValue *key = error == ETCD_OK ? small_txn_key(response) : NULL;
-    bool proclaimed = claim->created != 0;
-    if (key == NULL) lasting_end(lasting, error != ETCD_OK ? error : ETCD_SESSION_EXPIRED);
-    claim->writing = false;
-    if (lasting->over) stop(lasting);
-    if (!lasting_let_go(lasting) || key == NULL) return;
-    if (!proclaimed) claim->created = key->create_revision;
-    if (!proclaimed && claim->campaigns && !bytes_equal(etcd_bytes(key->value), claim->value))
-        start_txn(
-            claim,
-            small_txn_put(&claim->txn, claim->key, claim->created, claim->value, claim->lease),
-            take_key);
-    else
-        look(lasting);
+    if (error != ETCD_OK) {
+        lasting_end(lasting, error);
+    } else {
+        claim->created = small_txn_key(response)->create_revision;
+        claim->modified = small_txn_key(response)->mod_revision;
+        claim->is_pending = claim->created == claim->modified;
+        if (lasting->over) stop(lasting);
+    }
+    if (lasting_let_go(lasting)) look(lasting);
 }
 
 static void write_key(struct claim *claim) {
@@ -155,8 +158,9 @@ static void write_key(struct claim *claim) {
     int digits = snprintf(key + prefix.length, HEX_BYTES, "%s%" PRIx64, claim->lease < 0 ? "-" : "",
                           claim->lease < 0 ? -id : id);
     claim->key = (struct bytes){(const uint8_t *)key, prefix.length + (size_t)digits};
-    start_txn(claim, small_txn_put(&claim->txn, claim->key, 0, claim->value, claim->lease),
-              take_key);
+    Etcd__RequestOp op = small_txn_put(&claim->txn, claim->key, 0, claim->value, claim->lease);
+    small_txn_always(&claim->txn);
+    start_txn(claim, op, take_key);
 }
 
 static void take_lease(void *context, enum etcd_error error, int64_t id, int64_t ttl_s) {

@@ -32,7 +32,7 @@ struct etcd {
     struct rpc_service service;
     uint64_t member_id;
     struct counts counts;
-    GQueue lasting, ended; // see lasting.c
+    GQueue lasting, unfinished, ended; // see lasting.c
     struct event *tick, *sweep;
     struct users *users;
     GQueue changes; // of roles and users, which wait for `change`: see auth_task.c

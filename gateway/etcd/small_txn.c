@@ -39,6 +39,16 @@ Etcd__RequestOp small_txn_delete(struct small_txn *txn, struct bytes key, int64_
     return complete(txn, key, created);
 }
 
+void small_txn_always(struct small_txn *txn) {
+    txn->txn.n_compare = 0;
+}
+
+void small_txn_if_modified(struct small_txn *txn, int64_t modified) {
+    txn->compare.target = ETCD__COMPARE__COMPARE_TARGET__MOD;
+    txn->compare.target_union_case = ETCD__COMPARE__TARGET_UNION_MOD_REVISION;
+    txn->compare.mod_revision = modified;
+}
+
 const Etcd__KeyValue *small_txn_key(const Etcd__ResponseOp *response) {
     const Etcd__TxnResponse *txn = response->response_txn;
     const Etcd__RangeResponse *read = txn->responses[txn->n_responses - 1]->response_range;

@@ -15,10 +15,13 @@ struct small_txn {
     Etcd__RangeRequest read;
     Etcd__RequestOp write, read_op, *ops[2];
 };
-// If the key was created at this revision (0: it is missing), it is written. In any case it is then read.
+// These write the key if it was created at this revision, and then read it.
 Etcd__RequestOp small_txn_put(struct small_txn *txn, struct bytes key, int64_t created,
                               struct bytes value, int64_t lease);
 Etcd__RequestOp small_txn_delete(struct small_txn *txn, struct bytes key, int64_t created);
+// These two change the condition of the last one: to none, or to the revision of the key's last change.
+void small_txn_always(struct small_txn *txn);
+void small_txn_if_modified(struct small_txn *txn, int64_t modified);
 // The key as the transaction has left it. NULL: it is missing.
 const Etcd__KeyValue *small_txn_key(const Etcd__ResponseOp *response);
 

@@ -30,6 +30,15 @@ eventually "the last one to wait again" metric_is 1 watchers 1
 ! has_answer 4 . || die "it has an answer while the lock is held: $(cat "$CLUSTER_DIR/answer4")"
 post 2 lock/unlock "{\"key\": \"$(encoded job/1)\"}" > /dev/null
 eventually "the lock" has_answer 4 "$(encoded job/4)"
+
+headline "a holder that calls again and gives up keeps the lock"
+kill -STOP "${CLUSTER_PID[@]}"
+commits=$(metric 1 commits_total)
+SECONDS_MAX=0.3 post 1 lock/lock "{$name, \"lease\": 4}" || true
+eventually "the commit" metric_is 1 commits_total $((commits + 1))
+kill -CONT "${CLUSTER_PID[@]}"
+eventually "the call to end" metric_is 1 open_calls 1
+queue_is job/4 || die "the key is gone"
 etcd 1 del job/4 > /dev/null
 
 headline "an observer sees each leader and each of its values"
