@@ -255,6 +255,7 @@ struct engine_progress {
     uint64_t changed;  // see feed.h. As of `complete`, or 0 if the node has later entries
     uint64_t access;   // as of the node's newest entry
     uint64_t time_ns;  // cluster time of that entry
+    bool has_hidden;   // a mirror has missed events so far, because it may not read their keys
 };
 typedef void (*engine_progress_fn)(void *context, const struct engine_progress *progress);
 struct engine_watch_options { // conclave/watch.h describes watches

@@ -362,6 +362,7 @@ struct watch_feed {    // feed.c
     uint8_t flags;     // of its questions
     uint8_t window;    // it asks for at most this many frames
     uint8_t timeouts;  // in a row
+    bool has_hidden;   // a frame has had WIRE_FEED_HIDDEN
     bool busy;         // an answer has needed several frames ...
     uint64_t busy_ns;  // ... at this time, which is not long ago
     uint64_t delay_ns; // by which recent answers came after the end of their wait

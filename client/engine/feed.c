@@ -67,6 +67,7 @@ static void note_frame(struct engine_watch *watch, uint32_t flags, bool has_even
     uint64_t now_ns = watch->engine->now_ns;
     bool more = has_events && !(flags & WIRE_FEED_NEWEST);
     feed->timeouts = 0;
+    feed->has_hidden |= (flags & WIRE_FEED_HIDDEN) != 0;
     if (more) feed->busy_ns = now_ns;
     feed_set_busy(watch, more || (feed->busy && now_ns - feed->busy_ns < BUSY_FOR_NS));
     if (!(flags & WIRE_FEED_FIRST)) return;

@@ -136,7 +136,8 @@ static void report_progress(const struct engine_watch *watch, const struct engin
     const struct engine_progress progress = {.complete = watch->revision - 1,
                                              .changed = current ? frame->changed : 0,
                                              .access = frame->access,
-                                             .time_ns = frame->time_ns};
+                                             .time_ns = frame->time_ns,
+                                             .has_hidden = watch->feed.has_hidden};
     watch->on_progress(watch->context, &progress);
 }
 

@@ -90,8 +90,7 @@ static void tell(void *context, enum follower_news news, uint16_t status) {
         [FOLLOWER_BEHIND] = "the nodes no longer have the events that it lacks. If that happens "
                             "often, raise their [limits] history",
         [FOLLOWER_OTHER_CLUSTER] = "the cluster has been restored or set up again",
-        [FOLLOWER_OTHER_RIGHTS] = "roles have changed, and the gateway may read only a part of "
-                                  "its prefix, or could before"};
+        [FOLLOWER_OTHER_RIGHTS] = "roles have changed, and may have hidden keys from the gateway"};
     struct cluster *cluster = context;
     if (news == FOLLOWER_OPENED) {
         tell_opened(cluster);

@@ -97,15 +97,17 @@ static void try_opening(struct follower *follower) {
 
 // ---------------------------------------------------------------- the stream and the scan
 
-// The feed leaves out what the gateway may not read. If that is a part of the prefix, each change of roles
-// may have hidden events, even one that was undone at once.
-static bool rights_may_differ(const struct follower *follower, uint64_t access) {
-    return follower->content.origin.rights != 0 && access > follower->access;
+// The cluster leaves out what the gateway may not read. A change of roles can so have hidden keys, even if it was
+// undone at once. The feed says when it has left something out, but that tells nothing new to a gateway that may read
+// only a part of its prefix.
+static bool may_lack_keys(const struct follower *follower, const struct engine_progress *progress) {
+    return follower->content.origin.rights == 0 ? progress->has_hidden
+                                                : progress->access > follower->access;
 }
 
 static void on_progress(void *context, const struct engine_progress *progress) {
     struct follower *follower = context;
-    if (rights_may_differ(follower, progress->access)) {
+    if (may_lack_keys(follower, progress)) {
         lose_mirror(follower, FOLLOWER_OTHER_RIGHTS);
         return;
     }

@@ -76,9 +76,10 @@ static_assert(sizeof(struct wire_feed) + PADDED(40u + WIRE_NAME_MAX + WIRE_VALUE
                   WIRE_ANSWER_MAX,
               "the largest event fits");
 #define WIRE_FEED_FIRST  1u // flags: it begins where the question does, even if that said revision 1
-#define WIRE_FEED_LAST   2u // flags: no frame follows
-#define WIRE_FEED_NEWEST 4u // flags: it ends after the newest entry that the node has applied
-#define WIRE_FEED_LEADS  8u // flags: the node is the leader
+#define WIRE_FEED_LAST   2u  // flags: no frame follows
+#define WIRE_FEED_NEWEST 4u  // flags: it ends after the newest entry that the node has applied
+#define WIRE_FEED_LEADS  8u  // flags: the node is the leader
+#define WIRE_FEED_HIDDEN 16u // flags, for a mirror: it leaves out keys that the caller may not read
 
 // An event with WIRE_WHAT_PART reports a part of a value's upload, before the commit that may use it. Its space
 // is WIRE_SPACE_KEY, and its name is that of the key. `lease` is the upload, and `token` is the value's

@@ -70,6 +70,18 @@ AT=3 says '\[security\] gateways' etcd_as alice get team-a/one
 AT=3 WAY=password prints 1 etcd_as alice get team-a/one --print-value-only
 gateway_stop 3
 
+headline "a gateway loads again if its own role has hidden a change, even for a moment"
+make_user narrowed read: write:
+OWN=narrowed.pem gateway_start 3 '[users]\nidentity = gateway'
+AT=3 expect 0 etcd_as - get hidden
+kill -STOP "${GATEWAY_PID[3]}"
+conclave role set narrowed read:team-a/ > /dev/null
+conclave put hidden 1 > /dev/null
+conclave role set narrowed read: write: > /dev/null
+kill -CONT "${GATEWAY_PID[3]}"
+AT=3 says '^1$' etcd_as - get hidden
+gateway_stop 3
+
 headline "a gateway with the identity of its application"
 OWN=alice.pem gateway_start 3 '[users]\nidentity = gateway'
 AT=3 expect 0 etcd_as - put team-a/one 2

@@ -24,6 +24,7 @@ struct watch_question {
     uint8_t feed_flags; // of wire_feed_question
     uint8_t frames;     // that it may get. 0: it is a WATCH
     uint8_t frames_sent;
+    bool has_hidden; // since its last frame: see WIRE_FEED_HIDDEN
     uint8_t name[WIRE_NAME_MAX];
 };
 static_assert(sizeof(struct watch_question) == 336, "docs/configuration.md counts with this size");
@@ -253,6 +254,7 @@ bool watch_table_ask(struct watch_table *t, uint64_t endpoint, const struct wire
     q->feed_flags = request->op == WIRE_OP_FEED ? (uint8_t)wire_feed_question_of(request).flags : 0;
     q->frames = (uint8_t)request->count;
     q->frames_sent = 0;
+    q->has_hidden = false;
     q->mode = request->mode;
     q->name_length = request->name_length;
     // A client that does not know the newest revision yet gets it at once.
@@ -412,11 +414,14 @@ static void skip_other_names(const struct watch_table *t, struct watch_question 
     (void)spend(budget, before - *steps);
 }
 
-static bool is_asked_for(const struct watch_table *t, const struct watch_question *q,
+static bool is_asked_for(const struct watch_table *t, struct watch_question *q,
                          const struct wire_happened *event) {
-    return event_matches(q, event) &&
-           (q->stamp == 0 ||
-            machine_may_read(t->machine, q->stamp, event->space, event + 1, event->name_length));
+    if (!event_matches(q, event)) return false;
+    if (q->stamp == 0 ||
+        machine_may_read(t->machine, q->stamp, event->space, event + 1, event->name_length))
+        return true;
+    q->has_hidden |= is_mirror(q) && event->space == WIRE_SPACE_KEY;
+    return false;
 }
 
 // False: the answer ends before this event. Clients of WATCH know no forms: they would take a deadline for a
@@ -505,11 +510,12 @@ static enum turn finish_frame(const struct watch_table *t, struct watch_question
     if (!has_events && !ends && !advanced) return TURN_SILENT;
     bool first = q->frames_sent++ == 0, last = ends || q->frames_sent == q->frames;
     bool newest = all && q->place.revision == applied + 1 && q->place.number == 0;
-    const struct wire_feed frame = {.from_revision = q->from_revision,
-                                    .from_number = q->from_number,
-                                    .flags = (first ? WIRE_FEED_FIRST : 0) |
-                                             (last ? WIRE_FEED_LAST : 0) |
-                                             (newest ? WIRE_FEED_NEWEST : 0)};
+    const struct wire_feed frame = {
+        .from_revision = q->from_revision,
+        .from_number = q->from_number,
+        .flags = (first ? WIRE_FEED_FIRST : 0) | (last ? WIRE_FEED_LAST : 0) |
+                 (newest ? WIRE_FEED_NEWEST : 0) | (q->has_hidden ? WIRE_FEED_HIDDEN : 0)};
+    q->has_hidden = false;
     memcpy(answer->value, &frame, sizeof frame);
     q->from_revision = q->place.revision;
     q->from_number = (uint32_t)q->place.number;
