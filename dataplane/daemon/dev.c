@@ -191,12 +191,12 @@ static void print_start(const struct dev *dev) {
 // Scripts read the standard output, so it has these lines only if --etcd-port has asked for them.
 static void print_gateway(const struct dev_gateway *gateway) {
     FILE *out = gateway->wanted_port == DEV_ANY_PORT ? stderr : stdout;
-    const char *key = gateway->prefix[0] != 0 ? "'" DEV_GATEWAY_PREFIX "greeting'" : "greeting";
     fflush(stdout);
-    fprintf(out, "With etcd's clients%s%s:\n\n  etcdctl --endpoints 127.0.0.1:%u put %s hello\n\n",
-            gateway->prefix[0] != 0 ? ", for keys that begin with " DEV_GATEWAY_PREFIX : "",
+    fprintf(out,
+            "With etcd's clients%s%s:\n\n  etcdctl --endpoints 127.0.0.1:%u put greeting hello\n\n",
+            gateway->prefix[0] != 0 ? ", whose keys are stored under " DEV_GATEWAY_PREFIX : "",
             out == stderr && gateway->port != DEV_ETCD_PORT ? " (port 2379 is in use)" : "",
-            gateway->port, key);
+            gateway->port);
 }
 
 static void print_ready(const struct dev *dev, uint32_t leader) {

@@ -15,7 +15,7 @@ struct cluster_options { // must outlive the cluster
     const char *credentials; // the gateway's own. "": the cluster is open
     uint64_t id;             // of the cluster; 0: that of the first node that answers
     uint32_t timeout_ms;     // of one request
-    struct bytes prefix;     // the gateway mirrors and serves the keys that begin with this
+    struct bytes prefix;     // of all its keys in the cluster. Its clients don't see it
     const char *directory;   // for the mirror's file. NULL: there is none
     uint64_t history_bytes;  // memory for old versions
     // Called once, when the mirror is loaded. Open the listeners then.

@@ -18,7 +18,7 @@ static const char help[] =
     "  --endpoints HOST:PORT,...  the nodes (default 127.0.0.1:7100; without a file,\n"
     "                             CONCLAVE_ENDPOINTS comes first)\n"
     "  --listen HOST:PORT,...     for etcd's clients (default 127.0.0.1:2379)\n"
-    "  --prefix PREFIX            serve only the keys that begin with this\n"
+    "  --prefix PREFIX            store the clients' keys under this prefix\n"
     "  --credentials FILE         of the gateway, for a secure cluster\n"
     "  --data-dir DIR             keep the history of keys across restarts\n"
     "\n"

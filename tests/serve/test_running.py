@@ -68,8 +68,8 @@ class Dev(Running):
 
     def test_groups_and_a_kill(self):
         dev, text = self.start_dev("--groups", "2", "--etcd-port", "2400")
-        self.assertIn("etcdctl --endpoints 127.0.0.1:2400 put '{etcd}/greeting' hello", text)
-        self.put(Address(2400).http2(), b"{etcd}/greeting", b"hello")
+        self.assertIn("etcdctl --endpoints 127.0.0.1:2400 put greeting hello", text)
+        self.put(Address(2400).http2(), b"greeting", b"hello")
         dev.kill()
         eventually(lambda: not is_listening(2400))
 
