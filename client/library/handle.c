@@ -302,6 +302,7 @@ void handle_end_work(conclave_t *handle) {
     close_sessions(handle);
     handle->closed = handle->calling_back = true;
     engine_close(handle->engine);
+    handle->calling_back = false;
 }
 
 void conclave_close(conclave_t *handle) {

@@ -70,6 +70,15 @@ AT=3 says '\[security\] gateways' etcd_as alice get team-a/one
 AT=3 WAY=password prints 1 etcd_as alice get team-a/one --print-value-only
 gateway_stop 3
 
+headline "wrong passwords leave no sockets behind"
+gateway_start 3
+sockets() { find "/proc/${GATEWAY_PID[3]}/fd" -lname 'socket:*' | wc -l; }
+before=$(sockets)
+for number in 1 2 3; do AT=3 says "$failed" log_in alice "$(wrong_password $number)"; done
+are_closed() { [ "$(sockets)" -le "$before" ]; }
+eventually "their handles to be closed" are_closed
+gateway_stop 3
+
 headline "a gateway loads again if its own role has hidden a change, even for a moment"
 make_user narrowed read: write:
 OWN=narrowed.pem gateway_start 3 '[users]\nidentity = gateway'
