@@ -35,6 +35,7 @@ struct stored_name names_store(struct bytes prefix, struct bytes name) {
     g_checksum_update(sum, name.data, (gssize)name.length);
     g_checksum_get_digest(sum, digest, &length);
     g_checksum_free(sum);
+    for (gsize i = 0; i < length; i++) digest[i] += digest[i] == 0;
     append(&stored, (struct bytes){digest, length});
     return stored;
 }

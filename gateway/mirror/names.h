@@ -2,7 +2,7 @@
 //
 // A long name has more than WIRE_NAME_MAX bytes together with the prefix. It is stored under its first 223 bytes
 // and its SHA-256, with the tag NAMES_TAG_LONG. The value then begins with a header: the name's length in 4 bytes,
-// and the rest of the name.
+// and the rest of the name. Each zero byte of the hash is stored as 1, because older clients end a name at a zero.
 //
 // A lease that clients know by an id has the internal key 0, 'l', prefix, id in 8 bytes. That key is bound to the
 // cluster's lease. Its value is that lease's id in 8 bytes, and the name of the identity that has granted it.

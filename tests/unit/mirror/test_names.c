@@ -30,6 +30,13 @@ static void stored_names_never_change(void **state) {
     assert_memory_equal(names_of_compaction(PREFIX).data, "p/\377compacted", 12);
 }
 
+static void the_hash_adds_no_zero_byte_to_a_name(void **state) {
+    for (int i = 0; i < 100; i++) {
+        g_autofree char *name = g_strdup_printf("%300d", i);
+        assert_null(memchr(names_store(PREFIX, TEXT(name)).data, 0, WIRE_NAME_MAX));
+    }
+}
+
 static void a_header_cannot_pose_as_another_key(void **state) {
     g_autofree char *victim = long_name("victim"), *own = long_name("own");
     struct mirror *mirror = mirror_create(PREFIX, MIB);
@@ -88,6 +95,7 @@ SUITE(mirror_names) {
         cmocka_unit_test(a_plain_value_under_its_stored_name_deletes_a_long_key),
         cmocka_unit_test(old_versions_keep_the_id_of_a_lease_that_has_ended),
         cmocka_unit_test(watches_begin_after_the_deletion_of_a_key_that_was_never_loaded),
+        cmocka_unit_test(the_hash_adds_no_zero_byte_to_a_name),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
