@@ -11,8 +11,6 @@
 #include "mirror/names.h"
 #include "mirror_file.h"
 
-#define TELL_NS (5 * SECOND_NS) // between log lines about a load or a failure
-
 static uint64_t now_ns(void *context) {
     return handle_now_ns();
 }
@@ -59,6 +57,11 @@ static bool fits_groups(struct cluster *cluster) {
 static void tell_opened(struct cluster *cluster) {
     const struct mirror_state *state = mirror_state(cluster->keyspace.mirror);
     if (!fits_groups(cluster)) return;
+    if (cluster->was_ready && cluster->generation == state->generation) {
+        log_line(LEVEL_INFO, "the gateway follows the cluster again");
+        return;
+    }
+    cluster->generation = state->generation;
     log_line(LEVEL_INFO,
              "the mirror has %" PRIu64 " keys after %" PRIu64 " ms: revision %" PRIu64
              ", history from %" PRIu64,

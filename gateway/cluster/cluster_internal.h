@@ -5,6 +5,8 @@
 #include "follow/follower.h"
 #include "handles.h"
 
+#define TELL_NS (5 * SECOND_NS) // between log lines about a load or a failure
+
 struct cluster {
     const struct cluster_options *options;
     struct event_base *loop;
@@ -14,9 +16,10 @@ struct cluster {
     struct event *tick, *more_work;
     GQueue handles, woken;
     char *group_name;
+    uint64_t generation; // of the mirror when it was last opened
     bool was_ready, has_failed;
-    uint64_t began_ns, told_ns; // of the load, and of the last log line about it
-    uint64_t failed_ns;         // of the last log line about a failure
+    uint64_t began_ns, told_ns;  // of the load, and of the last log line about it
+    uint64_t failed_ns, full_ns; // of the last log lines about a failure, and about a lack of room
 };
 
 // handles.c

@@ -4,6 +4,7 @@
 
 #include "cluster_internal.h"
 #include "handle.h"
+#include "logging.h"
 
 struct driven {
     struct link link; // first, so that the lists hold links too
@@ -40,8 +41,22 @@ static void set_timer(struct driven *driven) {
     (void)event_add(driven->timer, &wait);
 }
 
+// Clients get only etcd's text, which does not say what is full.
+static void tell_full(struct driven *driven) {
+    struct cluster *cluster = driven->cluster;
+    const char *problem = conclave_problem(driven->handle);
+    driven->link.was_full = false;
+    if (problem == NULL || (cluster->full_ns != 0 && handle_now_ns() < cluster->full_ns + TELL_NS))
+        return;
+    cluster->full_ns = handle_now_ns();
+    g_autofree char *name = g_strescape(driven->identity, NULL);
+    log_line(LEVEL_WARNING, "%s%s%s got \"database space exceeded\". %s",
+             name[0] != 0 ? "the user \"" : "a client", name, name[0] != 0 ? "\"" : "", problem);
+}
+
 void handles_flush(struct cluster *cluster) {
     for (struct driven *driven; (driven = g_queue_peek_head(&cluster->woken)) != NULL;) {
+        if (driven->link.was_full) tell_full(driven);
         link_flush(&driven->link);
         g_queue_unlink(&cluster->woken, &driven->in_woken);
         driven->in_woken.data = NULL;

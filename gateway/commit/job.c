@@ -130,6 +130,7 @@ static void take_result(void *context, const struct engine_result *result) {
         sync_and_attempt(job);
     } else {
         metrics[result->status == WIRE_UNKNOWN ? COUNT_COMMITS_UNKNOWN : COUNT_COMMITS_REFUSED]++;
+        job->link->was_full |= result->status == WIRE_FULL;
         finish(job, result->status);
     }
 }

@@ -37,6 +37,7 @@ struct link {
     // Called when the engine has something to send. It must not call back.
     void (*wake)(struct link *link);
     void *owner;
+    bool was_full; // a request has ended with WIRE_FULL. Its owner reports that, and clears it
     uint64_t watch_bytes; // for the services: the memory that its watches take
 
     // Only link.c changes these.

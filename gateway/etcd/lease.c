@@ -55,6 +55,7 @@ static void finish_grant(struct job *job, uint16_t status) {
 
 static void take_lease(void *context, const struct engine_result *result) {
     struct grant *grant = context;
+    grant->job.link->was_full |= result->status == WIRE_FULL;
     if (result->status != WIRE_OK) {
         finish_grant(&grant->job, result->status);
         return;

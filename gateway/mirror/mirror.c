@@ -119,13 +119,17 @@ static int64_t find_lease_id(const struct mirror *mirror, const struct version *
     return named != NULL ? named->lease_id : (int64_t)version->lease;
 }
 
-static void index_internal(struct mirror *mirror, struct version *version) {
+void mirror_compact(struct mirror *mirror, uint64_t revision) {
     struct mirror_state *state = &mirror->state;
+    state->compacted = max_u64(state->compacted, revision);
+    state->horizon = max_u64(state->horizon, revision);
+    state->floor = max_u64(state->floor, revision);
+}
+
+static void index_internal(struct mirror *mirror, struct version *version) {
     struct stored_name compaction = names_of_compaction(mirror->prefix);
     if (bytes_equal(version->key->name, stored_bytes(&compaction))) {
-        state->compacted = max_u64(state->compacted, names_read_number(version_value(version)));
-        state->horizon = max_u64(state->horizon, state->compacted);
-        state->floor = max_u64(state->floor, state->compacted);
+        mirror_compact(mirror, names_read_number(version_value(version)));
     } else if (is_bound(version) &&
                names_read_lease(mirror->prefix, version->key->name, &version->lease_id)) {
         g_hash_table_replace(mirror->lease_keys, &version->lease, version);

@@ -70,6 +70,8 @@ void mirror_apply(struct mirror *mirror, const struct record *record);
 void mirror_advance(struct mirror *mirror, uint64_t complete, uint64_t changed, uint64_t access);
 // The mirror is exact from the revision `horizon` on, and has all events from `floor` on. It may be read now.
 void mirror_open(struct mirror *mirror, uint64_t horizon, uint64_t floor);
+void mirror_compact(struct mirror *mirror,
+                    uint64_t revision); // the stored compaction does this too
 // Serves watchers that are behind, and forgets old versions. True: there is more to do at once.
 bool mirror_work(struct mirror *mirror);
 
