@@ -4,7 +4,11 @@
 #include "common/metrics.h"
 #include "common/tables.h"
 
+#define SMALL_BYTES      (2 * KIB) // of a commit that never waits for others
+#define UPLOAD_BYTES_MAX MIB       // or one commit. The nodes' default history has room for that
+
 static void attempt(struct job *job);
+static void await_attempt(struct job *job, uint64_t position);
 
 static struct mirror *mirror_of(const struct job *job) {
     return job->link->keyspace->mirror;
@@ -41,8 +45,6 @@ static bool take_turn(struct job *job) {
     return true;
 }
 
-static void await_attempt(struct job *job, uint64_t position);
-
 // Attempts the jobs that have waited, until one of them has the turn. The others go on waiting, behind that one.
 static void pass_turn(struct keyspace *keyspace, struct bytes *turn) {
     g_autofree struct bytes *name = turn;
@@ -60,14 +62,56 @@ static void pass_turn(struct keyspace *keyspace, struct bytes *turn) {
     g_queue_free(waiting);
 }
 
+// ---------------------------------------------------------------- room for large commits
+
+static bool has_room(const struct keyspace *keyspace, const struct job *job) {
+    return keyspace->upload_bytes == 0 ||
+           keyspace->upload_bytes + job->upload_bytes <= UPLOAD_BYTES_MAX;
+}
+
+// False: it is attempted again when it has its room.
+static bool take_room(struct job *job) {
+    struct keyspace *keyspace = job->link->keyspace;
+    uint64_t bytes = plan_bytes(&job->plan);
+    if (job->upload_bytes != 0 || bytes <= SMALL_BYTES) return true;
+    job->upload_bytes = bytes;
+    if (keyspace->uploaders.length == 0 && has_room(keyspace, job)) {
+        keyspace->upload_bytes += bytes;
+        return true;
+    }
+    metrics[COUNT_COMMITS_QUEUED]++;
+    g_queue_push_tail(&keyspace->uploaders, job);
+    return false;
+}
+
+static void pass_room(struct keyspace *keyspace, uint64_t bytes) {
+    keyspace->upload_bytes -= bytes;
+    for (struct job *next;
+         (next = g_queue_peek_head(&keyspace->uploaders)) != NULL && has_room(keyspace, next);) {
+        keyspace->upload_bytes += next->upload_bytes;
+        await_attempt(g_queue_pop_head(&keyspace->uploaders), 0);
+    }
+}
+
+// False: it waits. The job that has the turn may need the room, so one that waits for its turn has none.
+static bool take_turn_and_room(struct job *job) {
+    if (take_turn(job)) return take_room(job);
+    uint64_t bytes = job->upload_bytes;
+    job->upload_bytes = 0;
+    if (bytes != 0) pass_room(job->link->keyspace, bytes);
+    return false;
+}
+
 // ---------------------------------------------------------------- steps
 
 static void finish(struct job *job, uint16_t status) {
     struct keyspace *keyspace = job->link->keyspace;
     struct bytes *turn = job->turn;
+    uint64_t upload_bytes = job->upload_bytes;
     mirror_unpin(mirror_of(job), &job->pin); // nothing is forgotten during `done`
     plan_clear(&job->plan);
     job->done(job, status);
+    if (upload_bytes != 0) pass_room(keyspace, upload_bytes);
     if (turn != NULL) pass_turn(keyspace, turn);
 }
 
@@ -107,7 +151,7 @@ static void take_success(struct job *job, const struct engine_result *result) {
     if (mirror_state(keyspace->mirror)->generation == job->generation)
         keyspace->acknowledged = max_u64(keyspace->acknowledged, job->after);
     // The next in turn must see this change.
-    if (!job->wants_view && job->turn == NULL) {
+    if (!job->wants_view && job->turn == NULL && job->upload_bytes == 0) {
         finish(job, WIRE_OK);
         return;
     }
@@ -142,7 +186,7 @@ static void commit(struct job *job) {
     uint16_t status = now_ns >= job->deadline_ns                  ? ENGINE_TIMEOUT
                       : job->plan.steps->len > CONCLAVE_STEPS_MAX ? WIRE_TOO_LARGE
                                                                   : WIRE_OK;
-    if (status == WIRE_OK && !take_turn(job)) return;
+    if (status == WIRE_OK && !take_turn_and_room(job)) return;
     if (status == WIRE_OK) {
         link->wake(link);
         status = engine_commit(link->engine, now_ns, (const void *)job->plan.steps->data,

@@ -6,7 +6,8 @@
 // 4. What the client only wants to see, it reads from the mirror at `before` and `after`.
 //
 // A plan is never sent again after it may have run. Jobs whose guards fail on the same key take turns, so that a
-// busy key costs one commit for each of them.
+// busy key costs one commit for each of them. Large commits wait until the mirror has the earlier ones, or they would
+// push events out of the nodes' history faster than mirrors read them.
 #ifndef CONCLAVE_GATEWAY_JOB_H
 #define CONCLAVE_GATEWAY_JOB_H
 
@@ -36,6 +37,7 @@ struct job { // the caller's memory until `done`. Start with zeros
     bool lease_failed; // once
     bool contended;
     struct bytes *turn;
+    uint64_t upload_bytes; // its part of keyspace->upload_bytes, or what it waits for
     uint64_t deadline_ns, generation;
     struct mirror_pin pin;
     struct link_wait wait;

@@ -24,6 +24,8 @@ struct keyspace { // what all links of a gateway share
     uint64_t barrier_ns;         // when it came
     uint64_t acknowledged;       // the newest revision of this gateway's commits
     GHashTable *turns;           // see job.c
+    uint64_t upload_bytes;       // of large commits that the mirror does not have yet
+    GQueue uploaders;            // jobs that wait until that is less
 };
 
 void keyspace_set_birth(struct keyspace *keyspace, uint64_t birth);

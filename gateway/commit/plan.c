@@ -13,6 +13,15 @@ void plan_clear(struct plan *plan) {
     *plan = (struct plan){.mirror = plan->mirror};
 }
 
+uint64_t plan_bytes(const struct plan *plan) {
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < plan->guards + plan->actions; i++) {
+        const struct conclave_step *step = &g_array_index(plan->steps, struct conclave_step, i);
+        bytes += step->name_length + step->value_length;
+    }
+    return bytes;
+}
+
 static struct bytes adopt(struct plan *plan, uint8_t *data, size_t length) {
     if (plan->memory == NULL) plan->memory = g_ptr_array_new_with_free_func(g_free);
     g_ptr_array_add(plan->memory, data);

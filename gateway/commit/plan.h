@@ -15,7 +15,8 @@ struct plan {
     GPtrArray *memory; // names and values that the plan has made
 };
 
-void plan_clear(struct plan *plan); // keeps only `mirror`
+uint64_t plan_bytes(const struct plan *plan); // of its names and values
+void plan_clear(struct plan *plan);           // keeps only `mirror`
 
 // Reads a key, and guards it.
 const struct version *plan_read(struct plan *plan, struct bytes name);
