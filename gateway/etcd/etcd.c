@@ -179,8 +179,12 @@ const struct rpc_service *etcd_service(const struct etcd *etcd) {
     return &etcd->service;
 }
 
-void etcd_free(struct etcd *etcd) {
+void etcd_stop(struct etcd *etcd) {
     while (etcd->lasting.length > 0) lasting_end(g_queue_peek_head(&etcd->lasting), ETCD_STOPPED);
+}
+
+void etcd_free(struct etcd *etcd) {
+    etcd_stop(etcd);
     lasting_retry(etcd, true);
     lasting_sweep(etcd);
     users_free(etcd->users);

@@ -22,6 +22,7 @@ struct etcd;
 struct etcd *etcd_create(struct event_base *loop, struct cluster *cluster,
                          const struct etcd_options *options);
 const struct rpc_service *etcd_service(const struct etcd *etcd);
+void etcd_stop(struct etcd *etcd); // ends the calls that wait without a limit
 void etcd_free(struct etcd *etcd);
 
 #endif

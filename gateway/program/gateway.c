@@ -60,6 +60,7 @@ static void stop(struct gateway *gateway) {
     gateway->stage = gateway->stage == SERVING ? STOPPING : OVER;
     sd_notify(0, "STOPPING=1");
     server_stop(gateway->server);
+    etcd_stop(gateway->etcd);
     event_add(gateway->grace, &(struct timeval){.tv_sec = GRACE_S});
 }
 

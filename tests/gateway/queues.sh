@@ -31,6 +31,14 @@ eventually "the last one to wait again" metric_is 1 watchers 1
 post 2 lock/unlock "{\"key\": \"$(encoded job/1)\"}" > /dev/null
 eventually "the lock" has_answer 4 "$(encoded job/4)"
 
+headline "a gateway that stops takes its waiters out of the queue"
+enqueue 2 lock/lock 3 "job/4 job/3"
+kill -TERM "${GATEWAY_PID[2]}"
+wait "${GATEWAY_PID[2]}" "${WAITER[3]}"
+has_answer 3 "server stopped" || die "the waiter has no answer"
+queue_is job/4 || die "its key has stayed"
+gateway_start 2
+
 headline "a holder that calls again and gives up keeps the lock"
 kill -STOP "${CLUSTER_PID[@]}"
 commits=$(metric 1 commits_total)
