@@ -8,7 +8,7 @@
 
 struct etcd_options { // must outlive the service
     const char *name; // of this gateway, in the list of members
-    // The URLs of all gateways that clients may use, with commas between them. NULL: the one at which
+    // The URLs of all gateways, this one first, with commas between them. NULL: the one at which
     // the client has reached this gateway.
     const char *advertise;
     uint32_t progress_ms;  // between the notifications that a watch can ask for
