@@ -127,6 +127,9 @@ static enum etcd_error plan_one_put(struct run *run, const Etcd__PutRequest *put
     uint8_t flags = (put->ignore_value ? CONCLAVE_STEP_KEEP_VALUE : 0) |
                     (put->ignore_lease ? CONCLAVE_STEP_KEEP_LEASE : 0);
     if (put->lease != 0 && lease == 0) return ETCD_LEASE_NOT_FOUND;
+    // Such a key may be a lock, which a client from before the restore still believes to hold.
+    if (lease != 0 && (run->etcd->keyspace->barrier.flags & WIRE_BARRIER_CLOSED))
+        return ETCD_CLOSED;
     if (flags != 0 && plan_read(plan, etcd_bytes(put->key)) == NULL) return ETCD_KEY_NOT_FOUND;
     run->job.wants_view |= put->prev_kv;
     plan_put(plan, etcd_bytes(put->key), etcd_bytes(put->value), lease, flags);

@@ -23,7 +23,8 @@ struct wire_barrier { // the answer to BARRIER
     uint32_t reserved;
 };
 static_assert(sizeof(struct wire_barrier) == 64, "no padding");
-#define WIRE_BARRIER_FULL 1u // flags: there is no room for more keys or values
+#define WIRE_BARRIER_FULL   1u // flags: there is no room for more keys or values
+#define WIRE_BARRIER_CLOSED 2u // flags: no lock is granted yet, after a restore with a lock-delay
 
 // Bits in `mode` of SCAN.
 #define WIRE_SCAN_INTERNAL 1u // WIRE_SPACE_INTERNAL instead of WIRE_SPACE_KEY

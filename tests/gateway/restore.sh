@@ -19,7 +19,7 @@ wait "${GATEWAY_PID[2]}"
 
 cluster_kill 1 2 3
 rm -r "$CLUSTER_DIR"/data[123]
-expect 0 conclave snapshot restore "$CLUSTER_DIR/backup" --config "$CLUSTER_DIR/node1.ini"
+expect 0 conclave snapshot restore "$CLUSTER_DIR/backup" --config "$CLUSTER_DIR/node1.ini" --lock-delay 60s
 cluster_start 1 2 3
 gateway_start 2 --data-dir "$CLUSTER_DIR/mirror2"
 
@@ -35,4 +35,8 @@ eventually "a resumed watch to end" watch_is_compacted resumed
 headline "a lease of the backup runs out, since its client may have lost it long ago"
 ends_with 0 bound etcd 1 lease timetolive "$lease" --keys || die "the lease lacks its key"
 equal "$(post 1 lease/keepalive "{\"ID\": \"$((16#$lease))\"}" | jq .result.TTL)" null "the TTL of a renewal"
+
+headline "the lock-delay holds for etcd's locks too"
+ends_with 0 "lock-delay" post 1 lock/lock "{\"name\": \"$(encoded job)\"}" || die "the lock is granted"
+expect 0 etcd 1 put key new
 clients_end
