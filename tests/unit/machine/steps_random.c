@@ -84,9 +84,7 @@ static struct step some_guard(struct drawn_commits *d) {
 
 static struct step some_action(struct drawn_commits *d) {
     static const char *const values[] = {
-        "", "7", "bbb",
-        "a value that is too long for one piece, so that it needs two"
-        " of them"};
+        "", "7", "bbb", "a value that is too long for one piece, so that it needs two of them"};
     struct model *m = d->model;
     struct ask name = some_name(d);
     struct step step = {one_in(d, 4) ? WIRE_ACTION_DELETE : WIRE_ACTION_PUT, name.name,
