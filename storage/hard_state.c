@@ -213,6 +213,6 @@ void hard_state_landed(struct store *store, int32_t result) {
     if (result == (int32_t)STORE_BLOCK)
         store->hard_durable = store->hard_sequence;
     else
-        store_failed(store);
+        store_failed(store, result);
     store_finish(store, request, result == (int32_t)STORE_BLOCK ? 0 : result < 0 ? result : -EIO);
 }

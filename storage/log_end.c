@@ -137,7 +137,7 @@ bool store_mark(struct store *store) {
 
 void log_end_landed(struct store *store, int32_t result) {
     store->end.moving = false;
-    if (result != (int32_t)STORE_BLOCK) store_failed(store);
+    if (result != (int32_t)STORE_BLOCK) store_failed(store, result);
 }
 
 void store_rest(struct store *store) {

@@ -194,7 +194,7 @@ void snapshot_landed(struct store *store, int32_t result, int32_t expected) {
     if (result != expected) { // a short write means that the disk is full
         // If the write of the header failed, the header may be on the disk anyway. After a restart,
         // it would be the newest one, with the content of the next snapshot.
-        if (s->step == STEP_HEADER && result != -ENOSPC) store_failed(store);
+        if (s->step == STEP_HEADER && result != -ENOSPC) store_failed(store, result);
         finish_request(store, result < 0 ? result : -ENOSPC);
         return;
     }

@@ -126,8 +126,9 @@ int store_register_buffers(struct store *store, struct store_request **requests,
     return store->disk->ops->register_buffers(store->disk, buffers, bytes, n);
 }
 
-void store_failed(struct store *store) {
+void store_failed(struct store *store, int32_t result) {
     STORE_COUNT(store, IO_ERRORS, 1);
+    if (store->state == STORE_RUNNING) store->out_of_space = result == -ENOSPC || result == -EDQUOT;
     store->state = STORE_FAILED;
 }
 
@@ -191,13 +192,7 @@ uint32_t store_poll(struct store *store, struct store_request **done, uint32_t m
     (void)snapshot_move(store);
     hard_state_move(store);
     uint32_t count = store->disk->ops->poll(store->disk, completions, DISK_QUEUE);
-    for (uint32_t i = 0; i < count; i++) {
-        bool ran = store->state == STORE_RUNNING;
-        on_disk_completion(store, &completions[i]);
-        if (ran && store->state == STORE_FAILED)
-            store->out_of_space =
-                completions[i].result == -ENOSPC || completions[i].result == -EDQUOT;
-    }
+    for (uint32_t i = 0; i < count; i++) on_disk_completion(store, &completions[i]);
     store->landed += count;
     uint32_t given = 0;
     while (given < max && store->done_first != store->done_last)

@@ -233,7 +233,7 @@ static inline uint64_t store_padded(uint64_t bytes) {
 }
 uint32_t store_crc(const void *bytes, uint32_t length);
 void store_finish(struct store *store, struct store_request *request, int32_t status);
-void store_failed(struct store *store);
+void store_failed(struct store *store, int32_t result); // the result of the write that failed
 
 // Is (boot count, sequence) later in the history of the log than the other pair? Sequences alone do
 // not tell, because recovery can cut off batches, and their numbers are used again. The same

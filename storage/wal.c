@@ -195,7 +195,7 @@ void wal_landed(struct store *store, uint64_t flight, int32_t result) {
         int32_t status = 0;
         if (f->result != (int32_t)f->expected) {
             status = f->result < 0 ? f->result : -EIO;
-            store_failed(store);
+            store_failed(store, f->result);
         }
         if (store->state == STORE_FAILED && status == 0) status = -EIO; // an earlier write failed
         if (status == 0) {

@@ -463,6 +463,20 @@ static void test_a_snapshot_that_fails_before_ends_nothing(void **state) {
     }
 }
 
+// The later write is refused at once, while the earlier one is still on its way.
+static void test_a_full_disk_is_named_in_any_order(void **state) {
+    (void)state;
+    struct store_request *done[4];
+    hard_state(1, 0, false);
+    append(1, 3, 100, 1);
+    submit(0, 4, 3, 100, 2);
+    submit(1, 7, 3, 100, 3);
+    disk_memory_fail(f.disk, 1, -ENOSPC);
+    disk_memory_land(f.disk, 0);
+    assert_int_equal(store_poll(f.store, done, 4), 2);
+    assert_true(store_out_of_space(f.store));
+}
+
 // A snapshot that was damaged after it was written is not sent to other nodes.
 static void test_rotten_snapshot_is_not_read(void **state) {
     (void)state;
@@ -506,6 +520,7 @@ SUITE(store_crash) {
         TEST(test_failed_reset_is_reported),
         TEST(test_failed_snapshot_header_ends_the_store),
         TEST(test_a_snapshot_that_fails_before_ends_nothing),
+        TEST(test_a_full_disk_is_named_in_any_order),
         TEST(test_rotten_snapshot_is_not_read),
     };
     return cmocka_run_group_tests_name("store_crash", tests, NULL, NULL);
