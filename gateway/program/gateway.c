@@ -14,7 +14,6 @@
 #include "logging.h"
 #include "serve/server.h"
 
-#define GRACE_S     2    // for open calls, after a signal
 #define ROUNDS_MAX  4    // of flushing, before the loop looks at the sockets again
 #define SPARE_FILES 256u // for handles of the cluster, the mirror's file and those of TLS
 
@@ -55,13 +54,14 @@ static void on_grace_over(int fd, short what, void *context) {
     ((struct gateway *)context)->stage = OVER;
 }
 
-// A second signal does not wait for open calls.
+// Open calls have time to get their answer from the cluster. A second signal does not wait for them.
 static void stop(struct gateway *gateway) {
+    time_t grace_s = (time_t)(gateway->configuration->cluster.timeout_ns / SECOND_NS) + 1;
     gateway->stage = gateway->stage == SERVING ? STOPPING : OVER;
     sd_notify(0, "STOPPING=1");
     server_stop(gateway->server);
     etcd_stop(gateway->etcd);
-    event_add(gateway->grace, &(struct timeval){.tv_sec = GRACE_S});
+    event_add(gateway->grace, &(struct timeval){.tv_sec = grace_s});
 }
 
 static void on_signal(int number, short what, void *context) {

@@ -31,10 +31,15 @@ eventually "the last one to wait again" metric_is 1 watchers 1
 post 2 lock/unlock "{\"key\": \"$(encoded job/1)\"}" > /dev/null
 eventually "the lock" has_answer 4 "$(encoded job/4)"
 
-headline "a gateway that stops takes its waiters out of the queue"
+headline "a gateway that stops takes its waiters out of the queue, also if the cluster is slow"
 enqueue 2 lock/lock 3 "job/4 job/3"
+eventually "the waiter" metric_is 2 watchers 1
+kill -STOP "${CLUSTER_PID[@]}"
 kill -TERM "${GATEWAY_PID[2]}"
-wait "${GATEWAY_PID[2]}" "${WAITER[3]}"
+sleep 2.5
+kill -CONT "${CLUSTER_PID[@]}"
+wait "${GATEWAY_PID[2]}" || die "the gateway has failed"
+wait "${WAITER[3]}" || true
 has_answer 3 "server stopped" || die "the waiter has no answer"
 queue_is job/4 || die "its key has stayed"
 gateway_start 2
