@@ -21,13 +21,13 @@ foreach name, seconds : {'kills': 10, 'groups': 10, 'pause': 8, 'exclusion': 11,
   # Only one test uses hugepages, because such tests must wait for each other.
   test(name + '_dpdk', find_program(name + '.sh'), args: [meson.project_build_root(), 'dpdk'],
     env: {'CLUSTER_HUGEPAGES': name == 'kills' ? '1' : '0'}, depends: cluster_programs,
-    suite: name in ['kills', 'garbage', 'groups'] ? 'cluster' : ['cluster', 'full'],
+    suite: name in ['kills', 'garbage'] ? 'cluster' : ['cluster', 'full'],
     timeout: cluster_timeout, priority: seconds + 2)
 endforeach
 # The same test with the other driver, and a link between every two nodes instead of a switch.
 test('kills_af_xdp_mesh', find_program('kills.sh'),
   args: [meson.project_build_root(), 'dpdk', 'net_af_xdp'], env: {'CLUSTER_LINKS': 'mesh'},
-  depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: 12)
+  depends: cluster_programs, suite: ['cluster', 'full'], timeout: cluster_timeout, priority: 12)
 # The DPDK port against the kernel's switches, routers and stack.
 foreach name, how : {'links': [18, 'links', 'open'], 'links_sealed': [21, 'links', 'sealed'],
     'links_joined': [8, 'links_joined', 'dpdk'],
@@ -68,10 +68,10 @@ test('credentials', find_program('credentials.sh'), args: [meson.project_build_r
 # Secure clusters from `conclave cluster new`. Tests with `grace` wait for the 60 s in which withdrawn tickets still work.
 rush = executable('rush', 'rush.c', dependencies: security_dep)
 foreach name, how : {
-    'expel_udp': [12, 'expel', 'udp'], 'expel_dpdk': [15, 'expel', 'dpdk'], 'expel_grace': [75, 'expel', 'udp', 'grace'],
+    'expel_udp': [12, 'expel', 'udp'], 'expel_dpdk': [21, 'expel', 'dpdk'], 'expel_grace': [75, 'expel', 'udp', 'grace'],
     'expel_restore': [12, 'expel_restore', 'udp'],
     'ticket_keys': [12, 'ticket_keys', 'udp', '3', '1'], 'ticket_keys_alone': [6, 'ticket_keys', 'udp', '1', '1'],
-    'ticket_keys_groups': [20, 'ticket_keys', 'udp', '3', '2'], 'ticket_keys_dpdk': [25, 'ticket_keys', 'dpdk', '3', '1'],
+    'ticket_keys_groups': [21, 'ticket_keys', 'udp', '3', '2'], 'ticket_keys_dpdk': [25, 'ticket_keys', 'dpdk', '3', '1'],
     'certificates': [15, 'certificates', 'udp'], 'certificates_grace': [75, 'certificates', 'udp', 'grace'],
     'own_authority': [3, 'own_authority', 'udp'], 'pre_shared': [12, 'pre_shared', 'udp'],
     'secret': [15, 'secret', 'udp'], 'rush': [3, 'rush', 'udp']}
@@ -108,7 +108,8 @@ foreach port : ['udp', 'dpdk']
   foreach kind : ['open', 'secure']
     test('split_@0@_@1@'.format(port, kind), find_program('split.sh'), args: [meson.project_build_root(), port, kind],
       env: {'CLUSTER_PROFILE': sanitized ? 'wide-area' : 'default'},
-      depends: cluster_programs, suite: ['cluster', 'split'], timeout: cluster_timeout, priority: 10)
+      depends: cluster_programs, suite: ['cluster', 'split'] + ((port == 'udp') == (kind == 'open') ? [] : ['full']),
+      timeout: cluster_timeout, priority: 10)
   endforeach
   test('placement_' + port, find_program('placement.sh'), args: [meson.project_build_root(), port],
     depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: 3)

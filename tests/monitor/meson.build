@@ -1,7 +1,7 @@
 # Monitoring with real nodes. As in tests/cluster, the priority is about the duration in seconds.
 foreach name, how : {
     'status_port': [14, 'status_port', 'udp', {}],
-    'status_port_secure': [14, 'status_port', 'udp', {'CLUSTER_SEALED': '1', 'CLUSTER_GROUPS': '2'}],
+    'status_port_secure': [25, 'status_port', 'udp', {'CLUSTER_SEALED': '1', 'CLUSTER_GROUPS': '2'}],
     'status_port_dpdk': [21, 'status_port', 'dpdk', {}],
     'bad_http': [14, 'bad_http', 'udp', {}],
     'prometheus': [18, 'prometheus', 'udp', {}],
