@@ -2,6 +2,8 @@
 #include "keys.h"
 #include "verbs.h"
 
+#include <string.h>
+
 #include "listing.h"
 #include "txn_commit.h"
 
@@ -85,12 +87,22 @@ int keys_delete(struct cli *cli, const char *prefix, size_t length, bool decisio
 // ---------------------------------------------------------------- at once
 
 // No revision spans several groups, so the user must choose one.
+static bool read_end(const char *until, const struct key_name *name, struct key_name *end) {
+    if (!key_name_read(until, true, end)) return false;
+    int order =
+        memcmp(end->bytes, name->bytes, end->length < name->length ? end->length : name->length);
+    if (order > 0 || (order == 0 && end->length > name->length)) return true;
+    output_error("usage",
+                 "The range is empty: the name after --until must come after the first name.");
+    return false;
+}
+
 static int delete_at_once(struct cli *cli, const struct key_name *name, const char *until) {
     struct txn_part part = {
         .kind = TXN_DEL_PREFIX, .name = name->bytes, .name_length = name->length};
     struct key_name end;
     if (until) {
-        if (!key_name_read(until, false, &end)) return EXIT_USAGE;
+        if (!read_end(until, name, &end)) return EXIT_USAGE;
         part.kind = TXN_DEL_RANGE;
         part.value = end.bytes;
         part.value_length = end.length;
