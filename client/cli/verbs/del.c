@@ -86,7 +86,6 @@ int keys_delete(struct cli *cli, const char *prefix, size_t length, bool decisio
 
 // ---------------------------------------------------------------- at once
 
-// No revision spans several groups, so the user must choose one.
 static bool read_end(const char *until, const struct key_name *name, struct key_name *end) {
     if (!key_name_read(until, true, end)) return false;
     int order =
@@ -97,6 +96,7 @@ static bool read_end(const char *until, const struct key_name *name, struct key_
     return false;
 }
 
+// No revision spans several groups, so the user must choose one.
 static int delete_at_once(struct cli *cli, const struct key_name *name, const char *until) {
     struct txn_part part = {
         .kind = TXN_DEL_PREFIX, .name = name->bytes, .name_length = name->length};
