@@ -103,7 +103,9 @@ static uint32_t raise_file_limit(uint32_t wanted, uint32_t spare) {
 
 static bool open_listener(struct gateway *gateway, struct listen_address listener,
                           char error[SERVER_ERROR_BYTES]) {
-    if (!server_listen(gateway->server, &listener.address, listener.with_tls, error)) return false;
+    if (!server_listen(gateway->server, &listener.address,
+                       (struct listener_kind){listener.with_tls}, error))
+        return false;
     g_autofree char *url = g_uri_join(G_URI_FLAGS_NONE, listener.with_tls ? "https" : "http", NULL,
                                       listener.address.host, listener.address.port, "", NULL, NULL);
     if (gateway->default_name == NULL)

@@ -1,7 +1,6 @@
 // The functions that a service calls (rpc.h), and the answers that the server gives in its place.
 #include "clocks.h"
 #include "serve/call.h"
-#include "serve/tls.h"
 
 // ---------------------------------------------------------------- what a call has
 
@@ -22,11 +21,7 @@ const char *rpc_token(const struct rpc_call *call) {
 }
 
 struct bytes rpc_certificates(const struct rpc_call *call) {
-    struct connection *connection = call->connection;
-    if (connection->tls == NULL) return (struct bytes){0};
-    if (connection->certificates == NULL)
-        connection->certificates = tls_peer_chain(connection->tls);
-    return (struct bytes){connection->certificates->data, connection->certificates->len};
+    return connection_certificates(call->connection);
 }
 
 uint64_t rpc_network(const struct rpc_call *call) {

@@ -10,21 +10,24 @@
 #define CATCH_UP_NS SECOND_NS
 #define SMALL_BYTES (16 * KIB)
 
-static size_t share_of_connection(const struct connection *connection) {
+size_t budget_share(const struct connection *connection) {
     return connection->server->options->buffer_bytes / 4;
 }
 
+void budget_hold(struct connection *connection, struct held now) {
+    struct held *total = &connection->server->held;
+    if (now.output > 0 && connection->held.output == 0)
+        connection->behind_since_ns = clock_read_ns(CLOCK_MONOTONIC_COARSE);
+    metrics[GAUGE_REQUEST_BYTES] = total->input += now.input - connection->held.input;
+    metrics[GAUGE_RESPONSE_BYTES] = total->output += now.output - connection->held.output;
+    connection->held = now;
+}
+
 static void set_held(struct rpc_call *call, struct held now) {
-    struct held *totals[] = {&call->connection->held, &call->connection->server->held};
-    if (now.output > 0 && totals[0]->output == 0)
-        call->connection->behind_since_ns = clock_read_ns(CLOCK_MONOTONIC_COARSE);
-    for (size_t i = 0; i < G_N_ELEMENTS(totals); i++) {
-        totals[i]->input += now.input - call->held.input;
-        totals[i]->output += now.output - call->held.output;
-    }
+    struct held all = call->connection->held;
+    budget_hold(call->connection, (struct held){all.input + now.input - call->held.input,
+                                                all.output + now.output - call->held.output});
     call->held = now;
-    metrics[GAUGE_REQUEST_BYTES] = totals[1]->input;
-    metrics[GAUGE_RESPONSE_BYTES] = totals[1]->output;
 }
 
 static void relieve(struct rpc_call *call) {
@@ -33,7 +36,7 @@ static void relieve(struct rpc_call *call) {
 }
 
 static void update_crowding(struct connection *connection) {
-    size_t limit = share_of_connection(connection) / 2;
+    size_t limit = budget_share(connection) / 2;
     if (connection->held.output > limit) connection->is_crowded = true;
     if (!connection->is_crowded || connection->held.output > limit / 2) return;
     connection->is_crowded = false;
@@ -63,9 +66,6 @@ static bool is_within(size_t held, size_t limit, size_t own) {
 }
 
 // ---------------------------------------------------------------- slow readers
-
-// An answered call holds its input too, until the client has read the answer.
-enum direction { INPUT, OUTPUT };
 
 static size_t amount(struct held held, enum direction direction) {
     return direction == INPUT ? held.input : held.output;
@@ -109,22 +109,23 @@ static bool make_room(struct server *server, enum direction direction, size_t ow
 
 // ---------------------------------------------------------------- decisions
 
-bool budget_check_input(struct rpc_call *call) {
-    struct connection *connection = call->connection;
-    budget_update(call);
-    if (is_within(connection->held.input, share_of_connection(connection), call->held.input) &&
-        make_room(connection->server, INPUT, call->held.input))
+bool budget_has_room(struct connection *connection, enum direction direction, size_t own) {
+    if (direction == OUTPUT && own <= SMALL_BYTES && connection->held.output <= FULL_BYTES)
         return true;
+    return is_within(amount(connection->held, direction), budget_share(connection), own) &&
+           make_room(connection->server, direction, own);
+}
+
+bool budget_check_input(struct rpc_call *call) {
+    budget_update(call);
+    if (budget_has_room(call->connection, INPUT, call->held.input)) return true;
     call_fail(call, COUNT_REQUESTS_SHED, RPC_RESOURCE_EXHAUSTED, "etcdserver: too many requests");
     return false;
 }
 
 // The response itself does not count, so one of any size can be sent.
 bool budget_allows_output(const struct rpc_call *call, size_t bytes) {
-    const struct connection *connection = call->connection;
-    if (bytes <= SMALL_BYTES && connection->held.output <= FULL_BYTES) return true;
-    return is_within(connection->held.output, share_of_connection(connection), bytes) &&
-           make_room(connection->server, OUTPUT, bytes);
+    return budget_has_room(call->connection, OUTPUT, bytes);
 }
 
 bool rpc_is_congested(const struct rpc_call *call) {

@@ -54,6 +54,18 @@ static void report_tls_failure(struct connection *connection) {
                 verdict != X509_V_OK ? X509_verify_cert_error_string(verdict) : reason);
 }
 
+static void finish_input(struct connection *connection) {
+    const struct protocol *protocol = connection->protocol;
+    if (connection->stage != CONNECTION_OPEN || protocol == NULL ||
+        protocol->finish_input == NULL) {
+        connection_break(connection);
+        return;
+    }
+    connection->is_deaf = true;
+    connection_touch(connection);
+    protocol->finish_input(connection);
+}
+
 // These two return the bytes that were moved, and deal with all other results.
 static size_t after_tls(struct connection *connection, int result) {
     if (result > 0) return (size_t)result;
@@ -61,13 +73,16 @@ static size_t after_tls(struct connection *connection, int result) {
     if (problem == SSL_ERROR_SSL) report_tls_failure(connection);
     if (problem == SSL_ERROR_WANT_WRITE)
         await_room(connection);
+    else if (problem == SSL_ERROR_ZERO_RETURN && !connection->is_deaf)
+        finish_input(connection);
     else if (problem != SSL_ERROR_WANT_READ)
         connection_break(connection);
     return 0;
 }
 
 static size_t after_socket(struct connection *connection, ssize_t result) {
-    if (result == 0 || (result < 0 && errno != EAGAIN)) connection_break(connection);
+    if (result == 0) finish_input(connection);
+    if (result < 0 && errno != EAGAIN) connection_break(connection);
     return result > 0 ? (size_t)result : 0;
 }
 
@@ -128,7 +143,8 @@ static void on_readable(int fd, short what, void *context) {
 
 // It reads on while the protocol takes nothing, up to a limit, to notice if the client leaves.
 static void adjust_reading(struct connection *connection) {
-    bool wanted = buffer_length(&connection->input) < READ_BYTES;
+    bool wanted = buffer_length(&connection->input) < READ_BYTES &&
+                  (!connection->is_deaf || connection->stage == CONNECTION_LINGERING);
     if (wanted && connection->has_unread) connection_touch(connection);
     if (wanted == connection->is_reading) return;
     connection->is_reading = wanted;
@@ -151,15 +167,17 @@ static size_t write_some(struct connection *connection, struct bytes bytes) {
 
 static void write_output(struct connection *connection) {
     struct buffer *output = &connection->output;
-    if (connection->protocol != NULL && !connection->is_ending)
-        connection->protocol->produce(connection);
+    const struct protocol *protocol = connection->protocol;
+    if (protocol != NULL && protocol->produce != NULL && !connection->is_ending)
+        protocol->produce(connection);
     if (buffer_length(output) >= CONNECTION_WRITE_BYTES) connection_touch(connection);
     while (buffer_length(output) > 0 && !connection->is_blocked) { // TLS takes a record at a time
         size_t length = write_some(connection, buffer_bytes(output));
-        if (length == 0) return;
+        if (length == 0) break;
         metrics[COUNT_SENT_BYTES] += length;
         buffer_drop(output, length);
     }
+    if (protocol != NULL && protocol->written != NULL) protocol->written(connection);
 }
 
 static void on_writable(int fd, short what, void *context) {
@@ -194,7 +212,7 @@ static uint64_t network_of_peer(int fd) {
     return ~network;
 }
 
-void connection_open(struct server *server, int fd, bool with_tls) {
+void connection_open(struct server *server, int fd, struct listener_kind kind) {
     struct connection *connection = g_new0(struct connection, 1);
     connection->server = server;
     connection->link.data = connection->dirty_link.data = connection;
@@ -207,10 +225,13 @@ void connection_open(struct server *server, int fd, bool with_tls) {
     g_queue_push_tail_link(&server->connections, &connection->link);
     metrics[COUNT_CONNECTIONS_ACCEPTED]++;
     metrics[GAUGE_CONNECTIONS] = ++server->sockets;
-    if (with_tls && (connection->tls = tls_accept(server->tls, fd)) == NULL)
+    if (kind.with_tls && (connection->tls = tls_accept(server->tls, fd)) == NULL)
         connection_break(connection);
     connection_set_waiting(connection, true);
     adjust_reading(connection);
+    connection->protocol = kind.protocol;
+    connection->context = kind.context;
+    if (kind.protocol != NULL) kind.protocol->open(connection);
 }
 
 // A certificate has names rather than addresses, so the name that the client has asked for comes first.
@@ -226,6 +247,13 @@ const char *connection_own_url(struct connection *connection) {
         g_uri_join(G_URI_FLAGS_NONE, connection->tls != NULL ? "https" : "http", NULL, host,
                    ntohs(connection->own_address.v4.sin_port), "", NULL, NULL);
     return connection->own_url;
+}
+
+struct bytes connection_certificates(struct connection *connection) {
+    if (connection->tls == NULL) return (struct bytes){0};
+    if (connection->certificates == NULL)
+        connection->certificates = tls_peer_chain(connection->tls);
+    return (struct bytes){connection->certificates->data, connection->certificates->len};
 }
 
 void connection_stop(struct connection *connection) {

@@ -1,4 +1,5 @@
-// A client's socket, with or without TLS. Its first bytes choose the version of HTTP.
+// A client's socket, with or without TLS. Unless its listener has another protocol, its first bytes choose
+// the version of HTTP.
 //
 // A connection is closed only in connection_flush(), so no caller sees it vanish. Its struct stays until the
 // service has finished its last call.
@@ -22,6 +23,7 @@ enum connection_stage {
 struct connection {
     struct server *server;
     const struct protocol *protocol;      // NULL: not known yet
+    void *context;                        // of its listener
     void *session;                        // of the protocol
     struct session_memory session_memory; // of HTTP/2
     struct ssl_st *tls;
@@ -29,6 +31,7 @@ struct connection {
     bool is_dirty, is_reading;
     bool is_blocked;  // the socket is full
     bool has_unread;  // OpenSSL holds input, which the socket does not announce
+    bool is_deaf;     // it reads no more, but can still write
     bool is_ending;   // the protocol will produce nothing more
     bool is_crowded;  // its calls hold so much output that all of them are congested
     bool is_stopping; // the client has been told, or will be, that further calls do not run
@@ -48,23 +51,34 @@ struct protocol {
     void (*open)(struct connection *connection);
     // Returns how many bytes it has taken. It gets the others again after connection_parse().
     size_t (*receive)(struct connection *connection, struct bytes bytes);
-    void (*produce)(struct connection *connection); // adds to the connection's output
+    void (*produce)(struct connection *connection); // adds to the connection's output. May be NULL
     void (*announce)(struct rpc_call *call);     // it has more output, or its answer. May be NULL
     void (*invite)(struct rpc_call *call);       // it needs more input than it has received
     void (*stop)(struct connection *connection); // end after the open calls
     void (*close)(struct connection *connection);
+    // These may be NULL.
+    void (*written)(struct connection *connection); // the output may have become less
+    // The client will send no more, and is_deaf is set. Without this function, the connection is closed instead.
+    void (*finish_input)(struct connection *connection);
 };
 extern const struct protocol http1, http2;
 
-void connection_open(struct server *server, int fd, bool with_tls); // owns the socket
-void connection_parse(struct connection *connection);               // the input that is left over
-void connection_touch(struct connection *connection);               // it needs a flush
+void connection_open(struct server *server, int fd, struct listener_kind kind); // owns the socket
+void connection_parse(struct connection *connection); // the input that is left over
+void connection_touch(struct connection *connection); // it needs a flush
 void connection_flush(struct connection *connection);
 // Starts or stops the time that the client has for a handshake or for the head of a request.
 void connection_set_waiting(struct connection *connection, bool waiting);
 const char *connection_own_url(struct connection *connection);
+struct bytes connection_certificates(struct connection *connection); // as rpc_certificates()
 void connection_stop(struct connection *connection);
 void connection_break(struct connection *connection);
 void connection_free_if_unused(struct connection *connection);
+
+// budget.c, for a protocol without calls.
+void budget_hold(struct connection *connection, struct held now);
+size_t budget_share(const struct connection *connection); // the most that it may hold
+// May it hold what it holds now? `own`: the bytes of the message that needs room. Slow readers are disconnected first.
+bool budget_has_room(struct connection *connection, enum direction direction, size_t own);
 
 #endif

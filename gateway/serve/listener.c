@@ -13,7 +13,7 @@
 
 struct listener {
     struct server *server;
-    bool with_tls;
+    struct listener_kind kind;
     struct event readable, rested;
 };
 
@@ -55,7 +55,7 @@ static void on_readable(int listening, short what, void *context) {
             return;
         }
         if (server->sockets < server->options->connections)
-            connection_open(server, fd, listener->with_tls);
+            connection_open(server, fd, listener->kind);
         else
             turn_away(server, fd);
     }
@@ -97,7 +97,7 @@ static bool set_options(int fd, uint64_t keepalive_ns) {
 
 // Returns 0 or an errno.
 static int add_listener(struct server *server, const struct addrinfo *found, uint16_t *port,
-                        bool with_tls) {
+                        struct listener_kind kind) {
     union socket_address address = {0};
     socklen_t length = found->ai_addrlen;
     memcpy(&address, found->ai_addr, length);
@@ -114,7 +114,7 @@ static int add_listener(struct server *server, const struct addrinfo *found, uin
     }
     *port = ntohs(address.v4.sin_port);
     struct listener *listener = g_new(struct listener, 1);
-    *listener = (struct listener){.server = server, .with_tls = with_tls};
+    *listener = (struct listener){.server = server, .kind = kind};
     event_assign(&listener->readable, server->loop, fd, EV_READ | EV_PERSIST, on_readable,
                  listener);
     evtimer_assign(&listener->rested, server->loop, on_rested, listener);
@@ -132,11 +132,11 @@ static bool is_repeated(const struct addrinfo *list, const struct addrinfo *one)
 
 // A name may also have addresses that this machine lacks, such as ::1 where IPv6 is off.
 static int add_listeners(struct server *server, const struct addrinfo *list, uint16_t *port,
-                         bool with_tls) {
+                         struct listener_kind kind) {
     int result = EADDRNOTAVAIL;
     for (const struct addrinfo *found = list; found != NULL; found = found->ai_next) {
         if (is_repeated(list, found)) continue;
-        int problem = add_listener(server, found, port, with_tls);
+        int problem = add_listener(server, found, port, kind);
         if (problem == 0) result = 0;
         if (problem != 0 && problem != EADDRNOTAVAIL && problem != EAFNOSUPPORT) return problem;
     }
@@ -146,7 +146,7 @@ static int add_listeners(struct server *server, const struct addrinfo *list, uin
 static const char *advice_for(int problem) {
     switch (problem) {
     case EADDRINUSE:
-        return "Stop the etcd or the gateway that runs there, or choose another port";
+        return "Stop the server or the gateway that runs there, or choose another port";
     case EACCES:
         return "Choose a port above 1023";
     default:
@@ -154,12 +154,12 @@ static const char *advice_for(int problem) {
     }
 }
 
-bool server_listen(struct server *server, struct host_port *address, bool with_tls,
+bool server_listen(struct server *server, struct host_port *address, struct listener_kind kind,
                    char error[SERVER_ERROR_BYTES]) {
     struct addrinfo *list;
     int unknown =
         getaddrinfo(address->host, NULL, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &list);
-    int problem = unknown == 0 ? add_listeners(server, list, &address->port, with_tls) : 0;
+    int problem = unknown == 0 ? add_listeners(server, list, &address->port, kind) : 0;
     if (unknown == 0) freeaddrinfo(list);
     if (unknown == 0 && problem == 0) return true;
     g_snprintf(error, SERVER_ERROR_BYTES, "cannot listen on port %u of %s: %s. %s", address->port,

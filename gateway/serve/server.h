@@ -32,13 +32,20 @@ struct server_options { // must outlive the server
     uint64_t keepalive_ns; // a peer that does not respond for this long is disconnected
 };
 
+struct listener_kind {
+    bool with_tls;
+    const struct protocol
+        *protocol; // see connection.h. NULL: HTTP, for the calls of server_start()
+    void *context; // for the protocol
+};
+
 struct server;
 
 // Makes the process ignore SIGPIPE. NULL: the files for TLS cannot be used.
 struct server *server_create(struct event_base *loop, const struct server_options *options,
                              char error[SERVER_ERROR_BYTES]);
 // Binds all addresses of the host. Clients wait until server_start(). Port 0 is replaced by a free one.
-bool server_listen(struct server *server, struct host_port *address, bool with_tls,
+bool server_listen(struct server *server, struct host_port *address, struct listener_kind kind,
                    char error[SERVER_ERROR_BYTES]);
 void server_start(struct server *server, const struct rpc_service *service);
 // Runs the calls that can go on, and writes to each connection once. True: the service may have run, or work

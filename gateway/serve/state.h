@@ -22,6 +22,9 @@ struct held { // bytes that calls hold
     size_t input, output;
 };
 
+// An answered call holds its input too, until the client has read the answer.
+enum direction { INPUT, OUTPUT };
+
 struct server {
     struct event_base *loop;
     const struct server_options *options;

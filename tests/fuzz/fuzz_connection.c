@@ -51,7 +51,7 @@ static void turn(struct server *server, int client) {
 static void converse(struct server *server, struct bytes bytes, size_t step, bool stops) {
     int ends[2];
     MUST(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends) == 0);
-    connection_open(server, ends[0], false);
+    connection_open(server, ends[0], (struct listener_kind){0});
     while (bytes.length > 0) {
         struct bytes part = bytes_head(bytes, step);
         (void)!write(ends[1], part.data, part.length);

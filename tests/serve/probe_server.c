@@ -38,7 +38,8 @@ int main(void) {
     g_strlcpy(address.host, setting("host", "127.0.0.1"), sizeof address.host);
     struct event_base *loop = event_base_new();
     struct server *server = server_create(loop, &options, error);
-    if (server == NULL || !server_listen(server, &address, options.tls.key[0] != 0, error))
+    if (server == NULL ||
+        !server_listen(server, &address, (struct listener_kind){options.tls.key[0] != 0}, error))
         g_error("%s", error);
     struct event *terminate = evsignal_new(loop, SIGTERM, on_signal, server);
     event_add(terminate, NULL);
