@@ -158,7 +158,7 @@ static void sweep(evutil_socket_t fd, short what, void *etcd) {
     lasting_sweep(etcd);
 }
 
-struct etcd *etcd_create(struct event_base *loop, struct cluster *cluster,
+struct etcd *etcd_create(struct event_base *loop, struct cluster *cluster, struct users *users,
                          const struct etcd_options *options) {
     struct etcd *etcd = g_new(struct etcd, 1);
     *etcd = (struct etcd){
@@ -169,7 +169,7 @@ struct etcd *etcd_create(struct event_base *loop, struct cluster *cluster,
         .member_id = members_own_id(options),
         .tick = event_new(loop, -1, EV_PERSIST, tick, etcd),
         .sweep = evtimer_new(loop, sweep, etcd),
-        .users = users_create(loop, cluster, &options->users),
+        .users = users,
     };
     (void)event_add(etcd->tick, &(struct timeval){.tv_usec = TICK_US});
     return etcd;
@@ -187,7 +187,6 @@ void etcd_free(struct etcd *etcd) {
     etcd_stop(etcd);
     lasting_retry(etcd, true);
     lasting_sweep(etcd);
-    users_free(etcd->users);
     counts_clear(&etcd->counts);
     event_free(etcd->tick);
     event_free(etcd->sweep);

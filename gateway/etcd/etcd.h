@@ -14,12 +14,11 @@ struct etcd_options { // must outlive the service
     uint32_t progress_ms;  // between the notifications that a watch can ask for
     uint32_t txn_ops;      // most operations in a branch of a transaction
     const char *directory; // for a backup on its way to a client. NULL: that for temporary files
-    struct users_options users;
 };
 
 struct etcd;
 
-struct etcd *etcd_create(struct event_base *loop, struct cluster *cluster,
+struct etcd *etcd_create(struct event_base *loop, struct cluster *cluster, struct users *users,
                          const struct etcd_options *options);
 const struct rpc_service *etcd_service(const struct etcd *etcd);
 void etcd_stop(struct etcd *etcd); // ends the calls that wait without a limit

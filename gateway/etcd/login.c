@@ -19,16 +19,8 @@ static struct users *users_of(const struct rpc_call *call) {
 // False: the text is no password, or not that of this name. `name` may be NULL.
 static bool log_in_with(struct rpc_call *call, const char *name, const char *text,
                         struct login login) {
-    struct password password;
-    bool fits = password_read(text, &password) &&
-                (name == NULL || bytes_equal(password_name(&password), bytes_of_text(name)));
-    login.has_password = true;
-    login.credentials = (struct bytes){password.bytes, password.length};
     login.network = rpc_network(call);
-    if (fits) users_log_in(users_of(call), &login);
-    metrics[COUNT_LOGINS_REFUSED] += !fits;
-    explicit_bzero(&password, sizeof password);
-    return fits;
+    return users_log_in_with(users_of(call), name, text, login);
 }
 
 // ---------------------------------------------------------------- each call

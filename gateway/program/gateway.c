@@ -25,9 +25,11 @@ struct gateway {
     struct event *signals[G_N_ELEMENTS(signal_numbers)], *grace;
     struct server_options server_options;
     struct cluster_options cluster_options;
+    struct users_options users_options;
     struct etcd_options etcd_options;
     struct server *server;
     struct cluster *cluster;
+    struct users *users;
     struct etcd *etcd;
     GString *urls;
     char *default_name; // several gateways on a host are different members
@@ -150,17 +152,24 @@ static bool open_cluster(struct gateway *gateway, char error[SERVER_ERROR_BYTES]
     return gateway->cluster != NULL;
 }
 
+static void open_users(struct gateway *gateway) {
+    const struct configuration *configuration = gateway->configuration;
+    gateway->users_options =
+        (struct users_options){configuration->users.as_gateway, configuration->users.limit,
+                               configuration->users.operations, configuration->users.idle_ns};
+    gateway->users = users_create(gateway->loop, gateway->cluster, &gateway->users_options);
+}
+
 static void open_etcd(struct gateway *gateway) {
     const struct configuration *configuration = gateway->configuration;
-    gateway->etcd_options = (struct etcd_options){
-        .name = text_or(configuration->etcd.name, gateway->default_name),
-        .advertise = text_or(configuration->etcd.advertise, NULL),
-        .progress_ms = (uint32_t)(configuration->etcd.progress_ns / MS_NS),
-        .txn_ops = configuration->etcd.txn_operations,
-        .directory = gateway->cluster_options.directory,
-        .users = {configuration->users.as_gateway, configuration->users.limit,
-                  configuration->users.operations, configuration->users.idle_ns}};
-    gateway->etcd = etcd_create(gateway->loop, gateway->cluster, &gateway->etcd_options);
+    gateway->etcd_options =
+        (struct etcd_options){.name = text_or(configuration->etcd.name, gateway->default_name),
+                              .advertise = text_or(configuration->etcd.advertise, NULL),
+                              .progress_ms = (uint32_t)(configuration->etcd.progress_ns / MS_NS),
+                              .txn_ops = configuration->etcd.txn_operations,
+                              .directory = gateway->cluster_options.directory};
+    gateway->etcd =
+        etcd_create(gateway->loop, gateway->cluster, gateway->users, &gateway->etcd_options);
 }
 
 static bool open_parts(struct gateway *gateway, char error[SERVER_ERROR_BYTES]) {
@@ -170,6 +179,7 @@ static bool open_parts(struct gateway *gateway, char error[SERVER_ERROR_BYTES]) 
     }
     gateway->grace = evtimer_new(gateway->loop, on_grace_over, gateway);
     if (!open_server(gateway, error) || !open_cluster(gateway, error)) return false;
+    open_users(gateway);
     open_etcd(gateway);
     return true;
 }
@@ -209,7 +219,9 @@ static void close_parts(struct gateway *gateway) {
         server_close(gateway->server);
         cluster_close(gateway->cluster);
         while (server_flush(gateway->server)) continue;
+        users_end_logins(gateway->users);
         etcd_free(gateway->etcd);
+        users_free(gateway->users);
         cluster_free(gateway->cluster);
     }
     if (gateway->server != NULL) server_free(gateway->server);

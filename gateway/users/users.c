@@ -13,6 +13,7 @@
 #include "handle.h"
 #include "handshake.h"
 #include "logging.h"
+#include "password.h"
 #include "trials.h"
 
 #define TEND_US      100000
@@ -300,6 +301,19 @@ void users_log_in(struct users *users, const struct login *login) {
     }
 }
 
+bool users_log_in_with(struct users *users, const char *name, const char *text,
+                       struct login login) {
+    struct password password;
+    bool fits = password_read(text, &password) &&
+                (name == NULL || bytes_equal(password_name(&password), bytes_of_text(name)));
+    login.has_password = true;
+    login.credentials = (struct bytes){password.bytes, password.length};
+    if (fits) users_log_in(users, &login);
+    metrics[COUNT_LOGINS_REFUSED] += !fits;
+    explicit_bzero(&password, sizeof password);
+    return fits;
+}
+
 // ---------------------------------------------------------------- time, beginning and end
 
 static bool is_older(const struct users *users, const GQueue *queue, uint64_t age_ns) {
@@ -337,6 +351,10 @@ struct users *users_create(struct event_base *loop, struct cluster *cluster,
 
 bool users_must_log_in(const struct users *users) {
     return users->keyspace->own->secure && !users->options->as_gateway;
+}
+
+void users_end_logins(struct users *users) {
+    expire(users, 0, UINT64_MAX);
 }
 
 void users_free(struct users *users) {

@@ -17,8 +17,9 @@ struct link;
 
 struct users *users_create(struct event_base *loop, struct cluster *cluster,
                            const struct users_options *options);
-// Ends the logins that wait. Call it after cluster_close(). All links become invalid.
-void users_free(struct users *users);
+// Call these after cluster_close(). Free the services between them.
+void users_end_logins(struct users *users); // those that wait
+void users_free(struct users *users);       // all links become invalid
 // False: the cluster is open, or everybody is served with the gateway's own link.
 bool users_must_log_in(const struct users *users);
 
@@ -41,6 +42,9 @@ struct login {
     void *context;
 };
 void users_log_in(struct users *users, const struct login *login);
+// With a password as password.h describes it. Unless `name` is NULL, it must be that identity's. False: it is no such
+// password, and `done` is not called.
+bool users_log_in_with(struct users *users, const char *name, const char *text, struct login login);
 void users_release(struct users *users,
                    struct link *link); // does nothing for the gateway's own link
 
