@@ -17,6 +17,10 @@ bool keyspace_has_leader(const struct keyspace *keyspace) {
            keyspace->now_ns(keyspace->context) < keyspace->barrier_ns + LEADER_NS;
 }
 
+uint64_t keyspace_time_ns(const struct keyspace *keyspace) {
+    return keyspace->barrier.time_ns + (keyspace->now_ns(keyspace->context) - keyspace->barrier_ns);
+}
+
 void link_clear(struct link *link) {
     rights_clear(&link->rights);
     rights_clear(&link->reading);

@@ -30,6 +30,8 @@ struct keyspace { // what all links of a gateway share
 
 void keyspace_set_birth(struct keyspace *keyspace, uint64_t birth);
 bool keyspace_has_leader(const struct keyspace *keyspace); // has it answered a barrier lately?
+uint64_t keyspace_time_ns(
+    const struct keyspace *keyspace); // cluster time, estimated from the newest barrier
 
 struct link {
     struct keyspace *keyspace;

@@ -122,18 +122,23 @@ void plan_guard_range(struct plan *plan, struct range range) {
 
 void plan_put(struct plan *plan, struct bytes name, struct bytes value, uint64_t lease,
               uint8_t flags) {
+    plan_put_as(plan, name, value, (struct conclave_step){.flags = flags, .lease = lease});
+}
+
+void plan_put_as(struct plan *plan, struct bytes name, struct bytes value,
+                 struct conclave_step step) {
     struct bytes prefix = mirror_prefix(plan->mirror);
-    struct conclave_step step = {.kind = CONCLAVE_DO_PUT, .flags = flags, .lease = lease};
-    if (flags & CONCLAVE_STEP_INTERNAL) {
+    step.kind = CONCLAVE_DO_PUT;
+    if (step.flags & CONCLAVE_STEP_INTERNAL) {
         name = copy(plan, name);
         add_step(plan, step, name, copy(plan, value));
         return;
     }
-    if (names_is_long(prefix, name) && !(flags & CONCLAVE_STEP_KEEP_VALUE)) {
+    if (names_is_long(prefix, name) && !(step.flags & CONCLAVE_STEP_KEEP_VALUE)) {
         size_t length;
         uint8_t *stored = names_add_header(prefix, name, value, &length);
         value = adopt(plan, stored, length);
-        step.tag = NAMES_TAG_LONG;
+        step.tag |= NAMES_TAG_LONG;
     }
     bool same = prefix.length == 0 && !names_is_long(prefix, name);
     add_step(plan, step, same ? name : store_name(plan, name), value);

@@ -26,6 +26,9 @@ void plan_guard_range(struct plan *plan, struct range range);
 // `flags` are those of struct conclave_step. An internal key's name and value are copied.
 void plan_put(struct plan *plan, struct bytes name, struct bytes value, uint64_t lease,
               uint8_t flags);
+// The same, with the flags, the tag and the lease or TTL of `step`.
+void plan_put_as(struct plan *plan, struct bytes name, struct bytes value,
+                 struct conclave_step step);
 void plan_delete(struct plan *plan, struct range range);
 // Where to cut a range so that one plan can delete its first part. NULL: that is not necessary.
 const struct bytes *plan_deletion_end(const struct mirror *mirror, struct range range);

@@ -39,6 +39,7 @@ static gboolean free_key(gpointer name, gpointer value, gpointer unused) {
 
 void mirror_reset(struct mirror *mirror, bool other_cluster) {
     watchers_detach(mirror, other_cluster);
+    if (mirror->listener != NULL) mirror->listener->missed(mirror->listener->context);
     mirror->state =
         (struct mirror_state){.revision = 1, .generation = mirror->state.generation + 1};
     history_clear(&mirror->history);
@@ -208,7 +209,7 @@ static void store_maybe_long(struct mirror *mirror, struct bytes stored, struct 
     size_t length;
     if (record.number == 0 && known != NULL)
         record.name = known->name;
-    else if ((record.form & WIRE_FORM_TAG) == NAMES_TAG_LONG &&
+    else if ((record.form & WIRE_FORM_TAG & ~NAMES_TAG_COLLECTION) == NAMES_TAG_LONG &&
              (whole = names_take_header(mirror->prefix, stored, &record.value, &length)) != NULL)
         record.name = (struct bytes){whole, length};
     if (known != NULL && known->newest->number != 0 && !bytes_equal(known->name, record.name)) {
@@ -244,6 +245,10 @@ void mirror_apply(struct mirror *mirror, const struct record *record) {
 
 // ---------------------------------------------------------------- revisions
 
+void mirror_listen(struct mirror *mirror, const struct mirror_listener *listener) {
+    mirror->listener = listener;
+}
+
 void mirror_advance(struct mirror *mirror, uint64_t complete, uint64_t changed, uint64_t access) {
     struct mirror_state *state = &mirror->state;
     struct history *history = &mirror->history;
@@ -254,7 +259,10 @@ void mirror_advance(struct mirror *mirror, uint64_t complete, uint64_t changed, 
     for (; history->visible < history_end(history); history->visible++) {
         const struct version *event = history_at(history, history->visible);
         if (event->modified > state->complete) break;
-        if (!event->key->internal) state->revision = max_u64(state->revision, event->modified);
+        if (!event->key->internal)
+            state->revision = max_u64(state->revision, event->modified);
+        else if (state->open && mirror->listener != NULL)
+            mirror->listener->hear(mirror->listener->context, event);
     }
     metrics[GAUGE_MIRROR_REVISION] = state->revision;
     if (!state->open) return;
@@ -301,6 +309,11 @@ const struct version *mirror_get(const struct mirror *mirror, struct bytes name,
 const struct version *mirror_get_internal(const struct mirror *mirror, struct bytes name) {
     const struct key *key = g_tree_lookup(mirror->internal, &name);
     return key != NULL ? key_version(key, UINT64_MAX) : NULL;
+}
+
+uint64_t mirror_last_change(const struct mirror *mirror, struct bytes name) {
+    const struct key *key = g_tree_lookup(mirror->keys, &name);
+    return key != NULL ? key->newest->modified : mirror->state.horizon;
 }
 
 struct cursor mirror_cursor(const struct mirror *mirror, struct range range, bool internal) {

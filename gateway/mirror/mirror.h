@@ -97,6 +97,9 @@ const struct version *key_version(const struct key *key, uint64_t revision);
 // The revision of the last change of a key before this revision. 0: the history does not have it.
 uint64_t mirror_change_before(const struct mirror *mirror, uint64_t revision);
 
+// The key has not changed after this revision. That may be too high for a key whose deletion is forgotten.
+uint64_t mirror_last_change(const struct mirror *mirror, struct bytes name);
+
 // Visits the keys of a range in their order, including deleted ones. The mirror must not change meanwhile.
 struct cursor {
     GTreeNode *node;
@@ -122,6 +125,14 @@ struct mirror_wait {   // the caller's memory
 // Calls `done` at once if the mirror is there already, or is not open.
 void mirror_await(struct mirror *mirror, struct mirror_wait *wait);
 void mirror_end_late_waits(struct mirror *mirror, uint64_t now_ns);
+
+struct mirror_listener { // the caller's memory. Its functions must not change the mirror
+    void (*hear)(void *context,
+                 const struct version *event); // of an internal key, while the mirror is open
+    void (*missed)(void *context);             // the mirror is reset, so it may miss some
+    void *context;
+};
+void mirror_listen(struct mirror *mirror, const struct mirror_listener *listener); // one, or NULL
 
 struct mirror_pin { // the caller's memory
     uint64_t revision;
