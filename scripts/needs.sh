@@ -28,6 +28,7 @@ provided_by() { # PACKAGE
         libmicrohttpd-dev | libnghttp2-dev | libprotobuf-c-dev) echo "library:${1%-dev}" ;;
     libglib2.0-dev) echo library:glib-2.0 ;;
     libevent-dev) echo library:libevent_core ;;
+    liblua5.1-0-dev) echo library:lua5.1 ;;
     zlib1g-dev) echo library:zlib ;;
     protobuf-c-compiler) echo program:protoc-c ;;
     libhttp-parser-dev) echo optional-header:http_parser.h ;;

@@ -13,7 +13,7 @@ for name in cc c++ objcopy meson ninja ip ping ps jq protoc-c; do ln -s "$(type 
 printf '#!/bin/sh\n: > %s/installed\n' "$work" | install /dev/stdin "$work/bin/apt-get"
 library() { printf 'Name: %s\nDescription: x\nVersion: %s\n' "$1" "$2" > "$work/pc/$1.pc"; } # NAME VERSION
 for name in libdpdk liburing jemalloc inih jansson libisal libxxhash libsystemd cmocka benchmark libedit openssl libseccomp libmicrohttpd \
-    numa libxdp libbpf glib-2.0 libevent_core libnghttp2 libprotobuf-c zlib; do
+    numa libxdp libbpf glib-2.0 libevent_core libnghttp2 libprotobuf-c zlib lua5.1; do
     library $name 99
 done
 setup() { PATH=$work/bin PKG_CONFIG_LIBDIR=$work/pc PKG_CONFIG_PATH='' ./scripts/setup --group build > "$work/said" 2>&1; }
