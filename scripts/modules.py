@@ -94,7 +94,7 @@ MODULES: dict[str, tuple[str, str]] = {
                                         "dataplane/salvage client/cli/tune"),
     "client/cli": ("", "client/cli/base client/cli/verbs client/cli/shell client/cli/tune client/cli/offline"),
     "gateway/common": ("bytes.h metrics.h metrics.def tables.h", ""),
-    "gateway/serve": ("rpc.h server.h", "protocol/names gateway/common"),
+    "gateway/serve": ("buffer.h connection.h rpc.h server.h", "protocol/names gateway/common"),
     "gateway/mirror": ("image.h mirror.h names.h watchers.h", "protocol/wire client/engine gateway/common"),
     "gateway/commit": ("job.h link.h plan.h", f"{PUBLIC} protocol/wire client/engine gateway/common gateway/mirror"),
     "gateway/follow": ("follower.h", "gateway/common gateway/mirror gateway/commit"),
@@ -103,8 +103,15 @@ MODULES: dict[str, tuple[str, str]] = {
     "gateway/users": ("password.h users.h", f"{PUBLIC} security client/library gateway/common gateway/cluster"),
     "gateway/etcd": ("etcd.h", f"{PUBLIC} protocol/wire dataplane/salvage gateway/common gateway/serve gateway/mirror "
                                "gateway/commit gateway/cluster gateway/users"),
+    "gateway/redis": ("commands.def redis.h", "gateway/serve gateway/cluster gateway/users"),
+    "gateway/redis/resp": ("numbers.h reader.h reply.h", "gateway/common gateway/serve"),
+    "gateway/redis/data": ("layout.h message.h pattern.h run.h", "gateway/common gateway/mirror gateway/commit "
+                                                                 "gateway/redis gateway/redis/resp"),
+    "gateway/redis/script": ("", "gateway/common gateway/redis/data"),
+    "gateway/redis/service": ("", "gateway/common gateway/serve gateway/mirror gateway/commit gateway/cluster "
+                                  "gateway/redis gateway/redis/resp gateway/redis/data"),
     "gateway/program": ("", f"{PUBLIC} protocol/names dataplane/settings dataplane/daemon gateway/common "
-                            "gateway/serve gateway/cluster gateway/etcd"),
+                            "gateway/serve gateway/cluster gateway/etcd gateway/redis gateway/redis/data"),
 }
 
 
