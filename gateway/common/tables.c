@@ -26,7 +26,11 @@ static gint compare(gconstpointer a, gconstpointer b) {
 }
 
 GHashTable *table_of_bytes(GDestroyNotify free_key) {
-    return g_hash_table_new_full(hash, equal, free_key, NULL);
+    return table_of_bytes_with_values(free_key, NULL);
+}
+
+GHashTable *table_of_bytes_with_values(GDestroyNotify free_key, GDestroyNotify free_value) {
+    return g_hash_table_new_full(hash, equal, free_key, free_value);
 }
 
 GHashTable *table_of_numbers(GDestroyNotify free_value) {

@@ -1,0 +1,85 @@
+// See layout.h.
+#include "layout.h"
+
+#include <glib.h>
+
+#include "mirror/names.h"
+
+#define RESERVED     "~redis/"
+#define FOLDER_BYTES sizeof(RESERVED "255/255/")
+#define HEAD_BYTES   64u
+
+static_assert(LAYOUT_PREFIX_MAX + FOLDER_BYTES + HEAD_BYTES <= LAYOUT_BOUND_BYTES, "a bound fits");
+
+static bool is_in_main(struct place place, struct bytes key) {
+    return place.instance == 0 && place.database == 0 && key.length > 0 &&
+           !bytes_begin_with(key, bytes_of_text(RESERVED));
+}
+
+static struct bytes folder_of(struct place place, char room[FOLDER_BYTES]) {
+    if (place.database == LAYOUT_ALL_DATABASES)
+        g_snprintf(room, FOLDER_BYTES, RESERVED "%u/", place.instance);
+    else
+        g_snprintf(room, FOLDER_BYTES, RESERVED "%u/%u/", place.instance, place.database);
+    return bytes_of_text(room);
+}
+
+static struct bytes join(struct place place, struct bytes folder, struct bytes key, uint8_t *room) {
+    size_t used = names_join(place.prefix, folder, room, SIZE_MAX).length;
+    if (key.length > 0) memcpy(room + used, key.data, key.length);
+    return (struct bytes){room, used + key.length};
+}
+
+struct bytes *layout_name(struct place place, struct bytes key) {
+    char room[FOLDER_BYTES];
+    struct bytes folder = is_in_main(place, key) ? (struct bytes){0} : folder_of(place, room);
+    struct bytes *name =
+        g_malloc0(sizeof *name + place.prefix.length + folder.length + key.length + 1);
+    *name = join(place, folder, key, (uint8_t *)(name + 1));
+    return name;
+}
+
+struct bytes *layout_copy(const struct bytes *name) {
+    struct bytes *copy = g_malloc0(sizeof *copy + name->length + 1);
+    *copy = (struct bytes){memcpy(copy + 1, name->data, name->length), name->length};
+    return copy;
+}
+
+bool layout_key(struct place place, struct bytes name, struct bytes *key) {
+    char room[FOLDER_BYTES];
+    *key = bytes_after(name, place.prefix.length);
+    if (is_in_main(place, *key)) return true;
+    struct bytes folder = folder_of(place, room);
+    if (!bytes_begin_with(*key, folder)) return false;
+    *key = bytes_after(*key, folder.length);
+    return !is_in_main(place, *key);
+}
+
+// ---------------------------------------------------------------- ranges
+
+static struct range range_of(struct place place, struct bytes folder, struct bytes head,
+                             uint8_t room[2][LAYOUT_BOUND_BYTES]) {
+    return range_of_prefix(join(place, folder, head, room[0]), room[1]);
+}
+
+void layout_ranges(struct place place, struct bytes head, struct ranges *ranges) {
+    const struct bytes reserved = bytes_of_text(RESERVED), none = {0};
+    bool has_main =
+        place.instance == 0 && (place.database == 0 || place.database == LAYOUT_ALL_DATABASES);
+    char room[FOLDER_BYTES];
+    head = bytes_head(head, HEAD_BYTES);
+    struct range own = range_of(place, folder_of(place, room), head, ranges->bounds);
+    struct range plain = range_of(place, none, head, ranges->bounds + 2);
+    struct range hole = range_of(place, reserved, none, ranges->bounds + 4);
+    ranges->count = 1;
+    if (!has_main || bytes_begin_with(head, reserved)) {
+        ranges->items[0] = own;
+    } else if (!bytes_begin_with(reserved, head)) {
+        ranges->items[0] = plain;
+    } else {
+        ranges->items[0] = (struct range){plain.from, hole.from};
+        ranges->items[1] = own;
+        ranges->items[2] = (struct range){hole.to, plain.to};
+        ranges->count = 3;
+    }
+}

@@ -1,0 +1,93 @@
+// See message.h.
+#include "message.h"
+
+#define PART_BYTES   640u // so that a step with the longest name needs no upload of its own
+#define MARK         "\377m"
+#define SUFFIX_BYTES 4u
+
+struct head {
+    uint32_t channel_length, text_length;
+};
+static_assert(sizeof(struct head) == 8, "no padding");
+
+static struct bytes bytes_in(GBytes *packed) {
+    return (struct bytes){g_bytes_get_data(packed, NULL), g_bytes_get_size(packed)};
+}
+
+GBytes *message_pack(struct message message) {
+    const struct head head = {(uint32_t)message.channel.length, (uint32_t)message.text.length};
+    GByteArray *packed =
+        g_byte_array_sized_new(sizeof head + head.channel_length + head.text_length);
+    g_byte_array_append(packed, (const uint8_t *)&head, sizeof head);
+    g_byte_array_append(packed, message.channel.data, head.channel_length);
+    g_byte_array_append(packed, message.text.data, head.text_length);
+    return g_byte_array_free_to_bytes(packed);
+}
+
+struct message message_unpack(GBytes *packed) {
+    struct head head;
+    memcpy(&head, bytes_in(packed).data, sizeof head);
+    struct bytes rest = bytes_after(bytes_in(packed), sizeof head);
+    return (struct message){bytes_head(rest, head.channel_length),
+                            bytes_after(rest, head.channel_length)};
+}
+
+uint32_t message_parts(GBytes *packed) {
+    return (uint32_t)((g_bytes_get_size(packed) + PART_BYTES - 1) / PART_BYTES);
+}
+
+static struct stored_name stem_of(struct bytes prefix, struct bytes channel) {
+    struct stored_name stem;
+    stem.length =
+        (uint8_t)names_join(prefix, channel, stem.data, sizeof stem.data - SUFFIX_BYTES).length;
+    return stem;
+}
+
+void message_plan(struct plan *plan, GBytes *packed, uint32_t first) {
+    struct stored_name name = stem_of(mirror_prefix(plan->mirror), message_unpack(packed).channel);
+    uint8_t *suffix = name.data + name.length;
+    name.length += SUFFIX_BYTES;
+    for (uint32_t i = 0; i < message_parts(packed); i++) {
+        const uint8_t own[SUFFIX_BYTES] = {MARK[0], MARK[1], (uint8_t)(first + i),
+                                           (uint8_t)((first + i) >> 8)};
+        memcpy(suffix, own, sizeof own);
+        plan_put_as(plan, stored_bytes(&name),
+                    bytes_head(bytes_after(bytes_in(packed), (size_t)i * PART_BYTES), PART_BYTES),
+                    (struct conclave_step){.flags = CONCLAVE_STEP_INTERNAL, .ttl_ms = 1});
+    }
+}
+
+// ---------------------------------------------------------------- reading
+
+void message_reader_clear(struct message_reader *reader) {
+    g_clear_pointer(&reader->packed, g_byte_array_unref);
+}
+
+// Any native client can write such keys. It must not be able to publish on a channel that it may not write.
+static GBytes *finish(struct message_reader *reader, struct bytes prefix) {
+    g_autoptr(GBytes) packed = g_byte_array_free_to_bytes(g_steal_pointer(&reader->packed));
+    struct stored_name stem = stem_of(prefix, message_unpack(packed).channel);
+    return bytes_equal(stored_bytes(&stem), stored_bytes(&reader->stem)) ? g_steal_pointer(&packed)
+                                                                         : NULL;
+}
+
+GBytes *message_read(struct message_reader *reader, struct bytes prefix,
+                     const struct version *event) {
+    struct bytes name = event->key->name;
+    if (event->number == 0 || name.length < SUFFIX_BYTES) return NULL;
+    struct bytes stem = bytes_head(name, name.length - SUFFIX_BYTES);
+    if (!bytes_begin_with(bytes_after(name, stem.length), bytes_of_text(MARK))) return NULL;
+    if (reader->revision != event->modified || !bytes_equal(stem, stored_bytes(&reader->stem)))
+        message_reader_clear(reader);
+    if (reader->packed == NULL) {
+        if (event->length < sizeof(struct head)) return NULL;
+        *reader = (struct message_reader){g_byte_array_new(), event->modified,
+                                          stem_of((struct bytes){0}, stem)};
+    }
+    struct head head;
+    g_byte_array_append(reader->packed, event->value, event->length);
+    memcpy(&head, reader->packed->data, sizeof head);
+    return reader->packed->len == sizeof head + head.channel_length + head.text_length
+               ? finish(reader, prefix)
+               : NULL;
+}

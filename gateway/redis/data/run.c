@@ -1,0 +1,129 @@
+// What the functions of commands share. See run.h.
+#include "run.h"
+
+#include <math.h>
+
+#include "collection.h"
+#include "common/metrics.h"
+#include "pattern.h"
+
+bool run_has_word(const struct run *run, uint32_t at, const char *word) {
+    return at < run->count && run->args[at].length == strlen(word) &&
+           g_ascii_strncasecmp((const char *)run->args[at].data, word, strlen(word)) == 0;
+}
+
+// ---------------------------------------------------------------- keys
+
+struct slot *run_find(struct run *run, struct bytes key) {
+    struct slot *slot = store_find(run->store, layout_name(*run->place, key));
+    if (run->command->flags & COMMAND_WRITES)
+        store_require(run->store, WIRE_MAY_WRITE, *slot->name);
+    return slot;
+}
+
+struct slot *run_read(struct run *run, struct bytes key) {
+    struct slot *slot = run_find(run, key);
+    store_read(run->store, slot);
+    return slot;
+}
+
+struct slot *run_read_as(struct run *run, struct bytes key, enum value_type type) {
+    struct slot *slot = run_read(run, key);
+    if (!slot->now.exists || slot_type(slot) == type) return slot;
+    run_refuse_type(run);
+    return NULL;
+}
+
+// ---------------------------------------------------------------- arguments
+
+static bool require(struct run *run, bool holds, const char *otherwise) {
+    if (!holds) reply_error(run->reply, "ERR %s", otherwise);
+    return holds;
+}
+
+bool run_read_integer(struct run *run, uint32_t at, int64_t *number) {
+    return require(run, number_read_integer(run->args[at], number),
+                   "value is not an integer or out of range");
+}
+
+bool run_read_count(struct run *run, uint32_t at, int64_t *number) {
+    return require(run, number_read_integer(run->args[at], number) && *number >= 0,
+                   "value is out of range, must be positive");
+}
+
+bool run_check_pattern(struct run *run, struct bytes pattern) {
+    return require(run, pattern.length <= PATTERN_BYTES_MAX,
+                   "the pattern has more than 1024 bytes. Use a shorter one");
+}
+
+bool run_add_integers(struct run *run, int64_t *sum, int64_t more) {
+    return require(run, !__builtin_add_overflow(*sum, more, sum),
+                   "increment or decrement would overflow");
+}
+
+bool run_add_floats(struct run *run, long double *sum, long double more) {
+    *sum += more;
+    return require(run, isfinite(*sum), "increment would produce NaN or Infinity");
+}
+
+struct span span_of(int64_t first, int64_t last, size_t length) {
+    int64_t end = (int64_t)length;
+    if (first < 0) first = MAX(first + end, 0);
+    if (last < 0) last += end;
+    if (first > last || first >= end) return (struct span){0};
+    return (struct span){(size_t)first, (size_t)MIN(last, end - 1) + 1};
+}
+
+// ---------------------------------------------------------------- errors
+
+void run_refuse_syntax(struct run *run) {
+    reply_error(run->reply, "ERR syntax error");
+}
+
+void run_refuse_arity(struct run *run) {
+    reply_error(run->reply, "ERR wrong number of arguments for '%s' command", run->command->name);
+}
+
+void run_refuse_type(struct run *run) {
+    reply_error(run->reply, "WRONGTYPE Operation against a key holding the wrong kind of value");
+}
+
+void run_refuse_float(struct run *run) {
+    reply_error(run->reply, "ERR value is not a valid float");
+}
+
+void run_refuse_failure(struct run *run, enum store_failure failure) {
+    static const struct {
+        enum metric counter;
+        const char *text;
+    } refusals[] = {
+        [STORE_DENIED] = {COUNT_REDIS_DENIED,
+                          "NOPERM this user has no permissions to access one of the keys or "
+                          "channels. `conclave role` changes that"},
+        [STORE_NAME_TOO_LONG] = {COUNT_REDIS_OVERSIZED,
+                                 "ERR a key or channel can have 64 KiB. Use a shorter name"},
+        [STORE_VALUE_TOO_LARGE] = {COUNT_REDIS_OVERSIZED,
+                                   "ERR a string or a whole collection can have 1.5 MiB, and a "
+                                   "message 512 KiB. Keep large data elsewhere"},
+        [STORE_TOO_MANY_CHANGES] = {COUNT_REDIS_OVERSIZED,
+                                    "ERR a command, script or transaction that writes can have "
+                                    "1024 reads and writes of keys together, and 8 MiB. Split it"},
+        [STORE_LOCK_DELAY] = {COUNT_REDIS_UNAVAILABLE,
+                              "TRYAGAIN the cluster has been restored with a lock-delay. Until "
+                              "that ends, no write can have a condition or a TTL"},
+        [STORE_NEEDS_COMMIT] =
+            {COUNT_REDIS_INVALID,
+             "ERR a key gets its token when the script that creates it has ended. Call "
+             "CONCLAVE.TOKEN afterwards, or in a transaction with the script"},
+        [STORE_OUT_OF_TIME] = {COUNT_REDIS_SCRIPTS_STOPPED,
+                               "BUSY the script was stopped after [redis] script_time, and has "
+                               "changed nothing. Give it less to do"},
+        [STORE_OUT_OF_MEMORY] = {COUNT_REDIS_SCRIPTS_STOPPED,
+                                 "OOM the script was stopped at [redis] script_memory, and has "
+                                 "changed nothing. Give it less to do"},
+        [STORE_REPLY_TOO_LONG] = {
+            COUNT_REDIS_OVERSIZED,
+            "ERR the reply would have more than 64 MiB. Ask for less at once"}};
+    metrics[refusals[failure].counter]++;
+    reply_error(run->reply, "%s", refusals[failure].text);
+}

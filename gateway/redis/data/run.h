@@ -1,0 +1,143 @@
+// A run is one execution of a command. ../commands.def lists the commands and their functions.
+//
+// A command with keys may run several times, and only the last run counts. So its function changes nothing but the
+// store and the reply. Replies and the order of errors are those of Redis 7.0.
+#ifndef CONCLAVE_GATEWAY_REDIS_RUN_H
+#define CONCLAVE_GATEWAY_REDIS_RUN_H
+
+#include "layout.h"
+#include "redis/resp/numbers.h"
+#include "redis/resp/reply.h"
+#include "store.h"
+
+#define REDIS_VERSION        "7.0.15" // whose replies these are
+#define REDIS_VERSION_NUMBER 0x07000f
+
+struct allowance { // for the scripts of one command or transaction
+    int ticks;     // the milliseconds that are left
+    size_t memory_bytes;
+};
+
+struct shared { // by all connections
+    struct cursors *cursors;
+    struct scripts *scripts;
+    struct allowance allowance; // the whole one
+    bool allows_flush;
+};
+
+enum run_outcome {
+    RUN_DONE,
+    RUN_BLOCKED, // it has not replied. Run it again when one of its first `waited_keys` has changed
+    RUN_UNFINISHED, // it has not replied. Run it again after this commit, or after its login
+};
+
+struct run {
+    const struct command *command;
+    const struct bytes *args; // the first is the command's name
+    uint32_t count;
+    struct reply *reply;
+    struct place *place;
+    struct shared *shared;
+    struct session *session;
+    struct store *store;         // NULL unless it, or what it is part of, has keys
+    struct allowance *allowance; // likewise
+    bool is_nested;              // in a transaction or a script, where the outcome must be RUN_DONE
+    bool is_in_script;
+
+    enum run_outcome outcome;
+    uint32_t waited_keys;
+    uint64_t wait_ms; // 0: no limit
+};
+
+enum command_flag {
+    COMMAND_READS = 1 << 0,      // it needs a store
+    COMMAND_WRITES = 1 << 1,     // likewise, and the permission to write all its keys
+    COMMAND_MAY_WRITE = 1 << 2,  // likewise, and it runs other commands
+    COMMAND_SYNCED = 1 << 3,     // it runs once, behind a barrier
+    COMMAND_NO_SCRIPT = 1 << 4,  // scripts cannot call it
+    COMMAND_NO_MULTI = 1 << 5,   // transactions cannot have it
+    COMMAND_AT_ONCE = 1 << 6,    // after MULTI, it is not queued
+    COMMAND_NO_LOGIN = 1 << 7,   // it works before a login
+    COMMAND_SUBSCRIBED = 1 << 8, // it works on a connection with RESP 2 that has subscriptions
+    COMMAND_GROUP = 1 << 9,      // it has subcommands, named like "client|id"
+    COMMAND_KEYS = COMMAND_READS | COMMAND_WRITES | COMMAND_MAY_WRITE,
+};
+
+struct command {
+    const char *name;
+    void (*run)(struct run *run);
+    int arity; // the number of arguments with the name. Negative: at least that many
+    unsigned flags;
+    int first_key, last_key, key_step; // for COMMAND
+};
+
+#define COMMAND(name, function, ...) void function(struct run *run);
+#include "redis/commands.def"
+#undef COMMAND
+
+// ---------------------------------------------------------------- commands.c
+
+extern const struct command commands[];
+extern const size_t command_count;
+
+const struct command *command_named(struct bytes name); // in any case. NULL: there is none
+// The command or subcommand. NULL: there is none. The arity is not checked.
+const struct command *command_find(const struct bytes *args, uint32_t count);
+bool command_accepts(const struct command *command, uint32_t count);
+// The error for a request that one of the last two has refused, without its code. Free it with g_free().
+char *command_explain(const struct bytes *args, uint32_t count);
+// Runs a command as a part of `outer`.
+void command_run_inside(const struct run *outer, const struct command *command,
+                        const struct bytes *args, uint32_t count);
+
+// ---------------------------------------------------------------- run.c
+
+enum value_type { TYPE_NONE, TYPE_STRING, TYPE_HASH, TYPE_LIST, TYPE_SET, TYPE_SORTED_SET, TYPES };
+
+#define TEXT_OF(bytes, most)                                                                       \
+    (int)bytes_head(bytes, most).length, (const char *)(bytes).data // for %.*s
+
+bool run_has_word(const struct run *run, uint32_t at,
+                  const char *word); // in any case. False beyond the last argument
+struct slot *run_find(struct run *run, struct bytes key); // only to overwrite it
+struct slot *run_read(struct run *run, struct bytes key);
+
+// After false or NULL, these have replied with an error.
+struct slot *run_read_as(struct run *run, struct bytes key,
+                         enum value_type type); // it may be missing
+bool run_read_integer(struct run *run, uint32_t at, int64_t *number);
+bool run_read_count(struct run *run, uint32_t at, int64_t *number); // not negative
+bool run_check_pattern(struct run *run, struct bytes pattern);
+bool run_add_integers(struct run *run, int64_t *sum, int64_t more);
+bool run_add_floats(struct run *run, long double *sum, long double more);
+
+void run_refuse_syntax(struct run *run);
+void run_refuse_arity(struct run *run);
+void run_refuse_type(struct run *run);
+void run_refuse_float(struct run *run);
+void run_refuse_failure(struct run *run, enum store_failure failure); // and counts it
+
+struct span {
+    size_t from, to; // without `to`
+};
+// The positions from `first` to `last` among `length`. Negative ones count from the end.
+struct span span_of(int64_t first, int64_t last, size_t length);
+
+// ---------------------------------------------------------------- expiry.c
+
+enum ttl_form { TTL_SECONDS, TTL_MS, TTL_AT_SECONDS, TTL_AT_MS };
+// Reads the TTL of SET and its relatives. 0: that time has passed. False: it has replied with an error.
+bool expiry_read(struct run *run, uint32_t at, enum ttl_form form, uint64_t *ttl_ms);
+void expiry_set(struct run *run, struct slot *slot, uint64_t ttl_ms); // 0 deletes the key
+
+// ---------------------------------------------------------------- scan.c
+
+struct cursors *cursors_create(void);
+void cursors_free(struct cursors *cursors);
+
+// ---------------------------------------------------------------- script/scripts.c
+
+struct scripts *scripts_create(void); // NULL: the system has refused a timer
+void scripts_free(struct scripts *scripts);
+
+#endif

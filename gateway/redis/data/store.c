@@ -1,0 +1,262 @@
+// See store.h.
+#include "store.h"
+
+#include "common/tables.h"
+#include "message.h"
+
+// The cluster adds a thousandth to each TTL, for the drift of clocks.
+#define TTL_MS_NS (MS_NS + MS_NS / 1000)
+
+static void release(void *memory) {
+    if (memory != NULL) g_rc_box_release(memory);
+}
+
+static void free_slot(gpointer pointer) {
+    struct slot *slot = pointer;
+    release(slot->now.memory);
+    if (slot->is_touched) release(slot->before.memory);
+    g_free(slot->name);
+    g_free(slot);
+}
+
+void store_init(struct store *store, struct link *link) {
+    *store =
+        (struct store){.link = link,
+                       .by_name = table_of_bytes(NULL),
+                       .slots = g_ptr_array_new_with_free_func(free_slot),
+                       .touched = g_ptr_array_new(),
+                       .messages = g_ptr_array_new_with_free_func((GDestroyNotify)g_bytes_unref),
+                       .ranges = g_ptr_array_new_with_free_func(g_free),
+                       .garbage = g_ptr_array_new_with_free_func(release)};
+}
+
+void store_clear(struct store *store) {
+    if (store->link == NULL) return;
+    g_hash_table_unref(store->by_name);
+    g_ptr_array_unref(store->slots);
+    g_ptr_array_unref(store->touched);
+    g_ptr_array_unref(store->messages);
+    g_ptr_array_unref(store->ranges);
+    g_ptr_array_unref(store->garbage);
+    *store = (struct store){0};
+}
+
+void store_fail(struct store *store, enum store_failure failure) {
+    if (store->failure == STORE_GOOD) store->failure = failure;
+}
+
+// Names have a zero byte after them.
+static struct range range_of_name(struct bytes name) {
+    return (struct range){name, {name.data, name.length + 1}};
+}
+
+// ---------------------------------------------------------------- reading
+
+bool store_is_collection(const struct version *version) {
+    return (version->form & WIRE_FORM_TAG & ~NAMES_TAG_LONG) == NAMES_TAG_COLLECTION;
+}
+
+static struct slot *add_slot(struct store *store, struct bytes *name) {
+    const struct mirror *mirror = store->link->keyspace->mirror;
+    const struct version *base = mirror_get(mirror, *name, mirror_state(mirror)->revision);
+    struct slot *slot = g_new(struct slot, 1);
+    *slot = (struct slot){name, base};
+    if (base != NULL)
+        slot->now = (struct content){.exists = true,
+                                     .is_collection = store_is_collection(base),
+                                     .value = version_value(base)};
+    g_hash_table_insert(store->by_name, name, slot);
+    g_ptr_array_add(store->slots, slot);
+    return slot;
+}
+
+struct slot *store_find(struct store *store, struct bytes *name) {
+    struct slot *slot = g_hash_table_lookup(store->by_name, name);
+    bool is_new = slot == NULL;
+    if (name->length > STORE_NAME_BYTES) store_fail(store, STORE_NAME_TOO_LONG);
+    if (is_new)
+        slot = add_slot(store, name);
+    else
+        g_free(name);
+    if (slot->is_touched) return slot;
+    slot->is_touched = true;
+    slot->before = slot->now;
+    if (slot->before.memory != NULL) (void)g_rc_box_acquire(slot->before.memory);
+    g_ptr_array_add(store->touched, slot);
+    if (is_new && store_range_is_deleted(store, *slot->name)) store_delete(store, slot);
+    return slot;
+}
+
+bool store_may(const struct link *link, uint8_t permission, struct bytes name) {
+    return link_may(link, permission, range_of_name(name));
+}
+
+void store_require(struct store *store, uint8_t permission, struct bytes name) {
+    if (!store_may(store->link, permission, name)) store_fail(store, STORE_DENIED);
+}
+
+void store_read(struct store *store, struct slot *slot) {
+    struct content *now = &slot->now;
+    store_require(store, WIRE_MAY_READ, *slot->name);
+    if (now->is_guarded) return;
+    now->is_guarded = true;
+    store->totals.guards++;
+}
+
+int64_t store_ttl_ms(const struct store *store, const struct slot *slot) {
+    if (slot->now.has_new_ttl) return slot->now.ttl_ms != 0 ? (int64_t)slot->now.ttl_ms : -1;
+    if (slot->base == NULL || !(slot->base->form & WIRE_FORM_EXPIRES)) return -1;
+    uint64_t now_ns = keyspace_time_ns(store->link->keyspace), deadline_ns = slot->base->lease;
+    return deadline_ns > now_ns ? (int64_t)((deadline_ns - now_ns + TTL_MS_NS - 1) / TTL_MS_NS) : 0;
+}
+
+// ---------------------------------------------------------------- writing
+
+static void begin_change(struct store *store, struct slot *slot) {
+    store_require(store, WIRE_MAY_WRITE, *slot->name);
+    if (content_is_changed(&slot->now)) return;
+    store->totals.actions++;
+    store->totals.bytes += slot->name->length;
+}
+
+static void set_value(struct store *store, struct slot *slot, struct bytes value) {
+    struct content *now = &slot->now;
+    begin_change(store, slot);
+    store->totals.bytes += value.length - (now->has_new_value ? now->value.length : 0);
+    if (now->memory != NULL) g_ptr_array_add(store->garbage, now->memory);
+    now->memory =
+        value.length > 0 ? memcpy(g_rc_box_alloc(value.length), value.data, value.length) : NULL;
+    now->value = (struct bytes){now->memory, value.length};
+    now->has_new_value = true;
+}
+
+void store_put(struct store *store, struct slot *slot, struct bytes value, bool is_collection) {
+    if (value.length > CONCLAVE_LARGE_MAX) store_fail(store, STORE_VALUE_TOO_LARGE);
+    if (store->totals.bytes > STORE_CHANGE_BYTES) store_fail(store, STORE_TOO_MANY_CHANGES);
+    if (store->failure != STORE_GOOD) return;
+    set_value(store, slot, value);
+    slot->now.exists = true;
+    slot->now.is_collection = is_collection;
+}
+
+void store_set_ttl(struct store *store, struct slot *slot, uint64_t ttl_ms) {
+    begin_change(store, slot);
+    slot->now.has_new_ttl = true;
+    slot->now.ttl_ms = min_u64(ttl_ms, CONCLAVE_LONG_TTL_MS_MAX);
+}
+
+void store_delete(struct store *store, struct slot *slot) {
+    set_value(store, slot, (struct bytes){0});
+    store_set_ttl(store, slot, 0);
+    slot->now.exists = slot->now.is_collection = false;
+}
+
+void store_publish(struct store *store, struct bytes channel, struct bytes text) {
+    store_require(store, WIRE_MAY_WRITE, channel);
+    if (channel.length > STORE_NAME_BYTES) store_fail(store, STORE_NAME_TOO_LONG);
+    if (channel.length + text.length > MESSAGE_BYTES_MAX) store_fail(store, STORE_VALUE_TOO_LARGE);
+    if (store->totals.actions > CONCLAVE_STEPS_MAX) store_fail(store, STORE_TOO_MANY_CHANGES);
+    if (store->failure != STORE_GOOD) return;
+    GBytes *packed = message_pack((struct message){channel, text});
+    g_ptr_array_add(store->messages, packed);
+    store->totals.actions += message_parts(packed);
+    store->totals.bytes += g_bytes_get_size(packed);
+}
+
+void store_sweep(struct store *store) {
+    g_ptr_array_set_size(store->garbage, 0);
+}
+
+// ---------------------------------------------------------------- the end of a command
+
+// A client from before a restore may still believe that it holds such a lock.
+static bool may_take_lock(const struct store *store) {
+    for (guint i = 0; i < store->touched->len; i++) {
+        const struct content *now = &((const struct slot *)store->touched->pdata[i])->now;
+        if (now->exists && now->has_new_value && (store->totals.guards > 0 || now->ttl_ms != 0))
+            return true;
+    }
+    return false;
+}
+
+void store_check(struct store *store) {
+    const struct store_totals *totals = &store->totals;
+    if (totals->actions == 0) return;
+    if ((store->link->keyspace->barrier.flags & WIRE_BARRIER_CLOSED) && may_take_lock(store))
+        store_fail(store, STORE_LOCK_DELAY);
+    if (totals->guards + totals->actions > CONCLAVE_STEPS_MAX || totals->bytes > STORE_CHANGE_BYTES)
+        store_fail(store, STORE_TOO_MANY_CHANGES);
+    for (guint i = 0; i < store->ranges->len; i++) {
+        const struct store_range *range = store->ranges->pdata[i];
+        if (!link_may(store->link, range->is_deleted ? WIRE_MAY_WRITE : WIRE_MAY_READ,
+                      range->range))
+            store_fail(store, STORE_DENIED);
+    }
+}
+
+bool store_can_share(const struct store *store) {
+    if (store->ranges->len > 0 && store->totals.actions > 0) return false;
+    for (guint i = 0; i < store->touched->len; i++) {
+        const struct slot *slot = store->touched->pdata[i];
+        if (slot->now.flips > 0 && slot->now.exists != slot->before.exists) return false;
+    }
+    return true;
+}
+
+void store_keep(struct store *store) {
+    for (guint i = 0; i < store->touched->len; i++) {
+        struct slot *slot = store->touched->pdata[i];
+        slot->now.flips += slot->now.exists != slot->before.exists;
+        slot->is_touched = false;
+        release(slot->before.memory);
+    }
+    g_ptr_array_set_size(store->touched, 0);
+    store->totals_before = store->totals;
+    store->messages_before = store->messages->len;
+    store->ranges_before = store->ranges->len;
+}
+
+void store_undo(struct store *store) {
+    for (guint i = 0; i < store->touched->len; i++) {
+        struct slot *slot = store->touched->pdata[i];
+        release(slot->now.memory);
+        slot->now = slot->before;
+        slot->is_touched = false;
+    }
+    g_ptr_array_set_size(store->touched, 0);
+    g_ptr_array_set_size(store->messages, (gint)store->messages_before);
+    g_ptr_array_set_size(store->ranges, (gint)store->ranges_before);
+    store->totals = store->totals_before;
+    store->failure = STORE_GOOD;
+}
+
+// ---------------------------------------------------------------- the plan
+
+static void plan_slot(const struct slot *slot, struct plan *plan) {
+    const struct content *now = &slot->now;
+    if (now->is_guarded) (void)plan_read(plan, *slot->name);
+    if (!content_is_changed(now)) return;
+    if (!now->exists) {
+        plan_delete(plan, range_of_name(*slot->name));
+        return;
+    }
+    const struct conclave_step step = {
+        .flags = (now->has_new_value ? 0 : CONCLAVE_STEP_KEEP_VALUE) |
+                 (now->has_new_ttl ? 0 : CONCLAVE_STEP_KEEP_LEASE),
+        .tag = now->has_new_value && now->is_collection ? NAMES_TAG_COLLECTION : 0,
+        .ttl_ms = now->ttl_ms};
+    plan_put_as(plan, *slot->name, now->has_new_value ? now->value : (struct bytes){0}, step);
+}
+
+void store_plan(const struct store *store, struct plan *plan) {
+    if (store->totals.actions == 0) return;
+    for (guint i = 0; i < store->slots->len; i++) plan_slot(store->slots->pdata[i], plan);
+    for (guint i = 0; i < store->ranges->len; i++) {
+        const struct store_range *range = store->ranges->pdata[i];
+        (range->is_deleted ? plan_delete : plan_guard_range)(plan, range->range);
+    }
+    for (guint i = 0, parts = 0; i < store->messages->len; i++) {
+        message_plan(plan, store->messages->pdata[i], parts);
+        parts += message_parts(store->messages->pdata[i]);
+    }
+}

@@ -1,0 +1,118 @@
+// A store is what the commands of one commit see: the mirror, and their own changes on top of it. It remembers what
+// they have read and written, and makes a plan of that. The mirror must not change while commands use it.
+//
+// Its functions cannot fail. If something is not possible, they set `failure`, and the caller of the command undoes
+// all that it has done.
+#ifndef CONCLAVE_GATEWAY_REDIS_STORE_H
+#define CONCLAVE_GATEWAY_REDIS_STORE_H
+
+#include "commit/link.h"
+#include "commit/plan.h"
+
+#define STORE_NAME_BYTES   (64 * KIB)
+#define STORE_CHANGE_BYTES (8 * MIB) // of the values and messages of one commit
+
+enum store_failure {
+    STORE_GOOD,
+    STORE_DENIED,
+    STORE_NAME_TOO_LONG,
+    STORE_VALUE_TOO_LARGE,
+    STORE_TOO_MANY_CHANGES,
+    STORE_LOCK_DELAY,
+    STORE_NEEDS_COMMIT, // a script has asked for the revision of a key that does not exist yet
+    STORE_OUT_OF_TIME,
+    STORE_OUT_OF_MEMORY,
+    STORE_REPLY_TOO_LONG,
+};
+
+struct content { // of a key
+    bool exists, is_collection;
+    bool is_guarded;
+    bool has_new_value, has_new_ttl; // a deletion sets both
+    uint8_t flips;                   // how many commands have created or deleted the key
+    struct bytes value;
+    uint64_t ttl_ms; // the new one. 0: none
+    void *memory;    // of a new value: a counted box of GLib
+};
+
+static inline bool content_is_changed(const struct content *content) {
+    return content->has_new_value || content->has_new_ttl;
+}
+
+struct slot {
+    struct bytes *name;
+    const struct version *base; // in the mirror. NULL: the key is not there
+    struct content now;
+    struct content before; // the current command, if that has touched it
+    bool is_touched;
+};
+
+struct store_totals {
+    uint32_t guards, actions; // of the plan, at most
+    size_t bytes;
+};
+
+struct store { // only store.c and listing.c change it, apart from `failure`
+    struct link *link;
+    enum store_failure failure;
+    struct store_totals totals;
+    GHashTable *by_name;
+    GPtrArray *slots;
+    GPtrArray *touched;     // the slots of the current command
+    GPtrArray *messages;    // packed, as in message.h
+    GPtrArray *ranges;      // struct store_range
+    bool has_deleted_range; // at some time
+    GPtrArray *garbage;     // replaced values
+    struct store_totals totals_before;
+    guint messages_before, ranges_before;
+};
+
+struct store_range {
+    struct range range;
+    bool is_deleted; // or else it was read
+};
+
+void store_init(struct store *store, struct link *link);
+void store_clear(struct store *store);
+void store_fail(struct store *store, enum store_failure failure); // the first one counts
+void store_plan(const struct store *store, struct plan *plan);    // it points into the store
+
+// ---------------------------------------------------------------- for the caller of a command
+
+// Each command, with all that it calls, ends with store_keep() or store_undo(). Before that, store_check() may fail it.
+void store_check(struct store *store);
+// False: the command needs a commit of its own. A key that is deleted and created again must get a new fencing token,
+// and others must be able to watch a key that exists only briefly.
+bool store_can_share(const struct store *store);
+void store_keep(struct store *store);
+void store_undo(struct store *store);
+
+// ---------------------------------------------------------------- for commands
+
+// It takes the name, which is from layout.h. Look at the slot's content only after store_read().
+struct slot *store_find(struct store *store, struct bytes *name);
+bool store_is_collection(const struct version *version);
+void store_read(struct store *store, struct slot *slot);
+bool store_may(const struct link *link, uint8_t permission, struct bytes name); // from layout.h
+void store_require(struct store *store, uint8_t permission, struct bytes name);
+// After store_read(). -1: the key has no TTL, or does not exist.
+int64_t store_ttl_ms(const struct store *store, const struct slot *slot);
+
+// This copies the value, and keeps the TTL. The former value stays valid until store_sweep().
+void store_put(struct store *store, struct slot *slot, struct bytes value, bool is_collection);
+void store_set_ttl(struct store *store, struct slot *slot, uint64_t ttl_ms); // 0: none
+void store_delete(struct store *store, struct slot *slot);
+void store_publish(struct store *store, struct bytes channel, struct bytes text);
+void store_sweep(struct store *store);
+
+// ---------------------------------------------------------------- ranges (listing.c)
+
+// Visits the names of the keys in their order, until `visit` returns false. It leaves out what may not be read.
+typedef bool store_visitor(void *context, struct bytes name, struct bytes value,
+                           bool is_collection);
+bool store_visit(struct store *store, struct range range, store_visitor *visit,
+                 void *context); // false: it was stopped
+void store_delete_range(struct store *store, struct range range);
+bool store_range_is_deleted(const struct store *store, struct bytes name);
+
+#endif
