@@ -1,0 +1,202 @@
+// KEYS, DBSIZE, SCAN, and the scans of collections.
+//
+// Keys are visited in the order of their names. A cursor must be a number, so the gateway remembers for the newest
+// ones at which name they continue.
+#include "collection.h"
+#include "common/tables.h"
+#include "pattern.h"
+
+#define CURSOR_BYTES_MAX (16 * MIB) // of all
+#define CURSOR_COST      64u        // besides its name
+#define COUNT_DEFAULT    10
+
+struct cursors {
+    GPtrArray *names; // struct bytes
+    uint64_t first;   // the number of names[0]
+    size_t bytes;
+};
+
+// Numbers of other gateways must not look valid. They stay below 2^53, which some clients need.
+struct cursors *cursors_create(void) {
+    struct cursors *cursors = g_new(struct cursors, 1);
+    *cursors = (struct cursors){g_ptr_array_new_with_free_func(g_free),
+                                ((uint64_t)g_random_int() + 1) << 20};
+    return cursors;
+}
+
+void cursors_free(struct cursors *cursors) {
+    g_ptr_array_unref(cursors->names);
+    g_free(cursors);
+}
+
+static uint64_t add_cursor(struct cursors *cursors, struct bytes name) {
+    if (cursors->bytes > CURSOR_BYTES_MAX) {
+        guint old = 0;
+        while (cursors->bytes > CURSOR_BYTES_MAX / 2)
+            cursors->bytes -=
+                CURSOR_COST + ((const struct bytes *)cursors->names->pdata[old++])->length;
+        g_ptr_array_remove_range(cursors->names, 0, old);
+        cursors->first += old;
+    }
+    cursors->bytes += CURSOR_COST + name.length;
+    g_ptr_array_add(cursors->names, bytes_copy(name));
+    return cursors->first + cursors->names->len - 1;
+}
+
+static const struct bytes *find_cursor(const struct cursors *cursors, uint64_t number) {
+    return number - cursors->first < cursors->names->len
+               ? cursors->names->pdata[number - cursors->first]
+               : NULL;
+}
+
+// ---------------------------------------------------------------- keys
+
+struct scan {
+    struct run *run;
+    struct bytes pattern;
+    uint32_t type_at;  // the argument that names a type, or 0
+    int64_t left;      // how many more keys it looks at
+    struct bytes from; // the name at which it begins, and afterwards that at which it has stopped
+    GArray *keys;      // struct bytes. NULL: it only counts
+    size_t found;
+};
+
+static struct scan whole_scan(struct run *run) {
+    return (struct scan){run, bytes_of_text("*"), .left = INT64_MAX};
+}
+
+static bool visit(void *context, struct bytes name, struct bytes value, bool is_collection) {
+    struct scan *scan = context;
+    struct bytes key;
+    if (scan->left-- == 0) {
+        scan->from = name;
+        return false;
+    }
+    if (!layout_key(*scan->run->place, name, &key) || !pattern_matches(scan->pattern, key))
+        return true;
+    if (scan->type_at != 0 &&
+        !run_has_word(scan->run, scan->type_at, type_names[type_of(value, is_collection)]))
+        return true;
+    if (scan->keys != NULL) g_array_append_val(scan->keys, key);
+    scan->found++;
+    return true;
+}
+
+// False: keys are left.
+static bool visit_keys(struct scan *scan) {
+    struct ranges ranges;
+    layout_ranges(*scan->run->place, pattern_prefix(scan->pattern), &ranges);
+    for (struct range *range = ranges.items; range < ranges.items + ranges.count; range++) {
+        if (bytes_compare(range->from, scan->from) < 0) range->from = scan->from;
+        if (!store_visit(scan->run->store, *range, visit, scan)) return false;
+    }
+    return true;
+}
+
+static void reply_strings(struct reply *reply, const GArray *strings) {
+    reply_array(reply, strings->len);
+    for (guint i = 0; i < strings->len; i++)
+        reply_string(reply, g_array_index(strings, struct bytes, i));
+}
+
+static GArray *new_strings(void) {
+    return g_array_new(false, false, sizeof(struct bytes));
+}
+
+void scan_all(struct run *run) {
+    g_autoptr(GArray) keys = new_strings();
+    struct scan scan = {run, run->args[1], .left = INT64_MAX, .keys = keys};
+    if (!run_check_pattern(run, scan.pattern)) return;
+    (void)visit_keys(&scan);
+    reply_strings(run->reply, keys);
+}
+
+void scan_count(struct run *run) {
+    struct scan scan = whole_scan(run);
+    (void)visit_keys(&scan);
+    reply_integer(run->reply, (int64_t)scan.found);
+}
+
+// ---------------------------------------------------------------- cursors
+
+static bool read_cursor(struct run *run, uint32_t at, int64_t *cursor) {
+    bool is_good = number_read_integer(run->args[at], cursor);
+    if (!is_good) reply_error(run->reply, "ERR invalid cursor");
+    return is_good;
+}
+
+static bool read_options(struct run *run, uint32_t first, bool takes_type, struct scan *scan) {
+    scan->left = COUNT_DEFAULT;
+    for (uint32_t at = first; at < run->count; at += 2) {
+        bool is_good = at + 1 < run->count;
+        if (is_good && run_has_word(run, at, "count")) {
+            if (!run_read_integer(run, at + 1, &scan->left)) return false;
+            is_good = scan->left > 0;
+        } else if (is_good && run_has_word(run, at, "match")) {
+            scan->pattern = run->args[at + 1];
+        } else {
+            is_good &= takes_type && run_has_word(run, at, "type");
+            scan->type_at = at + 1;
+        }
+        if (!is_good) {
+            run_refuse_syntax(run);
+            return false;
+        }
+    }
+    return run_check_pattern(run, scan->pattern);
+}
+
+static void reply_page(struct reply *reply, uint64_t cursor, const GArray *strings) {
+    reply_array(reply, 2);
+    reply_string(reply, number_write_integer((int64_t)cursor, (char[NUMBER_BYTES]){0}));
+    reply_strings(reply, strings);
+}
+
+void scan_some(struct run *run) {
+    g_autoptr(GArray) keys = new_strings();
+    struct scan scan = whole_scan(run);
+    int64_t cursor;
+    if (!read_cursor(run, 1, &cursor) || !read_options(run, 2, true, &scan)) return;
+    const struct bytes *from =
+        cursor != 0 ? find_cursor(run->shared->cursors, (uint64_t)cursor) : &scan.from;
+    if (from == NULL) {
+        reply_error(
+            run->reply,
+            "ERR invalid cursor: it is too old, or from another gateway. Begin again with 0");
+        return;
+    }
+    scan.from = *from;
+    scan.keys = keys;
+    bool is_over = visit_keys(&scan);
+    reply_page(run->reply, is_over ? 0 : add_cursor(run->shared->cursors, scan.from), keys);
+}
+
+// It comes as one page, like a small collection of Redis.
+static void scan_collection(struct run *run, enum value_type type) {
+    SCOPED_COLLECTION(collection);
+    g_autoptr(GArray) strings = new_strings();
+    struct scan scan = whole_scan(run);
+    int64_t cursor;
+    if (!read_cursor(run, 2, &cursor) || !collection_open(&collection, run, run->args[1], type) ||
+        (collection.length > 0 && !read_options(run, 3, false, &scan)))
+        return;
+    for (const struct item *item = collection.items; item < collection.items + collection.length;
+         item++) {
+        if (!pattern_matches(scan.pattern, item->name)) continue;
+        g_array_append_val(strings, item->name);
+        if (type != TYPE_SET) g_array_append_val(strings, item->value);
+    }
+    reply_page(run->reply, 0, strings);
+}
+
+void scan_hash(struct run *run) {
+    scan_collection(run, TYPE_HASH);
+}
+
+void scan_set(struct run *run) {
+    scan_collection(run, TYPE_SET);
+}
+
+void scan_sorted_set(struct run *run) {
+    scan_collection(run, TYPE_SORTED_SET);
+}
