@@ -1,0 +1,155 @@
+// The table `redis` of scripts.
+#include <stdio.h>
+
+#include "interpreter.h"
+#include "watchdog.h"
+
+static int push_error(lua_State *lua, const char *text) {
+    lua_pushfstring(lua, "ERR %s", text);
+    values_wrap(lua, "err");
+    return 1;
+}
+
+static int raise_error(lua_State *lua, const char *text) {
+    (void)push_error(lua, text);
+    return lua_error(lua);
+}
+
+// ---------------------------------------------------------------- commands
+
+// NULL: one is neither a string nor a number. Lua's own text for a number would lose digits.
+static const struct bytes *take_arguments(lua_State *lua, int count) {
+    struct bytes *args = lua_newuserdata(lua, (size_t)count * sizeof *args);
+    for (int i = 1; i <= count; i++) {
+        if (lua_type(lua, i) == LUA_TNUMBER) {
+            char text[NUMBER_BYTES];
+            WATCHDOG_HELD(snprintf(text, sizeof text, "%.17g", lua_tonumber(lua, i)));
+            lua_pushstring(lua, text);
+            lua_replace(lua, i);
+        }
+        if (!lua_isstring(lua, i)) return NULL;
+        args[i - 1] = string_at(lua, i);
+    }
+    return args;
+}
+
+// It runs while the watchdog is held.
+static void run_command(struct execution *execution, const struct bytes *args, uint32_t count) {
+    const struct command *command = args != NULL && count > 0 ? command_find(args, count) : NULL;
+    const char *refusal =
+        count == 0        ? "Please specify at least one argument for this redis lib call"
+        : args == NULL    ? "Lua redis lib command arguments must be strings or integers"
+        : command == NULL ? "Unknown Redis command called from script"
+        : !command_accepts(command, count)
+            ? "Wrong number of args calling Redis command from script"
+        : command->flags & COMMAND_NO_SCRIPT ? "This Redis command is not allowed from script"
+        : execution->is_read_only && (command->flags & COMMAND_WRITES)
+            ? "Write commands are not allowed from read-only scripts."
+            : NULL;
+    struct run outer = *execution->run;
+    outer.reply = &execution->inner;
+    outer.place = &execution->place;
+    outer.is_in_script = true;
+    reply_cut(outer.reply, 0);
+    if (refusal != NULL)
+        reply_error(outer.reply, "ERR %s", refusal);
+    else
+        command_run_inside(&outer, command, args, count);
+    if (outer.store->failure != STORE_GOOD) watchdog_abandon();
+}
+
+static int call_protected(lua_State *lua) {
+    struct execution *execution = interpreter_of(lua)->execution;
+    int count = lua_gettop(lua);
+    const struct bytes *args = take_arguments(lua, count);
+    WATCHDOG_HELD(run_command(execution, args, (uint32_t)count));
+    lua_settop(lua, 0);
+    values_push_reply(lua, buffer_bytes(&execution->inner.buffer));
+    return 1;
+}
+
+static int call(lua_State *lua) {
+    (void)call_protected(lua);
+    return buffer_bytes(&interpreter_of(lua)->execution->inner.buffer).data[0] == '-'
+               ? lua_error(lua)
+               : 1;
+}
+
+static int set_version(lua_State *lua) {
+    if (lua_gettop(lua) != 1) return raise_error(lua, "redis.setresp() requires one argument.");
+    lua_Integer version = lua_tointeger(lua, 1);
+    if (version != 2 && version != 3) return raise_error(lua, "RESP version must be 2 or 3.");
+    interpreter_of(lua)->execution->inner.version = (uint8_t)version;
+    return 0;
+}
+
+// ---------------------------------------------------------------- helpers for scripts
+
+static bool has_one_string(lua_State *lua) {
+    return lua_gettop(lua) == 1 && lua_type(lua, 1) == LUA_TSTRING;
+}
+
+static int make_status(lua_State *lua) {
+    if (!has_one_string(lua)) return push_error(lua, "wrong number or type of arguments");
+    values_wrap(lua, "ok");
+    return 1;
+}
+
+// The first of several words is the error's code.
+static int make_error(lua_State *lua) {
+    if (!has_one_string(lua)) return push_error(lua, "wrong number or type of arguments");
+    const char *text = lua_tostring(lua, 1);
+    text += text[0] == '-';
+    if (strchr(text, ' ') == NULL) return push_error(lua, text);
+    lua_pushstring(lua, text);
+    values_wrap(lua, "err");
+    return 1;
+}
+
+static int hash_text(lua_State *lua) {
+    char sha[SHA_BYTES];
+    if (lua_gettop(lua) != 1) return raise_error(lua, "wrong number of arguments");
+    struct bytes text = string_at(lua, 1);
+    WATCHDOG_HELD(sha_of(text, sha));
+    lua_pushstring(lua, sha);
+    return 1;
+}
+
+// A script can run several times, and only its effects are replicated. So its log and these switches have no meaning.
+static int do_nothing(lua_State *lua) {
+    return 0;
+}
+
+static int say_yes(lua_State *lua) {
+    lua_pushboolean(lua, true);
+    return 1;
+}
+
+void calls_push_library(lua_State *lua) {
+    static const luaL_Reg functions[] = {{"call", call},
+                                         {"pcall", call_protected},
+                                         {"setresp", set_version},
+                                         {"status_reply", make_status},
+                                         {"error_reply", make_error},
+                                         {"sha1hex", hash_text},
+                                         {"log", do_nothing},
+                                         {"set_repl", do_nothing},
+                                         {"replicate_commands", say_yes},
+                                         {0}};
+    static const struct {
+        const char *name;
+        int value;
+    } numbers[] = {{"LOG_DEBUG", 0},    {"LOG_VERBOSE", 1},
+                   {"LOG_NOTICE", 2},   {"LOG_WARNING", 3},
+                   {"REPL_NONE", 0},    {"REPL_AOF", 1},
+                   {"REPL_REPLICA", 2}, {"REPL_SLAVE", 2},
+                   {"REPL_ALL", 3},     {"REDIS_VERSION_NUM", REDIS_VERSION_NUMBER}};
+    lua_newtable(lua);
+    luaL_register(lua, NULL, functions);
+    for (size_t i = 0; i < G_N_ELEMENTS(numbers); i++) {
+        lua_pushinteger(lua, numbers[i].value);
+        lua_setfield(lua, -2, numbers[i].name);
+    }
+    lua_pushliteral(lua, REDIS_VERSION);
+    lua_setfield(lua, -2, "REDIS_VERSION");
+}

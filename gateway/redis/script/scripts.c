@@ -1,0 +1,169 @@
+// The commands for scripts, and the texts that this gateway knows. Clients send a script again after NOSCRIPT, so
+// the cluster does not store them, and those that were not used for longest can be forgotten.
+#include "common/metrics.h"
+#include "interpreter.h"
+#include "watchdog.h"
+
+#define TEXT_BYTES_MAX (64 * MIB) // of all
+
+struct script {
+    GList link;
+    char sha[SHA_BYTES];
+    size_t length;
+    uint8_t text[];
+};
+
+struct scripts {
+    struct interpreter interpreter;
+    GHashTable *by_sha;
+    GQueue by_use; // the oldest first
+    size_t bytes;
+};
+
+void sha_of(struct bytes text, char sha[SHA_BYTES]) {
+    g_autofree char *digits = g_compute_checksum_for_data(G_CHECKSUM_SHA1, text.data, text.length);
+    g_strlcpy(sha, digits, SHA_BYTES);
+}
+
+// ---------------------------------------------------------------- known scripts
+
+struct scripts *scripts_create(void) {
+    if (!watchdog_open()) return NULL;
+    struct scripts *scripts = g_new0(struct scripts, 1);
+    scripts->by_sha = g_hash_table_new_full(g_str_hash, g_str_equal, NULL, g_free);
+    return scripts;
+}
+
+void scripts_free(struct scripts *scripts) {
+    interpreter_clear(&scripts->interpreter);
+    g_hash_table_unref(scripts->by_sha);
+    g_free(scripts);
+    watchdog_close();
+}
+
+static void forget_oldest(struct scripts *scripts) {
+    const struct script *script = g_queue_pop_head_link(&scripts->by_use)->data;
+    scripts->bytes -= sizeof *script + script->length;
+    g_hash_table_remove(scripts->by_sha, script->sha);
+}
+
+static const struct script *find(struct scripts *scripts, struct bytes sha) {
+    char lower[SHA_BYTES] = "";
+    if (sha.length != SHA_BYTES - 1) return NULL;
+    for (size_t i = 0; i < sha.length; i++) lower[i] = g_ascii_tolower((char)sha.data[i]);
+    struct script *script = g_hash_table_lookup(scripts->by_sha, lower);
+    if (script == NULL) return NULL;
+    g_queue_unlink(&scripts->by_use, &script->link);
+    g_queue_push_tail_link(&scripts->by_use, &script->link);
+    return script;
+}
+
+static void remember(struct scripts *scripts, const char *sha, struct bytes text) {
+    if (find(scripts, bytes_of_text(sha)) != NULL) return;
+    struct script *script = g_malloc(sizeof *script + text.length);
+    *script = (struct script){.link = {script}, .length = text.length};
+    memcpy(script->sha, sha, SHA_BYTES);
+    memcpy(script->text, text.data, text.length);
+    g_hash_table_insert(scripts->by_sha, script->sha, script);
+    g_queue_push_tail_link(&scripts->by_use, &script->link);
+    scripts->bytes += sizeof *script + text.length;
+    for (; scripts->bytes > TEXT_BYTES_MAX; metrics[COUNT_REDIS_SCRIPTS_FORGOTTEN]++)
+        forget_oldest(scripts);
+}
+
+// ---------------------------------------------------------------- running
+
+// Takes a first line like `#!lua flags=no-writes`. The other flags concern replicas and Redis Cluster. False: it has
+// replied with an error.
+static bool read_first_line(struct run *run, struct execution *execution) {
+    struct bytes text = execution->code;
+    if (!bytes_begin_with(text, bytes_of_text("#!"))) return true;
+    const uint8_t *end = memchr(text.data, '\n', text.length);
+    if (end == NULL || !bytes_begin_with(text, bytes_of_text("#!lua")) ||
+        !g_ascii_isspace(text.data[strlen("#!lua")])) {
+        reply_error(run->reply, "ERR Invalid script shebang");
+        return false;
+    }
+    execution->code = bytes_after(text, (size_t)(end - text.data));
+    execution->is_read_only |=
+        memmem(text.data, (size_t)(end - text.data), "no-writes", strlen("no-writes")) != NULL;
+    return true;
+}
+
+// False: it does not compile, or was stopped.
+static bool execute(struct run *run, struct execution execution) {
+    struct allowance whole = run->shared->allowance;
+    execution.run = run;
+    execution.is_read_only = run->command->flags & COMMAND_READS;
+    if (!read_first_line(run, &execution)) return false;
+    enum store_failure failure = interpreter_run(&run->shared->scripts->interpreter, &execution,
+                                                 run->store != NULL ? run->allowance : &whole);
+    if (failure == STORE_GOOD) return execution.is_compiled;
+    if (run->store != NULL)
+        store_fail(run->store, failure);
+    else
+        run_refuse_failure(run, failure);
+    return false;
+}
+
+static bool read_key_count(struct run *run, uint32_t *keys) {
+    int64_t count;
+    if (!run_read_integer(run, 2, &count)) return false;
+    *keys = (uint32_t)count;
+    if (count >= 0 && count <= run->count - 3) return true;
+    reply_error(run->reply, "ERR Number of keys can't be %s",
+                count < 0 ? "negative" : "greater than number of args");
+    return false;
+}
+
+void script_run_text(struct run *run) {
+    char sha[SHA_BYTES];
+    struct execution execution = {.sha = sha, .code = run->args[1]};
+    sha_of(execution.code, sha);
+    if (read_key_count(run, &execution.keys) && execute(run, execution))
+        remember(run->shared->scripts, sha, run->args[1]);
+}
+
+void script_run_known(struct run *run) {
+    const struct script *script = find(run->shared->scripts, run->args[1]);
+    uint32_t keys = 0;
+    if (run->args[1].length == SHA_BYTES - 1 && !read_key_count(run, &keys)) return;
+    if (script == NULL)
+        reply_error(run->reply, "NOSCRIPT No matching script. Please use EVAL.");
+    else
+        (void)execute(run, (struct execution){.sha = script->sha,
+                                              .code = {script->text, script->length},
+                                              .keys = keys});
+}
+
+// ---------------------------------------------------------------- SCRIPT
+
+void script_load(struct run *run) {
+    char sha[SHA_BYTES];
+    sha_of(run->args[2], sha);
+    if (!execute(run, (struct execution){.sha = sha, .code = run->args[2], .only_compiles = true}))
+        return;
+    remember(run->shared->scripts, sha, run->args[2]);
+    reply_text(run->reply, sha);
+}
+
+void script_exists(struct run *run) {
+    reply_array(run->reply, run->count - 2);
+    for (uint32_t i = 2; i < run->count; i++)
+        reply_integer(run->reply, find(run->shared->scripts, run->args[i]) != NULL);
+}
+
+void script_flush(struct run *run) {
+    if (run->count > 3 ||
+        (run->count == 3 && !run_has_word(run, 2, "sync") && !run_has_word(run, 2, "async"))) {
+        reply_error(run->reply, "ERR SCRIPT FLUSH only support SYNC|ASYNC option");
+        return;
+    }
+    while (run->shared->scripts->by_use.length > 0) forget_oldest(run->shared->scripts);
+    reply_ok(run->reply);
+}
+
+// No command is read while a script runs.
+void script_kill(struct run *run) {
+    reply_error(run->reply, "NOTBUSY No scripts in execution right now.");
+}
