@@ -1,0 +1,311 @@
+// A batch is one job (commit/job.h) for the first requests of several sessions. They run one after the other on one
+// store, and run again whenever the job needs a new plan. Their replies are sent when the job is done.
+//
+// A request that does not fit leaves the batch with those behind it, and its session goes back to its lane. No request
+// joins later, because the job's barrier may be older than it.
+//
+// A batch *claims* the keys that it writes, until the mirror has its commit. A request that reads such a key waits for
+// that, since its guard would fail. So the commands for a busy key gather, and share the next commit. Claims are only
+// for speed: the guards make it correct.
+#include "clocks.h"
+#include "commit/job.h"
+#include "service.h"
+
+#define MEMBERS_MAX    128u
+#define REQUESTS_MAX   256u
+#define STEPS_MAX      512u // no further request runs after one of these three
+#define BYTES_MAX      MIB  // of changes, or of replies
+#define PLAN_NS        MS_NS
+#define TRIAL_TICKS    3
+#define DEFERRALS_MAX  8u // then a request ignores claims, or one with several keys could starve
+#define PLANS_UNHALVED 3u // after more conflicts, the requests that have none should get through
+
+struct member {
+    struct session *session;
+    uint32_t count; // of its requests
+    struct reply reply;
+    struct place place;       // after them
+    enum run_outcome outcome; // of the last
+    uint32_t waited_keys;
+    uint64_t wait_ms;
+};
+
+struct batch {
+    struct job job;
+    struct redis *redis;
+    struct lane *lane; // NULL: it is a slow script
+    struct store store;
+    GArray *members;
+    uint32_t requests, plans;
+    uint64_t busy_ns;
+    GQueue waiting; // sessions, for its claims
+    struct mirror_wait catch_up;
+};
+
+static struct member *member_at(const struct batch *batch, guint index) {
+    return &g_array_index(batch->members, struct member, index);
+}
+
+static bool is_reading(const struct batch *batch) {
+    return batch->lane != NULL && batch->lane->is_reading;
+}
+
+// ---------------------------------------------------------------- claims
+
+static void claim_keys(struct batch *batch) {
+    for (guint i = 0; i < batch->store.slots->len; i++) {
+        struct slot *slot = batch->store.slots->pdata[i];
+        if (content_is_changed(&slot->now))
+            g_hash_table_replace(batch->redis->claims, slot->name, batch);
+    }
+}
+
+static void release_keys(struct batch *batch) {
+    for (guint i = 0; batch->store.slots != NULL && i < batch->store.slots->len; i++) {
+        const struct slot *slot = batch->store.slots->pdata[i];
+        if (content_is_changed(&slot->now) &&
+            g_hash_table_lookup(batch->redis->claims, slot->name) == batch)
+            g_hash_table_remove(batch->redis->claims, slot->name);
+    }
+    store_clear(&batch->store);
+}
+
+// The batch that has claimed a key which the current request has read, or NULL.
+static struct batch *find_rival(const struct batch *batch, const struct request *request) {
+    if (is_reading(batch) || request->is_slow || request->deferrals >= DEFERRALS_MAX) return NULL;
+    for (guint i = 0; i < batch->store.touched->len; i++) {
+        const struct slot *slot = batch->store.touched->pdata[i];
+        struct batch *rival =
+            slot->now.is_guarded ? g_hash_table_lookup(batch->redis->claims, slot->name) : NULL;
+        if (rival != NULL) return rival;
+    }
+    return NULL;
+}
+
+// ---------------------------------------------------------------- planning
+
+struct planning {
+    uint64_t end_ns;
+    uint32_t most; // requests
+    size_t reply_bytes;
+    bool is_full;
+    GQueue *queue; // in which the session of a request that has left waits
+};
+
+// Decides about a request that has run. False: it leaves the batch.
+static bool may_stay(struct batch *batch, struct planning *planning, struct request *request) {
+    struct store *store = &batch->store;
+    struct batch *rival = find_rival(batch, request);
+    if (store->failure == STORE_OUT_OF_TIME && !request->is_slow) {
+        metrics[COUNT_REDIS_SCRIPTS_SLOW]++;
+        request->is_slow = request->is_alone = true;
+        return false;
+    }
+    if (rival != NULL) {
+        metrics[COUNT_REDIS_DEFERRALS]++;
+        request->deferrals++;
+        planning->queue = &rival->waiting;
+        return false;
+    }
+    bool is_first = store->totals_before.guards + store->totals_before.actions == 0;
+    return is_first || (store->failure == STORE_GOOD && store_can_share(store));
+}
+
+static bool run_request(struct batch *batch, struct planning *planning, struct member *member,
+                        struct request *request) {
+    struct store *store = &batch->store;
+    struct allowance allowance = batch->redis->shared.allowance;
+    struct place place = member->place;
+    struct run run = session_run(member->session, request, &member->reply);
+    size_t length = reply_length(run.reply);
+    if (!request->is_slow) allowance.ticks = MIN(allowance.ticks, TRIAL_TICKS);
+    run.place = &place;
+    run.store = store;
+    run.allowance = &allowance;
+    request->command->run(&run);
+    if (run.outcome == RUN_BLOCKED && request->deadline_ns != 0 &&
+        node_clock_ns() >= request->deadline_ns) {
+        reply_null_array(run.reply);
+        run.outcome = RUN_DONE;
+    }
+    if (reply_is_too_long(run.reply)) store_fail(store, STORE_REPLY_TOO_LONG);
+    store_check(store);
+    enum store_failure failure = store->failure;
+    bool stays = may_stay(batch, planning, request);
+    if (stays && failure == STORE_GOOD) {
+        store_keep(store);
+        member->place = place;
+        member->outcome = run.outcome;
+        member->waited_keys = run.waited_keys;
+        member->wait_ms = run.wait_ms;
+    } else {
+        store_undo(store);
+        reply_cut(run.reply, length);
+        if (stays) run_refuse_failure(&run, failure);
+    }
+    planning->reply_bytes += reply_length(run.reply) - length;
+    return stays;
+}
+
+static bool is_full(const struct batch *batch, const struct planning *planning) {
+    const struct store_totals *totals = &batch->store.totals;
+    return batch->requests >= planning->most || totals->guards + totals->actions >= STEPS_MAX ||
+           totals->bytes >= BYTES_MAX || planning->reply_bytes >= BYTES_MAX ||
+           node_clock_ns() > planning->end_ns;
+}
+
+static void run_member(struct batch *batch, struct planning *planning, struct member *member) {
+    uint32_t most = member->count;
+    GList *link = member->session->requests.head;
+    reply_clear(&member->reply);
+    *member =
+        (struct member){member->session, .reply = member->reply, .place = member->session->place};
+    planning->queue = &batch->redis->ready;
+    for (bool stays = true;
+         stays && member->count < most && member->outcome == RUN_DONE && !planning->is_full;
+         link = link->next) {
+        stays = run_request(batch, planning, member, link->data);
+        member->count += stays;
+        batch->requests += stays;
+        planning->is_full = is_full(batch, planning);
+    }
+}
+
+static void dismiss(struct member *member, GQueue *queue) {
+    reply_clear(&member->reply);
+    session_resume(member->session);
+    if (!member->session->is_over) session_wait_in(member->session, queue);
+}
+
+static void make_plan(struct job *job) {
+    struct batch *batch = (struct batch *)job;
+    if (is_reading(batch) && !job->synced) return;
+    uint64_t began_ns = node_clock_ns();
+    struct planning planning = {began_ns + PLAN_NS, batch->requests};
+    if (++batch->plans > PLANS_UNHALVED) planning.most = (planning.most + 1) / 2;
+    release_keys(batch);
+    store_init(&batch->store, job->link);
+    batch->requests = 0;
+    guint kept = 0;
+    for (guint i = 0; i < batch->members->len; i++) {
+        struct member *member = member_at(batch, i);
+        run_member(batch, &planning, member);
+        if (member->count > 0)
+            *member_at(batch, kept++) = *member;
+        else
+            dismiss(member, planning.queue);
+    }
+    g_array_set_size(batch->members, kept);
+    job->serializable = kept == 0; // it needs no barrier for nobody
+    store_plan(&batch->store, &job->plan);
+    claim_keys(batch);
+    batch->busy_ns += node_clock_ns() - began_ns;
+}
+
+// ---------------------------------------------------------------- the end
+
+static void answer(const struct batch *batch, struct member *member) {
+    struct session *session = member->session;
+    session->place = member->place;
+    for (uint32_t i = member->outcome != RUN_DONE; i < member->count; i++)
+        session_finish_head(session);
+    session_send(session, &member->reply, batch->job.after);
+    session_resume(session);
+    if (member->outcome != RUN_BLOCKED) return;
+    struct request *request = session_head(session);
+    if (request->deadline_ns == 0)
+        request->deadline_ns =
+            member->wait_ms != 0 ? node_clock_ns() + member->wait_ms * MS_NS : UINT64_MAX;
+    request->deferrals = 0;
+    blocking_begin(session, member->waited_keys, batch->job.before);
+}
+
+// One request may be to blame for these, and must not fail the others.
+static bool depends_on_content(uint16_t status) {
+    return status == WIRE_FULL || status == WIRE_DENIED || status == WIRE_TOO_LARGE;
+}
+
+// Redis has no error for a command that may have run. Its clients know that this is so when a connection ends.
+static void fail(const struct batch *batch, struct member *member, uint16_t status) {
+    struct session *session = member->session;
+    GList *link = session->requests.head;
+    reply_clear(&member->reply);
+    if (status == WIRE_UNKNOWN || status == ENGINE_CLOSED) {
+        metrics[COUNT_REDIS_UNKNOWN]++;
+        session_end(session);
+    } else if (batch->requests > 1 && depends_on_content(status)) {
+        for (uint32_t i = 0; i < member->count; i++, link = link->next)
+            ((struct request *)link->data)->is_alone = true;
+    } else {
+        for (uint32_t i = 0; i < member->count; i++) {
+            session_refuse(&member->reply, status);
+            session_finish_head(session);
+        }
+        session_send(session, &member->reply, 0);
+    }
+    session_resume(session);
+}
+
+static void free_batch(void *context, uint16_t status) {
+    struct batch *batch = context;
+    release_keys(batch);
+    while (batch->waiting.length > 0) session_resume(batch->waiting.head->data);
+    g_array_unref(batch->members);
+    g_free(batch);
+}
+
+static void finish(struct job *job, uint16_t status) {
+    struct batch *batch = (struct batch *)job;
+    const struct keyspace *keyspace = batch->redis->keyspace;
+    for (guint i = 0; i < batch->members->len; i++)
+        if (status == WIRE_OK)
+            answer(batch, member_at(batch, i));
+        else
+            fail(batch, member_at(batch, i), status);
+    lanes_end_batch(batch->redis, batch->lane, batch->busy_ns);
+    batch->catch_up =
+        (struct mirror_wait){.position = job->changed_keys > 0 ? job->after : 0,
+                             .deadline_ns = link_now_ns(keyspace->own) + keyspace->timeout_ns,
+                             .done = free_batch,
+                             .context = batch};
+    mirror_await(keyspace->mirror, &batch->catch_up);
+}
+
+// ---------------------------------------------------------------- the beginning
+
+// Commands for keys do not change what a session may do next, apart from EXEC.
+static bool can_follow(const struct batch *batch, const struct request *before,
+                       const struct request *request) {
+    return !before->is_alone && before->command->run != transaction_run && !request->is_alone &&
+           request->command != NULL && request->command->run != transaction_run &&
+           (request->command->flags & (is_reading(batch) ? COMMAND_READS : COMMAND_KEYS));
+}
+
+static void add_member(struct batch *batch, struct session *session) {
+    struct member member = {session, 1, {session->version}};
+    for (GList *link = session->requests.head;
+         link->next != NULL && batch->requests + member.count < REQUESTS_MAX &&
+         can_follow(batch, link->data, link->next->data);
+         link = link->next)
+        member.count++;
+    batch->requests += member.count;
+    g_array_append_val(batch->members, member);
+    session_wait_in(session, NULL);
+    session->is_busy = true;
+}
+
+void batch_begin(struct redis *redis, struct lane *lane) {
+    GQueue *sessions = lane != NULL ? &lane->sessions : &redis->lanes.slow;
+    struct session *first = sessions->head->data;
+    struct batch *batch = g_new(struct batch, 1);
+    *batch = (struct batch){{first->link, make_plan, finish},
+                            redis,
+                            lane,
+                            .members = g_array_new(false, false, sizeof(struct member))};
+    add_member(batch, first);
+    while (!session_head(first)->is_alone && sessions->length > 0 &&
+           !session_head(sessions->head->data)->is_alone && batch->members->len < MEMBERS_MAX &&
+           batch->requests < REQUESTS_MAX)
+        add_member(batch, sessions->head->data);
+    job_run(&batch->job);
+}

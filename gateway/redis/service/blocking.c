@@ -1,0 +1,70 @@
+// A session whose BLPOP has found nothing. It costs the cluster nothing until the mirror shows a new element.
+#include "clocks.h"
+#include "mirror/watchers.h"
+#include "service.h"
+
+struct key_watcher {
+    struct watcher watcher;
+    struct session *session;
+    struct bytes *name;
+    bool is_removed;
+};
+
+struct blocking {
+    struct event timer;
+    uint32_t count;
+    struct key_watcher keys[];
+};
+
+static bool deliver(struct watcher *watcher, const struct version *const *events, size_t count) {
+    if (events[count - 1]->number != 0) session_resume(((struct key_watcher *)watcher)->session);
+    return true;
+}
+
+static void compacted(struct watcher *watcher) {
+    struct key_watcher *key = (struct key_watcher *)watcher;
+    watcher_remove(key->session->redis->keyspace->mirror, watcher);
+    key->is_removed = true;
+    session_resume(key->session);
+}
+
+static void time_out(int fd, short what, void *context) {
+    struct session *session = context;
+    session_head(session)->deadline_ns = 1; // the loop's clock is coarser
+    session_resume(session);
+}
+
+void blocking_begin(struct session *session, uint32_t keys, uint64_t revision) {
+    static const struct watcher_hooks hooks = {deliver, compacted};
+    const struct request *request = session_head(session);
+    if (session->is_over || session->connection == NULL || session->connection->is_deaf) {
+        session_end(session);
+        return;
+    }
+    struct blocking *blocking = session->blocking =
+        g_malloc0(sizeof *blocking + keys * sizeof *blocking->keys);
+    session_wait_in(session, NULL);
+    blocking->count = keys;
+    for (uint32_t i = 0; i < keys; i++) {
+        struct bytes *name = layout_name(session->place, request->arguments->items[1 + i]);
+        blocking->keys[i] = (struct key_watcher){
+            {&hooks, {*name, {name->data, name->length + 1}}, revision + 1}, session, name};
+        watcher_add(session->redis->keyspace->mirror, &blocking->keys[i].watcher);
+    }
+    evtimer_assign(&blocking->timer, session->redis->loop, time_out, session);
+    uint64_t now_ns = node_clock_ns();
+    if (request->deadline_ns != UINT64_MAX)
+        timer_start(&blocking->timer, max_u64(request->deadline_ns, now_ns) - now_ns);
+    metrics[GAUGE_REDIS_BLOCKED]++;
+}
+
+void blocking_end(struct session *session) {
+    g_autofree struct blocking *blocking = g_steal_pointer(&session->blocking);
+    if (blocking == NULL) return;
+    for (struct key_watcher *key = blocking->keys; key < blocking->keys + blocking->count; key++) {
+        if (!key->is_removed) watcher_remove(session->redis->keyspace->mirror, &key->watcher);
+        g_free(key->name);
+    }
+    event_del(&blocking->timer);
+    metrics[GAUGE_REDIS_BLOCKED]--;
+}

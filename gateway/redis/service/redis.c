@@ -1,0 +1,64 @@
+// See redis.h.
+#include "clocks.h"
+#include "cluster/handles.h"
+#include "common/tables.h"
+#include "service.h"
+
+#define SLICE_NS (2 * MS_NS) // of redis_flush(), before the loop looks at the sockets again
+
+struct redis *redis_create(struct event_base *loop, const struct redis_options *options) {
+    struct scripts *scripts = scripts_create();
+    if (scripts == NULL) return NULL;
+    struct redis *redis = g_new(struct redis, 1);
+    // The first tick can come at once.
+    const struct allowance allowance = {(int)options->script_ms + 1, options->script_bytes};
+    *redis = (struct redis){options, loop,
+                            .shared = {cursors_create(), scripts, allowance, options->allows_flush},
+                            .started_ns = node_clock_ns(), .claims = table_of_bytes(NULL)};
+    for (uint8_t i = 0; i < LAYOUT_INSTANCES; i++)
+        redis->instances[i] = (struct instance){redis, i};
+    lanes_open(redis);
+    channels_open(redis);
+    return redis;
+}
+
+struct listener_kind redis_listener_kind(struct redis *redis, uint32_t instance, bool with_tls) {
+    return (struct listener_kind){with_tls, &redis_protocol, &redis->instances[instance]};
+}
+
+void redis_attach(struct redis *redis, struct cluster *cluster, struct users *users) {
+    redis->keyspace = cluster_keyspace(cluster);
+    redis->users = users;
+    mirror_listen(redis->keyspace->mirror, &redis->channels.listener);
+}
+
+bool redis_has_work(const struct redis *redis) {
+    return redis->ready.length > 0 || lanes_have_work(&redis->lanes);
+}
+
+// All sessions join their lanes first, so that batches are large. Each half makes progress, however slow the other is.
+void redis_flush(struct redis *redis) {
+    if (!redis_has_work(redis)) return;
+    uint64_t end_ns = node_clock_ns() + SLICE_NS;
+    for (guint left = redis->ready.length; left > 0 && redis->ready.length > 0; left--) {
+        session_advance(redis->ready.head->data);
+        if (node_clock_ns() > end_ns) break;
+    }
+    while (lanes_have_work(&redis->lanes)) {
+        lanes_begin_batch(redis);
+        if (node_clock_ns() > end_ns) break;
+    }
+}
+
+void redis_free(struct redis *redis) {
+    for (GList *link = redis->sessions.head; link != NULL; link = link->next)
+        session_end(link->data);
+    while (redis_has_work(redis)) redis_flush(redis);
+    if (redis->keyspace != NULL) mirror_listen(redis->keyspace->mirror, NULL);
+    channels_close(redis);
+    lanes_close(redis);
+    g_hash_table_unref(redis->claims);
+    scripts_free(redis->shared.scripts);
+    cursors_free(redis->shared.cursors);
+    g_free(redis);
+}

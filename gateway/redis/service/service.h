@@ -1,0 +1,218 @@
+// What the files of the service share. A session is a client's connection. Its requests run in their order.
+//
+//   input.c -> session.c -> a command without keys runs at once
+//                        -> lanes.c -> batch.c: the commands of many sessions share one barrier or one commit
+//
+// Callbacks only put a session into the queue `ready`. It goes on, and is freed, in redis_flush().
+#ifndef CONCLAVE_GATEWAY_REDIS_SERVICE_H
+#define CONCLAVE_GATEWAY_REDIS_SERVICE_H
+
+#include "redis/data/message.h"
+#include "redis/data/run.h"
+#include "redis/redis.h"
+#include "redis/resp/reader.h"
+#include "serve/connection.h"
+
+struct instance {
+    struct redis *redis;
+    uint8_t number;
+};
+
+struct lanes {
+    GHashTable *by_link[2]; // for writing, and for reading
+    GQueue due;             // lanes that can begin a batch
+    GQueue slow;            // sessions whose script needs more than a trial
+    bool is_slow_busy;      // such a script runs, or the pause after it
+    struct event *pause;
+};
+
+struct channels {
+    GHashTable *topics[2]; // channels and patterns, by their names in the mirror
+    struct mirror_listener listener;
+    struct message_reader reader;
+};
+
+struct redis {
+    const struct redis_options *options;
+    struct event_base *loop;
+    struct keyspace *keyspace;
+    struct users *users;
+    struct shared shared;
+    struct instance instances[LAYOUT_INSTANCES];
+    GQueue sessions, ready;
+    uint64_t last_id, started_ns;
+    struct lanes lanes;
+    GHashTable *claims; // see batch.c
+    struct channels channels;
+};
+
+struct request {
+    GList link;
+    struct arguments *arguments;   // NULL: it could not be read
+    const struct command *command; // NULL: it gets `error`
+    char *error;                   // without the code ERR
+    bool is_last;                  // the connection ends after it
+    bool is_synced;                // its barrier has returned
+    bool is_alone;                 // it does not share its commit
+    bool is_slow;                  // its scripts have used up their trial
+    uint8_t deferrals;             // times that it has waited for another batch
+    uint64_t deadline_ns;          // of a command that has blocked. 0: it has not
+};
+
+struct transaction {
+    bool is_open, is_spoiled;
+    GQueue requests;
+    GHashTable *watched; // NULL, or see transaction.c
+    size_t queued_bytes, watched_bytes;
+};
+
+struct subscriber {
+    GHashTable *subscriptions[2]; // NULL, or by the names of channels and patterns
+    size_t bytes;
+    GQueue inbox; // messages that wait for the user's rights
+    size_t inbox_bytes;
+    bool awaits_rights;
+    struct link_wait wait;
+};
+
+struct session {
+    struct redis *redis;
+    struct connection *connection; // NULL: it is closed. What has arrived completely still runs
+    uint64_t id;
+    struct place place;
+    uint8_t version;
+    struct link *link; // NULL: it has not logged in
+    char *name, *library, *library_version;
+
+    struct reader reader;
+    GQueue requests;
+    size_t request_bytes;
+    bool has_read_all;
+
+    GQueue *queue; // in which it waits, or NULL
+    GList in_queue, in_all;
+    bool is_busy;    // a batch, a barrier or a login will call back
+    bool is_stalled; // until the client has read more
+    bool is_over;    // it runs no further requests
+    struct link_wait wait;
+    struct blocking *blocking; // NULL: it is not blocked
+    struct {
+        bool has_answer;
+        char *error;
+    } login;
+    struct transaction transaction;
+    struct subscriber subscriber;
+};
+
+// ---------------------------------------------------------------- input.c
+
+extern const struct protocol redis_protocol;
+
+void request_free(struct request *request);
+size_t request_bytes(const struct request *request);
+void input_resume(struct session *session);  // requests have left its queue
+void input_account(struct session *session); // tells the server's budget what it holds
+
+// ---------------------------------------------------------------- session.c
+
+struct session *session_create(const struct instance *instance, struct connection *connection);
+void session_advance(struct session *session); // only for redis_flush(). It may free the session
+
+void session_wait_in(struct session *session, GQueue *queue); // NULL: in none
+void session_poke(struct session *session);   // it goes on, unless it waits for something
+void session_resume(struct session *session); // what it has waited for is over
+void session_end(struct session *session);    // after the requests that have begun
+
+static inline struct request *session_head(const struct session *session) {
+    return session->requests.head != NULL ? session->requests.head->data : NULL;
+}
+struct run session_run(struct session *session, const struct request *request, struct reply *reply);
+void session_send(struct session *session, struct reply *reply,
+                  uint64_t revision); // as reply_move()
+void session_finish_head(struct session *session);
+// May its user read all keys or channels among the arguments? False: it has replied with an error.
+bool session_may_read(struct run *run, struct place place);
+// The error for a status of the cluster with which nothing has changed.
+void session_refuse(struct reply *reply, uint16_t status);
+
+// ---------------------------------------------------------------- lanes.c and batch.c
+
+struct lane { // the sessions of one user that wait to read, or to write
+    struct redis *redis;
+    struct link *link;
+    bool is_reading, is_due;
+    uint32_t batches; // that have not ended
+    GQueue sessions;
+    GList in_due;
+};
+
+void lanes_open(struct redis *redis);
+void lanes_close(struct redis *redis);
+void lanes_add(struct session *session); // its first request has keys
+bool lanes_have_work(const struct lanes *lanes);
+void lanes_begin_batch(struct redis *redis);
+// `lane` is NULL for the batch of a slow script.
+void lanes_end_batch(struct redis *redis, struct lane *lane, uint64_t busy_ns);
+
+// Takes the first sessions of the lane, or the first slow one if that is NULL.
+void batch_begin(struct redis *redis, struct lane *lane);
+
+// ---------------------------------------------------------------- blocking.c
+
+// Resumes the session when one of the first `keys` keys of its first request is written after `revision`, or at the
+// request's deadline.
+void blocking_begin(struct session *session, uint32_t keys, uint64_t revision);
+void blocking_end(struct session *session); // it need not be blocked
+
+// ---------------------------------------------------------------- transaction.c
+
+void transaction_add(struct session *session, struct request *request,
+                     struct reply *reply);                        // takes the request
+bool transaction_is_ready(const struct transaction *transaction); // EXEC would run commands
+void transaction_clear(struct transaction *transaction);
+
+// ---------------------------------------------------------------- channels.c and delivery.c
+
+enum topic_kind { TOPIC_CHANNEL, TOPIC_PATTERN };
+
+struct topic {
+    struct bytes *name;
+    struct place place;
+    struct bytes text; // as the client has written it: the end of the name
+    GQueue subscriptions;
+};
+
+struct subscription {
+    GList link; // its data is the session
+    struct topic *topic;
+};
+
+void channels_open(struct redis *redis);
+void channels_close(struct redis *redis);
+uint32_t channels_count(const struct session *session); // of its subscriptions
+void channels_leave_all(struct session *session);
+struct subscription *channels_find(const struct session *session, enum topic_kind kind,
+                                   const struct bytes *name);
+// Visits each subscription that gets the messages of this channel, and returns their number. `visit` may be NULL.
+typedef void subscription_visitor(void *context, struct session *session, const struct topic *topic,
+                                  enum topic_kind kind);
+uint64_t channels_visit(const struct redis *redis, struct bytes name, subscription_visitor *visit,
+                        void *context);
+
+void delivery_hear(void *redis, const struct version *event);
+void delivery_miss(void *redis);
+void delivery_clear(struct subscriber *subscriber);
+
+// ---------------------------------------------------------------- login.c
+
+bool login_has_certificate(const struct session *session);
+bool login_needs_certificate(
+    const struct session *session); // it has no user yet, or an answer to collect
+// False: the session waits, and must ask again afterwards. Otherwise *error is NULL, or a whole error for g_free().
+bool login_with_certificate(struct session *session, char **error);
+bool login_with_password(struct session *session, struct bytes user, struct bytes password,
+                         char **error);
+void login_reset(struct session *session); // as for a new connection
+void login_end(struct session *session);
+
+#endif

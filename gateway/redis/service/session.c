@@ -1,0 +1,262 @@
+// Runs the requests of a session in their order, as far as they need no keys. See service.h.
+#include "clocks.h"
+#include "service.h"
+
+#define TURN_NS MS_NS // then the other sessions go first
+
+struct session *session_create(const struct instance *instance, struct connection *connection) {
+    struct redis *redis = instance->redis;
+    struct session *session = g_new(struct session, 1);
+    *session = (struct session){redis,
+                                connection,
+                                ++redis->last_id,
+                                {redis->options->prefix, instance->number},
+                                .version = 2,
+                                .in_queue = {session},
+                                .in_all = {session}};
+    g_queue_push_tail_link(&redis->sessions, &session->in_all);
+    metrics[GAUGE_REDIS_CONNECTIONS] = redis->sessions.length;
+    login_reset(session);
+    return session;
+}
+
+static void free_session(struct session *session) {
+    g_queue_unlink(&session->redis->sessions, &session->in_all);
+    metrics[GAUGE_REDIS_CONNECTIONS] = session->redis->sessions.length;
+    login_end(session);
+    g_free(session->name);
+    g_free(session->library);
+    g_free(session->library_version);
+    g_free(session);
+}
+
+// ---------------------------------------------------------------- waiting
+
+void session_wait_in(struct session *session, GQueue *queue) {
+    if (session->queue != NULL) g_queue_unlink(session->queue, &session->in_queue);
+    session->queue = queue;
+    if (queue != NULL) g_queue_push_tail_link(queue, &session->in_queue);
+}
+
+void session_poke(struct session *session) {
+    if (!session->is_busy && session->queue == NULL && session->blocking == NULL)
+        session_resume(session);
+}
+
+void session_resume(struct session *session) {
+    session->is_busy = false;
+    session_wait_in(session, &session->redis->ready);
+}
+
+void session_end(struct session *session) {
+    session->is_over = session->has_read_all = true;
+    if (!session->is_busy) session_resume(session);
+}
+
+// ---------------------------------------------------------------- replies
+
+void session_send(struct session *session, struct reply *reply, uint64_t revision) {
+    struct connection *connection = session->connection;
+    if (connection == NULL || connection->is_ending || reply_length(reply) == 0) {
+        reply_clear(reply);
+        return;
+    }
+    reply_move(reply, &connection->output, revision);
+    input_account(session);
+    connection_touch(connection);
+}
+
+static struct request *take_head(struct session *session) {
+    struct request *request = g_queue_pop_head_link(&session->requests)->data;
+    session->request_bytes -= request_bytes(request);
+    metrics[COUNT_REDIS_COMMANDS]++;
+    return request;
+}
+
+void session_finish_head(struct session *session) {
+    struct request *request = take_head(session);
+    if (request->command != NULL && request->command->run == transaction_run &&
+        session->transaction.is_open)
+        transaction_clear(&session->transaction);
+    if (request->is_last) session_end(session);
+    request_free(request);
+}
+
+void session_refuse(struct reply *reply, uint16_t status) {
+    bool is_denied = status == WIRE_DENIED || status == WIRE_UNAUTHENTICATED;
+    bool is_too_much = status == WIRE_FULL || status == WIRE_TOO_LARGE;
+    metrics[is_denied     ? COUNT_REDIS_DENIED
+            : is_too_much ? COUNT_REDIS_OVERSIZED
+                          : COUNT_REDIS_UNAVAILABLE]++;
+    reply_error(
+        reply, "%s",
+        status == WIRE_DENIED
+            ? "NOPERM the cluster has refused this user. Check its roles, and whether it is revoked"
+        : status == WIRE_UNAUTHENTICATED
+            ? "NOAUTH the cluster does not accept these credentials any more. Log in with new ones"
+        : status == WIRE_FULL ? "OOM command not allowed, because the cluster is full or this user "
+                                "has reached its quota. Delete keys"
+        : status == WIRE_TOO_LARGE
+            ? "ERR the command concerns more keys than one commit can have. Split it"
+        : status == WIRE_COMPACTED
+            ? "LOADING the gateway is loading its keys again. Try again, or use another gateway"
+        : status == WIRE_BAD_REQUEST || status == WIRE_OTHER_GROUP
+            ? "ERR the cluster has refused the command. Check that gateway and nodes have the same "
+              "release"
+            : "TRYAGAIN the cluster has not run the command in time, and nothing has changed");
+}
+
+// ---------------------------------------------------------------- one request
+
+struct run session_run(struct session *session, const struct request *request,
+                       struct reply *reply) {
+    return (struct run){request->command,
+                        request->arguments->items,
+                        request->arguments->count,
+                        reply,
+                        &session->place,
+                        &session->redis->shared,
+                        session};
+}
+
+bool session_may_read(struct run *run, struct place place) {
+    for (uint32_t i = 1; i < run->count; i++) {
+        g_autofree struct bytes *name = layout_name(place, run->args[i]);
+        bool is_too_long = name->length > STORE_NAME_BYTES;
+        if (!is_too_long && store_may(run->session->link, WIRE_MAY_READ, *name)) continue;
+        run_refuse_failure(run, is_too_long ? STORE_NAME_TOO_LONG : STORE_DENIED);
+        return false;
+    }
+    return true;
+}
+
+static void take_barrier(void *context, uint16_t status) {
+    struct session *session = context;
+    struct reply reply = {session->version};
+    session_head(session)->is_synced = true;
+    if (status != WIRE_OK) {
+        session_refuse(&reply, status);
+        session_send(session, &reply, 0);
+        session_finish_head(session);
+    }
+    session_resume(session);
+}
+
+static bool needs_keys(const struct session *session, const struct command *command) {
+    return command->run == transaction_run ? transaction_is_ready(&session->transaction)
+                                           : command->flags & COMMAND_KEYS;
+}
+
+// False: the request waits.
+static bool run_command(struct session *session, struct request *request, struct reply *reply) {
+    if (needs_keys(session, request->command)) {
+        lanes_add(session);
+        return false;
+    }
+    if ((request->command->flags & COMMAND_SYNCED) && !request->is_synced) {
+        session->is_busy = true;
+        session->wait = (struct link_wait){take_barrier, session};
+        link_sync(session->link, &session->wait);
+        return false;
+    }
+    struct run run = session_run(session, request, reply);
+    request->command->run(&run);
+    if (reply_is_too_long(reply)) {
+        reply_cut(reply, 0);
+        run_refuse_failure(&run, STORE_REPLY_TOO_LONG);
+    }
+    return run.outcome == RUN_DONE;
+}
+
+// Returns the error for a request that cannot run in the session's present state, or NULL.
+static char *find_obstacle(const struct session *session, const struct request *request) {
+    const struct command *command = request->command;
+    if (command == NULL) return g_strconcat("ERR ", request->error, NULL);
+    if (session->link == NULL && !(command->flags & COMMAND_NO_LOGIN)) {
+        metrics[COUNT_LOGINS_MISSING]++;
+        return g_strdup("NOAUTH Authentication required.");
+    }
+    if (session->transaction.is_open && (command->flags & COMMAND_NO_MULTI))
+        return g_strdup("ERR Command not allowed inside a transaction");
+    if (session->version == 2 && channels_count(session) > 0 &&
+        !(command->flags & COMMAND_SUBSCRIBED))
+        return g_strdup_printf("ERR Can't execute '%s': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / "
+                               "PING / QUIT / RESET are allowed in this context",
+                               command->name);
+    return NULL;
+}
+
+static bool needs_certificate(const struct session *session, const struct command *command) {
+    return command != NULL && !(command->flags & COMMAND_NO_LOGIN) &&
+           login_needs_certificate(session);
+}
+
+// False: the request waits.
+static bool serve(struct session *session, struct request *request, struct reply *reply) {
+    g_autofree char *error = NULL;
+    if (needs_certificate(session, request->command) && !login_with_certificate(session, &error))
+        return false;
+    if (error == NULL) error = find_obstacle(session, request);
+    if (error != NULL) {
+        reply_error(reply, "%s", error);
+        session->transaction.is_spoiled = session->transaction.is_open;
+    } else if (session->transaction.is_open && !(request->command->flags & COMMAND_AT_ONCE)) {
+        transaction_add(session, take_head(session), reply);
+        return true;
+    } else if (!run_command(session, request, reply)) {
+        return false;
+    }
+    session_finish_head(session);
+    return true;
+}
+
+// ---------------------------------------------------------------- all requests
+
+// Some clients read nothing before they have sent their whole pipeline, so this limit is high.
+static bool must_stall(struct session *session) {
+    struct connection *connection = session->connection;
+    session->is_stalled = connection != NULL && buffer_length(&connection->output) > 0 &&
+                          (connection->held.output > budget_share(connection) / 2 ||
+                           !budget_has_room(connection, OUTPUT, 0));
+    metrics[COUNT_CONGESTIONS] += session->is_stalled;
+    return session->is_stalled;
+}
+
+static void wind_up(struct session *session) {
+    for (GList *link; (link = g_queue_pop_head_link(&session->requests)) != NULL;)
+        request_free(link->data);
+    session->request_bytes = 0;
+    session->is_over = session->has_read_all = true;
+    transaction_clear(&session->transaction);
+    channels_leave_all(session);
+    input_account(session);
+    if (session->connection != NULL) {
+        session->connection->is_ending = true;
+        connection_touch(session->connection);
+    } else if (!session->subscriber.awaits_rights) {
+        session_wait_in(session, NULL);
+        free_session(session);
+    }
+}
+
+void session_advance(struct session *session) {
+    uint64_t end_ns = node_clock_ns() + TURN_NS;
+    blocking_end(session);
+    input_resume(session);
+    session_wait_in(session, NULL);
+    while (!session->is_over && session->requests.length > 0) {
+        struct reply reply = {session->version};
+        if (session->is_stalled || must_stall(session) ||
+            !serve(session, session_head(session), &reply))
+            return;
+        session_send(session, &reply, 0);
+        if (session->requests.length == 0) input_resume(session);
+        session_wait_in(session, NULL);
+        if (session->requests.length > 0 && node_clock_ns() > end_ns) {
+            session_resume(session);
+            return;
+        }
+    }
+    if (session->is_over || session->connection == NULL || session->connection->is_deaf)
+        wind_up(session);
+}
