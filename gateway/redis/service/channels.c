@@ -1,0 +1,238 @@
+// PUBLISH, and who has subscribed to what at this gateway. data/message.h says how a message travels.
+#include "common/tables.h"
+#include "redis/data/pattern.h"
+#include "service.h"
+
+#define SUBSCRIPTION_COST 256u // besides the name
+
+void channels_open(struct redis *redis) {
+    redis->channels = (struct channels){{table_of_bytes(NULL), table_of_bytes(NULL)},
+                                        {delivery_hear, delivery_miss, redis}};
+}
+
+void channels_close(struct redis *redis) {
+    g_hash_table_unref(redis->channels.topics[TOPIC_CHANNEL]);
+    g_hash_table_unref(redis->channels.topics[TOPIC_PATTERN]);
+    message_reader_clear(&redis->channels.reader);
+}
+
+static struct place place_of_channels(const struct session *session) {
+    return (struct place){session->place.prefix, session->place.instance};
+}
+
+static uint32_t count_of_kind(const struct session *session, enum topic_kind kind) {
+    GHashTable *subscriptions = session->subscriber.subscriptions[kind];
+    return subscriptions != NULL ? g_hash_table_size(subscriptions) : 0;
+}
+
+uint32_t channels_count(const struct session *session) {
+    return count_of_kind(session, TOPIC_CHANNEL) + count_of_kind(session, TOPIC_PATTERN);
+}
+
+// ---------------------------------------------------------------- subscribing
+
+static void confirm(struct run *run, const struct bytes *text, uint32_t count) {
+    reply_push(run->reply, 3);
+    reply_text(run->reply, run->command->name);
+    if (text != NULL)
+        reply_string(run->reply, *text);
+    else
+        reply_null(run->reply);
+    reply_integer(run->reply, count);
+}
+
+static struct topic *find_or_add_topic(struct session *session, enum topic_kind kind,
+                                       struct bytes text) {
+    GHashTable *topics = session->redis->channels.topics[kind];
+    g_autofree struct bytes *name = layout_name(place_of_channels(session), text);
+    struct topic *topic = g_hash_table_lookup(topics, name);
+    if (topic != NULL) return topic;
+    topic = g_new(struct topic, 1);
+    *topic = (struct topic){name, place_of_channels(session),
+                            bytes_after(*name, name->length - text.length)};
+    g_hash_table_insert(topics, g_steal_pointer(&name), topic);
+    return topic;
+}
+
+static void join(struct session *session, enum topic_kind kind, struct bytes text) {
+    struct subscriber *subscriber = &session->subscriber;
+    struct topic *topic = find_or_add_topic(session, kind, text);
+    if (subscriber->subscriptions[kind] == NULL)
+        subscriber->subscriptions[kind] = table_of_bytes(NULL);
+    if (g_hash_table_contains(subscriber->subscriptions[kind], topic->name)) return;
+    struct subscription *subscription = g_new(struct subscription, 1);
+    *subscription = (struct subscription){{session}, topic};
+    g_queue_push_tail_link(&topic->subscriptions, &subscription->link);
+    g_hash_table_insert(subscriber->subscriptions[kind], topic->name, subscription);
+    subscriber->bytes += SUBSCRIPTION_COST + topic->name->length;
+    metrics[GAUGE_REDIS_SUBSCRIPTIONS]++;
+}
+
+static void subscribe(struct run *run, enum topic_kind kind) {
+    for (uint32_t i = 1; i < run->count; i++) {
+        join(run->session, kind, run->args[i]);
+        confirm(run, &run->args[i], channels_count(run->session));
+    }
+}
+
+void channels_subscribe(struct run *run) {
+    if (session_may_read(run, place_of_channels(run->session))) subscribe(run, TOPIC_CHANNEL);
+}
+
+// A pattern needs no permission. It gets the messages of those channels that the user may read.
+void channels_subscribe_patterns(struct run *run) {
+    for (uint32_t i = 1; i < run->count; i++)
+        if (!run_check_pattern(run, run->args[i])) return;
+    subscribe(run, TOPIC_PATTERN);
+}
+
+// ---------------------------------------------------------------- unsubscribing
+
+static void leave(struct session *session, enum topic_kind kind,
+                  struct subscription *subscription) {
+    struct subscriber *subscriber = &session->subscriber;
+    struct topic *topic = subscription->topic;
+    g_hash_table_remove(subscriber->subscriptions[kind], topic->name);
+    if (count_of_kind(session, kind) == 0)
+        g_clear_pointer(&subscriber->subscriptions[kind], g_hash_table_unref);
+    subscriber->bytes -= SUBSCRIPTION_COST + topic->name->length;
+    metrics[GAUGE_REDIS_SUBSCRIPTIONS]--;
+    g_queue_unlink(&topic->subscriptions, &subscription->link);
+    g_free(subscription);
+    if (topic->subscriptions.length > 0) return;
+    g_hash_table_remove(session->redis->channels.topics[kind], topic->name);
+    g_free(topic->name);
+    g_free(topic);
+}
+
+// `run` confirms each, unless it is NULL.
+static void leave_all_of_kind(struct session *session, enum topic_kind kind, struct run *run) {
+    if (count_of_kind(session, kind) == 0) return;
+    g_autoptr(GList) all = g_hash_table_get_values(session->subscriber.subscriptions[kind]);
+    for (GList *link = all; link != NULL; link = link->next) {
+        struct subscription *subscription = link->data;
+        if (run != NULL) confirm(run, &subscription->topic->text, channels_count(session) - 1);
+        leave(session, kind, subscription);
+    }
+}
+
+void channels_leave_all(struct session *session) {
+    leave_all_of_kind(session, TOPIC_CHANNEL, NULL);
+    leave_all_of_kind(session, TOPIC_PATTERN, NULL);
+    delivery_clear(&session->subscriber);
+}
+
+static void unsubscribe(struct run *run, enum topic_kind kind) {
+    struct session *session = run->session;
+    if (run->count == 1 && count_of_kind(session, kind) == 0)
+        confirm(run, NULL, channels_count(session));
+    if (run->count == 1) leave_all_of_kind(session, kind, run);
+    for (uint32_t i = 1; i < run->count; i++) {
+        g_autofree struct bytes *name = layout_name(place_of_channels(session), run->args[i]);
+        struct subscription *subscription = channels_find(session, kind, name);
+        if (subscription != NULL) leave(session, kind, subscription);
+        confirm(run, &run->args[i], channels_count(session));
+    }
+}
+
+void channels_unsubscribe(struct run *run) {
+    unsubscribe(run, TOPIC_CHANNEL);
+}
+
+void channels_unsubscribe_patterns(struct run *run) {
+    unsubscribe(run, TOPIC_PATTERN);
+}
+
+// ---------------------------------------------------------------- publishing
+
+struct subscription *channels_find(const struct session *session, enum topic_kind kind,
+                                   const struct bytes *name) {
+    return count_of_kind(session, kind) > 0
+               ? g_hash_table_lookup(session->subscriber.subscriptions[kind], name)
+               : NULL;
+}
+
+static uint64_t visit_topic(const struct topic *topic, enum topic_kind kind,
+                            subscription_visitor *visit, void *context) {
+    for (GList *link = topic->subscriptions.head; visit != NULL && link != NULL; link = link->next)
+        visit(context, link->data, topic, kind);
+    return topic->subscriptions.length;
+}
+
+uint64_t channels_visit(const struct redis *redis, struct bytes name, subscription_visitor *visit,
+                        void *context) {
+    const struct topic *topic = g_hash_table_lookup(redis->channels.topics[TOPIC_CHANNEL], &name);
+    uint64_t count = topic != NULL ? visit_topic(topic, TOPIC_CHANNEL, visit, context) : 0;
+    if (!bytes_begin_with(name, redis->options->prefix)) return count;
+    GHashTableIter each;
+    g_hash_table_iter_init(&each, redis->channels.topics[TOPIC_PATTERN]);
+    for (gpointer value; g_hash_table_iter_next(&each, NULL, &value);) {
+        struct bytes channel;
+        topic = value;
+        if (layout_key(topic->place, name, &channel) && pattern_matches(topic->text, channel))
+            count += visit_topic(topic, TOPIC_PATTERN, visit, context);
+    }
+    return count;
+}
+
+void channels_publish(struct run *run) {
+    g_autofree struct bytes *name = layout_name(place_of_channels(run->session), run->args[1]);
+    store_publish(run->store, *name, run->args[2]);
+    if (run->store->failure == STORE_GOOD)
+        reply_integer(run->reply, (int64_t)channels_visit(run->session->redis, *name, NULL, NULL));
+    else
+        reply_null(run->reply);
+}
+
+// ---------------------------------------------------------------- PUBSUB
+
+// Those of the session's instance whose names its user may read.
+static GPtrArray *visible_topics(const struct session *session, enum topic_kind kind,
+                                 struct bytes pattern) {
+    GPtrArray *topics = g_ptr_array_new();
+    GHashTableIter each;
+    g_hash_table_iter_init(&each, session->redis->channels.topics[kind]);
+    for (gpointer value; g_hash_table_iter_next(&each, NULL, &value);) {
+        const struct topic *topic = value;
+        if (topic->place.instance == session->place.instance &&
+            pattern_matches(pattern, topic->text) &&
+            store_may(session->link, WIRE_MAY_READ, *topic->name))
+            g_ptr_array_add(topics, value);
+    }
+    return topics;
+}
+
+void channels_list(struct run *run) {
+    struct bytes pattern = run->count > 2 ? run->args[2] : bytes_of_text("*");
+    if (run->count > 3) {
+        reply_error(
+            run->reply,
+            "ERR unknown subcommand or wrong number of arguments for '%.*s'. Try PUBSUB HELP.",
+            TEXT_OF(run->args[1], KIB));
+        return;
+    }
+    if (!run_check_pattern(run, pattern)) return;
+    g_autoptr(GPtrArray) topics = visible_topics(run->session, TOPIC_CHANNEL, pattern);
+    reply_array(run->reply, topics->len);
+    for (guint i = 0; i < topics->len; i++)
+        reply_string(run->reply, ((const struct topic *)topics->pdata[i])->text);
+}
+
+void channels_count_subscribers(struct run *run) {
+    const struct session *session = run->session;
+    reply_array(run->reply, 2 * (size_t)(run->count - 2));
+    for (uint32_t i = 2; i < run->count; i++) {
+        g_autofree struct bytes *name = layout_name(place_of_channels(session), run->args[i]);
+        const struct topic *topic =
+            g_hash_table_lookup(session->redis->channels.topics[TOPIC_CHANNEL], name);
+        reply_string(run->reply, run->args[i]);
+        reply_integer(run->reply, topic != NULL && store_may(session->link, WIRE_MAY_READ, *name)
+                                      ? topic->subscriptions.length
+                                      : 0);
+    }
+}
+
+void channels_count_patterns(struct run *run) {
+    g_autoptr(GPtrArray) topics = visible_topics(run->session, TOPIC_PATTERN, bytes_of_text("*"));
+    reply_integer(run->reply, topics->len);
+}

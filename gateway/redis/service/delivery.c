@@ -1,0 +1,126 @@
+// Brings the messages that the mirror hears to their subscribers. A subscriber that would miss one loses its connection,
+// which is how Redis tells that.
+#include "common/tables.h"
+#include "service.h"
+
+#define UNREAD_BYTES_MAX (32 * MIB) // as in Redis
+#define LETTER_COST      128u
+
+struct letter { // a message that waits for the rights of its subscriber
+    GBytes *packed;
+    enum topic_kind kind;
+    struct bytes *topic_name;
+};
+
+static void free_letter(gpointer pointer) {
+    struct letter *letter = pointer;
+    g_bytes_unref(letter->packed);
+    g_free(letter->topic_name);
+    g_free(letter);
+}
+
+void delivery_clear(struct subscriber *subscriber) {
+    g_queue_clear_full(&subscriber->inbox, free_letter);
+    subscriber->inbox_bytes = 0;
+}
+
+static bool is_listening(const struct session *session) {
+    return !session->is_over && session->connection != NULL &&
+           session->connection->stage == CONNECTION_OPEN;
+}
+
+static void drop(struct session *session) {
+    if (!is_listening(session)) return;
+    metrics[COUNT_REDIS_SUBSCRIBERS_DROPPED]++;
+    connection_break(session->connection);
+}
+
+static void write_message(struct session *session, const struct topic *topic, enum topic_kind kind,
+                          GBytes *packed) {
+    const struct message message = message_unpack(packed);
+    g_autofree struct bytes *name = layout_copy(&message.channel);
+    struct reply reply = {session->version};
+    struct bytes channel;
+    if (!store_may(session->link, WIRE_MAY_READ, *name)) {
+        if (kind == TOPIC_CHANNEL) drop(session); // its roles have changed
+        return;
+    }
+    (void)layout_key(topic->place, *name, &channel);
+    reply_push(&reply, kind == TOPIC_PATTERN ? 4 : 3);
+    reply_text(&reply, kind == TOPIC_PATTERN ? "pmessage" : "message");
+    if (kind == TOPIC_PATTERN) reply_string(&reply, topic->text);
+    reply_string(&reply, channel);
+    reply_string(&reply, message.text);
+    metrics[COUNT_REDIS_MESSAGES]++;
+    session_send(session, &reply, 0);
+}
+
+// ---------------------------------------------------------------- waiting for rights
+
+static void await_rights(struct session *session);
+
+static void take_rights(void *context, uint16_t status) {
+    struct session *session = context;
+    struct subscriber *subscriber = &session->subscriber;
+    subscriber->awaits_rights = false;
+    if (subscriber->inbox.length > 0 && status == WIRE_OK &&
+        subscriber->wait.link != session->link && !link_rights_are_current(session->link)) {
+        await_rights(session); // another user has logged in meanwhile
+        return;
+    }
+    if (status != WIRE_OK && subscriber->inbox.length > 0) drop(session);
+    for (GList *link = subscriber->inbox.head; link != NULL && is_listening(session);
+         link = link->next) {
+        const struct letter *letter = link->data;
+        const struct subscription *subscription =
+            channels_find(session, letter->kind, letter->topic_name);
+        if (subscription != NULL)
+            write_message(session, subscription->topic, letter->kind, letter->packed);
+    }
+    delivery_clear(subscriber);
+    input_account(session);
+    session_poke(session); // it may be closed
+}
+
+static void await_rights(struct session *session) {
+    struct subscriber *subscriber = &session->subscriber;
+    if (subscriber->awaits_rights) return;
+    subscriber->awaits_rights = true;
+    subscriber->wait = (struct link_wait){take_rights, session};
+    link_await_rights(session->link, &subscriber->wait);
+}
+
+// ---------------------------------------------------------------- what the mirror tells
+
+static void offer(void *context, struct session *session, const struct topic *topic,
+                  enum topic_kind kind) {
+    struct subscriber *subscriber = &session->subscriber;
+    GBytes *packed = context;
+    if (!is_listening(session)) return;
+    if (session->connection->held.output > UNREAD_BYTES_MAX ||
+        !budget_has_room(session->connection, OUTPUT, g_bytes_get_size(packed))) {
+        drop(session);
+    } else if (subscriber->inbox.length == 0 && link_rights_are_current(session->link)) {
+        write_message(session, topic, kind, packed);
+    } else {
+        const struct letter letter = {g_bytes_ref(packed), kind, bytes_copy(*topic->name)};
+        g_queue_push_tail(&subscriber->inbox, g_memdup2(&letter, sizeof letter));
+        subscriber->inbox_bytes += LETTER_COST + g_bytes_get_size(packed);
+        input_account(session);
+        await_rights(session);
+    }
+}
+
+void delivery_hear(void *context, const struct version *event) {
+    struct redis *redis = context;
+    g_autoptr(GBytes) packed =
+        message_read(&redis->channels.reader, mirror_prefix(redis->keyspace->mirror), event);
+    if (packed != NULL) (void)channels_visit(redis, message_unpack(packed).channel, offer, packed);
+}
+
+void delivery_miss(void *context) {
+    struct redis *redis = context;
+    message_reader_clear(&redis->channels.reader);
+    for (GList *link = redis->sessions.head; link != NULL; link = link->next)
+        if (channels_count(link->data) > 0) drop(link->data);
+}

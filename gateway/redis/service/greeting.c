@@ -1,0 +1,225 @@
+// The commands with which clients set up their connection.
+#include <inttypes.h>
+
+#include "service.h"
+
+#define LABEL_BYTES_MAX KIB
+
+// ---------------------------------------------------------------- names
+
+static bool is_label(struct bytes text) {
+    for (size_t i = 0; i < text.length; i++)
+        if (!g_ascii_isgraph(text.data[i])) return false;
+    return true;
+}
+
+// False: it has replied with an error.
+static bool set_label(struct run *run, char **label, const char *what, struct bytes text) {
+    if (text.length > LABEL_BYTES_MAX) {
+        reply_error(run->reply, "ERR %s can have 1024 bytes", what);
+        return false;
+    }
+    if (!is_label(text)) {
+        reply_error(run->reply, "ERR %s cannot contain spaces, newlines or special characters.",
+                    what);
+        return false;
+    }
+    g_free(*label);
+    *label = text.length > 0 ? g_strndup((const char *)text.data, text.length) : NULL;
+    return true;
+}
+
+static bool set_name(struct run *run, uint32_t at) {
+    return set_label(run, &run->session->name, "Client names", run->args[at]);
+}
+
+void greeting_set_name(struct run *run) {
+    if (set_name(run, 2)) reply_ok(run->reply);
+}
+
+void greeting_get_name(struct run *run) {
+    if (run->session->name != NULL)
+        reply_text(run->reply, run->session->name);
+    else
+        reply_null(run->reply);
+}
+
+void greeting_set_info(struct run *run) {
+    struct session *session = run->session;
+    bool is_name = run_has_word(run, 2, "lib-name");
+    if (!is_name && !run_has_word(run, 2, "lib-ver"))
+        reply_error(run->reply, "ERR Unrecognized option '%.*s'", TEXT_OF(run->args[2], KIB));
+    else if (set_label(run, is_name ? &session->library : &session->library_version,
+                       is_name ? "lib-name" : "lib-ver", run->args[3]))
+        reply_ok(run->reply);
+}
+
+void greeting_id(struct run *run) {
+    reply_integer(run->reply, (int64_t)run->session->id);
+}
+
+static const char *text_or(const char *text, const char *otherwise) {
+    return text != NULL && text[0] != 0 ? text : otherwise;
+}
+
+void greeting_info(struct run *run) {
+    const struct session *session = run->session;
+    g_autofree char *line =
+        g_strdup_printf("id=%" PRIu64 " name=%s db=%u user=%s resp=%u lib-name=%s lib-ver=%s\n",
+                        session->id, text_or(session->name, ""), run->place->database,
+                        text_or(session->link->identity, "default"), session->version,
+                        text_or(session->library, ""), text_or(session->library_version, ""));
+    reply_verbatim(run->reply, bytes_of_text("txt"), bytes_of_text(line));
+}
+
+// ---------------------------------------------------------------- caching in clients
+
+// With OPTIN nothing is tracked until CLIENT CACHING. Some libraries ask for that on every connection.
+void greeting_track(struct run *run) {
+    if (run->count == 3
+            ? run_has_word(run, 2, "off")
+            : run->count == 4 && run_has_word(run, 2, "on") && run_has_word(run, 3, "optin"))
+        reply_ok(run->reply);
+    else
+        reply_error(
+            run->reply,
+            "ERR this gateway of Conclave sends no invalidations. Turn off the client's cache");
+}
+
+// Clients do not look at this reply, and would keep the next one for ever.
+void greeting_cache(struct run *run) {
+    reply_error(run->reply,
+                "ERR this gateway of Conclave sends no invalidations. Turn off the client's cache");
+    session_head(run->session)->is_last = true;
+}
+
+// ---------------------------------------------------------------- HELLO and AUTH
+
+// `at`: the password's argument, or 0 for the certificate. False: it has replied with an error, or waits.
+static bool log_in(struct run *run, struct bytes user, uint32_t at) {
+    g_autofree char *error = NULL;
+    if (!(at != 0 ? login_with_password(run->session, user, run->args[at], &error)
+                  : login_with_certificate(run->session, &error)))
+        run->outcome = RUN_UNFINISHED;
+    if (error != NULL) reply_error(run->reply, "%s", error);
+    return run->outcome == RUN_DONE && error == NULL;
+}
+
+void greeting_log_in(struct run *run) {
+    if (run->count > 3)
+        run_refuse_syntax(run);
+    else if (run->count == 2 && !users_must_log_in(run->session->redis->users))
+        reply_error(run->reply, "ERR AUTH <password> called without any password configured for "
+                                "the default user. Are you sure your configuration is correct?");
+    else if (log_in(run, run->count == 3 ? run->args[1] : bytes_of_text("default"), run->count - 1))
+        reply_ok(run->reply);
+}
+
+struct hello {
+    int64_t version;
+    uint32_t password_at, name_at; // 0: there is none
+};
+
+static bool read_hello(struct run *run, struct hello *hello) {
+    if (run->count > 1 && !number_read_integer(run->args[1], &hello->version)) {
+        reply_error(run->reply, "ERR Protocol version is not an integer or out of range");
+        return false;
+    }
+    if (hello->version != 2 && hello->version != 3) {
+        reply_error(run->reply, "NOPROTO unsupported protocol version");
+        return false;
+    }
+    for (uint32_t at = 2; at < run->count; at++) {
+        if (run_has_word(run, at, "auth") && at + 2 < run->count) {
+            hello->password_at = at += 2;
+        } else if (run_has_word(run, at, "setname") && at + 1 < run->count) {
+            hello->name_at = ++at;
+        } else {
+            reply_error(run->reply, "ERR Syntax error in HELLO option '%.*s'",
+                        TEXT_OF(run->args[at], KIB));
+            return false;
+        }
+    }
+    return true;
+}
+
+static void describe_server(struct reply *reply, const struct session *session) {
+    static const char *const texts[] = {"server",     "redis", "version", REDIS_VERSION, "mode",
+                                        "standalone", "role",  "master",  "modules"};
+    reply_map(reply, 7);
+    for (size_t i = 0; i < 4; i++) reply_text(reply, texts[i]);
+    reply_text(reply, "proto");
+    reply_integer(reply, session->version);
+    reply_text(reply, "id");
+    reply_integer(reply, (int64_t)session->id);
+    for (size_t i = 4; i < G_N_ELEMENTS(texts); i++) reply_text(reply, texts[i]);
+    reply_array(reply, 0);
+}
+
+void greeting_hello(struct run *run) {
+    struct session *session = run->session;
+    struct hello hello = {session->version};
+    if (!read_hello(run, &hello)) return;
+    if (hello.password_at != 0
+            ? !log_in(run, run->args[hello.password_at - 1], hello.password_at)
+            : login_needs_certificate(session) && !log_in(run, (struct bytes){0}, 0))
+        return;
+    if (session->link == NULL) {
+        metrics[COUNT_LOGINS_MISSING]++;
+        reply_error(run->reply,
+                    "NOAUTH HELLO must be called with the client already authenticated, otherwise "
+                    "the HELLO AUTH <user> <pass> option can be used to authenticate the client "
+                    "and select the RESP protocol version at the same time");
+        return;
+    }
+    if (hello.name_at != 0 && !set_name(run, hello.name_at)) return;
+    session->version = run->reply->version = (uint8_t)hello.version;
+    describe_server(run->reply, session);
+}
+
+// ---------------------------------------------------------------- the rest
+
+void greeting_reset(struct run *run) {
+    struct session *session = run->session;
+    transaction_clear(&session->transaction);
+    channels_leave_all(session);
+    login_reset(session);
+    g_clear_pointer(&session->name, g_free);
+    session->version = 2;
+    session->place.database = 0;
+    reply_status(run->reply, "RESET");
+}
+
+void greeting_quit(struct run *run) {
+    reply_ok(run->reply);
+    session_head(run->session)->is_last = true;
+}
+
+void greeting_ping(struct run *run) {
+    if (run->count > 2) {
+        run_refuse_arity(run);
+    } else if (run->session->version == 2 && channels_count(run->session) > 0) {
+        reply_array(run->reply, 2);
+        reply_text(run->reply, "pong");
+        reply_string(run->reply, run->count == 2 ? run->args[1] : (struct bytes){0});
+    } else if (run->count == 2) {
+        reply_string(run->reply, run->args[1]);
+    } else {
+        reply_status(run->reply, "PONG");
+    }
+}
+
+void greeting_echo(struct run *run) {
+    reply_string(run->reply, run->args[1]);
+}
+
+void greeting_select(struct run *run) {
+    int64_t database;
+    if (!run_read_integer(run, 1, &database)) return;
+    if (database < 0 || database >= LAYOUT_DATABASES) {
+        reply_error(run->reply, "ERR DB index is out of range");
+        return;
+    }
+    run->place->database = (uint8_t)database;
+    reply_ok(run->reply);
+}

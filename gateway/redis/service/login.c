@@ -1,0 +1,100 @@
+// Whose session it is. Passwords and certificates are the same as for etcd's clients (users/users.h).
+#include "service.h"
+
+#define WRONG_PASSWORD "WRONGPASS invalid username-password pair or user is disabled."
+
+void login_end(struct session *session) {
+    if (session->link != NULL)
+        users_release(session->redis->users, g_steal_pointer(&session->link));
+    g_clear_pointer(&session->login.error, g_free);
+}
+
+void login_reset(struct session *session) {
+    login_end(session);
+    if (!users_must_log_in(session->redis->users)) session->link = session->redis->keyspace->own;
+}
+
+bool login_has_certificate(const struct session *session) {
+    return session->connection != NULL && connection_certificates(session->connection).length > 0;
+}
+
+bool login_needs_certificate(const struct session *session) {
+    return session->login.has_answer || (session->link == NULL && login_has_certificate(session));
+}
+
+// ---------------------------------------------------------------- asking the cluster
+
+// After a refusal the session keeps its former user, as in Redis.
+static void take_answer(struct session *session, struct link *link, char *error) {
+    if (link != NULL) {
+        login_end(session);
+        session->link = link;
+        if (session->connection != NULL && session->connection->stage == CONNECTION_OPEN)
+            connection_set_waiting(session->connection, false);
+    }
+    session->login.has_answer = true;
+    session->login.error = error;
+    session_resume(session);
+}
+
+static char *explain(enum login_result result, const char *reason) {
+    if (result == LOGIN_ACCEPTED) return NULL;
+    return g_strconcat(result == LOGIN_UNAVAILABLE                         ? "TRYAGAIN "
+                       : result == LOGIN_REFUSED || result == LOGIN_DENIED ? "NOAUTH "
+                                                                           : "ERR ",
+                       reason, NULL);
+}
+
+static void take_certificate(void *session, enum login_result result, struct link *link,
+                             const char *reason) {
+    take_answer(session, link, explain(result, reason));
+}
+
+// Whoever guesses passwords must not learn why one is wrong.
+static void take_password(void *session, enum login_result result, struct link *link,
+                          const char *reason) {
+    take_answer(session, link,
+                result == LOGIN_REFUSED || result == LOGIN_DENIED ? g_strdup(WRONG_PASSWORD)
+                                                                  : explain(result, reason));
+}
+
+static bool collect_answer(struct session *session, char **error) {
+    bool has_answer = session->login.has_answer;
+    *error = g_steal_pointer(&session->login.error);
+    session->login.has_answer = false;
+    session->is_busy = !has_answer;
+    return has_answer;
+}
+
+static struct login login_of(struct session *session) {
+    return (struct login){.network = session->connection != NULL ? session->connection->network : 0,
+                          .context = session};
+}
+
+bool login_with_certificate(struct session *session, char **error) {
+    if (collect_answer(session, error)) return true;
+    struct login login = login_of(session);
+    login.credentials = connection_certificates(session->connection);
+    login.done = take_certificate;
+    users_log_in(session->redis->users, &login);
+    return false;
+}
+
+// A password names its identity itself. So the user "default", which clients send if they know none, fits all.
+bool login_with_password(struct session *session, struct bytes user, struct bytes password,
+                         char **error) {
+    bool is_default = bytes_equal(user, bytes_of_text("default"));
+    if (!users_must_log_in(session->redis->users)) {
+        *error = is_default ? NULL : g_strdup(WRONG_PASSWORD);
+        return true;
+    }
+    if (collect_answer(session, error)) return true;
+    g_autofree char *name = g_strndup((const char *)user.data, user.length);
+    g_autofree char *text = g_strndup((const char *)password.data, password.length);
+    struct login login = login_of(session);
+    login.done = take_password;
+    if (!users_log_in_with(session->redis->users, is_default ? NULL : name, text, login))
+        take_password(session, LOGIN_REFUSED, NULL, NULL);
+    explicit_bzero(text, password.length);
+    return false;
+}
