@@ -1,6 +1,6 @@
 # conclave-gateway. Its includes are relative to this folder.
 gateway_libraries = {}
-foreach name : ['glib-2.0', 'libevent_core', 'libnghttp2', 'libprotobuf-c', 'zlib']
+foreach name : ['glib-2.0', 'libevent_core', 'libnghttp2', 'libprotobuf-c', 'lua5.1', 'zlib']
   gateway_libraries += {name: dependency(name, required: get_option('gateway'), include_type: 'system')}
 endforeach
 gateway_libraries += {
@@ -40,4 +40,5 @@ subdir('serve')
 subdir('cluster')
 subdir('users')
 subdir('etcd')
+subdir('redis')
 subdir('program')

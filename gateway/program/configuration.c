@@ -45,6 +45,15 @@ static const struct config_key keys[] = {
     // A commit has at most 1024 guards and actions.
     RANGE(etcd, "txn_operations", NUMBER, txn_operations, "128", 1, 1024),
 
+    TEXT(redis, listen, "off"),
+    RANGE(redis, "instances", NUMBER, instances, "1", 1, CONFIGURATION_INSTANCES_MAX),
+    TEXT(redis, prefix, ""),
+    {"redis", "flush", CONFIG_KIND_CHOICE, FIELD(redis.allows_flush), .fallback = "off",
+     .choices = {"off", "on"}},
+    RANGE(redis, "script_time", DURATION, script_ns, "100ms", 5 * MS_NS, 5 * SECOND_NS),
+    // The least holds the arguments of the largest request.
+    RANGE(redis, "script_memory", SIZE, script_bytes, "64MiB", 16 * MIB, GIB),
+
     TEXT(tls, certificate, ""),
     TEXT(tls, key, ""),
     TEXT(tls, client_authority, ""),
@@ -126,6 +135,7 @@ bool configuration_read(struct configuration *configuration,
 }
 
 static bool applies(const struct configuration *configuration, const struct config_key *key) {
+    if (strcmp(key->section, "redis") == 0) return configuration->redis.listeners.count > 0;
     if (key->fallback == NULL) return config_number(configuration, key) != 0;
     return key->offset != offsetof(struct configuration, tls.requires_certificate) ||
            configuration->tls.client_authority[0] != 0;

@@ -9,11 +9,18 @@
 #define CONFIGURATION_LIST_BYTES    2048u
 #define CONFIGURATION_NAME_BYTES    224u // a longer key is stored under a part of its name
 #define CONFIGURATION_LISTENERS_MAX 16u
-#define CONFIGURATION_KEYS_MAX      32u
+#define CONFIGURATION_KEYS_MAX      64u
+#define CONFIGURATION_INSTANCES_MAX 9u
+#define CONFIGURATION_PREFIX_MAX    64u
 
 struct listen_address {
     struct host_port address;
     bool with_tls;
+};
+
+struct listen_list {
+    struct listen_address items[CONFIGURATION_LISTENERS_MAX];
+    uint32_t count;
 };
 
 struct configuration {
@@ -34,7 +41,15 @@ struct configuration {
         char name[CONFIGURATION_NAME_BYTES];
         uint64_t progress_ns;
         uint32_t txn_operations;
+        struct listen_list listeners; // from `listen`
     } etcd;
+    struct {
+        char listen[CONFIGURATION_LIST_BYTES], prefix[CONFIGURATION_PREFIX_MAX + 1];
+        uint32_t instances;
+        bool allows_flush;
+        uint64_t script_ns, script_bytes;
+        struct listen_list listeners; // of the first instance
+    } redis;
     struct {
         char certificate[CONFIG_PATH_BYTES], key[CONFIG_PATH_BYTES];
         char client_authority[CONFIG_PATH_BYTES];
@@ -49,8 +64,6 @@ struct configuration {
         uint32_t limit, operations;
         uint64_t idle_ns;
     } users;
-    struct listen_address listeners[CONFIGURATION_LISTENERS_MAX]; // from etcd.listen
-    uint32_t listener_count;
     uint32_t lines[CONFIGURATION_KEYS_MAX];
 };
 

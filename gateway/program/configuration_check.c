@@ -22,11 +22,17 @@ static char **split_list(char list[CONFIGURATION_LIST_BYTES]) {
     return items;
 }
 
-// Returns what follows http:// or https://, or all of it.
-static const char *after_scheme(const char *text, bool *with_tls) {
-    if (g_str_has_prefix(text, "http://"))
+struct schemes {
+    const char *plain, *with_tls;
+};
+static const struct schemes etcd_schemes = {"http://", "https://"},
+                            redis_schemes = {"redis://", "rediss://"};
+
+// Returns what follows one of the schemes, or all of it.
+static const char *after_scheme(const char *text, struct schemes schemes, bool *with_tls) {
+    if (g_str_has_prefix(text, schemes.plain))
         *with_tls = false;
-    else if (g_str_has_prefix(text, "https://"))
+    else if (g_str_has_prefix(text, schemes.with_tls))
         *with_tls = true;
     else
         return text;
@@ -50,8 +56,9 @@ static void check_endpoints(struct config_reader *reader) {
 }
 
 // Only a listener can have port 0.
-static bool parse_listener(const char *item, struct listen_address *listener) {
-    g_autofree char *text = g_strdup(after_scheme(item, &listener->with_tls));
+static bool parse_listener(const char *item, struct schemes schemes,
+                           struct listen_address *listener) {
+    g_autofree char *text = g_strdup(after_scheme(item, schemes, &listener->with_tls));
     bool any_port = g_str_has_suffix(text, ":0");
     if (any_port) text[strlen(text) - 1] = '1';
     if (host_port_parse(text, &listener->address) != HOST_PORT_GOOD) return false;
@@ -64,31 +71,60 @@ bool listen_address_is_loopback(const struct listen_address *listener) {
            endpoint_is_loopback(host_port_literal(&listener->address));
 }
 
-// Returns what is wrong, or NULL.
-static const char *add_listener(struct configuration *configuration, const char *item) {
+struct service {
+    const char *section;
+    struct schemes schemes;
+    char *listen;
+    struct listen_list *listeners;
+    uint32_t ports; // of each address
+};
+
+// Returns what is wrong, or NULL. The caller frees it.
+static char *add_listener(const struct configuration *configuration, const struct service *service,
+                          const char *item) {
     struct listen_address listener = {.with_tls = configuration->tls.certificate[0] != 0};
-    if (configuration->listener_count == CONFIGURATION_LISTENERS_MAX)
-        return "is one address too many; use 0.0.0.0 or [::] for all addresses of this machine";
-    if (!parse_listener(item, &listener))
-        return "is not an address with a port; allowed: HOST:PORT or [IPV6]:PORT, also after "
-               "http:// or https://, separated by commas";
+    if (service->listeners->count == CONFIGURATION_LISTENERS_MAX)
+        return g_strdup(
+            "is one address too many; use 0.0.0.0 or [::] for all addresses of this machine");
+    if (!parse_listener(item, service->schemes, &listener))
+        return g_strdup_printf(
+            "is not an address with a port; allowed: HOST:PORT or [IPV6]:PORT, also after "
+            "%s or %s, separated by commas; or off",
+            service->schemes.plain, service->schemes.with_tls);
+    if (listener.address.port + service->ports - 1 > UINT16_MAX)
+        return g_strdup("leaves too few ports for [redis] instances; use a lower one");
     if (listener.with_tls && configuration->tls.certificate[0] == 0)
-        return "needs [tls] certificate and key";
+        return g_strdup("needs [tls] certificate and key");
     if (!listener.with_tls && configuration->security.credentials[0] != 0 &&
         !configuration->security.without_tls && !listen_address_is_loopback(&listener))
-        return "would open a secure cluster to the network without encryption; set [tls] "
-               "certificate and key, or allow it with [security] without_tls = on";
-    configuration->listeners[configuration->listener_count++] = listener;
+        return g_strdup("would open a secure cluster to the network without encryption; set [tls] "
+                        "certificate and key, or allow it with [security] without_tls = on");
+    service->listeners->items[service->listeners->count++] = listener;
     return NULL;
 }
 
-static void check_listeners(struct config_reader *reader) {
-    struct configuration *configuration = reader->config;
-    g_auto(GStrv) items = split_list(configuration->etcd.listen);
+// False: the service is off.
+static bool check_service(struct config_reader *reader, struct service service) {
+    if (g_ascii_strcasecmp(service.listen, "off") == 0) return false;
+    g_auto(GStrv) items = split_list(service.listen);
     for (char **item = items; *item != NULL; item++) {
-        const char *problem = add_listener(configuration, *item);
-        if (problem != NULL) REFUSE(reader, "etcd", "listen", "\"%.60s\" %s", *item, problem);
+        g_autofree char *problem = add_listener(reader->config, &service, *item);
+        if (problem != NULL)
+            REFUSE(reader, service.section, "listen", "\"%.60s\" %s", *item, problem);
     }
+    return true;
+}
+
+static void check_listeners(struct config_reader *reader) {
+    struct configuration *all = reader->config;
+    bool has_etcd = check_service(
+        reader, (struct service){"etcd", etcd_schemes, all->etcd.listen, &all->etcd.listeners, 1});
+    bool has_redis =
+        check_service(reader, (struct service){"redis", redis_schemes, all->redis.listen,
+                                               &all->redis.listeners, all->redis.instances});
+    if (!has_etcd && !has_redis)
+        REFUSE(reader, "etcd", "listen",
+               "is off, so the gateway would serve nobody; set it, or [redis] listen");
 }
 
 static void check_advertised(struct config_reader *reader) {
@@ -96,7 +132,7 @@ static void check_advertised(struct config_reader *reader) {
     g_auto(GStrv) items = split_list(configuration->etcd.advertise);
     for (char **item = items; *item != NULL; item++) {
         struct host_port address;
-        const char *rest = after_scheme(*item, &(bool){0});
+        const char *rest = after_scheme(*item, etcd_schemes, &(bool){0});
         if (rest == *item || host_port_parse(rest, &address) != HOST_PORT_GOOD)
             REFUSE(reader, "etcd", "advertise",
                    "\"%.60s\" is not a URL; allowed: http://HOST:PORT or https://HOST:PORT, "

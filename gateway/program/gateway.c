@@ -1,6 +1,7 @@
 // See gateway.h.
 #include "program/gateway.h"
 
+#include <errno.h>
 #include <event2/event.h>
 #include <glib.h>
 #include <signal.h>
@@ -12,10 +13,16 @@
 #include "conclave.h"
 #include "etcd/etcd.h"
 #include "logging.h"
+#include "redis/data/layout.h"
+#include "redis/redis.h"
 #include "serve/server.h"
 
 #define ROUNDS_MAX  4    // of flushing, before the loop looks at the sockets again
 #define SPARE_FILES 256u // for handles of the cluster, the mirror's file and those of TLS
+
+static_assert(CONFIGURATION_INSTANCES_MAX == LAYOUT_INSTANCES &&
+                  CONFIGURATION_PREFIX_MAX == LAYOUT_PREFIX_MAX,
+              "the same limits");
 
 static const int signal_numbers[] = {SIGTERM, SIGINT, SIGHUP, SIGUSR1};
 
@@ -27,11 +34,13 @@ struct gateway {
     struct cluster_options cluster_options;
     struct users_options users_options;
     struct etcd_options etcd_options;
+    struct redis_options redis_options;
     struct server *server;
     struct cluster *cluster;
     struct users *users;
     struct etcd *etcd;
-    GString *urls;
+    struct redis *redis; // NULL: it has no listener
+    GString *etcd_urls, *redis_urls;
     char *default_name; // several gateways on a host are different members
     enum { LOADING, LOADED, SERVING, STOPPING, OVER } stage;
     enum exit_status status;
@@ -103,18 +112,46 @@ static uint32_t raise_file_limit(uint32_t wanted, uint32_t spare) {
     return (uint32_t)possible;
 }
 
-static bool open_listener(struct gateway *gateway, struct listen_address listener,
-                          char error[SERVER_ERROR_BYTES]) {
-    if (!server_listen(gateway->server, &listener.address,
-                       (struct listener_kind){listener.with_tls}, error))
-        return false;
-    g_autofree char *url = g_uri_join(G_URI_FLAGS_NONE, listener.with_tls ? "https" : "http", NULL,
-                                      listener.address.host, listener.address.port, "", NULL, NULL);
+// Port 0 is replaced by the one that it gets.
+static bool open_listener(struct gateway *gateway, struct listen_address *listener,
+                          struct listener_kind kind, char error[SERVER_ERROR_BYTES]) {
+    static const char *const schemes[2][2] = {{"http", "https"}, {"redis", "rediss"}};
+    bool is_redis = kind.protocol != NULL;
+    GString *urls = is_redis ? gateway->redis_urls : gateway->etcd_urls;
+    if (!server_listen(gateway->server, &listener->address, kind, error)) return false;
+    g_autofree char *url =
+        g_uri_join(G_URI_FLAGS_NONE, schemes[is_redis][kind.with_tls], NULL, listener->address.host,
+                   listener->address.port, "", NULL, NULL);
     if (gateway->default_name == NULL)
-        gateway->default_name = g_strdup_printf("%s:%u", g_get_host_name(), listener.address.port);
-    g_string_append_printf(gateway->urls, "%s%s", gateway->urls->len > 0 ? ", " : "", url);
-    if (!listener.with_tls && !listen_address_is_loopback(&listener))
+        gateway->default_name = g_strdup_printf("%s:%u", g_get_host_name(), listener->address.port);
+    g_string_append_printf(urls, "%s%s", urls->len > 0 ? ", " : "", url);
+    if (!kind.with_tls && !listen_address_is_loopback(listener))
         log_line(LEVEL_WARNING, "%s has no TLS, so use it only in a network that you trust", url);
+    return true;
+}
+
+static bool open_redis(struct gateway *gateway, char error[SERVER_ERROR_BYTES]) {
+    const struct configuration *configuration = gateway->configuration;
+    const struct listen_list *listeners = &configuration->redis.listeners;
+    if (listeners->count == 0) return true;
+    gateway->redis_options = (struct redis_options){
+        bytes_of_text(configuration->redis.prefix), configuration->redis.allows_flush,
+        (uint32_t)(configuration->redis.script_ns / MS_NS), configuration->redis.script_bytes};
+    gateway->redis = redis_create(gateway->loop, &gateway->redis_options);
+    if (gateway->redis == NULL) {
+        g_snprintf(error, SERVER_ERROR_BYTES,
+                   "no timer for scripts: %s. Check the limit of pending signals",
+                   g_strerror(errno));
+        return false;
+    }
+    for (uint32_t i = 0; i < listeners->count * configuration->redis.instances; i++) {
+        struct listen_address listener = listeners->items[i / configuration->redis.instances];
+        uint32_t instance = i % configuration->redis.instances;
+        if (listener.address.port != 0) listener.address.port += (uint16_t)instance;
+        if (!open_listener(gateway, &listener,
+                           redis_listener_kind(gateway->redis, instance, listener.with_tls), error))
+            return false;
+    }
     return true;
 }
 
@@ -125,9 +162,12 @@ static bool open_server(struct gateway *gateway, char error[SERVER_ERROR_BYTES])
         configuration->limits.connections, SPARE_FILES + configuration->users.limit);
     gateway->server = server_create(gateway->loop, &gateway->server_options, error);
     if (gateway->server == NULL) return false;
-    for (uint32_t i = 0; i < configuration->listener_count; i++)
-        if (!open_listener(gateway, configuration->listeners[i], error)) return false;
-    return true;
+    for (uint32_t i = 0; i < configuration->etcd.listeners.count; i++) {
+        struct listen_address listener = configuration->etcd.listeners.items[i];
+        if (!open_listener(gateway, &listener, (struct listener_kind){listener.with_tls}, error))
+            return false;
+    }
+    return open_redis(gateway, error);
 }
 
 static const char *text_or(const char *text, const char *otherwise) {
@@ -181,15 +221,19 @@ static bool open_parts(struct gateway *gateway, char error[SERVER_ERROR_BYTES]) 
     if (!open_server(gateway, error) || !open_cluster(gateway, error)) return false;
     open_users(gateway);
     open_etcd(gateway);
+    if (gateway->redis != NULL) redis_attach(gateway->redis, gateway->cluster, gateway->users);
     return true;
 }
 
-// `conclave dev` reads this line.
+// `conclave dev` reads these lines.
 static void begin_serving(struct gateway *gateway) {
+    const char *etcd = gateway->etcd_urls->str, *redis = gateway->redis_urls->str;
     gateway->stage = SERVING;
     server_start(gateway->server, etcd_service(gateway->etcd));
-    log_line(LEVEL_INFO, "ready for etcd's clients at %s", gateway->urls->str);
-    sd_notifyf(0, "READY=1\nSTATUS=serving %s", gateway->urls->str);
+    if (etcd[0] != 0) log_line(LEVEL_INFO, "ready for etcd's clients at %s", etcd);
+    if (redis[0] != 0) log_line(LEVEL_INFO, "ready for Redis clients at %s", redis);
+    sd_notifyf(0, "READY=1\nSTATUS=serving %s%s%s", etcd, etcd[0] != 0 && redis[0] != 0 ? ", " : "",
+               redis);
 }
 
 // ---------------------------------------------------------------- running
@@ -197,8 +241,11 @@ static void begin_serving(struct gateway *gateway) {
 // True: work is left.
 static bool flush(struct gateway *gateway) {
     for (unsigned round = 0; round < ROUNDS_MAX; round++) {
+        if (gateway->redis != NULL) redis_flush(gateway->redis);
         cluster_flush(gateway->cluster);
-        if (!server_flush(gateway->server)) return false;
+        bool is_busy = server_flush(gateway->server);
+        if (gateway->redis != NULL && redis_has_work(gateway->redis)) return true;
+        if (!is_busy) return false;
     }
     return true;
 }
@@ -220,10 +267,12 @@ static void close_parts(struct gateway *gateway) {
         cluster_close(gateway->cluster);
         while (server_flush(gateway->server)) continue;
         users_end_logins(gateway->users);
+        g_clear_pointer(&gateway->redis, redis_free);
         etcd_free(gateway->etcd);
         users_free(gateway->users);
         cluster_free(gateway->cluster);
     }
+    g_clear_pointer(&gateway->redis, redis_free);
     if (gateway->server != NULL) server_free(gateway->server);
     for (size_t i = 0; i < G_N_ELEMENTS(signal_numbers); i++) event_free(gateway->signals[i]);
     event_free(gateway->grace);
@@ -239,13 +288,15 @@ enum exit_status gateway_run(const struct configuration *configuration) {
         on_failed(&gateway, "no event loop. Check the limit of open files");
         return gateway.status;
     }
-    gateway.urls = g_string_new("");
+    gateway.etcd_urls = g_string_new("");
+    gateway.redis_urls = g_string_new("");
     if (open_parts(&gateway, error))
         run_loop(&gateway);
     else
         on_failed(&gateway, error);
     close_parts(&gateway);
-    g_string_free(gateway.urls, true);
+    g_string_free(gateway.etcd_urls, true);
+    g_string_free(gateway.redis_urls, true);
     g_free(gateway.default_name);
     event_base_free(gateway.loop);
     if (gateway.status == EXIT_OK) log_line(LEVEL_INFO, "stopped");

@@ -7,7 +7,7 @@
 #include "standard_files.h"
 
 static const char help[] =
-    "conclave-gateway: serves etcd's clients from a Conclave cluster\n"
+    "conclave-gateway: serves the clients of etcd and Redis from a Conclave cluster\n"
     "\n"
     "  conclave-gateway --config FILE          run the gateway\n"
     "  conclave-gateway --config FILE --check  check FILE, print all settings, and exit\n"
@@ -17,7 +17,10 @@ static const char help[] =
     "\n"
     "  --endpoints HOST:PORT,...  the nodes (default 127.0.0.1:7100; without a file,\n"
     "                             CONCLAVE_ENDPOINTS comes first)\n"
-    "  --listen HOST:PORT,...     for etcd's clients (default 127.0.0.1:2379)\n"
+    "  --listen HOST:PORT,...     for etcd's clients, or off (default 127.0.0.1:2379)\n"
+    "  --redis-listen HOST:PORT   for Redis' clients (default off)\n"
+    "  --redis-instances N        for Redlock: N instances, at PORT, PORT + 1 and so on\n"
+    "  --redis-flush on|off       allow FLUSHDB and FLUSHALL (default off)\n"
     "  --prefix PREFIX            store the clients' keys under this prefix\n"
     "  --credentials FILE         of the gateway, for a secure cluster\n"
     "  --data-dir DIR             keep the history of keys across restarts\n"
@@ -33,6 +36,9 @@ static const char help[] =
     "  [etcd]\n"
     "  listen = 0.0.0.0:2379\n"
     "\n"
+    "  [redis]\n"
+    "  listen = 0.0.0.0:6379\n"
+    "\n"
     "  [tls]\n"
     "  certificate = server.crt\n"
     "  key = server.key\n"
@@ -45,18 +51,32 @@ static const char help[] =
     "Exit      0 stopped by a signal            1 cannot start\n"
     "          2 usage or configuration error   3 gateway failed\n";
 
-enum { ENDPOINTS, LISTEN, PREFIX, CREDENTIALS, DATA_DIR, FLAGS };
+enum {
+    ENDPOINTS,
+    LISTEN,
+    REDIS_LISTEN,
+    REDIS_INSTANCES,
+    REDIS_FLUSH,
+    PREFIX,
+    CREDENTIALS,
+    DATA_DIR,
+    FLAGS
+};
 
-static const struct option options[] = {{"endpoints", required_argument, NULL, ENDPOINTS},
-                                        {"listen", required_argument, NULL, LISTEN},
-                                        {"prefix", required_argument, NULL, PREFIX},
-                                        {"credentials", required_argument, NULL, CREDENTIALS},
-                                        {"data-dir", required_argument, NULL, DATA_DIR},
-                                        {"config", required_argument, NULL, 'c'},
-                                        {"check", no_argument, NULL, 'k'},
-                                        {"version", no_argument, NULL, 'v'},
-                                        {"help", no_argument, NULL, 'h'},
-                                        {0}};
+static const struct option options[] = {
+    {"endpoints", required_argument, NULL, ENDPOINTS},
+    {"listen", required_argument, NULL, LISTEN},
+    {"redis-listen", required_argument, NULL, REDIS_LISTEN},
+    {"redis-instances", required_argument, NULL, REDIS_INSTANCES},
+    {"redis-flush", required_argument, NULL, REDIS_FLUSH},
+    {"prefix", required_argument, NULL, PREFIX},
+    {"credentials", required_argument, NULL, CREDENTIALS},
+    {"data-dir", required_argument, NULL, DATA_DIR},
+    {"config", required_argument, NULL, 'c'},
+    {"check", no_argument, NULL, 'k'},
+    {"version", no_argument, NULL, 'v'},
+    {"help", no_argument, NULL, 'h'},
+    {0}};
 
 static enum exit_status run(const struct configuration_source *source, bool only_check) {
     static struct configuration configuration;
@@ -76,11 +96,11 @@ static enum exit_status run(const struct configuration_source *source, bool only
 }
 
 int main(int argc, char **argv) {
-    struct flag flags[FLAGS] = {[ENDPOINTS] = {"cluster", "endpoints"},
-                                [LISTEN] = {"etcd", "listen"},
-                                [PREFIX] = {"mirror", "prefix"},
-                                [CREDENTIALS] = {"security", "credentials"},
-                                [DATA_DIR] = {"mirror", "data_dir"}};
+    struct flag flags[FLAGS] = {
+        [ENDPOINTS] = {"cluster", "endpoints"},      [LISTEN] = {"etcd", "listen"},
+        [REDIS_LISTEN] = {"redis", "listen"},        [REDIS_INSTANCES] = {"redis", "instances"},
+        [REDIS_FLUSH] = {"redis", "flush"},          [PREFIX] = {"mirror", "prefix"},
+        [CREDENTIALS] = {"security", "credentials"}, [DATA_DIR] = {"mirror", "data_dir"}};
     struct configuration_source source = {.flags = flags, .flag_count = FLAGS};
     bool only_check = false;
     standard_files_reserve();

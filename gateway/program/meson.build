@@ -3,5 +3,5 @@ gateway_configuration_dep = declare_dependency(dependencies: [gateway_common_dep
     include_directories: inc_public, dependencies: [gateway_common_dep, settings_dep, names_dep]))
 conclave_gateway = executable('conclave-gateway', 'main.c', 'gateway.c',
   c_args: '-DCONCLAVE_VERSION_TEXT="' + meson.project_version() + '"', install: true,
-  dependencies: [gateway_configuration_dep, gateway_serve_dep, gateway_etcd_dep, log_dep, jemalloc_dep,
-    dependency('libsystemd')])
+  dependencies: [gateway_configuration_dep, gateway_serve_dep, gateway_etcd_dep, gateway_redis_dep, log_dep,
+    jemalloc_dep, dependency('libsystemd')])

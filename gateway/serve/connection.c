@@ -48,7 +48,8 @@ static void report_tls_failure(struct connection *connection) {
     const char *reason = tls_take_error();
     metrics[COUNT_TLS_FAILURES]++;
     server_warn(connection->server,
-                "TLS with a client at %s failed: %s. Check that it uses https://, and check the "
+                "TLS with a client at %s failed: %s. Check that it uses https:// or rediss://, and "
+                "check the "
                 "certificates of both sides",
                 host_text(&peer, (char[INET6_ADDRSTRLEN]){0}),
                 verdict != X509_V_OK ? X509_verify_cert_error_string(verdict) : reason);

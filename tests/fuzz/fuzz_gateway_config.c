@@ -22,13 +22,19 @@ static char *print(const struct configuration *configuration) {
     return text;
 }
 
+static void check_listeners(const struct configuration *configuration,
+                            const struct listen_list *listeners) {
+    for (uint32_t i = 0; i < listeners->count; i++)
+        MUST(listeners->items[i].with_tls || listen_address_is_loopback(&listeners->items[i]) ||
+             configuration->security.credentials[0] == 0 || configuration->security.without_tls);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     static struct configuration first, second;
     if (size == 0 || !parse(&first, (const char *)data, size)) return 0;
-    MUST(first.listener_count > 0);
-    for (uint32_t i = 0; i < first.listener_count; i++)
-        MUST(first.listeners[i].with_tls || listen_address_is_loopback(&first.listeners[i]) ||
-             first.security.credentials[0] == 0 || first.security.without_tls);
+    MUST(first.etcd.listeners.count + first.redis.listeners.count > 0);
+    check_listeners(&first, &first.etcd.listeners);
+    check_listeners(&first, &first.redis.listeners);
     char *text = print(&first);
     MUST(parse(&second, text, strlen(text)));
     char *again = print(&second);

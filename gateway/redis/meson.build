@@ -1,0 +1,15 @@
+# Redis' protocol. redis.h lists the folders.
+redis_uses = [gateway_core_dep, gateway_serve_dep, gateway_users_dep, gateway_libraries['lua5.1'], cc.find_library('m')]
+gateway_redis_dep = declare_dependency(dependencies: redis_uses,
+  link_with: static_library('gateway_redis',
+    'resp/numbers.c', 'resp/reader.c', 'resp/reply.c',
+    'data/collection.c', 'data/commands.c', 'data/expiry.c', 'data/flush.c', 'data/hashes.c', 'data/keys.c',
+    'data/layout.c', 'data/listing.c', 'data/lists.c', 'data/message.c', 'data/pattern.c', 'data/pops.c', 'data/run.c',
+    'data/scan.c', 'data/sets.c', 'data/sorted_ranges.c', 'data/sorted_sets.c', 'data/store.c', 'data/strings.c',
+    'script/calls.c', 'script/interpreter.c', 'script/results.c', 'script/sandbox.c', 'script/scripts.c',
+    'script/values.c', 'script/watchdog.c',
+    'service/about.c', 'service/batch.c', 'service/blocking.c', 'service/channels.c', 'service/delivery.c',
+    'service/greeting.c', 'service/input.c', 'service/lanes.c', 'service/login.c', 'service/redis.c',
+    'service/session.c', 'service/transaction.c',
+    c_args: '-DCONCLAVE_VERSION_TEXT="' + meson.project_version() + '"',
+    dependencies: redis_uses))
