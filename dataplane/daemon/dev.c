@@ -36,7 +36,7 @@ _Static_assert((int)TOPOLOGY_SLEEP == DEV_SLEEP, "DEV_IDLES has their order");
 // An election takes much less than a second. After this long, something is wrong, and the user gets
 // a hint.
 #define LEADER_PATIENCE_ROUNDS (10u * 20)
-// Unless --etcd-port asks for it, the gateway does not delay the other clients for longer.
+// Unless an option asks for it, the gateway does not delay the other clients for longer.
 #define GATEWAY_PATIENCE_ROUNDS (3u * 20)
 
 struct dev {
@@ -188,24 +188,13 @@ static void print_start(const struct dev *dev) {
     fflush(stdout);
 }
 
-// Scripts read the standard output, so it has these lines only if --etcd-port has asked for them.
-static void print_gateway(const struct dev_gateway *gateway) {
-    FILE *out = gateway->wanted_port == DEV_ANY_PORT ? stderr : stdout;
-    fflush(stdout);
-    fprintf(out,
-            "With etcd's clients%s%s:\n\n  etcdctl --endpoints 127.0.0.1:%u put greeting hello\n\n",
-            gateway->prefix[0] != 0 ? ", whose keys are stored under " DEV_GATEWAY_PREFIX : "",
-            out == stderr && gateway->port != DEV_ETCD_PORT ? " (port 2379 is in use)" : "",
-            gateway->port);
-}
-
 static void print_ready(const struct dev *dev, uint32_t leader) {
     printf("\nready: node %u leads", leader);
     if (dev->groups > 1) printf(" group 0; the others have leaders too");
     printf("\n\nIn another terminal:\n\n  export CONCLAVE_ENDPOINTS=%s", dev->gateway.endpoints);
     printf("\n  conclave status -w table\n"
            "  conclave lock demo -- sh -c 'echo $CONCLAVE_TOKEN'\n\n");
-    if (dev->gateway.stage == GATEWAY_READY) print_gateway(&dev->gateway);
+    if (dev->gateway.stage == GATEWAY_READY) dev_gateway_print(&dev->gateway);
     if (dev->status != NULL)
         printf("In a browser: http://127.0.0.1:%u/\n\n",
                (uint16_t)status_port_endpoint(dev->status));
@@ -276,7 +265,7 @@ static int await_leaders(struct dev *dev, const sigset_t *signals) {
 }
 
 static int await_gateway(struct dev *dev, const sigset_t *signals) {
-    bool chosen = dev->gateway.wanted_port != DEV_ANY_PORT;
+    bool chosen = dev_gateway_is_chosen(&dev->gateway);
     describe_gateway(dev);
     dev_gateway_start(&dev->gateway);
     for (uint32_t round = 0;
@@ -296,7 +285,7 @@ static int watch_nodes(struct dev *dev, const sigset_t *signals) {
     while (code < 0) {
         bool was_starting = dev->gateway.stage == GATEWAY_STARTING;
         code = run_round(dev, signals, true);
-        if (was_starting && dev->gateway.stage == GATEWAY_READY) print_gateway(&dev->gateway);
+        if (was_starting && dev->gateway.stage == GATEWAY_READY) dev_gateway_print(&dev->gateway);
     }
     return code;
 }
@@ -324,12 +313,17 @@ static int run_cluster(struct dev *dev) {
 }
 
 int dev_run(const struct dev_options *options) {
+    // --etcd-port 0 alone means that there is no gateway at all.
+    bool wants_redis = options->etcd_port != 0 || options->redis_port != DEV_ANY_PORT ||
+                       options->redis_instances > 1;
     struct dev dev = {
         .nodes = (uint32_t)options->nodes,
         .groups = (uint32_t)options->groups,
         .base_port = (uint32_t)options->base_port,
         .status_port = options->status_port,
-        .gateway.wanted_port = options->etcd_port,
+        .gateway = {.etcd.wanted = options->etcd_port,
+                    .redis.wanted = wants_redis ? options->redis_port : 0,
+                    .instances = (uint32_t)options->redis_instances},
         .memory = options->durability == DEV_MEMORY,
         .idle = (enum topology_idle)options->idle,
     };

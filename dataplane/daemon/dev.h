@@ -4,17 +4,19 @@
 
 #include <stdint.h>
 
-#define DEV_IDLES        "spin|yield|sleep" // as enum topology_idle
-#define DEV_SLEEP        2
-#define DEV_DURABILITIES "disk|memory"
-#define DEV_MEMORY       1
-#define DEV_ANY_PORT     UINT64_MAX // the usual port if it is free, or else any other
+#define DEV_IDLES         "spin|yield|sleep" // as enum topology_idle
+#define DEV_SLEEP         2
+#define DEV_DURABILITIES  "disk|memory"
+#define DEV_MEMORY        1
+#define DEV_INSTANCES_MAX 9
+#define DEV_ANY_PORT      UINT64_MAX // the usual port if it is free, or else any other
 
 struct dev_options {
     uint64_t nodes, groups, base_port;
-    uint64_t status_port, etcd_port; // 0: none
-    unsigned durability, idle;       // indices in the lists above
-    const char *data;                // directory; "": a temporary one
+    uint64_t status_port, etcd_port, redis_port; // 0: none
+    uint64_t redis_instances;
+    unsigned durability, idle; // indices in the lists above
+    const char *data;          // directory; "": a temporary one
 };
 
 // Runs until SIGINT, SIGTERM or SIGHUP. Returns the exit code: 0 stopped by a signal, 1 could not

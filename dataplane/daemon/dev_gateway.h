@@ -9,16 +9,22 @@
 
 #include "logging.h"
 
-#define DEV_ETCD_PORT      2379
 #define DEV_GATEWAY_PREFIX "{etcd}/" // with several groups
+
+struct dev_port {
+    uint64_t wanted; // as in struct dev_options
+    uint16_t number; // 0: the kernel is choosing one
+};
 
 struct dev_gateway { // zero at first
     // Set these before dev_gateway_start().
-    uint64_t wanted_port; // as in struct dev_options
+    struct dev_port etcd, redis; // only `wanted`
+    uint32_t instances;          // of Redis
     char endpoints[256], prefix[16], directory[512];
 
     enum { GATEWAY_NONE, GATEWAY_STARTING, GATEWAY_READY, GATEWAY_FAILED } stage;
-    uint16_t port; // 0: the kernel is choosing one
+    bool is_last_try;
+    char redis_urls[256];
     pid_t process;
     int log; // a pipe
     char line[LOG_TEXT_BYTES + 64];
@@ -29,5 +35,8 @@ struct dev_gateway { // zero at first
 void dev_gateway_start(struct dev_gateway *gateway);
 void dev_gateway_tend(struct dev_gateway *gateway); // updates the stage, and does not wait
 void dev_gateway_stop(struct dev_gateway *gateway);
+
+bool dev_gateway_is_chosen(const struct dev_gateway *gateway); // an option has named a port
+void dev_gateway_print(const struct dev_gateway *gateway);     // commands to try, when it is ready
 
 #endif

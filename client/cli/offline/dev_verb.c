@@ -22,6 +22,11 @@ static const struct option_spec options[] = {
     {0, "etcd-port", "PORT", OPTION_NUMBER, AT(etcd_port), 0, UINT16_MAX,
      "serve etcd's clients on this TCP port of 127.0.0.1; 0: do not (default: 2379, or a free "
      "one)"},
+    {0, "redis-port", "PORT", OPTION_NUMBER, AT(redis_port), 0, UINT16_MAX,
+     "serve Redis' clients on this TCP port of 127.0.0.1; 0: do not (default: 6379, or a free one; "
+     "none after --etcd-port 0)"},
+    {0, "redis-instances", "N", OPTION_NUMBER, AT(redis_instances), 1, DEV_INSTANCES_MAX,
+     "for Redlock: serve N independent instances, at that port and the next ones (default 1)"},
     {0, "durability", DEV_DURABILITIES, OPTION_CHOICE, AT(durability), 0, 0,
      "disk (default): acknowledged changes survive a restart, as in production; memory: faster, "
      "but nothing survives a restart"},
@@ -36,6 +41,8 @@ static int run_dev(struct cli *cli, struct args *args) {
                               .base_port = 7100,
                               .status_port = DEV_ANY_PORT,
                               .etcd_port = DEV_ANY_PORT,
+                              .redis_port = DEV_ANY_PORT,
+                              .redis_instances = 1,
                               .idle = DEV_SLEEP,
                               .data = ""};
     struct words words;
@@ -48,7 +55,7 @@ const struct verb verb_dev = {
     .summary = "run a test cluster on this machine",
     .options = options,
     .help = "Runs the same nodes as in production, but in one process and on loopback, and a "
-            "gateway for etcd's clients. Ctrl-C stops them.",
+            "gateway for the clients of etcd and Redis. Ctrl-C stops them.",
     .example = "  $ conclave dev --durability memory\n",
     .run = run_dev,
 };
