@@ -131,7 +131,10 @@ static void set_value(struct store *store, struct slot *slot, struct bytes value
 }
 
 void store_put(struct store *store, struct slot *slot, struct bytes value, bool is_collection) {
-    if (value.length > CONCLAVE_LARGE_MAX) store_fail(store, STORE_VALUE_TOO_LARGE);
+    bool is_long = names_is_long(mirror_prefix(store->link->keyspace->mirror), *slot->name);
+    if (value.length + (is_long ? slot->name->length : 0) >
+        CONCLAVE_LARGE_MAX) // the value has the rest of such a name
+        store_fail(store, STORE_VALUE_TOO_LARGE);
     if (store->totals.bytes > STORE_CHANGE_BYTES) store_fail(store, STORE_TOO_MANY_CHANGES);
     if (store->failure != STORE_GOOD) return;
     set_value(store, slot, value);
