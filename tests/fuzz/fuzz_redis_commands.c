@@ -1,0 +1,88 @@
+// Redis' commands for keys, with their arguments, patterns and scripts. Each gives exactly one reply. The input is also
+// a stored collection, since native clients can write anything.
+#include "fuzz.h"
+#include "redis/service/service.h"
+
+static uint64_t now_ns(void *context) {
+    return 1;
+}
+
+static void skip_reply(struct bytes *rest) {
+    for (int64_t left = 1, number; left > 0; left--) {
+        const uint8_t *end = rest->length > 0 ? memchr(rest->data, '\n', rest->length) : NULL;
+        MUST(end != NULL && end - rest->data >= 2 && end[-1] == '\r');
+        struct bytes line = bytes_head(*rest, (size_t)(end - rest->data) - 1);
+        *rest = bytes_after(*rest, line.length + 2);
+        if (strchr("$=*~%", line.data[0]) == NULL) continue;
+        MUST(number_read_integer(bytes_after(line, 1), &number));
+        if (number >= 0 && strchr("$=", line.data[0]) != NULL) {
+            MUST((size_t)number + 2 <= rest->length && rest->data[number] == '\r');
+            *rest = bytes_after(*rest, (size_t)number + 2);
+        } else if (number > 0) {
+            left += line.data[0] == '%' ? 2 * number : number;
+        }
+    }
+}
+
+static void run_one(struct run run, const struct arguments *arguments) {
+    const struct command *command = command_find(arguments->items, arguments->count);
+    if (command == NULL || !command_accepts(command, arguments->count)) {
+        g_free(command_explain(arguments->items, arguments->count));
+        return;
+    }
+    if (!(command->flags & COMMAND_KEYS) || command->run == transaction_run) return;
+    run.allowance = &(struct allowance){3, 16 * MIB};
+    command_run_inside(&run, command, arguments->items, arguments->count);
+    store_check(run.store);
+    if (run.store->failure == STORE_GOOD) {
+        struct bytes rest = buffer_bytes(&run.reply->buffer);
+        skip_reply(&rest);
+        MUST(rest.length == 0);
+        store_keep(run.store);
+    } else {
+        store_undo(run.store);
+    }
+    reply_clear(run.reply);
+}
+
+static struct mirror *mirror_with(struct bytes collection) {
+    struct mirror *mirror = mirror_create((struct bytes){0}, MIB);
+    mirror_load(mirror, &(struct record){bytes_of_text("c"), collection, 1, 1, 1,
+                                         .form = NAMES_TAG_COLLECTION});
+    mirror_open(mirror, 1, 1);
+    return mirror;
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
+    static struct redis redis; // commands in scripts can ask about the service
+    static struct shared shared = {.allows_flush = true};
+    static const struct redis_options options;
+    struct bytes rest = {data, size};
+    const uint8_t *end = size > 0 ? memchr(data, '\n', size) : NULL;
+    struct keyspace keyspace = {
+        mirror_with(bytes_head(rest, end != NULL ? (size_t)(end - data) : size)), .now_ns = now_ns};
+    struct link link = {&keyspace};
+    struct session session = {&redis, .link = &link};
+    struct reader reader = {0};
+    struct store store;
+    struct plan plan = {keyspace.mirror};
+    if (shared.scripts == NULL) {
+        shared = (struct shared){cursors_create(), scripts_create(), .allows_flush = true};
+        channels_open(&redis);
+    }
+    redis.options = &options;
+    redis.keyspace = &keyspace;
+    store_init(&store, &link);
+    struct run run = {
+        .reply = &(struct reply){2 + size % 2}, .place = &session.place, &shared, &session, &store};
+    for (struct reading reading; (reading = reader_read(&reader, &rest)).kind == READ_REQUEST;
+         g_free(reading.arguments))
+        run_one(run, reading.arguments);
+    store_plan(&store, &plan);
+    MUST(plan.guards + plan.actions <= CONCLAVE_STEPS_MAX);
+    plan_clear(&plan);
+    store_clear(&store);
+    reader_clear(&reader);
+    mirror_free(keyspace.mirror);
+    return 0;
+}
