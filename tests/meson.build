@@ -21,6 +21,7 @@ subdir('cluster')
 subdir('users')
 if gateway
   subdir('gateway')
+  subdir('redis')
 endif
 subdir('monitor')
 subdir('upgrade')

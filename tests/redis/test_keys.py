@@ -1,0 +1,122 @@
+"""Keys, as several gateways and native clients see them. tests/redis_compare has the replies of each command."""
+from concurrent.futures import ThreadPoolExecutor
+
+from support import RedisTest, eventually
+
+RELEASE = "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) else return 0 end"
+
+
+class Keys(RedisTest):
+    def in_parallel(self, work, count=8):
+        clients = [(self.gateway, self.other)[number % 2].connect() for number in range(count)]
+        with ThreadPoolExecutor(count) as pool:
+            return list(pool.map(work, clients, range(count)))
+
+    def test_native_clients_share_the_keys(self):
+        self.client("SET", "greeting", "hello", "PX", 600000)
+        self.client("HSET", "hash", "owner", 7)
+        self.assertEqual([self.native("get", "greeting"), self.native("get", "hash")], ["hello", "hash 5:owner 1:7"])
+        self.native("put", "hash", "41")
+        self.assertEqual(self.client("INCR", "hash"), 42)
+
+    def test_a_prefix_hides_other_keys_and_flush_must_be_allowed(self):
+        inside = self.another_gateway("prefix = app/").connect()
+        self.client("SET", "outside", 1)
+        inside("SET", "key", 2)
+        self.assertEqual([inside("KEYS", "*"), self.native("get", "app/key")], [["key"], "2"])
+        self.assert_error(inside("FLUSHALL"), r"\[redis\] flush = on")
+        self.assertEqual(self.client("DBSIZE"), 2)
+
+    def test_instances_and_databases_share_no_key(self):
+        places = [self.gateway.connect(instance) for instance in (0, 0, 1, 1, 2)]
+        for client in places[1], places[3]:
+            client("SELECT", 1)
+        keys = ["", "lock", "~redis/0/1/lock", "~redis/1/0/lock"]
+        for number, client in enumerate(places):
+            self.assertEqual([client("SET", key, number, "NX") for key in keys], ["OK"] * 4)
+        self.assertEqual(self.other.connect(2)("MGET", *keys), ["4"] * 4)
+        places[2]("FLUSHALL")
+        self.assertEqual([sorted(client("KEYS", "*")) for client in places], [keys, keys, [], [], keys])
+
+    def test_each_write_is_seen_at_once_at_the_other_gateway(self):
+        other = self.other.connect()
+        for number in range(200):
+            self.client("SET", "key", number)
+            self.assertEqual(other("GET", "key"), str(number))
+            self.client("DEL", "key")
+            self.assertEqual(other("SET", "key", "other", "NX"), "OK")
+
+    def test_a_busy_counter_loses_nothing_and_shares_commits(self):
+        commits = self.gateway.metric("commits_total")
+        work = [("INCR", "counter")] * 1000
+        replies = self.in_parallel(lambda client, _: client.pipeline(*work))
+        self.assertEqual(sorted(sum(replies, [])), list(range(1, 8001)))
+        self.assertTrue(all(own == sorted(own) for own in replies))
+        self.assertLess(self.gateway.metric("commits_total") - commits, 2000)
+
+    def test_a_lock_has_one_holder_and_its_tokens_rise(self):
+        holders, tokens = [], []
+
+        def work(client, number):
+            for _ in range(20):
+                eventually(lambda: client("SET", "lock", number, "NX", "PX", 600000) == "OK")
+                holders.append(number)
+                tokens.append(client("CONCLAVE.TOKEN", "lock", number))
+                self.assertEqual(holders, [number])
+                holders.pop()
+                self.assertEqual(client("EVAL", RELEASE, 1, "lock", number), 1)
+
+        self.in_parallel(work, 4)
+        self.assertEqual(tokens, sorted(set(tokens)))
+
+    def test_tokens_in_pipelines_and_transactions(self):
+        cycle = [("SET", "lock", "me", "NX"), ("CONCLAVE.TOKEN", "lock"), ("DEL", "lock")]
+        tokens = self.client.pipeline(*cycle * 10)[1::3]
+        self.assertEqual(tokens, sorted(set(tokens)))
+        _, token = self.client.pipeline(["MULTI"], *cycle[:2], ["EXEC"])[-1]
+        self.client("PEXPIRE", "lock", 600000)
+        self.assertGreater(token, tokens[-1])
+        self.assertEqual([self.client("CONCLAVE.TOKEN", "lock", owner) for owner in ("me", "you")], [token, None])
+
+    def test_watch_keeps_a_sum(self):
+        def work(client, _):
+            done = 0
+            while done < 20:
+                _, (a, b) = client.pipeline(["WATCH", "a", "b"], ["MGET", "a", "b"])
+                self.assertEqual(int(a) + int(b), 0)
+                writes = ("SET", "a", int(a) + 1), ("SET", "b", int(b) - 1)
+                done += client.pipeline(["MULTI"], *writes, ["EXEC"])[-1] is not None
+
+        self.client("MSET", "a", 0, "b", 0)
+        self.in_parallel(work, 4)
+        self.assertEqual(self.client("GET", "a"), "80")
+
+    def test_watch_sees_a_key_that_has_come_and_gone(self):
+        self.client("WATCH", "key")
+        self.gateway.connect().pipeline(["SET", "key", 1], ["DEL", "key"])
+        self.assertIsNone(self.client.pipeline(["MULTI"], ["SET", "other", 1], ["EXEC"])[-1])
+
+    def test_a_ttl_ends(self):
+        self.client("SET", "lock", 1, "PX", 20)
+        eventually(lambda: self.other.connect()("SET", "lock", 2, "NX") == "OK")
+
+    def test_limits_refuse_one_command_and_change_nothing(self):
+        largest = "x" * (1572864 - 65536)
+        self.assertEqual(self.client("SET", "k" * 65536, largest), "OK")
+        self.assertEqual(self.other.connect()("GET", "k" * 65536), largest)
+        many = [word for number in range(1025) for word in (f"key{number}", 1)]
+        refused = [
+            (("SET", "k" * 65537, 1), "64 KiB"),
+            (("APPEND", "k" * 65536, "x"), "1.5 MiB"),
+            (("RPUSH", "list", largest, "x" * 65536), "1.5 MiB"),
+            (("PUBLISH", "channel", largest), "512 KiB"),
+            (("MSET", *many), "1024"),
+            (("SET", "key", largest * 6), "8 MiB"),
+            (("MGET", *["k" * 65536] * 50), "64 MiB"),
+        ]
+        for command, limit in refused:
+            before, refusal, after = self.client.pipeline(["INCR", "n"], command, ["INCR", "n"])
+            self.assert_error(refusal, limit)
+            self.assertEqual(after, before + 1)
+        self.assertEqual(self.client("DBSIZE"), 2)
+        self.assertEqual(self.client("MSET", *many[2:]), "OK")

@@ -1,0 +1,113 @@
+"""The sandbox of scripts, and their limits."""
+import time
+
+from support import RedisTest
+
+WRITE = "redis.call('set', 'key', 1) "
+
+
+class Limits(RedisTest):
+    settings = "flush = on\nscript_time = 30ms"
+
+    def test_endless_scripts_are_stopped_and_change_nothing(self):
+        for script in (
+            "while true do end",
+            "while true do pcall(function() while true do end end) end",
+            "while true do redis.pcall('incr', 'key') end",
+            "coroutine.wrap(function() while true do end end)()",
+            "xpcall(error, function() while true do end end)",
+            "string.find(string.rep('a', 200), string.rep('a*', 50) .. 'b')",
+            "table.insert({}, -2^30, 1)",
+            "local t = {} for i = 1, 100 do t = {t, t} end return t",
+        ):
+            self.assert_error(self.client("EVAL", WRITE + script, 0), "^BUSY .*script_time")
+            self.assertEqual(self.client("EVAL", "return redis.call('exists', 'key')", 0), 0)
+
+    def test_a_stopped_script_undoes_its_transaction(self):
+        replies = self.client.pipeline(["MULTI"], ["SET", "key", 1], ["EVAL", "while 1 do end", 0], ["EXEC"])
+        self.assert_error(replies[-1], "^BUSY")
+        self.assertEqual(self.client("EXISTS", "key"), 0)
+
+    def test_memory(self):
+        client = self.another_gateway("script_time = 5s\nscript_memory = 16MiB").connect()
+        for script in (
+            "local s = 'x' while true do s = s .. s end",
+            "while true do pcall(string.rep, ('x'):rep(999), 2^20) end",
+        ):
+            self.assert_error(client("EVAL", WRITE + script, 0), "^OOM .*script_memory")
+            self.assertEqual(client("EVAL", "return redis.call('exists', 'key')", 0), 0)
+
+    def test_a_slow_script_runs_once(self):
+        gateway = self.another_gateway("script_time = 5s")
+        self.assertEqual(gateway.connect()("EVAL", "for i = 1, 5e6 do end return redis.call('incr', 'n')", 0), 1)
+        self.assertEqual(gateway.metric("redis_scripts_slow_total"), 1)
+
+    # Were they served first, each command would wait for all the scripts.
+    def test_others_get_half_of_the_time(self):
+        hogs = [self.gateway.connect() for _ in range(10)]
+        stopped = self.gateway.metric("redis_scripts_stopped_total")
+        began = time.monotonic()
+        for hog in hogs:
+            hog.send(["EVAL", "while true do end", 0])
+        self.assertEqual(self.client("INCR", "n"), 1)
+        self.assertLess(self.gateway.metric("redis_scripts_stopped_total") - stopped, len(hogs))
+        for hog in hogs:
+            self.assert_error(hog.read(), "^BUSY")
+        self.assertGreater(time.monotonic() - began, (2 * len(hogs) - 1) * 0.025)
+
+
+class Sandbox(RedisTest):
+    settings = "flush = on\nscript_time = 5s"
+
+    def test_nothing_leads_outside(self):
+        names = "io os package require module dofile loadfile load loadstring debug getfenv setfenv newproxy print"
+        for name in names.split():
+            self.assert_error(self.client("EVAL", f"return {name}", 0), f"nonexistent global variable '{name}'")
+            self.assert_error(self.client("EVAL", f"return _G.{name}", 0), "nonexistent global variable")
+        bytecode = self.client("EVAL", "return string.dump(function() return 1 end)", 0)
+        self.assert_error(self.client("EVAL", bytecode, 0), "bytecode")
+
+    def test_a_script_leaves_nothing_for_the_next(self):
+        for script in (
+            "leak = 1",
+            "_G.leak = 1",
+            "redis.call = nil",
+            "string.rep = nil",
+            "rawset(_G, 'leak', 1)",
+            "rawset(redis, 'call', 1)",
+            "table.insert(math, 1)",
+            "setmetatable(_G, {})",
+            "getmetatable('').__index = {}",
+            "getmetatable(redis).__index.call = nil",
+        ):
+            self.assert_error(self.client("EVAL", script, 0), "^ERR")
+        self.client("EVAL", "KEYS = nil ARGV[1] = 'left' redis.setresp(3) redis.call('select', 3)", 0)
+        self.assertEqual(
+            self.client("EVAL", "return {#KEYS, #ARGV, type(redis.call('get', 'k'))}", 0), [0, 0, "boolean"]
+        )
+        self.client("SET", "key", 1)
+        self.assertEqual(self.native("get", "key"), "1")
+
+    def test_what_would_crash_lua_is_an_error(self):
+        for script, error in (
+            ("return string.find(string.rep('a', 3e5), string.rep('a?', 3e5))", "too complex"),
+            ("return ('a'):rep(3e5):gsub(('a-'):rep(3e5), '')", "too complex"),
+            ("return unpack({}, -2^31, 2^31 - 1)", "too many results"),
+            ("local function f() return 1 + f() end return f()", "stack overflow"),
+            ("local function f() string.gsub('a', 'a', f) end f()", "C stack overflow"),
+            ("local function f() coroutine.wrap(f)() end f()", "C stack overflow"),
+            ("return " + "(" * 10000, "syntax levels"),
+            ("error()", "^ERR"),
+            ("error({})", "^ERR"),
+            ("error(setmetatable({}, {__index = error}))", "^ERR"),
+        ):
+            self.assert_error(self.client("EVAL", script, 0), error)
+        self.client.send(["EVAL", "local t = {} t[1] = t return t", 0])
+        while (line := self.client.file.readline()) == b"*1\r\n":
+            pass
+        self.assertEqual(line, b"-ERR reached lua stack limit\r\n")
+
+    def test_text_cannot_become_a_second_reply(self):
+        for script in "return {ok = ARGV[1]}", "return {err = ARGV[1]}", "error(ARGV[1])", "return _G[ARGV[1]]":
+            self.assertIn("a  :1", self.client("EVAL", script, 0, "a\r\n:1"))
+        self.assertEqual(self.client("PING"), "PONG")

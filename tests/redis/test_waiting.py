@@ -1,0 +1,62 @@
+"""Clients that wait for an element of a list, or for messages."""
+import time
+
+from support import RedisTest, eventually
+
+
+class Waiting(RedisTest):
+    def block(self, gateway, *command):
+        before, client = gateway.metric("redis_blocked"), gateway.connect()
+        client.send(command)
+        eventually(lambda: gateway.metric("redis_blocked") == before + 1)
+        return client
+
+    def subscribe(self, gateway, *command, instance=0):
+        client = gateway.connect(instance)
+        self.assertEqual(client(*command)[2], 1)
+        return client
+
+    def test_each_element_goes_to_one_waiter_in_their_order(self):
+        waiters = [self.block(self.other, "BLPOP", "none", "list", 0) for _ in range(5)]
+        self.client("RPUSH", "list", 0, 1)
+        self.assertEqual([waiter.read()[1] for waiter in waiters[:2]], ["0", "1"])
+        for number in 2, 3, 4:
+            self.client("RPUSH", "list", number)
+            self.assertEqual(waiters[number].read(), ["list", str(number)])
+
+    def test_a_timeout_and_the_commands_behind_it(self):
+        began = time.monotonic()
+        self.assertEqual(self.client.pipeline(["INCR", "n"], ["BRPOP", "list", 0.1], ["INCR", "n"]), [1, None, 2])
+        self.assertGreaterEqual(time.monotonic() - began, 0.1)
+
+    def test_a_waiter_that_has_left_takes_nothing(self):
+        self.block(self.gateway, "BLPOP", "list", 0).close()
+        eventually(lambda: self.gateway.metric("redis_blocked") == 0)
+        self.client("RPUSH", "list", 1)
+        self.assertEqual(self.client("LLEN", "list"), 1)
+
+    def test_messages_reach_all_gateways_in_their_order(self):
+        exact = self.subscribe(self.other, "SUBSCRIBE", "news")
+        pattern = self.subscribe(self.gateway, "PSUBSCRIBE", "n*")
+        elsewhere = self.subscribe(self.other, "PSUBSCRIBE", "*", instance=1)
+        texts = ["", "\0\r\n", "x" * 500000, *map(str, range(1000))]
+        self.client.pipeline(*[("PUBLISH", "news", text) for text in texts])
+        self.assertEqual([exact.read() for _ in texts], [["message", "news", text] for text in texts])
+        self.assertEqual([pattern.read() for _ in texts], [["pmessage", "n*", "news", text] for text in texts])
+        self.gateway.connect(1)("PUBLISH", "c" * 1000, "own")
+        self.assertEqual(elsewhere.read(), ["pmessage", "*", "c" * 1000, "own"])
+
+    def test_a_message_commits_with_its_script(self):
+        subscriber = self.subscribe(self.other, "SUBSCRIBE", "news")
+        self.assert_error(self.client("EVAL", "redis.call('publish', 'news', 1) while true do end", 0), "^BUSY")
+        self.client("EVAL", "redis.call('publish', 'news', 2) redis.call('set', 'key', 2)", 0)
+        self.assertEqual(subscriber.read(), ["message", "news", "2"])
+        self.assertEqual(self.other.connect()("GET", "key"), "2")
+
+    def test_a_stopping_gateway_ends_those_who_wait(self):
+        gateway = self.another_gateway()
+        clients = self.block(gateway, "BLPOP", "list", 0), self.subscribe(gateway, "SUBSCRIBE", "news")
+        gateway.process.terminate()
+        for client in clients:
+            self.assert_closed(client)
+        gateway.process.wait()
