@@ -16,6 +16,7 @@ provided_by() { # PACKAGE
     nftables) echo program:nft ;;
     prometheus) echo program:prometheus program:promtool ;;
     etcd-client) echo optional-program:etcdctl ;;
+    redis-tools) echo optional-program:redis-cli optional-program:redis-check-rdb ;;
     lld) echo program:ld.lld ;;
     llvm) echo program:llvm-symbolizer ;;
     meson | pkg-config | jq | clang | clang-format | cppcheck | valgrind | shellcheck | python3 | mount | spin | gcovr | \
