@@ -76,6 +76,7 @@ static struct bytes value_of(const struct wire_key *key) {
 }
 
 static void load_key(struct lane *lane, const struct wire_key *key, struct bytes value) {
+    bool is_large = (key->form & WIRE_FORM_LARGE) && value.length > 0; // and not gone
     const struct record record = {.name = name_of(key),
                                   .value = value,
                                   .created = key->created,
@@ -83,7 +84,8 @@ static void load_key(struct lane *lane, const struct wire_key *key, struct bytes
                                   .number = key->version,
                                   .lease = key->lease,
                                   .form = key->form & ~WIRE_FORM_LARGE,
-                                  .internal = (lane->mode & WIRE_SCAN_INTERNAL) != 0};
+                                  .internal = (lane->mode & WIRE_SCAN_INTERNAL) != 0,
+                                  .upload = is_large ? large_of(value_of(key)).upload : 0};
     mirror_load(lane->scan->link->keyspace->mirror, &record);
     lane->from = names_store((struct bytes){0}, record.name);
     lane->mode |= WIRE_SCAN_AFTER;

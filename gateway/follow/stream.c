@@ -48,15 +48,33 @@ static struct bytes value_of(const struct wire_happened *event) {
 
 // ---------------------------------------------------------------- applying
 
+static struct record record_of(const struct wire_happened *event, struct bytes value) {
+    bool is_put = event->what == WIRE_WHAT_PUT;
+    return (struct record){
+        .name = name_of(event),
+        .value = value,
+        .modified = event->revision,
+        .number = is_put ? event->token : 0,
+        .lease = event->lease,
+        .form = event->form & ~WIRE_FORM_LARGE,
+        .internal = event->space == WIRE_SPACE_INTERNAL,
+        .upload = is_put && (event->form & WIRE_FORM_LARGE) ? large_of(value_of(event)).upload : 0};
+}
+
 static void apply(struct stream *stream, const struct wire_happened *event, struct bytes value) {
-    const struct record record = {.name = name_of(event),
-                                  .value = value,
-                                  .modified = event->revision,
-                                  .number = event->what == WIRE_WHAT_PUT ? event->token : 0,
-                                  .lease = event->lease,
-                                  .form = event->form & ~WIRE_FORM_LARGE,
-                                  .internal = event->space == WIRE_SPACE_INTERNAL};
+    const struct record record = record_of(event, value);
     mirror_apply(stream->link->keyspace->mirror, &record);
+}
+
+// A put that changes only a lease or a TTL has no parts, and the cluster may have freed the value by now.
+static bool take_large(struct stream *stream, const struct wire_happened *event) {
+    struct mirror *mirror = stream->link->keyspace->mirror;
+    struct wire_large large = large_of(value_of(event));
+    g_autofree uint8_t *value = uploads_take(stream->uploads, large);
+    const struct record record = record_of(event, (struct bytes){value, large.length});
+    if (value == NULL) return mirror_apply_kept(mirror, &record);
+    mirror_apply(mirror, &record);
+    return true;
 }
 
 // False: its value must be read from the cluster.
@@ -66,10 +84,7 @@ static bool take_event(struct stream *stream, const struct wire_happened *event)
     } else if (event->what == WIRE_WHAT_DROPPED) {
         uploads_drop(stream->uploads, event->lease);
     } else if (event->what == WIRE_WHAT_PUT && (event->form & WIRE_FORM_LARGE)) {
-        struct wire_large large = large_of(value_of(event));
-        g_autofree uint8_t *value = uploads_take(stream->uploads, large);
-        if (value == NULL) return false;
-        apply(stream, event, (struct bytes){value, large.length});
+        return take_large(stream, event);
     } else {
         apply(stream, event, value_of(event));
     }

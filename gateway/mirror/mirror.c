@@ -168,6 +168,7 @@ static void add_version(struct mirror *mirror, struct key *key, const struct rec
                                                               : record->modified;
     version->number = record->number;
     version->lease = record->lease;
+    version->upload = record->upload;
     version->form = record->form;
     version->length = (uint32_t)record->value.length;
     if (version->length > 0) memcpy(version->value, record->value.data, version->length);
@@ -186,7 +187,7 @@ void mirror_store(struct mirror *mirror, const struct record *record, bool is_ev
 
 // ---------------------------------------------------------------- stored names
 
-// The key that has this stored name of the greatest length now. It may have a long name, or this one.
+// The key that has this stored name now. It may have a long name, or this one.
 static const struct key *find_stored(const struct mirror *mirror, struct bytes stored) {
     struct bytes plain = bytes_after(stored, mirror->prefix.length);
     const struct key *a = g_hash_table_lookup(mirror->long_names, &stored),
@@ -241,6 +242,18 @@ void mirror_load(struct mirror *mirror, const struct record *record) {
 void mirror_apply(struct mirror *mirror, const struct record *record) {
     metrics[COUNT_MIRROR_EVENTS]++;
     store_record(mirror, record, true);
+}
+
+bool mirror_apply_kept(struct mirror *mirror, const struct record *record) {
+    if (record->upload == 0 || !bytes_begin_with(record->name, mirror->prefix)) return false;
+    const struct key *key = find_stored(mirror, record->name);
+    if (key == NULL || key->newest->upload != record->upload) return false;
+    struct record whole = *record;
+    whole.name = key->name;
+    whole.value = version_value(key->newest);
+    metrics[COUNT_MIRROR_EVENTS]++;
+    mirror_store(mirror, &whole, true);
+    return true;
 }
 
 // ---------------------------------------------------------------- revisions

@@ -30,6 +30,7 @@ struct version { // of a key. It is also the event that made it
     uint64_t number;  // 1 after creation. 0: this is a deletion
     uint64_t lease;   // the cluster's id, or the deadline if `form` says so
     int64_t lease_id; // what clients of gateways call the lease
+    uint64_t upload;  // that has brought a large value. 0: none, or not known
     uint32_t length;
     uint8_t form; // WIRE_FORM_TAG and WIRE_FORM_EXPIRES
     bool in_history;
@@ -58,6 +59,7 @@ struct record { // a key as the cluster stores it, but with its whole value
     uint64_t modified, number, lease;
     uint8_t form;
     bool internal;
+    uint64_t upload; // of a large value, or 0
 };
 
 // Empties the mirror, and ends all waits with WIRE_COMPACTED. Watchers continue after mirror_open(), unless
@@ -66,6 +68,8 @@ void mirror_reset(struct mirror *mirror, bool other_cluster);
 void mirror_load(struct mirror *mirror, const struct record *record); // only before the first event
 // Adds an event. It has no effect if the mirror was loaded with a later version.
 void mirror_apply(struct mirror *mirror, const struct record *record);
+// The same for an event that keeps the key's large value. False: the mirror does not have the record's upload.
+bool mirror_apply_kept(struct mirror *mirror, const struct record *record);
 // All events up to `complete` have been applied. `changed` and `access` are as in feed.h, or lower.
 void mirror_advance(struct mirror *mirror, uint64_t complete, uint64_t changed, uint64_t access);
 // The mirror is exact from the revision `horizon` on, and has all events from `floor` on. It may be read now.

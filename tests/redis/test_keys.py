@@ -100,6 +100,16 @@ class Keys(RedisTest):
         self.client("SET", "lock", 1, "PX", 20)
         eventually(lambda: self.other.connect()("SET", "lock", 2, "NX") == "OK")
 
+    def test_a_new_ttl_of_a_large_value_needs_no_read(self):
+        for key in "key", "k" * 300:
+            self.client("SET", key, "x" * 5000)
+            self.client("EXPIRE", key, 100)
+            self.assertEqual(self.other.connect()("GET", key), "x" * 5000)
+            self.assertEqual([self.client("PERSIST", key), self.client("DEL", key)], [1, 1])
+        for gateway in self.gateway, self.other:
+            self.assertEqual(gateway.connect()("EXISTS", key), 0)
+            self.assertEqual(gateway.metric("values_fetched_total"), 0)
+
     def test_limits_refuse_one_command_and_change_nothing(self):
         largest = "x" * (1572864 - 65536)
         self.assertEqual(self.client("SET", "k" * 65536, largest), "OK")
