@@ -28,10 +28,14 @@ static void compacted(struct watcher *watcher) {
     session_resume(key->session);
 }
 
-static void time_out(int fd, short what, void *context) {
+// The loop's clock is coarser, so its timer can fire early.
+static void check_deadline(int fd, short what, void *context) {
     struct session *session = context;
-    session_head(session)->deadline_ns = 1; // the loop's clock is coarser
-    session_resume(session);
+    uint64_t deadline_ns = session_head(session)->deadline_ns, now_ns = node_clock_ns();
+    if (now_ns >= deadline_ns)
+        session_resume(session);
+    else
+        timer_start(&session->blocking->timer, deadline_ns - now_ns);
 }
 
 void blocking_begin(struct session *session, uint32_t keys, uint64_t revision) {
@@ -51,10 +55,8 @@ void blocking_begin(struct session *session, uint32_t keys, uint64_t revision) {
             {&hooks, {*name, {name->data, name->length + 1}}, revision + 1}, session, name};
         watcher_add(session->redis->keyspace->mirror, &blocking->keys[i].watcher);
     }
-    evtimer_assign(&blocking->timer, session->redis->loop, time_out, session);
-    uint64_t now_ns = node_clock_ns();
-    if (request->deadline_ns != UINT64_MAX)
-        timer_start(&blocking->timer, max_u64(request->deadline_ns, now_ns) - now_ns);
+    evtimer_assign(&blocking->timer, session->redis->loop, check_deadline, session);
+    if (request->deadline_ns != UINT64_MAX) check_deadline(-1, 0, session);
     metrics[GAUGE_REDIS_BLOCKED]++;
 }
 
