@@ -1,4 +1,7 @@
 // The commands for ranges of sorted sets, by rank or by score. The bounds are the second and third argument.
+#include <math.h>
+#include <stdlib.h>
+
 #include "collection.h"
 
 struct query {
@@ -11,10 +14,13 @@ struct bound {
     bool is_excluded;
 };
 
+// Redis takes whatever strtod() does, which is more than it takes for a score.
 static bool read_bound(struct bytes text, struct bound *bound) {
-    bound->is_excluded = text.length > 0 && text.data[0] == '(';
-    text = bytes_after(text, bound->is_excluded);
-    return text.length == 0 || number_read_double(text, &bound->score);
+    g_autofree char *copy = g_strndup(text.length > 0 ? (const char *)text.data : "", text.length);
+    char *end;
+    bound->is_excluded = copy[0] == '(';
+    bound->score = strtod(copy + bound->is_excluded, &end);
+    return *end == 0 && !isnan(bound->score);
 }
 
 static size_t count_below(const struct collection *set, double score, bool or_equal) {

@@ -120,6 +120,14 @@ static int do_nothing(lua_State *lua) {
     return 0;
 }
 
+static int check_log(lua_State *lua) {
+    if (lua_gettop(lua) < 2) return raise_error(lua, "redis.log() requires two arguments or more.");
+    if (!lua_isnumber(lua, 1))
+        return raise_error(lua, "First argument must be a number (log level).");
+    lua_Integer level = lua_tointeger(lua, 1);
+    return level < 0 || level > 3 ? raise_error(lua, "Invalid debug level.") : 0;
+}
+
 static int say_yes(lua_State *lua) {
     lua_pushboolean(lua, true);
     return 1;
@@ -132,7 +140,7 @@ void calls_push_library(lua_State *lua) {
                                          {"status_reply", make_status},
                                          {"error_reply", make_error},
                                          {"sha1hex", hash_text},
-                                         {"log", do_nothing},
+                                         {"log", check_log},
                                          {"set_repl", do_nothing},
                                          {"replicate_commands", say_yes},
                                          {0}};

@@ -76,7 +76,7 @@ static struct request *take_head(struct session *session) {
 void session_finish_head(struct session *session) {
     struct request *request = take_head(session);
     if (request->command != NULL && request->command->run == transaction_run &&
-        session->transaction.is_open)
+        (session->transaction.is_open || request->arguments->count > 1))
         transaction_clear(&session->transaction);
     if (request->is_last) session_end(session);
     request_free(request);
