@@ -14,11 +14,20 @@ cluster_wait_leader
 
 damage() { head -c 4096 /dev/urandom | dd of="$1" bs=4096 seek="$2" conv=notrunc,fsync status=none; }
 says() { grep -q "$1" "$CLUSTER_DIR/said" || die "'$1' is missing in: $(cat "$CLUSTER_DIR/said")"; }
-repaired() { [ "$(counter 3 node.snapshots)" -gt "$snapshots" ] && [ "$(counter 3 node.scrub_damage)" -gt "$found" ]; }
+# The node may write a snapshot while the damage is done, so only a whole pass without damage proves the repair. Of
+# three passes, the first may have begun earlier, and a new snapshot may cut one short.
+is_clean() {
+    local damage
+    damage=$(counter 3 node.scrub_damage)
+    eventually "three passes of the scrub" counter_above 3 node.scrub_passes $(($(counter 3 node.scrub_passes) + 2))
+    [ "$(counter 3 node.scrub_damage)" = "$damage" ]
+}
 must_repair() { # COMMAND that damages
-    snapshots=$(counter 3 node.snapshots) found=$(counter 3 node.scrub_damage)
+    local found
+    found=$(counter 3 node.scrub_damage)
     "$@"
-    eventually "the repair" repaired
+    eventually "the scrub to find the damage" counter_above 3 node.scrub_damage "$found"
+    eventually "the repair" is_clean
     cluster_stop 3
     expect 0 conclave doctor "$data"
     cluster_start 3
