@@ -22,6 +22,7 @@ subdir('users')
 if gateway
   subdir('gateway')
   subdir('redis')
+  subdir('redis_compare')
 endif
 subdir('monitor')
 subdir('upgrade')

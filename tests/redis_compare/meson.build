@@ -1,0 +1,3 @@
+# Comparisons with a real Redis. Those of the suite installed_clients run only with ./scripts/test --clients.
+test('redis_two_holders', find_program('two_holders.sh'), args: meson.project_build_root(), depends: redis_programs,
+  suite: ['clients', 'installed_clients'], timeout: cluster_timeout, priority: 150)
