@@ -40,6 +40,12 @@ class Program(unittest.TestCase):
             ("[mirror]\nhistory = 64MB", 'g.ini:2: [mirror] history: "64MB" is not a size'),
             ("[etcd]\nlisten = 2379", 'g.ini:2: [etcd] listen: "2379" is not an address with a port'),
             ("[etcd]\nlisten = https://a:1", "needs [tls] certificate and key"),
+            ("[etcd]\nlisten = off", "would serve nobody"),
+            ("[redis]\nlisten = http://a:1", "also after redis:// or rediss://"),
+            ("[redis]\nlisten = rediss://a:1", "needs [tls] certificate and key"),
+            ("[redis]\nlisten = a:65535\ninstances = 3", "leaves too few ports"),
+            ("[redis]\ninstances = 10", "g.ini:2: [redis] instances"),
+            ("[redis]\nscript_time = 0s", "g.ini:2: [redis] script_time"),
             ("[etcd]\nadvertise = a:1", "is not a URL"),
             ("[cluster]\nendpoints = http://a:2379", "is not a node"),
             ("[security]\ncredentials = c", "Cannot read the key file c: No such file"),
@@ -68,6 +74,8 @@ class Program(unittest.TestCase):
             (secure + tls, "0.0.0.0:2379", 0),
         ]:
             self.assertEqual(self.check(text, "--listen", listen)[0], status, (text, listen))
+            for_redis = listen.replace("http", "redis").replace(":23", ":63")
+            self.assertEqual(self.check(text, "--redis-listen", for_redis)[0], status, (text, for_redis))
 
     def test_a_port_in_use_is_reported_without_a_cluster(self):
         with socket.create_server(("127.0.0.1", 0)) as other:

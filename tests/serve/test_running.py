@@ -74,10 +74,33 @@ class Dev(Running):
         eventually(lambda: not is_listening(2400))
 
     def test_a_chosen_port_must_be_free(self):
-        with socket.create_server(("127.0.0.1", 2401)):
-            dev, _ = self.start_dev("--etcd-port", "2401")
-            self.assertIn("Address already in use", dev.communicate()[1])
-        self.assertEqual(dev.returncode, 1)
+        for words in "--etcd-port 2401", "--redis-port 2400 --redis-instances 3":
+            with socket.create_server(("127.0.0.1", 2401)):
+                dev, _ = self.start_dev(*words.split())
+                self.assertIn("Address already in use", dev.communicate()[1])
+            self.assertEqual(dev.returncode, 1)
+
+    def take_redis_lock(self, port):
+        with socket.create_connection(("127.0.0.1", port), PATIENCE_S) as client:
+            client.sendall(b"SET {other}job me NX PX 600000\r\n")
+            return client.recv(100)
+
+    def test_redis_has_its_usual_port_or_another(self):
+        (first, text), (second, _) = self.start_dev(), self.start_dev("--base-port", "7200")
+        self.assertNotIn("redis", text)
+        self.assertEqual(self.take_redis_lock(6379), b"+OK\r\n")
+        for dev in first, second:
+            dev.terminate()
+        self.assertIn("redis-cli -p 6379 SET", first.communicate()[1])
+        self.assertRegex(second.communicate()[1], r"6379 is in use\):\s+redis-cli -p \d{5} SET")
+
+    def test_instances_of_redis_with_groups(self):
+        _, text = self.start_dev(*"--groups 2 --etcd-port 0 --redis-port 6400 --redis-instances 3".split())
+        self.assertIn("redis-cli -p 6400 SET", text)
+        self.assertIn("redis://127.0.0.1:6402", text)
+        replies = [self.take_redis_lock(port) for port in (6400, 6401, 6402, 6401)]
+        self.assertEqual(replies, [b"+OK\r\n"] * 3 + [b"$-1\r\n"])
+        self.assertFalse(is_listening(2379))
 
 
 class WithGateway(Running):
