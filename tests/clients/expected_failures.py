@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Reads expected_failures.txt. As a plugin of pytest, it marks those tests. As a program, it checks that
 docs/compatibility.md has the same list."""
+import os
 import sys
 from pathlib import Path
 
@@ -16,16 +17,23 @@ def pytest_addoption(parser):
     parser.addoption("--client")
 
 
+def names_of(item):
+    path, _, name = item.nodeid.partition("::")
+    return name, f"{Path(path).name}::{name}", f"{Path(path).name}::*"
+
+
 def pytest_collection_modifyitems(config, items):
     import pytest
 
-    by_name = {item.nodeid.partition("::")[2]: item for item in items}
+    strict = not os.environ.get("CLIENTS_SERVER")  # the original server passes most of these tests
     for client, name, reason in rows():
         if client != config.getoption("client"):
             continue
-        if name not in by_name:
+        matches = [item for item in items if name in names_of(item)]
+        if not matches:
             raise pytest.UsageError(f"{client} has no test {name}: remove it from expected_failures.txt")
-        by_name[name].add_marker(pytest.mark.xfail(reason=reason, strict=True, run=not reason.startswith("Not run")))
+        for item in matches:
+            item.add_marker(pytest.mark.xfail(reason=reason, strict=strict, run=not reason.startswith("Not run")))
 
 
 def main():

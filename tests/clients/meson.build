@@ -1,5 +1,5 @@
-# etcd's clients with the gateway. Those of the suite installed_clients run only with ./scripts/test --clients, which
-# installs them.
+# The clients of etcd and Redis with the gateway. Those of the suite installed_clients run only with
+# ./scripts/test --clients, which installs them.
 test('expected_failures', find_program('expected_failures.py'), suite: 'clients')
 if not gateway
   subdir_done()
@@ -13,7 +13,11 @@ foreach name, how : {'patroni': [300, 'patroni'], 'differential': [150, 'differe
     'kubernetes': [60, 'kubernetes'], 'clientv3': [10, 'clientv3'],
     'python_etcd3': [150, 'python', 'etcd3'], 'etcd3gw': [25, 'python', 'etcd3gw'], 'tooz': [60, 'python', 'tooz'],
     'etcdctl_3.4': [10, 'etcdctl', '3.4'], 'etcdctl_3.5': [10, 'etcdctl', '3.5'],
-    'etcdctl_3.6': [10, 'etcdctl', '3.6'], 'etcdctl_3.7': [10, 'etcdctl', '3.7']}
+    'etcdctl_3.6': [10, 'etcdctl', '3.6'], 'etcdctl_3.7': [10, 'etcdctl', '3.7'],
+    'redis_cli': [10, 'redis/redis_cli'], 'redis_py': [15, 'redis/python', 'redis-py'],
+    'python_redis_lock': [350, 'redis/python', 'python-redis-lock'], 'pottery': [50, 'redis/python', 'pottery'],
+    'redlock': [50, 'redis/node', 'redlock'], 'redis_semaphore': [30, 'redis/node', 'redis-semaphore'],
+    'redsync': [80, 'redis/redsync'], 'redisson': [60, 'redis/redisson']}
   test(name, find_program(how[1] + '.sh'), args: [meson.project_build_root(), how.get(2, [])],
     depends: clients_programs, suite: ['clients', 'installed_clients'], timeout: cluster_timeout, priority: how[0])
 endforeach

@@ -32,7 +32,8 @@ python-redis-lock)
     ;;
 pottery)
     cp -r "$VENV/pottery/tests" "$HERE/pottery_instances.py" "$CLUSTER_DIR"
-    run_pytest -p pottery_fixtures tests pottery_instances.py
+    # Python 3.11 can fail with a SystemError if that plugin reports on a destructor while pytest reports on a test.
+    run_pytest -p no:unraisableexception -p pottery_fixtures tests pottery_instances.py
     ;;
 *) die "unknown client '$client'; use redis-py, python-redis-lock or pottery" ;;
 esac
