@@ -56,10 +56,17 @@ class Client(threading.Thread):
         self.lock, self.ports, self.holds, self.stopping = lock, ports, holds, stopping
         self.connection = None
 
+    def connect(self):
+        self.connection = Connection(self.ports[0], PATIENCE_S)
+        # A replica would answer a release from its own keys, which can be old.
+        if self.connection("ROLE").items[:1] != (Reply("$", b"master"),):
+            raise ConnectionError("this server is not the primary")
+
     def call(self, *words):
         """Returns None after a failure. The command may then have run."""
         try:
-            self.connection = self.connection or Connection(self.ports[0], PATIENCE_S)
+            if not self.connection:
+                self.connect()
             reply = self.connection(*words)
             if reply != CLOSED and not reply.is_error:
                 return reply

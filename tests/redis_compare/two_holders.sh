@@ -54,8 +54,11 @@ redis_start() { # PORT [OPTION...]
         --dir "$CLUSTER_DIR" --dbfilename "$1.rdb" --save '' --repl-diskless-sync-delay 0 "${@:2}" >> "$CLUSTER_DIR/redis$1.log" &
     REDIS_PID[$1]=$!
 }
-# After a full synchronization, the primary sends further writes only when the replica has reported back.
-replica_follows() { [[ $(printf 'INCR probe\nWAIT 1 100\n' | redis-cli -p "$primary" 2>&1) == *$'\n'1 ]]; }
+# After a full synchronization, the primary sends further writes only when the replica has reported back, up to a
+# second later. The first WAIT can succeed before that, because its write may be part of the synchronization.
+replica_follows() {
+    [ "$(printf 'SET probe 1\nWAIT 1 100\nSET probe 2\nWAIT 1 100\n' | redis-cli -p "$primary" 2>&1 | xargs)" = 'OK 1 OK 1' ]
+}
 replica_start() {
     redis_start "$replica" --replicaof 127.0.0.1 "$primary"
     eventually "Redis' replica" replica_follows
