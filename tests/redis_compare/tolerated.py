@@ -58,13 +58,20 @@ def order_of_elements(words, redis, gateway):
     return not is_ordered and both("*~%", redis, gateway) and unordered(redis, width) == unordered(gateway, width)
 
 
+def digits_of_scores_in_zscan(reply):
+    """Only in ZSCAN of a small set, Redis writes whole scores above 10^17 without an exponent. This also covers -0."""
+    cursor, page = reply.items
+    items = [item._replace(value=float(item.value) + 0.0) if i % 2 else item for i, item in enumerate(page.items)]
+    return reply._replace(value=(cursor, page._replace(value=tuple(items))))
+
+
 @accepts("SCAN", "HSCAN", "SSCAN", "ZSCAN")
 def scan_cursors(words, redis, gateway):
     """A server that has finished must have returned all that the other one has. pair.py also follows cursors."""
     if not both("*", redis, gateway):
         return False
     if words[0] == b"ZSCAN":
-        redis, gateway = without_negative_zero(redis), without_negative_zero(gateway)
+        redis, gateway = digits_of_scores_in_zscan(redis), digits_of_scores_in_zscan(gateway)
     width = 2 if words[0] in (b"HSCAN", b"ZSCAN") else 1
     pages = [(reply.items[0].value == b"0", set(unordered(reply.items[1], width)[1])) for reply in (redis, gateway)]
     return all(page >= other for (is_last, page), (_, other) in (pages, pages[::-1]) if is_last)
