@@ -15,7 +15,7 @@ foreach name, how : {'patroni': [300, 'patroni'], 'differential': [150, 'differe
     'etcdctl_3.4': [10, 'etcdctl', '3.4'], 'etcdctl_3.5': [10, 'etcdctl', '3.5'],
     'etcdctl_3.6': [10, 'etcdctl', '3.6'], 'etcdctl_3.7': [10, 'etcdctl', '3.7'],
     'redis_cli': [10, 'redis/redis_cli'], 'redis_py': [15, 'redis/python', 'redis-py'],
-    'python_redis_lock': [350, 'redis/python', 'python-redis-lock'], 'pottery': [50, 'redis/python', 'pottery'],
+    'python_redis_lock': [360, 'redis/python', 'python-redis-lock'], 'pottery': [30, 'redis/python', 'pottery'],
     'redlock': [50, 'redis/node', 'redlock'], 'redis_semaphore': [30, 'redis/node', 'redis-semaphore'],
     'redsync': [80, 'redis/redsync'], 'redisson': [60, 'redis/redisson']}
   test(name, find_program(how[1] + '.sh'), args: [meson.project_build_root(), how.get(2, [])],

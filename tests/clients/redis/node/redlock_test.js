@@ -5,21 +5,31 @@ const Redlock5 = require("redlock").default;
 const { assertMostHolders, instances, newName, sleep } = require("./support");
 
 const LONG_MS = 60000;
-const PATIENT = { retryCount: -1, retryDelay: 20, retryJitter: 20 };
-const ONCE = { retryCount: 0 };
+const TAKEN = /attempts|quorum/;
 
 for (const [version, Redlock] of [[4, Redlock4], [5, Redlock5]]) {
   for (const count of [1, 3]) {
     describe(`redlock ${version}, instances: ${count}`, () => {
       const clients = instances.slice(0, count);
-      const acquire = (names, ms, settings) => new Redlock(clients, settings).acquire(names, ms);
+      const acquire = (names, ms) => new Redlock(clients, { retryCount: 0 }).acquire(names, ms);
       const release = (lock) => (version === 4 ? lock.unlock() : lock.release());
-      const assertTaken = (name) => assert.rejects(acquire([name], LONG_MS, ONCE), /attempts|quorum/);
+      const assertTaken = (name) => assert.rejects(acquire([name], LONG_MS), TAKEN);
+      // redlock 5 keeps partial grants between its own retries, so waiters could block each other for a whole TTL.
+      async function waitFor(name) {
+        for (;;) {
+          try {
+            return await acquire([name], LONG_MS);
+          } catch (error) {
+            assert.match(error.message, TAKEN);
+            await sleep(40 * Math.random());
+          }
+        }
+      }
 
       it("has one holder at a time", () => {
         const name = newName();
         return assertMostHolders(1, async (work) => {
-          const lock = await acquire([name], LONG_MS, PATIENT);
+          const lock = await waitFor(name);
           await work();
           await release(lock);
         });
@@ -27,24 +37,24 @@ for (const [version, Redlock] of [[4, Redlock4], [5, Redlock5]]) {
 
       it("locks several resources together", async () => {
         const names = [newName(), newName()];
-        const lock = await acquire(names, LONG_MS, ONCE);
+        const lock = await acquire(names, LONG_MS);
         for (const name of names) await assertTaken(name);
         await release(lock);
-        await acquire(names, LONG_MS, ONCE);
+        await acquire(names, LONG_MS);
       });
 
       it("gives a lock to the next holder after its TTL, and not before", async () => {
         const name = newName();
         const started = performance.now();
-        const first = await acquire([name], 1000, ONCE);
-        await acquire([name], LONG_MS, PATIENT);
+        const first = await acquire([name], 1000);
+        await waitFor(name);
         assert.ok(performance.now() - started >= 999);
         await assert.rejects(first.extend(LONG_MS));
       });
 
       it("extends a lock", async () => {
         const name = newName();
-        await (await acquire([name], 2000, ONCE)).extend(LONG_MS);
+        await (await acquire([name], 2000)).extend(LONG_MS);
         await sleep(2200);
         await assertTaken(name);
       });
@@ -57,7 +67,7 @@ for (const [version, Redlock] of [[4, Redlock4], [5, Redlock5]]) {
             await assertTaken(name);
             assert.ifError(signal.error);
           });
-          await acquire([name], LONG_MS, ONCE);
+          await acquire([name], LONG_MS);
         });
       }
 
@@ -66,7 +76,7 @@ for (const [version, Redlock] of [[4, Redlock4], [5, Redlock5]]) {
           const [minority, majority] = [newName(), newName()];
           await clients[0].mset(minority, "other", majority, "other");
           await clients[1].set(majority, "other");
-          await acquire([minority], LONG_MS, ONCE);
+          await acquire([minority], LONG_MS);
           await assertTaken(majority);
         });
       }
