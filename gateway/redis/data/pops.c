@@ -48,7 +48,7 @@ static bool read_timeout(struct run *run) {
         reply_error(run->reply, "ERR timeout is not a float or out of range");
         return false;
     }
-    if (seconds < 0) {
+    if (seconds < 0 || seconds * 1000 >= 0x1p63L) { // that overflows in Redis
         reply_error(run->reply, "ERR timeout is negative");
         return false;
     }
@@ -61,11 +61,17 @@ static void block(struct run *run, uint32_t keys) {
     run->waited_keys = keys;
 }
 
+// For a command that waits already, a key that has got another type is like an empty list.
+static bool open_awaited(struct collection *list, struct run *run, struct bytes key) {
+    return (run->has_waited && slot_type(run_read(run, key)) != TYPE_LIST) ||
+           collection_open(list, run, key, TYPE_LIST);
+}
+
 static void pop_or_wait(struct run *run, bool is_left) {
     if (!read_timeout(run)) return;
     for (uint32_t i = 1; i < run->count - 1; i++) {
         SCOPED_COLLECTION(list);
-        if (!collection_open(&list, run, run->args[i], TYPE_LIST)) return;
+        if (!open_awaited(&list, run, run->args[i])) return;
         if (list.length == 0) continue;
         reply_array(run->reply, 2);
         reply_string(run->reply, run->args[i]);
@@ -103,8 +109,7 @@ static void move_element(struct run *run, struct collection *source, bool from_l
 
 static void move(struct run *run, bool from_left, bool to_left, bool waits) {
     SCOPED_COLLECTION(source);
-    if ((waits && !read_timeout(run)) || !collection_open(&source, run, run->args[1], TYPE_LIST))
-        return;
+    if ((waits && !read_timeout(run)) || !open_awaited(&source, run, run->args[1])) return;
     if (source.length > 0)
         move_element(run, &source, from_left, to_left);
     else if (waits && !run->is_nested)

@@ -43,6 +43,7 @@ struct run {
     struct allowance *allowance; // likewise
     bool is_nested;              // in a transaction or a script, where the outcome must be RUN_DONE
     bool is_in_script;
+    bool has_waited; // an earlier run has blocked
 
     enum run_outcome outcome;
     uint32_t waited_keys;

@@ -122,6 +122,7 @@ static bool run_request(struct batch *batch, struct planning *planning, struct m
     run.place = &place;
     run.store = store;
     run.allowance = &allowance;
+    run.has_waited = request->deadline_ns != 0;
     request->command->run(&run);
     if (run.outcome == RUN_BLOCKED && request->deadline_ns != 0 &&
         node_clock_ns() >= request->deadline_ns) {
