@@ -2,6 +2,9 @@
 //
 // Keys are visited in the order of their names. A cursor must be a number, so the gateway remembers for the newest
 // ones at which name they continue.
+#include <errno.h>
+#include <stdlib.h>
+
 #include "collection.h"
 #include "common/tables.h"
 #include "pattern.h"
@@ -120,7 +123,12 @@ void scan_count(struct run *run) {
 // ---------------------------------------------------------------- cursors
 
 static bool read_cursor(struct run *run, uint32_t at, int64_t *cursor) {
-    bool is_good = number_read_integer(run->args[at], cursor);
+    struct bytes text = run->args[at];
+    g_autofree char *copy = g_strndup(text.length > 0 ? (const char *)text.data : "", text.length);
+    char *end;
+    errno = 0;
+    *cursor = (int64_t)strtoull(copy, &end, 10);
+    bool is_good = *end == 0 && errno != ERANGE && !g_ascii_isspace(copy[0]);
     if (!is_good) reply_error(run->reply, "ERR invalid cursor");
     return is_good;
 }

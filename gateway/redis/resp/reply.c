@@ -126,7 +126,10 @@ void reply_double(struct reply *reply, struct bytes text) {
 }
 
 void reply_big_number(struct reply *reply, struct bytes text) {
-    add_line_or_string(reply, '(', text);
+    g_autofree uint8_t *line = g_memdup2(text.data, text.length);
+    for (size_t i = 0; i < text.length; i++)
+        if (line[i] == '\r' || line[i] == '\n') line[i] = ' ';
+    add_line_or_string(reply, '(', (struct bytes){line, text.length});
 }
 
 void reply_verbatim(struct reply *reply, struct bytes format, struct bytes text) {

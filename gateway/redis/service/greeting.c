@@ -217,7 +217,10 @@ void greeting_select(struct run *run) {
     int64_t database;
     if (!run_read_integer(run, 1, &database)) return;
     if (database < 0 || database >= LAYOUT_DATABASES) {
-        reply_error(run->reply, "ERR DB index is out of range");
+        reply_error(run->reply, "ERR %s",
+                    database == (int32_t)database
+                        ? "DB index is out of range"
+                        : "value is out of range, value must between -2147483648 and 2147483647");
         return;
     }
     run->place->database = (uint8_t)database;

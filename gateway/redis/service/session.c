@@ -76,7 +76,7 @@ static struct request *take_head(struct session *session) {
 void session_finish_head(struct session *session) {
     struct request *request = take_head(session);
     if (request->command != NULL && request->command->run == transaction_run &&
-        (session->transaction.is_open || request->arguments->count > 1))
+        session->transaction.is_open)
         transaction_clear(&session->transaction);
     if (request->is_last) session_end(session);
     request_free(request);
@@ -186,6 +186,21 @@ static char *find_obstacle(const struct session *session, const struct request *
     return NULL;
 }
 
+// A rejected command spoils its transaction, and a rejected EXEC ends it.
+static void reject(struct session *session, const struct request *request, struct reply *reply,
+                   const char *error) {
+    const struct command *named =
+        request->arguments != NULL ? command_named(request->arguments->items[0]) : NULL;
+    if (named != NULL && named->run == transaction_run) {
+        reply_error(reply, "EXECABORT Transaction discarded because of: %s",
+                    error + (g_str_has_prefix(error, "ERR ") ? strlen("ERR ") : 0));
+        transaction_clear(&session->transaction);
+    } else {
+        reply_error(reply, "%s", error);
+        session->transaction.is_spoiled = session->transaction.is_open;
+    }
+}
+
 static bool needs_certificate(const struct session *session, const struct command *command) {
     return command != NULL && !(command->flags & COMMAND_NO_LOGIN) &&
            login_needs_certificate(session);
@@ -198,8 +213,7 @@ static bool serve(struct session *session, struct request *request, struct reply
         return false;
     if (error == NULL) error = find_obstacle(session, request);
     if (error != NULL) {
-        reply_error(reply, "%s", error);
-        session->transaction.is_spoiled = session->transaction.is_open;
+        reject(session, request, reply, error);
     } else if (session->transaction.is_open && !(request->command->flags & COMMAND_AT_ONCE)) {
         transaction_add(session, take_head(session), reply);
         return true;

@@ -112,10 +112,7 @@ static bool watched_key_has_changed(struct run *run) {
 
 void transaction_run(struct run *run) {
     const struct transaction *transaction = &run->session->transaction;
-    if (run->count > 1) {
-        reply_error(run->reply, "EXECABORT Transaction discarded because of: wrong number of "
-                                "arguments for 'exec' command");
-    } else if (!transaction->is_open) {
+    if (!transaction->is_open) {
         reply_error(run->reply, "ERR EXEC without MULTI");
     } else if (transaction->is_spoiled) {
         reply_error(run->reply, "EXECABORT Transaction discarded because of previous errors.");
