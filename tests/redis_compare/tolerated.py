@@ -183,6 +183,13 @@ def values_of_hello(words, redis, gateway):
     return both("*%", redis, gateway) and fixed(redis) == fixed(gateway)
 
 
+@avoids("HELLO")
+def hello_checks_the_syntax_first(words, sender):
+    """Redis applies each option before it reads the next."""
+    options = words[2:]
+    return len(options) > {b"AUTH": 3, b"SETNAME": 2}.get(options[0] if options else None, len(options))
+
+
 @accepts("INFO", "CONFIG", "COMMAND", "CLIENT", "PUBSUB", "SCRIPT", "TIME")
 def description_of_the_server(words, redis, gateway):
     """Only the type of the reply must be the same."""
