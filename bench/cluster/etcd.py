@@ -3,17 +3,17 @@ at once. Native clients use a second cluster, which has no gateway."""
 import argparse
 import json
 import re
-import socket
 import subprocess
 import sys
 import time
 from collections import defaultdict
-from contextlib import ExitStack, closing, contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from urllib.request import ProxyHandler, build_opener
 
 from etcd_report import report
-from local_cluster import NODES, PATIENCE_S, Failure, LocalCluster
+from local_cluster import PATIENCE_S, Failure
+from programs import cpu_ticks, free_address, new_cluster, output, running
 
 MANY = "--conns 10 --clients 100"
 KEYS = "--key-space-size 10000 --val-size 256"
@@ -28,38 +28,6 @@ RATES = {
 INSTANT_RATES = ("put", "range", "txn-put")  # the others need replies with a meaning
 WARM_UP_REQUESTS = 2000
 STEADY_RATE = 5000  # of the native puts beside large values
-
-
-def output(*command):
-    done = subprocess.run([*map(str, command)], input="", capture_output=True, text=True, timeout=PATIENCE_S)
-    if done.returncode != 0 or "Error distribution" in done.stdout:
-        raise Failure(f"{' '.join(done.args)} has failed: {(done.stderr + done.stdout)[-500:]}")
-    return done.stdout
-
-
-@contextmanager
-def running(*command, **options):
-    with subprocess.Popen(command, **options) as process:
-        try:
-            yield process
-            if process.poll() is not None:
-                raise Failure(f"{command[0]} has ended with status {process.returncode}")
-        finally:
-            process.kill()
-
-
-def free_address():
-    with socket.create_server(("127.0.0.1", 0)) as probe:
-        return f"127.0.0.1:{probe.getsockname()[1]}"
-
-
-@contextmanager
-def new_cluster(options, limits):
-    with closing(LocalCluster(options.build, options.only, limits)) as cluster:
-        for node in NODES:
-            cluster.start(node)
-        cluster.settled_leader()
-        yield cluster
 
 
 def count_keys(address):
@@ -162,10 +130,6 @@ def seconds_to_load(options):
             if count_keys(gateway) < options.keys:
                 raise Failure("the gateway has answered before it had all keys")
             return time.monotonic() - started
-
-
-def cpu_ticks():
-    return [int(ticks) for ticks in Path("/proc/stat").read_text().split()[1:9]]
 
 
 def main():

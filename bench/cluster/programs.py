@@ -1,0 +1,46 @@
+"""Starts the programs that the benchmarks of the gateway need."""
+import argparse
+import socket
+import subprocess
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
+from pathlib import Path
+from typing import Any
+
+from local_cluster import NODES, PATIENCE_S, Failure, LocalCluster
+
+
+def output(*command: object) -> str:
+    done = subprocess.run([*map(str, command)], input="", capture_output=True, text=True, timeout=PATIENCE_S)
+    if done.returncode != 0 or "Error distribution" in done.stdout:
+        raise Failure(f"{' '.join(done.args)} has failed: {(done.stderr + done.stdout)[-500:]}")
+    return done.stdout
+
+
+@contextmanager
+def running(*command: str | Path, **options: Any) -> Iterator[subprocess.Popen[Any]]:
+    with subprocess.Popen(command, **options) as process:
+        try:
+            yield process
+            if process.poll() is not None:
+                raise Failure(f"{command[0]} has ended with status {process.returncode}")
+        finally:
+            process.kill()
+
+
+def free_address() -> str:
+    with socket.create_server(("127.0.0.1", 0)) as probe:
+        return f"127.0.0.1:{probe.getsockname()[1]}"
+
+
+@contextmanager
+def new_cluster(options: argparse.Namespace, limits: dict[str, int]) -> Iterator[LocalCluster]:
+    with closing(LocalCluster(options.build, options.only, limits)) as cluster:
+        for node in NODES:
+            cluster.start(node)
+        cluster.settled_leader()
+        yield cluster
+
+
+def cpu_ticks() -> list[int]:
+    return [int(ticks) for ticks in Path("/proc/stat").read_text().split()[1:9]]
