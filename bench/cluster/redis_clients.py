@@ -1,0 +1,151 @@
+"""The measurements of ./scripts/bench redis: the same clients with one Redis that syncs each write, and with a gateway.
+Native clients use a second cluster, which has no gateway."""
+import argparse
+import json
+import subprocess
+import sys
+import time
+from collections import defaultdict
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from pathlib import Path
+from statistics import median
+from typing import Any
+
+from etcd_report import ratio
+from local_cluster import PATIENCE_S, Failure, LocalCluster
+from programs import cpu_ticks, free_address, new_cluster, output, running
+from tables import spread, table
+
+Figures = dict[tuple[str, str], list[float]]  # for each row and system, one in each round
+
+SYSTEMS = ("redis", "gateway", "native")
+LOCK = ("-r", "2000000000", "SET", "lock:__rand_int__", "owner", "NX", "PX", "200")
+SCRIPT = "redis.call('hincrby', KEYS[1], 'owner', 1) return redis.call('pexpire', KEYS[1], 30000)"
+# Arguments of redis-benchmark, which has 50 connections. All but GET write each time.
+RATES = {
+    "SET NX PX": LOCK,
+    "SET NX PX, pipelines of 16": ("-P", "16", *LOCK),
+    "SET": ("-r", "10000", "-t", "set"),
+    "INCR of one key": ("-t", "incr"),
+    "a script that locks": ("-r", "10000", "EVAL", SCRIPT, "1", "hash:__rand_int__"),
+    "GET": ("-r", "10000", "-t", "get"),
+}
+WARM_UP_REQUESTS = 10000
+TARGET_US = 60
+
+
+def address_options(address: str) -> tuple[str, ...]:
+    host, port = address.split(":")
+    return "-h", host, "-p", port
+
+
+def wait_until_serving(address: str) -> None:
+    deadline = time.monotonic() + PATIENCE_S
+    while time.monotonic() < deadline:
+        with suppress(Failure):
+            output("redis-cli", "-e", *address_options(address), "DBSIZE")
+            return
+        time.sleep(0.01)
+    raise Failure(f"the gateway did not answer within {PATIENCE_S} s")
+
+
+@contextmanager
+def new_gateway(cluster: LocalCluster) -> Iterator[str]:
+    address = free_address()
+    program = cluster.build / "gateway/program/conclave-gateway"
+    options = "--endpoints", cluster.endpoints, "--listen", "off", "--redis-listen", address
+    with running(program, *options, stderr=subprocess.DEVNULL):
+        wait_until_serving(address)
+        yield address
+
+
+class Measurements:
+    def __init__(self, options: argparse.Namespace, addresses: dict[str, str]) -> None:
+        self.options, self.addresses = options, addresses
+        self.figures: Figures = defaultdict(list)
+        self.totals: dict[tuple[str, str], int] = {}
+
+    def rate(self, row: str, system: str) -> float:
+        """The tool takes a number of requests, so a first run finds out how many fit into the time."""
+
+        def run(total: int) -> float:
+            text = output(
+                "redis-benchmark", *address_options(self.addresses[system]), "--csv", "-n", total, *RATES[row]
+            )
+            return float(text.splitlines()[-1].split('","')[1])
+
+        if (row, system) not in self.totals:
+            self.totals[row, system] = max(1000, int(run(WARM_UP_REQUESTS) * self.options.seconds))
+        return run(self.totals[row, system])
+
+    def load(self, system: str, *arguments: object) -> Any:
+        driver = "-d", "conclave" if system == "native" else "redis", "-e", self.addresses[system]
+        times = "--warm", 0.2, "--seconds", self.options.seconds
+        return json.loads(output(self.options.build / "bench/load", *driver, "-w", "json", *times, *arguments))
+
+    def take_round(self, number: int) -> None:
+        def take(row: str, measure: Callable[[str, str], float], *systems: str) -> None:
+            for system in systems[:: -1 if number % 2 else 1]:
+                self.figures[row, system].append(measure(row, system))
+
+        take("one lock", lambda _, system: self.load(system, "--connections", 1)["first"]["p50_us"], *SYSTEMS)
+        take("lock and unlock", lambda _, system: self.load(system, "-c", 256)["achieved"], *SYSTEMS)
+        for row in RATES:
+            take(row, self.rate, "redis", "gateway")
+
+
+def compare(options: argparse.Namespace) -> Figures:
+    with ExitStack() as stack:
+        served, native = (stack.enter_context(new_cluster(options, {"keys": 200_000})) for _ in range(2))
+        gateway = stack.enter_context(new_gateway(served))
+        measurements = Measurements(options, {"redis": options.redis, "gateway": gateway, "native": native.endpoints})
+        for number in range(options.rounds):
+            print(f"  round {number + 1} of {options.rounds}", flush=True)
+            measurements.take_round(number)
+        return measurements.figures
+
+
+def print_rows(figures: Figures, title: str, *rows: str) -> None:
+    lines = [[title, *SYSTEMS, "gateway / redis"]]
+    for row in rows:
+        cells = [spread(figures[row, system], 0) if (row, system) in figures else "-" for system in SYSTEMS]
+        lines.append([row, *cells, f"{ratio(figures, row, 'gateway', 'redis'):.2f}"])
+    print()
+    table(lines, left=1)
+
+
+def report(figures: Figures) -> None:
+    print("\n  Median (lowest - highest). `native` is Conclave's own protocol. Upper case is redis-benchmark.")
+    print_rows(figures, "per second", *RATES, "lock and unlock")
+    print_rows(figures, "microseconds", "one lock")
+    extra = median(a - b for a, b in zip(figures["one lock", "gateway"], figures["one lock", "native"]))
+    times = ratio(figures, "SET NX PX", "gateway", "redis")
+    targets = (
+        (f"one lock: at most {TARGET_US} us above native", f"{extra:.0f} us", extra <= TARGET_US),
+        ("SET NX PX: at least the rate of Redis", f"{times:.2f} times", times >= 1),
+    )
+    print()
+    table(
+        [["target", "measured", ""], *([what, how, "met" if met else "MISSED"] for what, how, met in targets)], left=3
+    )
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(prog="./scripts/bench redis")
+    parser.add_argument("--redis")
+    parser.add_argument("--build", type=Path)
+    parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--seconds", type=float, default=1)
+    parser.set_defaults(only="disk")
+    before = cpu_ticks()
+    try:
+        report(compare(parser.parse_args()))
+    except (Failure, subprocess.TimeoutExpired) as failure:
+        sys.exit(f"error: {failure}")
+    ticks = [now - then for now, then in zip(cpu_ticks(), before)]
+    print(f"  Steal time: {ticks[7] / sum(ticks):.1%}.")
+
+
+if __name__ == "__main__":
+    main()
