@@ -142,7 +142,8 @@ static void written(struct connection *connection) {
 // A client that has left must not take an element from a list.
 static void finish_input(struct connection *connection) {
     struct session *session = connection->session;
-    if (session->blocking != NULL) session_end(session);
+    const struct request *request = session_head(session);
+    if (request != NULL && request->deadline_ns != 0) session_end(session);
     session_poke(session);
 }
 
