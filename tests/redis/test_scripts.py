@@ -28,6 +28,17 @@ class Limits(RedisTest):
         self.assert_error(replies[-1], "^BUSY")
         self.assertEqual(self.client("EXISTS", "key"), 0)
 
+    def test_a_long_transaction_is_stopped_too(self):
+        self.client("RPUSH", "list", *range(20000))
+        replies = self.client.pipeline(["MULTI"], ["SET", "key", 1], *[["LLEN", "list"]] * 3000, ["EXEC"])
+        self.assert_error(replies[-1], "^BUSY")
+        self.assertEqual(self.client("EXISTS", "key"), 0)
+
+    def test_a_call_has_the_limit_of_a_request(self):
+        client = self.another_gateway("script_time = 5s").connect()
+        script = "local t = {} for i = 1, 100 do t[i] = ARGV[1] end return redis.call('rpush', 'key', unpack(t))"
+        self.assert_error(client("EVAL", script, 0, "x" * 100000), "request has more than 8 MiB")
+
     def test_memory(self):
         client = self.another_gateway("script_time = 5s\nscript_memory = 16MiB").connect()
         for script in (

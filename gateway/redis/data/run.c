@@ -115,9 +115,10 @@ void run_refuse_failure(struct run *run, enum store_failure failure) {
             {COUNT_REDIS_INVALID,
              "ERR a key gets its token when the script that creates it has ended. Call "
              "CONCLAVE.TOKEN afterwards, or in a transaction with the script"},
-        [STORE_OUT_OF_TIME] = {COUNT_REDIS_SCRIPTS_STOPPED,
-                               "BUSY the script was stopped after [redis] script_time, and has "
-                               "changed nothing. Give it less to do"},
+        [STORE_OUT_OF_TIME] =
+            {COUNT_REDIS_SCRIPTS_STOPPED,
+             "BUSY the script or transaction was stopped after [redis] script_time, and has "
+             "changed nothing. Give it less to do"},
         [STORE_OUT_OF_MEMORY] = {COUNT_REDIS_SCRIPTS_STOPPED,
                                  "OOM the script was stopped at [redis] script_memory, and has "
                                  "changed nothing. Give it less to do"},

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "interpreter.h"
+#include "redis/resp/reader.h"
 #include "watchdog.h"
 
 static int push_error(lua_State *lua, const char *text) {
@@ -33,6 +34,13 @@ static const struct bytes *take_arguments(lua_State *lua, int count) {
     return args;
 }
 
+// A script can pass one long string thousands of times, and the command would copy it each time.
+static bool fits_a_request(const struct bytes *args, uint32_t count) {
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < count; i++) bytes += sizeof args[i] + args[i].length;
+    return bytes <= READER_REQUEST_BYTES;
+}
+
 // It runs while the watchdog is held.
 static void run_command(struct execution *execution, const struct bytes *args, uint32_t count) {
     const struct command *command = args != NULL && count > 0 ? command_find(args, count) : NULL;
@@ -42,6 +50,7 @@ static void run_command(struct execution *execution, const struct bytes *args, u
         : command == NULL ? "Unknown Redis command called from script"
         : !command_accepts(command, count)
             ? "Wrong number of args calling Redis command from script"
+        : !fits_a_request(args, count)       ? "the request has more than 8 MiB. Split it"
         : command->flags & COMMAND_NO_SCRIPT ? "This Redis command is not allowed from script"
         : execution->is_read_only && (command->flags & COMMAND_WRITES)
             ? "Write commands are not allowed from read-only scripts."

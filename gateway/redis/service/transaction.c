@@ -1,4 +1,5 @@
 // MULTI, EXEC and WATCH. EXEC is one command that runs the queued ones, so they share its commit.
+#include "clocks.h"
 #include "common/tables.h"
 #include "service.h"
 
@@ -110,6 +111,21 @@ static bool watched_key_has_changed(struct run *run) {
 
 // ---------------------------------------------------------------- EXEC
 
+// Many commands for large collections could hold up the gateway as an endless script would, so they get the same time.
+static void run_queued(struct run *run, const GQueue *requests) {
+    uint64_t end_ns =
+        clock_read_ns(CLOCK_THREAD_CPUTIME_ID) + (uint64_t)run->allowance->ticks * MS_NS;
+    reply_array(run->reply, requests->length);
+    for (GList *link = requests->head; link != NULL && run->store->failure == STORE_GOOD;
+         link = link->next) {
+        const struct request *request = link->data;
+        command_run_inside(run, request->command, request->arguments->items,
+                           request->arguments->count);
+        if (link->next != NULL && clock_read_ns(CLOCK_THREAD_CPUTIME_ID) > end_ns)
+            store_fail(run->store, STORE_OUT_OF_TIME);
+    }
+}
+
 void transaction_run(struct run *run) {
     const struct transaction *transaction = &run->session->transaction;
     if (!transaction->is_open) {
@@ -119,12 +135,6 @@ void transaction_run(struct run *run) {
     } else if (watched_key_has_changed(run)) {
         reply_null_array(run->reply);
     } else {
-        reply_array(run->reply, transaction->requests.length);
-        for (GList *link = transaction->requests.head;
-             link != NULL && run->store->failure == STORE_GOOD; link = link->next) {
-            const struct request *request = link->data;
-            command_run_inside(run, request->command, request->arguments->items,
-                               request->arguments->count);
-        }
+        run_queued(run, &transaction->requests);
     }
 }
