@@ -4,7 +4,6 @@ import argparse
 import json
 import re
 import subprocess
-import sys
 import time
 from collections import defaultdict
 from contextlib import ExitStack, contextmanager, suppress
@@ -13,7 +12,7 @@ from urllib.request import ProxyHandler, build_opener
 
 from etcd_report import report
 from local_cluster import PATIENCE_S, Failure
-from programs import cpu_ticks, free_address, new_cluster, output, running
+from programs import free_address, measuring, new_cluster, output, running
 
 MANY = "--conns 10 --clients 100"
 KEYS = "--key-space-size 10000 --val-size 256"
@@ -142,14 +141,9 @@ def main():
     parser.add_argument("--seconds", type=float, default=1)
     parser.add_argument("--keys", type=int, default=1_000_000)
     options = parser.parse_args()
-    before = cpu_ticks()
-    try:
+    with measuring():
         report(compare(options), options.only)
         print(f"  A gateway loads {options.keys:,} keys in {seconds_to_load(options):.1f} s (target: 10 s for a million).")
-    except (Failure, subprocess.TimeoutExpired) as failure:
-        sys.exit(f"error: {failure}")
-    ticks = [now - then for now, then in zip(cpu_ticks(), before)]
-    print(f"  Steal time: {ticks[7] / sum(ticks):.1%}.")
 
 
 if __name__ == "__main__":

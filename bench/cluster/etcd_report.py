@@ -12,11 +12,12 @@ def ratio(figures, row, system, base):
     return median(a / b for a, b in zip(figures[row, system], figures[row, base]))
 
 
-def print_rows(figures, title, rows):
-    lines = [[title, *SYSTEMS, "gateway / etcd"]]
+def print_rows(figures, systems, title, rows):
+    """The gateway is compared with the first system."""
+    lines = [[title, *systems, f"gateway / {systems[0]}"]]
     for row in rows:
-        cells = [spread(figures[row, system], 0) if (row, system) in figures else "-" for system in SYSTEMS]
-        lines.append([row, *cells, f"{ratio(figures, row, 'gateway', 'etcd'):.2f}"])
+        cells = [spread(figures[row, system], 0) if (row, system) in figures else "-" for system in systems]
+        lines.append([row, *cells, f"{ratio(figures, row, 'gateway', systems[0]):.2f}"])
     print()
     table(lines, left=1)
 
@@ -34,8 +35,8 @@ def print_targets(figures, disk_us):
 
 def report(figures, durability):
     print("\n  Median (lowest - highest). `instant` answers at once; `native` is Conclave's own protocol, with 16 bytes.")
-    print_rows(figures, "per second", RATES)
-    print_rows(figures, "microseconds", TIMES)
+    print_rows(figures, SYSTEMS, "per second", RATES)
+    print_rows(figures, SYSTEMS, "microseconds", TIMES)
     disk = figures["synced write", "disk"]
     print_targets(figures, median(disk) if durability == "disk" else 0)
     put = {system: median(figures["one put", system]) for system in SYSTEMS}

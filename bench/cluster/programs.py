@@ -2,6 +2,7 @@
 import argparse
 import socket
 import subprocess
+import sys
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from pathlib import Path
@@ -44,3 +45,15 @@ def new_cluster(options: argparse.Namespace, limits: dict[str, int]) -> Iterator
 
 def cpu_ticks() -> list[int]:
     return [int(ticks) for ticks in Path("/proc/stat").read_text().split()[1:9]]
+
+
+@contextmanager
+def measuring() -> Iterator[None]:
+    """Ends the program with a message if the measurement fails. Otherwise it prints the steal time."""
+    before = cpu_ticks()
+    try:
+        yield
+    except (Failure, subprocess.TimeoutExpired) as failure:
+        sys.exit(f"error: {failure}")
+    ticks = [now - then for now, then in zip(cpu_ticks(), before)]
+    print(f"  Steal time: {ticks[7] / sum(ticks):.1%}.")

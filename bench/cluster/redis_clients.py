@@ -3,7 +3,6 @@ Native clients use a second cluster, which has no gateway."""
 import argparse
 import json
 import subprocess
-import sys
 import time
 from collections import defaultdict
 from collections.abc import Callable, Iterator
@@ -12,10 +11,10 @@ from pathlib import Path
 from statistics import median
 from typing import Any
 
-from etcd_report import ratio
+from etcd_report import print_rows, ratio
 from local_cluster import PATIENCE_S, Failure, LocalCluster
-from programs import cpu_ticks, free_address, new_cluster, output, running
-from tables import spread, table
+from programs import free_address, measuring, new_cluster, output, running
+from tables import table
 
 Figures = dict[tuple[str, str], list[float]]  # for each row and system, one in each round
 
@@ -106,19 +105,10 @@ def compare(options: argparse.Namespace) -> Figures:
         return measurements.figures
 
 
-def print_rows(figures: Figures, title: str, *rows: str) -> None:
-    lines = [[title, *SYSTEMS, "gateway / redis"]]
-    for row in rows:
-        cells = [spread(figures[row, system], 0) if (row, system) in figures else "-" for system in SYSTEMS]
-        lines.append([row, *cells, f"{ratio(figures, row, 'gateway', 'redis'):.2f}"])
-    print()
-    table(lines, left=1)
-
-
 def report(figures: Figures) -> None:
     print("\n  Median (lowest - highest). `native` is Conclave's own protocol. Upper case is redis-benchmark.")
-    print_rows(figures, "per second", *RATES, "lock and unlock")
-    print_rows(figures, "microseconds", "one lock")
+    print_rows(figures, SYSTEMS, "per second", [*RATES, "lock and unlock"])
+    print_rows(figures, SYSTEMS, "microseconds", ["one lock"])
     extra = median(a - b for a, b in zip(figures["one lock", "gateway"], figures["one lock", "native"]))
     times = ratio(figures, "SET NX PX", "gateway", "redis")
     targets = (
@@ -138,13 +128,9 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--seconds", type=float, default=1)
     parser.set_defaults(only="disk")
-    before = cpu_ticks()
-    try:
-        report(compare(parser.parse_args()))
-    except (Failure, subprocess.TimeoutExpired) as failure:
-        sys.exit(f"error: {failure}")
-    ticks = [now - then for now, then in zip(cpu_ticks(), before)]
-    print(f"  Steal time: {ticks[7] / sum(ticks):.1%}.")
+    options = parser.parse_args()
+    with measuring():
+        report(compare(options))
 
 
 if __name__ == "__main__":
