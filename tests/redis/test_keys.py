@@ -78,6 +78,21 @@ class Keys(RedisTest):
         self.assertGreater(token, tokens[-1])
         self.assertEqual([self.client("CONCLAVE.TOKEN", "lock", owner) for owner in ("me", "you")], [token, None])
 
+    def test_a_takeover_in_one_commit_gets_a_higher_token(self):
+        other = self.other.connect()
+        for key, create in ("lock", ["SET", "me"]), ("k" * 300, ["HSET", "me", 1]):
+            create = [create[0], key, *create[1:]]
+            take_over = ["EVAL", "redis.call('del', KEYS[1]) redis.call(unpack(ARGV))", 1, key, *create]
+            ask = ["CONCLAVE.TOKEN", key, "me"]
+            tokens = self.client.pipeline(*[take_over, ask] * 3)[1::2]
+            tokens.append(self.client.pipeline(["MULTI"], ["DEL", key], create, ask, ["EXEC"])[-1][-1])
+            self.assertEqual(tokens, sorted(set(tokens)))
+            self.assertEqual(other(*ask), tokens[-1])
+            for change in ["PEXPIRE", key, 600000], create:
+                other(*change)
+                self.assertGreaterEqual(self.client(*ask), tokens[-1])
+        self.assertEqual(self.native("get", "lock"), "me")
+
     def test_watch_keeps_a_sum(self):
         def work(client, _):
             done = 0

@@ -73,8 +73,8 @@ void key_token(struct run *run) {
     }
     if (!is_held)
         reply_null(run->reply);
-    else if (slot->base != NULL)
-        reply_integer(run->reply, (int64_t)slot->base->created);
+    else if (store_token(slot) != 0)
+        reply_integer(run->reply, (int64_t)store_token(slot));
     else if (run->is_in_script)
         store_fail(run->store, STORE_NEEDS_COMMIT);
     else

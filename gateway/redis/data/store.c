@@ -53,7 +53,7 @@ static struct range range_of_name(struct bytes name) {
 // ---------------------------------------------------------------- reading
 
 bool store_is_collection(const struct version *version) {
-    return (version->form & WIRE_FORM_TAG & ~NAMES_TAG_LONG) == NAMES_TAG_COLLECTION;
+    return names_has_tag(version->form, NAMES_TAG_COLLECTION);
 }
 
 static struct slot *add_slot(struct store *store, struct bytes *name) {
@@ -110,6 +110,16 @@ int64_t store_ttl_ms(const struct store *store, const struct slot *slot) {
     return deadline_ns > now_ns ? (int64_t)((deadline_ns - now_ns + TTL_MS_NS - 1) / TTL_MS_NS) : 0;
 }
 
+static bool is_reused(const struct slot *slot) {
+    return slot->base != NULL &&
+           (slot->now.flips > 0 || names_has_tag(slot->base->form, NAMES_TAG_REUSED));
+}
+
+uint64_t store_token(const struct slot *slot) {
+    if (slot->now.flips > 0) return 0;
+    return is_reused(slot) ? slot->base->modified : slot->base->created;
+}
+
 // ---------------------------------------------------------------- writing
 
 static void begin_change(struct store *store, struct slot *slot) {
@@ -138,6 +148,7 @@ void store_put(struct store *store, struct slot *slot, struct bytes value, bool 
     if (store->totals.bytes > STORE_CHANGE_BYTES) store_fail(store, STORE_TOO_MANY_CHANGES);
     if (store->failure != STORE_GOOD) return;
     set_value(store, slot, value);
+    slot->now.flips += !slot->now.exists;
     slot->now.exists = true;
     slot->now.is_collection = is_collection;
 }
@@ -151,6 +162,7 @@ void store_set_ttl(struct store *store, struct slot *slot, uint64_t ttl_ms) {
 void store_delete(struct store *store, struct slot *slot) {
     set_value(store, slot, (struct bytes){0});
     store_set_ttl(store, slot, 0);
+    slot->now.flips += slot->now.exists;
     slot->now.exists = slot->now.is_collection = false;
 }
 
@@ -201,7 +213,7 @@ bool store_can_share(const struct store *store) {
     if (store->ranges->len > 0 && store->totals.actions > 0) return false;
     for (guint i = 0; i < store->touched->len; i++) {
         const struct slot *slot = store->touched->pdata[i];
-        if (slot->now.flips > 0 && slot->now.exists != slot->before.exists) return false;
+        if (slot->before.flips > 0 && slot->now.flips > slot->before.flips) return false;
     }
     return true;
 }
@@ -209,7 +221,6 @@ bool store_can_share(const struct store *store) {
 void store_keep(struct store *store) {
     for (guint i = 0; i < store->touched->len; i++) {
         struct slot *slot = store->touched->pdata[i];
-        slot->now.flips += slot->now.exists != slot->before.exists;
         slot->is_touched = false;
         release(slot->before.memory);
     }
@@ -235,6 +246,11 @@ void store_undo(struct store *store) {
 
 // ---------------------------------------------------------------- the plan
 
+static uint8_t tag_of(const struct slot *slot) {
+    return (slot->now.is_collection ? NAMES_TAG_COLLECTION : 0) |
+           (is_reused(slot) ? NAMES_TAG_REUSED : 0);
+}
+
 static void plan_slot(const struct slot *slot, struct plan *plan) {
     const struct content *now = &slot->now;
     if (now->is_guarded) (void)plan_read(plan, *slot->name);
@@ -243,11 +259,11 @@ static void plan_slot(const struct slot *slot, struct plan *plan) {
         plan_delete(plan, range_of_name(*slot->name));
         return;
     }
-    const struct conclave_step step = {
-        .flags = (now->has_new_value ? 0 : CONCLAVE_STEP_KEEP_VALUE) |
-                 (now->has_new_ttl ? 0 : CONCLAVE_STEP_KEEP_LEASE),
-        .tag = now->has_new_value && now->is_collection ? NAMES_TAG_COLLECTION : 0,
-        .ttl_ms = now->ttl_ms};
+    const struct conclave_step step = {.flags =
+                                           (now->has_new_value ? 0 : CONCLAVE_STEP_KEEP_VALUE) |
+                                           (now->has_new_ttl ? 0 : CONCLAVE_STEP_KEEP_LEASE),
+                                       .tag = now->has_new_value ? tag_of(slot) : 0,
+                                       .ttl_ms = now->ttl_ms};
     plan_put_as(plan, *slot->name, now->has_new_value ? now->value : (struct bytes){0}, step);
 }
 

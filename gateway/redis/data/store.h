@@ -29,7 +29,7 @@ struct content { // of a key
     bool exists, is_collection;
     bool is_guarded;
     bool has_new_value, has_new_ttl; // a deletion sets both
-    uint8_t flips;                   // how many commands have created or deleted the key
+    uint32_t flips;                  // how often the key was created or deleted
     struct bytes value;
     uint64_t ttl_ms; // the new one. 0: none
     void *memory;    // of a new value: a counted box of GLib
@@ -97,6 +97,11 @@ bool store_may(const struct link *link, uint8_t permission, struct bytes name); 
 void store_require(struct store *store, uint8_t permission, struct bytes name);
 // After store_read(). -1: the key has no TTL, or does not exist.
 int64_t store_ttl_ms(const struct store *store, const struct slot *slot);
+// After store_read(), for a key that exists: its fencing token. 0: that will be the revision of this commit.
+//
+// Usually it is the revision that created the key. But if one commit deletes a key and creates it again, the cluster
+// sees only a new value. Such a key keeps NAMES_TAG_REUSED, and its token is the revision of its last change.
+uint64_t store_token(const struct slot *slot);
 
 // This copies the value, and keeps the TTL. The former value stays valid until store_sweep().
 void store_put(struct store *store, struct slot *slot, struct bytes value, bool is_collection);
