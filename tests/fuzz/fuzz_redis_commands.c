@@ -1,6 +1,7 @@
 // Redis' commands for keys, with their arguments, patterns and scripts. Each gives exactly one reply. The input is also
 // a stored collection, since native clients can write anything.
 #include "fuzz.h"
+#include "redis/data/watchdog.h"
 #include "redis/service/service.h"
 
 static uint64_t now_ns(void *context) {
@@ -31,8 +32,9 @@ static void run_one(struct run run, const struct arguments *arguments) {
         return;
     }
     if (!(command->flags & COMMAND_KEYS) || command->run == transaction_run) return;
-    run.allowance = &(struct allowance){3, 16 * MIB};
+    watchdog_start(2);
     command_run_inside(&run, command, arguments->items, arguments->count);
+    watchdog_stop();
     store_check(run.store);
     if (run.store->failure == STORE_GOOD) {
         struct bytes rest = buffer_bytes(&run.reply->buffer);
@@ -67,7 +69,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     struct store store;
     struct plan plan = {keyspace.mirror};
     if (shared.scripts == NULL) {
-        shared = (struct shared){cursors_create(), scripts_create(), .allows_flush = true};
+        shared =
+            (struct shared){cursors_create(), scripts_create(), 16 * MIB, .allows_flush = true};
         channels_open(&redis);
     }
     redis.options = &options;

@@ -34,6 +34,12 @@ class Limits(RedisTest):
         self.assert_error(replies[-1], "^BUSY")
         self.assertEqual(self.client("EXISTS", "key"), 0)
 
+    def test_a_long_compilation_waits_among_the_slow_scripts(self):
+        slow = self.gateway.metric("redis_scripts_slow_total")
+        refusal, pong = self.client.pipeline(["SCRIPT", "LOAD", "return " + "a or " * 1000000 + "a"], ["PING"])
+        self.assert_error(refusal, "^BUSY")
+        self.assertEqual([pong, self.gateway.metric("redis_scripts_slow_total")], ["PONG", slow + 1])
+
     def test_a_call_has_the_limit_of_a_request(self):
         client = self.another_gateway("script_time = 5s").connect()
         script = "local t = {} for i = 1, 100 do t[i] = ARGV[1] end return redis.call('rpush', 'key', unpack(t))"

@@ -53,8 +53,8 @@ bool collection_open(struct collection *collection, struct run *run, struct byte
         bytes_after(slot->now.value, slot->now.exists ? strlen(type_names[type]) : 0);
     GArray *items = g_array_sized_new(false, false, sizeof(struct item), run->count + 8);
     bool is_good = true;
-    for (struct item item = {0};
-         encoded.length > 0 && (is_good = take_item(collection, &encoded, &item));)
+    for (struct item item = {0}; encoded.length > 0 && store_may_go_on(run->store) &&
+                                 (is_good = take_item(collection, &encoded, &item));)
         g_array_append_val(items, item);
     collection->length = items->len;
     collection->items =
@@ -88,7 +88,7 @@ static int compare_scores(const void *left, const void *right) {
 
 void collection_save(struct collection *collection) {
     struct store *store = collection->run->store;
-    if (!collection->is_changed) return;
+    if (!collection->is_changed || !store_may_go_on(store)) return;
     if (collection->removed == collection->length) {
         store_delete(store, collection->slot);
         return;

@@ -86,7 +86,7 @@ bool store_visit(struct store *store, struct range range, store_visitor *visitor
     struct cursor cursor = mirror_cursor(mirror, range, false);
     const struct version *version = cursor_next(&cursor, revision);
     add_range(store, range, false);
-    for (guint i = 0; i < changes->len || version != NULL;) {
+    for (guint i = 0; (i < changes->len || version != NULL) && store_may_go_on(store);) {
         const struct slot *slot = i < changes->len ? changes->pdata[i] : NULL;
         int order = slot == NULL      ? 1
                     : version == NULL ? -1

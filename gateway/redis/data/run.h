@@ -13,15 +13,10 @@
 #define REDIS_VERSION        "7.0.15" // whose replies these are
 #define REDIS_VERSION_NUMBER 0x07000f
 
-struct allowance { // for the scripts of one command or transaction
-    int ticks;     // the milliseconds that are left
-    size_t memory_bytes;
-};
-
 struct shared { // by all connections
     struct cursors *cursors;
     struct scripts *scripts;
-    struct allowance allowance; // the whole one
+    size_t script_bytes;
     bool allows_flush;
 };
 
@@ -39,9 +34,8 @@ struct run {
     struct place *place;
     struct shared *shared;
     struct session *session;
-    struct store *store;         // NULL unless it, or what it is part of, has keys
-    struct allowance *allowance; // likewise
-    bool is_nested;              // in a transaction or a script, where the outcome must be RUN_DONE
+    struct store *store; // NULL unless it, or what it is part of, has keys
+    bool is_nested;      // in a transaction or a script, where the outcome must be RUN_DONE
     bool is_in_script;
     bool has_waited; // an earlier run has blocked
 
@@ -61,6 +55,7 @@ enum command_flag {
     COMMAND_NO_LOGIN = 1 << 7,   // it works before a login
     COMMAND_SUBSCRIBED = 1 << 8, // it works on a connection with RESP 2 that has subscriptions
     COMMAND_GROUP = 1 << 9,      // it has subcommands, named like "client|id"
+    COMMAND_TIMED = 1 << 10,     // the watchdog limits it. It needs a store
     COMMAND_KEYS = COMMAND_READS | COMMAND_WRITES | COMMAND_MAY_WRITE,
 };
 

@@ -3,6 +3,7 @@
 
 #include "common/tables.h"
 #include "message.h"
+#include "watchdog.h"
 
 // The cluster adds a thousandth to each TTL, for the drift of clocks.
 #define TTL_MS_NS (MS_NS + MS_NS / 1000)
@@ -43,6 +44,11 @@ void store_clear(struct store *store) {
 
 void store_fail(struct store *store, enum store_failure failure) {
     if (store->failure == STORE_GOOD) store->failure = failure;
+}
+
+bool store_may_go_on(struct store *store) {
+    if (watchdog_is_late()) store_fail(store, STORE_OUT_OF_TIME);
+    return store->failure == STORE_GOOD;
 }
 
 // Names have a zero byte after them.

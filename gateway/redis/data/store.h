@@ -89,6 +89,9 @@ void store_undo(struct store *store);
 
 // ---------------------------------------------------------------- for commands
 
+// For long loops. False: the command has failed, or fails now because its script has no time left.
+bool store_may_go_on(struct store *store);
+
 // It takes the name, which is from layout.h. Look at the slot's content only after store_read().
 struct slot *store_find(struct store *store, struct bytes *name);
 bool store_is_collection(const struct version *version);

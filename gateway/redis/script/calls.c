@@ -2,8 +2,8 @@
 #include <stdio.h>
 
 #include "interpreter.h"
+#include "redis/data/watchdog.h"
 #include "redis/resp/reader.h"
-#include "watchdog.h"
 
 static int push_error(lua_State *lua, const char *text) {
     lua_pushfstring(lua, "ERR %s", text);

@@ -1,7 +1,7 @@
 // See interpreter.h.
 #include "interpreter.h"
 
-#include "watchdog.h"
+#include "redis/data/watchdog.h"
 
 #define CHUNK_NAME "@user_script"
 
@@ -138,13 +138,12 @@ static void work(void *context) {
     watchdog_abandon();
 }
 
-enum store_failure interpreter_run(struct interpreter *interpreter, struct execution *execution,
-                                   struct allowance *allowance) {
+enum store_failure interpreter_run(struct interpreter *interpreter, struct execution *execution) {
     execution->place = *execution->run->place;
     execution->inner = (struct reply){.version = 2};
     interpreter->execution = execution;
-    interpreter->bytes_max = allowance->memory_bytes;
-    bool is_done = watchdog_run(&allowance->ticks, work, interpreter);
+    interpreter->bytes_max = execution->run->shared->script_bytes;
+    bool is_done = watchdog_run(work, interpreter);
     bool is_too_large = interpreter->bytes > interpreter->bytes_max;
     reply_clear(&execution->inner);
     if (execution->has_seeded) g_clear_pointer(&interpreter->random, g_rand_free);

@@ -39,8 +39,7 @@ struct execution { // of one script
 
 // Replies with the result or the script's error, or not at all after only_compiles and is_compiled. After a failure
 // the reply is incomplete.
-enum store_failure interpreter_run(struct interpreter *interpreter, struct execution *execution,
-                                   struct allowance *allowance);
+enum store_failure interpreter_run(struct interpreter *interpreter, struct execution *execution);
 void interpreter_clear(struct interpreter *interpreter);
 
 // ---------------------------------------------------------------- for its parts

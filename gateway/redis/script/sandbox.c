@@ -6,7 +6,7 @@
 #include <math.h>
 
 #include "interpreter.h"
-#include "watchdog.h"
+#include "redis/data/watchdog.h"
 
 #define PATTERN_ITEMS_MAX 1000 // the matcher recurses for each, without a limit of its own
 

@@ -2,7 +2,7 @@
 // the cluster does not store them, and those that were not used for longest can be forgotten.
 #include "common/metrics.h"
 #include "interpreter.h"
-#include "watchdog.h"
+#include "redis/data/watchdog.h"
 
 #define TEXT_BYTES_MAX (64 * MIB) // of all
 
@@ -92,17 +92,12 @@ static bool read_first_line(struct run *run, struct execution *execution) {
 
 // False: it does not compile, or was stopped.
 static bool execute(struct run *run, struct execution execution) {
-    struct allowance whole = run->shared->allowance;
     execution.run = run;
     execution.is_read_only = run->command->flags & COMMAND_READS;
     if (!read_first_line(run, &execution)) return false;
-    enum store_failure failure = interpreter_run(&run->shared->scripts->interpreter, &execution,
-                                                 run->store != NULL ? run->allowance : &whole);
+    enum store_failure failure = interpreter_run(&run->shared->scripts->interpreter, &execution);
     if (failure == STORE_GOOD) return execution.is_compiled;
-    if (run->store != NULL)
-        store_fail(run->store, failure);
-    else
-        run_refuse_failure(run, failure);
+    store_fail(run->store, failure);
     return false;
 }
 

@@ -9,6 +9,7 @@
 // for speed: the guards make it correct.
 #include "clocks.h"
 #include "commit/job.h"
+#include "redis/data/watchdog.h"
 #include "service.h"
 
 #define MEMBERS_MAX    128u
@@ -16,7 +17,7 @@
 #define STEPS_MAX      512u // no further request runs after one of these three
 #define BYTES_MAX      MIB  // of changes, or of replies
 #define PLAN_NS        MS_NS
-#define TRIAL_TICKS    3
+#define TRIAL_MS       2u
 #define DEFERRALS_MAX  8u // then a request ignores claims, or one with several keys could starve
 #define PLANS_UNHALVED 3u // after more conflicts, the requests that have none should get through
 
@@ -111,26 +112,29 @@ static bool may_stay(struct batch *batch, struct planning *planning, struct requ
     return is_first || (store->failure == STORE_GOOD && store_can_share(store));
 }
 
+static void execute(struct run *run, const struct request *request, uint32_t script_ms) {
+    run->has_waited = request->deadline_ns != 0;
+    if (run->command->flags & COMMAND_TIMED)
+        watchdog_start(request->is_slow ? script_ms : MIN(script_ms, TRIAL_MS));
+    run->command->run(run);
+    watchdog_stop();
+    if (run->outcome == RUN_BLOCKED && run->has_waited && node_clock_ns() >= request->deadline_ns) {
+        reply_null_array(run->reply);
+        run->outcome = RUN_DONE;
+    }
+    if (reply_is_too_long(run->reply)) store_fail(run->store, STORE_REPLY_TOO_LONG);
+    store_check(run->store);
+}
+
 static bool run_request(struct batch *batch, struct planning *planning, struct member *member,
                         struct request *request) {
     struct store *store = &batch->store;
-    struct allowance allowance = batch->redis->shared.allowance;
     struct place place = member->place;
     struct run run = session_run(member->session, request, &member->reply);
     size_t length = reply_length(run.reply);
-    if (!request->is_slow) allowance.ticks = MIN(allowance.ticks, TRIAL_TICKS);
     run.place = &place;
     run.store = store;
-    run.allowance = &allowance;
-    run.has_waited = request->deadline_ns != 0;
-    request->command->run(&run);
-    if (run.outcome == RUN_BLOCKED && request->deadline_ns != 0 &&
-        node_clock_ns() >= request->deadline_ns) {
-        reply_null_array(run.reply);
-        run.outcome = RUN_DONE;
-    }
-    if (reply_is_too_long(run.reply)) store_fail(store, STORE_REPLY_TOO_LONG);
-    store_check(store);
+    execute(&run, request, batch->redis->options->script_ms);
     enum store_failure failure = store->failure;
     bool stays = may_stay(batch, planning, request);
     if (stays && failure == STORE_GOOD) {

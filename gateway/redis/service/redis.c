@@ -10,11 +10,10 @@ struct redis *redis_create(struct event_base *loop, const struct redis_options *
     struct scripts *scripts = scripts_create();
     if (scripts == NULL) return NULL;
     struct redis *redis = g_new(struct redis, 1);
-    // The first tick can come at once.
-    const struct allowance allowance = {(int)options->script_ms + 1, options->script_bytes};
-    *redis = (struct redis){options, loop,
-                            .shared = {cursors_create(), scripts, allowance, options->allows_flush},
-                            .started_ns = node_clock_ns(), .claims = table_of_bytes(NULL)};
+    *redis = (struct redis){
+        options, loop,
+        .shared = {cursors_create(), scripts, options->script_bytes, options->allows_flush},
+        .started_ns = node_clock_ns(), .claims = table_of_bytes(NULL)};
     for (uint8_t i = 0; i < LAYOUT_INSTANCES; i++)
         redis->instances[i] = (struct instance){redis, i};
     lanes_open(redis);

@@ -1,5 +1,4 @@
 // MULTI, EXEC and WATCH. EXEC is one command that runs the queued ones, so they share its commit.
-#include "clocks.h"
 #include "common/tables.h"
 #include "service.h"
 
@@ -113,16 +112,12 @@ static bool watched_key_has_changed(struct run *run) {
 
 // Many commands for large collections could hold up the gateway as an endless script would, so they get the same time.
 static void run_queued(struct run *run, const GQueue *requests) {
-    uint64_t end_ns =
-        clock_read_ns(CLOCK_THREAD_CPUTIME_ID) + (uint64_t)run->allowance->ticks * MS_NS;
     reply_array(run->reply, requests->length);
-    for (GList *link = requests->head; link != NULL && run->store->failure == STORE_GOOD;
+    for (GList *link = requests->head; link != NULL && store_may_go_on(run->store);
          link = link->next) {
         const struct request *request = link->data;
         command_run_inside(run, request->command, request->arguments->items,
                            request->arguments->count);
-        if (link->next != NULL && clock_read_ns(CLOCK_THREAD_CPUTIME_ID) > end_ns)
-            store_fail(run->store, STORE_OUT_OF_TIME);
     }
 }
 

@@ -16,7 +16,7 @@
 
 static timer_t timer;
 static sigjmp_buf exit_point;
-static volatile sig_atomic_t is_ticking, is_watching, has_watched, holds, ticks_left;
+static volatile sig_atomic_t is_ticking, is_started, was_started, has_work, holds, ticks_left;
 
 static void set_timer(long interval_ns) {
     is_ticking = interval_ns != 0;
@@ -26,9 +26,9 @@ static void set_timer(long interval_ns) {
 // The timer goes on until a tick has passed without work, so that a series of scripts needs no system calls.
 static void tick(int number) {
     int saved = errno;
-    if (is_watching && --ticks_left <= 0 && holds == 0) watchdog_abandon();
-    if (!is_watching && !has_watched) set_timer(0);
-    has_watched = false;
+    if (is_started && --ticks_left <= 0 && has_work && holds == 0) watchdog_abandon();
+    if (!is_started && !was_started) set_timer(0);
+    was_started = false;
     errno = saved;
 }
 
@@ -50,19 +50,28 @@ void watchdog_close(void) {
     timer_delete(timer);
 }
 
-bool watchdog_run(int *ticks, void (*work)(void *context), void *context) {
-    if (sigsetjmp(exit_point, 0) != 0) {
-        *ticks = ticks_left;
-        return false;
-    }
-    ticks_left = *ticks;
-    holds = 1;
-    is_watching = has_watched = true;
+// The first tick can come at once.
+void watchdog_start(uint32_t time_ms) {
+    ticks_left = (sig_atomic_t)time_ms + 1;
+    is_started = was_started = true;
     if (!is_ticking) set_timer(MS_NS);
+}
+
+void watchdog_stop(void) {
+    is_started = false;
+}
+
+bool watchdog_is_late(void) {
+    return is_started && ticks_left <= 0;
+}
+
+bool watchdog_run(void (*work)(void *context), void *context) {
+    if (sigsetjmp(exit_point, 0) != 0) return false;
+    holds = 1;
+    has_work = true;
     watchdog_release();
     work(context);
-    is_watching = false;
-    *ticks = ticks_left;
+    has_work = false;
     return true;
 }
 
@@ -73,10 +82,10 @@ void watchdog_hold(void) {
 
 void watchdog_release(void) {
     atomic_signal_fence(memory_order_seq_cst);
-    if (--holds == 0 && ticks_left <= 0) watchdog_abandon();
+    if (--holds == 0 && watchdog_is_late()) watchdog_abandon();
 }
 
 void watchdog_abandon(void) {
-    is_watching = false;
+    has_work = false;
     siglongjmp(exit_point, 1);
 }
