@@ -88,6 +88,10 @@ class Gateway:
         page = urllib.request.build_opener(urllib.request.ProxyHandler({})).open(self.url + "/metrics").read().decode()
         return int(re.search(rf"^conclave_gateway_{name} (\d+)", page, re.M)[1])
 
+    def cpu_seconds(self):
+        with open(f"/proc/{self.process.pid}/stat") as file:
+            return int(file.read().split()[13]) / os.sysconf("SC_CLK_TCK")
+
     def stop(self):
         self.process.terminate()
         log = self.process.communicate(timeout=PATIENCE_S)[1]

@@ -1,5 +1,7 @@
 """Keys, as several gateways and native clients see them. tests/redis_compare has the replies of each command."""
 from concurrent.futures import ThreadPoolExecutor
+from fnmatch import fnmatchcase
+from itertools import product
 
 from support import RedisTest, eventually
 
@@ -110,6 +112,13 @@ class Keys(RedisTest):
         self.client("WATCH", "key")
         self.gateway.connect().pipeline(["SET", "key", 1], ["DEL", "key"])
         self.assertIsNone(self.client.pipeline(["MULTI"], ["SET", "other", 1], ["EXEC"])[-1])
+
+    def test_all_short_patterns(self):
+        keys = sorted("".join(letters) for length in range(1, 5) for letters in product("ab*", repeat=length))
+        patterns = ["".join(parts) for parts in product(["", "*", "a", "?", "[b*]"], repeat=5)]
+        self.client.pipeline(*[("SET", key, 1) for key in keys])
+        for pattern, found in zip(patterns, self.client.pipeline(*[("KEYS", pattern) for pattern in patterns])):
+            self.assertEqual(found, [key for key in keys if fnmatchcase(key, pattern)], pattern)
 
     def test_a_ttl_ends(self):
         self.client("SET", "lock", 1, "PX", 20)

@@ -40,6 +40,15 @@ class Limits(RedisTest):
         self.assert_error(refusal, "^BUSY")
         self.assertEqual([pong, self.gateway.metric("redis_scripts_slow_total")], ["PONG", slow + 1])
 
+    def test_a_script_is_stopped_within_a_command(self):
+        self.client.pipeline(*[("SET", f"{number}{'a' * 60000}", 1) for number in range(100)])
+        before = self.gateway.cpu_seconds()
+        self.assert_error(self.client("EVAL", "return redis.call('keys', ARGV[1])", 0, f"*{'?' * 127}b*"), "^BUSY")
+        for pattern in "*" + "a" * 1000 + "b", "*" + "a" * 1000 + "b*", "*" + "?" * 1000 + "b":
+            self.assertEqual(self.client("KEYS", pattern), [])
+        self.assertLess(self.gateway.cpu_seconds() - before, 1)
+        self.assert_error(self.client("KEYS", f"*{'?' * 129}*"), "128 between two stars")
+
     def test_a_call_has_the_limit_of_a_request(self):
         client = self.another_gateway("script_time = 5s").connect()
         script = "local t = {} for i = 1, 100 do t[i] = ARGV[1] end return redis.call('rpush', 'key', unpack(t))"

@@ -86,6 +86,7 @@ void command_run_inside(const struct run *outer, const struct command *command,
     run.is_nested = true;
     command->run(&run);
     store_sweep(run.store);
+    (void)store_may_go_on(run.store); // or else it may have left out some work
     if (reply_is_too_long(run.reply)) store_fail(run.store, STORE_REPLY_TOO_LONG);
 }
 

@@ -3,6 +3,8 @@
 
 #include <glib.h>
 
+#include "watchdog.h"
+
 static uint8_t take(struct bytes *pattern) {
     uint8_t c = pattern->data[0];
     *pattern = bytes_after(*pattern, 1);
@@ -35,26 +37,66 @@ static bool take_element(struct bytes *pattern, uint8_t c) {
     return first == '?' || first == c;
 }
 
-// After a mismatch, only the last star needs to take more.
-bool pattern_matches(struct bytes pattern, struct bytes text) {
-    struct bytes after_star = {0};
-    size_t star_end = SIZE_MAX;
-    for (size_t at = 0; at < text.length;) {
-        if (pattern.length > 0 && pattern.data[0] == '*') {
-            after_star = pattern = bytes_after(pattern, 1);
-            star_end = at;
-            if (pattern.length == 0) return true;
-        } else if (pattern.length > 0 && take_element(&pattern, text.data[at])) {
-            at++;
-        } else if (star_end != SIZE_MAX) {
-            pattern = after_star;
-            at = ++star_end;
-        } else {
-            return false;
-        }
+// ---------------------------------------------------------------- the parts between stars
+
+struct part {
+    struct bytes elements;
+    size_t count;
+    bool is_last;
+};
+
+// Also takes the star after it.
+static struct part take_part(struct bytes *pattern) {
+    struct part part = {*pattern};
+    for (; pattern->length > 0 && pattern->data[0] != '*'; part.count++)
+        (void)take_element(pattern, 0);
+    part.elements.length -= pattern->length;
+    part.is_last = pattern->length == 0;
+    if (!part.is_last) (void)take(pattern);
+    return part;
+}
+
+static bool is_plain(struct part part) {
+    return pattern_prefix(part.elements).length == part.elements.length;
+}
+
+static bool matches_at(struct part part, struct bytes text, size_t at) {
+    while (part.elements.length > 0)
+        if (at == text.length || !take_element(&part.elements, text.data[at++])) return false;
+    return true;
+}
+
+// SIZE_MAX: the text does not have it.
+static size_t search(struct part part, struct bytes text) {
+    if (text.length > 0 && is_plain(part)) {
+        const uint8_t *found = memmem(text.data, text.length, part.elements.data, part.count);
+        return found != NULL ? (size_t)(found - text.data) : SIZE_MAX;
     }
-    while (pattern.length > 0 && pattern.data[0] == '*') (void)take(&pattern);
-    return pattern.length == 0;
+    for (size_t at = 0; at + part.count <= text.length && !watchdog_is_late(); at++)
+        if (matches_at(part, text, at)) return at;
+    return SIZE_MAX;
+}
+
+bool pattern_is_within_limits(struct bytes pattern) {
+    if (pattern.length > PATTERN_BYTES_MAX) return false;
+    (void)take_part(&pattern);
+    for (struct part part; !(part = take_part(&pattern)).is_last;)
+        if (part.elements.length > PATTERN_SEARCH_BYTES_MAX && !is_plain(part)) return false;
+    return true;
+}
+
+// The first part must be at the beginning, and the last at the end. The earliest place is the best for each other one.
+bool pattern_matches(struct bytes pattern, struct bytes text) {
+    struct part part = take_part(&pattern);
+    if (!matches_at(part, text, 0)) return false;
+    if (part.is_last) return part.count == text.length;
+    text = bytes_after(text, part.count);
+    while (!(part = take_part(&pattern)).is_last) {
+        size_t at = search(part, text);
+        if (at == SIZE_MAX) return false;
+        text = bytes_after(text, at + part.count);
+    }
+    return part.count <= text.length && matches_at(part, text, text.length - part.count);
 }
 
 struct bytes pattern_prefix(struct bytes pattern) {

@@ -4,9 +4,13 @@
 
 #include "common/bytes.h"
 
-#define PATTERN_BYTES_MAX 1024u // a match takes the product of both lengths at most
+#define PATTERN_BYTES_MAX 1024u
+// Between two stars, unless that is plain text. Such a part is tried at each position of a text.
+#define PATTERN_SEARCH_BYTES_MAX 128u
 
-bool pattern_matches(struct bytes pattern, struct bytes text);
+bool pattern_is_within_limits(struct bytes pattern);
+bool pattern_matches(struct bytes pattern,
+                     struct bytes text);           // can be false if the watchdog is late
 struct bytes pattern_prefix(struct bytes pattern); // of all texts that match
 
 #endif

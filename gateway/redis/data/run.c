@@ -52,8 +52,9 @@ bool run_read_count(struct run *run, uint32_t at, int64_t *number) {
 }
 
 bool run_check_pattern(struct run *run, struct bytes pattern) {
-    return require(run, pattern.length <= PATTERN_BYTES_MAX,
-                   "the pattern has more than 1024 bytes. Use a shorter one");
+    return require(run, pattern_is_within_limits(pattern),
+                   "a pattern can have 1024 bytes, and 128 between two stars unless they are plain "
+                   "text. Use a shorter one");
 }
 
 bool run_add_integers(struct run *run, int64_t *sum, int64_t more) {

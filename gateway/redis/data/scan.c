@@ -188,8 +188,8 @@ static void scan_collection(struct run *run, enum value_type type) {
     if (!read_cursor(run, 2, &cursor) || !collection_open(&collection, run, run->args[1], type) ||
         (collection.length > 0 && !read_options(run, 3, false, &scan)))
         return;
-    for (const struct item *item = collection.items; item < collection.items + collection.length;
-         item++) {
+    for (const struct item *item = collection.items;
+         item < collection.items + collection.length && store_may_go_on(run->store); item++) {
         if (!pattern_matches(scan.pattern, item->name)) continue;
         g_array_append_val(strings, item->name);
         if (type != TYPE_SET) g_array_append_val(strings, item->value);

@@ -113,7 +113,7 @@ static bool watched_key_has_changed(struct run *run) {
 // Many commands for large collections could hold up the gateway as an endless script would, so they get the same time.
 static void run_queued(struct run *run, const GQueue *requests) {
     reply_array(run->reply, requests->length);
-    for (GList *link = requests->head; link != NULL && store_may_go_on(run->store);
+    for (GList *link = requests->head; link != NULL && run->store->failure == STORE_GOOD;
          link = link->next) {
         const struct request *request = link->data;
         command_run_inside(run, request->command, request->arguments->items,
