@@ -39,8 +39,8 @@ old_start 1 2 3
 cluster_wait_leader
 witness_start "$OLD" a
 witness_start "$NEW" b
-holder_start "$OLD" a
-holder_start "$NEW" b
+holder_start "$OLD" "{a}idle"
+holder_start "$NEW" "{b}idle"
 
 say "the level is held, and all nodes are upgraded"
 for node in 1 2 3; do expect 0 conclave upgrade hold "$(data_dir $node)"; done
@@ -101,6 +101,6 @@ compare_states
 
 sleep $((TTL_S + 1))
 witnesses_stop
-holders_stop
+for name in a b; do holder_stop "{$name}idle"; done
 states_equal
 cluster_test_end

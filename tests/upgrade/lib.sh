@@ -91,21 +91,24 @@ witnesses_stop() {
     LEDGER=''
     sed 's/^/  witness: /' "$CLUSTER_DIR"/witness-*.log
 }
-# A witness is never idle, and its lease outlasts the test. This client holds {NAME}idle, and needs renewals.
+# A witness is never idle, and its lease outlasts the test. This client holds a lock, and needs renewals. It renews after
+# a third of the TTL, so it survives an outage of nearly two thirds.
 TTL_S=10
 declare -A HOLDERS
-holder_start() { # BUILD-OF-CLIENT NAME
-    start_in_net "$1/client/conclave" lock "{$2}idle" --ttl ${TTL_S}s > "$CLUSTER_DIR/holder-$2.log" 2>&1
+holder_start() { # BUILD-OF-CLIENT LOCK [TTL-IN-SECONDS]
+    start_in_net "$1/client/conclave" lock "$2" --ttl "${3:-$TTL_S}s" --grace 100ms > "$CLUSTER_DIR/holder-$2.log" 2>&1
     HOLDERS[$2]=$!
-    eventually "the lock of $2" grep -qs '^[0-9]' "$CLUSTER_DIR/holder-$2.log"
+    eventually "the lock $2" grep -qs '^[0-9]' "$CLUSTER_DIR/holder-$2.log"
 }
-holders_stop() { # each must still have its first token
-    local name
-    for name in "${!HOLDERS[@]}"; do
-        grep -qw "^$(holder_token "{$name}idle")" "$CLUSTER_DIR/holder-$name.log" &&
-            kill "${HOLDERS[$name]}" && wait "${HOLDERS[$name]}" ||
-            die "$name has lost its lease: $(cat "$CLUSTER_DIR/holder-$name.log")"
-    done
+holder_stop() { # LOCK: it must still have its first token
+    grep -qw "^$(holder_token "$1")" "$CLUSTER_DIR/holder-$1.log" && kill "${HOLDERS[$1]}" && wait "${HOLDERS[$1]}" ||
+        die "the holder of $1 has lost its lease: $(cat "$CLUSTER_DIR/holder-$1.log")"
+}
+holder_has_renewed() { # LOCK TIME: after this value of $SECONDS
+    local lease age_ms since_ms=$(((SECONDS - $2 - 1) * 1000))
+    lease=$(conclave holders "$1" -w json | jq -e '.holders[0].lease') || holder_stop "$1"
+    age_ms=$(conclave lease ttl "$lease" -w json | jq '.ttl_ms - .remaining_ms')
+    [ "$age_ms" -lt $since_ms ] || { sleep 1 && false; }
 }
 # Pauses the ledgers, because the index must not change during the comparison.
 compare_states() {

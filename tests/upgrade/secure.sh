@@ -44,12 +44,21 @@ switch() { # NODE old|new
     clients_work "$1"
 }
 
+holders_renew_and_stop() { # short|long TIME
+    local name
+    for name in "${!CLIENTS[@]}"; do
+        eventually "a renewal by $name" holder_has_renewed "{$name}$1" "$2"
+        holder_stop "{$name}$1"
+    done
+}
+
 old_start 1 2 3
 cluster_wait_leader
 for name in "${!CLIENTS[@]}"; do
     admit "$OLD" "$name"
     CONCLAVE_CREDENTIALS=$keys/$name.pem witness_start "${CLIENTS[$name]}" "$name"
-    CONCLAVE_CREDENTIALS=$keys/$name.pem holder_start "${CLIENTS[$name]}" "$name"
+    CONCLAVE_CREDENTIALS=$keys/$name.pem holder_start "${CLIENTS[$name]}" "{$name}short"
+    CONCLAVE_CREDENTIALS=$keys/$name.pem holder_start "${CLIENTS[$name]}" "{$name}long" 45
 done
 
 switch 1 new
@@ -63,12 +72,14 @@ eventually "the new feature level" level_has_risen
 say "feature levels: $(levels)"
 for node in 1 2 3; do clients_work "$node"; done
 
+# A busy machine can need longer for the restart than the short leases allow.
+holders_renew_and_stop short $SECONDS
+
 say "all nodes are killed and started again"
 cluster_kill 1 2 3
 cluster_start 1 2 3
 cluster_wait_leader
-sleep $((TTL_S + 1)) &
-one_ttl=$!
+restarted=$SECONDS
 for node in 1 2 3; do clients_work "$node"; done
 
 say "both releases make credentials from the old authority, and roles still limit them"
@@ -82,7 +93,6 @@ for build in "$OLD" "$NEW"; do
 done
 witnesses_stop
 
-wait $one_ttl
-holders_stop
+holders_renew_and_stop long $restarted
 states_equal
 cluster_test_end
