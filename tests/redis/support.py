@@ -1,6 +1,7 @@
 """A cluster with gateways for each class of tests, and a client that shows replies as they are."""
 import os
 import re
+import signal
 import socket
 import subprocess
 import tempfile
@@ -8,6 +9,7 @@ import time
 import unittest
 import urllib.request
 import warnings
+from contextlib import contextmanager
 
 PATIENCE_S = 60
 ENDPOINTS = "127.0.0.1:7100"
@@ -91,6 +93,14 @@ class Gateway:
     def cpu_seconds(self):
         with open(f"/proc/{self.process.pid}/stat") as file:
             return int(file.read().split()[13]) / os.sysconf("SC_CLK_TCK")
+
+    @contextmanager
+    def paused(self):
+        self.process.send_signal(signal.SIGSTOP)
+        try:
+            yield
+        finally:
+            self.process.send_signal(signal.SIGCONT)
 
     def stop(self):
         self.process.terminate()

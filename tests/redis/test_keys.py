@@ -120,6 +120,18 @@ class Keys(RedisTest):
         for pattern, found in zip(patterns, self.client.pipeline(*[("KEYS", pattern) for pattern in patterns])):
             self.assertEqual(found, [key for key in keys if fnmatchcase(key, pattern)], pattern)
 
+    def test_a_refusal_does_not_rest_on_an_old_value(self):
+        other = self.other.connect()
+        script = "return redis.call('exists', 'flag') == 0 or redis.call('get', ARGV[1] .. ARGV[1])"
+        for _ in range(5):
+            other("SET", "flag", 1)
+            self.assertEqual(self.client("EXISTS", "flag"), 1)
+            with self.gateway.paused():
+                other("INCR", "n")  # the answer to the gateway's last question for events
+                other("DEL", "flag")
+                self.client.send(["EVAL", script, 0, "k" * 33000], ["SET", "key", 1])
+            self.assertEqual([self.client.read(), self.client.read()], [1, "OK"])
+
     def test_a_ttl_ends(self):
         self.client("SET", "lock", 1, "PX", 20)
         eventually(lambda: self.other.connect()("SET", "lock", 2, "NX") == "OK")

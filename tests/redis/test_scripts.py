@@ -63,6 +63,11 @@ class Limits(RedisTest):
             self.assert_error(client("EVAL", WRITE + script, 0), "^OOM .*script_memory")
             self.assertEqual(client("EVAL", "return redis.call('exists', 'key')", 0), 0)
 
+    def test_an_endless_script_gets_its_time_only_once(self):
+        stopped = self.gateway.metric("redis_scripts_stopped_total")
+        self.assert_error(self.client("EVAL", "while true do end", 0), "^BUSY")
+        self.assertEqual(self.gateway.metric("redis_scripts_stopped_total"), stopped + 1)
+
     def test_a_slow_script_runs_once(self):
         gateway = self.another_gateway("script_time = 5s")
         self.assertEqual(gateway.connect()("EVAL", "for i = 1, 5e6 do end return redis.call('incr', 'n')", 0), 1)

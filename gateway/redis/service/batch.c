@@ -147,6 +147,8 @@ static bool run_request(struct batch *batch, struct planning *planning, struct m
         store_undo(store);
         reply_cut(run.reply, length);
         if (stays) run_refuse_failure(&run, failure);
+        // A refusal has no guards, so it needs a barrier. A write behind it would prevent that.
+        planning->is_full = stays && !batch->job.synced;
     }
     planning->reply_bytes += reply_length(run.reply) - length;
     return stays;
@@ -172,7 +174,7 @@ static void run_member(struct batch *batch, struct planning *planning, struct me
         stays = run_request(batch, planning, member, link->data);
         member->count += stays;
         batch->requests += stays;
-        planning->is_full = is_full(batch, planning);
+        planning->is_full |= is_full(batch, planning);
     }
 }
 
@@ -184,7 +186,8 @@ static void dismiss(struct member *member, GQueue *queue) {
 
 static void make_plan(struct job *job) {
     struct batch *batch = (struct batch *)job;
-    if (is_reading(batch) && !job->synced) return;
+    // What changes nothing would run again behind the barrier, and so would a script that is stopped.
+    if ((is_reading(batch) || batch->lane == NULL) && !job->synced) return;
     uint64_t began_ns = node_clock_ns();
     struct planning planning = {began_ns + PLAN_NS, batch->requests};
     if (++batch->plans > PLANS_UNHALVED) planning.most = (planning.most + 1) / 2;
