@@ -132,6 +132,12 @@ class Keys(RedisTest):
                 self.client.send(["EVAL", script, 0, "k" * 33000], ["SET", "key", 1])
             self.assertEqual([self.client.read(), self.client.read()], [1, "OK"])
 
+    def test_only_the_last_run_of_a_transaction_counts(self):
+        get, rename = ["CLIENT", "GETNAME"], ["CLIENT", "SETNAME", "new"]
+        replies = self.client.pipeline(["MULTI"], get, rename, get, ["EXEC"], get)
+        self.assertEqual(replies[-2:], [[None, "OK", "new"], "new"])
+        self.assert_error(self.client.pipeline(["MULTI"], ["SCRIPT", "FLUSH"])[1], "not allowed inside")
+
     def test_a_ttl_ends(self):
         self.client("SET", "lock", 1, "PX", 20)
         eventually(lambda: self.other.connect()("SET", "lock", 2, "NX") == "OK")

@@ -167,9 +167,9 @@ def stars_match_the_empty_name(words, sender):
     return b"**" in words
 
 
-@avoids("SUBSCRIBE", "PSUBSCRIBE", "UNSUBSCRIBE", "PUNSUBSCRIBE", "AUTH", "HELLO")
+@avoids("SUBSCRIBE", "PSUBSCRIBE", "UNSUBSCRIBE", "PUNSUBSCRIBE", "AUTH", "HELLO", "SCRIPT")
 def not_after_multi(words, sender):
-    return sender.is_queued
+    return sender.is_queued and (words[0] != b"SCRIPT" or words[1:2] == (b"FLUSH",))
 
 
 # The server

@@ -30,7 +30,7 @@ static bool set_label(struct run *run, char **label, const char *what, struct by
 }
 
 static bool set_name(struct run *run, uint32_t at) {
-    return set_label(run, &run->session->name, "Client names", run->args[at]);
+    return set_label(run, &run->session->labels[LABEL_NAME], "Client names", run->args[at]);
 }
 
 void greeting_set_name(struct run *run) {
@@ -38,8 +38,8 @@ void greeting_set_name(struct run *run) {
 }
 
 void greeting_get_name(struct run *run) {
-    if (run->session->name != NULL)
-        reply_text(run->reply, run->session->name);
+    if (run->session->labels[LABEL_NAME] != NULL)
+        reply_text(run->reply, run->session->labels[LABEL_NAME]);
     else
         reply_null(run->reply);
 }
@@ -49,7 +49,7 @@ void greeting_set_info(struct run *run) {
     bool is_name = run_has_word(run, 2, "lib-name");
     if (!is_name && !run_has_word(run, 2, "lib-ver"))
         reply_error(run->reply, "ERR Unrecognized option '%.*s'", TEXT_OF(run->args[2], KIB));
-    else if (set_label(run, is_name ? &session->library : &session->library_version,
+    else if (set_label(run, &session->labels[is_name ? LABEL_LIBRARY : LABEL_LIBRARY_VERSION],
                        is_name ? "lib-name" : "lib-ver", run->args[3]))
         reply_ok(run->reply);
 }
@@ -66,9 +66,10 @@ void greeting_info(struct run *run) {
     const struct session *session = run->session;
     g_autofree char *line =
         g_strdup_printf("id=%" PRIu64 " name=%s db=%u user=%s resp=%u lib-name=%s lib-ver=%s\n",
-                        session->id, text_or(session->name, ""), run->place->database,
+                        session->id, text_or(session->labels[LABEL_NAME], ""), run->place->database,
                         text_or(session->link->identity, "default"), session->version,
-                        text_or(session->library, ""), text_or(session->library_version, ""));
+                        text_or(session->labels[LABEL_LIBRARY], ""),
+                        text_or(session->labels[LABEL_LIBRARY_VERSION], ""));
     reply_verbatim(run->reply, bytes_of_text("txt"), bytes_of_text(line));
 }
 
@@ -184,7 +185,7 @@ void greeting_reset(struct run *run) {
     transaction_clear(&session->transaction);
     channels_leave_all(session);
     login_reset(session);
-    g_clear_pointer(&session->name, g_free);
+    g_clear_pointer(&session->labels[LABEL_NAME], g_free);
     session->version = 2;
     session->place.database = 0;
     reply_status(run->reply, "RESET");

@@ -59,11 +59,14 @@ struct request {
     uint64_t deadline_ns;          // of a command that has blocked. 0: it has not
 };
 
+enum label { LABEL_NAME, LABEL_LIBRARY, LABEL_LIBRARY_VERSION, LABELS };
+
 struct transaction {
     bool is_open, is_spoiled;
     GQueue requests;
     GHashTable *watched; // NULL, or see transaction.c
     size_t queued_bytes, watched_bytes;
+    char *labels[LABELS]; // those of the session at MULTI
 };
 
 struct subscriber {
@@ -81,8 +84,8 @@ struct session {
     uint64_t id;
     struct place place;
     uint8_t version;
-    struct link *link; // NULL: it has not logged in
-    char *name, *library, *library_version;
+    struct link *link;    // NULL: it has not logged in
+    char *labels[LABELS]; // NULL: it has none
 
     struct reader reader;
     GQueue requests;

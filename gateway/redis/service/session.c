@@ -24,9 +24,7 @@ static void free_session(struct session *session) {
     g_queue_unlink(&session->redis->sessions, &session->in_all);
     metrics[GAUGE_REDIS_CONNECTIONS] = session->redis->sessions.length;
     login_end(session);
-    g_free(session->name);
-    g_free(session->library);
-    g_free(session->library_version);
+    for (enum label label = 0; label < LABELS; label++) g_free(session->labels[label]);
     g_free(session);
 }
 

@@ -14,10 +14,18 @@ static void unwatch(struct transaction *transaction) {
     transaction->watched_bytes = 0;
 }
 
+static void copy_labels(char *to[LABELS], char *const from[LABELS]) {
+    for (enum label label = 0; label < LABELS; label++) {
+        g_free(to[label]);
+        to[label] = g_strdup(from[label]);
+    }
+}
+
 void transaction_clear(struct transaction *transaction) {
     for (GList *link; (link = g_queue_pop_head_link(&transaction->requests)) != NULL;)
         request_free(link->data);
     unwatch(transaction);
+    copy_labels(transaction->labels, (char *[LABELS]){0});
     *transaction = (struct transaction){0};
 }
 
@@ -34,6 +42,7 @@ void transaction_begin(struct run *run) {
     else
         reply_ok(run->reply);
     transaction->is_open = true;
+    copy_labels(transaction->labels, run->session->labels);
 }
 
 void transaction_add(struct session *session, struct request *request, struct reply *reply) {
@@ -123,6 +132,8 @@ static void run_queued(struct run *run, const GQueue *requests) {
 
 void transaction_run(struct run *run) {
     const struct transaction *transaction = &run->session->transaction;
+    // An earlier run, which does not count, may have changed them.
+    if (transaction->is_open) copy_labels(run->session->labels, transaction->labels);
     if (!transaction->is_open) {
         reply_error(run->reply, "ERR EXEC without MULTI");
     } else if (transaction->is_spoiled) {
