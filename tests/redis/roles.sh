@@ -72,6 +72,10 @@ headline "quotas"
 conclave identity set writer writer --quota keys=2 > /dev/null
 prints OK redis_as writer set team-a/second 2
 says OOM redis_as writer set team-a/third 3
+conclave identity set bob bob --quota keys=2 > /dev/null
+prints OK redis_as bob set team-b/lock mine
+prints 1 redis_as bob eval "redis.call('lpush', 'team-b/signal', 1) return redis.call('del', 'team-b/lock')" 0
+prints 1 redis_as bob eval "redis.call('publish', 'team-b/free', 1) return redis.call('del', 'team-b/signal')" 0
 
 headline "messages, a smaller role and a revocation"
 listen_as all.log alice psubscribe '*'

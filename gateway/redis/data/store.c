@@ -257,14 +257,9 @@ static uint8_t tag_of(const struct slot *slot) {
            (is_reused(slot) ? NAMES_TAG_REUSED : 0);
 }
 
-static void plan_slot(const struct slot *slot, struct plan *plan) {
+static void plan_write(const struct slot *slot, struct plan *plan) {
     const struct content *now = &slot->now;
-    if (now->is_guarded) (void)plan_read(plan, *slot->name);
-    if (!content_is_changed(now)) return;
-    if (!now->exists) {
-        plan_delete(plan, range_of_name(*slot->name));
-        return;
-    }
+    if (!now->exists || !content_is_changed(now)) return;
     const struct conclave_step step = {.flags =
                                            (now->has_new_value ? 0 : CONCLAVE_STEP_KEEP_VALUE) |
                                            (now->has_new_ttl ? 0 : CONCLAVE_STEP_KEEP_LEASE),
@@ -273,9 +268,16 @@ static void plan_slot(const struct slot *slot, struct plan *plan) {
     plan_put_as(plan, *slot->name, now->has_new_value ? now->value : (struct bytes){0}, step);
 }
 
+// Deletions come first, so that the writes can use their room in a full cluster or quota.
 void store_plan(const struct store *store, struct plan *plan) {
     if (store->totals.actions == 0) return;
-    for (guint i = 0; i < store->slots->len; i++) plan_slot(store->slots->pdata[i], plan);
+    for (guint i = 0; i < store->slots->len; i++) {
+        const struct slot *slot = store->slots->pdata[i];
+        if (slot->now.is_guarded) (void)plan_read(plan, *slot->name);
+        if (!slot->now.exists && content_is_changed(&slot->now))
+            plan_delete(plan, range_of_name(*slot->name));
+    }
+    for (guint i = 0; i < store->slots->len; i++) plan_write(store->slots->pdata[i], plan);
     for (guint i = 0; i < store->ranges->len; i++) {
         const struct store_range *range = store->ranges->pdata[i];
         (range->is_deleted ? plan_delete : plan_guard_range)(plan, range->range);
