@@ -57,7 +57,7 @@ for command in 'get team-b/secret' 'exists team-b/missing' 'mget team-a/lock tea
 done
 choose_cli alice
 says NOPERM timeout 10 "${CLI[@]}" subscribe team-b/news
-says NOPERM redis_as alice -n 1 get team-a/lock
+says 'NOPERM.* read "~redis/0/1/team-a/lock"' redis_as alice -n 1 get team-a/lock
 says NOPERM redis_as alice eval "redis.call('set', 'team-a/new', 1) return redis.pcall('get', 'team-b/secret')" 0
 says NOPERM lines_as alice multi 'set team-a/new 1' 'get team-b/secret' exec
 prints 'team-a/large\nteam-a/lock' redis_as alice keys '*'
@@ -81,6 +81,10 @@ headline "messages, a smaller role and a revocation"
 listen_as all.log alice psubscribe '*'
 listen_as own.log alice subscribe team-a/news
 listen_as bob.log bob subscribe team-b/news
+choose_cli bob
+"${CLI[@]}" blpop team-b/list 0 > waiter.log 2>&1 &
+BACKGROUND+=($!)
+eventually "the waiter" ends_with 0 blocked_clients:1 redis_as bob info
 prints '' redis_as alice pubsub channels 'team-b/*'
 expect 0 redis_as bob publish team-b/news hidden
 expect 0 redis_as writer del team-a/second
@@ -90,7 +94,10 @@ shows own.log first
 shows bob.log hidden
 conclave role set alice read:team-a/o > /dev/null
 conclave identity revoke bob --file "bob.$([ "$WAY" = password ] && echo key || echo pem)" > /dev/null
-make_user reporter write:
+make_user reporter read,write:
+prints 1 redis_as reporter rpush team-b/list later
+shows waiter.log 'NOAUTH\|NOPERM'
+prints 1 redis_as reporter llen team-b/list
 for channel in team-a/news team-b/news; do expect 0 redis_as reporter publish $channel later; done
 expect 0 redis_as reporter publish team-a/open last
 shows all.log last

@@ -93,14 +93,21 @@ void run_refuse_float(struct run *run) {
     reply_error(run->reply, "ERR value is not a valid float");
 }
 
+void run_refuse_access(struct run *run, struct denial denial) {
+    g_autofree char *name = g_strndup((const char *)denial.name.data, denial.name.length);
+    g_autofree char *shown = g_strescape(name, NULL);
+    metrics[COUNT_REDIS_DENIED]++;
+    reply_error(run->reply,
+                "NOPERM this user has no permissions to %s %s\"%s\". `conclave role` changes that",
+                denial.permission == WIRE_MAY_READ ? "read" : "write",
+                denial.is_range ? "a whole range that begins at " : "", shown);
+}
+
 void run_refuse_failure(struct run *run, enum store_failure failure) {
     static const struct {
         enum metric counter;
         const char *text;
     } refusals[] = {
-        [STORE_DENIED] = {COUNT_REDIS_DENIED,
-                          "NOPERM this user has no permissions to access one of the keys or "
-                          "channels. `conclave role` changes that"},
         [STORE_NAME_TOO_LONG] = {COUNT_REDIS_OVERSIZED,
                                  "ERR a key or channel can have 64 KiB. Use a shorter name"},
         [STORE_VALUE_TOO_LARGE] = {COUNT_REDIS_OVERSIZED,
@@ -111,7 +118,7 @@ void run_refuse_failure(struct run *run, enum store_failure failure) {
                                     "1024 reads and writes of keys together, and 8 MiB. Split it"},
         [STORE_LOCK_DELAY] = {COUNT_REDIS_UNAVAILABLE,
                               "TRYAGAIN the cluster has been restored with a lock-delay. Until "
-                              "that ends, no write can have a condition or a TTL"},
+                              "that ends, no new value can have a condition or a TTL"},
         [STORE_NEEDS_COMMIT] =
             {COUNT_REDIS_INVALID,
              "ERR a key gets its token when the script that creates it has ended. Call "
@@ -126,6 +133,10 @@ void run_refuse_failure(struct run *run, enum store_failure failure) {
         [STORE_REPLY_TOO_LONG] = {
             COUNT_REDIS_OVERSIZED,
             "ERR the reply would have more than 64 MiB. Ask for less at once"}};
+    if (failure == STORE_DENIED) {
+        run_refuse_access(run, run->store->denial);
+        return;
+    }
     metrics[refusals[failure].counter]++;
     reply_error(run->reply, "%s", refusals[failure].text);
 }

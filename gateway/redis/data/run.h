@@ -111,6 +111,7 @@ void run_refuse_syntax(struct run *run);
 void run_refuse_arity(struct run *run);
 void run_refuse_type(struct run *run);
 void run_refuse_float(struct run *run);
+void run_refuse_access(struct run *run, struct denial denial);        // and counts it
 void run_refuse_failure(struct run *run, enum store_failure failure); // and counts it
 
 struct span {

@@ -51,11 +51,6 @@ bool store_may_go_on(struct store *store) {
     return store->failure == STORE_GOOD;
 }
 
-// Names have a zero byte after them.
-static struct range range_of_name(struct bytes name) {
-    return (struct range){name, {name.data, name.length + 1}};
-}
-
 // ---------------------------------------------------------------- reading
 
 bool store_is_collection(const struct version *version) {
@@ -97,8 +92,22 @@ bool store_may(const struct link *link, uint8_t permission, struct bytes name) {
     return link_may(link, permission, range_of_name(name));
 }
 
+struct denial denial_of(const struct link *link, uint8_t permission, struct range range) {
+    struct denial denial = {permission, !range_is_one_name(range)};
+    struct bytes prefix = mirror_prefix(link->keyspace->mirror);
+    denial.name.length =
+        (uint8_t)names_join(prefix, range.from, denial.name.data, sizeof denial.name.data).length;
+    return denial;
+}
+
+static void require_range(struct store *store, uint8_t permission, struct range range) {
+    if (store->failure != STORE_GOOD || link_may(store->link, permission, range)) return;
+    store->failure = STORE_DENIED;
+    store->denial = denial_of(store->link, permission, range);
+}
+
 void store_require(struct store *store, uint8_t permission, struct bytes name) {
-    if (!store_may(store->link, permission, name)) store_fail(store, STORE_DENIED);
+    require_range(store, permission, range_of_name(name));
 }
 
 void store_read(struct store *store, struct slot *slot) {
@@ -209,9 +218,7 @@ void store_check(struct store *store) {
         store_fail(store, STORE_TOO_MANY_CHANGES);
     for (guint i = 0; i < store->ranges->len; i++) {
         const struct store_range *range = store->ranges->pdata[i];
-        if (!link_may(store->link, range->is_deleted ? WIRE_MAY_WRITE : WIRE_MAY_READ,
-                      range->range))
-            store_fail(store, STORE_DENIED);
+        require_range(store, range->is_deleted ? WIRE_MAY_WRITE : WIRE_MAY_READ, range->range);
     }
 }
 

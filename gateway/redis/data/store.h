@@ -8,6 +8,7 @@
 
 #include "commit/link.h"
 #include "commit/plan.h"
+#include "mirror/names.h"
 
 #define STORE_NAME_BYTES   (64 * KIB)
 #define STORE_CHANGE_BYTES (8 * MIB) // of the values and messages of one commit
@@ -24,6 +25,18 @@ enum store_failure {
     STORE_OUT_OF_MEMORY,
     STORE_REPLY_TOO_LONG,
 };
+
+// Names from layout.h have a zero byte after them.
+static inline struct range range_of_name(struct bytes name) {
+    return (struct range){name, {name.data, name.length + 1}};
+}
+
+struct denial {
+    uint8_t permission;
+    bool is_range;
+    struct stored_name name; // as the rules of roles see it, or its first bytes
+};
+struct denial denial_of(const struct link *link, uint8_t permission, struct range range);
 
 struct content { // of a key
     bool exists, is_collection;
@@ -55,6 +68,7 @@ struct store_totals {
 struct store { // only store.c and listing.c change it, apart from `failure`
     struct link *link;
     enum store_failure failure;
+    struct denial denial; // of STORE_DENIED
     struct store_totals totals;
     GHashTable *by_name;
     GPtrArray *slots;

@@ -51,8 +51,8 @@ void blocking_begin(struct session *session, uint32_t keys, uint64_t revision) {
     blocking->count = keys;
     for (uint32_t i = 0; i < keys; i++) {
         struct bytes *name = layout_name(session->place, request->arguments->items[1 + i]);
-        blocking->keys[i] = (struct key_watcher){
-            {&hooks, {*name, {name->data, name->length + 1}}, revision + 1}, session, name};
+        blocking->keys[i] =
+            (struct key_watcher){{&hooks, range_of_name(*name), revision + 1}, session, name};
         watcher_add(session->redis->keyspace->mirror, &blocking->keys[i].watcher);
     }
     evtimer_assign(&blocking->timer, session->redis->loop, check_deadline, session);

@@ -122,7 +122,11 @@ bool session_may_read(struct run *run, struct place place) {
         g_autofree struct bytes *name = layout_name(place, run->args[i]);
         bool is_too_long = name->length > STORE_NAME_BYTES;
         if (!is_too_long && store_may(run->session->link, WIRE_MAY_READ, *name)) continue;
-        run_refuse_failure(run, is_too_long ? STORE_NAME_TOO_LONG : STORE_DENIED);
+        if (is_too_long)
+            run_refuse_failure(run, STORE_NAME_TOO_LONG);
+        else
+            run_refuse_access(run,
+                              denial_of(run->session->link, WIRE_MAY_READ, range_of_name(*name)));
         return false;
     }
     return true;
