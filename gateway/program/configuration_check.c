@@ -79,6 +79,16 @@ struct service {
     uint32_t ports; // of each address
 };
 
+static bool instances_overlap(const struct service *service, const struct host_port *address) {
+    for (uint32_t i = 0; i < service->listeners->count; i++) {
+        const struct host_port *other = &service->listeners->items[i].address;
+        if (address->port != 0 && strcmp(address->host, other->host) == 0 &&
+            (uint32_t)ABS(address->port - other->port) < service->ports)
+            return true;
+    }
+    return false;
+}
+
 // Returns what is wrong, or NULL. The caller frees it.
 static char *add_listener(const struct configuration *configuration, const struct service *service,
                           const char *item) {
@@ -93,6 +103,9 @@ static char *add_listener(const struct configuration *configuration, const struc
             service->schemes.plain, service->schemes.with_tls);
     if (listener.address.port + service->ports - 1 > UINT16_MAX)
         return g_strdup("leaves too few ports for [redis] instances; use a lower one");
+    if (service->ports > 1 && instances_overlap(service, &listener.address))
+        return g_strdup(
+            "overlaps the ports of an earlier address; name only the port of the first instance");
     if (listener.with_tls && configuration->tls.certificate[0] == 0)
         return g_strdup("needs [tls] certificate and key");
     if (!listener.with_tls && configuration->security.credentials[0] != 0 &&
