@@ -7,8 +7,13 @@ config_lib = static_library('conclave_config',
 config_dep = declare_dependency(link_with: config_lib, dependencies: [settings_dep, names_dep],
   include_directories: [inc_port, inc_node, inc_consensus, inc_storage, inc_security, inc_daemon])
 
-# The allocator of the process. Sanitizers bring their own.
-jemalloc_dep = get_option('b_sanitize') == 'none' ? dependency('jemalloc') : dependency('', required: false)
+# The allocator of the process. Sanitizers bring their own. With LTO, the linker sees no call of malloc() in time, and
+# would drop the library as not needed.
+jemalloc_dep = dependency('', required: false)
+if get_option('b_sanitize') == 'none'
+  jemalloc_dep = declare_dependency(dependencies: dependency('jemalloc'),
+    link_args: get_option('b_lto') ? ['-Wl,--push-state,--no-as-needed,-ljemalloc,--pop-state'] : [])
+endif
 
 # Where the process runs: its CPUs, their quota, and its memory.
 numa = dependency('numa')
