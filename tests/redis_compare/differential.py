@@ -60,7 +60,8 @@ class Round:
             if client.is_subscribed and self.words.chance(0.7):
                 self.send(client, self.words.command(SUBSCRIPTIONS) if self.words.chance(0.2) else None)
             elif client.queue is not None and self.words.chance(0.3):
-                self.send(client, as_command("EXEC"))
+                if self.send(client, as_command("EXEC")) is None:
+                    self.send(client, as_command("DISCARD"))
             else:
                 self.random.choices(list(steps), list(steps.values()))[0](client)
         self.compare_all_keys()
@@ -87,7 +88,10 @@ class Round:
             self.pair.check_silence(client)
 
     def is_allowed(self, client, command, is_scripted=False):
-        sender = tolerated.Sender(client.queue is not None, is_scripted, client.is_subscribed)
+        awaited = {key for other in self.pair.clients if other.waits_in for key in other.waits_in[1:-1]}
+        filling = [queued for queued in client.queue or [] if re.search(rb"(?i)push|move|rename", b" ".join(queued))]
+        named = {word for queued in filling for word in queued}
+        sender = tolerated.Sender(client.queue is not None, is_scripted, client.is_subscribed, len(awaited & named))
         rule = tolerated.first_rule(tolerated.AVOIDING, command, sender)
         if rule:
             self.pair.tally.rules[rule.__name__] += 1

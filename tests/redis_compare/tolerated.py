@@ -18,6 +18,7 @@ class Sender(NamedTuple):
     is_queued: bool  # after MULTI
     is_scripted: bool
     is_subscribed: bool
+    awaited_lists: int  # how many keys that others wait for its transaction may fill
 
 
 def accepts(*names):
@@ -86,6 +87,11 @@ def choice_of_spop(words, redis, gateway):
 @avoids("SPOP")
 def choice_of_spop_before_other_commands(words, sender):
     return (sender.is_queued or sender.is_scripted) and (len(words) == 2 or re.fullmatch(rb"[1-9]", words[-1]))
+
+
+@avoids("EXEC")
+def order_of_lists_that_fill_together(words, sender):
+    return sender.awaited_lists > 1
 
 
 @avoids("ZRANGE")
