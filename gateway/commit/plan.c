@@ -92,9 +92,13 @@ static void guard(struct plan *plan, struct bytes stored, const struct version *
     add_step(plan, step, stored, (struct bytes){0});
 }
 
+void plan_guard(struct plan *plan, struct bytes name, const struct version *version) {
+    guard(plan, store_name(plan, name), version, 0);
+}
+
 const struct version *plan_read(struct plan *plan, struct bytes name) {
     const struct version *version = mirror_get(plan->mirror, name, newest(plan));
-    guard(plan, store_name(plan, name), version, 0);
+    plan_guard(plan, name, version);
     return version;
 }
 

@@ -21,6 +21,8 @@ void plan_clear(struct plan *plan);           // keeps only `mirror`
 // Reads a key, and guards it.
 const struct version *plan_read(struct plan *plan, struct bytes name);
 const struct version *plan_read_internal(struct plan *plan, struct bytes name);
+void plan_guard(struct plan *plan, struct bytes name,
+                const struct version *version); // that was read. NULL: none
 void plan_guard_range(struct plan *plan, struct range range);
 
 // `flags` are those of struct conclave_step. An internal key's name and value are copied.

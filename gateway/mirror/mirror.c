@@ -12,14 +12,14 @@ struct mirror *mirror_create(struct bytes prefix, uint64_t history_bytes) {
     *mirror = (struct mirror){
         .state = {.revision = 1, .generation = 1},
         .prefix = prefix,
-        .keys = tree_of_bytes(),
-        .internal = tree_of_bytes(),
         .long_names = table_of_bytes(g_free),
         .lease_keys = g_hash_table_new(g_int64_hash, g_int64_equal),
         .bound = g_tree_new(compare_bound),
         .history = {.events = g_ptr_array_new(), .bytes_max = history_bytes},
         .watchers = {.names = table_of_bytes(g_free), .prefixes = table_of_bytes(g_free)},
     };
+    catalog_init(&mirror->keys);
+    catalog_init(&mirror->internal);
     return mirror;
 }
 
@@ -30,11 +30,10 @@ void mirror_free_versions(struct version *version) {
     }
 }
 
-static gboolean free_key(gpointer name, gpointer value, gpointer unused) {
+static void free_key(gpointer value) {
     struct key *key = value;
     mirror_free_versions(key->newest);
     g_free(key);
-    return FALSE;
 }
 
 void mirror_reset(struct mirror *mirror, bool other_cluster) {
@@ -46,18 +45,18 @@ void mirror_reset(struct mirror *mirror, bool other_cluster) {
     g_hash_table_remove_all(mirror->long_names);
     g_hash_table_remove_all(mirror->lease_keys);
     g_tree_remove_all(mirror->bound);
-    g_tree_foreach(mirror->keys, free_key, NULL);
-    g_tree_foreach(mirror->internal, free_key, NULL);
-    g_tree_remove_all(mirror->keys);
-    g_tree_remove_all(mirror->internal);
+    catalog_clear(&mirror->keys, free_key);
+    catalog_clear(&mirror->internal, free_key);
+    catalog_init(&mirror->keys);
+    catalog_init(&mirror->internal);
     metrics[GAUGE_MIRROR_KEYS] = 0;
     waits_wake(mirror);
 }
 
 void mirror_free(struct mirror *mirror) {
     mirror_reset(mirror, false);
-    g_tree_unref(mirror->keys);
-    g_tree_unref(mirror->internal);
+    catalog_clear(&mirror->keys, free_key);
+    catalog_clear(&mirror->internal, free_key);
     g_tree_unref(mirror->bound);
     g_hash_table_unref(mirror->long_names);
     g_hash_table_unref(mirror->lease_keys);
@@ -77,8 +76,8 @@ const struct mirror_state *mirror_state(const struct mirror *mirror) {
 
 // ---------------------------------------------------------------- keys
 
-static GTree *tree_of(const struct mirror *mirror, bool internal) {
-    return internal ? mirror->internal : mirror->keys;
+static struct catalog *keys_of(struct mirror *mirror, bool internal) {
+    return internal ? &mirror->internal : &mirror->keys;
 }
 
 static bool has_long_name(const struct mirror *mirror, const struct key *key) {
@@ -89,7 +88,7 @@ static struct key *add_key(struct mirror *mirror, struct bytes name, bool intern
     struct key *key = g_malloc(sizeof *key + name.length);
     if (name.length > 0) memcpy(key + 1, name.data, name.length);
     *key = (struct key){.name = {(const uint8_t *)(key + 1), name.length}, .internal = internal};
-    g_tree_insert(tree_of(mirror, internal), &key->name, key);
+    catalog_add(keys_of(mirror, internal), &key->name);
     if (has_long_name(mirror, key)) {
         struct stored_name stored = names_store(mirror->prefix, name);
         g_hash_table_insert(mirror->long_names, bytes_copy(stored_bytes(&stored)), key);
@@ -103,8 +102,8 @@ void mirror_remove_key(struct mirror *mirror, struct key *key) {
         struct bytes name = stored_bytes(&stored);
         g_hash_table_remove(mirror->long_names, &name);
     }
-    g_tree_remove(tree_of(mirror, key->internal), &key->name);
-    (void)free_key(NULL, key, NULL);
+    catalog_remove(keys_of(mirror, key->internal), key->name);
+    free_key(key);
 }
 
 // ---------------------------------------------------------------- versions
@@ -176,7 +175,7 @@ static void add_version(struct mirror *mirror, struct key *key, const struct rec
 }
 
 void mirror_store(struct mirror *mirror, const struct record *record, bool is_event) {
-    struct key *key = g_tree_lookup(tree_of(mirror, record->internal), &record->name);
+    struct key *key = catalog_find(keys_of(mirror, record->internal), record->name);
     if (key != NULL && key->newest->modified > record->modified) return;
     if (key != NULL && !is_event && key->newest->in_history) return;
     if (key == NULL) key = add_key(mirror, record->name, record->internal);
@@ -191,7 +190,7 @@ void mirror_store(struct mirror *mirror, const struct record *record, bool is_ev
 static const struct key *find_stored(const struct mirror *mirror, struct bytes stored) {
     struct bytes plain = bytes_after(stored, mirror->prefix.length);
     const struct key *a = g_hash_table_lookup(mirror->long_names, &stored),
-                     *b = g_tree_lookup(mirror->keys, &plain);
+                     *b = catalog_find(&mirror->keys, plain);
     if (a == NULL || b == NULL) return a != NULL ? a : b;
     if (a->newest->modified == b->newest->modified) return a->newest->number != 0 ? a : b;
     return a->newest->modified > b->newest->modified ? a : b;
@@ -304,7 +303,7 @@ bool mirror_work(struct mirror *mirror) {
 // ---------------------------------------------------------------- reading
 
 uint64_t mirror_key_count(const struct mirror *mirror) {
-    return (uint64_t)g_tree_nnodes(mirror->keys);
+    return mirror->keys.count;
 }
 
 const struct version *key_version(const struct key *key, uint64_t revision) {
@@ -315,30 +314,28 @@ const struct version *key_version(const struct key *key, uint64_t revision) {
 
 const struct version *mirror_get(const struct mirror *mirror, struct bytes name,
                                  uint64_t revision) {
-    const struct key *key = g_tree_lookup(mirror->keys, &name);
+    const struct key *key = catalog_find(&mirror->keys, name);
     return key != NULL ? key_version(key, revision) : NULL;
 }
 
 const struct version *mirror_get_internal(const struct mirror *mirror, struct bytes name) {
-    const struct key *key = g_tree_lookup(mirror->internal, &name);
+    const struct key *key = catalog_find(&mirror->internal, name);
     return key != NULL ? key_version(key, UINT64_MAX) : NULL;
 }
 
 uint64_t mirror_last_change(const struct mirror *mirror, struct bytes name) {
-    const struct key *key = g_tree_lookup(mirror->keys, &name);
+    const struct key *key = catalog_find(&mirror->keys, name);
     return key != NULL ? key->newest->modified : mirror->state.horizon;
 }
 
 struct cursor mirror_cursor(const struct mirror *mirror, struct range range, bool internal) {
-    return (struct cursor){g_tree_lower_bound(tree_of(mirror, internal), &range.from), range};
+    return (struct cursor){catalog_seek(internal ? &mirror->internal : &mirror->keys, range.from),
+                           range};
 }
 
 const struct key *cursor_next_key(struct cursor *cursor) {
-    if (cursor->node == NULL) return NULL;
-    const struct key *key = g_tree_node_value(cursor->node);
-    bool inside = range_ends_after(cursor->range, key->name);
-    cursor->node = inside ? g_tree_node_next(cursor->node) : NULL;
-    return inside ? key : NULL;
+    const struct key *key = catalog_next(&cursor->place);
+    return key != NULL && range_ends_after(cursor->range, key->name) ? key : NULL;
 }
 
 const struct version *cursor_next(struct cursor *cursor, uint64_t revision) {

@@ -7,18 +7,20 @@
 //   mirror.c    keys and versions         waits.c     those who wait for a revision
 //   history.c   old versions, and pins    watchers.h  those who follow the history
 //   names.h     how the cluster stores long names, lease ids and the compaction
+//   catalog.h   finds keys by their names
 //   image.h     the mirror as a stream of bytes, for its file
 #ifndef CONCLAVE_GATEWAY_MIRROR_H
 #define CONCLAVE_GATEWAY_MIRROR_H
 
 #include <glib.h>
 
+#include "catalog.h"
 #include "common/bytes.h"
 
 struct mirror;
 
 struct key {
-    struct bytes name;
+    struct bytes name; // first, for catalog.h
     struct version *newest;
     bool internal;
 };
@@ -106,7 +108,7 @@ uint64_t mirror_last_change(const struct mirror *mirror, struct bytes name);
 
 // Visits the keys of a range in their order, including deleted ones. The mirror must not change meanwhile.
 struct cursor {
-    GTreeNode *node;
+    struct catalog_place place;
     struct range range;
 };
 struct cursor mirror_cursor(const struct mirror *mirror, struct range range, bool internal);

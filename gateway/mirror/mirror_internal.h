@@ -28,10 +28,10 @@ struct watchers {
 struct mirror {
     struct mirror_state state;
     struct bytes prefix;
-    GTree *keys, *internal; // struct key, by name
-    GHashTable *long_names; // struct key, by stored name
-    GHashTable *lease_keys; // the version that gives a lease its id, by the cluster's lease
-    GTree *bound;           // newest versions that have a lease, by lease and name
+    struct catalog keys, internal; // struct key
+    GHashTable *long_names;        // struct key, by stored name
+    GHashTable *lease_keys;        // the version that gives a lease its id, by the cluster's lease
+    GTree *bound;                  // newest versions that have a lease, by lease and name
     struct history history;
     struct watchers watchers;
     const struct mirror_listener *listener;

@@ -280,7 +280,7 @@ void store_plan(const struct store *store, struct plan *plan) {
     if (store->totals.actions == 0) return;
     for (guint i = 0; i < store->slots->len; i++) {
         const struct slot *slot = store->slots->pdata[i];
-        if (slot->now.is_guarded) (void)plan_read(plan, *slot->name);
+        if (slot->now.is_guarded) plan_guard(plan, *slot->name, slot->base);
         if (!slot->now.exists && content_is_changed(&slot->now))
             plan_delete(plan, range_of_name(*slot->name));
     }

@@ -1,4 +1,4 @@
-suites = ['history', 'image', 'names', 'rights', 'watchers']
+suites = ['catalog', 'history', 'image', 'names', 'rights', 'watchers']
 sources = []
 foreach name : suites
   sources += 'test_' + name + '.c'

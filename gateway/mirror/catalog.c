@@ -1,0 +1,145 @@
+// See catalog.h.
+#include "catalog.h"
+
+#include "common/tables.h"
+
+#define LEAF_NAMES   64u
+#define MERGED_NAMES 48u // two neighbours with so few become one leaf
+
+struct entry {
+    uint64_t head; // the bytes after the shared ones, as a number with the same order
+    struct bytes *name;
+};
+
+struct leaf {          // its range begins where that of the previous one ends
+    struct bytes *end; // not part of the range. NULL: it is the last leaf
+    struct leaf *previous, *next;
+    uint32_t shared; // so many first bytes are the same in its whole range
+    uint32_t count;
+    struct entry entries[LEAF_NAMES];
+};
+
+void catalog_init(struct catalog *set) {
+    *set = (struct catalog){tree_of_bytes(), g_new0(struct leaf, 1)};
+}
+
+static void free_leaf(struct leaf *leaf) {
+    g_free(leaf->end);
+    g_free(leaf);
+}
+
+void catalog_clear(struct catalog *set, GDestroyNotify free_name) {
+    for (struct leaf *leaf = set->last, *previous; leaf != NULL; leaf = previous) {
+        for (uint32_t i = 0; i < leaf->count; i++) free_name(leaf->entries[i].name);
+        previous = leaf->previous;
+        free_leaf(leaf);
+    }
+    g_tree_unref(set->leaves);
+    *set = (struct catalog){0};
+}
+
+// ---------------------------------------------------------------- searching
+
+static uint64_t head_of(const struct leaf *leaf, struct bytes name) {
+    uint64_t head = 0;
+    if (name.length > leaf->shared)
+        memcpy(&head, name.data + leaf->shared, MIN(sizeof head, name.length - leaf->shared));
+    return GUINT64_FROM_BE(head);
+}
+
+// The place can be after the last name of its leaf.
+struct catalog_place catalog_seek(const struct catalog *set, struct bytes from) {
+    GTreeNode *node = g_tree_upper_bound(set->leaves, &from);
+    struct leaf *leaf = node != NULL ? g_tree_node_value(node) : set->last;
+    uint64_t head = head_of(leaf, from);
+    uint32_t low = 0, high = leaf->count;
+    while (low < high) {
+        uint32_t middle = (low + high) / 2;
+        const struct entry *entry = &leaf->entries[middle];
+        if (entry->head != head ? entry->head < head : bytes_compare(*entry->name, from) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return (struct catalog_place){leaf, low};
+}
+
+void *catalog_find(const struct catalog *set, struct bytes name) {
+    const struct catalog_place place = catalog_seek(set, name);
+    if (place.at == place.leaf->count) return NULL;
+    const struct entry *entry = &place.leaf->entries[place.at];
+    return entry->head == head_of(place.leaf, name) && bytes_equal(*entry->name, name) ? entry->name
+                                                                                       : NULL;
+}
+
+void *catalog_next(struct catalog_place *place) {
+    while (place->leaf != NULL && place->at == place->leaf->count)
+        *place = (struct catalog_place){place->leaf->next};
+    return place->leaf != NULL ? place->leaf->entries[place->at++].name : NULL;
+}
+
+// ---------------------------------------------------------------- changing
+
+static uint32_t shared_bytes(struct bytes a, struct bytes b) {
+    uint32_t count = 0;
+    while (count < a.length && count < b.length && a.data[count] == b.data[count]) count++;
+    return count;
+}
+
+// After its range has changed.
+static void renew_heads(struct leaf *leaf) {
+    leaf->shared = leaf->previous != NULL && leaf->next != NULL
+                       ? shared_bytes(*leaf->previous->end, *leaf->end)
+                       : 0;
+    for (uint32_t i = 0; i < leaf->count; i++)
+        leaf->entries[i].head = head_of(leaf, *leaf->entries[i].name);
+}
+
+// Moves the entries from `from` on, so that they begin at `to`.
+static void shift(struct leaf *leaf, uint32_t from, uint32_t to) {
+    memmove(leaf->entries + to, leaf->entries + from, (leaf->count - from) * sizeof(struct entry));
+    leaf->count = leaf->count - from + to;
+}
+
+static void split(struct catalog *set, struct leaf *upper) {
+    const uint32_t half = LEAF_NAMES / 2;
+    struct bytes below = *upper->entries[half - 1].name, above = *upper->entries[half].name;
+    struct leaf *lower = g_new(struct leaf, 1);
+    *lower = (struct leaf){bytes_copy(bytes_head(above, shared_bytes(below, above) + 1)),
+                           upper->previous, upper, .count = half};
+    memcpy(lower->entries, upper->entries, half * sizeof(struct entry));
+    shift(upper, half, 0);
+    if (lower->previous != NULL) lower->previous->next = lower;
+    upper->previous = lower;
+    g_tree_insert(set->leaves, lower->end, lower);
+    renew_heads(lower);
+    renew_heads(upper);
+}
+
+void catalog_add(struct catalog *set, struct bytes *name) {
+    const struct catalog_place place = catalog_seek(set, *name);
+    shift(place.leaf, place.at, place.at + 1);
+    place.leaf->entries[place.at] = (struct entry){head_of(place.leaf, *name), name};
+    set->count++;
+    if (place.leaf->count == LEAF_NAMES) split(set, place.leaf);
+}
+
+// It may free `lower`.
+static void merge_if_small(struct catalog *set, struct leaf *lower, struct leaf *upper) {
+    if (lower == NULL || upper == NULL || lower->count + upper->count > MERGED_NAMES) return;
+    shift(upper, 0, lower->count);
+    memcpy(upper->entries, lower->entries, lower->count * sizeof(struct entry));
+    upper->previous = lower->previous;
+    if (upper->previous != NULL) upper->previous->next = upper;
+    g_tree_remove(set->leaves, lower->end);
+    free_leaf(lower);
+    renew_heads(upper);
+}
+
+void catalog_remove(struct catalog *set, struct bytes name) {
+    const struct catalog_place place = catalog_seek(set, name);
+    shift(place.leaf, place.at + 1, place.at);
+    set->count--;
+    merge_if_small(set, place.leaf->previous, place.leaf);
+    merge_if_small(set, place.leaf, place.leaf->next);
+}

@@ -1,0 +1,35 @@
+// A set of names in byte order. It holds pointers, so a name can be the first field of its object.
+//
+// With a million names, a GTree of them waits for memory at each of its last ten levels. So its nodes are *leaves*
+// here, with up to 64 names each. A leaf has 8 bytes of each name, and a search seldom needs to look at the rest.
+#ifndef CONCLAVE_GATEWAY_CATALOG_H
+#define CONCLAVE_GATEWAY_CATALOG_H
+
+#include <glib.h>
+
+#include "common/bytes.h"
+
+struct catalog {
+    GTree *leaves; // all but the last, by the end of their range
+    struct leaf *last;
+    size_t count;
+};
+
+struct catalog_place { // valid until the set changes
+    struct leaf *leaf; // NULL: the end
+    uint32_t at;
+};
+
+void catalog_init(struct catalog *set);
+void catalog_clear(struct catalog *set,
+                   GDestroyNotify free_name); // it then needs catalog_init() again
+
+void *catalog_find(const struct catalog *set, struct bytes name); // NULL: it is not there
+void catalog_add(struct catalog *set, struct bytes *name);        // one that is not there
+void catalog_remove(struct catalog *set, struct bytes name);      // one that is there
+
+struct catalog_place catalog_seek(const struct catalog *set,
+                                  struct bytes from); // the first that is not lower
+void *catalog_next(struct catalog_place *place);      // NULL at the end
+
+#endif
