@@ -1,5 +1,6 @@
 """The measurements of ./scripts/bench redis: the same clients with one Redis that syncs each write, and with a gateway.
-Native clients use a second cluster, which has no gateway."""
+Native clients use a second cluster, which has no gateway. Idle nodes poll for a while, so those that are not
+measured are frozen."""
 import argparse
 import json
 import subprocess
@@ -60,8 +61,8 @@ def new_gateway(cluster: LocalCluster) -> Iterator[str]:
 
 
 class Measurements:
-    def __init__(self, options: argparse.Namespace, addresses: dict[str, str]) -> None:
-        self.options, self.addresses = options, addresses
+    def __init__(self, options: argparse.Namespace, addresses: dict[str, str], **clusters: LocalCluster) -> None:
+        self.options, self.addresses, self.clusters = options, addresses, clusters
         self.figures: Figures = defaultdict(list)
         self.totals: dict[tuple[str, str], int] = {}
 
@@ -83,13 +84,30 @@ class Measurements:
         times = "--warm", 0.2, "--seconds", self.options.seconds
         return json.loads(output(self.options.build / "bench/load", *driver, "-w", "json", *times, *arguments))
 
+    @contextmanager
+    def awake(self, system: str) -> Iterator[None]:
+        with ExitStack() as stack:
+            if system in self.clusters:
+                stack.enter_context(self.clusters[system].running())
+                self.clusters[system].settled_leader()
+            if system == "gateway":
+                wait_until_serving(self.addresses[system])
+            yield
+
+    def beside_endless_script(self, row: str, system: str) -> float:
+        script = "redis-cli", *address_options(self.addresses[system]), "-r", "10000", "EVAL", "while 1 do end", "0"
+        with running(*script, stdout=subprocess.DEVNULL):
+            return float(self.load(system, "--connections", 1)["first"]["max_us"])
+
     def take_round(self, number: int) -> None:
         def take(row: str, measure: Callable[[str, str], float], *systems: str) -> None:
             for system in systems[:: -1 if number % 2 else 1]:
-                self.figures[row, system].append(measure(row, system))
+                with self.awake(system):
+                    self.figures[row, system].append(measure(row, system))
 
         take("one lock", lambda _, system: self.load(system, "--connections", 1)["first"]["p50_us"], *SYSTEMS)
         take("lock and unlock", lambda _, system: self.load(system, "-c", 256)["achieved"], *SYSTEMS)
+        take("delay", self.beside_endless_script, "gateway")
         for row in RATES:
             take(row, self.rate, "redis", "gateway")
 
@@ -98,7 +116,11 @@ def compare(options: argparse.Namespace) -> Figures:
     with ExitStack() as stack:
         served, native = (stack.enter_context(new_cluster(options, {"keys": 200_000})) for _ in range(2))
         gateway = stack.enter_context(new_gateway(served))
-        measurements = Measurements(options, {"redis": options.redis, "gateway": gateway, "native": native.endpoints})
+        addresses = {"redis": options.redis, "gateway": gateway, "native": native.endpoints}
+        measurements = Measurements(options, addresses, gateway=served, native=native)
+        for cluster in served, native:
+            with cluster.running():
+                cluster.check_alive()
         for number in range(options.rounds):
             print(f"  round {number + 1} of {options.rounds}", flush=True)
             measurements.take_round(number)
@@ -109,6 +131,7 @@ def report(figures: Figures) -> None:
     print("\n  Median (lowest - highest). `native` is Conclave's own protocol. Upper case is redis-benchmark.")
     print_rows(figures, SYSTEMS, "per second", [*RATES, "lock and unlock"])
     print_rows(figures, SYSTEMS, "microseconds", ["one lock"])
+    print(f"\n  The longest lock beside endless scripts took {max(figures['delay', 'gateway']) / 1000:.0f} ms.")
     extra = median(a - b for a, b in zip(figures["one lock", "gateway"], figures["one lock", "native"]))
     times = ratio(figures, "SET NX PX", "gateway", "redis")
     targets = (
