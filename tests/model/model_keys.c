@@ -171,7 +171,7 @@ static bool read_number(struct model_text text, int64_t *number) {
     memcpy(digits, text.bytes, text.length);
     if (sscanf(digits, "%" SCNd64, number) != 1) return false;
     snprintf(again, sizeof again, "%" PRId64, *number);
-    return strcmp(digits, again) == 0;
+    return strcmp(digits, again) == 0 && strlen(digits) == text.length;
 }
 
 static struct model_answer set_number(struct model *m, struct model_text name, int64_t number) {

@@ -907,6 +907,7 @@ static void live_once(uint64_t seed, struct happened *all) {
         if (i % 16 == 0) assert_equal_machines(l->lab, l->twin);
         if (i % 64 == 0) catch_up(l);
     }
+    while (has_commits(l) && l->third == NULL) snapshot_step(l);
     catch_up(l);
     assert_equal_machines(l->lab, l->twin);
     if (has_commits(l)) expire_all_keys(l, l->third);
