@@ -310,8 +310,10 @@ const char *engine_problem(const struct engine *engine) {
         [TROUBLE_CLUSTER] = "An endpoint belongs to another cluster: check the list of endpoints "
                             "and the cluster id.",
         [TROUBLE_NO_BACKUP] = LACKS("backup", ", which is part of 'admin'"),
-        [TROUBLE_TOO_OLD] = "The cluster is too old for this request: upgrade all nodes to release "
-                            "0.3.0 or later. 'conclave status' must show feature level 10.",
+        [TROUBLE_TOO_OLD] =
+            "The cluster is too old for this request: upgrade all nodes to the release of this "
+            "client. "
+            "'conclave status' must show feature level 10, and 11 for a put that begins anew.",
         [TROUBLE_GROUP] = "The cluster has fewer groups than requested: use a lower number.",
     };
     if (engine->trouble == TROUBLE_DENIED) return denial(engine->detail);

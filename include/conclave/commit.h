@@ -64,6 +64,8 @@ enum conclave_step_kind {
 #define CONCLAVE_STEP_INTERNAL   1u // for gateways: a key that lists and watches don't show
 #define CONCLAVE_STEP_KEEP_VALUE 2u // put: keep value and tag; the key must exist
 #define CONCLAVE_STEP_KEEP_LEASE 4u // put: keep the lease or the deadline
+// put: `created` and `version` begin again, as if the key had been deleted first. Needs feature level 11.
+#define CONCLAVE_STEP_ANEW 8u
 
 struct conclave_step { // start with zeros
     uint8_t kind;      // enum conclave_step_kind

@@ -81,6 +81,7 @@ enum wire_step_kind {
 #define WIRE_STEP_INTERNAL   1u // the name is in WIRE_SPACE_INTERNAL
 #define WIRE_STEP_KEEP_VALUE 2u // PUT: keeps value and tag, and has neither. NOT_FOUND: no key
 #define WIRE_STEP_KEEP_LEASE 4u // PUT: a lease or deadline of the key stays, whatever it names
+#define WIRE_STEP_ANEW       8u // PUT: this revision creates the key, even if it exists
 
 // Guards come before actions. Actions run in their order, and no two of them have the same name. A step
 // takes at most WIRE_VALUE_MAX bytes. A put with a longer value names an upload with WIRE_FORM_LARGE. If that

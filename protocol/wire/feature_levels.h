@@ -47,8 +47,10 @@ enum feature {
     FEATURE_BACKUP_PERMISSION = 9, // a role can have WIRE_MAY_BACKUP
 
     FEATURE_COMMITS = 10, // everything in commit.h and feed.h
+
+    FEATURE_PUT_ANEW = 11, // WIRE_STEP_ANEW
 };
 
-#define FEATURE_LEVEL_NEWEST 10u // the highest level that this release supports
+#define FEATURE_LEVEL_NEWEST 11u // the highest level that this release supports
 
 #endif

@@ -25,6 +25,7 @@ struct wire_barrier { // the answer to BARRIER
 static_assert(sizeof(struct wire_barrier) == 64, "no padding");
 #define WIRE_BARRIER_FULL   1u // flags: there is no room for more keys or values
 #define WIRE_BARRIER_CLOSED 2u // flags: no lock is granted yet, after a restore with a lock-delay
+#define WIRE_BARRIER_ANEW   4u // flags: the cluster has FEATURE_PUT_ANEW
 
 // Bits in `mode` of SCAN.
 #define WIRE_SCAN_INTERNAL 1u // WIRE_SPACE_INTERNAL instead of WIRE_SPACE_KEY

@@ -10,7 +10,8 @@ static bool large_fits(const struct wire_step *step, const uint8_t *value) {
 }
 
 static bool put_fits(const struct wire_step *step, const uint8_t *value) {
-    if (step->flags & ~(WIRE_STEP_INTERNAL | WIRE_STEP_KEEP_VALUE | WIRE_STEP_KEEP_LEASE) ||
+    if (step->flags &
+            ~(WIRE_STEP_INTERNAL | WIRE_STEP_KEEP_VALUE | WIRE_STEP_KEEP_LEASE | WIRE_STEP_ANEW) ||
         step->form & ~(WIRE_FORM_TAG | WIRE_FORM_LARGE) ||
         (step->number != 0 && step->amount != 0) || step->amount > WIRE_LONG_TTL_MS_MAX)
         return false;

@@ -184,6 +184,7 @@ static uint32_t act(struct model *m, const struct commit *c, const struct step *
     if (step->is.kind == WIRE_ACTION_DELETE && old != NULL)
         model_remove_key(m, keys, old, WIRE_WHAT_DELETED);
     if (step->is.kind == WIRE_ACTION_DELETE) return old != NULL && keys == &m->keys;
+    if (old != NULL && step->is.flags & WIRE_STEP_ANEW) old->created = m->index, old->version = 0;
     (void)model_write_key(m, keys, key_after(m, step, old));
     if (step->large.length > WIRE_VALUE_MAX)
         model_find_upload(m, step->large.upload)->deadline_ns = 0;

@@ -221,6 +221,7 @@ static bool change_key(struct machine *m, const struct commit_step *action) {
     } else if (action->upload != 0) {
         upload_bind(m, action->upload);
     }
+    if (action->step->flags & WIRE_STEP_ANEW && action->key != 0) key_begin_anew(m, action->key);
     key_change(m, &change);
     return true;
 }

@@ -9,7 +9,17 @@
 #include "members.h"
 #include "raft/raft.h"
 
+static uint32_t level_of_steps(const uint8_t *at, uint32_t length) {
+    for (const uint8_t *end = at + length; at < end; at += wire_step_length((const void *)at))
+        if (((const struct wire_step *)(const void *)at)->flags & WIRE_STEP_ANEW)
+            return FEATURE_PUT_ANEW;
+    return FEATURE_COMMITS;
+}
+
 uint32_t machine_level_of(const struct wire_request *request) {
+    if (request->op == WIRE_OP_COMMIT ||
+        (request->op == WIRE_OP_UPLOAD && request->mode == WIRE_UPLOAD_STEPS))
+        return level_of_steps(wire_request_value(request), request->value_length);
     if (request->op == WIRE_OP_ACCESS_CHANGE && request->mode == WIRE_ACCESS_ROLE)
         return principal_role_level(wire_request_value(request), request->value_length);
     if (request->op == WIRE_OP_LEASE_GRANT && request->ttl_ms > WIRE_TTL_MS_MAX)

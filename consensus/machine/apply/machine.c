@@ -96,7 +96,8 @@ static uint32_t barrier_read(const struct machine *m, uint64_t time_ns,
                               .time_ns = time_ns,
                               .state_bytes = machine_state_bytes(m),
                               .flags = (full ? WIRE_BARRIER_FULL : 0) |
-                                       (time_ns < m->closed_until_ns ? WIRE_BARRIER_CLOSED : 0)};
+                                       (time_ns < m->closed_until_ns ? WIRE_BARRIER_CLOSED : 0) |
+                                       (machine_has(m, FEATURE_PUT_ANEW) ? WIRE_BARRIER_ANEW : 0)};
     return sizeof(struct wire_barrier);
 }
 

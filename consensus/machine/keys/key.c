@@ -130,6 +130,12 @@ static void key_store(struct machine *m, const struct key_change *change) {
     key->version++;
 }
 
+void key_begin_anew(struct machine *m, uint32_t slot) {
+    struct key *key = pool_edit(&m->pools[TABLE_KEY], slot);
+    key->created = m->number;
+    key->version = 0;
+}
+
 void key_delete_all_of_lease(struct machine *m, uint32_t lease) {
     while (lease_at(m, lease)->keys != 0) key_destroy(m, lease_at(m, lease)->keys, WIRE_WHAT_ENDED);
 }

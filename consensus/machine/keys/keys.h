@@ -22,6 +22,7 @@ __attribute__((always_inline)) static inline uint32_t key_find_in(const struct m
 
 // key.c
 uint32_t key_find(const struct machine *m, uint8_t space, const void *name, uint32_t length);
+void key_begin_anew(struct machine *m, uint32_t slot); // a put must follow in the same entry
 // A change of one key. key_check_change(), key_reserve() and key_change() must follow each other in
 // the same entry, without another change of the same key in between.
 struct key_change {

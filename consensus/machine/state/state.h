@@ -194,7 +194,7 @@ static inline struct claim *claim_edit(struct machine *m, uint32_t slot) {
 static inline struct claim *claim_edit_links(struct machine *m, uint32_t slot) {
     return pool_edit_fields(&m->pools[TABLE_CLAIM], slot);
 }
-// The label of a key and `created` never change.
+// For a change of anything but the label and `created`.
 static inline struct key *key_edit(struct machine *m, uint32_t slot) {
     return pool_edit_fields(&m->pools[TABLE_KEY], slot);
 }

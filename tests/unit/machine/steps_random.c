@@ -93,6 +93,7 @@ static struct step some_action(struct drawn_commits *d) {
     if (one_in(d, 12)) return some_range(d, WIRE_ACTION_DELETE_RANGE);
     if (step.kind == WIRE_ACTION_DELETE) return step;
     if (one_in(d, 4)) step.flags |= WIRE_STEP_KEEP_LEASE;
+    if (m->level >= FEATURE_PUT_ANEW && one_in(d, 6)) step.flags |= WIRE_STEP_ANEW;
     if (one_in(d, 3))
         step.amount = 1 + draw(d, one_in(d, 2) ? 300 : 30000);
     else if (m->lease_count > 0 && one_in(d, 3))

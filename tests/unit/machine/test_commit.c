@@ -72,7 +72,7 @@ static void each_byte_of_a_step_has_a_meaning(void **state) {
         {WIRE_ACTION_DELETE, "a", .number = 1},
         {WIRE_ACTION_DELETE, "a", .form = 1},
         {WIRE_ACTION_DELETE, "a", .flags = WIRE_STEP_KEEP_VALUE},
-        {PUT, "a", .flags = 8},
+        {PUT, "a", .flags = 16},
         {PUT, "a", .number = 1, .amount = 1},
         {PUT, "a", .amount = WIRE_LONG_TTL_MS_MAX + 1},
         {PUT, "a", .form = WIRE_FORM_EXPIRES},
@@ -297,11 +297,28 @@ static void nothing_new_runs_below_the_level(void **state) {
     assert_true(barrier().changed == lab->index && barrier().access == lab->index);
 }
 
+static void a_put_anew_needs_its_level_also_in_an_upload(void **state) {
+    const struct {
+        struct wire_step step;
+        char name[8];
+    } steps[] = {{{PUT, 0, 1}, "a"}, {{PUT, WIRE_STEP_ANEW, 1}, "b"}};
+    struct ask asks[] = {{WIRE_OP_COMMIT}, {WIRE_OP_UPLOAD, WIRE_UPLOAD_STEPS}};
+    for (uint32_t i = 0; i < 4; i++) {
+        union command command;
+        asks[i / 2].value = steps;
+        asks[i / 2].value_length = (1 + i % 2) * sizeof *steps;
+        command_build(&command, &asks[i / 2]);
+        assert_int_equal(machine_level_of(&command.request),
+                         i % 2 ? FEATURE_PUT_ANEW : FEATURE_COMMITS);
+    }
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 SUITE(machine_commit) {
     const struct CMUnitTest tests[] = {
         TEST(each_byte_of_a_step_has_a_meaning),
         TEST(all_actions_have_one_revision_or_none_happens),
+        TEST(a_put_anew_needs_its_level_also_in_an_upload),
         TEST(a_commit_has_at_most_1024_steps),
         TEST(a_range_leaves_out_its_end_and_named_keys),
         TEST(ranges_cover_at_most_65536_keys),
