@@ -209,7 +209,7 @@ static void store_maybe_long(struct mirror *mirror, struct bytes stored, struct 
     size_t length;
     if (record.number == 0 && known != NULL)
         record.name = known->name;
-    else if (names_has_tag(record.form, NAMES_TAG_LONG) &&
+    else if ((record.form & WIRE_FORM_TAG & ~NAMES_TAG_COLLECTION) == NAMES_TAG_LONG &&
              (whole = names_take_header(mirror->prefix, stored, &record.value, &length)) != NULL)
         record.name = (struct bytes){whole, length};
     if (known != NULL && known->newest->number != 0 && !bytes_equal(known->name, record.name)) {

@@ -18,16 +18,9 @@
 
 #define NAMES_PREFIX_MAX 128u
 #define NAMES_LONG_HEAD  223u // bytes of a long name that the stored name begins with
-
-// A tag below NAMES_TAGS is a sum of these.
-#define NAMES_TAG_LONG       1u
-#define NAMES_TAG_COLLECTION 2u // see redis/data/collection.h
-#define NAMES_TAG_REUSED     4u // see redis/data/store.h
-#define NAMES_TAGS           8u
-
-static inline bool names_has_tag(uint8_t form, uint8_t tag) {
-    return (form & WIRE_FORM_TAG) < NAMES_TAGS && (form & tag);
-}
+#define NAMES_TAG_LONG   1u
+#define NAMES_TAG_COLLECTION                                                                       \
+    2u // see redis/data/collection.h. With a long name, the tag is the sum of both
 
 struct stored_name {
     uint8_t data[WIRE_NAME_MAX];

@@ -62,7 +62,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     struct bytes rest = {data, size};
     const uint8_t *end = size > 0 ? memchr(data, '\n', size) : NULL;
     struct keyspace keyspace = {
-        mirror_with(bytes_head(rest, end != NULL ? (size_t)(end - data) : size)), .now_ns = now_ns};
+        mirror_with(bytes_head(rest, end != NULL ? (size_t)(end - data) : size)), .now_ns = now_ns,
+        .barrier.flags = WIRE_BARRIER_ANEW};
     struct link link = {&keyspace};
     struct session session = {&redis, .link = &link};
     struct reader reader = {0};

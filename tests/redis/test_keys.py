@@ -92,8 +92,13 @@ class Keys(RedisTest):
             self.assertEqual(other(*ask), tokens[-1])
             for change in ["PEXPIRE", key, 600000], create:
                 other(*change)
-                self.assertGreaterEqual(self.client(*ask), tokens[-1])
-        self.assertEqual(self.native("get", "lock"), "me")
+                self.assertEqual(self.client(*ask), tokens[-1])
+        token = other("CONCLAVE.TOKEN", "lock")
+        self.native("put", "lock", "me")
+        self.assertEqual(self.another_gateway().connect()("CONCLAVE.TOKEN", "lock"), token)
+        for commands in (["SET", "new", 1], ["RENAME", "new", "lock"]), (["FLUSHDB"], ["SET", "lock", 1]):
+            self.client.pipeline(["MULTI"], *commands, ["EXEC"])
+            self.assertLess(token, token := other("CONCLAVE.TOKEN", "lock"))
 
     def test_watch_keeps_a_sum(self):
         def work(client, _):

@@ -34,6 +34,7 @@ static struct slot *read_source(struct run *run) {
 static void move(struct store *store, struct slot *source, struct slot *target) {
     if (source == target) return;
     int64_t ttl_ms = store_ttl_ms(store, source);
+    store_delete(store, target);
     store_put(store, target, source->now.value, source->now.is_collection);
     store_set_ttl(store, target, ttl_ms < 0 ? 0 : (uint64_t)MAX(ttl_ms, 1));
     store_delete(store, source);
@@ -61,6 +62,11 @@ void key_token(struct run *run) {
     SCOPED_COLLECTION(collection);
     if (run->count > 3) {
         run_refuse_arity(run);
+        return;
+    }
+    if (!store_has_tokens(run->store)) {
+        reply_error(run->reply, "ERR fencing tokens need feature level 11. Upgrade all nodes; "
+                                "`conclave upgrade status` shows them");
         return;
     }
     const struct slot *slot = run_read(run, run->args[1]);

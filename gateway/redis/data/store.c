@@ -54,7 +54,7 @@ bool store_may_go_on(struct store *store) {
 // ---------------------------------------------------------------- reading
 
 bool store_is_collection(const struct version *version) {
-    return names_has_tag(version->form, NAMES_TAG_COLLECTION);
+    return (version->form & WIRE_FORM_TAG & ~NAMES_TAG_LONG) == NAMES_TAG_COLLECTION;
 }
 
 static struct slot *add_slot(struct store *store, struct bytes *name) {
@@ -125,14 +125,12 @@ int64_t store_ttl_ms(const struct store *store, const struct slot *slot) {
     return deadline_ns > now_ns ? (int64_t)((deadline_ns - now_ns + TTL_MS_NS - 1) / TTL_MS_NS) : 0;
 }
 
-static bool is_reused(const struct slot *slot) {
-    return slot->base != NULL &&
-           (slot->now.flips > 0 || names_has_tag(slot->base->form, NAMES_TAG_REUSED));
+uint64_t store_token(const struct slot *slot) {
+    return slot->now.flips > 0 ? 0 : slot->base->created;
 }
 
-uint64_t store_token(const struct slot *slot) {
-    if (slot->now.flips > 0) return 0;
-    return is_reused(slot) ? slot->base->modified : slot->base->created;
+bool store_has_tokens(const struct store *store) {
+    return store->link->keyspace->barrier.flags & WIRE_BARRIER_ANEW;
 }
 
 // ---------------------------------------------------------------- writing
@@ -177,6 +175,7 @@ void store_set_ttl(struct store *store, struct slot *slot, uint64_t ttl_ms) {
 void store_delete(struct store *store, struct slot *slot) {
     set_value(store, slot, (struct bytes){0});
     store_set_ttl(store, slot, 0);
+    slot->now.was_deleted = true;
     slot->now.flips += slot->now.exists;
     slot->now.exists = slot->now.is_collection = false;
 }
@@ -259,19 +258,15 @@ void store_undo(struct store *store) {
 
 // ---------------------------------------------------------------- the plan
 
-static uint8_t tag_of(const struct slot *slot) {
-    return (slot->now.is_collection ? NAMES_TAG_COLLECTION : 0) |
-           (is_reused(slot) ? NAMES_TAG_REUSED : 0);
-}
-
-static void plan_write(const struct slot *slot, struct plan *plan) {
+static void plan_write(const struct store *store, const struct slot *slot, struct plan *plan) {
     const struct content *now = &slot->now;
     if (!now->exists || !content_is_changed(now)) return;
-    const struct conclave_step step = {.flags =
-                                           (now->has_new_value ? 0 : CONCLAVE_STEP_KEEP_VALUE) |
-                                           (now->has_new_ttl ? 0 : CONCLAVE_STEP_KEEP_LEASE),
-                                       .tag = now->has_new_value ? tag_of(slot) : 0,
-                                       .ttl_ms = now->ttl_ms};
+    const struct conclave_step step = {
+        .flags = (now->has_new_value ? 0 : CONCLAVE_STEP_KEEP_VALUE) |
+                 (now->has_new_ttl ? 0 : CONCLAVE_STEP_KEEP_LEASE) |
+                 (now->was_deleted && store_has_tokens(store) ? CONCLAVE_STEP_ANEW : 0),
+        .tag = now->has_new_value && now->is_collection ? NAMES_TAG_COLLECTION : 0,
+        .ttl_ms = now->ttl_ms};
     plan_put_as(plan, *slot->name, now->has_new_value ? now->value : (struct bytes){0}, step);
 }
 
@@ -284,7 +279,7 @@ void store_plan(const struct store *store, struct plan *plan) {
         if (!slot->now.exists && content_is_changed(&slot->now))
             plan_delete(plan, range_of_name(*slot->name));
     }
-    for (guint i = 0; i < store->slots->len; i++) plan_write(store->slots->pdata[i], plan);
+    for (guint i = 0; i < store->slots->len; i++) plan_write(store, store->slots->pdata[i], plan);
     for (guint i = 0; i < store->ranges->len; i++) {
         const struct store_range *range = store->ranges->pdata[i];
         (range->is_deleted ? plan_delete : plan_guard_range)(plan, range->range);

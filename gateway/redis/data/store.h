@@ -40,7 +40,7 @@ struct denial denial_of(const struct link *link, uint8_t permission, struct rang
 
 struct content { // of a key
     bool exists, is_collection;
-    bool is_guarded;
+    bool is_guarded, was_deleted;
     bool has_new_value, has_new_ttl; // a deletion sets both
     uint32_t flips;                  // how often the key was created or deleted
     struct bytes value;
@@ -115,10 +115,9 @@ void store_require(struct store *store, uint8_t permission, struct bytes name);
 // After store_read(). -1: the key has no TTL, or does not exist.
 int64_t store_ttl_ms(const struct store *store, const struct slot *slot);
 // After store_read(), for a key that exists: its fencing token. 0: that will be the revision of this commit.
-//
-// Usually it is the revision that created the key. But if one commit deletes a key and creates it again, the cluster
-// sees only a new value. Such a key keeps NAMES_TAG_REUSED, and its token is the revision of its last change.
 uint64_t store_token(const struct slot *slot);
+// False: the cluster is too old. A key that one commit deletes and creates again would keep its token.
+bool store_has_tokens(const struct store *store);
 
 // This copies the value, and keeps the TTL. The former value stays valid until store_sweep().
 void store_put(struct store *store, struct slot *slot, struct bytes value, bool is_collection);
