@@ -46,6 +46,16 @@ class Waiting(RedisTest):
         self.gateway.connect(1)("PUBLISH", "c" * 1000, "own")
         self.assertEqual(elsewhere.read(), ["pmessage", "*", "c" * 1000, "own"])
 
+    def test_the_work_for_patterns_has_limits(self):
+        for command in ["PUBLISH", "c" * 2049, 1], ["SUBSCRIBE", "c" * 2049]:
+            self.assert_error(self.client(*command), "channel 2 KiB")
+        patterns = [f"*{'?' * 125}{number:03}*" for number in range(129)]
+        replies = self.client.pipeline(*[("PSUBSCRIBE", pattern) for pattern in patterns])
+        self.assert_error(replies[-1], "too many patterns")
+        self.assertEqual(self.client("PSUBSCRIBE", "simple*")[2], 129)
+        self.assertEqual(self.client("RESET"), "RESET")
+        self.assertEqual(self.client("PSUBSCRIBE", patterns[-1])[2], 1)
+
     def test_a_message_commits_with_its_script(self):
         subscriber = self.subscribe(self.other, "SUBSCRIBE", "news")
         self.assert_error(self.client("EVAL", "redis.call('publish', 'news', 1) while true do end", 0), "^BUSY")

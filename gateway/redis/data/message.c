@@ -67,8 +67,9 @@ void message_reader_clear(struct message_reader *reader) {
 static GBytes *finish(struct message_reader *reader, struct bytes prefix) {
     g_autoptr(GBytes) packed = g_byte_array_free_to_bytes(g_steal_pointer(&reader->packed));
     struct stored_name stem = stem_of(prefix, message_unpack(packed).channel);
-    return bytes_equal(stored_bytes(&stem), stored_bytes(&reader->stem)) ? g_steal_pointer(&packed)
-                                                                         : NULL;
+    bool is_good = bytes_equal(stored_bytes(&stem), stored_bytes(&reader->stem)) &&
+                   message_unpack(packed).channel.length <= MESSAGE_CHANNEL_BYTES;
+    return is_good ? g_steal_pointer(&packed) : NULL;
 }
 
 GBytes *message_read(struct message_reader *reader, struct bytes prefix,

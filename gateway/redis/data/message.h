@@ -13,7 +13,8 @@
 #include "commit/plan.h"
 #include "mirror/names.h"
 
-#define MESSAGE_BYTES_MAX (512 * KIB) // of name and text
+#define MESSAGE_CHANNEL_BYTES (2 * KIB)   // each pattern of each subscriber is tried on it
+#define MESSAGE_BYTES_MAX     (512 * KIB) // of name and text
 
 struct message {
     struct bytes channel, text;

@@ -77,12 +77,17 @@ static size_t search(struct part part, struct bytes text) {
     return SIZE_MAX;
 }
 
-bool pattern_is_within_limits(struct bytes pattern) {
-    if (pattern.length > PATTERN_BYTES_MAX) return false;
+size_t pattern_search_bytes(struct bytes pattern) {
+    size_t most = 0;
     (void)take_part(&pattern);
     for (struct part part; !(part = take_part(&pattern)).is_last;)
-        if (part.elements.length > PATTERN_SEARCH_BYTES_MAX && !is_plain(part)) return false;
-    return true;
+        most = MAX(most, is_plain(part) ? 1 : part.elements.length);
+    return most;
+}
+
+bool pattern_is_within_limits(struct bytes pattern) {
+    return pattern.length <= PATTERN_BYTES_MAX &&
+           pattern_search_bytes(pattern) <= PATTERN_SEARCH_BYTES_MAX;
 }
 
 // The first part must be at the beginning, and the last at the end. The earliest place is the best for each other one.

@@ -8,6 +8,7 @@
 // Between two stars, unless that is plain text. Such a part is tried at each position of a text.
 #define PATTERN_SEARCH_BYTES_MAX 128u
 
+size_t pattern_search_bytes(struct bytes pattern); // of its longest such part. Plain text counts 1
 bool pattern_is_within_limits(struct bytes pattern);
 bool pattern_matches(struct bytes pattern,
                      struct bytes text);           // can be false if the watchdog is late

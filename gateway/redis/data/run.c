@@ -108,8 +108,9 @@ void run_refuse_failure(struct run *run, enum store_failure failure) {
         enum metric counter;
         const char *text;
     } refusals[] = {
-        [STORE_NAME_TOO_LONG] = {COUNT_REDIS_OVERSIZED,
-                                 "ERR a key or channel can have 64 KiB. Use a shorter name"},
+        [STORE_NAME_TOO_LONG] =
+            {COUNT_REDIS_OVERSIZED,
+             "ERR a key can have 64 KiB, and a channel 2 KiB. Use a shorter name"},
         [STORE_VALUE_TOO_LARGE] = {COUNT_REDIS_OVERSIZED,
                                    "ERR a string or a whole collection can have 1.5 MiB, and a "
                                    "message 512 KiB. Keep large data elsewhere"},

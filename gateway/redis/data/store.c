@@ -182,7 +182,7 @@ void store_delete(struct store *store, struct slot *slot) {
 
 void store_publish(struct store *store, struct bytes channel, struct bytes text) {
     store_require(store, WIRE_MAY_WRITE, channel);
-    if (channel.length > STORE_NAME_BYTES) store_fail(store, STORE_NAME_TOO_LONG);
+    if (channel.length > MESSAGE_CHANNEL_BYTES) store_fail(store, STORE_NAME_TOO_LONG);
     if (channel.length + text.length > MESSAGE_BYTES_MAX) store_fail(store, STORE_VALUE_TOO_LARGE);
     if (store->totals.actions > CONCLAVE_STEPS_MAX) store_fail(store, STORE_TOO_MANY_CHANGES);
     if (store->failure != STORE_GOOD) return;

@@ -1,9 +1,11 @@
 // PUBLISH, and who has subscribed to what at this gateway. data/message.h says how a message travels.
 #include "common/tables.h"
 #include "redis/data/pattern.h"
+#include "redis/data/watchdog.h"
 #include "service.h"
 
-#define SUBSCRIPTION_COST 256u // besides the name
+#define SUBSCRIPTION_COST 256u       // besides the name
+#define SEARCH_BYTES_MAX  (16 * KIB) // so that the longest channel takes about 40 ms
 
 void channels_open(struct redis *redis) {
     redis->channels = (struct channels){{table_of_bytes(NULL), table_of_bytes(NULL)},
@@ -47,6 +49,7 @@ static struct topic *find_or_add_topic(struct session *session, enum topic_kind 
     g_autofree struct bytes *name = layout_name(place_of_channels(session), text);
     struct topic *topic = g_hash_table_lookup(topics, name);
     if (topic != NULL) return topic;
+    if (kind == TOPIC_PATTERN) session->redis->channels.search_bytes += pattern_search_bytes(text);
     topic = g_new(struct topic, 1);
     *topic = (struct topic){name, place_of_channels(session),
                             bytes_after(*name, name->length - text.length)};
@@ -76,13 +79,23 @@ static void subscribe(struct run *run, enum topic_kind kind) {
 }
 
 void channels_subscribe(struct run *run) {
-    if (session_may_read(run, place_of_channels(run->session))) subscribe(run, TOPIC_CHANNEL);
+    if (session_may_read(run, place_of_channels(run->session), MESSAGE_CHANNEL_BYTES))
+        subscribe(run, TOPIC_CHANNEL);
 }
 
 // A pattern needs no permission. It gets the messages of those channels that the user may read.
 void channels_subscribe_patterns(struct run *run) {
-    for (uint32_t i = 1; i < run->count; i++)
+    size_t search_bytes = run->session->redis->channels.search_bytes;
+    for (uint32_t i = 1; i < run->count; i++) {
         if (!run_check_pattern(run, run->args[i])) return;
+        search_bytes += pattern_search_bytes(run->args[i]);
+    }
+    if (search_bytes > SEARCH_BYTES_MAX) {
+        metrics[COUNT_REDIS_OVERSIZED]++;
+        reply_error(run->reply, "ERR this gateway has too many patterns with several stars. Use "
+                                "patterns with one star, or another gateway");
+        return;
+    }
     subscribe(run, TOPIC_PATTERN);
 }
 
@@ -101,6 +114,8 @@ static void leave(struct session *session, enum topic_kind kind,
     g_free(subscription);
     if (topic->subscriptions.length > 0) return;
     g_hash_table_remove(session->redis->channels.topics[kind], topic->name);
+    if (kind == TOPIC_PATTERN)
+        session->redis->channels.search_bytes -= pattern_search_bytes(topic->text);
     g_free(topic->name);
     g_free(topic);
 }
@@ -166,7 +181,7 @@ uint64_t channels_visit(const struct redis *redis, struct bytes name, subscripti
     if (!bytes_begin_with(name, redis->options->prefix)) return count;
     GHashTableIter each;
     g_hash_table_iter_init(&each, redis->channels.topics[TOPIC_PATTERN]);
-    for (gpointer value; g_hash_table_iter_next(&each, NULL, &value);) {
+    for (gpointer value; !watchdog_is_late() && g_hash_table_iter_next(&each, NULL, &value);) {
         struct bytes channel;
         topic = value;
         if (layout_key(topic->place, name, &channel) && pattern_matches(topic->text, channel))

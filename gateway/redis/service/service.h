@@ -30,6 +30,7 @@ struct channels {
     GHashTable *topics[2]; // channels and patterns, by their names in the mirror
     struct mirror_listener listener;
     struct message_reader reader;
+    size_t search_bytes; // of all patterns
 };
 
 struct redis {
@@ -134,7 +135,7 @@ void session_send(struct session *session, struct reply *reply,
                   uint64_t revision); // as reply_move()
 void session_finish_head(struct session *session);
 // May its user read all keys or channels among the arguments? False: it has replied with an error.
-bool session_may_read(struct run *run, struct place place);
+bool session_may_read(struct run *run, struct place place, size_t name_bytes_max);
 // The error for a status of the cluster with which nothing has changed.
 void session_refuse(struct reply *reply, uint16_t status);
 

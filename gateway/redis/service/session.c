@@ -117,10 +117,10 @@ struct run session_run(struct session *session, const struct request *request,
                         session};
 }
 
-bool session_may_read(struct run *run, struct place place) {
+bool session_may_read(struct run *run, struct place place, size_t name_bytes_max) {
     for (uint32_t i = 1; i < run->count; i++) {
         g_autofree struct bytes *name = layout_name(place, run->args[i]);
-        bool is_too_long = name->length > STORE_NAME_BYTES;
+        bool is_too_long = name->length > name_bytes_max;
         if (!is_too_long && store_may(run->session->link, WIRE_MAY_READ, *name)) continue;
         if (is_too_long)
             run_refuse_failure(run, STORE_NAME_TOO_LONG);

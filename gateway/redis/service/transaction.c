@@ -88,7 +88,7 @@ void transaction_watch(struct run *run) {
         reply_error(run->reply, "ERR WATCH inside MULTI is not allowed");
         return;
     }
-    if (!session_may_read(run, *run->place)) return;
+    if (!session_may_read(run, *run->place, STORE_NAME_BYTES)) return;
     for (uint32_t i = 1; i < run->count; i++) watch_key(run->session, run->args[i]);
     reply_ok(run->reply);
 }
