@@ -3,7 +3,8 @@
 
 void key_count(struct run *run) {
     int64_t count = 0;
-    for (uint32_t i = 1; i < run->count; i++) count += run_read(run, run->args[i])->now.exists;
+    for (uint32_t i = 1; i < run->count && store_may_go_on(run->store); i++)
+        count += run_read(run, run->args[i])->now.exists;
     reply_integer(run->reply, count);
 }
 
@@ -13,7 +14,7 @@ void key_type(struct run *run) {
 
 void key_delete(struct run *run) {
     int64_t count = 0;
-    for (uint32_t i = 1; i < run->count; i++) {
+    for (uint32_t i = 1; i < run->count && store_may_go_on(run->store); i++) {
         struct slot *slot = run_read(run, run->args[i]);
         if (!slot->now.exists) continue;
         store_delete(run->store, slot);

@@ -85,15 +85,20 @@ bool store_visit(struct store *store, struct range range, store_visitor *visitor
     g_autoptr(GPtrArray) changes = sorted_changes(store, range);
     struct cursor cursor = mirror_cursor(mirror, range, false);
     const struct version *version = cursor_next(&cursor, revision);
-    add_range(store, range, false);
     for (guint i = 0; (i < changes->len || version != NULL) && store_may_go_on(store);) {
         const struct slot *slot = i < changes->len ? changes->pdata[i] : NULL;
         int order = slot == NULL      ? 1
                     : version == NULL ? -1
                                       : bytes_compare(*slot->name, version->key->name);
-        if (!(order <= 0 ? visit_slot(&visit, slot) : visit_version(&visit, version))) return false;
+        if (!(order <= 0 ? visit_slot(&visit, slot) : visit_version(&visit, version))) {
+            add_range(store,
+                      (struct range){range.from, order <= 0 ? *slot->name : version->key->name},
+                      false);
+            return false;
+        }
         if (order <= 0) i++;
         if (order >= 0) version = cursor_next(&cursor, revision);
     }
+    add_range(store, range, false);
     return true;
 }

@@ -28,7 +28,8 @@ void string_get(struct run *run) {
 
 void string_get_many(struct run *run) {
     reply_array(run->reply, run->count - 1);
-    for (uint32_t i = 1; i < run->count; i++) reply_value(run, run_read(run, run->args[i]));
+    for (uint32_t i = 1; i < run->count && store_may_go_on(run->store); i++)
+        reply_value(run, run_read(run, run->args[i]));
 }
 
 void string_length(struct run *run) {
@@ -150,7 +151,7 @@ void string_take(struct run *run) {
 }
 
 static void replace_pairs(struct run *run) {
-    for (uint32_t i = 1; i < run->count; i += 2)
+    for (uint32_t i = 1; i < run->count && store_may_go_on(run->store); i += 2)
         replace(run, run_find(run, run->args[i]), run->args[i + 1]);
 }
 
@@ -169,7 +170,7 @@ void string_set_many_if_new(struct run *run) {
         run_refuse_arity(run);
         return;
     }
-    for (uint32_t i = 1; i < run->count; i += 2)
+    for (uint32_t i = 1; i < run->count && store_may_go_on(run->store); i += 2)
         are_new &= !run_read(run, run->args[i])->now.exists;
     if (are_new) replace_pairs(run);
     reply_integer(run->reply, are_new);

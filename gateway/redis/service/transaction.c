@@ -105,7 +105,8 @@ static bool watched_key_has_changed(struct run *run) {
     GHashTableIter each;
     if (watched == NULL) return false;
     g_hash_table_iter_init(&each, watched);
-    for (gpointer name, value; g_hash_table_iter_next(&each, &name, &value);) {
+    for (gpointer name, value;
+         store_may_go_on(run->store) && g_hash_table_iter_next(&each, &name, &value);) {
         const struct watch *watch = value;
         struct slot *slot = store_find(run->store, layout_copy(name));
         store_read(run->store, slot);
