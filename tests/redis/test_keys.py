@@ -143,6 +143,26 @@ class Keys(RedisTest):
         self.assertEqual(replies[-2:], [[None, "OK", "new"], "new"])
         self.assert_error(self.client.pipeline(["MULTI"], ["SCRIPT", "FLUSH"])[1], "not allowed inside")
 
+    def test_unread_replies_stay_within_the_buffers(self):
+        gateway = self.another_gateway("[limits]\nbuffers = 64MiB")
+        self.client("SET", "key", "x" * 2**20)
+        clients = [gateway.connect() for _ in range(6)]
+        for client in clients:
+            client.send(["MGET", *["key"] * 40])
+            self.assertRegex(client.file.readline(), rb"^(\*40|-TRYAGAIN)")
+        self.assertEqual(gateway.connect()("SET", "lock", 1, "NX"), "OK")
+        for client in clients:
+            client.close()
+        eventually(lambda: "connected_clients:1\r" in gateway.connect()("INFO"))
+        self.assertGreaterEqual(gateway.metric("requests_shed_total") + gateway.metric("slow_readers_total"), 4)
+
+    def test_a_script_can_scan_in_pages_and_write(self):
+        self.client.pipeline(*[("SET", number, 1) for number in range(1500)])
+        script = """local page, count = {'0'}, 0
+            repeat page = redis.call('scan', page[1]) count = count + #page[2] until page[1] == '0'
+            return redis.call('incrby', 'count', count)"""
+        self.assertEqual(self.client("EVAL", script, 0), 1500)
+
     def test_a_ttl_ends(self):
         self.client("SET", "lock", 1, "PX", 20)
         eventually(lambda: self.other.connect()("SET", "lock", 2, "NX") == "OK")

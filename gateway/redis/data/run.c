@@ -131,6 +131,9 @@ void run_refuse_failure(struct run *run, enum store_failure failure) {
         [STORE_OUT_OF_MEMORY] = {COUNT_REDIS_SCRIPTS_STOPPED,
                                  "OOM the script was stopped at [redis] script_memory, and has "
                                  "changed nothing. Give it less to do"},
+        [STORE_BUFFERS_FULL] = {COUNT_REQUESTS_SHED,
+                                "TRYAGAIN the gateway holds as many unread replies as [limits] "
+                                "buffers allows, and nothing has changed"},
         [STORE_REPLY_TOO_LONG] = {
             COUNT_REDIS_OVERSIZED,
             "ERR the reply would have more than 64 MiB. Ask for less at once"}};

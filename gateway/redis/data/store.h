@@ -24,6 +24,7 @@ enum store_failure {
     STORE_OUT_OF_TIME,
     STORE_OUT_OF_MEMORY,
     STORE_REPLY_TOO_LONG,
+    STORE_BUFFERS_FULL,
 };
 
 // Names from layout.h have a zero byte after them.

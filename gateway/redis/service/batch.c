@@ -113,6 +113,7 @@ static bool may_stay(struct batch *batch, struct planning *planning, struct requ
 }
 
 static void execute(struct run *run, const struct request *request, uint32_t script_ms) {
+    size_t length = reply_length(run->reply);
     run->has_waited = request->deadline_ns != 0;
     if (run->command->flags & COMMAND_TIMED)
         watchdog_start(request->is_slow ? script_ms : MIN(script_ms, TRIAL_MS));
@@ -122,7 +123,7 @@ static void execute(struct run *run, const struct request *request, uint32_t scr
         reply_null_array(run->reply);
         run->outcome = RUN_DONE;
     }
-    if (reply_is_too_long(run->reply)) store_fail(run->store, STORE_REPLY_TOO_LONG);
+    store_fail(run->store, session_check_reply(run->session, run->reply, length));
     store_check(run->store);
 }
 

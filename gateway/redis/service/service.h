@@ -133,6 +133,9 @@ static inline struct request *session_head(const struct session *session) {
 struct run session_run(struct session *session, const struct request *request, struct reply *reply);
 void session_send(struct session *session, struct reply *reply,
                   uint64_t revision); // as reply_move()
+// May it get this reply? Its first `from` bytes are those of earlier commands.
+enum store_failure session_check_reply(struct session *session, const struct reply *reply,
+                                       size_t from);
 void session_finish_head(struct session *session);
 // May its user read all keys or channels among the arguments? False: it has replied with an error.
 bool session_may_read(struct run *run, struct place place, size_t name_bytes_max);

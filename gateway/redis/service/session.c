@@ -64,6 +64,15 @@ void session_send(struct session *session, struct reply *reply, uint64_t revisio
     connection_touch(connection);
 }
 
+enum store_failure session_check_reply(struct session *session, const struct reply *reply,
+                                       size_t from) {
+    if (reply_is_too_long(reply)) return STORE_REPLY_TOO_LONG;
+    return session->connection == NULL ||
+                   budget_has_room(session->connection, OUTPUT, reply_length(reply) - from)
+               ? STORE_GOOD
+               : STORE_BUFFERS_FULL;
+}
+
 static struct request *take_head(struct session *session) {
     struct request *request = g_queue_pop_head_link(&session->requests)->data;
     session->request_bytes -= request_bytes(request);
@@ -163,9 +172,14 @@ static bool run_command(struct session *session, struct request *request, struct
     }
     struct run run = session_run(session, request, reply);
     request->command->run(&run);
-    if (reply_is_too_long(reply)) {
+    // Subscriptions have changed by now, and their requests have counted against the buffers.
+    bool has_effect = request->command->flags & COMMAND_NO_MULTI;
+    enum store_failure failure = has_effect && !reply_is_too_long(reply)
+                                     ? STORE_GOOD
+                                     : session_check_reply(session, reply, 0);
+    if (failure != STORE_GOOD) {
         reply_cut(reply, 0);
-        run_refuse_failure(&run, STORE_REPLY_TOO_LONG);
+        run_refuse_failure(&run, failure);
     }
     return run.outcome == RUN_DONE;
 }
