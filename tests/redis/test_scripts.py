@@ -24,7 +24,9 @@ class Limits(RedisTest):
             self.assertEqual(self.client("EVAL", "return redis.call('exists', 'key')", 0), 0)
 
     def test_a_stopped_script_undoes_its_transaction(self):
-        replies = self.client.pipeline(["MULTI"], ["SET", "key", 1], ["EVAL", "while 1 do end", 0], ["EXEC"])
+        changes = ["SET", "key", 1], ["CLIENT", "SETNAME", "new"]
+        replies = self.client.pipeline(["MULTI"], *changes, ["EVAL", "while 1 do end", 0], ["EXEC"])
+        self.assertIsNone(self.client("CLIENT", "GETNAME"))
         self.assert_error(replies[-1], "^BUSY")
         self.assertEqual(self.client("EXISTS", "key"), 0)
 

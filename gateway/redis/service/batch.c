@@ -146,6 +146,7 @@ static bool run_request(struct batch *batch, struct planning *planning, struct m
         member->wait_ms = run.wait_ms;
     } else {
         store_undo(store);
+        transaction_rewind(member->session);
         reply_cut(run.reply, length);
         if (stays) run_refuse_failure(&run, failure);
         // A refusal has no guards, so it needs a barrier. A write behind it would prevent that.
@@ -239,6 +240,7 @@ static void fail(const struct batch *batch, struct member *member, uint16_t stat
     struct session *session = member->session;
     GList *link = session->requests.head;
     reply_clear(&member->reply);
+    transaction_rewind(session);
     if (status == WIRE_UNKNOWN || status == ENGINE_CLOSED) {
         metrics[COUNT_REDIS_UNKNOWN]++;
         session_end(session);

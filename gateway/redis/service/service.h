@@ -176,6 +176,8 @@ void blocking_end(struct session *session); // it need not be blocked
 void transaction_add(struct session *session, struct request *request,
                      struct reply *reply);                        // takes the request
 bool transaction_is_ready(const struct transaction *transaction); // EXEC would run commands
+void transaction_rewind(
+    struct session *session); // undoes what a run of EXEC has done to the session
 void transaction_clear(struct transaction *transaction);
 
 // ---------------------------------------------------------------- channels.c and delivery.c

@@ -29,6 +29,10 @@ void transaction_clear(struct transaction *transaction) {
     *transaction = (struct transaction){0};
 }
 
+void transaction_rewind(struct session *session) {
+    if (session->transaction.is_open) copy_labels(session->labels, session->transaction.labels);
+}
+
 bool transaction_is_ready(const struct transaction *transaction) {
     return transaction->is_open && !transaction->is_spoiled;
 }
@@ -133,8 +137,7 @@ static void run_queued(struct run *run, const GQueue *requests) {
 
 void transaction_run(struct run *run) {
     const struct transaction *transaction = &run->session->transaction;
-    // An earlier run, which does not count, may have changed them.
-    if (transaction->is_open) copy_labels(run->session->labels, transaction->labels);
+    transaction_rewind(run->session);
     if (!transaction->is_open) {
         reply_error(run->reply, "ERR EXEC without MULTI");
     } else if (transaction->is_spoiled) {
