@@ -1,4 +1,5 @@
 """The sandbox of scripts, and their limits."""
+import select
 import time
 
 from support import RedisTest
@@ -69,6 +70,16 @@ class Limits(RedisTest):
         stopped = self.gateway.metric("redis_scripts_stopped_total")
         self.assert_error(self.client("EVAL", "while true do end", 0), "^BUSY")
         self.assertEqual(self.gateway.metric("redis_scripts_stopped_total"), stopped + 1)
+
+    def test_a_slow_script_with_conflicts_lets_other_slow_ones_run(self):
+        gateway = self.another_gateway("script_time = 5s")
+        unlucky, lucky = gateway.connect(), gateway.connect()
+        unlucky.send(["EVAL", "for i = 1, 5e6 do end return redis.call('incr', 'busy')", 0])
+        lucky.send(["EVAL", "for i = 1, 5e6 do end return 1", 0])
+        while not select.select([lucky.socket], [], [], 0)[0]:
+            self.client("INCR", "busy")
+        self.assertEqual(lucky.read(), 1)
+        self.assertIsInstance(unlucky.read(), int)
 
     def test_a_slow_script_runs_once(self):
         gateway = self.another_gateway("script_time = 5s")

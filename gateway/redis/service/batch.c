@@ -20,6 +20,8 @@
 #define TRIAL_MS       2u
 #define DEFERRALS_MAX  8u // then a request ignores claims, or one with several keys could starve
 #define PLANS_UNHALVED 3u // after more conflicts, the requests that have none should get through
+#define SLOW_PLANS_MAX 3u // in one turn. The third usually has no rivals at this gateway
+#define SLOW_TURNS_MAX 8u
 
 struct member {
     struct session *session;
@@ -186,10 +188,28 @@ static void dismiss(struct member *member, GQueue *queue) {
     if (!member->session->is_over) session_wait_in(member->session, queue);
 }
 
+// A slow script with conflicts goes to the end of the queue, and in the end gives up.
+static void yield_to_slow_scripts(struct batch *batch) {
+    struct member *member = member_at(batch, 0);
+    reply_clear(&member->reply);
+    transaction_rewind(member->session);
+    if (++session_head(member->session)->slow_turns == SLOW_TURNS_MAX) {
+        session_refuse(&member->reply, ENGINE_TIMEOUT);
+        session_finish_head(member->session);
+        session_send(member->session, &member->reply, 0);
+    }
+    dismiss(member, &batch->redis->ready);
+    g_array_set_size(batch->members, 0);
+}
+
 static void make_plan(struct job *job) {
     struct batch *batch = (struct batch *)job;
     // What changes nothing would run again behind the barrier, and so would a script that is stopped.
     if ((is_reading(batch) || batch->lane == NULL) && !job->synced) return;
+    if (batch->lane == NULL && batch->plans == SLOW_PLANS_MAX) {
+        yield_to_slow_scripts(batch);
+        return;
+    }
     uint64_t began_ns = node_clock_ns();
     struct planning planning = {began_ns + PLAN_NS, batch->requests};
     if (++batch->plans > PLANS_UNHALVED) planning.most = (planning.most + 1) / 2;

@@ -56,6 +56,7 @@ struct request {
     bool is_synced;                // its barrier has returned
     bool is_alone;                 // it does not share its commit
     bool is_slow;                  // its scripts have used up their trial
+    uint8_t slow_turns;            // that have ended in conflicts
     uint8_t deferrals;             // times that it has waited for another batch
     uint64_t deadline_ns;          // of a command that has blocked. 0: it has not
 };
