@@ -93,6 +93,7 @@ shows all.log first
 shows own.log first
 shows bob.log hidden
 conclave role set alice read:team-a/o > /dev/null
+prints '' redis_as alice pubsub channels
 conclave identity revoke bob --file "bob.$([ "$WAY" = password ] && echo key || echo pem)" > /dev/null
 make_user reporter read,write:
 prints 1 redis_as reporter rpush team-b/list later
