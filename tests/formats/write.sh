@@ -25,8 +25,9 @@ build=${2:-build-format-$FORMAT/build}
 if [ $# = 1 ]; then
     mkdir -p "${build%/*}"
     git archive "$commit" | tar x -C "${build%/*}"
-    build_targets='dataplane/conclaved client/conclave' \
-        build "$build" "${build%/*}" -Doptimization=0 -Ddebug=false -Dtests=false -Dbench=false
+    build_targets='dataplane/conclaved client/conclave'
+    [ "$FORMAT" -lt 10 ] || build_targets+=' gateway/program/conclave-gateway'
+    build "$build" "${build%/*}" -Doptimization=0 -Ddebug=false -Dtests=false -Dbench=false
 fi
 
 since() { [ "$FORMAT" -ge "$1" ]; }
@@ -105,6 +106,9 @@ write_records() { # PREFIX
     conclave put "$p/lasting" here --lease "$(conclave lease grant 100d)"
     seq -f "put $p/steps/%g x" 40 | conclave txn
     conclave del "$p/steps/1" --until "$p/steps/8"
+    since 10 || return 0
+    conclave put "$p/anew" first
+    redis-cli -e eval "redis.call('del', KEYS[1]) redis.call('set', KEYS[1], 'second')" 1 "$p/anew"
 }
 
 questions() {
@@ -126,6 +130,12 @@ CLUSTER_KEY=0
 cluster_test_begin "$build" udp
 has_level() { [ "$(node_says level)" -gt "$FORMAT" ]; }
 ! since 2 || eventually "the feature level" has_level
+if since 10; then
+    printf '[security]\ncredentials = %s\n[users]\nidentity = gateway\n' "$CONCLAVE_CREDENTIALS" > "$CLUSTER_DIR/gateway.ini"
+    start_in_net "$BIN/gateway/program/conclave-gateway" --config "$CLUSTER_DIR/gateway.ini" --endpoints "$ENDPOINTS" \
+        --listen off --redis-listen 127.0.0.1:6379 2> "$CLUSTER_DIR/gateway.log"
+    eventually "the gateway" ends_with 0 PONG redis-cli ping
+fi
 member=0
 write_records early > /dev/null
 

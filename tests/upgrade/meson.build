@@ -27,6 +27,8 @@ upgrade_tests = {
   'e8ad88e_hold_certificates': ['e8ad88e97fcb', 70, true, 'hold.sh', ['certificates']],
   '48722f6_commits': ['48722f681788', 70, true, 'commits.sh', []],
   '48722f6_leader_first': ['48722f681788', 10, true, 'rolling.sh', ['leader']],
+  '9543c37_tokens': ['9543c37f7139', 70, true, 'tokens.sh', []],
+  '9543c37_leader_first': ['9543c37f7139', 10, true, 'rolling.sh', ['leader']],
 }
 foreach name, row : upgrade_tests
   test('upgrade_' + name, find_program(row[3]), args: [meson.project_build_root()] + row[4],
