@@ -56,7 +56,7 @@ static struct record record_of(const struct wire_happened *event, struct bytes v
         .modified = event->revision,
         .number = is_put ? event->token : 0,
         .lease = event->lease,
-        .form = event->form & ~WIRE_FORM_LARGE,
+        .form = event->what == WIRE_WHAT_ENDED ? WIRE_FORM_EXPIRES : event->form & ~WIRE_FORM_LARGE,
         .internal = event->space == WIRE_SPACE_INTERNAL,
         .upload = is_put && (event->form & WIRE_FORM_LARGE) ? large_of(value_of(event)).upload : 0};
 }

@@ -157,7 +157,8 @@ static void unindex_version(struct mirror *mirror, const struct version *version
 
 static void add_version(struct mirror *mirror, struct key *key, const struct record *record) {
     struct version *version = g_malloc(sizeof *version + record->value.length);
-    *version = (struct version){.key = key, .older = key->newest, .modified = record->modified};
+    *version = (struct version){
+        .key = key, .older = key->newest, .modified = record->modified, .form = record->form};
     key->newest = version;
     const struct version *before = version_before(version);
     if (before != NULL) unindex_version(mirror, before);
@@ -168,7 +169,6 @@ static void add_version(struct mirror *mirror, struct key *key, const struct rec
     version->number = record->number;
     version->lease = record->lease;
     version->upload = record->upload;
-    version->form = record->form;
     version->length = (uint32_t)record->value.length;
     if (version->length > 0) memcpy(version->value, record->value.data, version->length);
     index_version(mirror, version);
@@ -326,6 +326,16 @@ const struct version *mirror_get_internal(const struct mirror *mirror, struct by
 uint64_t mirror_last_change(const struct mirror *mirror, struct bytes name) {
     const struct key *key = catalog_find(&mirror->keys, name);
     return key != NULL ? key->newest->modified : mirror->state.horizon;
+}
+
+const struct version *mirror_expired_after(const struct mirror *mirror, struct bytes name,
+                                           uint64_t revision) {
+    const struct key *key = catalog_find(&mirror->keys, name);
+    for (const struct version *version = key != NULL ? key->newest : NULL;
+         version != NULL && version->modified > revision; version = version->older)
+        if (version->number == 0 && (version->form & WIRE_FORM_EXPIRES))
+            return version_before(version);
+    return NULL;
 }
 
 struct cursor mirror_cursor(const struct mirror *mirror, struct range range, bool internal) {

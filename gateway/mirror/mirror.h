@@ -34,7 +34,7 @@ struct version { // of a key. It is also the event that made it
     int64_t lease_id; // what clients of gateways call the lease
     uint64_t upload;  // that has brought a large value. 0: none, or not known
     uint32_t length;
-    uint8_t form; // WIRE_FORM_TAG and WIRE_FORM_EXPIRES
+    uint8_t form; // WIRE_FORM_TAG and WIRE_FORM_EXPIRES. Of a deletion: the key has expired
     bool in_history;
     uint8_t value[];
 };
@@ -105,6 +105,9 @@ uint64_t mirror_change_before(const struct mirror *mirror, uint64_t revision);
 
 // The key has not changed after this revision. That may be too high for a key whose deletion is forgotten.
 uint64_t mirror_last_change(const struct mirror *mirror, struct bytes name);
+// The last version that has ended by its TTL or lease after this revision. NULL: the history has none.
+const struct version *mirror_expired_after(const struct mirror *mirror, struct bytes name,
+                                           uint64_t revision);
 
 // Visits the keys of a range in their order, including deleted ones. The mirror must not change meanwhile.
 struct cursor {

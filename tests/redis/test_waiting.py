@@ -24,6 +24,17 @@ class Waiting(RedisTest):
             self.client("RPUSH", "list", number)
             self.assertEqual(waiters[number].read(), ["list", str(number)])
 
+    def test_a_waiter_does_not_sleep_through_a_signal_that_has_expired(self):
+        signal = "EVAL", "redis.call('lpush', 'signal', 1) redis.call('pexpire', 'signal', ARGV[1])", 0
+        waiters = [self.block(self.other, "BLPOP", "signal", 0) for _ in range(3)]
+        for waiter in waiters[:2]:
+            self.client(*signal, 600000)
+            self.assertEqual(waiter.read(), ["signal", "1"])
+        with self.other.paused():
+            self.client(*signal, 1)
+            eventually(lambda: self.client("EXISTS", "signal") == 0)
+        self.assertIsNone(waiters[2].read())
+
     def test_a_timeout_and_the_commands_behind_it(self):
         began = time.monotonic()
         self.assertEqual(self.client.pipeline(["INCR", "n"], ["BRPOP", "list", 0.1], ["INCR", "n"]), [1, None, 2])

@@ -121,7 +121,9 @@ static void execute(struct run *run, const struct request *request, uint32_t scr
         watchdog_start(request->is_slow ? script_ms : MIN(script_ms, TRIAL_MS));
     run->command->run(run);
     watchdog_stop();
-    if (run->outcome == RUN_BLOCKED && run->has_waited && node_clock_ns() >= request->deadline_ns) {
+    if (run->outcome == RUN_BLOCKED && run->has_waited &&
+        (node_clock_ns() >= request->deadline_ns ||
+         blocking_has_missed(run->session, request, run->waited_keys))) {
         reply_null_array(run->reply);
         run->outcome = RUN_DONE;
     }

@@ -17,7 +17,8 @@ struct blocking {
 };
 
 static bool deliver(struct watcher *watcher, const struct version *const *events, size_t count) {
-    if (events[count - 1]->number != 0) session_resume(((struct key_watcher *)watcher)->session);
+    for (size_t i = 0; i < count; i++)
+        if (events[i]->number != 0) session_resume(((struct key_watcher *)watcher)->session);
     return true;
 }
 
@@ -40,7 +41,9 @@ static void check_deadline(int fd, short what, void *context) {
 
 void blocking_begin(struct session *session, uint32_t keys, uint64_t revision) {
     static const struct watcher_hooks hooks = {deliver, compacted};
-    const struct request *request = session_head(session);
+    struct request *request = session_head(session);
+    request->blocked_revision = revision;
+    request->blocked_generation = mirror_state(session->redis->keyspace->mirror)->generation;
     if (session->is_over || session->connection == NULL || session->connection->is_deaf) {
         session_end(session);
         return;
@@ -58,6 +61,21 @@ void blocking_begin(struct session *session, uint32_t keys, uint64_t revision) {
     evtimer_assign(&blocking->timer, session->redis->loop, check_deadline, session);
     if (request->deadline_ns != UINT64_MAX) check_deadline(-1, 0, session);
     metrics[GAUGE_REDIS_BLOCKED]++;
+}
+
+// Lock libraries wake their waiters with a list that expires soon. Such a waiter must not sleep on beside a free lock.
+bool blocking_has_missed(const struct session *session, const struct request *request,
+                         uint32_t keys) {
+    const struct mirror *mirror = session->redis->keyspace->mirror;
+    bool has_missed = request->blocked_generation != mirror_state(mirror)->generation;
+    for (uint32_t i = 0; i < keys && !has_missed; i++) {
+        g_autofree struct bytes *name =
+            layout_name(session->place, request->arguments->items[1 + i]);
+        const struct version *expired =
+            mirror_expired_after(mirror, *name, request->blocked_revision);
+        has_missed = expired != NULL && store_is_collection(expired);
+    }
+    return has_missed;
 }
 
 void blocking_end(struct session *session) {

@@ -49,16 +49,17 @@ struct redis {
 
 struct request {
     GList link;
-    struct arguments *arguments;   // NULL: it could not be read
-    const struct command *command; // NULL: it gets `error`
-    char *error;                   // without the code ERR
-    bool is_last;                  // the connection ends after it
-    bool is_synced;                // its barrier has returned
-    bool is_alone;                 // it does not share its commit
-    bool is_slow;                  // its scripts have used up their trial
-    uint8_t slow_turns;            // that have ended in conflicts
-    uint8_t deferrals;             // times that it has waited for another batch
-    uint64_t deadline_ns;          // of a command that has blocked. 0: it has not
+    struct arguments *arguments;                   // NULL: it could not be read
+    const struct command *command;                 // NULL: it gets `error`
+    char *error;                                   // without the code ERR
+    bool is_last;                                  // the connection ends after it
+    bool is_synced;                                // its barrier has returned
+    bool is_alone;                                 // it does not share its commit
+    bool is_slow;                                  // its scripts have used up their trial
+    uint8_t slow_turns;                            // that have ended in conflicts
+    uint8_t deferrals;                             // times that it has waited for another batch
+    uint64_t deadline_ns;                          // of a command that has blocked. 0: it has not
+    uint64_t blocked_revision, blocked_generation; // of the mirror, when it last blocked
 };
 
 enum label { LABEL_NAME, LABEL_LIBRARY, LABEL_LIBRARY_VERSION, LABELS };
@@ -170,6 +171,9 @@ void batch_begin(struct redis *redis, struct lane *lane);
 // Resumes the session when one of the first `keys` keys of its first request is written after `revision`, or at the
 // request's deadline.
 void blocking_begin(struct session *session, uint32_t keys, uint64_t revision);
+// Has it missed an element that a waiter of Redis would have got? Ask when a woken request finds none.
+bool blocking_has_missed(const struct session *session, const struct request *request,
+                         uint32_t keys);
 void blocking_end(struct session *session); // it need not be blocked
 
 // ---------------------------------------------------------------- transaction.c
