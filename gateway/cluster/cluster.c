@@ -47,8 +47,8 @@ static bool fits_groups(struct cluster *cluster) {
                *close = open != NULL ? strchr(open, '}') : NULL;
     if (groups <= 1 || (close != NULL && close > open + 1)) return true;
     g_autofree char *text = g_strdup_printf(
-        "The cluster has %u groups, but revisions and transactions do not span groups. Give the "
-        "gateway a prefix with a part in braces, such as {etcd}/.",
+        "The cluster has %u groups, but revisions and transactions do not span groups. Set "
+        "[mirror] prefix or --prefix to a text with a part in braces, such as {etcd}/.",
         groups);
     fail(cluster, text);
     return false;

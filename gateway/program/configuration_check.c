@@ -79,11 +79,13 @@ struct service {
     uint32_t ports; // of each address
 };
 
-static bool instances_overlap(const struct service *service, const struct host_port *address) {
-    for (uint32_t i = 0; i < service->listeners->count; i++) {
-        const struct host_port *other = &service->listeners->items[i].address;
+// Each address of the list has `each` ports, and the other one has `ports`.
+static bool ports_overlap(const struct listen_list *list, uint32_t each,
+                          const struct host_port *address, uint32_t ports) {
+    for (uint32_t i = 0; i < list->count; i++) {
+        const struct host_port *other = &list->items[i].address;
         if (address->port != 0 && strcmp(address->host, other->host) == 0 &&
-            (uint32_t)ABS(address->port - other->port) < service->ports)
+            address->port < other->port + each && other->port < address->port + ports)
             return true;
     }
     return false;
@@ -103,7 +105,11 @@ static char *add_listener(const struct configuration *configuration, const struc
             service->schemes.plain, service->schemes.with_tls);
     if (listener.address.port + service->ports - 1 > UINT16_MAX)
         return g_strdup("leaves too few ports for [redis] instances; use a lower one");
-    if (service->ports > 1 && instances_overlap(service, &listener.address))
+    const struct listen_list *etcd = &configuration->etcd.listeners;
+    if (service->listeners != etcd && ports_overlap(etcd, 1, &listener.address, service->ports))
+        return g_strdup("needs a port of [etcd] listen; change one of them");
+    if (service->listeners != etcd &&
+        ports_overlap(service->listeners, service->ports, &listener.address, service->ports))
         return g_strdup(
             "overlaps the ports of an earlier address; name only the port of the first instance");
     if (listener.with_tls && configuration->tls.certificate[0] == 0)

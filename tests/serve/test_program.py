@@ -45,6 +45,7 @@ class Program(unittest.TestCase):
             ("[redis]\nlisten = rediss://a:1", "needs [tls] certificate and key"),
             ("[redis]\nlisten = a:65535\ninstances = 3", "leaves too few ports"),
             ("[redis]\nlisten = a:7, a:9\ninstances = 3", "overlaps the ports"),
+            ("[redis]\nlisten = 127.0.0.1:2378\ninstances = 2", "needs a port of"),
             ("[redis]\ninstances = 10", "g.ini:2: [redis] instances"),
             ("[redis]\nscript_time = 0s", "g.ini:2: [redis] script_time"),
             ("[etcd]\nadvertise = a:1", "is not a URL"),
