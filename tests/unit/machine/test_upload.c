@@ -176,7 +176,7 @@ static void a_long_commit_can_empty_full_tables(void **state) {
     assert_int_equal(machine_sizes(lab->machine).pieces, limits.pieces);
     struct wire_barrier barrier;
     OK(lab_query(lab, &(struct ask){WIRE_OP_BARRIER}, &barrier, &(uint32_t){0}));
-    assert_int_equal(barrier.flags, WIRE_BARRIER_FULL);
+    assert_int_equal(barrier.flags, WIRE_BARRIER_FULL | WIRE_BARRIER_ANEW);
     assert_answer(delete_many(), WIRE_OK, 0, 1);
 }
 
