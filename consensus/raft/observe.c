@@ -171,6 +171,8 @@ const char *raft_counter_name(enum raft_counter counter) {
         [RAFT_COUNT_BACKLOG_DROPPED] = "backlog_dropped",
         [RAFT_COUNT_MEMBER_CHANGES] = "member_changes",
         [RAFT_COUNT_TRANSFERS_DISK] = "hand_overs_disk",
+        [RAFT_COUNT_LEADER_QUESTIONS] = "leader_questions",
+        [RAFT_COUNT_LEADERS_GONE] = "leaders_gone",
     };
     return names[counter];
 }

@@ -231,6 +231,12 @@ static void handle_event(struct raft *raft, const struct raft_event *event, bool
     case RAFT_EVENT_MEMBERS_RESTORED:
         raft_restore_members(raft, event->members);
         break;
+    case RAFT_EVENT_LEADER_MISSED:
+        raft_suspect_leader(raft, true);
+        break;
+    case RAFT_EVENT_LEADER_GONE: // after the messages, which may show that it still answers
+        raft->suspicion.gone_term = event->gone.term;
+        break;
     case RAFT_EVENT_REMOVED:
         raft->removed = true;
         raft_become_follower(raft, raft->term, 0);
@@ -268,6 +274,7 @@ void raft_step(struct raft *raft, uint64_t now_ns, const struct raft_event *even
     bool refused = false;
     for (uint32_t i = 0; i < count; i++) handle_event(raft, &events[i], &refused);
     if (raft->members_proposed != NULL) raft_append_members(raft);
+    if (raft->suspicion.gone_term != 0) raft_on_leader_gone(raft);
     raft_tick(raft);
     if (raft->helps_recovery) raft_help_recovery(raft);
     if (raft->options.memory) settle_in_memory(raft);

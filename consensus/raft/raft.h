@@ -160,6 +160,10 @@ enum raft_event_type {
     RAFT_EVENT_CHANGE_MEMBERS, // a new table for the log. Ignored unless raft_may_change_members()
     RAFT_EVENT_MEMBERS_RESTORED, // the table of an installed snapshot. NULL: it has none
     RAFT_EVENT_REMOVED, // another node has a committed table from which this node was removed
+
+    // A leader that has crashed: see suspicion.c.
+    RAFT_EVENT_LEADER_MISSED, // by a client
+    RAFT_EVENT_LEADER_GONE,   // the process has ended. Ignored before raft_leader_overdue_ns()
 };
 
 struct raft_keep {    // for followers that still need compacted entries, see backlog.c
@@ -195,6 +199,9 @@ struct raft_event {
         struct {
             uint16_t peer;
         } transfer;
+        struct {
+            uint64_t term; // in which it has led
+        } gone;
         struct {
             uint64_t term;      // the highest that any node knows: this node does not vote in it
             uint64_t last_term; // the end of the most up-to-date log of all
@@ -260,6 +267,7 @@ struct raft_options {
     uint16_t nodes[RAFT_NODES_MAX];
     uint64_t election_ns;    // election timeout (3.4): followers wait one to two times this
     uint64_t heartbeat_ns;   // at most a third of election_ns
+    uint64_t answer_ns;      // that a leader has to answer a follower's question. 0: none is asked
     uint32_t log_entries;    // in memory; a power of two
     uint32_t log_bytes;      // in memory; a power of two, at least 4 * RAFT_ENTRY_MAX
     uint32_t window_entries; // that a peer may have not acknowledged yet
@@ -321,6 +329,8 @@ void raft_persist_begun(struct raft *raft, uint64_t last);
 enum wire_role raft_role(const struct raft *raft);
 uint64_t raft_term(const struct raft *raft);
 uint16_t raft_leader(const struct raft *raft); // 0: not known
+// Follower: from this time on, the leader has failed to answer its question. UINT64_MAX: none is open.
+uint64_t raft_leader_overdue_ns(const struct raft *raft);
 struct raft_hard_state raft_hard_state(const struct raft *raft);
 uint64_t raft_hard_sequence(const struct raft *raft); // raft_hard_state().sequence
 
@@ -407,6 +417,8 @@ enum raft_counter {
     RAFT_COUNT_BACKLOG_DROPPED, // of these, because the backlog was full
     RAFT_COUNT_MEMBER_CHANGES,  // tables that this leader has appended
     RAFT_COUNT_TRANSFERS_DISK,  // transfers because this node's disk was stalled
+    RAFT_COUNT_LEADER_QUESTIONS,
+    RAFT_COUNT_LEADERS_GONE,
     RAFT_COUNTERS
 };
 uint64_t raft_counter(const struct raft *raft, enum raft_counter counter);

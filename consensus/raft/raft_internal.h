@@ -89,6 +89,13 @@ struct raft_heartbeat {
     uint64_t sent_ns;
 };
 
+struct raft_suspicion {      // see suspicion.c
+    uint64_t overdue_ns;     // of the leader's answer. 0: it owes none
+    uint64_t ask_ns;         // no further question before this time
+    uint64_t gone_term;      // of this step's RAFT_EVENT_LEADER_GONE, or 0
+    uint64_t hurry_until_ns; // the leader is gone, so votes are requested more often
+};
+
 struct raft {
     struct raft_options options;
     struct raft_log log;
@@ -132,6 +139,8 @@ struct raft {
     uint64_t prev_seen;      // prev_index of the last append
     bool reply_owed;         // reply in this step, even without new durable entries
     uint16_t vote_pending;   // candidate that gets this node's vote when the vote is on disk
+
+    struct raft_suspicion suspicion;
 
     // Lost data: see recovery.c.
     bool recovering;
@@ -253,6 +262,7 @@ void raft_start_prevote(struct raft *raft);
 void raft_start_election(struct raft *raft);
 // Waits for another election timeout, because another node may be able to lead.
 void raft_postpone_election(struct raft *raft);
+void raft_ask_for_vote(struct raft *raft, uint16_t peer, uint32_t flags);
 void raft_ask_for_votes(struct raft *raft);
 void raft_count_votes(struct raft *raft);
 void raft_begin_progress(struct raft *raft, struct raft_peer *peer); // the leader knows nothing yet
@@ -262,6 +272,16 @@ void raft_tick(struct raft *raft);
 void raft_reset_election_deadline(struct raft *raft);
 void raft_hear_leader(struct raft *raft, uint16_t leader); // the leader has sent a valid message
 bool raft_disk_stalled(const struct raft *raft);
+bool raft_could_campaign(const struct raft *raft);
+struct raft_turn { // of this node among the voters, in the order of the ids after the leader's
+    uint32_t before, followers;
+};
+struct raft_turn raft_turn_after(const struct raft *raft, uint16_t leader);
+
+// suspicion.c
+void raft_suspect_leader(struct raft *raft, bool tells_others);
+void raft_on_leader_gone(struct raft *raft);
+uint64_t raft_vote_interval_ns(const struct raft *raft);
 
 // recv_*.c
 void raft_recv_vote(struct raft *raft, const struct raft_message *message);

@@ -43,6 +43,7 @@ static void recv_prevote(struct raft *raft, const struct raft_message *message) 
 void raft_recv_vote(struct raft *raft, const struct raft_message *message) {
     if (message->flags & WIRE_VOTE_PREVOTE) {
         recv_prevote(raft, message);
+        raft_suspect_leader(raft, false);
         return;
     }
     if (message->term < raft->term) {

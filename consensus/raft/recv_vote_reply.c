@@ -10,6 +10,11 @@ void raft_recv_vote_reply(struct raft *raft, const struct raft_message *message)
         raft_become_follower(raft, message->term, 0);
         return;
     }
+    if (prevote && !granted && raft->role == WIRE_ROLE_FOLLOWER &&
+        raft->leader != 0) { // see suspicion.c
+        if (peer->id == raft->leader) raft->suspicion.overdue_ns = 0;
+        return;
+    }
     enum wire_role asking = prevote ? WIRE_ROLE_PRECANDIDATE : WIRE_ROLE_CANDIDATE;
     // A granted PreVote has the term of the election that would follow.
     bool current = !granted || message->term == raft->term + (prevote ? 1 : 0);

@@ -72,22 +72,27 @@ void raft_postpone_election(struct raft *raft) {
     raft_reset_election_deadline(raft);
 }
 
+void raft_ask_for_vote(struct raft *raft, uint16_t peer, uint32_t flags) {
+    struct raft_message *message = raft_send(raft, peer, WIRE_VOTE);
+    if (message == NULL) return;
+    message->flags = flags;
+    message->term = raft->term + (flags & WIRE_VOTE_PREVOTE ? 1 : 0);
+    message->vote.last_index = raft->log.last;
+    message->vote.last_term = raft_log_last_term(&raft->log);
+}
+
 void raft_ask_for_votes(struct raft *raft) {
     bool prevote = raft->role == WIRE_ROLE_PRECANDIDATE;
     raft->vote_resend_ns = UINT64_MAX;
     if (!prevote && !raft_hard_ready(raft)) return;
     for (uint32_t i = 0; i < raft->peer_count; i++) {
         if (raft->peers[i].vote_answered || !raft->peers[i].votes) continue;
-        struct raft_message *message = raft_send(raft, raft->peers[i].id, WIRE_VOTE);
-        if (message == NULL) break;
-        message->flags = prevote                      ? WIRE_VOTE_PREVOTE
-                         : raft->timeout_now_received ? WIRE_VOTE_TRANSFER
-                                                      : 0;
-        message->term = raft->term + (prevote ? 1 : 0);
-        message->vote.last_index = raft->log.last;
-        message->vote.last_term = raft_log_last_term(&raft->log);
+        raft_ask_for_vote(raft, raft->peers[i].id,
+                          prevote                      ? WIRE_VOTE_PREVOTE
+                          : raft->timeout_now_received ? WIRE_VOTE_TRANSFER
+                                                       : 0);
     }
-    raft->vote_resend_ns = raft->now_ns + raft->options.heartbeat_ns;
+    raft->vote_resend_ns = raft->now_ns + raft_vote_interval_ns(raft);
 }
 
 void raft_count_votes(struct raft *raft) {

@@ -20,20 +20,25 @@ void raft_reset_election_deadline(struct raft *raft) {
     raft->election_deadline_ns = raft->now_ns + least_ns + random_next(&raft->random) % least_ns;
 }
 
+struct raft_turn raft_turn_after(const struct raft *raft, uint16_t leader) {
+    struct raft_turn turn = {.followers = 1};
+    for (uint32_t i = 0; i < raft->peer_count; i++) {
+        uint16_t id = raft->peers[i].id;
+        if (id == leader || !raft->peers[i].votes) continue;
+        turn.followers++;
+        turn.before += (uint16_t)(id - leader) < (uint16_t)(raft->options.id - leader);
+    }
+    return turn;
+}
+
 // Followers of the same leader do not need random timeouts. Each has its own, in the order of the
 // ids after the leader's, so they start elections one after the other and do not split the vote.
 // Even the first waits a little longer than election_ns: by then the others, which may have got the
 // last heartbeat slightly later, are free to vote.
 static uint64_t follower_timeout_ns(const struct raft *raft, uint16_t leader) {
     uint64_t election_ns = raft->options.election_ns;
-    uint32_t before = 0, followers = 1;
-    for (uint32_t i = 0; i < raft->peer_count; i++) {
-        uint16_t id = raft->peers[i].id;
-        if (id == leader || !raft->peers[i].votes) continue;
-        followers++;
-        before += (uint16_t)(id - leader) < (uint16_t)(raft->options.id - leader);
-    }
-    return election_ns + election_ns / 16 + before * election_ns / followers;
+    const struct raft_turn turn = raft_turn_after(raft, leader);
+    return election_ns + election_ns / 16 + turn.before * election_ns / turn.followers;
 }
 
 void raft_hear_leader(struct raft *raft, uint16_t leader) {
@@ -41,6 +46,7 @@ void raft_hear_leader(struct raft *raft, uint16_t leader) {
     raft->last_led_term = raft->term;
     raft->leader_heard_ns = raft->now_ns;
     raft->elections_deferred_ns = 0;
+    raft->suspicion.overdue_ns = 0;
     if (raft->options.lease_reads)
         raft->promise_until_ns = raft->now_ns + raft->options.election_ns;
     raft->election_deadline_ns = raft->now_ns + follower_timeout_ns(raft, leader);
@@ -103,13 +109,16 @@ static void tick_leader(struct raft *raft) {
     }
 }
 
+bool raft_could_campaign(const struct raft *raft) {
+    return !raft->recovering && raft_may_lead(raft) && raft_hard_ready(raft) &&
+           raft_log_reaches_floor(raft);
+}
+
 void raft_tick(struct raft *raft) {
     if (raft->role == WIRE_ROLE_LEADER) {
         tick_leader(raft);
     } else if (raft->now_ns >= raft->election_deadline_ns) {
-        bool able = !raft->recovering && raft_may_lead(raft) && raft_hard_ready(raft) &&
-                    raft_log_reaches_floor(raft) && !stall_defers_election(raft);
-        if (able)
+        if (raft_could_campaign(raft) && !stall_defers_election(raft))
             raft_start_prevote(raft);
         else
             raft_postpone_election(raft);
