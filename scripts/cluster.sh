@@ -11,7 +11,7 @@
 #   memif    like mesh, but the cables are shared memory, without the kernel. A client can have such a port too,
 #            as number 0. Other clients have a veth to each node
 # With CLUSTER_SEALED=1 the cluster is secure, and clients are its administrator.
-# CLUSTER_IDLE and CLUSTER_SUBMIT set [topology] idle and [wal] submit.
+# CLUSTER_IDLE, CLUSTER_SUBMIT and CLUSTER_BEACONS set [topology] idle, [wal] submit and [cluster] beacons.
 # With CLUSTER_HUGEPAGES=0, DPDK ports neither reserve nor use hugepages.
 
 BIN=${BIN:-$PWD/build}
@@ -188,6 +188,7 @@ cluster_config() {
 id = 0xc0c1
 nodes = $nodes
 groups = $CLUSTER_GROUPS
+${CLUSTER_BEACONS:+beacons = $CLUSTER_BEACONS}
 
 [node]
 id = $i

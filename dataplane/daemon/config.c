@@ -49,12 +49,22 @@ void config_fill_profile(struct config *config) {
     }
 }
 
+// More than a round trip. With an election timeout above the default, the nodes may be far apart.
+static uint64_t answer_ns(const struct config *config) {
+    uint64_t election_ns = config->node.election_ns;
+    if (config->beacons.are_off || (config->port.type == CONFIG_DPDK && config->beacons.count == 0))
+        return 0;
+    return election_ns > profiles[CONFIG_DEFAULT].election_ns ? election_ns / 4
+                                                              : min_u64(election_ns / 4, 3 * MS_NS);
+}
+
 void config_derive(struct config *config) {
     struct node_options *o = &config->node;
     config_fill_profile(config);
     // Five heartbeats in an election timeout: four may be lost before a follower starts an
     // election. In whole microseconds, the smallest unit in a file.
     if (o->heartbeat_ns == 0) o->heartbeat_ns = o->election_ns / 5 / 1000 * 1000;
+    o->answer_ns = answer_ns(config);
     o->memory = config->durability == CONFIG_MEMORY;
     o->monitored = config->status_listen != 0;
     config->endpoint = 0;

@@ -37,6 +37,12 @@ enum config_submit { CONFIG_SUBMIT_DIRECT, CONFIG_SUBMIT_WORKER };
 enum config_threads { CONFIG_SHARED, CONFIG_SEPARATE };
 enum config_idle { CONFIG_IDLE_AUTO, CONFIG_IDLE_SPIN, CONFIG_IDLE_YIELD, CONFIG_IDLE_SLEEP };
 
+struct config_beacons { // see knocker.h
+    bool are_off;
+    uint32_t count;
+    struct node_peer list[WIRE_MEMBERS_MAX];
+};
+
 struct config {
     struct node_options node; // seed, port and disk are filled in by host_open()
     uint32_t groups;
@@ -44,6 +50,7 @@ struct config {
     struct host_port hosts[RAFT_NODES_MAX];
     uint64_t endpoint; // of this node, from node.nodes
     uint64_t listen;   // to bind instead of `endpoint`. 0: not set
+    struct config_beacons beacons;
     uint64_t address_wait_ns;
     uint64_t status_listen; // TCP. 0: there is no status port
     char data_dir[CONFIG_DATA_DIR_BYTES];

@@ -89,6 +89,7 @@ static const struct config_key keys[] = {
      .max = RAFT_NODES_MAX},
     {"cluster", "groups", CONFIG_KIND_NUMBER, false, FIELD(groups), .fallback = "1", .min = 1,
      .max = WIRE_GROUPS_MAX},
+    {"cluster", "beacons", CONFIG_KIND_BEACONS, false, FIELD(beacons), .max = WIRE_MEMBERS_MAX},
 
     {"node", "id", CONFIG_KIND_NUMBER, true, FIELD(node.id), .min = 1, .max = UINT16_MAX},
     {"node", "data_dir", CONFIG_KIND_TEXT, true, FIELD(data_dir), .min = 1,

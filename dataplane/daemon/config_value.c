@@ -125,6 +125,45 @@ static bool set_endpoint(struct config *config, const struct config_key *key, co
     return endpoint != 0;
 }
 
+// ---------------------------------------------------------------- beacons
+
+static const char *add_beacon(struct config_beacons *beacons, char *item) {
+    struct node_peer beacon;
+    if (beacons->count == WIRE_MEMBERS_MAX) return "is one beacon too many";
+    if (!parse_node(item, &beacon, &(struct host_port){0})) return "is not a beacon";
+    if (beacon.endpoint == 0) return "has a name instead of an address";
+    for (uint32_t i = 0; i < beacons->count; i++)
+        if (beacons->list[i].id == beacon.id || beacons->list[i].endpoint == beacon.endpoint)
+            return "has the id or the address of another beacon";
+    beacons->list[beacons->count++] = beacon;
+    return NULL;
+}
+
+static bool set_beacons(struct config *config, const struct config_key *key, const char *value,
+                        char *why, size_t bytes) {
+    char list[CONFIG_LINE_BYTES], *next = list;
+    config->beacons = (struct config_beacons){.are_off = strcasecmp(value, "off") == 0};
+    snprintf(list, sizeof list, "%s", value);
+    for (char *item; !config->beacons.are_off && (item = strsep(&next, ",")) != NULL;) {
+        char shown[64];
+        item = trim(item);
+        snprintf(shown, sizeof shown, "%.63s", item);
+        const char *problem = add_beacon(&config->beacons, item);
+        if (problem == NULL) continue;
+        config_explain(key, shown, problem, why, bytes);
+        return false;
+    }
+    return true;
+}
+
+static void print_beacons(const struct config_beacons *beacons, char *text, size_t bytes) {
+    size_t used = (size_t)snprintf(text, bytes, "%s", beacons->are_off ? "off" : "");
+    for (uint32_t i = 0; i < beacons->count && used < bytes; i++)
+        used += (size_t)snprintf(
+            text + used, bytes - used, "%s%u@%s", i > 0 ? ", " : "", beacons->list[i].id,
+            endpoint_text(beacons->list[i].endpoint, (char[ENDPOINT_TEXT_BYTES]){0}));
+}
+
 // ---------------------------------------------------------------- CPUs
 
 static const char *read_cpu(const struct config_key *key, const char *item,
@@ -187,6 +226,7 @@ static bool set_address(struct config *config, const struct config_key *key, con
 bool config_set(struct config *config, const struct config_key *key, const char *value, char *why,
                 size_t bytes) {
     if (key->kind == CONFIG_KIND_NODES) return set_nodes(config, key, value, why, bytes);
+    if (key->kind == CONFIG_KIND_BEACONS) return set_beacons(config, key, value, why, bytes);
     if (key->kind == CONFIG_KIND_ADDRESS) return set_address(config, key, value, why, bytes);
     if (key->kind == CONFIG_KIND_ENDPOINT) return set_endpoint(config, key, value, why, bytes);
     if (key->kind == CONFIG_KIND_CPUS) return set_cpus(config, key, value, why, bytes);
@@ -207,6 +247,9 @@ void config_get(const struct config *config, const struct config_key *key, char 
     switch (key->kind) {
     case CONFIG_KIND_NODES:
         print_nodes(config, text, bytes);
+        return;
+    case CONFIG_KIND_BEACONS:
+        print_beacons(&config->beacons, text, bytes);
         return;
     case CONFIG_KIND_ENDPOINT:
         if (number != 0)

@@ -141,6 +141,7 @@ static bool open_parts(struct host *host, host_dpdk_fn dpdk, const struct host *
     placement_prefer(host->numa_nodes[STAGE_CONSENSUS]);
     if (!open_node(host, error)) return false;
     host_place_memory(host);
+    if (first == NULL) host_open_beacon(host);
     host_follow_hold(host, first);
     return !secure || host_security_start(host->security, host->node, error);
 }
@@ -168,6 +169,7 @@ struct host *host_open(const struct config *config, host_dpdk_fn dpdk, const str
     memset(host, 0, sizeof *host);
     host->config = *config;
     host->activity.heartbeat_ns = config->node.heartbeat_ns;
+    host->beacon = host->knocker.fd = -1;
     set_names(host);
     host_find_numa_nodes(host);
     bool opened = open_parts(host, dpdk, first, error);
@@ -183,6 +185,7 @@ void host_close(struct host *host) {
         node_rest(host->node);
         node_close(host->node);
     }
+    host_close_beacons(host);
     if (host->port != NULL) host->port->ops->close(host->port);
     if (host->disk != NULL) host->disk->ops->close(host->disk);
     free(host);
@@ -196,6 +199,7 @@ void host_tend(struct host *host, const struct host *first) {
         (host->seen.release.flags & WIRE_RELEASE_HOLDS) != 0};
     if (host->security != NULL) host_security_tend(host->security, &cluster);
     host_follow_hold(host, first);
+    if (host->beacon >= 0) beacon_drain(host->beacon);
     node_provide_memory(host->node);
     node_reserve_space(host->node, host->seen.state_bytes);
     if (members_lag(&host->seen.members, &first->seen.members))

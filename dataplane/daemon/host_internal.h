@@ -1,6 +1,6 @@
 // What the files of a host share: host.c (disk, port and node), host_stages.c (stages on threads),
 // host_memory.c (NUMA), host_status.c (status for other threads), host_report.c (texts for the log),
-// host_hold.c (the order to hold the feature level).
+// host_hold.c (the order to hold the feature level), host_beacons.c (notices a crashed leader).
 #ifndef CONCLAVE_HOST_INTERNAL_H
 #define CONCLAVE_HOST_INTERNAL_H
 
@@ -10,6 +10,7 @@
 #include "host.h"
 #include "host_report.h"
 #include "host_security.h"
+#include "knocker.h"
 #include "published.h"
 
 struct host_snapshot { // of the consensus thread, for other threads
@@ -65,9 +66,12 @@ struct host {
     char settings[WIRE_VALUE_MAX];  // see config_shared_settings()
     struct host_snapshot seen;      // by the last host_tend()
     bool has_hold;                  // see host_follow_hold()
+    int beacon;                     // -1: it has none beside its port
     struct host_reported reported;
     _Alignas(64) struct host_published published;
-    _Alignas(64) struct activity activity; // of the consensus thread
+    _Alignas(64) struct activity activity; // of the consensus thread, as is the rest
+    struct knocker knocker;
+    uint64_t knocked_term;
 };
 
 uint64_t host_clock(void *context); // node_clock_ns(); context is not used
@@ -80,5 +84,9 @@ struct host_snapshot host_snapshot(const struct host *host);
 // Tells the node whether to hold. The data directory of the first group decides for all.
 void host_follow_hold(struct host *host, const struct host *first);
 enum log_level host_report_hold(struct host *host, char text[HOST_REPORT_BYTES]);
+void host_open_beacon(struct host *host); // one for all groups
+void host_close_beacons(struct host *host);
+void host_watch_leader(struct host *host, uint64_t now_ns); // after each poll of consensus
+enum log_level host_report_beacon(struct host *host, char text[HOST_REPORT_BYTES]);
 
 #endif

@@ -16,6 +16,7 @@ static uint32_t poll_consensus(void *context, uint64_t now_ns) {
     if (work > 0)
         activity_note_work(&host->activity, now_ns, node_leads(host->node),
                            node_requests(host->node));
+    host_watch_leader(host, now_ns);
     if (now_ns - host->published.written_ns >= HOST_STATUS_NS) host_publish(host, now_ns);
     return work;
 }
@@ -42,7 +43,9 @@ static uint64_t port_quiet(void *context, uint64_t now_ns) {
                                                 : activity_quiet_until_ns(&host->activity, now_ns);
 }
 static uint64_t consensus_quiet(void *context, uint64_t now_ns) {
-    return node_wake_consensus(((struct host *)context)->node);
+    const struct host *host = context;
+    return min_u64(node_wake_consensus(host->node),
+                   knocker_due_ns(&host->knocker, node_followed_leader(host->node).overdue_ns));
 }
 static uint64_t wal_quiet(void *context, uint64_t now_ns) {
     const struct host *host = context;

@@ -275,6 +275,18 @@ const char *node_failure(const struct node *node) {
 bool node_leads(const struct node *node) {
     return raft_role(node->consensus.raft) == WIRE_ROLE_LEADER;
 }
+struct node_leader node_followed_leader(const struct node *node) {
+    const struct raft *raft = node->consensus.raft;
+    return (struct node_leader){node_leads(node) ? 0 : raft_leader(raft), raft_term(raft),
+                                raft_leader_overdue_ns(raft)};
+}
+uint64_t node_endpoint_of(const struct node *node, uint16_t id) {
+    return comms_endpoint_of(node->consensus.comms, id);
+}
+void node_tell_leader_gone(struct node *node, uint64_t term) {
+    if (node->consensus.core.failure == NULL)
+        core_add_event(&node->consensus.core, RAFT_EVENT_LEADER_GONE)->gone.term = term;
+}
 uint64_t node_requests(const struct node *node) {
     return node->consensus.core.counters[CONSENSUS_COUNT_REQUESTS];
 }

@@ -71,6 +71,15 @@ uint64_t node_wake_wal(const struct node *node);
 const char *node_failure(const struct node *node);
 // Call these on the thread that polls consensus.
 bool node_leads(const struct node *node);
+struct node_leader {
+    uint16_t id; // 0: this node follows none
+    uint64_t term;
+    uint64_t overdue_ns; // see raft_leader_overdue_ns()
+};
+struct node_leader node_followed_leader(const struct node *node);
+uint64_t node_endpoint_of(const struct node *node, uint16_t id); // 0: not known
+// The process of this term's leader has ended. Call it at most once between two polls.
+void node_tell_leader_gone(struct node *node, uint64_t term);
 uint64_t node_requests(const struct node *node); // of clients, since the start
 void node_status(const struct node *node, struct wire_status *status);
 void node_health(const struct node *node, struct wire_health *health);

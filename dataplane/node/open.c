@@ -32,6 +32,7 @@ static bool open_raft(struct stage_consensus *stage, const struct store_recovere
         .log_entries = o->log_entries,
         .log_bytes = o->log_bytes,
         .window_entries = o->window_entries,
+        .answer_ns = o->answer_ns,
         .lease_reads = o->lease_reads,
         .memory = o->memory,
         .backlog_bytes = largest_backlog(o),

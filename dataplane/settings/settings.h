@@ -33,6 +33,7 @@ enum config_kind {
     CONFIG_KIND_TEXT,
     // Only nodes have these, and convert them themselves.
     CONFIG_KIND_NODES,
+    CONFIG_KIND_BEACONS,
     CONFIG_KIND_ADDRESS,
     CONFIG_KIND_ENDPOINT,
     CONFIG_KIND_CPUS,

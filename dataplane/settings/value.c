@@ -60,6 +60,10 @@ void config_describe_range(const struct config_key *key, char *text, size_t byte
     case CONFIG_KIND_NODES:
         snprintf(text, bytes, "%s to %s nodes as ID@HOST:PORT, separated by commas", low, high);
         return;
+    case CONFIG_KIND_BEACONS:
+        snprintf(text, bytes, "off, or up to %s beacons as ID@ADDRESS:PORT, separated by commas",
+                 high);
+        return;
     case CONFIG_KIND_ENDPOINT:
         snprintf(text, bytes, "IPV4:PORT or [IPV6]:PORT");
         return;

@@ -210,6 +210,7 @@ void sim_faults_draw(struct sim *sim) {
     }
     sim->memory = sim->node_count > 1 && sim_draw(sim, 5) == 0;
     sim->lease_reads = sim_draw(sim, 3) == 0;
+    sim->answer_ns = sim->options.seed % 5 < 2 ? SIM_ELECTION_NS / 10 : 0;
     // A jump would break the clock limits that lease reads rely on.
     if (sim->lease_reads) sim->faults.rate[SIM_JUMP] = 0;
 }

@@ -166,6 +166,7 @@ struct sim {
     bool memory;    // durability of this life
     uint32_t group; // wire_group_pack(): the only one, or the second of two
     bool lease_reads;
+    uint64_t answer_ns;
     bool busy;       // clients hardly rest, and the log is small: there are always snapshots
     bool small_logs; // many snapshots, and nodes are down so long that they need one
     uint64_t slow_snapshots_ns; // until then, snapshots take so long that the log fills meanwhile

@@ -125,6 +125,16 @@ static uint32_t poll_stage(struct sim *sim, struct sim_machine *machine, enum no
     return 0;
 }
 
+// A follower that misses its leader learns whether it has crashed. Some of these signs are false.
+static void give_sign_of_crash(struct sim *sim, struct sim_machine *follower) {
+    const struct node_leader leader = node_followed_leader(follower->node);
+    if (leader.overdue_ns == UINT64_MAX) return;
+    bool runs = false;
+    for (uint32_t i = 0; i < sim->node_count; i++)
+        runs |= sim->machines[i].id == leader.id && sim->machines[i].node != NULL;
+    if (!runs || sim_draw(sim, 8) == 0) node_tell_leader_gone(follower->node, leader.term);
+}
+
 static void poll_machine(struct sim *sim, struct sim_machine *machine, enum node_stage stage) {
     if (machine->node == NULL && !machine->retired && !machine->absent &&
         sim->now_ns >= machine->back_ns) {
@@ -136,6 +146,7 @@ static void poll_machine(struct sim *sim, struct sim_machine *machine, enum node
     }
     if (machine->node != NULL && sim->now_ns >= paused_until(machine, stage)) {
         enum wire_role before = raft_role(node_raft(machine->node));
+        if (stage == STAGE_CONSENSUS) give_sign_of_crash(sim, machine);
         (void)poll_stage(sim, machine, stage);
         if (stage == STAGE_PORT && sim->seal != NULL) sim_keeper_poll(machine);
         if (stage == STAGE_CONSENSUS) { // the other stages change neither log nor state

@@ -64,6 +64,7 @@ void sim_boot(struct sim *sim, struct sim_machine *machine) {
                      : sim->busy     ? 1u << 19
                                      : 1u << 18,
         .window_entries = sim->small_logs ? 64 : 256,
+        .answer_ns = sim->answer_ns,
         .lease_reads = sim->lease_reads,
         .limits = {.sessions = 64,
                    .leases = 256 + machine->larger,

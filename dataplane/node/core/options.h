@@ -67,7 +67,8 @@ struct node_options {
     uint32_t log_entries;
     uint32_t log_bytes;
     uint32_t window_entries;
-    bool lease_reads; // see raft.h
+    uint64_t answer_ns; // see raft.h
+    bool lease_reads;   // see raft.h
     struct machine_limits limits;
     // Size of the history of events for watches: a power of two, at least JOURNAL_BYTES_MIN. 0:
     // that minimum.

@@ -230,6 +230,10 @@ static bool admit_frame(struct stage_port *stage, uint64_t now_ns, struct packet
     const struct wire_head *first = (const struct wire_head *)(frame + 1);
     struct account *account = NULL;
     uint64_t from = packet->endpoint; // the gate replaces it by the channel
+    if (packet->length == 0) {
+        count_frames(stage, STAGE_PORT_COUNT_KNOCKS, 1);
+        return false;
+    }
     if (stage->gate == NULL ? !check_frame(stage, now_ns, packet, false)
                             : !pass_gate(stage, now_ns, packet, &account))
         return false;
@@ -289,6 +293,8 @@ const char *stage_port_counter_name(uint32_t counter) {
         return "joined";
     case STAGE_PORT_COUNT_MISDELIVERED:
         return "misdelivered";
+    case STAGE_PORT_COUNT_KNOCKS:
+        return "knocks";
     default:
         return wire_verdict_name((enum wire_verdict)(counter - STAGE_PORT_COUNT_VERDICTS + 1));
     }

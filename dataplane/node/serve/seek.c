@@ -1,7 +1,8 @@
 // Helps clients to find the next leader. A client whose leader is silent asks another node for its
 // STATUS, and names the leader that it misses. A busy client notices a dead leader earlier than the
 // followers do, so an immediate answer would only name the same leader again. Therefore the node
-// keeps the question, and answers it in the round in which it learns of another leader.
+// keeps the question, and answers it in the round in which it learns of another leader. It also checks whether
+// the leader has crashed (consensus/raft/suspicion.c).
 #include "base.h"
 #include "serve_internal.h"
 
@@ -26,6 +27,7 @@ bool service_keep_seeker(struct service *service, uint64_t endpoint,
     struct seeker *seeker = &seekers->waiting[seekers->next++ % SEEKERS_MAX];
     if (seeker->endpoint != 0) core_count(service->core, CONSENSUS_COUNT_SEEKERS_FORGOTTEN, 1);
     *seeker = (struct seeker){endpoint, service->core->now_ns + SEEK_NS_MAX, *request};
+    (void)core_add_event(service->core, RAFT_EVENT_LEADER_MISSED);
     return true;
 }
 

@@ -77,6 +77,23 @@ static void defaults_are_those_documented(void **state) {
 }
 
 // A profile sets all times. A file can still set each of them.
+#define BEACONS_ALLOWED                                                                            \
+    "; allowed: off, or up to 15 beacons as ID@ADDRESS:PORT, separated by commas"
+
+static void beacons_are_addresses_of_different_nodes(void **state) {
+    accept_key("cluster", "beacons = 1@10.1.0.1:7101,\t9@[fd00::9]:7101");
+    assert_true(config.beacons.count == 2 && config.node.answer_ns == 3000000);
+    accept_key("cluster", "beacons = Off");
+    assert_int_equal(config.node.answer_ns, 0);
+    refuse_key("cluster", "beacons = 1@a:7",
+               "[cluster] beacons: \"1@a:7\" has a name instead of an address" BEACONS_ALLOWED);
+    refuse_key("cluster", "beacons = on",
+               "[cluster] beacons: \"on\" is not a beacon" BEACONS_ALLOWED);
+    refuse_key("cluster", "beacons = 1@10.1.0.1:7, 2@10.1.0.1:7",
+               "[cluster] beacons: \"2@10.1.0.1:7\" has the id or the address of another "
+               "beacon" BEACONS_ALLOWED);
+}
+
 static void a_profile_gives_what_is_not_given(void **state) {
     (void)state;
     const struct node_options *o = &config.node;
@@ -658,6 +675,7 @@ static void data_under_an_odd_name_is_still_found(void **state) {
 SUITE(config) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(defaults_are_those_documented),
+        cmocka_unit_test(beacons_are_addresses_of_different_nodes),
         cmocka_unit_test(a_profile_gives_what_is_not_given),
         cmocka_unit_test(every_key_is_read),
         cmocka_unit_test(lines_that_are_none),

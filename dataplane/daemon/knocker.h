@@ -1,0 +1,35 @@
+// Finds out whether the leader's process has ended, long before an election timeout would.
+//
+// A node's *beacon* is a UDP port of its kernel that stays open while the node runs. A *knock* is an empty datagram to
+// it. After the process has ended, the kernel refuses a knock with "port unreachable".
+//
+// A firewall can send the same refusal, and anybody can forge it. So each new leader gets one knock as a test. If a
+// refusal comes while the leader is not missed, none counts for the rest of the term.
+#ifndef CONCLAVE_KNOCKER_H
+#define CONCLAVE_KNOCKER_H
+
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+struct knocker { // for one thread. It starts with fd = -1, and zeros
+    int fd;      // -1: there is no beacon that can be trusted
+    uint64_t beacon;
+    uint64_t missed_ns;         // when the present series of knocks was due
+    uint64_t knock_ns, look_ns; // of the next ones
+    _Atomic uint64_t
+        distrusted; // the last beacon that has refused without cause. Any thread may take it
+};
+
+// A new leader has just been heard. beacon 0: it has none. That also closes the socket.
+void knocker_aim(struct knocker *knocker, uint64_t beacon);
+// `missed_ns`: the time from which the leader's answer is overdue, or UINT64_MAX.
+uint64_t knocker_due_ns(const struct knocker *knocker, uint64_t missed_ns);
+// Call it when it is due. True: the leader's process has ended.
+bool knocker_step(struct knocker *knocker, uint64_t now_ns, uint64_t missed_ns);
+
+// For a node whose own port is not the kernel's. Returns a socket, or -1 with errno.
+int beacon_open(uint64_t endpoint);
+void beacon_drain(int fd); // now and then, or the kernel counts the knocks as lost
+
+#endif

@@ -1,0 +1,57 @@
+#!/usr/bin/env bash
+# Followers give up a killed leader before their election timeout. They don't do that for a paused one, even if a
+# firewall reports its port as closed.
+#
+#   tests/cluster/beacons.sh BUILD udp|dpdk
+. "$(dirname "$0")/lib.sh"
+needs_root "a firewall"
+command -v nft > /dev/null || skip "nft is not installed"
+# Its timeouts leave enough time on a busy machine.
+export CLUSTER_PROFILE=wide-area
+[ "$2" != dpdk ] || export CLUSTER_BEACONS='1@127.0.0.1:7201, 2@127.0.0.1:7202, 3@[::1]:7203'
+cluster_test_begin "$@"
+
+sum_of() { # COUNTER
+    local node sum=0
+    for node in "${!CLUSTER_PID[@]}"; do sum=$((sum + $(counter "$node" "$1"))); done
+    echo $sum
+}
+pause_leader() {
+    leader=$(a_leader)
+    cluster_signal STOP "$leader"
+    sleep 0.8
+    cluster_signal CONT "$leader"
+    wait_commits 20
+    [ "$(sum_of raft.leaders_gone)" = 0 ] || die "a leader that still runs was given up"
+}
+pause_until() { pause_leader && "$@"; } # COMMAND...
+has_asked() { [ "$(sum_of raft.leader_questions)" -gt 0 ]; }
+change_leader() {
+    local node
+    eventually "another leader" ends_with 0 '' conclave member lead "$(a_follower)"
+    for node in 1 2 3; do wait_caught_up $node; done
+}
+
+start_in_net "$BIN/tests/cluster/witness" "$ENDPOINTS" '{a}' > /dev/null 2> "$CLUSTER_DIR/witness.log"
+LEDGER=$!
+wait_commits 200
+
+say "the leader is paused"
+eventually "a question to the leader" pause_until has_asked
+
+say "the same, while a firewall refuses all knocks"
+in_net nft 'add table inet knocks; add chain inet knocks in { type filter hook input priority 0; };
+    add rule inet knocks in udp length 8 reject'
+change_leader
+eventually "a warning" pause_until grep -q 'was reported as closed' "$CLUSTER_DIR"/node?.log
+in_net nft delete table inet knocks
+
+say "the next leader is killed"
+change_leader
+cluster_kill "$(a_leader)"
+wait_commits 200
+[ "$(sum_of raft.leaders_gone)" -gt 0 ] || die "the followers have waited for their timeouts"
+kill "$LEDGER"
+wait "$LEDGER" || die "the client has failed: $(cat "$CLUSTER_DIR/witness.log")"
+LEDGER=''
+cluster_test_end
