@@ -21,12 +21,12 @@ void admit_enqueue(struct engine *engine, struct engine_request *request) {
 // Is the cluster's id known, if this request needs it?
 static bool cluster_is_known_for(const struct engine *engine,
                                  const struct engine_request *request) {
-    if (engine->cluster != 0) return true;
+    if (engine->cluster != 0 || request == engine->seek_request) return true;
     bool first_group = engine->options.group == 0 && engine->options.name_hash == 0;
     return first_group && request->wire.op == WIRE_OP_STATUS;
 }
 
-static void on_cluster_learned(void *context, const struct engine_result *result) {
+void admit_take_cluster(void *context, const struct engine_result *result) {
     struct engine *engine = context;
     engine->learn_request = NULL;
     if (result->status != WIRE_OK || result->value_length < sizeof(struct wire_status)) return;
@@ -45,7 +45,7 @@ static void learn_cluster(struct engine *engine) {
     if (!needed && engine->learn_request) request_give_up(engine, &engine->learn_request);
     if (!needed || engine->learn_request) return;
     struct engine_call call = {.op = WIRE_OP_STATUS, .endpoint = ROUTE_MAX, .timeout_ns = NEVER};
-    engine->learn_request = request_create(engine, &call, false, on_cluster_learned, engine);
+    engine->learn_request = request_create(engine, &call, false, admit_take_cluster, engine);
     request_open(engine, engine->learn_request, 0, engine->read_sequence++);
 }
 

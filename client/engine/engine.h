@@ -338,6 +338,8 @@ void engine_set_renewing(struct engine *engine, bool renewing);
 void engine_credentials_replaced(struct engine *engine, uint64_t now_ns);
 // The caller had no ticket until now, so the silence of the nodes has meant nothing.
 void engine_can_send_again(struct engine *engine, uint64_t now_ns);
+// This node runs. It gets the requests, unless a leader has answered before.
+void engine_suggest_node(struct engine *engine, uint64_t address);
 // Has the cluster removed the node with this id? 0 is no id.
 bool engine_has_retired(const struct engine *engine, uint16_t node);
 // The same, for a node that has just proved its id. True: the caller must not use it.

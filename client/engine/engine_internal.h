@@ -199,6 +199,7 @@ void request_close_all(struct engine *engine);
 
 // ---- admit.c
 void admit_enqueue(struct engine *engine, struct engine_request *request); // a WAITING one
+void admit_take_cluster(void *engine, const struct engine_result *status); // ends learn_request
 void admit_requests(struct engine *engine); // opens all that can be sent
 
 // ---- retry.c

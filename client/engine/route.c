@@ -164,3 +164,13 @@ void route_leader_answered(struct engine *engine, uint32_t endpoint) {
     retry_all_at(engine, endpoint);
     claim_leader_changed(engine);
 }
+
+void engine_suggest_node(struct engine *engine, uint64_t address) {
+    uint32_t endpoint = route_find(engine, address);
+    if (engine->leader_confirmed != ROUTE_MAX || endpoint == ROUTE_MAX ||
+        endpoint == engine->leader)
+        return;
+    engine->leader = endpoint;
+    retry_all_at(engine, endpoint);
+    engine_wake_at(engine, engine->now_ns);
+}

@@ -9,7 +9,8 @@
 
 // A silence of this length is worth a question. It is ten times as long as a synced write, so that
 // questions are rare while all is well, and a third of the fastest election.
-#define SEEK_NS_MIN (3 * MS_NS)
+#define SEEK_NS_MIN   (3 * MS_NS)
+#define SEEK_NS_FIRST (10 * MS_NS) // before a round trip was measured
 
 // When the leader began to owe us an answer without saying anything. NEVER: it does not owe one.
 static uint64_t silent_since_ns(const struct engine *engine) {
@@ -29,13 +30,15 @@ static bool is_a_poor_guess(const struct engine *engine) {
 // When to ask the next node. NEVER: there is no reason to ask.
 static uint64_t question_due_ns(const struct engine *engine) {
     uint64_t since_ns = NEVER, first_ns;
-    if (engine->cluster == 0) return NEVER; // the ports of our group are not known yet
+    // A sealed engine is still waiting for its handshake, which tries the other nodes by itself.
+    if (engine->cluster == 0 && (engine->options.sealed || engine->learn_request == NULL))
+        return NEVER;
     if (engine->leaderless_ns != 0) {
         if (engine->for_leader.first) since_ns = engine->leaderless_ns;
         first_ns = since_ns;
     } else {
         uint64_t trip_ns =
-            engine->measured ? engine->round_trip_ns + 4 * engine->variation_ns : RETRY_NS_FIRST;
+            engine->measured ? engine->round_trip_ns + 4 * engine->variation_ns : SEEK_NS_FIRST;
         if (is_a_poor_guess(engine)) trip_ns = 0;
         if (engine->endpoint_count > 1) since_ns = silent_since_ns(engine);
         first_ns = time_add(since_ns, trip_ns > SEEK_NS_MIN ? trip_ns : SEEK_NS_MIN);
@@ -58,6 +61,16 @@ static void on_leader_named(void *context, const struct engine_result *result) {
         return;
     engine->leaderless_ns = 0;
     retry_all_at(engine, engine->leader);
+}
+
+// The first endpoint is silent, and another one has told the cluster's id.
+static void on_first_answer(void *context, const struct engine_result *result) {
+    struct engine *engine = context;
+    engine->seek_request = NULL;
+    if (result->status != WIRE_OK || engine->learn_request == NULL) return;
+    request_cancel(engine, engine->learn_request);
+    engine->leader = engine->seek_endpoint;
+    admit_take_cluster(engine, result);
 }
 
 // The node replies when it knows another leader than this one. If there was none, any leader is
@@ -85,8 +98,10 @@ void seek_tick(struct engine *engine) {
     engine_count(engine, ENGINE_COUNT_LEADER_QUESTIONS);
     struct engine_call call = {.op = WIRE_OP_STATUS,
                                .endpoint = engine->seek_endpoint,
-                               .lost_leader = leader_that_is_no_news(engine)};
-    engine->seek_request = request_create(engine, &call, false, on_leader_named, engine);
+                               .lost_leader =
+                                   engine->cluster != 0 ? leader_that_is_no_news(engine) : 0};
+    engine->seek_request = request_create(
+        engine, &call, false, engine->cluster != 0 ? on_leader_named : on_first_answer, engine);
 }
 
 // ---------------------------------------------------------------- another cluster

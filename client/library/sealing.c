@@ -259,6 +259,7 @@ static void on_handshake(struct sealing *sealing, const struct engine_datagram *
     enum search_result result = search_receive(&sealing->search, sealing->now_ns, datagram, &end);
     if (result == SEARCH_GIVES_UP) on_given_up(sealing);
     if (result != SEARCH_FOUND) return;
+    if (cannot_send(sealing)) engine_suggest_node(sealing->engine, datagram->endpoint);
     take_ticket(sealing, &end);
     explicit_bzero(&end, sizeof end);
 }

@@ -7,9 +7,10 @@
 #include "base.h"
 #include "names.h"
 
-#define KNOCK_NS     (100 * MS_NS) // for a cookie. It doubles when all nodes have had their turn
-#define KNOCK_NS_MAX SECOND_NS
-#define REST_NS      (50 * MS_NS) // after a search in vain. It doubles
+#define KNOCK_NS       (100 * MS_NS) // for a cookie. It doubles when all nodes have had their turn
+#define FIRST_KNOCK_NS (15 * MS_NS)  // the first node may be down. Its cookie still counts later
+#define KNOCK_NS_MAX   SECOND_NS
+#define REST_NS        (50 * MS_NS) // after a search in vain. It doubles
 // After a refusal, the other nodes get this long to answer, depending on how many have failed.
 #define MAJORITY_NS (300 * MS_NS)
 #define MINORITY_NS (2 * SECOND_NS)
@@ -106,8 +107,9 @@ static void take_step(struct search *search, uint64_t now_ns, uint64_t next, uin
                      "the node has sent a cookie, but does not go on. It may be overloaded, or "
                      "the network may drop datagrams of 1,024 bytes");
     search->node = node;
+    uint64_t knock_ns = search->steps == 1 && left > 1 ? FIRST_KNOCK_NS : KNOCK_NS;
     search->next_ns =
-        now_ns + backoff_ns(search, KNOCK_NS, search->knocks++ / max_u32(left, 1), KNOCK_NS_MAX);
+        now_ns + backoff_ns(search, knock_ns, search->knocks++ / max_u32(left, 1), KNOCK_NS_MAX);
 }
 
 enum search_result search_tick(struct search *search, uint64_t now_ns) {

@@ -34,6 +34,16 @@ static void the_leader_is_found_from_any_node_and_followed(void **state) {
     }
 }
 
+static void a_new_client_does_not_wait_long_for_its_first_endpoint(void **state) {
+    struct harness *h = harness_open(41);
+    uint64_t begun_ns = h->now_ns;
+    h->cut[0] = true;
+    h->fake.leader = 2;
+    (void)harness_must_grant(h);
+    assert_true(h->now_ns - begun_ns <= 20 * MS);
+    harness_close(h);
+}
+
 static void count_status_request(struct harness *h, uint32_t node,
                                  const struct wire_request *request) {
     *(int *)h->user += request->op == WIRE_OP_STATUS;
@@ -259,6 +269,7 @@ SUITE(client_seek) {
         cmocka_unit_test(a_pause_of_the_client_is_no_silence_of_the_cluster),
         cmocka_unit_test(the_leader_is_found_soon_among_many_dead_addresses),
         cmocka_unit_test(a_question_for_one_node_stays_with_the_address_that_answers),
+        cmocka_unit_test(a_new_client_does_not_wait_long_for_its_first_endpoint),
         cmocka_unit_test(a_reset_leads_to_the_named_leader),
         cmocka_unit_test(a_missing_leader_is_reported_while_any_node_answers),
         cmocka_unit_test(without_a_leader_requests_wait_for_one),
