@@ -13,11 +13,20 @@ raise_priority() { # PROCESS
     [ -z "${OPTION[--realtime]:-}" ] || chrt -f -a -p 10 "$1" > /dev/null
 }
 
-# failovers PORT DURABILITY PROFILE SIGNAL COUNT: adds one line of JSON for each to $FIGURES.
+# Prints the milliseconds from the kill to the end of a command that takes a lock.
+kill_and_run_command() { # NODE
+    local began_us=${EPOCHREALTIME//[.,]/}
+    cluster_signal KILL "$1"
+    conclave lock failover -- true > /dev/null && jq -n "(${EPOCHREALTIME//[.,]/} - $began_us) / 1000"
+}
+
+# failovers PORT DURABILITY PROFILE SIGNAL|command COUNT: adds one line of JSON for each to $FIGURES.
 failovers() {
     (
         local realtime=${OPTION[--realtime]:-} i leader pause
         export CLUSTER_PROFILE=$3
+        [ "$1" != dpdk ] || export CLUSTER_BEACONS=1@127.0.0.1:7201,2@127.0.0.1:7202,3@127.0.0.1:7203
+        [ -z "${OPTION[--secure]:-}" ] || export CLUSTER_SEALED=1
         [ -z "$realtime" ] || export CLUSTER_IDLE="sleep"
         release_cluster "$1" "$2" net_af_packet
         [ -z "$realtime" ] || export CLUSTER_PIN=0
@@ -29,8 +38,12 @@ failovers() {
             leader=$(cluster_leader)
             [ -n "$leader" ] || continue
             # Nothing is measured if this node has lost the leadership in the meantime.
-            pause=$(in_net ${realtime:+chrt -f 10} "$BIN/bench/failover" ${OPTION[--bare]:+--bare} \
-                -e "$ENDPOINTS" -p "${CLUSTER_PID[$leader]}" -s "$4") || pause=""
+            if [ "$4" = command ]; then
+                pause=$(kill_and_run_command "$leader") || pause=""
+            else
+                pause=$(in_net ${realtime:+chrt -f 10} "$BIN/bench/failover" ${OPTION[--bare]:+--bare} \
+                    -e "$ENDPOINTS" -p "${CLUSTER_PID[$leader]}" -s "$4") || pause=""
+            fi
             [ -z "$pause" ] ||
                 jq -c -n --arg port "$1" --arg durability "$2" --arg profile "$3" --arg signal "$4" \
                 --argjson ms "$pause" '{failover: {port: $port, durability: $durability,
@@ -44,16 +57,19 @@ failovers() {
 }
 
 failover() {
-    take_options "--kills= --profile= --only= --realtime --bare" "$@"
-    local count=${OPTION[--kills]:-50} profile durability
+    take_options "--kills= --profile= --only= --realtime --bare --dpdk --secure" "$@"
+    local count=${OPTION[--kills]:-50} profile durability port=udp
+    [ -z "${OPTION[--dpdk]:-}" ] || port=dpdk
+    [ -z "${OPTION[--secure]:-}" ] || [ -z "${OPTION[--bare]:-}" ] || die "a bare client has no credentials: leave out --bare or --secure"
     release_build
     FIGURES=$PWD/build-release/failover.jsonl
     : > "$FIGURES"
     for profile in ${OPTION[--profile]:-fast default}; do
         for durability in ${OPTION[--only]:-memory disk}; do
-            say "profile $profile, durability $durability: $count times SIGKILL, then SIGTERM"
-            failovers udp "$durability" "$profile" 9 "$count"
-            failovers udp "$durability" "$profile" 15 "$(((count + 4) / 5))"
+            say "profile $profile, durability $durability: $count times SIGKILL, the same for a new command, then SIGTERM"
+            failovers $port "$durability" "$profile" 9 "$count"
+            failovers $port "$durability" "$profile" command "$count"
+            failovers $port "$durability" "$profile" 15 "$(((count + 4) / 5))"
         done
     done
     python3 bench/cluster/figures.py "$FIGURES"

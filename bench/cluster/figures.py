@@ -8,6 +8,8 @@ import sys
 
 from tables import spread, table
 
+SIGNALS = {"9": "kill -9", "command": "kill -9, new command", "15": "SIGTERM"}
+
 
 def floor_us(line):
     if line["durability"] == "disk":
@@ -40,7 +42,7 @@ def failovers(pauses):
     for (port, durability, profile, signal), ms in sorted(pauses.items(), key=lambda p: p[0][2:] + p[0][:2]):
         ms.sort()
         rank = [ms[-(-len(ms) * p // 100) - 1] for p in (50, 90, 99, 100)]
-        rows.append([profile, f"{durability}, {port}", "kill -9" if signal == "9" else "SIGTERM",
+        rows.append([profile, f"{durability}, {port}", SIGNALS[signal],
                      str(len(ms))] + [f"{value:.1f}" for value in rank])
     table(rows)
 
