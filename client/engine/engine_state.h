@@ -448,7 +448,8 @@ struct engine {
     struct engine_request *seek_request; // asks a node who leads; or NULL
     uint32_t seek_endpoint;              // the node asked last
     uint64_t seek_asked_ns;
-    uint64_t leaderless_ns; // when a node first said that there is no leader; 0: there is one
+    uint64_t leaderless_ns; // when a node first named no leader, or a silent one; 0: there is one
+    uint64_t named_leader;  // in the last refusal. 0: none
     uint32_t foreign; // a bit for each configured endpoint that now belongs to another cluster
     struct engine_members members;
 

@@ -137,11 +137,20 @@ void route_silence(struct engine *engine, uint32_t index, uint64_t since_ns) {
     if (!keep && engine->leader == index) try_next_node(engine);
 }
 
+// Until their election timeout, the followers of a dead leader still name it.
+static void note_named_leader(struct engine *engine, uint64_t hint) {
+    uint32_t named = route_find(engine, hint);
+    engine->named_leader = hint;
+    if (hint != 0 && (named == ROUTE_MAX || engine->endpoints[named].silent < ROUTE_SILENT))
+        engine->leaderless_ns = 0;
+    else if (engine->leaderless_ns == 0)
+        engine->leaderless_ns = engine->now_ns;
+}
+
 uint64_t route_not_leader(struct engine *engine, uint32_t endpoint, uint64_t hint) {
     engine_count(engine, ENGINE_COUNT_NOT_LEADER);
     if (hint == 0) engine->trouble = TROUBLE_NO_LEADER;
-    if (hint == 0 && engine->leaderless_ns == 0) engine->leaderless_ns = engine->now_ns;
-    if (hint != 0) engine->leaderless_ns = 0;
+    note_named_leader(engine, hint);
     // The reply to another request may have changed the node already.
     if (engine->leader == endpoint && !route_follow(engine, endpoint, hint) &&
         !paths_relay(engine, endpoint, hint))

@@ -3,7 +3,7 @@
 // A slow disk and a dead machine look the same to a client, but the other nodes know more. So long
 // before it sends a request again, the engine asks another node to reply as soon as it knows
 // another leader. Then all requests go to that leader. The engine asks in the same way when a node
-// says that there is no leader. That node may be down, too. So each time the silence has lasted
+// names no leader, or the silent one. That node may be down, too. So each time the silence has lasted
 // twice as long, the engine asks the next one.
 #include "engine_internal.h"
 
@@ -76,7 +76,8 @@ static void on_first_answer(void *context, const struct engine_result *result) {
 // The node replies when it knows another leader than this one. If there was none, any leader is
 // news: no endpoint has the address 1.
 static uint64_t leader_that_is_no_news(const struct engine *engine) {
-    return engine->leaderless_ns != 0 ? 1 : engine->endpoints[engine->leader].address;
+    return engine->leaderless_ns != 0 ? max_u64(engine->named_leader, 1)
+                                      : engine->endpoints[engine->leader].address;
 }
 
 uint64_t seek_due_ns(const struct engine *engine) {
@@ -94,6 +95,8 @@ void seek_tick(struct engine *engine) {
     engine->seek_endpoint = route_after(engine, engine->seek_endpoint);
     if (engine->seek_endpoint == engine->leader)
         engine->seek_endpoint = route_after(engine, engine->leader);
+    if (engine->endpoints[engine->seek_endpoint].address == leader_that_is_no_news(engine))
+        engine->seek_endpoint = route_after(engine, engine->seek_endpoint);
     engine->seek_asked_ns = engine->now_ns;
     engine_count(engine, ENGINE_COUNT_LEADER_QUESTIONS);
     struct engine_call call = {.op = WIRE_OP_STATUS,

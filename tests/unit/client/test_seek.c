@@ -193,6 +193,27 @@ static void a_hint_to_a_dead_node_does_not_hide_the_leader(void **state) {
     }
 }
 
+static void note_missed_leader(struct harness *h, uint32_t node,
+                               const struct wire_request *request) {
+    if (request->op == WIRE_OP_STATUS && request->lost_leader == h->fake.endpoints[0])
+        *(uint64_t *)h->user = h->now_ns;
+}
+
+// Otherwise the client would be in a long pause between two attempts when the election ends.
+static void the_next_leader_is_sought_while_followers_name_the_dead_one(void **state) {
+    struct harness *h = harness_open(43);
+    struct outcome outcome = {.harness = h};
+    (void)harness_must_grant(h);
+    uint64_t asked_ns = 0, begun_ns = h->now_ns;
+    h->cut[0] = true;
+    h->watch = note_missed_leader;
+    h->user = &asked_ns;
+    harness_grant(h, &outcome);
+    harness_run(h, 250 * MS);
+    assert_true(asked_ns > begun_ns + 120 * MS);
+    harness_close(h);
+}
+
 // Each operation times out before the engine has noticed that the first node is silent.
 static void operations_with_short_timeouts_also_find_a_working_node(void **state) {
     for (uint64_t seed = 15; seed < 25; seed++) {
@@ -270,6 +291,7 @@ SUITE(client_seek) {
         cmocka_unit_test(the_leader_is_found_soon_among_many_dead_addresses),
         cmocka_unit_test(a_question_for_one_node_stays_with_the_address_that_answers),
         cmocka_unit_test(a_new_client_does_not_wait_long_for_its_first_endpoint),
+        cmocka_unit_test(the_next_leader_is_sought_while_followers_name_the_dead_one),
         cmocka_unit_test(a_reset_leads_to_the_named_leader),
         cmocka_unit_test(a_missing_leader_is_reported_while_any_node_answers),
         cmocka_unit_test(without_a_leader_requests_wait_for_one),
