@@ -35,6 +35,14 @@ class Waiting(RedisTest):
             eventually(lambda: self.client("EXISTS", "signal") == 0)
         self.assertIsNone(waiters[2].read())
 
+    def test_a_waiter_that_was_woken_in_vain_keeps_its_place(self):
+        first = self.block(self.gateway, "BLPOP", "other", "list", 0)
+        second = self.block(self.gateway, "BLPOP", "list", 0)
+        self.assertEqual([self.client("SET", "other", "no list"), self.client("EXISTS", "other")], ["OK", 1])
+        eventually(lambda: self.gateway.metric("redis_blocked") == 2)
+        self.client("RPUSH", "list", 1, 2)
+        self.assertEqual([first.read()[1], second.read()[1]], ["1", "2"])
+
     def test_a_timeout_and_the_commands_behind_it(self):
         began = time.monotonic()
         self.assertEqual(self.client.pipeline(["INCR", "n"], ["BRPOP", "list", 0.1], ["INCR", "n"]), [1, None, 2])

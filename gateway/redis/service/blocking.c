@@ -16,9 +16,23 @@ struct blocking {
     struct key_watcher keys[];
 };
 
+static bool waits_behind(const struct session *other, const struct session *session) {
+    return other->blocking != NULL && session_head(other)->ticket > session_head(session)->ticket;
+}
+
+// A waiter that was once woken in vain has newer watchers, but keeps its place.
+static void wake(struct session *session) {
+    GQueue *ready = &session->redis->ready;
+    session_resume(session);
+    g_queue_unlink(ready, &session->in_queue);
+    GList *before = ready->tail;
+    while (before != NULL && waits_behind(before->data, session)) before = before->prev;
+    g_queue_insert_after_link(ready, before, &session->in_queue);
+}
+
 static bool deliver(struct watcher *watcher, const struct version *const *events, size_t count) {
     for (size_t i = 0; i < count; i++)
-        if (events[i]->number != 0) session_resume(((struct key_watcher *)watcher)->session);
+        if (events[i]->number != 0) wake(((struct key_watcher *)watcher)->session);
     return true;
 }
 
@@ -42,6 +56,7 @@ static void check_deadline(int fd, short what, void *context) {
 void blocking_begin(struct session *session, uint32_t keys, uint64_t revision) {
     static const struct watcher_hooks hooks = {deliver, compacted};
     struct request *request = session_head(session);
+    if (request->ticket == 0) request->ticket = ++session->redis->last_ticket;
     request->blocked_revision = revision;
     request->blocked_generation = mirror_state(session->redis->keyspace->mirror)->generation;
     if (session->is_over || session->connection == NULL || session->connection->is_deaf) {

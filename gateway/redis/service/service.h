@@ -41,7 +41,7 @@ struct redis {
     struct shared shared;
     struct instance instances[LAYOUT_INSTANCES];
     GQueue sessions, ready;
-    uint64_t last_id, started_ns;
+    uint64_t last_id, last_ticket, started_ns;
     struct lanes lanes;
     GHashTable *claims; // see batch.c
     struct channels channels;
@@ -59,6 +59,7 @@ struct request {
     uint8_t slow_turns;                            // that have ended in conflicts
     uint8_t deferrals;                             // times that it has waited for another batch
     uint64_t deadline_ns;                          // of a command that has blocked. 0: it has not
+    uint64_t ticket;                               // its place among all commands that have blocked
     uint64_t blocked_revision, blocked_generation; // of the mirror, when it last blocked
 };
 
