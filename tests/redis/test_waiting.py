@@ -72,6 +72,7 @@ class Waiting(RedisTest):
         replies = self.client.pipeline(*[("PSUBSCRIBE", pattern) for pattern in patterns])
         self.assert_error(replies[-1], "too many patterns")
         self.assertEqual(self.client("PSUBSCRIBE", "simple*")[2], 129)
+        self.assertEqual(self.client("PSUBSCRIBE", patterns[0])[2], 129)
         self.assertEqual(self.client("RESET"), "RESET")
         self.assertEqual(self.client("PSUBSCRIBE", patterns[-1])[2], 1)
 

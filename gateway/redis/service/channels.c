@@ -85,10 +85,13 @@ void channels_subscribe(struct run *run) {
 
 // A pattern needs no permission. It gets the messages of those channels that the user may read.
 void channels_subscribe_patterns(struct run *run) {
-    size_t search_bytes = run->session->redis->channels.search_bytes;
+    const struct channels *channels = &run->session->redis->channels;
+    size_t search_bytes = channels->search_bytes;
     for (uint32_t i = 1; i < run->count; i++) {
         if (!run_check_pattern(run, run->args[i])) return;
-        search_bytes += pattern_search_bytes(run->args[i]);
+        g_autofree struct bytes *name = layout_name(place_of_channels(run->session), run->args[i]);
+        if (!g_hash_table_contains(channels->topics[TOPIC_PATTERN], name))
+            search_bytes += pattern_search_bytes(run->args[i]);
     }
     if (search_bytes > SEARCH_BYTES_MAX) {
         metrics[COUNT_REDIS_OVERSIZED]++;
