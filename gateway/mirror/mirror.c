@@ -213,7 +213,7 @@ static void store_maybe_long(struct mirror *mirror, struct bytes stored, struct 
              (whole = names_take_header(mirror->prefix, stored, &record.value, &length)) != NULL)
         record.name = (struct bytes){whole, length};
     if (known != NULL && known->newest->number != 0 && !bytes_equal(known->name, record.name)) {
-        record.created = known->newest->created;
+        if (record.number > 1) record.created = known->newest->created;
         mirror_store(mirror, &(struct record){.name = known->name, .modified = record.modified},
                      is_event);
     }
