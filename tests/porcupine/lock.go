@@ -286,16 +286,15 @@ func certainLock(l lock, in input, known map[int64]lease) []lock {
 			return nil
 		}
 	case "force_release":
-		for at := range l.claims {
-			if r.Token != 0 {
-				l, _ = l.named(at, r.Token)
+		// The token may be that of any holder whose token no answer has named, or of none.
+		var after []lock
+		for at := -1; at < len(l.claims); at++ {
+			named, _ := l.named(at, r.Token)
+			if next, taken := named.forced(r.Token); taken == r.AnswerAmount {
+				after = append(after, next)
 			}
 		}
-		next, taken := l.forced(r.Token)
-		if taken != r.AnswerAmount {
-			return nil
-		}
-		return []lock{next}
+		return after
 	case "cancel":
 		at := l.find(r.Lease)
 		if r.Status == statusOK && r.AnswerToken != 0 {
