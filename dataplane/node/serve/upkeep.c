@@ -137,6 +137,7 @@ void service_upkeep(struct service *service) {
 uint64_t service_upkeep_wake_ns(const struct service *service) {
     const struct raft *raft = service->raft;
     if (!raft_leader_ready(raft) || service->core->restoring) return UINT64_MAX;
+    if (service->upkeep.term != raft_term(raft)) return 0;
     uint64_t wake_ns = raft_local_time(raft, machine_next_due(service->machine));
     wake_ns = min_u64(wake_ns, membership_review_due_ns(service->membership));
     // A full log takes neither a tick nor a level. An event wakes the stage when there is room
