@@ -48,9 +48,8 @@ static uint64_t no_ticks(void) {
     return 0;
 }
 
-void sim_boot(struct sim *sim, struct sim_machine *machine) {
-    machine->sim = sim;
-    struct node_options options = {
+static struct node_options draw_options(struct sim *sim, struct sim_machine *machine) {
+    return (struct node_options){
         .cluster = SIM_CLUSTER,
         .id = machine->id,
         .group = sim->group,
@@ -95,6 +94,11 @@ void sim_boot(struct sim *sim, struct sim_machine *machine) {
         .clock = look_again,
         .clock_context = machine,
     };
+}
+
+void sim_boot(struct sim *sim, struct sim_machine *machine) {
+    machine->sim = sim;
+    struct node_options options = draw_options(sim, machine);
     sim_configure(sim, machine, &options);
     if (sim->seal != NULL) sim_seal_configure(machine, &options);
     if (!sim->memory && sim_strikes(sim, SIM_TIGHT)) {
