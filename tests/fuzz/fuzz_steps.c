@@ -65,7 +65,7 @@ static void begin(void) {
     session = time_ns = 0;
     machine_apply(machine, 1, 1, 0, RAFT_ENTRY_NOOP, &limits, sizeof limits, &reply);
     (void)run((struct wire_request){.op = WIRE_OP_RAISE_LEVEL,
-                                    .level = FEATURE_COMMITS,
+                                    .level = FEATURE_LEVEL_NEWEST,
                                     .value_length = sizeof(struct wire_level)},
               &(struct wire_level){.birth = 1});
     (void)run((struct wire_request){.op = WIRE_OP_SESSION_OPEN, .nonce = 1}, "");
