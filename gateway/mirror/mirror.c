@@ -196,6 +196,13 @@ static const struct key *find_stored(const struct mirror *mirror, struct bytes s
     return a->newest->modified > b->newest->modified ? a : b;
 }
 
+// A large value that was gone before a load could read it lacks its header, so it gets the stored name. The page and
+// the event of one change can then have different names, and the first of the two becomes a deletion.
+static void withdraw(struct mirror *mirror, struct version *version) {
+    unindex_version(mirror, version);
+    *version = (struct version){version->key, version->older, .modified = version->modified};
+}
+
 // A native client can overwrite a long name's key with a plain value, and the other way round. For the mirror,
 // one key is then deleted and another one written.
 static void store_maybe_long(struct mirror *mirror, struct bytes stored, struct record record,
@@ -214,6 +221,8 @@ static void store_maybe_long(struct mirror *mirror, struct bytes stored, struct 
         record.name = (struct bytes){whole, length};
     if (known != NULL && known->newest->number != 0 && !bytes_equal(known->name, record.name)) {
         if (record.number > 1) record.created = known->newest->created;
+        if (known->newest->modified == record.modified && !known->newest->in_history)
+            withdraw(mirror, known->newest);
         mirror_store(mirror, &(struct record){.name = known->name, .modified = record.modified},
                      is_event);
     }

@@ -61,6 +61,20 @@ static void a_plain_value_under_its_stored_name_deletes_a_long_key(void **state)
     mirror_free(mirror);
 }
 
+static void an_event_replaces_a_key_that_was_loaded_without_its_header(void **state) {
+    g_autofree char *name = long_name("");
+    struct stored_name stored = names_store(PREFIX, TEXT(name));
+    struct bytes plain = bytes_after(stored_bytes(&stored), PREFIX.length);
+    struct mirror *mirror = mirror_create(PREFIX, MIB);
+    mirror_load(mirror,
+                &(struct record){stored_bytes(&stored), {0}, 2, 2, 1, .form = NAMES_TAG_LONG});
+    assert_non_null(mirror_get(mirror, plain, 2));
+    put_long(mirror, 2, name, name);
+    assert_true(has(mirror, 2, name, name));
+    assert_null(mirror_get(mirror, plain, 2));
+    mirror_free(mirror);
+}
+
 static void watches_begin_after_the_deletion_of_a_key_that_was_never_loaded(void **state) {
     g_autofree char *name = long_name("");
     struct stored_name stored = names_store(PREFIX, TEXT(name));
@@ -93,6 +107,7 @@ SUITE(mirror_names) {
         cmocka_unit_test(stored_names_never_change),
         cmocka_unit_test(a_header_cannot_pose_as_another_key),
         cmocka_unit_test(a_plain_value_under_its_stored_name_deletes_a_long_key),
+        cmocka_unit_test(an_event_replaces_a_key_that_was_loaded_without_its_header),
         cmocka_unit_test(old_versions_keep_the_id_of_a_lease_that_has_ended),
         cmocka_unit_test(watches_begin_after_the_deletion_of_a_key_that_was_never_loaded),
         cmocka_unit_test(the_hash_adds_no_zero_byte_to_a_name),
