@@ -66,9 +66,10 @@ void message_reader_clear(struct message_reader *reader) {
 // Any native client can write such keys. It must not be able to publish on a channel that it may not write.
 static GBytes *finish(struct message_reader *reader, struct bytes prefix) {
     g_autoptr(GBytes) packed = g_byte_array_free_to_bytes(g_steal_pointer(&reader->packed));
-    struct stored_name stem = stem_of(prefix, message_unpack(packed).channel);
+    struct bytes channel = message_unpack(packed).channel;
+    struct stored_name stem = stem_of(prefix, channel);
     bool is_good = bytes_equal(stored_bytes(&stem), stored_bytes(&reader->stem)) &&
-                   message_unpack(packed).channel.length <= MESSAGE_CHANNEL_BYTES;
+                   channel.length <= MESSAGE_CHANNEL_BYTES;
     return is_good ? g_steal_pointer(&packed) : NULL;
 }
 

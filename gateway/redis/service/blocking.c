@@ -31,8 +31,9 @@ static void wake(struct session *session) {
 }
 
 static bool deliver(struct watcher *watcher, const struct version *const *events, size_t count) {
-    for (size_t i = 0; i < count; i++)
-        if (events[i]->number != 0) wake(((struct key_watcher *)watcher)->session);
+    bool was_written = false;
+    for (size_t i = 0; i < count && !was_written; i++) was_written = events[i]->number != 0;
+    if (was_written) wake(((struct key_watcher *)watcher)->session);
     return true;
 }
 
