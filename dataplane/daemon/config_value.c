@@ -71,11 +71,10 @@ static char *trim(char *text) {
     return text;
 }
 
-static bool set_nodes(struct config *config, const struct config_key *key, const char *value,
-                      char *why, size_t bytes) {
-    struct node_options *o = &config->node;
+// `add` takes one item of a list with commas. It returns what is wrong with the item, or NULL.
+static bool add_each(struct config *config, const struct config_key *key, const char *value,
+                     const char *(*add)(struct config *, char *item), char *why, size_t bytes) {
     char list[CONFIG_EAL_BYTES - 2 * RAFT_NODES_MAX], *next = list; // config_print() adds blanks
-    o->node_count = 0;
     if (strlen(value) >= sizeof list) {
         config_explain(key, value, "is too long", why, bytes);
         return false;
@@ -84,23 +83,30 @@ static bool set_nodes(struct config *config, const struct config_key *key, const
     for (char *item; (item = strsep(&next, ",")) != NULL;) {
         char shown[64];
         item = trim(item);
-        snprintf(shown, sizeof shown, "%s", item);
-        const char *problem = NULL;
-        if (o->node_count == RAFT_NODES_MAX)
-            problem = "is one node too many";
-        else if (strstr(item, "://") != NULL)
-            problem = IS_URL;
-        else if (!parse_node(item, &o->nodes[o->node_count], &config->hosts[o->node_count]))
-            problem = "is not a node";
-        else
-            problem = node_conflict(config);
-        if (problem != NULL) {
-            config_explain(key, shown, problem, why, bytes);
-            return false;
-        }
-        o->node_count++;
+        snprintf(shown, sizeof shown, "%.63s", item);
+        const char *problem = add(config, item);
+        if (problem == NULL) continue;
+        config_explain(key, shown, problem, why, bytes);
+        return false;
     }
     return true;
+}
+
+static const char *add_node(struct config *config, char *item) {
+    struct node_options *o = &config->node;
+    if (o->node_count == RAFT_NODES_MAX) return "is one node too many";
+    if (strstr(item, "://") != NULL) return IS_URL;
+    if (!parse_node(item, &o->nodes[o->node_count], &config->hosts[o->node_count]))
+        return "is not a node";
+    const char *conflict = node_conflict(config);
+    if (conflict == NULL) o->node_count++;
+    return conflict;
+}
+
+static bool set_nodes(struct config *config, const struct config_key *key, const char *value,
+                      char *why, size_t bytes) {
+    config->node.node_count = 0;
+    return add_each(config, key, value, add_node, why, bytes);
 }
 
 static void print_nodes(const struct config *config, char *text, size_t bytes) {
@@ -127,7 +133,8 @@ static bool set_endpoint(struct config *config, const struct config_key *key, co
 
 // ---------------------------------------------------------------- beacons
 
-static const char *add_beacon(struct config_beacons *beacons, char *item) {
+static const char *add_beacon(struct config *config, char *item) {
+    struct config_beacons *beacons = &config->beacons;
     struct node_peer beacon;
     if (beacons->count == WIRE_MEMBERS_MAX) return "is one beacon too many";
     if (!parse_node(item, &beacon, &(struct host_port){0})) return "is not a beacon";
@@ -141,19 +148,8 @@ static const char *add_beacon(struct config_beacons *beacons, char *item) {
 
 static bool set_beacons(struct config *config, const struct config_key *key, const char *value,
                         char *why, size_t bytes) {
-    char list[CONFIG_LINE_BYTES], *next = list;
     config->beacons = (struct config_beacons){.are_off = strcasecmp(value, "off") == 0};
-    snprintf(list, sizeof list, "%s", value);
-    for (char *item; !config->beacons.are_off && (item = strsep(&next, ",")) != NULL;) {
-        char shown[64];
-        item = trim(item);
-        snprintf(shown, sizeof shown, "%.63s", item);
-        const char *problem = add_beacon(&config->beacons, item);
-        if (problem == NULL) continue;
-        config_explain(key, shown, problem, why, bytes);
-        return false;
-    }
-    return true;
+    return config->beacons.are_off || add_each(config, key, value, add_beacon, why, bytes);
 }
 
 static void print_beacons(const struct config_beacons *beacons, char *text, size_t bytes) {

@@ -92,6 +92,11 @@ static void beacons_are_addresses_of_different_nodes(void **state) {
     refuse_key("cluster", "beacons = 1@10.1.0.1:7, 2@10.1.0.1:7",
                "[cluster] beacons: \"2@10.1.0.1:7\" has the id or the address of another "
                "beacon" BEACONS_ALLOWED);
+    char line[CONFIG_LINE_BYTES], sentence[256];
+    snprintf(line, sizeof line, "beacons = %0*d", CONFIG_EAL_BYTES, 0);
+    snprintf(sentence, sizeof sentence, "[cluster] beacons: \"%060d\" is too long" BEACONS_ALLOWED,
+             0);
+    refuse_key("cluster", line, sentence);
 }
 
 static void a_profile_gives_what_is_not_given(void **state) {
