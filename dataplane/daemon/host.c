@@ -169,7 +169,9 @@ struct host *host_open(const struct config *config, host_dpdk_fn dpdk, const str
     memset(host, 0, sizeof *host);
     host->config = *config;
     host->activity.heartbeat_ns = config->node.heartbeat_ns;
-    host->beacon = host->knocker.fd = -1;
+    host->beacon = -1;
+    knocker_init(&host->knocker, first != NULL ? first->knocker.refusals : &host->refusals,
+                 config->node.election_ns);
     set_names(host);
     host_find_numa_nodes(host);
     bool opened = open_parts(host, dpdk, first, error);

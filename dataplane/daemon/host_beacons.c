@@ -6,6 +6,8 @@
 #include "host_internal.h"
 #include "logging.h"
 
+#define AIM_AGAIN_NS SECOND_NS
+
 static uint64_t listed_beacon(const struct config *config, uint16_t id) {
     for (uint32_t i = 0; i < config->beacons.count; i++)
         if (config->beacons.list[i].id == id) return config->beacons.list[i].endpoint;
@@ -25,7 +27,7 @@ void host_open_beacon(struct host *host) {
 
 void host_close_beacons(struct host *host) {
     if (host->beacon >= 0) close(host->beacon);
-    knocker_aim(&host->knocker, 0);
+    knocker_close(&host->knocker);
 }
 
 static uint64_t beacon_of(const struct host *host, uint16_t id) {
@@ -34,21 +36,44 @@ static uint64_t beacon_of(const struct host *host, uint16_t id) {
                                                                : listed;
 }
 
-void host_watch_leader(struct host *host, uint64_t now_ns) {
-    const struct node_leader leader = node_followed_leader(host->node);
-    if (leader.id == 0 || host->config.node.answer_ns == 0) return;
-    if (leader.term != host->knocked_term) {
-        host->knocked_term = leader.term;
-        knocker_aim(&host->knocker, beacon_of(host, leader.id));
+// The route to a beacon may appear later than the route to its node. The log gets one line in a term.
+static void aim_at(struct host *host, const struct node_leader *leader, uint64_t now_ns) {
+    uint64_t beacon = beacon_of(host, leader->id);
+    bool is_aimed = knocker_aim(&host->knocker, now_ns, leader->id, beacon);
+    if (!is_aimed && leader->term != host->knocked_term) {
+        atomic_store(&host->unreachable_errno, errno);
+        atomic_store(&host->unreachable_beacon, beacon);
     }
+    if (!is_aimed) node_count_unreachable_beacon(host->node);
+    host->knocked_term = leader->term;
+    host->aim_again_ns = is_aimed ? UINT64_MAX : now_ns + AIM_AGAIN_NS;
+}
+
+void host_watch_leader(struct host *host, uint64_t now_ns) {
+    if (host->config.node.answer_ns == 0) return;
+    const struct node_leader leader = node_followed_leader(host->node);
+    if (leader.id == 0) return;
+    if (leader.term != host->knocked_term || now_ns >= host->aim_again_ns)
+        aim_at(host, &leader, now_ns);
     if (now_ns >= knocker_due_ns(&host->knocker, leader.overdue_ns) &&
         knocker_step(&host->knocker, now_ns, leader.overdue_ns))
         node_tell_leader_gone(host->node, leader.term);
 }
 
+static enum log_level report_unreachable(struct host *host, char text[HOST_REPORT_BYTES]) {
+    uint64_t beacon = atomic_exchange(&host->unreachable_beacon, 0);
+    if (beacon == 0) return LEVEL_NONE;
+    snprintf(text, HOST_REPORT_BYTES,
+             "%s: cannot send to the leader's beacon %s: %s. Until it can, this node needs an "
+             "election timeout to notice a crash. Check the routes, and [cluster] beacons",
+             host->name, endpoint_text(beacon, (char[ENDPOINT_TEXT_BYTES]){0}),
+             strerror(atomic_load(&host->unreachable_errno)));
+    return LEVEL_WARNING;
+}
+
 enum log_level host_report_beacon(struct host *host, char text[HOST_REPORT_BYTES]) {
     uint64_t beacon = atomic_exchange(&host->knocker.distrusted, 0);
-    if (beacon == 0) return LEVEL_NONE;
+    if (beacon == 0) return report_unreachable(host, text);
     snprintf(text, HOST_REPORT_BYTES,
              "%s: UDP port %s was reported as closed while its node was leading. So this node "
              "needs an election timeout to notice a crash of that leader. Check the firewalls, and "

@@ -59,19 +59,22 @@ struct host {
     struct port *port;
     struct disk *disk;
     struct node *node;
-    struct host_security *security; // NULL: the node is open
-    char name[32];                  // see host_name()
-    char stage_names[STAGES][24];   // "port", or "port 2" for group 2
-    int numa_nodes[STAGES];         // that have the stages' memory. -1: the kernel chooses
-    char settings[WIRE_VALUE_MAX];  // see config_shared_settings()
-    struct host_snapshot seen;      // by the last host_tend()
-    bool has_hold;                  // see host_follow_hold()
-    int beacon;                     // -1: it has none beside its port
+    struct host_security *security;   // NULL: the node is open
+    char name[32];                    // see host_name()
+    char stage_names[STAGES][24];     // "port", or "port 2" for group 2
+    int numa_nodes[STAGES];           // that have the stages' memory. -1: the kernel chooses
+    char settings[WIRE_VALUE_MAX];    // see config_shared_settings()
+    struct host_snapshot seen;        // by the last host_tend()
+    bool has_hold;                    // see host_follow_hold()
+    int beacon;                       // -1: it has none beside its port
+    struct knocker_refusals refusals; // all groups use those of the first
     struct host_reported reported;
     _Alignas(64) struct host_published published;
     _Alignas(64) struct activity activity; // of the consensus thread, as is the rest
     struct knocker knocker;
-    uint64_t knocked_term;
+    uint64_t knocked_term, aim_again_ns;
+    _Atomic uint64_t unreachable_beacon; // for host_report_beacon(); 0: none
+    _Atomic int unreachable_errno;
 };
 
 uint64_t host_clock(void *context); // node_clock_ns(); context is not used

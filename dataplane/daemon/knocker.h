@@ -5,6 +5,8 @@
 //
 // A firewall can send the same refusal, and anybody can forge it. So each new leader gets one knock as a test. If a
 // refusal comes while the leader is not missed, none counts for the rest of the term.
+//
+// Kernels limit the rate of their refusals. So one refusal counts for all groups that follow the same node, and for a while.
 #ifndef CONCLAVE_KNOCKER_H
 #define CONCLAVE_KNOCKER_H
 
@@ -12,17 +14,27 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct knocker { // for one thread. It starts with fd = -1, and zeros
-    int fd;      // -1: there is no beacon that can be trusted
-    uint64_t beacon;
-    uint64_t missed_ns;         // when the present series of knocks was due
-    uint64_t knock_ns, look_ns; // of the next ones
-    _Atomic uint64_t
-        distrusted; // the last beacon that has refused without cause. Any thread may take it
+#define KNOCKER_SLOTS 64u
+
+struct knocker_refusals { // shared by the knockers of a process. It starts with zeros
+    _Atomic uint64_t last[KNOCKER_SLOTS]; // a time in ns, with the node's id as its low 16 bits
 };
 
-// A new leader has just been heard. beacon 0: it has none. That also closes the socket.
-void knocker_aim(struct knocker *knocker, uint64_t beacon);
+struct knocker { // for one thread
+    struct knocker_refusals *refusals;
+    uint64_t valid_ns; // for how long a refusal counts
+    int fd;            // -1: there is no beacon that can be trusted
+    uint16_t leader;
+    uint64_t beacon, aimed_ns;
+    uint64_t knock_ns, look_ns; // of the next ones; 0: there was only the test
+    // The last beacon that has refused without cause. Any thread may take it.
+    _Atomic uint64_t distrusted;
+};
+
+void knocker_init(struct knocker *knocker, struct knocker_refusals *refusals, uint64_t valid_ns);
+void knocker_close(struct knocker *knocker);
+// A leader has just been heard. beacon 0: it has none. False, with errno: this host cannot send to the beacon.
+bool knocker_aim(struct knocker *knocker, uint64_t now_ns, uint16_t leader, uint64_t beacon);
 // `missed_ns`: the time from which the leader's answer is overdue, or UINT64_MAX.
 uint64_t knocker_due_ns(const struct knocker *knocker, uint64_t missed_ns);
 // Call it when it is due. True: the leader's process has ended.

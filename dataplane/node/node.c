@@ -287,6 +287,9 @@ void node_tell_leader_gone(struct node *node, uint64_t term) {
     if (node->consensus.core.failure == NULL)
         core_add_event(&node->consensus.core, RAFT_EVENT_LEADER_GONE)->gone.term = term;
 }
+void node_count_unreachable_beacon(struct node *node) {
+    core_count(&node->consensus.core, CONSENSUS_COUNT_BEACON_UNREACHABLE, 1);
+}
 uint64_t node_requests(const struct node *node) {
     return node->consensus.core.counters[CONSENSUS_COUNT_REQUESTS];
 }

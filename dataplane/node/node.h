@@ -80,6 +80,7 @@ struct node_leader node_followed_leader(const struct node *node);
 uint64_t node_endpoint_of(const struct node *node, uint16_t id); // 0: not known
 // The process of this term's leader has ended. Call it at most once between two polls.
 void node_tell_leader_gone(struct node *node, uint64_t term);
+void node_count_unreachable_beacon(struct node *node);
 uint64_t node_requests(const struct node *node); // of clients, since the start
 void node_status(const struct node *node, struct wire_status *status);
 void node_health(const struct node *node, struct wire_health *health);

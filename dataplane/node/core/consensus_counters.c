@@ -43,6 +43,7 @@ static const char *const names[CONSENSUS_COUNTERS] = {
     [CONSENSUS_COUNT_FORCED_UNTOLD] = "forced_releases_untold",
     [CONSENSUS_COUNT_FOREIGN_RELEASES] = "foreign_releases",
     [CONSENSUS_COUNT_SEEKERS_FORGOTTEN] = "seekers_forgotten",
+    [CONSENSUS_COUNT_BEACON_UNREACHABLE] = "beacon_unreachable",
     [CONSENSUS_COUNT_TRACES] = "traces",
     [CONSENSUS_COUNT_TRACES_LOST] = "traces_lost",
     [CONSENSUS_COUNT_HELLOS] = "hellos",

@@ -9,6 +9,8 @@ test('harden', executable('test_harden', 'test_harden.c', '../../../dataplane/da
   dependencies: [cmocka, storage_dep, log_dep, dependency('libseccomp')]), suite: 'unit')
 test('config_page', program, args: ['config_page', meson.project_source_root() / 'docs' / 'configuration.md'],
   suite: 'unit')
+test('knocker', executable('test_knocker', 'test_knocker.c', '../../../dataplane/daemon/knocker.c',
+  dependencies: [config_dep, cmocka]), suite: 'unit')
 test('clock', executable('test_clock', 'test_clock.c', dependencies: [topology_dep, cmocka]), suite: 'unit')
 test('cpus', executable('test_cpus', 'test_cpus.c', '../../disk/durable_names.c', include_directories: inc_test_disk,
   dependencies: [suite_dep, surroundings_dep]), args: 'cpus', suite: 'unit')
