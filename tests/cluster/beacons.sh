@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Followers give up a killed leader before their election timeout. They don't do that for a paused one, even if a
-# firewall reports its port as closed.
+# firewall or a forged packet reports its port as closed.
 #
 #   tests/cluster/beacons.sh BUILD udp|dpdk
 . "$(dirname "$0")/lib.sh"
@@ -19,13 +19,15 @@ sum_of() { # COUNTER
 pause_leader() {
     leader=$(a_leader)
     cluster_signal STOP "$leader"
-    sleep 0.8
+    sleep "${PAUSE:-0.8}"
     cluster_signal CONT "$leader"
     wait_commits 20
     [ "$(sum_of raft.leaders_gone)" = 0 ] || die "a leader that still runs was given up"
 }
 pause_until() { pause_leader && "$@"; } # COMMAND...
-has_asked() { [ "$(sum_of raft.leader_questions)" -gt 0 ]; }
+has_asked() { [ "$(sum_of raft.leader_questions)" -gt "$1" ]; } # MORE-OFTEN-THAN
+has_warned() { grep -q 'was reported as closed' "$CLUSTER_DIR"/node?.log; }
+has_two_knockers() { [ "$(in_net ss -Hun dport = "$1" | wc -l)" -ge 2 ]; } # PORT
 change_leader() {
     local node
     eventually "another leader" ends_with 0 '' conclave member lead "$(a_follower)"
@@ -37,17 +39,45 @@ LEDGER=$!
 wait_commits 200
 
 say "the leader is paused"
-eventually "a question to the leader" pause_until has_asked
+eventually "a question to the leader" pause_until has_asked 0
 
-say "the same, while a firewall refuses all knocks"
+if [ "$2" = udp ]; then
+    say "forged refusals arrive, while the leader answers the followers' questions"
+    change_leader
+    term=$(leader_field term) questions=$(sum_of raft.leader_questions)
+    python3 tests/cluster/forge_refusals.py "$ENDPOINTS" $CLUSTER_PATIENCE &
+    forger=$!
+    PAUSE=0.1 eventually "more questions" pause_until has_asked $((questions + 2))
+    eventually "a warning" pause_until has_warned
+    kill $forger
+    [ "$(leader_field term)" = "$term" ] || die "forged refusals have caused an election"
+    truncate -s 0 "$CLUSTER_DIR"/node?.log
+fi
+
+say "the leader is paused, while a firewall refuses all knocks"
 in_net nft 'add table inet knocks; add chain inet knocks in { type filter hook input priority 0; };
     add rule inet knocks in udp length 8 reject'
 change_leader
-eventually "a warning" pause_until grep -q 'was reported as closed' "$CLUSTER_DIR"/node?.log
+eventually "a warning" pause_until has_warned
 in_net nft delete table inet knocks
 
+if [ "$2" = dpdk ]; then
+    say "the route to the next leader's beacon appears late"
+    for family in -4 -6; do
+        in_net ip $family rule add priority 2 table local
+        in_net ip $family rule add priority 1 ipproto udp dport 7201-7203 unreachable
+        in_net ip $family rule delete priority 0
+    done
+    change_leader
+    eventually "a warning" grep -q "cannot send to the leader's beacon" "$CLUSTER_DIR"/node?.log
+    [ "$(sum_of node.beacon_unreachable)" -gt 0 ] || die "the attempts were not counted"
+    for family in -4 -6; do in_net ip $family rule delete priority 1; done
+    eventually "both followers to reach the beacon" has_two_knockers "720$(a_leader)"
+else
+    change_leader
+fi
+
 say "the next leader is killed"
-change_leader
 cluster_kill "$(a_leader)"
 wait_commits 200
 [ "$(sum_of raft.leaders_gone)" -gt 0 ] || die "the followers have waited for their timeouts"
