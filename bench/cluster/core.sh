@@ -1,0 +1,29 @@
+# ./scripts/bench core: what one core of a leader can do when nothing else shares it. Sourced by scripts/bench.
+# shellcheck shell=bash
+#
+# All three stages of the leader have one CPU, and the followers and the client share the others. On a small machine
+# those cannot keep the leader busy. So it sleeps when it has no work, and its CPU time gives the rate of a full core.
+# That time includes the kernel's work for its datagrams.
+
+core_runs() { # DURABILITY: prints a line of JSON for each round
+    (
+        export CLUSTER_IDLE=sleep
+        release_cluster udp "$1"
+        cluster_start 1 2 3
+        cluster_wait_settled
+        local leader
+        leader=$(cluster_leader_process)
+        bind_leader "$leader" "${CLUSTER_PID[@]}"
+        for _ in $(seq "${OPTION[--rounds]:-5}"); do
+            "$BIN/bench/load" -d conclave -e "$ENDPOINTS" -c 1024 --pids "$leader" --warm 0.2 -t "${OPTION[--seconds]:-1}" -w json
+        done | jq -c --arg durability "$1" '{$durability} + .'
+        [ "$(cluster_leader_process)" = "$leader" ] || die "the leader has changed; run it again"
+    )
+}
+
+one_core() {
+    take_options "--rounds= --seconds= --markdown=" "$@"
+    [ "$(nproc)" -gt 1 ] || die "this benchmark needs two CPUs"
+    release_build
+    { core_runs disk; core_runs memory; } | python3 bench/cluster/core.py | tee "${OPTION[--markdown]:-/dev/null}"
+}
