@@ -2,6 +2,7 @@
 # benchmarks. scripts/bench runs them.
 pingpong = executable('pingpong', 'floor/pingpong.c', dependencies: [port_udp_dep, port_dpdk_dep])
 floor_disk = executable('floor_disk', 'floor/floor_disk.c', dependencies: threads)
+executable('floor_tail', 'floor/floor_tail.c', 'load/histogram.c', dependencies: [wire_dep, threads])
 
 libm = cc.find_library('m')
 locker_deps = [client_dpdk_dep, port_udp_dep, wire_dep, libm]
@@ -13,6 +14,7 @@ growth_client = executable('growth_client', 'growth/main.c', 'growth/run.c', 'gr
   dependencies: client_dep)
 executable('crowd', 'clients/crowd.c', dependencies: client_dep)
 executable('large', 'clients/large.c', dependencies: client_dep)
+executable('snapshot', 'clients/snapshot.c', dependencies: client_dep)
 executable('watch_conclave', 'watch/main.c', 'watch/conclave.c', dependencies: client_dep)
 
 # The load generator. A driver for another system is built only if the client library of that system is
