@@ -91,6 +91,7 @@ struct machine_notice {
     uint64_t token;  // of the grant; 0: none
     uint16_t status; // as in struct wire_event
     uint32_t claim_slot;
+    uint32_t lease_slot; // if the claim has WIRE_WISH_LISTEN; else UINT32_MAX
 };
 typedef void (*machine_notice_fn)(void *context, const struct machine_notice *notice);
 
@@ -123,6 +124,14 @@ bool machine_room_for_restore(const struct machine *machine, struct machine_limi
 void machine_room_for_entry(uint8_t type, const void *data, uint32_t length,
                             struct machine_limits *room);
 void machine_set_notice(struct machine *machine, machine_notice_fn notice, void *context);
+// A number below limits.leases, like a claim's slot. UINT32_MAX: there is no such lease.
+uint32_t machine_lease_slot(const struct machine *machine, uint64_t lease);
+// If this claim is the first in a queue, the recalled holders get WIRE_WANTED again.
+void machine_repeat_recall(const struct machine *machine, uint32_t claim_slot);
+// For a LOCK_ACQUIRE, ACQUIRE_ALL or CONVERT_UP that does not wait. True: it would fail now, but may succeed if
+// keepers give back grants with tokens up to `since`. With `asks`, they then get WIRE_WANTED.
+bool machine_try_meets_keepers(const struct machine *machine, const struct wire_request *request,
+                               uint64_t since, bool asks);
 // The machine writes each change of a name into this journal, for watches (journal.h). Call this
 // before the first entry or restore. The caller keeps the journal. Without one, no changes are
 // stored.

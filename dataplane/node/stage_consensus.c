@@ -73,6 +73,7 @@ uint32_t stage_consensus_poll(struct stage_consensus *stage, uint64_t now_ns) {
     take_order(stage);
     service_upkeep(stage->service);
     service_release_held(stage->service);
+    service_release_tries(stage->service);
     uint32_t received = stage_consensus_receive(stage);
     // Read the clock again after the last message was taken, see raft_step().
     if (received > 0 && stage->core.options.clock != NULL)

@@ -71,6 +71,15 @@ enum wire_mode { // how a lock is held
     WIRE_MODES
 };
 
+enum wire_wish {          // bits: what the holder of a lock asks for
+    WIRE_WISH_LISTEN = 1, // it gets WIRE_WANTED when another client wants the lock
+    WIRE_WISH_KEEP = 2,   // only with LISTEN: it may not be using the lock, so tries wait a moment
+};
+// What a recalled grant adds to the sum in the answer to a renewal. It is never 0.
+static inline uint32_t wire_recall_mark(uint64_t token) {
+    return (uint32_t)(token * token * 0x9e3779b97f4a7c15ull >> 32) | 1;
+}
+
 enum wire_policy {            // selects the next leader; fixed while a client leads or waits
     WIRE_POLICY_FIFO = 0,     // the candidate that has waited longest
     WIRE_POLICY_PRIORITY = 1, // the highest priority; among equals, the longest wait
@@ -101,6 +110,7 @@ enum wire_put {
         uint64_t nonce;       /* SESSION_OPEN: random, not 0 */                                    \
         uint64_t delay_ms;    /* LEASE_GRANT: lock-delay */                                        \
         uint64_t claim;       /* CANCEL, CLAIM */                                                  \
+        uint64_t wishes;      /* LOCK_ACQUIRE, LEASE_KEEPALIVE */                                  \
         uint64_t priority;    /* CAMPAIGN */                                                       \
         uint64_t version;     /* PUT, DELETE, MEMBER_CHANGE */                                     \
         uint64_t revision;    /* FORGET, WATCH, BACKUP */                                          \
@@ -225,7 +235,8 @@ struct wire_reply { // followed by `value_length` bytes, then zero padding to 8
     uint16_t status; // enum wire_status_code
     uint16_t value_length;
     // WIRE_FULL: enum wire_table; MEMBER_CHANGE: enum wire_refusal; LEASE_KEEPALIVE: how many of the
-    // lease's grants were released from another session than their own, modulo 2^16; else 0
+    // lease's grants were released from another session than their own, modulo 2^16;
+    // CLAIM: 1 if the holder is recalled; else 0
     uint16_t detail;
     WIRE_REPLY_NUMBERS;
     uint64_t index; // number of the last log entry that was applied
@@ -263,7 +274,9 @@ enum wire_table {
 // of the last request for this claim. It may be lost, so clients also ask with WIRE_OP_CLAIM. A
 // waiter gets WIRE_OK (granted), WIRE_WAIT_TIMEOUT, WIRE_CANCELLED, WIRE_FORCED, WIRE_LEASE_EXPIRED
 // or WIRE_NO_LEASE (revoked). A holder gets WIRE_PREEMPTED, WIRE_FORCED, or WIRE_NOT_HOLDER (another
-// client has released the grant with its token).
+// client has released the grant with its token). With WIRE_WISH_LISTEN it also gets WIRE_WANTED, perhaps
+// several times, and its events go to the address of the lease's last request with that wish.
+#define WIRE_WANTED 63u // only in events
 struct wire_event {
     struct wire_head head;
     uint64_t session;

@@ -49,8 +49,10 @@ enum feature {
     FEATURE_COMMITS = 10, // everything in commit.h and feed.h
 
     FEATURE_PUT_ANEW = 11, // WIRE_STEP_ANEW
+
+    FEATURE_KEPT_LOCKS = 12, // enum wire_wish, and conversions
 };
 
-#define FEATURE_LEVEL_NEWEST 11u // the highest level that this release supports
+#define FEATURE_LEVEL_NEWEST 12u // the highest level that this release supports
 
 #endif

@@ -18,6 +18,7 @@ enum {
     NONCE = WIRE_FIELD_TOKEN,
     DELAY = WIRE_FIELD_TOKEN,
     CLAIM = WIRE_FIELD_TOKEN,
+    WISHES = WIRE_FIELD_TOKEN,
     PRIORITY = WIRE_FIELD_TOKEN,
     VERSION = WIRE_FIELD_TOKEN,
     REVISION = WIRE_FIELD_TOKEN,
@@ -61,6 +62,10 @@ static bool note_fits(const struct wire_request *r, const uint8_t *value) {
     return r->value_length <= WIRE_NOTE_MAX;
 }
 
+static bool renewal_fits(const struct wire_request *r, const uint8_t *value) {
+    return r->wishes <= WIRE_WISH_LISTEN && note_fits(r, value);
+}
+
 static bool grant_fits(const struct wire_request *r, const uint8_t *value) {
     return r->ttl_ms >= WIRE_TTL_MS_MIN && r->ttl_ms <= WIRE_LONG_TTL_MS_MAX &&
            r->delay_ms <= WIRE_DELAY_MS_MAX && note_fits(r, value);
@@ -71,7 +76,14 @@ static bool wait_fits(const struct wire_request *r) {
 }
 
 static bool acquire_fits(const struct wire_request *r, const uint8_t *value) {
+    if (r->wishes != 0 &&
+        ((r->wishes & ~(uint64_t)WIRE_WISH_KEEP) != WIRE_WISH_LISTEN || r->count != 0))
+        return false;
     return (r->mode == WIRE_MODE_PERMIT) == (r->count != 0) && wait_fits(r);
+}
+
+static bool conversion_fits(const struct wire_request *r, const uint8_t *value) {
+    return wait_fits(r);
 }
 
 static bool is_listed(const uint8_t *list, const uint8_t *end, const uint8_t *name,

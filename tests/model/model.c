@@ -130,8 +130,10 @@ static struct model_answer renew_lease(struct model *m, const struct history_req
     struct model_lease *lease = model_lease(m, r->lease);
     extend(m, lease);
     lease->renewals++;
-    return (struct model_answer){
-        .taken = lease->taken, .released = lease->released, .ttl_ms = lease->ttl_ms};
+    uint64_t recalled = r->wishes != 0 ? model_recall_sum(m, r->lease) : 0;
+    return (struct model_answer){.taken = recalled << 32 | lease->taken,
+                                 .released = lease->released,
+                                 .ttl_ms = lease->ttl_ms};
 }
 
 static struct model_answer renew_leases(struct model *m, const struct history_request *r) {
@@ -267,6 +269,8 @@ static const struct {
     {WIRE_OP_LOCK_ACQUIRE, true, model_acquire},
     {WIRE_OP_CAMPAIGN, true, model_acquire},
     {WIRE_OP_ACQUIRE_ALL, true, model_acquire_all},
+    {WIRE_OP_CONVERT_UP, true, model_convert},
+    {WIRE_OP_CONVERT_DOWN, true, model_convert},
     {WIRE_OP_RELEASE, true, model_release},
     {WIRE_OP_CANCEL, true, model_cancel},
     {WIRE_OP_FORCE_RELEASE, true, model_force},

@@ -56,6 +56,8 @@ struct model_claim {
     uint8_t mode;     // of a candidate: its policy
     uint8_t together; // number of claims that wait as one, with one claim number; else 0
     uint8_t place;    // among them; the first one has the end of the wait
+    bool listens, recalled;
+    bool converts; // it waits to replace the shared grant of its lease
 };
 
 struct model_session {
@@ -193,6 +195,8 @@ struct model_answer model_acquire(struct model *model, const struct history_requ
 struct model_answer model_acquire_all(struct model *model, const struct history_request *request);
 struct model_answer model_release(struct model *model, const struct history_request *request);
 struct model_answer model_cancel(struct model *model, const struct history_request *request);
+struct model_answer model_convert(struct model *model, const struct history_request *request);
+uint32_t model_recall_sum(const struct model *model, uint64_t lease);
 struct model_answer model_force(struct model *model, const struct history_request *request);
 struct model_answer model_proclaim(struct model *model, const struct history_request *request);
 struct model_answer model_expire_waits(struct model *model, const struct history_request *request);

@@ -37,6 +37,7 @@ static bool fits(const struct model *m, const struct model_claim *wanted) {
 // Does this claim go before another one that came earlier?
 static bool ranks_before(const struct model *m, const struct model_claim *c,
                          const struct model_claim *other) {
+    if (c->converts) return true;
     return is_election(m, c->name) && c->mode != WIRE_POLICY_FIFO && c->priority > other->priority;
 }
 
@@ -88,7 +89,41 @@ static void notify(struct model *m, const struct model_claim *c, uint16_t status
                                                           .status = status};
 }
 
+// This lease wants the name: the other holders that listen are told, once.
+static void recall(struct model *m, uint16_t name, uint64_t lease) {
+    for (struct model_claim *c = m->claims; c < m->claims + m->claim_count; c++) {
+        if (!holds(c, name) || !c->listens || c->recalled || c->lease == 0 || c->lease == lease)
+            continue;
+        c->recalled = true;
+        notify(m, c, WIRE_WANTED);
+    }
+}
+
+static void recall_for_waiters(struct model *m, uint16_t name) {
+    for (const struct model_claim *c = m->claims; c < m->claims + m->claim_count; c++)
+        if (c->name == name && c->token == 0) recall(m, name, c->lease);
+}
+
+uint32_t model_recall_sum(const struct model *m, uint64_t lease) {
+    uint32_t sum = 0;
+    for (const struct model_claim *c = m->claims; c < m->claims + m->claim_count; c++)
+        if (c->lease == lease && c->recalled) sum += wire_recall_mark(c->token);
+    return sum;
+}
+
+// Returns the number of holders. *at is the one with this lease, or claim_count.
+static uint32_t find_holder(const struct model *m, uint16_t name, uint64_t lease, uint32_t *at) {
+    uint32_t holders = 0;
+    *at = m->claim_count;
+    for (uint32_t i = 0; i < m->claim_count; i++) {
+        holders += holds(&m->claims[i], name);
+        if (holds(&m->claims[i], name) && m->claims[i].lease == lease) *at = i;
+    }
+    return holders;
+}
+
 static void grant(struct model *m, struct model_claim *c) {
+    c->converts = false;
     c->token = m->index;
     c->since_ns = m->time_ns;
     c->until_ns = UINT64_MAX;
@@ -130,6 +165,7 @@ static void settle_wait(struct model *m, uint32_t at, uint16_t status) {
 
 static bool can_hold(const struct model *m, const struct model_claim *c) {
     uint32_t next;
+    if (c->converts) return find_holder(m, c->name, c->lease, &next) == 1 || next == m->claim_count;
     if (c->together == 0) return fits(m, c);
     for (uint32_t i = 0; i < m->claim_count; i++) {
         const struct model_claim *other = &m->claims[i];
@@ -139,14 +175,25 @@ static bool can_hold(const struct model *m, const struct model_claim *c) {
     return true;
 }
 
+static void settle_conversion(struct model *m, uint32_t at, uint16_t status) {
+    uint32_t old;
+    (void)find_holder(m, m->claims[at].name, m->claims[at].lease, &old);
+    if (old == m->claim_count) status = WIRE_NOT_HOLDER;
+    if (status == WIRE_OK) report_claim(m, &m->claims[old], WIRE_WHAT_RELEASED);
+    settle_wait(m, at, status);
+    if (status == WIRE_OK) end_claim(m, old);
+}
+
 // Grants the name in turn to all that can hold it now. Ends waits that are over on the way.
 static void grant_next(struct model *m, uint16_t name) {
     uint32_t at = 0;
     while (find_next(m, name, &at) && can_hold(m, &m->claims[at])) {
         bool over = first_of(m, &m->claims[at])->until_ns <= m->time_ns;
         bool dead = !model_lives(m, model_lease(m, m->claims[at].lease));
-        settle_wait(m, at, dead ? WIRE_LEASE_EXPIRED : over ? WIRE_WAIT_TIMEOUT : WIRE_OK);
+        uint16_t status = dead ? WIRE_LEASE_EXPIRED : over ? WIRE_WAIT_TIMEOUT : WIRE_OK;
+        (m->claims[at].converts ? settle_conversion : settle_wait)(m, at, status);
     }
+    recall_for_waiters(m, name);
 }
 
 static void end_wait(struct model *m, uint32_t at, uint16_t status) {
@@ -213,6 +260,11 @@ static struct model_answer would_block(const struct model *m, uint16_t name) {
     return (struct model_answer){.status = WIRE_WOULD_BLOCK, .token = newest_holder(m, name)};
 }
 
+static struct model_answer try_in_vain(struct model *m, const struct model_claim *wanted) {
+    recall(m, wanted->name, wanted->lease);
+    return would_block(m, wanted->name);
+}
+
 // The lease already has a claim on this name. The answer says what became of it.
 static struct model_answer ask_again(struct model *m, uint32_t at, const struct model_claim *wanted,
                                      uint64_t wait_ms) {
@@ -224,6 +276,8 @@ static struct model_answer ask_again(struct model *m, uint32_t at, const struct 
         return answer;
     }
     c->session = wanted->session;
+    c->listens |= wanted->listens;
+    recall_for_waiters(m, c->name);
     if (c->token != 0) return (struct model_answer){.token = c->token};
     c->until_ns = wanted->until_ns;
     return (struct model_answer){.status = WIRE_QUEUED, .queued_claim = c->claim};
@@ -246,6 +300,7 @@ struct model_answer model_acquire(struct model *m, const struct history_request 
         .limit = r->count,
         .name = r->name,
         .mode = r->mode,
+        .listens = r->op == WIRE_OP_LOCK_ACQUIRE && r->wishes != 0,
     };
     if (is_mismatch(m, &wanted)) return model_refusal(WIRE_MISMATCH);
     for (uint32_t i = 0; i < m->claim_count; i++)
@@ -254,10 +309,11 @@ struct model_answer model_acquire(struct model *m, const struct history_request 
     uint32_t before, full;
     bool preempts = find_victim(m, &wanted, &before);
     bool now = preempts || (fits(m, &wanted) && !find_next(m, r->name, &before));
-    if (!now && r->wait_ms == 0) return would_block(m, r->name);
+    if (!now && r->wait_ms == 0) return try_in_vain(m, &wanted);
     if ((full = full_tables(m, &wanted, 1)) != 0)
         return (struct model_answer){.status = WIRE_FULL, .full = full};
     (void)add_claim(m, &wanted); // last: the others keep their places
+    if (!now) recall_for_waiters(m, r->name);
     if (!now) return (struct model_answer){.status = WIRE_QUEUED, .queued_claim = m->index};
     if (preempts) take_away(m, before, WIRE_WHAT_PREEMPTED, WIRE_PREEMPTED);
     grant(m, &m->claims[m->claim_count - 1]);
@@ -353,7 +409,7 @@ struct model_answer model_acquire_all(struct model *m, const struct history_requ
     uint32_t place = in_the_way(m, wants, count, waits, &mistaken);
     if (mistaken) return (struct model_answer){.status = WIRE_MISMATCH, .blocking = place};
     if (place < count && !waits) {
-        struct model_answer answer = would_block(m, wants[place].name);
+        struct model_answer answer = try_in_vain(m, &wants[place]);
         answer.blocking = place;
         return answer;
     }
@@ -363,10 +419,52 @@ struct model_answer model_acquire_all(struct model *m, const struct history_requ
         struct model_claim *c = add_claim(m, &wants[i]);
         if (place == count) grant(m, c);
         if (place < count && count > 1) c->together = (uint8_t)count;
+        recall_for_waiters(m, c->name);
     }
     if (place == count) return (struct model_answer){.token = m->index};
     return (struct model_answer){
         .status = WIRE_QUEUED, .queued_claim = m->index, .blocking = place};
+}
+
+// ---------------------------------------------------------------- conversions
+
+static struct model_answer convert_up(struct model *m, const struct history_request *r,
+                                      uint32_t old, bool alone) {
+    const struct model_claim wanted = {.claim = m->index,
+                                       .lease = r->lease,
+                                       .session = r->session,
+                                       .until_ns = wait_end(m, r->wait_ms),
+                                       .name = r->name,
+                                       .listens = m->claims[old].listens,
+                                       .converts = true};
+    uint32_t next, full;
+    if (find_next(m, r->name, &next) && m->claims[next].converts)
+        return model_refusal(WIRE_CONFLICT);
+    if (!alone && r->wait_ms == 0) return try_in_vain(m, &wanted);
+    if (!alone && (full = full_tables(m, &wanted, 1)) != 0)
+        return (struct model_answer){.status = WIRE_FULL, .full = full};
+    struct model_claim *added = add_claim(m, &wanted);
+    if (alone) {
+        report_claim(m, &m->claims[old], WIRE_WHAT_RELEASED);
+        grant(m, added);
+        end_claim(m, old);
+    }
+    recall_for_waiters(m, r->name);
+    return (struct model_answer){.status = alone ? WIRE_OK : WIRE_QUEUED, .token = m->index};
+}
+
+struct model_answer model_convert(struct model *m, const struct history_request *r) {
+    uint16_t status = model_lease_status(m, r->lease);
+    if (status != WIRE_OK) return model_refusal(status);
+    uint32_t at, holders = find_holder(m, r->name, r->lease, &at);
+    if (at == m->claim_count || m->claims[at].token != r->token)
+        return model_refusal(WIRE_NOT_HOLDER);
+    if (m->claims[at].mode == WIRE_MODE_PERMIT) return model_refusal(WIRE_MISMATCH);
+    if (r->op == WIRE_OP_CONVERT_UP) return convert_up(m, r, at, holders == 1);
+    if (m->claims[at].mode == WIRE_MODE_EXCLUSIVE) m->claims[at].recalled = false;
+    m->claims[at].mode = WIRE_MODE_SHARED;
+    grant_next(m, r->name);
+    return (struct model_answer){.token = r->token};
 }
 
 // ---------------------------------------------------------------- letting it go

@@ -42,7 +42,7 @@ static uint64_t claim_digest(const struct machine *m, uint64_t seed, uint32_t sl
                         claim->priority,
                         claim->mode,
                         claim->place | (uint64_t)claim->together << 8 |
-                            (uint64_t)claim->owner << 24};
+                            (uint64_t)claim->flags << 16 | (uint64_t)claim->owner << 24};
     uint8_t value[WIRE_VALUE_MAX];
     text_copy(m, claim->value, value, claim->value_length);
     return hash_bytes(hash_bytes(seed, facts, sizeof facts), value, claim->value_length);
@@ -54,7 +54,7 @@ static uint64_t lock_digest(const struct machine *m, uint32_t slot) {
     uint8_t name[WIRE_NAME_MAX];
     label_copy(m, &lock->label, name);
     uint64_t digest = hash_bytes(TABLE_LOCK + lock->created, name, lock->label.length);
-    digest += (uint64_t)lock->limit << 8 | lock->policy;
+    digest += (uint64_t)lock->has_listeners << 24 | (uint64_t)lock->limit << 8 | lock->policy;
     for (uint32_t at = lock->first_holder; at != 0; at = claim_at(m, at)->next)
         digest = claim_digest(m, digest, at);
     for (uint32_t at = lock->first_waiter; at != 0; at = claim_at(m, at)->next)

@@ -59,6 +59,14 @@ static inline uint64_t lease_ttl_ms(const struct lease *lease) {
     return lease->ttl_in_seconds ? lease->ttl * 1000ull : lease->ttl;
 }
 
+enum claim_flag { // from FEATURE_KEPT_LOCKS on. A claim without a lease has none
+    CLAIM_LISTENS = WIRE_WISH_LISTEN,
+    CLAIM_KEEPS = WIRE_WISH_KEEP,
+    CLAIM_WISHES = CLAIM_LISTENS | CLAIM_KEEPS,
+    CLAIM_RECALLED = 4, // a holder that listens: another client has wanted the lock
+    CLAIM_CONVERTS = 8, // the first waiter: it will replace its lease's shared grant
+};
+
 // A client's place at a lock, as a holder or in the queue. Each claim is in two lists: the holders
 // or the queue of its lock, and the claims of its lease.
 struct claim {
@@ -74,11 +82,12 @@ struct claim {
     uint32_t priority;               // of a candidate
     uint32_t value;                  // of a candidate: first piece
     uint16_t value_length;
-    uint8_t mode;      // enum wire_mode
-    uint8_t place;     // ACQUIRE_ALL makes one claim for each name, all with the same id: which one
-    uint16_t together; // how many claims of an ACQUIRE_ALL wait together; 0: this one waits alone,
-                       // or holds
-    uint16_t owner;    // whom it counts for if its lease has ended or has no owner; else 0
+    uint8_t mode;     // enum wire_mode
+    uint8_t place;    // ACQUIRE_ALL makes one claim for each name, all with the same id: which one
+    uint8_t together; // how many claims of an ACQUIRE_ALL wait together; 0: this one waits alone,
+                      // or holds
+    uint8_t flags;    // enum claim_flag
+    uint16_t owner;   // whom it counts for if its lease has ended or has no owner; else 0
 };
 static_assert(sizeof(struct claim) == 80, "no padding");
 
@@ -110,9 +119,9 @@ struct lock {
     uint32_t holders;
     uint32_t first_waiter, last_waiter; // the queue, a list of claims
     uint32_t waiters;
-    uint16_t limit; // total permits of a semaphore; else 0
-    uint8_t policy; // enum wire_policy, of an election
-    uint8_t reserved;
+    uint16_t limit;        // total permits of a semaphore; else 0
+    uint8_t policy;        // enum wire_policy, of an election
+    uint8_t has_listeners; // 0: all holders that listen are recalled
     struct label label;
 };
 static_assert(sizeof(struct lock) == 80, "no padding");

@@ -9,7 +9,7 @@
 // The priority and the value of a candidate do not change.
 //
 // A client can't request another mode under the same lease. Otherwise two holders of a shared lock
-// could both request it exclusively, and wait for each other.
+// could both request it exclusively, and wait for each other. convert.c does that safely.
 #include "machine/access/access.h"
 #include "machine/locks/locks.h"
 
@@ -19,10 +19,8 @@ static bool reply_full(struct machine_reply *reply, uint16_t table) {
     return false;
 }
 
-// Is there room for this number of new locks, claims and pieces, and can the lease have these
-// claims? If not, the reply names the table that is full. Called before anything changes.
-static bool has_room(const struct machine *m, uint32_t lease, uint32_t locks, uint32_t claims,
-                     uint32_t pieces, struct machine_reply *reply) {
+bool lock_has_room(const struct machine *m, uint32_t lease, uint32_t locks, uint32_t claims,
+                   uint32_t pieces, struct machine_reply *reply) {
     const struct pool *lock = &m->pools[TABLE_LOCK], *claim = &m->pools[TABLE_CLAIM];
     if (lease_at(m, lease)->claim_count + claims > WIRE_LEASE_CLAIMS_MAX)
         return reply_full(reply, WIRE_TABLE_LEASE_CLAIMS);
@@ -41,7 +39,7 @@ static inline bool has_room_for_one(const struct machine *m, const struct claim_
                                               request->value_length))
         return reply_full(reply, WIRE_TABLE_QUOTA + WIRE_QUOTA_BYTES);
     if (new_name) pieces += label_pieces(request->name_length);
-    return has_room(m, request->lease, new_name, 1, pieces, reply);
+    return lock_has_room(m, request->lease, new_name, 1, pieces, reply);
 }
 
 // The number of permits and the policy are fixed while the lock has holders or waiters.
@@ -56,8 +54,8 @@ static uint64_t blocking_token(const struct machine *m, uint32_t slot) {
     return holder != 0 ? claim_at(m, holder)->token : 0;
 }
 
-static void grant_now(struct machine *m, const struct claim_request *request, uint32_t slot,
-                      struct machine_reply *reply) {
+void lock_grant_new(struct machine *m, const struct claim_request *request, uint32_t slot,
+                    struct machine_reply *reply) {
     uint32_t claim = claim_create(m, request, slot);
     lock_grant(m, claim);
     claim_index_if_needed(m, claim);
@@ -82,6 +80,10 @@ static void repeat_request(struct machine *m, const struct claim_request *reques
     }
     if (waits) claim_set_wait(m, claim, request->wait_ms);
     claim_edit(m, claim)->session = request->session; // notices go to the newest session
+    if (request->wishes != 0) {
+        claim_set_flags(m, claim, claim_at(m, claim)->flags | request->wishes);
+        lock_recall_for_waiters(m, slot);
+    }
     claim_reply(m, claim, reply);
 }
 
@@ -104,14 +106,13 @@ static void wait_or_refuse(struct machine *m, const struct claim_request *reques
     if (request->wait_ms == 0) {
         reply->status = WIRE_WOULD_BLOCK;
         reply->token = slot != 0 ? blocking_token(m, slot) : 0;
+        if (slot != 0) lock_recall(m, slot, 0);
         return;
     }
     if (!has_room_for_one(m, request, slot == 0, reply)) return;
-    uint32_t claim = claim_create(m, request, slot != 0 ? slot : lock_create(m, request));
-    claim_enqueue(m, claim);
-    claim_index_if_needed(m, claim);
-    claim_set_wait(m, claim, request->wait_ms);
-    claim_reply(m, claim, reply);
+    if (slot == 0) slot = lock_create(m, request);
+    claim_begin_wait(m, claim_create(m, request, slot), request->wait_ms, reply);
+    lock_recall(m, slot, 0);
 }
 
 static void request_claim(struct machine *m, const struct claim_request *request,
@@ -122,7 +123,7 @@ static void request_claim(struct machine *m, const struct claim_request *request
         if (locks_are_closed(m))
             wait_or_refuse(m, request, 0, reply);
         else if (has_room_for_one(m, request, true, reply))
-            grant_now(m, request, lock_create(m, request), reply);
+            lock_grant_new(m, request, lock_create(m, request), reply);
         return;
     }
     const struct lock *lock = lock_at(m, slot);
@@ -131,11 +132,11 @@ static void request_claim(struct machine *m, const struct claim_request *request
     } else if ((claim = lock_find_by_lease(m, slot, request->lease)) != 0) {
         repeat_request(m, request, claim, reply);
     } else if (lock->first_waiter == 0 && lock_admits(m, lock, request->mode)) {
-        if (has_room_for_one(m, request, false, reply)) grant_now(m, request, slot, reply);
+        if (has_room_for_one(m, request, false, reply)) lock_grant_new(m, request, slot, reply);
     } else if (preempts_leader(m, lock, request)) {
         if (!has_room_for_one(m, request, false, reply)) return;
         lock_take_away(m, lock->first_holder, WIRE_WHAT_PREEMPTED);
-        grant_now(m, request, slot, reply);
+        lock_grant_new(m, request, slot, reply);
     } else {
         wait_or_refuse(m, request, slot, reply);
     }
@@ -152,6 +153,7 @@ void lock_acquire(struct machine *m, const struct wire_request *request,
         .space = WIRE_SPACE_LOCK,
         .name_length = request->name_length,
         .mode = request->mode,
+        .wishes = (uint8_t)request->wishes,
     };
     reply->status = lease_check(m, request->lease, m->head.time_ns, &asked.lease);
     if (reply->status == WIRE_OK) request_claim(m, &asked, reply);
@@ -159,15 +161,15 @@ void lock_acquire(struct machine *m, const struct wire_request *request,
 
 // ---------------------------------------------------------------- several names at once
 
-struct claim_requests { // for the names of an ACQUIRE_ALL, in their order
-    uint32_t count;
-    struct claim_request requests[WIRE_WANTED_MAX];
-    uint32_t locks[WIRE_WANTED_MAX]; // slots; 0: the name has no holder and no waiter
-};
-
-static void read_names(const struct machine *m, const struct wire_request *request, uint32_t lease,
-                       struct claim_requests *all) {
+void lock_read_names(const struct machine *m, const struct wire_request *request, uint32_t lease,
+                     struct claim_requests *all) {
     const uint8_t *at = (const uint8_t *)(request + 1), *end = at + request->value_length;
+    if (request->op != WIRE_OP_ACQUIRE_ALL) {
+        all->count = 1;
+        all->requests[0] = (struct claim_request){.lease = lease, .mode = request->mode};
+        all->locks[0] = lock_find(m, WIRE_SPACE_LOCK, at, request->name_length);
+        return;
+    }
     for (all->count = 0; at < end; all->count++) {
         struct wire_wanted wanted;
         memcpy(&wanted, at, sizeof wanted);
@@ -281,9 +283,10 @@ static void enqueue_all(struct machine *m, const struct claim_requests *all,
         const struct claim_request *request = &all->requests[i];
         uint32_t slot = all->locks[i] != 0 ? all->locks[i] : lock_create(m, request);
         uint32_t claim = claim_create(m, request, slot);
-        claim_at(m, claim)->together = (uint16_t)(all->count > 1 ? all->count : 0);
+        claim_at(m, claim)->together = (uint8_t)(all->count > 1 ? all->count : 0);
         claim_enqueue(m, claim);
         claim_index_if_needed(m, claim);
+        lock_recall(m, slot, 0);
         if (i == 0) first = claim;
     }
     claim_set_wait(m, first, all->requests[0].wait_ms);
@@ -299,7 +302,7 @@ void lock_acquire_all(struct machine *m, const struct wire_request *request,
     reply->status = lease_check(m, request->lease, m->head.time_ns, &lease);
     if (reply->status != WIRE_OK) return;
     reply->foreign = access_uses_foreign(m, lease_at(m, lease));
-    read_names(m, request, lease, &all);
+    lock_read_names(m, request, lease, &all);
     if ((reply->token = token_of_all(m, &all)) != 0) return;
     uint32_t waiting = machine_has(m, FEATURE_WAIT_FOR_ALL) ? find_waiting_together(m, &all) : 0;
     if (waiting != 0) {
@@ -309,7 +312,11 @@ void lock_acquire_all(struct machine *m, const struct wire_request *request,
     for (uint32_t i = 0; i < all.count; i++) {
         if (is_blocked(m, &all.requests[i], all.locks[i], reply)) {
             reply->blocking = i;
-            if (request->wait_ms == 0 || reply->status == WIRE_MISMATCH) return;
+            if (reply->status == WIRE_MISMATCH) return;
+            if (request->wait_ms == 0) {
+                if (all.locks[i] != 0) lock_recall(m, all.locks[i], lease);
+                return;
+            }
             if (blocked == UINT32_MAX) blocked = i;
         }
         if (all.locks[i] != 0) continue;
@@ -318,7 +325,7 @@ void lock_acquire_all(struct machine *m, const struct wire_request *request,
     }
     reply->status = WIRE_OK;
     reply->token = reply->blocking = 0;
-    if (!has_room(m, lease, locks, all.count, pieces, reply)) return;
+    if (!lock_has_room(m, lease, locks, all.count, pieces, reply)) return;
     if (blocked != UINT32_MAX) {
         enqueue_all(m, &all, reply);
         reply->blocking = blocked;
@@ -326,7 +333,7 @@ void lock_acquire_all(struct machine *m, const struct wire_request *request,
     }
     for (uint32_t i = 0; i < all.count; i++) {
         const struct claim_request *one = &all.requests[i];
-        grant_now(m, one, all.locks[i] != 0 ? all.locks[i] : lock_create(m, one), reply);
+        lock_grant_new(m, one, all.locks[i] != 0 ? all.locks[i] : lock_create(m, one), reply);
     }
 }
 

@@ -102,6 +102,7 @@ uint32_t claim_create(struct machine *m, const struct claim_request *request, ui
     if (lease->claims != 0) claim_edit_links(m, lease->claims)->lease_prev = slot;
     lease->claims = slot;
     lease->claim_count++;
+    if (request->wishes != 0) claim_set_flags(m, slot, request->wishes);
     return slot;
 }
 
@@ -119,6 +120,7 @@ static inline void unlink_from_lease(struct machine *m, const struct claim *clai
 void claim_unbind(struct machine *m, uint32_t slot) {
     struct claim *claim = claim_edit(m, slot);
     bool was_indexed = is_indexed(m, claim);
+    claim_set_flags(m, slot, 0);
     if (machine_has(m, FEATURE_WHOLE_QUOTAS))
         claim->owner = (uint16_t)claim_owner(m, claim);
     else
@@ -128,9 +130,17 @@ void claim_unbind(struct machine *m, uint32_t slot) {
     if (!was_indexed) claim_index_if_needed(m, slot);
 }
 
+void claim_make_shared(struct machine *m, uint32_t slot) {
+    struct claim *claim = claim_edit(m, slot);
+    bool was_indexed = is_indexed(m, claim);
+    claim->mode = WIRE_MODE_SHARED;
+    if (!was_indexed) claim_index_if_needed(m, slot);
+}
+
 void claim_destroy(struct machine *m, uint32_t slot) {
     const struct claim *claim = claim_at(m, slot);
     owner_charge(m, claim_owner(m, claim), WIRE_QUOTA_CLAIMS, -1);
+    if (claim->flags != 0) claim_count_flags(m, claim, -1);
     if (claim->lease != 0) unlink_from_lease(m, claim);
     if (claim->value != 0) claim_set_value(m, slot, NULL, 0);
     if (is_indexed(m, claim)) index_remove(&m->claims, index_hash_id(&m->claims, claim->id), slot);
@@ -157,6 +167,7 @@ void claim_enqueue(struct machine *m, uint32_t slot) {
     struct lock *lock = lock_edit(m, claim->lock);
     bool ranked = lock->policy != WIRE_POLICY_FIFO;
     claim->prev = ranked ? find_predecessor(m, lock, claim->priority) : lock->last_waiter;
+    if (claim->flags & CLAIM_CONVERTS) claim->prev = 0;
     claim->next = claim->prev != 0 ? claim_at(m, claim->prev)->next : lock->first_waiter;
     if (claim->prev != 0)
         claim_edit(m, claim->prev)->next = slot;
@@ -167,6 +178,14 @@ void claim_enqueue(struct machine *m, uint32_t slot) {
     else
         lock->last_waiter = slot;
     lock->waiters++;
+}
+
+void claim_begin_wait(struct machine *m, uint32_t slot, uint64_t wait_ms,
+                      struct machine_reply *reply) {
+    claim_enqueue(m, slot);
+    claim_index_if_needed(m, slot);
+    claim_set_wait(m, slot, wait_ms);
+    claim_reply(m, slot, reply);
 }
 
 void claim_dequeue(struct machine *m, uint32_t slot) {
@@ -202,7 +221,7 @@ void claim_reply(const struct machine *m, uint32_t slot, struct machine_reply *r
     reply->claim_slot = claim_first_together(m, slot) - 1;
 }
 
-void claim_notify(struct machine *m, uint32_t slot, uint16_t status) {
+void claim_notify(const struct machine *m, uint32_t slot, uint16_t status) {
     if (m->notice == NULL) return;
     const struct claim *claim = claim_at(m, slot);
     struct machine_notice notice = {
@@ -212,6 +231,7 @@ void claim_notify(struct machine *m, uint32_t slot, uint16_t status) {
         .token = claim->token,
         .status = status,
         .claim_slot = slot - 1,
+        .lease_slot = claim->flags & CLAIM_LISTENS ? claim->lease - 1 : UINT32_MAX,
     };
     m->notice(m->notice_context, &notice);
 }

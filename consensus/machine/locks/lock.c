@@ -52,18 +52,22 @@ bool lock_admits(const struct machine *m, const struct lock *lock, uint8_t mode)
     return mode == WIRE_MODE_SHARED && claim_at(m, lock->first_holder)->mode == WIRE_MODE_SHARED;
 }
 
+static bool is_claim_of(const struct claim *claim, uint32_t lock, uint32_t lease) {
+    return claim->lock == lock && claim->lease == lease && !(claim->flags & CLAIM_CONVERTS);
+}
+
 uint32_t lock_find_by_lease(const struct machine *m, uint32_t slot, uint32_t lease_slot) {
     const struct lock *lock = lock_at(m, slot);
     const struct lease *lease = lease_at(m, lease_slot);
     if (lease->claim_count <= lock->holders + lock->waiters) { // search the shorter list
         for (uint32_t at = lease->claims; at != 0; at = claim_at(m, at)->lease_next)
-            if (claim_at(m, at)->lock == slot) return at;
+            if (is_claim_of(claim_at(m, at), slot, lease_slot)) return at;
         return 0;
     }
     for (uint32_t at = lock->first_holder; at != 0; at = claim_at(m, at)->next)
         if (claim_at(m, at)->lease == lease_slot) return at;
     for (uint32_t at = lock->first_waiter; at != 0; at = claim_at(m, at)->next)
-        if (claim_at(m, at)->lease == lease_slot) return at;
+        if (is_claim_of(claim_at(m, at), slot, lease_slot)) return at;
     return 0;
 }
 
@@ -100,6 +104,7 @@ void lock_grant(struct machine *m, uint32_t slot) {
     if (lock->first_holder != 0) claim_edit(m, lock->first_holder)->prev = slot;
     lock->first_holder = slot;
     lock->holders++;
+    lock->has_listeners |= claim->flags & CLAIM_LISTENS;
     lock_write_event(m, slot, WIRE_WHAT_GRANTED);
 }
 
@@ -153,9 +158,13 @@ static bool lock_grant_first(struct machine *m, uint32_t slot) {
 
 static void lock_grant_waiters(struct machine *m, uint32_t slot) {
     const struct lock *lock = lock_at(m, slot);
+    if (lock_is_converting(m, lock) && !lock_settle_conversion(m, slot)) return;
     while (lock->first_waiter != 0 && lock_admits(m, lock, claim_at(m, lock->first_waiter)->mode))
-        if (!lock_grant_first(m, lock->first_waiter)) return;
-    if (lock->holders == 0 && lock->first_waiter == 0) lock_destroy(m, slot);
+        if (!lock_grant_first(m, lock->first_waiter)) break;
+    if (lock->first_waiter != 0)
+        lock_recall(m, slot, 0);
+    else if (lock->holders == 0)
+        lock_destroy(m, slot);
 }
 
 void lock_settle(struct machine *m, uint32_t slot) {

@@ -19,7 +19,13 @@ struct claim_request {
     uint32_t priority;
     uint16_t value_length;
     uint16_t limit; // total permits
-    uint8_t space, name_length, mode, policy, place;
+    uint8_t space, name_length, mode, policy, place, wishes;
+};
+
+struct claim_requests { // for the names of a request, in their order
+    uint32_t count;
+    struct claim_request requests[WIRE_WANTED_MAX];
+    uint32_t locks[WIRE_WANTED_MAX]; // slots; 0: the name has no holder and no waiter
 };
 
 // lock.c
@@ -42,7 +48,7 @@ static inline bool locks_are_closed(const struct machine *m) {
 }
 // Could a client hold the lock in this mode, together with its current holders?
 bool lock_admits(const struct machine *m, const struct lock *lock, uint8_t mode);
-// The claim of this lease on the lock. A lease has at most one.
+// The claim of this lease on the lock. A lease has at most one, beside a conversion that waits.
 uint32_t lock_find_by_lease(const struct machine *m, uint32_t slot, uint32_t lease_slot);
 // The first holder with this token, even if its lease has ended. Holders that were granted by the
 // same entry have the same token, and are next to each other in the list.
@@ -78,7 +84,35 @@ uint32_t lock_next_unsettled(struct machine *m);
 // The first of the claims that wait together with this one; itself if it waits alone.
 uint32_t claim_first_together(const struct machine *m, uint32_t slot);
 
+// recall.c
+void claim_set_flags(struct machine *m, uint32_t slot, uint32_t flags);
+void claim_count_flags(struct machine *m, const struct claim *claim, int32_t sign); // 1 or -1
+void lock_recall_listeners(struct machine *m, uint32_t slot, uint32_t spared_lease);
+void lock_recall_for_waiters(struct machine *m, uint32_t slot); // if there are any
+// A client wants the lock. `spared_lease` is a slot, or 0.
+static inline void lock_recall(struct machine *m, uint32_t slot, uint32_t spared_lease) {
+    if (lock_at(m, slot)->has_listeners) lock_recall_listeners(m, slot, spared_lease);
+}
+
+// convert.c
+command_fn lock_convert_up;
+command_fn lock_convert_down;
+static inline bool lock_is_converting(const struct machine *m, const struct lock *lock) {
+    return lock->first_waiter != 0 && claim_at(m, lock->first_waiter)->flags & CLAIM_CONVERTS;
+}
+// Ends the conversion that waits, or frees the lock for it. False: it continues to wait.
+bool lock_settle_conversion(struct machine *m, uint32_t slot);
+
 // acquire.c
+// Is there room for this number of new locks, claims and pieces, and can the lease have these
+// claims? If not, the reply names the table that is full. Called before anything changes.
+bool lock_has_room(const struct machine *m, uint32_t lease, uint32_t locks, uint32_t claims,
+                   uint32_t pieces, struct machine_reply *reply);
+void lock_grant_new(struct machine *m, const struct claim_request *request, uint32_t slot,
+                    struct machine_reply *reply);
+// For an ACQUIRE_ALL, or a request for one lock.
+void lock_read_names(const struct machine *m, const struct wire_request *request, uint32_t lease,
+                     struct claim_requests *all);
 command_fn lock_acquire;
 command_fn lock_acquire_all;
 command_fn lock_campaign;
@@ -125,12 +159,16 @@ void claim_unbind(struct machine *m, uint32_t slot); // removes it from the list
 // Removes the claim everywhere but from the list of its lock, from which the caller has removed it.
 void claim_destroy(struct machine *m, uint32_t slot);
 void claim_enqueue(struct machine *m, uint32_t slot);
+// Puts a new claim that waits alone into the queue, and replies with QUEUED.
+void claim_begin_wait(struct machine *m, uint32_t slot, uint64_t wait_ms,
+                      struct machine_reply *reply);
+void claim_make_shared(struct machine *m, uint32_t slot);
 void claim_dequeue(struct machine *m, uint32_t slot);
 void claim_time_wait(struct machine *m, uint32_t slot); // in the wheel, by its until_ns
 void claim_set_wait(struct machine *m, uint32_t slot, uint64_t wait_ms);
 // Replies with the current state of the claim: OK and the token, or QUEUED and the claim's id.
 void claim_reply(const struct machine *m, uint32_t slot, struct machine_reply *reply);
-void claim_notify(struct machine *m, uint32_t slot, uint16_t status); // sends its client a notice
+void claim_notify(const struct machine *m, uint32_t slot, uint16_t status); // sends a notice
 void claim_index(struct machine *m, uint32_t slot);
 
 // read_lock.c

@@ -108,6 +108,8 @@ uint32_t lock_read_claim(const struct machine *m, uint64_t time_ns,
         claim_reply(m, slot, reply);
     else
         reply->status = WIRE_WAIT_TIMEOUT;
+    if (claim != NULL && reply->status == WIRE_OK)
+        reply->detail = (claim->flags & CLAIM_RECALLED) != 0;
     return 0;
 }
 

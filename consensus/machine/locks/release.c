@@ -43,7 +43,9 @@ static uint32_t lease_of_token(const struct machine *m, const struct wire_reques
 
 bool lock_request_is_own(const struct machine *m, const struct wire_request *request) {
     uint16_t op = request->op;
-    if (op != WIRE_OP_RELEASE && op != WIRE_OP_CANCEL && op != WIRE_OP_CLAIM) return false;
+    if (op != WIRE_OP_RELEASE && op != WIRE_OP_CANCEL && op != WIRE_OP_CLAIM &&
+        op != WIRE_OP_CONVERT_DOWN)
+        return false;
     uint32_t lease =
         request->lease != 0 ? lease_find(m, request->lease) : lease_of_token(m, request);
     return lease != 0 && lease_at(m, lease)->owner == wire_stamp_owner(request->head.flags);

@@ -73,6 +73,7 @@ void lease_keepalive(struct machine *m, const struct wire_request *request,
     lease_renew(m, lease);
     reply->ttl_ms = lease_ttl_ms(lease);
     reply->taken = lease->taken;
+    if (request->wishes != 0) reply->taken |= (uint64_t)m->recall_sums[slot] << 32;
     reply->detail = lease->released;
     if (request->value_length == 0) return;
     reply->foreign = access_uses_foreign(m, lease);

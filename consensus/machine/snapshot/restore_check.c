@@ -18,10 +18,19 @@ static bool ends_by(uint64_t until_ns, uint64_t time_ns, uint64_t most_ms) {
     return until_ns <= time_ns || until_ns - time_ns <= most_ms * MS_NS;
 }
 
+static bool flags_are_valid(const struct machine *m, const struct claim *c) {
+    uint32_t allowed = c->flags & CLAIM_LISTENS ? CLAIM_WISHES : 0;
+    if (allowed != 0 && c->token != 0) allowed |= CLAIM_RECALLED;
+    if (c->token == 0 && c->prev == 0 && c->mode == WIRE_MODE_EXCLUSIVE) allowed |= CLAIM_CONVERTS;
+    return machine_has(m, FEATURE_KEPT_LOCKS) && c->lease != 0 && c->together == 0 &&
+           (c->flags & ~allowed) == 0;
+}
+
 static bool claim_is_valid(const struct machine *m, const struct claim *c) {
     uint64_t number = m->number, time_ns = m->in.header.head.time_ns;
     if (c->id == 0 || c->id > number || c->token > number || c->since_ns > time_ns) return false;
     if (c->value_length > WIRE_VALUE_MAX || claim_find(m, c->id, c->place) != 0) return false;
+    if (c->flags != 0 && !flags_are_valid(m, c)) return false;
     if (c->place >= WIRE_WANTED_MAX || c->together > WIRE_WANTED_MAX) return false;
     if (c->together != 0 && (c->token != 0 || c->lease == 0 || c->place >= c->together ||
                              (c->place != 0 && c->until_ns != UINT64_MAX)))
@@ -40,6 +49,7 @@ static bool admit_claim(struct machine *m, uint32_t slot) {
         (c->owner == 0 || machine_has(m, FEATURE_WHOLE_QUOTAS)) && restore_check_owner(m, c->owner);
     if (!valid) return false;
     claim_index(m, slot);
+    claim_count_flags(m, c, 1);
     owner_charge(m, claim_owner(m, c), WIRE_QUOTA_CLAIMS, 1);
     owner_charge_text(m, claim_owner(m, c), c->value_length);
     return true;
@@ -76,8 +86,9 @@ static bool admit_lease(struct machine *m, uint32_t slot) {
 
 static bool admit_lock(struct machine *m, uint32_t slot) {
     const struct lock *lock = lock_at(m, slot);
-    bool valid =
-        lock->created <= m->number && lock->reserved == 0 && restore_check_label(m, &lock->label);
+    bool valid = lock->created <= m->number &&
+                 lock->has_listeners <= machine_has(m, FEATURE_KEPT_LOCKS) &&
+                 restore_check_label(m, &lock->label);
     if (valid) lock_index(m, slot);
     return valid;
 }

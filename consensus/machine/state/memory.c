@@ -39,7 +39,7 @@ size_t machine_bytes(const struct machine_limits *l) {
            carve_bytes(((size_t)l->sessions + 1) * sizeof(uint64_t)) +
            carve_bytes(((size_t)l->locks + 1) * sizeof(uint32_t)) + wheel_bytes(l->leases) +
            wheel_bytes(l->claims) + wheel_bytes(keys) + index_bytes(upload_records_max(l->pieces)) +
-           commit_bytes(l);
+           commit_bytes(l) + carve_bytes(((size_t)l->leases + 1) * sizeof(uint32_t));
 }
 
 struct machine *machine_create(void *memory, const struct machine_limits *limits) {
@@ -78,6 +78,7 @@ struct machine *machine_create(void *memory, const struct machine_limits *limits
     wheel_create(&m->key_wheel, all_keys(limits), &at);
     index_create_for_some(&m->uploads, upload_records_max(limits->pieces), all_keys(limits), &at);
     m->commit = carve(&at, commit_bytes(limits));
+    m->recall_sums = carve(&at, ((size_t)limits->leases + 1) * sizeof(uint32_t));
     assert(at == (uint8_t *)memory + machine_bytes(limits));
     return m;
 }

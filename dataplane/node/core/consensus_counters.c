@@ -71,6 +71,11 @@ static const char *const names[CONSENSUS_COUNTERS] = {
     [CONSENSUS_COUNT_BACKUP_REFUSED] = "backup_refused",
     [CONSENSUS_COUNT_SCRUB_PASSES] = "scrub_passes",
     [CONSENSUS_COUNT_SCRUB_DAMAGE] = "scrub_damage",
+    [CONSENSUS_COUNT_RECALLS] = "recalls",
+    [CONSENSUS_COUNT_RECALLS_UNSENT] = "recalls_unsent",
+    [CONSENSUS_COUNT_TRIES_DELAYED] = "tries_delayed",
+    [CONSENSUS_COUNT_TRIES_IN_VAIN] = "tries_in_vain",
+    [CONSENSUS_COUNT_BUSY_TRIES] = "busy_tries",
 };
 
 const char *consensus_counter_name(uint32_t counter) {

@@ -74,6 +74,11 @@ enum consensus_counter {
     CONSENSUS_COUNT_AUDIT_UNTOLD, // records for which the audit log had no room, apart from forced releases
     CONSENSUS_COUNT_EARLY_CREDENTIALS, // requests that had to wait for a WIRE_OP_NOTE_EARLY
     CONSENSUS_COUNT_TABLE_FULL,        // commands that got FULL because a table had no room
+    CONSENSUS_COUNT_RECALLS,
+    CONSENSUS_COUNT_RECALLS_UNSENT,
+    CONSENSUS_COUNT_TRIES_DELAYED,
+    CONSENSUS_COUNT_TRIES_IN_VAIN,
+    CONSENSUS_COUNT_BUSY_TRIES,
     CONSENSUS_COUNTERS
 };
 

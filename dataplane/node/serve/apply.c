@@ -15,27 +15,50 @@ void service_remember_waiter(struct service *service, const struct machine_reply
         (struct waiter){.claim = reply->claim, .endpoint = endpoint};
 }
 
+static void remember_listener(struct service *service, const struct wire_request *request,
+                              const struct machine_reply *reply, uint64_t endpoint) {
+    bool can_wish = request->op == WIRE_OP_LOCK_ACQUIRE || request->op == WIRE_OP_LEASE_KEEPALIVE;
+    if (!can_wish || request->wishes == 0 || reply->status > WIRE_QUEUED) return;
+    uint32_t slot = machine_lease_slot(service->machine, request->lease);
+    if (slot != UINT32_MAX) service->listeners[slot] = (struct listener){request->lease, endpoint};
+}
+
+// 0: the client has made this claim while another node led. It will ask this node again.
+static uint64_t endpoint_for(const struct service *service, const struct machine_notice *notice) {
+    const struct waiter *waiter = &service->waiters[notice->claim_slot];
+    bool for_holder = notice->token != 0 && notice->status != WIRE_OK;
+    if (for_holder && notice->lease_slot != UINT32_MAX &&
+        service->listeners[notice->lease_slot].lease == notice->lease)
+        return service->listeners[notice->lease_slot].endpoint;
+    return waiter->claim == notice->claim ? waiter->endpoint : 0;
+}
+
+static void send_event(struct service *service, const struct machine_notice *notice) {
+    uint64_t endpoint = endpoint_for(service, notice);
+    if (notice->status == WIRE_WANTED)
+        core_count(service->core,
+                   endpoint != 0 ? CONSENSUS_COUNT_RECALLS : CONSENSUS_COUNT_RECALLS_UNSENT, 1);
+    if (endpoint == 0) return;
+    struct wire_event *event =
+        comms_new_message(service->comms, endpoint, WIRE_EVENT, 0, sizeof *event);
+    if (event == NULL) return;
+    core_count(service->core, CONSENSUS_COUNT_EVENTS_SENT, 1);
+    event->session = notice->session;
+    event->claim = notice->claim;
+    event->lease = notice->lease;
+    event->token = notice->token;
+    event->status = notice->status;
+    event->index = machine_number(service->machine);
+}
+
 void service_on_notice(void *context, const struct machine_notice *notice) {
     struct service *service = context;
     struct waiter *waiter = &service->waiters[notice->claim_slot];
-    // The client made this claim while another node led. It will ask this node again.
-    if (waiter->claim != notice->claim) return;
     // All nodes apply the entry, but only the leader sends the event: followers are later.
-    if (raft_role(service->raft) == WIRE_ROLE_LEADER) {
-        struct wire_event *event =
-            comms_new_message(service->comms, waiter->endpoint, WIRE_EVENT, 0, sizeof *event);
-        if (event != NULL) {
-            core_count(service->core, CONSENSUS_COUNT_EVENTS_SENT, 1);
-            event->session = notice->session;
-            event->claim = notice->claim;
-            event->lease = notice->lease;
-            event->token = notice->token;
-            event->status = notice->status;
-            event->index = machine_number(service->machine);
-        }
-    }
+    if (raft_role(service->raft) == WIRE_ROLE_LEADER) send_event(service, notice);
     // A granted claim can have more events, for example when its holder loses an election.
-    if (notice->status != WIRE_OK) waiter->claim = 0;
+    bool ends = notice->status != WIRE_OK && notice->status != WIRE_WANTED;
+    if (ends && waiter->claim == notice->claim) waiter->claim = 0;
 }
 
 static const char *fault_text(enum machine_fault fault) {
@@ -130,6 +153,7 @@ uint32_t service_apply(struct service *service, bool output_waits) {
         }
         if (endpoint == 0) continue;
         service_remember_waiter(service, &reply, endpoint);
+        remember_listener(service, entry.data, &reply, endpoint);
         comms_send_reply(service->comms, endpoint, &reply, reply.number, reply.value,
                          reply.value_length);
         if (tracer_follows(service->tracer, next)) tracer_applied(service->tracer, endpoint);

@@ -4,8 +4,6 @@
 #include "base.h"
 #include "serve_internal.h"
 
-#define RELEASE_MAX 128u // in one round, so that messages of other nodes have room too
-
 bool service_held_due(const struct service *service) {
     return service->held.first < service->held.end && !snapshots_log_is_ahead(service->snapshots);
 }

@@ -111,6 +111,7 @@ static void answer_read(struct service *service, const struct waiting_read *read
     if (request->op == WIRE_OP_ACCESS_LIST && request->mode == WIRE_LIST_STANDING && bytes > 0)
         service_complete_standing(service, request, (struct wire_standing *)value);
     service_remember_waiter(service, &reply, read->endpoint);
+    if (reply.status == WIRE_QUEUED) machine_repeat_recall(service->machine, reply.claim_slot);
     comms_send_reply(service->comms, read->endpoint, &reply, machine_number(service->machine),
                      value, bytes);
     core_count(service->core, CONSENSUS_COUNT_READS, 1);

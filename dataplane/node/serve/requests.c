@@ -37,7 +37,7 @@ static void take_command(struct service *service, uint64_t endpoint,
     if (request->op == WIRE_OP_SESSION_OPEN && (request->sequence & WIRE_SESSION_OPTIONAL) &&
         machine_sessions_are_scarce(service->machine))
         refuse_counted(service, endpoint, request, WIRE_FULL, CONSENSUS_COUNT_SESSIONS_SAVED);
-    else
+    else if (!request_is_try(request) || !service_delay_try(service, endpoint, request))
         service_propose(service, endpoint, request);
 }
 

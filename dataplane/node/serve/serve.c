@@ -8,8 +8,10 @@ struct service *service_create(struct core *core, struct machine *machine, char 
     service->machine = machine;
     service->waiters = node_memory_reserve(
         &core->memory, core->options.limits.claims * sizeof *service->waiters, true, error);
+    service->listeners = node_memory_reserve(
+        &core->memory, core->options.limits.leases * sizeof *service->listeners, false, error);
     machine_set_notice(machine, service_on_notice, service);
-    return service->waiters != NULL ? service : NULL;
+    return service->waiters != NULL && service->listeners != NULL ? service : NULL;
 }
 
 bool service_open(struct service *service, const struct service_parts *parts, char error[256]) {
@@ -29,8 +31,9 @@ bool service_open(struct service *service, const struct service_parts *parts, ch
         core_take(core, core->options.log_entries * sizeof *proposals->pending, error);
     service->held.queue = core_take(core, HELD_BYTES(core->options.log_bytes), error);
     service->reads.waiting = core_take(core, READS_MAX * sizeof *service->reads.waiting, error);
-    return proposals->pending != NULL && service->held.queue != NULL &&
-           service->reads.waiting != NULL;
+    service->tries.waiting = core_take(core, TRIES_MAX * sizeof *service->tries.waiting, error);
+    return proposals->pending != NULL && service->tries.waiting != NULL &&
+           service->held.queue != NULL && service->reads.waiting != NULL;
 }
 
 struct machine_region service_region(const struct service *service, uint32_t claims) {
@@ -45,7 +48,9 @@ void service_stepped(struct service *service) {
 uint64_t service_wake_ns(const struct service *service) {
     bool due =
         service_held_due(service) || service_apply_due(service) || service_reads_due(service);
-    return due ? 0 : min_u64(service_upkeep_wake_ns(service), service_search_wake_ns(service));
+    if (due) return 0;
+    return min_u64(min_u64(service_upkeep_wake_ns(service), service_search_wake_ns(service)),
+                   service_tries_wake_ns(service));
 }
 
 const char *service_check(const struct service *service) {

@@ -34,8 +34,9 @@ struct machine_region service_region(const struct service *service, uint32_t cla
 
 // ---- In the order of a round
 
-void service_upkeep(struct service *service);       // what a leader proposes by itself
-void service_release_held(struct service *service); // commands that have waited for a snapshot
+void service_upkeep(struct service *service);        // what a leader proposes by itself
+void service_release_held(struct service *service);  // commands that have waited for a snapshot
+void service_release_tries(struct service *service); // those that have waited for kept locks
 void service_take_frame(struct service *service, struct packet *packet); // from a client
 // For a frame that a follower has passed on. `endpoint` is from comms_relayed_client().
 void service_take_relayed(struct service *service, struct packet *packet, uint64_t endpoint);

@@ -6,7 +6,7 @@
 //   upkeep.c    what a leader proposes by itself   state_limit.c  full disks
 //   status.c    answers about this node            seek.c         clients that miss their leader
 //   report.c    the report for monitoring          waits.c        the locks that are waited for longest
-//   level.c     higher feature levels
+//   level.c     higher feature levels              tries.c        tries that wait for kept locks
 #ifndef CONCLAVE_NODE_SERVE_INTERNAL_H
 #define CONCLAVE_NODE_SERVE_INTERNAL_H
 
@@ -46,6 +46,8 @@ struct proposals {
     _Alignas(8) uint8_t own[OWN_COMMANDS_MAX][WIRE_COMMAND_MAX];
 };
 
+// Commands that have waited fill at most so many events of a round. Other nodes need the rest.
+#define RELEASE_MAX           128u
 #define HELD_BYTES(log_bytes) ((log_bytes) / 16)
 
 struct held_commands {
@@ -57,6 +59,30 @@ struct held_commands {
 struct waiter {     // a client that gets events about its claim
     uint64_t claim; // 0: none
     uint64_t endpoint;
+};
+
+struct listener {   // a client that wants to know when its locks are wanted
+    uint64_t lease; // 0: none
+    uint64_t endpoint;
+};
+
+#define TRIES_MAX 256u // that can wait at the same time. The leader refuses more with BUSY
+
+struct waiting_try {
+    uint64_t endpoint; // 0: it has been proposed
+    uint64_t since;    // number of the last applied entry when it arrived
+    uint64_t until_ns;
+    union {
+        struct wire_request request;
+        uint8_t bytes[WIRE_COMMAND_MAX];
+    } asked;
+};
+
+struct tries {
+    uint32_t count;
+    uint64_t seen; // index of the last applied entry when they were last looked at
+    uint64_t due_ns;
+    struct waiting_try *waiting;
 };
 
 #define READS_MAX 1024u // reads that can wait at the same time. The leader refuses more with BUSY
@@ -144,10 +170,12 @@ struct service {
     struct membership *membership;
     const struct counters *counters;
 
-    uint64_t informed_term; // as its leader, this node has applied all earlier entries
-    uint64_t access_index;  // no later entry has changed roles, identities or revocations
-    uint64_t next_note_ns;  // no WIRE_OP_NOTE_EARLY is proposed before this time
-    struct waiter *waiters; // by the slots of claims
+    uint64_t informed_term;     // as its leader, this node has applied all earlier entries
+    uint64_t access_index;      // no later entry has changed roles, identities or revocations
+    uint64_t next_note_ns;      // no WIRE_OP_NOTE_EARLY is proposed before this time
+    struct waiter *waiters;     // by the slots of claims
+    struct listener *listeners; // by the slots of leases
+    struct tries tries;
     struct reads reads;
     struct upkeep upkeep;
     struct state_limit limit;
@@ -199,6 +227,18 @@ static inline uint64_t proposer_of(const struct proposals *proposals, uint64_t i
 bool service_held_due(const struct service *service); // one could be proposed now
 // False: too many commands wait already.
 bool service_hold(struct service *service, uint64_t endpoint, const struct wire_request *request);
+
+// ---- tries.c
+
+static inline bool request_is_try(const struct wire_request *request) {
+    uint16_t op = request->op;
+    return (op == WIRE_OP_LOCK_ACQUIRE || op == WIRE_OP_ACQUIRE_ALL || op == WIRE_OP_CONVERT_UP) &&
+           request->wait_ms == 0;
+}
+// False: the caller proposes it now.
+bool service_delay_try(struct service *service, uint64_t endpoint,
+                       const struct wire_request *request);
+uint64_t service_tries_wake_ns(const struct service *service);
 
 // ---- apply.c and reads.c
 

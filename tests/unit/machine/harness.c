@@ -12,13 +12,19 @@ static void on_notice(void *context, const struct machine_notice *notice) {
     // The data plane stamps its events with machine_applied(): this entry, not the previous one.
     assert_int_equal(machine_applied(lab->machine), lab->index);
     assert_true(notice->claim_slot < lab->limits.claims);
+    if (notice->status == WIRE_WANTED) { // it can follow the grant
+        assert_true(notice->token != 0 && notice->lease_slot < lab->limits.leases);
+        lab->notices[lab->notice_count++] = *notice;
+        return;
+    }
     uint64_t *slot = &lab->slots[notice->claim_slot];
     if (*slot != 0) assert_int_equal(*slot, notice->claim);
     *slot = 0;
     bool holder = notice->status == WIRE_PREEMPTED || notice->status == WIRE_FORCED ||
                   notice->status == WIRE_NOT_HOLDER;
     if (notice->status == WIRE_OK) assert_int_equal(notice->token, machine_number(lab->machine));
-    if (holder) assert_true(notice->token != 0);
+    // A conversion that waits also ends with NOT_HOLDER.
+    if (holder && notice->status != WIRE_NOT_HOLDER) assert_true(notice->token != 0);
     assert_true(holder || notice->status == WIRE_OK || notice->status == WIRE_WAIT_TIMEOUT ||
                 notice->status == WIRE_CANCELLED || notice->status == WIRE_LEASE_EXPIRED ||
                 notice->status == WIRE_NO_LEASE);
@@ -135,7 +141,8 @@ static void check_slot(struct lab *lab, const struct machine_reply *reply) {
         return;
     }
     assert_true(reply->op == WIRE_OP_LOCK_ACQUIRE || reply->op == WIRE_OP_CAMPAIGN ||
-                reply->op == WIRE_OP_ACQUIRE_ALL || reply->op == WIRE_OP_CLAIM);
+                reply->op == WIRE_OP_ACQUIRE_ALL || reply->op == WIRE_OP_CLAIM ||
+                reply->op == WIRE_OP_CONVERT_UP);
     assert_true(reply->claim_slot < lab->limits.claims);
     uint64_t *slot = &lab->slots[reply->claim_slot];
     if (reply->status == WIRE_OK) { // it leads; there is no notice when a leader resigns
@@ -336,7 +343,8 @@ struct machine_reply lab_query(struct lab *lab, const struct ask *ask, void *val
     assert_int_equal(reply.op, ask->op);
     assert_int_equal(reply.sequence, ask->sequence);
     assert_int_equal(reply.session, 0);
-    assert_int_equal(reply.detail != 0, reply.status == WIRE_DENIED);
+    if (ask->op != WIRE_OP_CLAIM || reply.status != WIRE_OK)
+        assert_int_equal(reply.detail != 0, reply.status == WIRE_DENIED);
     assert_false(reply.duplicate);
     check_slot(lab, &reply);
     if (ask->op == WIRE_OP_CLAIM && reply.status == WIRE_QUEUED)
@@ -549,7 +557,8 @@ void assert_same_notices(const struct lab *a, const struct lab *b) {
     assert_int_equal(a->notice_count, b->notice_count);
     for (uint32_t i = 0; i < a->notice_count; i++) {
         const struct machine_notice *one = &a->notices[i];
-        const struct machine_notice *other = notice_of(b, one->claim);
+        const struct machine_notice *other =
+            one->status == WIRE_WANTED ? &b->notices[i] : notice_of(b, one->claim);
         assert_non_null(other);
         assert_int_equal(one->session, other->session);
         assert_int_equal(one->lease, other->lease);

@@ -12,6 +12,7 @@
 
 #define SEEDS        70
 #define COMMIT_SEEDS 12 // further lives, with commits
+#define KEPT_SEEDS   12 // and with kept locks and conversions
 #define STEPS        6000
 #define RECORDS      (STEPS * 4u) // more than one life has
 #define CLIENTS      10
@@ -49,10 +50,11 @@ struct proposal { // of the leader, not yet in the log
 };
 
 struct happened { // in all lives together
-    uint64_t statuses[WIRE_STATUS_COUNT], notices[WIRE_STATUS_COUNT];
+    uint64_t statuses[WIRE_STATUS_COUNT], notices[WIRE_WANTED + 1];
     uint64_t full[WIRE_TABLE_QUOTA];
     uint64_t duplicates, evicted, restores, closed, together, granted_together;
     uint64_t commits[WIRE_STATUS_COUNT], expiries;
+    uint64_t conversions[WIRE_STATUS_COUNT], converted_later[WIRE_WANTED + 1];
 };
 
 struct kind {      // of a life
@@ -63,6 +65,7 @@ struct kind {      // of a life
 
 struct life {
     const struct kind *kind;
+    bool keeps;
     uint64_t chance;
     struct lab *lab, *twin, *third;
     struct history *history;
@@ -222,6 +225,7 @@ static void count_happened(struct life *l, const struct machine_reply *reply, ui
     all->statuses[reply->status]++;
     if (reply->status == WIRE_FULL) all->full[reply->detail]++;
     all->commits[reply->status] += reply->op == WIRE_OP_COMMIT;
+    all->conversions[reply->status] += reply->op == WIRE_OP_CONVERT_UP;
     all->expiries += reply->op == WIRE_OP_EXPIRE_KEYS;
     all->duplicates += reply->duplicate;
     all->evicted += reply->op == WIRE_OP_SESSION_OPEN && reply->status == WIRE_OK &&
@@ -230,6 +234,7 @@ static void count_happened(struct life *l, const struct machine_reply *reply, ui
         const struct machine_notice *notice = &l->lab->notices[i];
         uint16_t op = l->lab->records[notice->claim - 1]->command.request.op;
         all->notices[notice->status]++;
+        all->converted_later[notice->status] += op == WIRE_OP_CONVERT_UP;
         all->granted_together += notice->status == WIRE_OK && op == WIRE_OP_ACQUIRE_ALL;
     }
 }
@@ -338,7 +343,8 @@ static void renew_some(struct life *l, struct actor *actor) {
                       .value = actor->leases,
                       .value_length = actor->lease_count * (uint32_t)sizeof actor->leases[0]};
     if (one_in(l, 2) || actor->lease_count == 0)
-        ask = (struct ask){.op = WIRE_OP_LEASE_KEEPALIVE, .lease = some_lease(l, actor)};
+        ask = (struct ask){
+            .op = WIRE_OP_LEASE_KEEPALIVE, .lease = some_lease(l, actor), .token = l->keeps};
     send_new(l, actor, ask);
 }
 
@@ -374,6 +380,7 @@ static void acquire_some(struct life *l, struct actor *actor) {
     struct ask ask = {
         .op = WIRE_OP_LOCK_ACQUIRE, .lease = some_lease(l, actor), .amount = some_wait(l)};
     some_mode(l, name, &ask.mode, &ask.count);
+    if (l->keeps && ask.count == 0 && !one_in(l, 3)) ask.token = WIRE_WISH_LISTEN | draw(l, 4);
     struct machine_reply reply = send_new(l, actor, named(name, ask));
     remember_answer(l, actor, (struct held){.name = name, .lease = ask.lease}, &reply);
 }
@@ -453,6 +460,18 @@ static void release_some(struct life *l, struct actor *actor) {
         ask.value_length = some_value(l, value, 150);
     }
     send_new(l, actor, named(held.name, ask));
+}
+
+static void convert_some(struct life *l, struct actor *actor) {
+    struct held held = some_grant(l, actor);
+    if (held.lease == 0 || held.space != WIRE_SPACE_LOCK) return;
+    bool up = one_in(l, 3);
+    struct ask ask = {.op = up ? WIRE_OP_CONVERT_UP : WIRE_OP_CONVERT_DOWN,
+                      .lease = held.lease,
+                      .token = held.token,
+                      .amount = up ? some_wait(l) : 0};
+    struct machine_reply reply = send_new(l, actor, named(held.name, ask));
+    remember_answer(l, actor, held, &reply);
 }
 
 static void cancel_some(struct life *l, struct actor *actor) {
@@ -847,7 +866,8 @@ static struct life *begin_life(uint64_t seed) {
         .sessions = 64, .leases = 100, .locks = 33, .claims = 257, .keys = 100, .pieces = 8192};
     struct life *l = calloc(1, sizeof *l);
     assert_non_null(l);
-    l->kind = &kinds[seed <= SEEDS ? seed % 5 : 5 + seed % 2];
+    l->keeps = seed > SEEDS + COMMIT_SEEDS;
+    l->kind = &kinds[l->keeps ? seed % 3 : seed <= SEEDS ? seed % 5 : 5 + seed % 2];
     l->chance = seed * 0x9e3779b97f4a7c15ull + 1;
     l->replies = calloc(RECORDS, sizeof *l->replies);
     l->given = calloc(RECORDS, sizeof *l->given);
@@ -895,13 +915,15 @@ static void live_once(uint64_t seed, struct happened *all) {
     settle(l, lab_noop(l->lab, NULL));
     // A third of them at the first release's level, a third at the newest, a third upgraded.
     uint32_t raised_at = seed / 5 % 3 == 0 ? STEPS : seed / 5 % 3 == 1 ? 0 : STEPS / 2;
-    if (seed > SEEDS) raised_at = seed % 3 == 0 ? STEPS / 4 : 0;
+    if (seed > SEEDS) raised_at = seed % 3 == 0 && !l->keeps ? STEPS / 4 : 0;
     for (uint32_t i = 0; i < STEPS; i++) {
         if (i == raised_at) raise_level(l);
         if (i > raised_at && i % 400 >= 340 && i % 20 == 0) // the disks are full for a while
             settle(l, lab_apply(l->lab,
                                 &(struct ask){.op = WIRE_OP_LIMIT_STATE, .amount = i % 400 < 380}));
         take_step(l);
+        struct actor *actor = &l->actors[i % CLIENTS];
+        if (l->keeps && actor->client.session != 0) convert_some(l, actor);
         read_some(l);
         snapshot_step(l);
         if (i % 16 == 0) assert_equal_machines(l->lab, l->twin);
@@ -961,8 +983,23 @@ static void lives_with_commits_agree_with_the_model(void **state) {
                 all.full[WIRE_TABLE_DISK] > 0);
 }
 
+static void lives_with_kept_locks_agree_with_the_model(void **state) {
+    static const uint16_t at_once[] = {WIRE_OK,          WIRE_QUEUED,   WIRE_CONFLICT,
+                                       WIRE_WOULD_BLOCK, WIRE_MISMATCH, WIRE_FULL};
+    static const uint16_t later[] = {WIRE_OK, WIRE_NOT_HOLDER, WIRE_WAIT_TIMEOUT, WIRE_WANTED};
+    struct happened all = {0};
+    for (uint64_t seed = 1; seed <= KEPT_SEEDS; seed++)
+        live_once(SEEDS + COMMIT_SEEDS + seed, &all);
+    for (size_t i = 0; i < sizeof at_once / sizeof *at_once; i++)
+        if (all.conversions[at_once[i]] == 0) fail_msg("no conversion got status %u", at_once[i]);
+    for (size_t i = 0; i < sizeof later / sizeof *later; i++)
+        if (all.converted_later[later[i]] == 0) fail_msg("no conversion got notice %u", later[i]);
+    assert_true(all.notices[WIRE_WANTED] > 50 * KEPT_SEEDS && all.restores > KEPT_SEEDS);
+}
+
 SUITE(machine_random) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(random_lives_agree_with_the_model),
+                                       cmocka_unit_test(lives_with_kept_locks_agree_with_the_model),
                                        cmocka_unit_test(lives_with_commits_agree_with_the_model)};
     return cmocka_run_group_tests_name("machine_random", tests, NULL, NULL);
 }

@@ -1,0 +1,71 @@
+// Tries that meet a kept lock. Its keeper may not use it, so the leader asks for it, and proposes the try only
+// when the lock has come back, or after a short time. The client sees nothing but a later answer.
+#include <string.h>
+
+#include "serve_internal.h"
+
+#define PATIENCE_MIN_NS (50 * MS_NS)
+
+static struct waiting_try *find_try(const struct tries *tries, const struct wire_request *request) {
+    for (struct waiting_try *try = tries->waiting; try < tries->waiting + tries->count; try++) {
+        const struct wire_request *own = &try->asked.request;
+        if (try->endpoint != 0 && own->session == request->session &&
+            own->sequence == request->sequence)
+            return try;
+    }
+    return NULL;
+}
+
+bool service_delay_try(struct service *service, uint64_t endpoint,
+                       const struct wire_request *request) {
+    struct core *core = service->core;
+    struct tries *tries = &service->tries;
+    if (core->restoring || !machine_try_meets_keepers(service->machine, request, UINT64_MAX, true))
+        return false;
+    if (find_try(tries, request) != NULL) return true; // the client has sent it again
+    if (tries->count == TRIES_MAX) {
+        core_count(core, CONSENSUS_COUNT_BUSY_TRIES, 1);
+        comms_refuse(service->comms, endpoint, request, WIRE_BUSY);
+        return true;
+    }
+    struct waiting_try *try = &tries->waiting[tries->count++];
+    try->endpoint = endpoint;
+    try->since = machine_number(service->machine);
+    try->until_ns = core->now_ns + max_u64(PATIENCE_MIN_NS, core->options.election_ns / 3);
+    memcpy(&try->asked, request, request->head.length);
+    tries->due_ns = min_u64(tries->due_ns, try->until_ns);
+    core_count(core, CONSENSUS_COUNT_TRIES_DELAYED, 1);
+    return true;
+}
+
+uint64_t service_tries_wake_ns(const struct service *service) {
+    const struct tries *tries = &service->tries;
+    if (tries->count == 0) return UINT64_MAX;
+    return tries->seen != machine_applied(service->machine) ? 0 : tries->due_ns;
+}
+
+// A round after their proposals, which point into the table.
+static void remove_proposed(struct tries *tries) {
+    for (uint32_t i = tries->count; i-- > 0;)
+        if (tries->waiting[i].endpoint == 0) tries->waiting[i] = tries->waiting[--tries->count];
+}
+
+void service_release_tries(struct service *service) {
+    struct core *core = service->core;
+    struct tries *tries = &service->tries;
+    if (core->now_ns < service_tries_wake_ns(service)) return;
+    remove_proposed(tries);
+    tries->seen = machine_applied(service->machine);
+    tries->due_ns = UINT64_MAX;
+    for (struct waiting_try *try = tries->waiting; try < tries->waiting + tries->count; try++) {
+        const struct wire_request *request = &try->asked.request;
+        bool over = core->now_ns >= try->until_ns || core->restoring;
+        bool waits =
+            !over && machine_try_meets_keepers(service->machine, request, try->since, false);
+        tries->due_ns = min_u64(tries->due_ns, waits ? try->until_ns : 0);
+        if (waits || core->event_count >= RELEASE_MAX) continue;
+        core_count(core, CONSENSUS_COUNT_TRIES_IN_VAIN, over);
+        service_add_proposal(service, try->endpoint, request);
+        try->endpoint = 0;
+    }
+}
