@@ -1,6 +1,6 @@
 # Short programs, one for each recipe. The tests run them as docs/recipes.md and docs/recipes-data.md show.
 examples = []
-foreach name : ['barrier', 'config', 'counter', 'latch', 'leader', 'members', 'paused_holder', 'partitions',
+foreach name : ['barrier', 'cache', 'config', 'counter', 'latch', 'leader', 'members', 'paused_holder', 'partitions',
     'rate', 'readers', 'semaphore']
   examples += executable(name, name + '.c', dependencies: client_dep)
 endforeach

@@ -4,6 +4,7 @@
 //     conclave/election.h  leader elections             conclave/watch.h  streams of changes
 //     conclave/keys.h      keys, decisions, transactions
 //     conclave/commit.h    large values, long transactions, ranges, keys that expire, names with any bytes
+//     conclave/kept.h      locks that a handle keeps until they are wanted; upgrades and downgrades
 //     conclave/groups.h    clusters that divide their names among several Raft groups
 //     conclave/recipes.h   barriers, latches, membership, rate limits, guards for fenced resources
 //     conclave/trace.h     where a node spends the time of a request
@@ -534,9 +535,8 @@ uint64_t conclave_lease_remaining_ms(const conclave_t *handle, uint64_t lease);
 //
 // Re-entry: if this handle already holds the name under the same lease, acquire returns CONCLAVE_OK
 // and the same token without asking the cluster. You then need one more release. So a lease can
-// hold only one permit of a semaphore: for two permits, use two leases. A shared lock can't be
-// upgraded to an exclusive one, because two clients that try would wait for each other. The attempt
-// returns CONCLAVE_MISMATCH: release the lock first.
+// hold only one permit of a semaphore: for two permits, use two leases. An exclusive acquire of a
+// lock that you share returns CONCLAVE_MISMATCH: release it first, or use conclave_lock_upgrade().
 //
 // If an acquire of any kind, or a campaign, ends with CONCLAVE_UNKNOWN, you don't hold the name, but
 // the cluster may have granted it. The handle settles this as soon as it reaches the cluster again: it
@@ -706,6 +706,7 @@ enum conclave_status conclave_node_counters(conclave_t *handle, uint32_t endpoin
 #include "conclave/election.h"
 #include "conclave/groups.h"
 #include "conclave/holders.h"
+#include "conclave/kept.h"
 #include "conclave/keys.h"
 #include "conclave/recipes.h"
 #include "conclave/trace.h"

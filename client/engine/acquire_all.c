@@ -112,14 +112,6 @@ static void on_all_answered(void *context, const struct engine_result *answer) {
     }
 }
 
-// How long the cluster should queue for the locks. 0: not at all.
-static uint64_t wait_left_ms(const struct engine *engine, const struct engine_claim *claim) {
-    if (claim->tries_once || claim->tries_repeatedly) return 0;
-    if (claim->wait_ends_ns == NEVER) return WIRE_WAIT_FOREVER;
-    if (claim->wait_ends_ns <= engine->now_ns) return 0;
-    return (claim->wait_ends_ns - engine->now_ns + MS_NS - 1) / MS_NS;
-}
-
 static void request_all(struct engine *engine, struct engine_claim *claim, uint64_t timeout_ns) {
     struct engine_call call = {
         .op = WIRE_OP_ACQUIRE_ALL,
@@ -127,7 +119,7 @@ static void request_all(struct engine *engine, struct engine_claim *claim, uint6
         .value_length = claim->wanted_length,
         .value_stays = true,
         .lease = claim->lease,
-        .wait_ms = wait_left_ms(engine, claim),
+        .wait_ms = claim->tries_repeatedly ? 0 : claim_wait_left_ms(engine, claim),
         .timeout_ns = timeout_ns,
     };
     claim->state = CLAIM_REQUESTED;
@@ -167,15 +159,17 @@ static uint32_t count_locks(const void *list, uint32_t length) {
     return at == length && count >= 2 && count <= WIRE_WANTED_MAX ? count : 0;
 }
 
-// Does the caller already hold one of these locks under this lease, or wait for it?
-static bool any_is_claimed(const struct engine *engine, const void *list, uint32_t length,
-                           uint64_t lease) {
+// WIRE_BUSY: the caller already holds one of these locks under this lease, or waits for it. Those that the
+// engine only keeps go back first.
+static uint16_t clear_names(struct engine *engine, const void *list, uint32_t length,
+                            uint64_t lease) {
     struct wanted_lock lock;
     for (uint32_t at = 0; wanted_next(list, length, &at, &lock);) {
-        if (grant_find(engine, &lock.name, lease) || claim_for(engine, &lock.name, lease))
-            return true;
+        struct engine_grant *grant = grant_find(engine, &lock.name, lease);
+        if ((grant && grant->depth > 0) || claim_for(engine, &lock.name, lease)) return WIRE_BUSY;
+        if (grant && !keep_evict(engine, grant)) return ENGINE_LIMIT;
     }
-    return false;
+    return WIRE_OK;
 }
 
 uint16_t engine_acquire_all(struct engine *engine, uint64_t now_ns, const void *list,
@@ -193,18 +187,15 @@ uint16_t engine_acquire_all(struct engine *engine, uint64_t now_ns, const void *
             .op = WIRE_OP_ACQUIRE_ALL, .status = WIRE_LEASE_EXPIRED, .lease = lease};
         return request_finish_later(engine, &lost, done, context);
     }
-    if (any_is_claimed(engine, list, length, lease)) return WIRE_BUSY;
+    uint16_t status = clear_names(engine, list, length, lease);
+    if (status != WIRE_OK) return status;
     struct engine_claim *claim = claim_new(engine, NULL, locks, lease);
     if (!claim) return ENGINE_LIMIT;
     claim->wanted = engine_take_block(engine);
     claim->wanted_length = (uint16_t)length;
     memcpy(claim->wanted, list, length);
-    claim->wait_ends_ns = bounded ? engine->now_ns + wait_ms * MS_NS : NEVER;
-    claim->deadline_ns = time_add(claim->wait_ends_ns, engine->options.timeout_ns);
-    claim->tries_once = wait_ms == 0;
+    claim_set_caller(engine, claim, wait_ms, done, context);
     set_claim_name(claim, 0); // CLAIM and CANCEL accept any of the names
-    claim->done = done;
-    claim->context = context;
     request_all(engine, claim, 0);
     return WIRE_OK;
 }

@@ -1,5 +1,7 @@
 // Claims: locks, permits and leaderships, from the request to the grant.
 //
+//   LOCAL (local.c) --> granted from a kept lock
+//     |
 //   REQUESTED --OK--> granted
 //     |
 //     +--QUEUED--> QUEUED <--> POLLING
@@ -23,11 +25,12 @@
 
 static uint16_t claim_op(const struct engine_claim *claim) {
     if (claim->lock_count) return WIRE_OP_ACQUIRE_ALL;
+    if (claim->converts) return WIRE_OP_CONVERT_UP;
     return claim->name.space == WIRE_SPACE_ELECTION ? WIRE_OP_CAMPAIGN : WIRE_OP_LOCK_ACQUIRE;
 }
 
-static void claim_finish(struct engine *engine, struct engine_claim *claim,
-                         const struct engine_result *answer) {
+void claim_finish(struct engine *engine, struct engine_claim *claim,
+                  const struct engine_result *answer) {
     struct engine_result result = *answer;
     result.op = claim_op(claim);
     result.lease = claim->lease;
@@ -46,6 +49,9 @@ static void claim_finish(struct engine *engine, struct engine_claim *claim,
     list_remove(&claim->by_id);
     list_remove(&claim->by_lease);
     list_append(&engine->free_claims, &claim->by_name);
+    engine->kept.local_claims -= claim->was_local;
+    if (claim->converts) convert_ended(engine, claim, &result);
+    local_wake_next(engine, &claim->name, claim->lease);
     if (done) done(context, &result);
 }
 
@@ -263,8 +269,9 @@ struct engine_claim *claim_for(const struct engine *engine, const struct engine_
 struct engine_claim *claim_new(struct engine *engine, const struct engine_name *name,
                                uint32_t locks, uint64_t lease) {
     // There must be slots for all grants if all claims are granted.
-    if (engine->owned >= engine->options.operations ||
-        engine->claimed + locks > engine->free_grants.count) {
+    bool room =
+        engine->claimed + locks <= engine->free_grants.count || keep_make_room(engine, locks);
+    if (!room || engine->owned >= engine->options.operations) {
         engine_count(engine, ENGINE_COUNT_LIMIT);
         return NULL;
     }
@@ -332,7 +339,38 @@ static void request_claim(struct engine *engine, struct engine_claim *claim,
         .priority = options->priority,
         .wait_ms = options->wait_ms,
     };
+    if (claim->wishes.bits != 0) call.wishes = claim->wishes.bits;
+    if (claim->converts) call.token = claim->converts;
     claim->request = request_create(engine, &call, false, on_answered, claim);
+}
+
+uint64_t claim_wait_left_ms(const struct engine *engine, const struct engine_claim *claim) {
+    if (claim->wait_ends_ns == NEVER) return WIRE_WAIT_FOREVER;
+    if (claim->wait_ends_ns <= engine->now_ns) return 0;
+    return (claim->wait_ends_ns - engine->now_ns + MS_NS - 1) / MS_NS;
+}
+
+void claim_request_late(struct engine *engine, struct engine_claim *claim) {
+    struct engine_acquire_options options = {
+        .mode = claim->mode,
+        .permits = claim->permits,
+        .name = claim->name.text,
+        .name_length = claim->name.length,
+        .lease = claim->lease,
+        .wait_ms = claim->tries_once ? 0 : max_u64(claim_wait_left_ms(engine, claim), 1),
+    };
+    claim->state = CLAIM_REQUESTED;
+    claim->known_revision = engine->newest;
+    request_claim(engine, claim, &options);
+}
+
+// Does a new acquire queue behind the lease's grant and its other claim? Both may be NULL.
+static bool takes_turns(const struct engine_wishes *wishes, const struct engine_grant *grant,
+                        const struct engine_claim *other) {
+    if (other)
+        return other->lock_count == 0 &&
+               (wishes->bits != 0 || other->wishes.bits != 0 || other->was_local);
+    return grant && (wishes->bits != 0 || grant->wishes.bits != 0 || grant->depth == 0);
 }
 
 uint16_t engine_acquire(struct engine *engine, uint64_t now_ns,
@@ -349,20 +387,41 @@ uint16_t engine_acquire(struct engine *engine, uint64_t now_ns,
     struct engine_name name;
     name_set(&name, options->space, options->name, options->name_length);
     bool kept = engine_lease_remaining_ns(engine, engine->now_ns, options->lease) > 0;
-    struct engine_grant *grant = kept ? grant_find(engine, &name, options->lease) : NULL;
-    if (grant) return acquire_again(engine, options, grant, done, context);
-    if (claim_for(engine, &name, options->lease)) return WIRE_BUSY;
+    if (!kept && options->wishes.bits != 0) return lease_status(engine, options->lease);
+    struct engine_grant *grant =
+        grant_table_is_empty(engine) ? NULL : grant_find(engine, &name, options->lease);
+    const struct engine_claim *other = claim_for(engine, &name, options->lease);
+    bool local = takes_turns(&options->wishes, grant, other);
+    if (!local && grant && kept) return acquire_again(engine, options, grant, done, context);
+    if (!local && other) return WIRE_BUSY;
     struct engine_claim *claim = claim_new(engine, &name, 1, options->lease);
     if (!claim) return ENGINE_LIMIT;
     claim->mode = options->mode;
     claim->permits = options->permits;
-    claim->wait_ends_ns =
-        options->wait_ms == WIRE_WAIT_FOREVER ? NEVER : engine->now_ns + options->wait_ms * MS_NS;
-    claim->deadline_ns = time_add(claim->wait_ends_ns, engine->options.timeout_ns);
-    claim->done = done;
-    claim->context = context;
-    request_claim(engine, claim, options);
+    claim->wishes = options->wishes;
+    claim_set_caller(engine, claim, options->wait_ms, done, context);
+    if (local)
+        local_begin(engine, claim);
+    else
+        request_claim(engine, claim, options);
     return WIRE_OK;
+}
+
+static uint16_t cancel_soon(struct engine *engine, struct engine_claim *claim) {
+    if (!claim) return WIRE_NOT_FOUND;
+    claim->cancelled = true;
+    claim_wake_at(claim, engine->now_ns);
+    return WIRE_OK;
+}
+
+uint16_t engine_cancel_with(struct engine *engine, uint64_t now_ns, const void *context) {
+    engine_advance(engine, now_ns);
+    for (uint32_t i = 0; i < engine->options.operations; i++) {
+        struct engine_claim *claim = &engine->claims[i];
+        if (claim->state != CLAIM_FREE && claim->context == context)
+            return cancel_soon(engine, claim);
+    }
+    return WIRE_NOT_FOUND;
 }
 
 uint16_t engine_cancel(struct engine *engine, uint64_t now_ns, uint8_t space, const char *name,
@@ -371,11 +430,7 @@ uint16_t engine_cancel(struct engine *engine, uint64_t now_ns, uint8_t space, co
     if (name_length > WIRE_NAME_MAX) return WIRE_BAD_REQUEST;
     struct engine_name key;
     name_set(&key, space, name, name_length);
-    struct engine_claim *claim = claim_for(engine, &key, lease);
-    if (!claim) return WIRE_NOT_FOUND;
-    claim->cancelled = true;
-    claim_wake_at(claim, engine->now_ns);
-    return WIRE_OK;
+    return cancel_soon(engine, claim_for(engine, &key, lease));
 }
 
 static bool claim_is_queued(const struct engine_claim *claim) {
@@ -497,7 +552,7 @@ static bool can_cancel(const struct engine_claim *claim) {
 }
 
 static void cancel_claim(struct engine *engine, struct engine_claim *claim) {
-    if (claim->state == CLAIM_REQUESTED || claim->state == CLAIM_WATCHING) { // not in any queue
+    if (!claim_is_queued(claim)) {
         claim_fail(engine, claim, WIRE_CANCELLED);
         return;
     }
@@ -512,6 +567,8 @@ void claim_tick(struct engine *engine, struct timer *timer) {
         claim_fail(engine, claim, WIRE_UNKNOWN);
     } else if (can_cancel(claim)) {
         cancel_claim(engine, claim);
+    } else if (claim->state == CLAIM_LOCAL) {
+        local_tick(engine, claim);
     } else if (claim->state == CLAIM_WATCHING) {
         acquire_all_tick(engine, claim);
     } else if (claim_is_queued(claim) && claim_is_due(claim, claim->deadline_ns)) {

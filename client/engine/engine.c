@@ -40,10 +40,10 @@ static uint8_t *place_tables(struct engine *engine, struct layout *layout) {
     const struct engine_options *options = &engine->options;
     uint32_t sessions = 1 + options->more_sessions;
     uint32_t orphans = orphans_max(options), slots = transfer_slots(options);
-    // One for each operation of the caller or orphan, slot, lease, watch, session and check of a grant.
+    // One for each operation of the caller or orphan, slot, lease, watch, session, check and return.
     // Two more ask for the leader, one for the members, and one for the cluster's id.
-    engine->request_count =
-        orphans + slots + options->leases + options->watches + sessions + GRANT_CHECKS_MAX + 4;
+    engine->request_count = orphans + slots + options->leases + options->watches + sessions +
+                            GRANT_CHECKS_MAX + KEPT_RETURNS_MAX + 4;
     (void)take_array(layout, 1, sizeof *engine);
     engine->sessions = take_array(layout, sessions, sizeof *engine->sessions);
     engine->requests = take_array(layout, engine->request_count, sizeof *engine->requests);
@@ -61,6 +61,8 @@ static uint8_t *place_tables(struct engine *engine, struct layout *layout) {
     engine->grants = take_array(layout, options->locks, sizeof *engine->grants);
     engine->grants_by_name = take_hash_table(layout, options->locks);
     engine->grants_by_lease = take_hash_table(layout, options->leases);
+    engine->kept.by_token = take_hash_table(layout, options->locks);
+    engine->kept.timers = take_timers(layout, options->locks);
     engine->leases = take_array(layout, options->leases, sizeof *engine->leases);
     engine->leases_by_id = take_hash_table(layout, options->leases);
     engine->lease_timers = take_timers(layout, options->leases);
@@ -185,6 +187,8 @@ void engine_tick(struct engine *engine, uint64_t now_ns) {
     fire_timers(engine, &engine->lease_timers, lease_tick); // first: see the top of this file
     if (engine->suspects.first) grant_tick(engine);
     fire_timers(engine, &engine->claim_timers, claim_tick);
+    fire_timers(engine, &engine->kept.timers, keep_tick);
+    if (engine->kept.due.first) keep_start_returns(engine);
     if (engine->held_polls.first) claim_poll_held(engine);
     fire_timers(engine, &engine->watch_timers, watch_tick);
     if (engine->transfers.all.first) transfer_tick(engine);
@@ -202,6 +206,7 @@ static uint64_t earlier(uint64_t time_ns, const struct timers *timers) {
 uint64_t engine_next_timeout(const struct engine *engine) {
     uint64_t next_ns = earlier(engine->wake_ns, &engine->lease_timers);
     next_ns = earlier(next_ns, &engine->claim_timers);
+    next_ns = earlier(next_ns, &engine->kept.timers);
     next_ns = earlier(next_ns, &engine->watch_timers);
     if (request_young_ns(engine) < next_ns) next_ns = request_young_ns(engine);
     return earlier(next_ns, &engine->request_timers);
@@ -313,7 +318,8 @@ const char *engine_problem(const struct engine *engine) {
         [TROUBLE_TOO_OLD] =
             "The cluster is too old for this request: upgrade all nodes to the release of this "
             "client. "
-            "'conclave status' must show feature level 10, and 11 for a put that begins anew.",
+            "'conclave status' must show feature level 10 for commits, 11 for a put that begins "
+            "anew, and 12 for kept locks and conversions.",
         [TROUBLE_GROUP] = "The cluster has fewer groups than requested: use a lower number.",
     };
     if (engine->trouble == TROUBLE_DENIED) return denial(engine->detail);
@@ -404,6 +410,12 @@ static const char *const counter_names[] = {
     [ENGINE_COUNT_COMMITS_REPEATED] = "commits_repeated",
     [ENGINE_COUNT_UPLOADS_REPEATED] = "uploads_repeated",
     [ENGINE_COUNT_UPLOADS_DROPPED] = "uploads_dropped",
+    [ENGINE_COUNT_WANTED] = "wanted",
+    [ENGINE_COUNT_WANTED_SEARCHES] = "wanted_searches",
+    [ENGINE_COUNT_KEPT_REUSED] = "kept_reused",
+    [ENGINE_COUNT_KEPT_RETURNS] = "kept_returns",
+    [ENGINE_COUNT_KEPT_RETURNS_REFUSED] = "kept_returns_refused",
+    [ENGINE_COUNT_KEPT_EVICTED] = "kept_evicted",
 };
 static_assert(sizeof counter_names / sizeof *counter_names == ENGINE_COUNTERS,
               "every counter has a name");

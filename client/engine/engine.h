@@ -52,6 +52,18 @@ typedef void (*engine_notice_fn)(void *context, enum engine_notice notice, uint6
 typedef void (*engine_taken_fn)(void *context, uint8_t space, const char *name,
                                 uint32_t name_length, uint64_t token, uint16_t reason);
 
+struct engine_wishes { // of a lock's holder. Zeros: none
+    uint8_t bits;      // enum wire_wish
+    uint64_t keep_ns;  // UINT64_MAX: for ever
+    conclave_wanted_fn on_wanted;
+    void *context;
+};
+static inline struct engine_wishes engine_wish(uint64_t keep_ns, conclave_wanted_fn on_wanted,
+                                               void *context) {
+    uint8_t bits = keep_ns ? WIRE_WISH_LISTEN | WIRE_WISH_KEEP : on_wanted ? WIRE_WISH_LISTEN : 0;
+    return (struct engine_wishes){bits, keep_ns, on_wanted, context};
+}
+
 struct engine_options {
     uint64_t endpoints[ENGINE_ENDPOINTS_MAX]; // wire_endpoint_pack()
     uint32_t endpoint_count;                  // 1 to ENGINE_ENDPOINTS_MAX
@@ -79,7 +91,10 @@ struct engine_options {
     // Calls the `lost` of a lease. NULL: the engine calls it directly.
     void (*tell_lost)(void *context, conclave_lost_fn lost, void *lost_context, uint64_t lease,
                       uint16_t reason);
-    void *context; // for these four functions
+    // The same for `on_wanted`.
+    void (*tell_wanted)(void *context, struct engine_wishes wishes, const char *name,
+                        uint64_t token);
+    void *context; // for these five functions
 };
 
 struct engine_result {
@@ -192,7 +207,8 @@ struct engine_acquire_options {
     const char *name;
     const void *value;
     uint64_t lease;
-    uint64_t wait_ms; // as `amount` of WIRE_OP_LOCK_ACQUIRE
+    uint64_t wait_ms;            // as `amount` of WIRE_OP_LOCK_ACQUIRE
+    struct engine_wishes wishes; // only for a lock
 };
 uint16_t engine_acquire(struct engine *engine, uint64_t now_ns,
                         const struct engine_acquire_options *options, engine_done_fn done,
@@ -217,6 +233,8 @@ uint16_t engine_release(struct engine *engine, uint64_t now_ns,
 // nothing waits for this name under this lease.
 uint16_t engine_cancel(struct engine *engine, uint64_t now_ns, uint8_t space, const char *name,
                        uint32_t name_length, uint64_t lease);
+uint16_t engine_cancel_with(struct engine *engine, uint64_t now_ns,
+                            const void *context); // the same
 // Ends the acquire with this context at once, if there is one, and calls its `done` with WIRE_CANCELLED.
 // The engine then settles it like one that has ended as WIRE_UNKNOWN.
 void engine_give_up_claim(struct engine *engine, uint64_t now_ns, const void *context);
@@ -224,6 +242,24 @@ void engine_give_up_claim(struct engine *engine, uint64_t now_ns, const void *co
 // now_ns. 0: not held.
 uint64_t engine_held_token(const struct engine *engine, uint64_t now_ns, uint8_t space,
                            const char *name, uint32_t name_length);
+
+// conclave/kept.h describes these. The lengths of their names must be valid.
+struct engine_convert_options {
+    struct engine_release_options grant; // of a lock, with its lease
+    uint8_t mode;                        // WIRE_MODE_EXCLUSIVE or _SHARED
+    uint64_t wait_ms;
+};
+uint16_t engine_convert(struct engine *engine, uint64_t now_ns,
+                        const struct engine_convert_options *options, engine_done_fn done,
+                        void *context);
+uint16_t engine_give_back(struct engine *engine, uint64_t now_ns, const char *name,
+                          uint32_t name_length, uint64_t lease);
+// Shortcuts for a kept lock, which are complete when they return. After token 0 and false, nothing has happened:
+// call engine_acquire() and engine_release().
+uint64_t engine_reuse_kept(struct engine *engine, uint64_t now_ns,
+                           const struct engine_acquire_options *options);
+bool engine_release_kept(struct engine *engine, uint64_t now_ns,
+                         const struct engine_release_options *options);
 
 // Short forms for exclusive locks.
 static inline uint16_t engine_lock_acquire(struct engine *engine, uint64_t now_ns, const char *name,
@@ -434,6 +470,12 @@ enum engine_counter {
     ENGINE_COUNT_COMMITS_REPEATED,    // because they had overtaken a part
     ENGINE_COUNT_UPLOADS_REPEATED,    // commits that began again, because a part was missing
     ENGINE_COUNT_UPLOADS_DROPPED,     // after a refusal
+    ENGINE_COUNT_WANTED,              // grants that another client has wanted
+    ENGINE_COUNT_WANTED_SEARCHES,     // renewals that showed other recalled grants than the events
+    ENGINE_COUNT_KEPT_REUSED,         // acquires that needed no packet
+    ENGINE_COUNT_KEPT_RETURNS,
+    ENGINE_COUNT_KEPT_RETURNS_REFUSED,
+    ENGINE_COUNT_KEPT_EVICTED, // to make room for another lock
     ENGINE_COUNTERS
 };
 void engine_note(struct engine *engine, enum engine_counter counter);

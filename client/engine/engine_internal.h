@@ -29,6 +29,10 @@
 //              acquire_all.c  the same for several locks at once
 //              orphan.c       the same after the caller has given up without an answer
 //              grant.c        locks and leaderships that the caller holds
+//              keep.c         locks that stay after their release
+//              wanted.c       how a holder learns that its lock is wanted
+//              local.c        acquires that take turns inside the engine
+//              convert.c      from shared to exclusive, and back
 //              watch.c        watches
 //              feed.c         their questions, and answers that have several frames
 //              mirror.c       watches that must have each event at once
@@ -38,7 +42,7 @@
 // are found through queues and hash tables (list.h). Only rare events, such as a new leader or a
 // lost session, visit all of them.
 //
-// Timers: each request, claim, lease and watch has one (timers.h). When it fires, the object's
+// Timers: each request, claim, kept lock, lease and watch has one (timers.h). When it fires, the object's
 // *_tick() function tests all its times with timer_is_due(), which sets the timer to the earliest
 // one that has not come yet. Other code that changes such a time calls timer_wake_at(). It may name
 // a time that is too early. engine_is_due() and engine_wake_at() do the same for the times of the
@@ -349,8 +353,25 @@ bool lease_ended(struct engine *engine, uint64_t lease, uint16_t reason);
 void lease_note_taken(struct engine *engine, uint64_t lease, uint64_t index);
 void lease_check_grants_later(struct engine *engine, uint64_t lease); // after its next renewal
 bool lease_grant_is_suspect(const struct engine *engine, uint64_t lease, uint64_t token);
+// WIRE_OK: the engine renews it, and it is alive. Otherwise WIRE_LEASE_EXPIRED, or WIRE_BAD_REQUEST.
+uint16_t lease_status(const struct engine *engine, uint64_t lease);
+bool lease_is_overdue(const struct engine *engine, uint64_t lease); // the next tick loses it
+void lease_listen(struct engine *engine, uint64_t lease); // it has a new grant with wishes
+void lease_leader_changed(struct engine *engine);
 
 // ---- claim.c
+void claim_finish(struct engine *engine, struct engine_claim *claim,
+                  const struct engine_result *answer);
+static inline void claim_set_caller(const struct engine *engine, struct engine_claim *claim,
+                                    uint64_t wait_ms, engine_done_fn done, void *context) {
+    claim->wait_ends_ns = wait_ms == WIRE_WAIT_FOREVER ? NEVER : engine->now_ns + wait_ms * MS_NS;
+    claim->deadline_ns = time_add(claim->wait_ends_ns, engine->options.timeout_ns);
+    claim->tries_once = wait_ms == 0;
+    claim->done = done;
+    claim->context = context;
+}
+uint64_t claim_wait_left_ms(const struct engine *engine, const struct engine_claim *claim);
+void claim_request_late(struct engine *engine, struct engine_claim *claim); // after CLAIM_LOCAL
 void claim_granted(struct engine *engine, struct engine_claim *claim,
                    const struct engine_result *answer);
 void claim_queued(struct engine *engine, struct engine_claim *claim,
@@ -414,6 +435,64 @@ void grant_drop_lease(struct engine *engine, uint64_t lease);    // all its gran
 struct engine_request *grant_find_release(const struct engine *engine,
                                           const struct engine_request *request);
 void grant_tick(struct engine *engine);
+void grant_suspect(struct engine *engine, struct engine_grant *grant);
+void grant_drop(struct engine *engine, struct engine_grant *grant);
+// Like grant_drop_lease() for a lease that may live on: its unused grants go back.
+void grant_leave_lease(struct engine *engine, uint64_t lease);
+bool grant_any_has_wishes(const struct engine *engine, uint64_t lease);
+// The grant with this token, preferably one that is in use. NULL also if several of those have it.
+struct engine_grant *grant_find_released(const struct engine *engine,
+                                         const struct engine_release_options *options);
+static inline bool grant_table_is_empty(const struct engine *engine) {
+    return engine->free_grants.count == engine->options.locks;
+}
+static inline bool grant_is_kept(const struct engine_grant *grant) {
+    return (grant->wishes.bits & WIRE_WISH_KEEP) != 0;
+}
+static inline struct engine_call grant_call(const struct engine_grant *grant, uint16_t op) {
+    return (struct engine_call){.op = op,
+                                .mode = grant->name.space,
+                                .name = grant->name.text,
+                                .name_length = grant->name.length,
+                                .lease = grant->lease,
+                                .token = grant->token};
+}
+
+// ---- keep.c
+bool keep_admits(const struct engine_grant *grant, uint8_t mode); // one more user
+void keep_use(struct engine *engine, struct engine_grant *grant, uint8_t mode,
+              const struct engine_wishes *wishes);
+void keep_end_use(struct engine *engine, struct engine_grant *grant);
+void keep_give_back(struct engine *engine, struct engine_grant *grant); // as soon as it is unused
+// Drops an unused grant now. Its release counts as an operation of the caller. False: there are too many.
+bool keep_evict(struct engine *engine, struct engine_grant *grant);
+bool keep_make_room(struct engine *engine, uint32_t locks); // for so many more claimed locks
+void keep_forget(struct engine *engine, struct engine_grant *grant); // it is being dropped
+void keep_tick(struct engine *engine, struct timer *timer);
+void keep_start_returns(struct engine *engine);
+
+// ---- wanted.c
+void wanted_listen(struct engine *engine, struct engine_grant *grant);    // a new one with wishes
+void wanted_note(struct engine *engine, struct engine_grant *grant);      // may call back
+bool wanted_event(struct engine *engine, const struct wire_event *event); // false: no such grant
+void wanted_compare(struct engine *engine, uint64_t lease, uint32_t sum); // from a renewal
+
+// ---- local.c
+void local_begin(struct engine *engine, struct engine_claim *claim);
+void local_tick(struct engine *engine, struct engine_claim *claim);
+void local_wake_first(struct engine *engine, const struct engine_name *name, uint64_t lease);
+// The grant or the queue of this name has changed.
+static inline void local_wake_next(struct engine *engine, const struct engine_name *name,
+                                   uint64_t lease) {
+    if (engine->kept.local_claims > 0) local_wake_first(engine, name, lease);
+}
+
+// ---- convert.c
+uint16_t convert_down(struct engine *engine, struct engine_grant *grant, engine_done_fn done,
+                      void *context);
+// A conversion up is about to end with this result, which it may change.
+void convert_ended(struct engine *engine, const struct engine_claim *claim,
+                   struct engine_result *result);
 
 // ---- watch.c
 struct watch_question { // what has happened to this name since this position?

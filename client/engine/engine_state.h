@@ -122,7 +122,7 @@ struct engine_request {
     bool awaiting;    // nothing has come back since it was last sent
     bool window_full; // has waited for the session's window, and was counted
     bool tests_train;
-    bool settles;       // belongs to an orphan
+    bool settles;       // belongs to an orphan, or returns a kept lock
     bool postponed;     // was denied, and waits for new credentials
     uint8_t configured; // the caller's question for one node: the endpoint that it has named
     uint32_t attempts;
@@ -223,6 +223,7 @@ struct engine_name {
 
 enum claim_state {
     CLAIM_FREE = 0,
+    CLAIM_LOCAL, // waits for its turn in this engine
     CLAIM_REQUESTED,
     CLAIM_QUEUED,
     CLAIM_POLLING,
@@ -233,12 +234,14 @@ enum claim_state {
 
 // A lock or leadership that the caller waits for. It becomes a grant, or ends.
 struct engine_claim {
-    uint8_t state;         // enum claim_state
-    uint8_t mode;          // enum wire_mode; in an election enum wire_policy
-    bool lease_closing;    // its lease is being revoked, so a grant that still arrives is void
-    bool cancelled;        // by the caller; the cluster has not confirmed it yet
-    bool poll_is_urgent;   // the next poll does not wait for its turn
-    bool tries_once;       // several locks: the caller does not want to wait
+    uint8_t state;       // enum claim_state
+    uint8_t mode;        // enum wire_mode; in an election enum wire_policy
+    bool lease_closing;  // its lease is being revoked, so a grant that still arrives is void
+    bool cancelled;      // by the caller; the cluster has not confirmed it yet
+    bool poll_is_urgent; // the next poll does not wait for its turn
+    bool tries_once;     // the caller does not want to wait
+    bool was_local;
+    bool orphaned;
     bool tries_repeatedly; // several locks: the cluster is too old to queue for them
     uint8_t lock_count;    // several locks: how many, in `wanted`. 0: one, in `name`
     uint8_t blocking;      // several locks: position of the last one that another client held
@@ -252,6 +255,8 @@ struct engine_claim {
     uint64_t known_revision; // the newest one that the engine knew before the request
     uint64_t wait_ends_ns;   // when the cluster should have ended the wait; may be NEVER
     uint64_t deadline_ns;    // when the engine no longer expects an answer; may be NEVER
+    uint64_t converts;       // the token of the grant that it replaces; 0: none
+    struct engine_wishes wishes;
     uint64_t poll_ns;
     uint64_t poll_interval_ns;
     struct timer timer;
@@ -304,9 +309,13 @@ struct engine_orphan { // a claim that the cluster may have, although its acquir
 #define GRANT_CHECKS_MAX 8u
 
 struct engine_grant {    // a lock or leadership that the caller holds
-    uint32_t depth;      // how often the caller has acquired it
+    uint32_t depth;      // how often the caller has acquired it; 0: it is only kept
     uint8_t mode;        // as in engine_claim
     bool one_of_several; // acquired with others, so an event does not say which of them it means
+    uint8_t used_mode;   // readers can use a kept exclusive lock
+    bool told;           // the caller knows that it is wanted
+    bool leaving;        // it goes back as soon as it is unused
+    bool converting;
     struct engine_request *check; // asks the cluster; or NULL
     uint64_t lease;
     uint64_t claim;
@@ -315,7 +324,29 @@ struct engine_grant {    // a lock or leadership that the caller holds
     struct link by_lease;
     struct link suspect; // in engine.suspects
     struct engine *engine;
+    struct engine_wishes wishes;
     struct engine_name name;
+    // Only for grants that have wishes, or are leaving.
+    uint64_t return_ns;               // if it is unused
+    struct engine_request *returning; // or NULL
+    struct timer timer;
+    struct link unused; // in engine_kept.unused or .due
+    struct link by_token;
+    struct link recalled;
+};
+
+#define KEPT_RETURNS_MAX 16u // open at once. The rest of a session's window is for the caller
+// A lease whose grants have wishes is renewed at least this often.
+#define LISTEN_NS SECOND_NS
+
+struct engine_kept {            // keep.c, wanted.c and local.c
+    struct list unused;         // by the time of their last release
+    struct list due;            // their return has not started
+    struct list recalled;       // as far as the engine knows
+    struct hash_table by_token; // all grants with wishes
+    struct timers timers;
+    uint32_t returning;
+    uint32_t local_claims; // that have begun as CLAIM_LOCAL
 };
 
 // ---------------------------------------------------------------- leases
@@ -332,6 +363,7 @@ struct engine_lease {
     uint64_t margin_ms; // 0: default
     uint32_t delay_ms;
     bool noted;        // the open LEASE_GRANT has a note
+    bool listens;      // some of its grants may have wishes
     bool unchecked;    // the check of one of its grants was refused
     uint16_t released; // the cluster's count of its grants that other sessions have released
     uint64_t deadline_ns;
@@ -503,6 +535,8 @@ struct engine {
     struct hash_table grants_by_lease;
     struct list suspects; // grants that may have been taken away; the cluster was not asked yet
     uint32_t checks;      // grants that the cluster is being asked for
+
+    struct engine_kept kept;
 
     struct engine_lease *leases;
     struct list free_leases;

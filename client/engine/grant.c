@@ -17,10 +17,6 @@ static struct list *lease_bucket(const struct engine *engine, uint64_t lease) {
     return hash_bucket(&engine->grants_by_lease, lease);
 }
 
-static bool holds_nothing(const struct engine *engine) {
-    return engine->free_grants.count == engine->options.locks;
-}
-
 struct engine_grant *grant_find(const struct engine *engine, const struct engine_name *name,
                                 uint64_t lease) {
     EACH(engine_grant, grant, name_bucket(engine, name->text, name->length), by_name) {
@@ -29,14 +25,16 @@ struct engine_grant *grant_find(const struct engine *engine, const struct engine
     return NULL;
 }
 
-static void suspect_grant(struct engine *engine, struct engine_grant *grant) {
-    if (!grant->check) list_append(&engine->suspects, &grant->suspect);
+void grant_suspect(struct engine *engine, struct engine_grant *grant) {
+    if (!grant->check && !grant->suspect.list) list_append(&engine->suspects, &grant->suspect);
 }
 
-static void drop_grant(struct engine *engine, struct engine_grant *grant) {
+void grant_drop(struct engine *engine, struct engine_grant *grant) {
     list_remove(&grant->suspect);
     list_remove(&grant->by_lease);
     list_append(&engine->free_grants, &grant->by_name);
+    if (grant->wishes.bits != 0 || grant->leaving) keep_forget(engine, grant);
+    local_wake_next(engine, &grant->name, grant->lease);
     if (!grant->check) return;
     request_cancel(engine, grant->check);
     grant->check = NULL;
@@ -53,34 +51,42 @@ static bool grants_conflict(const struct engine_grant *a, const struct engine_gr
 
 void grant_add(struct engine *engine, const struct engine_claim *claim, uint64_t token) {
     struct engine_grant *slot = grant_find(engine, &claim->name, claim->lease);
-    if (slot) drop_grant(engine, slot);
+    bool converted = slot && claim->converts, leaving = converted && slot->leaving;
+    struct engine_wishes wishes = converted ? slot->wishes : claim->wishes;
+    if (slot) grant_drop(engine, slot);
     slot = OBJECT_OF(list_pop(&engine->free_grants), engine_grant, by_name);
     assert(slot); // claim_new() has counted the slots
     struct list *bucket = name_bucket(engine, claim->name.text, claim->name.length);
     slot->depth = 1; // a free slot is in no list and has no check
-    slot->mode = claim->mode;
+    slot->mode = slot->used_mode = claim->mode;
+    slot->told = slot->converting = false;
+    slot->leaving = leaving;
+    slot->wishes = wishes;
     slot->one_of_several = claim->lock_count > 0;
     slot->lease = claim->lease;
     slot->claim = claim->id ? claim->id : token; // it was granted without waiting
     slot->token = token;
     slot->engine = engine;
     name_set(&slot->name, claim->name.space, claim->name.text, claim->name.length);
-    if (lease_grant_is_suspect(engine, claim->lease, token)) suspect_grant(engine, slot);
+    if (lease_grant_is_suspect(engine, claim->lease, token)) grant_suspect(engine, slot);
     EACH(engine_grant, grant, bucket, by_name) {
         if (grants_conflict(grant, slot))
-            suspect_grant(engine, grant->token < token ? grant : slot);
+            grant_suspect(engine, grant->token < token ? grant : slot);
     }
     list_append(bucket, &slot->by_name);
     list_append(lease_bucket(engine, slot->lease), &slot->by_lease);
+    if (wishes.bits == 0) return;
+    wanted_listen(engine, slot);
+    if (claim->state == CLAIM_POLLING) grant_suspect(engine, slot); // events were lost
 }
 
 // ---------------------------------------------------------------- grants that are taken away
 
 static void report_taken(struct engine *engine, struct engine_grant *grant, uint16_t reason) {
     struct engine_grant copy = *grant;
-    drop_grant(engine, grant);
+    grant_drop(engine, grant);
     engine_count(engine, ENGINE_COUNT_TAKEN);
-    if (engine->options.taken) {
+    if (engine->options.taken && copy.depth > 0) {
         engine->options.taken(engine->options.context, copy.name.space, copy.name.text,
                               copy.name.length, copy.token, reason);
     }
@@ -95,7 +101,7 @@ bool grant_event(struct engine *engine, const struct wire_event *event) {
     EACH(engine_grant, grant, lease_bucket(engine, event->lease), by_lease) {
         if (grant->lease != event->lease || grant->claim != event->claim) continue;
         found = true;
-        suspect_grant(engine, grant);
+        grant_suspect(engine, grant);
         if (grant->one_of_several) continue; // the event does not say which lock it means
         report_taken(engine, grant, reason);
         return true;
@@ -105,7 +111,7 @@ bool grant_event(struct engine *engine, const struct wire_event *event) {
 
 void grant_suspect_lease(struct engine *engine, uint64_t lease) {
     EACH(engine_grant, grant, lease_bucket(engine, lease), by_lease) {
-        if (grant->lease == lease) suspect_grant(engine, grant);
+        if (grant->lease == lease) grant_suspect(engine, grant);
     }
 }
 
@@ -126,10 +132,13 @@ static void on_checked(void *context, const struct engine_result *result) {
     }
     switch (result->status) {
     case WIRE_OK:
+        list_remove(&grant->recalled);
+        if (result->detail != 0 && grant->wishes.bits != 0) wanted_note(engine, grant);
+        return;
     case ENGINE_CLOSED:
         return;
     case ENGINE_TIMEOUT: // ask again
-        suspect_grant(engine, grant);
+        grant_suspect(engine, grant);
         engine_wake_at(engine, engine->now_ns);
         return;
     case WIRE_NO_LEASE:
@@ -141,6 +150,7 @@ static void on_checked(void *context, const struct engine_result *result) {
         report_taken(engine, grant, result->status);
         return;
     default: // the cluster no longer knows the claim
+        if (grant->converting) return;
         report_taken(engine, grant, grant_taken_reason(&grant->name, grant->mode));
     }
 }
@@ -149,14 +159,8 @@ void grant_tick(struct engine *engine) {
     EACH(engine_grant, grant, &engine->suspects, suspect) {
         if (engine->checks == GRANT_CHECKS_MAX) return; // the others follow when replies arrive
         list_remove(&grant->suspect);
-        struct engine_call call = {
-            .op = WIRE_OP_CLAIM,
-            .mode = grant->name.space,
-            .name = grant->name.text,
-            .name_length = grant->name.length,
-            .lease = grant->lease,
-            .claim = grant->claim,
-        };
+        struct engine_call call = grant_call(grant, WIRE_OP_CLAIM);
+        call.claim = grant->claim;
         grant->check = request_create(engine, &call, false, on_checked, grant);
         engine->checks++;
     }
@@ -164,25 +168,54 @@ void grant_tick(struct engine *engine) {
 
 void grant_drop_lease(struct engine *engine, uint64_t lease) {
     EACH(engine_grant, grant, lease_bucket(engine, lease), by_lease) {
-        if (grant->lease == lease) drop_grant(engine, grant);
+        if (grant->lease == lease) grant_drop(engine, grant);
     }
+}
+
+void grant_leave_lease(struct engine *engine, uint64_t lease) {
+    EACH(engine_grant, grant, lease_bucket(engine, lease), by_lease) {
+        if (grant->lease != lease) continue;
+        grant->wishes.on_wanted = NULL;
+        if (grant->depth > 0)
+            grant_drop(engine, grant);
+        else
+            keep_give_back(engine, grant);
+    }
+}
+
+bool grant_any_has_wishes(const struct engine *engine, uint64_t lease) {
+    EACH(engine_grant, grant, lease_bucket(engine, lease), by_lease) {
+        if (grant->lease == lease && grant->wishes.bits != 0) return true;
+    }
+    return false;
 }
 
 // ---------------------------------------------------------------- releasing
 
-// The grant with this token. NULL also if several grants have it.
-static struct engine_grant *find_released(const struct engine *engine,
-                                          const struct engine_release_options *options) {
+struct engine_grant *grant_find_released(const struct engine *engine,
+                                         const struct engine_release_options *options) {
     struct engine_grant *found = NULL;
-    if (holds_nothing(engine)) return NULL;
+    if (grant_table_is_empty(engine)) return NULL;
     EACH(engine_grant, grant, name_bucket(engine, options->name, options->name_length), by_name) {
         if (grant->token != options->token) continue;
         if (!name_is(&grant->name, options->space, options->name, options->name_length)) continue;
         if (options->lease && grant->lease != options->lease) continue;
-        if (found) return NULL;
-        found = grant;
+        if (found && found->depth > 0 && grant->depth > 0) return NULL;
+        if (!found || grant->depth > 0) found = grant;
     }
     return found;
+}
+
+// The grant has other users, or is kept.
+static uint16_t release_locally(struct engine *engine, struct engine_grant *grant,
+                                engine_done_fn done, void *context) {
+    struct engine_result result = {.op = WIRE_OP_RELEASE,
+                                   .status = grant->depth > 0 ? WIRE_OK : WIRE_NOT_HOLDER,
+                                   .lease = grant->lease,
+                                   .token = grant->token};
+    uint16_t status = request_finish_later(engine, &result, done, context);
+    if (status == WIRE_OK && grant->depth > 0) keep_end_use(engine, grant);
+    return status;
 }
 
 uint16_t engine_release(struct engine *engine, uint64_t now_ns,
@@ -191,14 +224,10 @@ uint16_t engine_release(struct engine *engine, uint64_t now_ns,
     engine_advance(engine, now_ns);
     if (engine->closed) return ENGINE_CLOSED;
     if (options->name_length > WIRE_NAME_MAX) return WIRE_BAD_REQUEST;
-    struct engine_grant *grant = find_released(engine, options);
-    if (grant && grant->depth > 1) { // the caller has acquired it more often than released it
-        struct engine_result result = {
-            .op = WIRE_OP_RELEASE, .lease = grant->lease, .token = options->token};
-        uint16_t status = request_finish_later(engine, &result, done, context);
-        if (status == WIRE_OK) grant->depth--;
-        return status;
-    }
+    struct engine_grant *grant = grant_find_released(engine, options);
+    if (grant && grant->converting && grant->depth == 1) return WIRE_BUSY;
+    if (grant && (grant->depth != 1 || grant_is_kept(grant)))
+        return release_locally(engine, grant, done, context);
     struct engine_call call = {
         .op = WIRE_OP_RELEASE,
         .mode = options->space,
@@ -208,7 +237,7 @@ uint16_t engine_release(struct engine *engine, uint64_t now_ns,
         .token = options->token,
     };
     uint16_t status = engine_start(engine, now_ns, &call, done, context);
-    if (status == WIRE_OK && grant) drop_grant(engine, grant);
+    if (status == WIRE_OK && grant) grant_drop(engine, grant);
     return status;
 }
 
@@ -242,7 +271,8 @@ uint64_t engine_held_token(const struct engine *engine, uint64_t now_ns, uint8_t
                            const char *name, uint32_t name_length) {
     uint64_t token = 0;
     EACH(engine_grant, grant, name_bucket(engine, name, name_length), by_name) {
-        if (grant->token <= token || !name_is(&grant->name, space, name, name_length)) continue;
+        if (grant->depth == 0 || grant->token <= token) continue;
+        if (!name_is(&grant->name, space, name, name_length)) continue;
         if (engine_lease_remaining_ns(engine, now_ns, grant->lease) > 0) token = grant->token;
     }
     return token;

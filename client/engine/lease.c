@@ -72,7 +72,7 @@ static void extend_deadline(struct engine_lease *lease, uint64_t first_sent_ns) 
     uint64_t deadline_ns = first_sent_ns + ttl_ns - ttl_ns / DRIFT_DIVISOR - margin_ns(lease);
     if (deadline_ns > lease->deadline_ns) {
         lease->deadline_ns = deadline_ns;
-        lease->renew_ns = first_sent_ns + ttl_ns / 3;
+        lease->renew_ns = first_sent_ns + min_u64(ttl_ns / 3, lease->listens ? LISTEN_NS : NEVER);
     }
     wake_at(lease, lease->renew_ns); // the margin is so small that this is before the deadline
 }
@@ -109,6 +109,36 @@ bool lease_is_lost(const struct engine *engine, uint64_t id) {
     return !find_lease(engine, id) && find_lost(engine, id) != LEASE_LOST_MAX(engine);
 }
 
+bool lease_is_overdue(const struct engine *engine, uint64_t id) {
+    const struct engine_lease *lease = find_lease(engine, id);
+    return lease && lease->state == LEASE_KEPT && lease->deadline_ns <= engine->now_ns;
+}
+
+uint16_t lease_status(const struct engine *engine, uint64_t id) {
+    if (engine_lease_remaining_ns(engine, engine->now_ns, id) > 0) return WIRE_OK;
+    return lease_is_overdue(engine, id) || lease_is_lost(engine, id) ? WIRE_LEASE_EXPIRED
+                                                                     : WIRE_BAD_REQUEST;
+}
+
+static void renew_by(struct engine_lease *lease, uint64_t time_ns) {
+    lease->renew_ns = min_u64(lease->renew_ns, time_ns);
+    wake_at(lease, lease->renew_ns);
+}
+
+void lease_listen(struct engine *engine, uint64_t id) {
+    struct engine_lease *lease = find_lease(engine, id);
+    if (!lease || lease->listens) return;
+    lease->listens = true;
+    renew_by(lease, engine->now_ns + LISTEN_NS);
+}
+
+void lease_leader_changed(struct engine *engine) {
+    for (uint32_t i = 0; i < engine->options.leases; i++) {
+        struct engine_lease *lease = &engine->leases[i];
+        if (lease->state == LEASE_KEPT && lease->listens) renew_by(lease, engine->now_ns);
+    }
+}
+
 void lease_check_grants_later(struct engine *engine, uint64_t id) {
     struct engine_lease *lease = find_lease(engine, id);
     if (lease) lease->unchecked = true;
@@ -132,8 +162,10 @@ static void compare_taken(struct engine *engine, struct engine_lease *lease,
                           const struct engine_result *keepalive) {
     if (lease->unchecked) grant_suspect_lease(engine, lease->id);
     lease->unchecked = false;
-    if (keepalive->taken <= lease->taken && keepalive->detail == lease->released) return;
-    if (keepalive->taken > lease->taken) lease->taken = keepalive->taken; // else: a late reply
+    if (lease->listens) wanted_compare(engine, lease->id, (uint32_t)(keepalive->taken >> 32));
+    uint32_t taken = (uint32_t)keepalive->taken;
+    if (taken <= lease->taken && keepalive->detail == lease->released) return;
+    if (taken > lease->taken) lease->taken = taken; // else: a late reply
     lease->released = keepalive->detail;
     lease_note_taken(engine, lease->id, keepalive->index);
     grant_suspect_lease(engine, lease->id);
@@ -164,8 +196,10 @@ static void on_renewed(void *context, const struct engine_result *result) {
 static void renew_lease(struct engine *engine, struct engine_lease *lease) {
     uint64_t patience_ns = lease->ttl_ms * MS_NS / 6;
     if (patience_ns > engine->options.timeout_ns) patience_ns = engine->options.timeout_ns;
+    lease->listens = lease->listens && grant_any_has_wishes(engine, lease->id);
     struct engine_call call = {
         .op = WIRE_OP_LEASE_KEEPALIVE,
+        .wishes = lease->listens ? WIRE_WISH_LISTEN : 0,
         .urgent = true,
         .lease = lease->id,
         .timeout_ns = patience_ns,
@@ -293,8 +327,9 @@ bool engine_lease_forget(struct engine *engine, uint64_t now_ns, uint64_t id) {
     if (forget_lost(engine, id)) return true;
     struct engine_lease *lease = find_lease(engine, id);
     if (!lease || lease->state == LEASE_OPENING) return false;
+    if (lease_is_overdue(engine, id)) grant_drop_lease(engine, id);
     free_lease(engine, lease);
-    grant_drop_lease(engine, id);
+    grant_leave_lease(engine, id);
     return true;
 }
 
@@ -307,6 +342,7 @@ uint16_t engine_lease_close(struct engine *engine, uint64_t now_ns, uint64_t id,
     uint16_t status = engine_start(engine, now_ns, &call, done, context);
     if (status == WIRE_OK) {
         claim_lease_closing(engine, id);
+        grant_drop_lease(engine, id);
         (void)engine_lease_forget(engine, now_ns, id);
     }
     return status;

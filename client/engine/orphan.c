@@ -50,6 +50,7 @@ void orphan_create(struct engine *engine, struct engine_claim *claim,
         .name = claim->name,
     };
     claim->wanted = NULL;
+    claim->orphaned = true;
     list_append(&engine->orphans, &orphan->link);
     go_to(orphan, claim->id ? ORPHAN_QUEUE : ORPHAN_FENCE); // a claim with an id was executed
     engine_count(engine, ENGINE_COUNT_ORPHANS);

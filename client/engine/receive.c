@@ -64,6 +64,11 @@ static bool frame_is_ours(struct engine *engine, uint32_t from, const void *byte
     return false;
 }
 
+static bool take_event(struct engine *engine, const struct wire_event *event) {
+    if (event->status == WIRE_WANTED) return wanted_event(engine, event);
+    return claim_event(engine, event) || grant_event(engine, event);
+}
+
 static void take_message(struct engine *engine, uint32_t endpoint, const struct wire_head *head,
                          uint32_t length) {
     const void *message = head;
@@ -71,9 +76,7 @@ static void take_message(struct engine *engine, uint32_t endpoint, const struct 
         request_reply(engine, endpoint, message);
     } else if (head->type == WIRE_EVENT) {
         engine_count(engine, ENGINE_COUNT_EVENTS);
-        if (!claim_event(engine, message) && !grant_event(engine, message)) {
-            engine_count(engine, ENGINE_COUNT_EVENTS_STALE);
-        }
+        if (!take_event(engine, message)) engine_count(engine, ENGINE_COUNT_EVENTS_STALE);
     } else if (head->type == WIRE_PROBE) {
         path_note_answer(&engine->endpoints[endpoint].path, length);
     } else {

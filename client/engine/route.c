@@ -172,6 +172,7 @@ void route_leader_answered(struct engine *engine, uint32_t endpoint) {
     }
     retry_all_at(engine, endpoint);
     claim_leader_changed(engine);
+    lease_leader_changed(engine);
 }
 
 void engine_suggest_node(struct engine *engine, uint64_t address) {

@@ -237,15 +237,6 @@ enum conclave_status conclave_lease_list(conclave_t *handle, uint64_t *next,
 
 // ---------------------------------------------------------------- locks and elections
 
-// If the lock is held, this is the token of a holder.
-static enum conclave_status store_token(const struct waiter *waiter, enum conclave_status status,
-                                        uint64_t *token) {
-    bool tells =
-        status == CONCLAVE_OK || status == CONCLAVE_WOULD_BLOCK || status == CONCLAVE_STALE_TOKEN;
-    if (tells) store(token, waiter->result.token);
-    return status;
-}
-
 static enum conclave_status store_count(const struct waiter *waiter, enum conclave_status status,
                                         uint64_t *count) {
     if (status == CONCLAVE_OK) store(count, waiter->result.count);
@@ -295,12 +286,12 @@ enum conclave_status conclave_lock_acquire_all(conclave_t *handle, const char *c
 }
 
 enum conclave_status conclave_lock_release(conclave_t *handle, const char *name, uint64_t token) {
-    struct waiter waiter = {0};
-    return WAIT_FOR(&waiter, conclave_lock_release_start, handle, name, token);
+    return conclave_lock_release_under(handle, name, token, 0);
 }
 
 enum conclave_status conclave_lock_release_under(conclave_t *handle, const char *name,
                                                  uint64_t token, uint64_t lease) {
+    if (handle_release_kept(handle, name, token, lease)) return CONCLAVE_OK;
     struct waiter waiter = {0};
     return WAIT_FOR(&waiter, conclave_lock_release_under_start, handle, name, token, lease);
 }

@@ -50,6 +50,14 @@ struct engine_result blocking_request(conclave_t *handle, const struct engine_ca
 static inline void store(uint64_t *to, uint64_t value) {
     if (to) *to = value;
 }
+// If the lock is held, this is the token of a holder.
+static inline enum conclave_status store_token(const struct waiter *waiter,
+                                               enum conclave_status status, uint64_t *token) {
+    bool tells =
+        status == CONCLAVE_OK || status == CONCLAVE_WOULD_BLOCK || status == CONCLAVE_STALE_TOKEN;
+    if (tells) store(token, waiter->result.token);
+    return status;
+}
 static inline void store_list(const struct waiter *waiter, uint32_t *listed, uint64_t *count) {
     if (listed) *listed = waiter->result.listed;
     store(count, waiter->result.count);

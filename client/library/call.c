@@ -55,9 +55,10 @@ static bool is_offered(enum conclave_operation operation) {
     return false;
 }
 
-// The protocol has these fields, but only the library fills them: a holder's note, and a lost leader.
+// The protocol has these fields, but only the library fills them: a holder's note and wishes, and a lost leader.
 static bool has_private_field(const struct conclave_request *request) {
     if (request->operation == CONCLAVE_OP_NODE_STATUS) return request->token != 0;
+    if (request->operation == CONCLAVE_OP_LEASE_KEEPALIVE && request->token != 0) return true;
     return request->value_length != 0 && (request->operation == CONCLAVE_OP_LEASE_GRANT ||
                                           request->operation == CONCLAVE_OP_LEASE_KEEPALIVE);
 }

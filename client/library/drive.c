@@ -117,7 +117,7 @@ static void process(conclave_t *handle) {
     }
     handle_enter(handle);
     handle->calling_back = true;
-    uint64_t now_ns = handle_now_ns();
+    uint64_t now_ns = handle->processed_ns = handle_now_ns();
     if (handle->endpoints.has_names) endpoints_refresh(&handle->endpoints, handle->engine, now_ns);
     engine_tick(handle->engine, now_ns);
     receive_packets(handle, now_ns);

@@ -50,6 +50,12 @@ static void tell_lost(void *context, conclave_lost_fn lost, void *lost_context, 
     lost(lost_context, lease, (enum conclave_status)reason);
 }
 
+static void tell_wanted(void *context, struct engine_wishes wishes, const char *name,
+                        uint64_t token) {
+    HANDLE_CALLBACK((conclave_t *)context);
+    wishes.on_wanted(wishes.context, name, token);
+}
+
 uint64_t handle_draw_random(void *context) {
     uint64_t number = 0;
     (void)context;
@@ -102,6 +108,7 @@ static bool convert_options(conclave_t *handle, const struct opening *opening,
         .notice = tell_notice,
         .taken = tell_taken,
         .tell_lost = tell_lost,
+        .tell_wanted = tell_wanted,
         .context = handle,
     };
     // Twice as many as fit, because one late reply keeps the whole window of its session closed.

@@ -65,6 +65,7 @@ struct conclave {
     atomic_bool interrupted;       // conclave_interrupt()
     // conclave_close() could not free the handle, because it was in use. The next round ends its work.
     atomic_bool abandoned;
+    atomic_bool has_kept; // an acquire has had keep_ms
     bool closed;
     struct owner owner; // the process that uses this handle
     bool borrowed;      // the transport still belongs to the parent process: don't use it
@@ -80,6 +81,7 @@ struct conclave {
     struct handle_call *free_calls;
     struct handle_read *reads; // one for each call
     uint64_t timeout_ns;
+    uint64_t processed_ns; // when the last round began
     uint32_t watch_count;
     struct handle_watch *watches;
     struct key_watch *key_watches; // one for each watch
@@ -226,6 +228,10 @@ enum conclave_status handle_acquire(conclave_t *handle,
 enum conclave_status handle_release(conclave_t *handle, uint8_t space, const char *name,
                                     uint64_t token, uint64_t lease, conclave_done_fn done,
                                     void *context);
+
+// ---- kept.c
+// The whole of a blocking release, if the lock is kept. False: nothing has happened.
+bool handle_release_kept(conclave_t *handle, const char *name, uint64_t token, uint64_t lease);
 
 // ---- blocking.c
 // A recipe that waits begins with RECIPE_INTERRUPTIBLE(). After conclave_interrupt(), all its blocking

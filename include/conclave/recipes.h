@@ -106,6 +106,29 @@ enum conclave_status conclave_group_wait(conclave_t *handle, const char *group, 
 enum conclave_status conclave_rate_take(conclave_t *handle, const char *name, uint32_t count,
                                         uint64_t interval_ms, uint64_t wait_ms);
 
+// ---------------------------------------------------------------- a cache that is never stale
+//
+// Readers keep the shared lock that has the key's name (kept.h), and a writer recalls it from them all. So a
+// read sees every write that has ended before it, and needs no packet unless there was one. All clients must
+// write the key through this recipe. Each thread needs a struct of its own, but they can share handle and lease.
+
+struct conclave_cache { // your memory. Start with zeros, and set the first three fields
+    conclave_t *handle;
+    const char *name; // must stay valid and unchanged
+    uint64_t lease;   // which the handle keeps alive. Replace it if it is lost
+    // What the last conclave_cache_get() has found.
+    uint64_t revision; // of the key's last change; 0: it does not exist
+    uint32_t value_length;
+    char value[CONCLAVE_VALUE_MAX + 1]; // a zero byte follows that does not count
+    uint64_t token;                     // for the library only
+};
+// Brings the struct up to date. It waits only for writers. CONCLAVE_OK, _NOT_FOUND.
+enum conclave_status conclave_cache_get(struct conclave_cache *cache, uint64_t wait_ms);
+// Writes the key, or deletes it if `value` is NULL. It waits for all readers, and so for the lease of one that has
+// crashed. CONCLAVE_OK, _STALE_TOKEN (the lock was lost, and nothing was written).
+enum conclave_status conclave_cache_put(struct conclave_cache *cache, const void *value,
+                                        uint32_t value_length, uint64_t wait_ms);
+
 // ---------------------------------------------------------------- observer of an election
 //
 // An observer always knows the current leader and reports each change. Like a watch it never

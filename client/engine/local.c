@@ -1,0 +1,59 @@
+// The queue inside the engine. A lease has only one claim on a name at the cluster, so acquires with wishes
+// take turns here. Their order is that of engine.claims_by_name. Only the first one acts: it uses the grant that
+// the engine has, or goes to the cluster if there is none.
+#include "engine_internal.h"
+
+// A reader's try waits this long for the readers before it, which do not exclude it.
+#define TRY_NS (50 * MS_NS)
+
+void local_begin(struct engine *engine, struct engine_claim *claim) {
+    claim->state = CLAIM_LOCAL;
+    claim->was_local = true;
+    engine->kept.local_claims++;
+    claim_wake_at(claim, engine->now_ns);
+}
+
+void local_wake_first(struct engine *engine, const struct engine_name *name, uint64_t lease) {
+    struct engine_claim *first = claim_for(engine, name, lease);
+    if (first && first->state == CLAIM_LOCAL) claim_wake_at(first, engine->now_ns);
+}
+
+// True: the claim has left the queue.
+static bool take_turn(struct engine *engine, struct engine_claim *claim,
+                      struct engine_grant *grant) {
+    if (claim->converts && (!grant || grant->token != claim->converts)) {
+        claim_fail(engine, claim, WIRE_NOT_HOLDER);
+    } else if (!grant || (claim->converts && grant->depth == 1)) {
+        claim_request_late(engine, claim);
+    } else if (!claim->converts && keep_admits(grant, claim->mode)) {
+        keep_use(engine, grant, claim->mode, &claim->wishes);
+        claim_finish(engine, claim, &(struct engine_result){.token = grant->token});
+    } else {
+        return false;
+    }
+    return true;
+}
+
+void local_tick(struct engine *engine, struct engine_claim *claim) {
+    struct engine_grant *grant = grant_find(engine, &claim->name, claim->lease);
+    const struct engine_claim *first = claim_for(engine, &claim->name, claim->lease);
+    bool renewed = engine_lease_remaining_ns(engine, engine->now_ns, claim->lease) > 0;
+    if (claim->lease_closing || (claim->wishes.bits != 0 && !renewed)) {
+        claim_fail(engine, claim, WIRE_LEASE_EXPIRED);
+        return;
+    }
+    if (claim == first && take_turn(engine, claim, grant)) return;
+    if (claim == first && grant->depth == 0) { // nobody uses it, so even a try waits for its return
+        keep_give_back(engine, grant);
+        if (claim_is_due(claim, claim->deadline_ns)) claim_fail(engine, claim, ENGINE_TIMEOUT);
+        return;
+    }
+    bool among_readers =
+        claim != first && claim->mode == WIRE_MODE_SHARED && first->mode == WIRE_MODE_SHARED;
+    if (!claim_is_due(claim,
+                      claim->wait_ends_ns + (claim->tries_once && among_readers ? TRY_NS : 0)))
+        return;
+    struct engine_result end = {.status = claim->tries_once ? WIRE_WOULD_BLOCK : WIRE_WAIT_TIMEOUT,
+                                .token = grant ? grant->token : 0};
+    claim_finish(engine, claim, &end);
+}

@@ -1,0 +1,53 @@
+// How a holder learns that another client wants its lock.
+//
+// The cluster *recalls* the grant, and sends an event. The event may be lost, and a new leader does not know
+// where to send it. So a lease with such grants is renewed at least every LISTEN_NS. That tells the leader the
+// address, and its answer has a sum over the recalled grants. If the engine's own sum differs, it asks for
+// each grant of the lease.
+#include "engine_internal.h"
+
+void wanted_listen(struct engine *engine, struct engine_grant *grant) {
+    list_append(hash_bucket(&engine->kept.by_token, grant->token), &grant->by_token);
+    lease_listen(engine, grant->lease);
+}
+
+void wanted_note(struct engine *engine, struct engine_grant *grant) {
+    list_append(&engine->kept.recalled, &grant->recalled);
+    if (grant->told) return;
+    grant->told = true;
+    engine_count(engine, ENGINE_COUNT_WANTED);
+    if (grant_is_kept(grant)) keep_give_back(engine, grant);
+    // Its users only read, so other readers need not wait for them.
+    if (grant->depth > 0 && grant->used_mode != grant->mode && !grant->converting)
+        (void)convert_down(engine, grant, NULL, NULL);
+    if (!grant->wishes.on_wanted || grant->returning) return;
+    char name[WIRE_NAME_MAX + 1] = {0};
+    memcpy(name, grant->name.text, grant->name.length);
+    if (engine->options.tell_wanted)
+        engine->options.tell_wanted(engine->options.context, grant->wishes, name, grant->token);
+    else
+        grant->wishes.on_wanted(grant->wishes.context, name, grant->token);
+}
+
+bool wanted_event(struct engine *engine, const struct wire_event *event) {
+    EACH(engine_grant, grant, hash_bucket(&engine->kept.by_token, event->token), by_token) {
+        if (grant->token != event->token || grant->lease != event->lease) continue;
+        if (grant->claim != event->claim) {
+            // It was acquired twice, so its id is not known. One entry can grant several locks.
+            if (grant->claim == grant->token) grant_suspect(engine, grant);
+            continue;
+        }
+        wanted_note(engine, grant);
+        return true;
+    }
+    return false;
+}
+
+void wanted_compare(struct engine *engine, uint64_t lease, uint32_t sum) {
+    EACH(engine_grant, grant, &engine->kept.recalled, recalled) {
+        if (grant->lease == lease) sum -= wire_recall_mark(grant->token);
+    }
+    if (sum == 0) return;
+    engine_count(engine, ENGINE_COUNT_WANTED_SEARCHES);
+    grant_suspect_lease(engine, lease);
+}
