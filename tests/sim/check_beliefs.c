@@ -16,7 +16,8 @@
 static int by_start(const void *a, const void *b) {
     const struct history_hold *x = a, *y = b;
     if (x->name != y->name) return x->name < y->name ? -1 : 1;
-    return x->from_ns < y->from_ns ? -1 : x->from_ns > y->from_ns;
+    if (x->from_ns != y->from_ns) return x->from_ns < y->from_ns ? -1 : 1;
+    return x->to_ns < y->to_ns ? -1 : x->to_ns > y->to_ns;
 }
 
 static bool is_election(const struct history *h, const struct history_hold *hold) {
@@ -42,6 +43,18 @@ static bool is_forced(const struct history *h, const struct history_hold *a, uin
     return false;
 }
 
+// Is `b` another use of the same grant, which its client has kept or converted down?
+static bool is_continued(const struct history *h, const struct history_hold *a,
+                         const struct history_hold *b) {
+    if (a->token != b->token || a->client != b->client) return false;
+    for (const struct history_operation *o = h->operations; o < h->operations + h->operation_count;
+         o++) {
+        if (o->client != b->client || o->asked.name != b->name) continue;
+        if (o->asked.op == WIRE_OP_LOCK_ACQUIRE && o->asked.wishes & WIRE_WISH_KEEP) return true;
+    }
+    return a->mode == WIRE_MODE_EXCLUSIVE && b->mode == WIRE_MODE_SHARED && a->to_ns == b->from_ns;
+}
+
 static bool judge_pair(const struct history *h, const struct history_hold *a,
                        const struct history_hold *b, uint32_t beside, struct verdict *verdict) {
     struct history_text name = h->names[b->name].text;
@@ -63,7 +76,7 @@ static bool judge_pair(const struct history *h, const struct history_hold *a,
             a->client, U(a->token), b->client, U(b->token), (int)name.length,
             history_bytes(h, name),
             U(((a->to_ns < b->to_ns ? a->to_ns : b->to_ns) - b->from_ns) / 1000));
-    if (b->token > a->token || is_forced(h, b, b->from_ns)) return true;
+    if (b->token > a->token || is_continued(h, a, b) || is_forced(h, b, b->from_ns)) return true;
     return verdict_refuse(verdict, "%.*s is held with token %lu after token %lu", (int)name.length,
                           history_bytes(h, name), U(b->token), U(a->token));
 }
@@ -82,7 +95,7 @@ void check_beliefs(const struct history *h, struct verdict *verdict) {
             const struct history_hold *a = open[k];
             if (b->from_ns < a->to_ns)
                 open[kept++] = a;
-            else if (newest == NULL || a->token > newest->token)
+            else if (newest == NULL || a->token >= newest->token)
                 newest = a;
         }
         open_count = kept;

@@ -68,6 +68,7 @@ static enum makes makes(const struct history_operation *o) {
     case WIRE_OP_DELETE:
     case WIRE_OP_ADD:
     case WIRE_OP_TXN:
+    case WIRE_OP_CONVERT_UP:
         return SOMETHING_NEW;
     case WIRE_OP_DECIDE:
         return o->amount == 1 ? SOMETHING_NEW : NOTHING;

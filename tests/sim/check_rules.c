@@ -109,6 +109,7 @@ static void add_all(struct rules *r, const struct history_operation *o) {
 static void gather_answer(struct rules *r, const struct history_operation *o) {
     switch (o->asked.op) {
     case WIRE_OP_LOCK_ACQUIRE: // if the lock is free, claim and token are equal
+    case WIRE_OP_CONVERT_UP:
     case WIRE_OP_CAMPAIGN:
         add_grant(r, o, o->token, o->token == o->index ? o->index : 0, o->asked.lease);
         break;
@@ -138,12 +139,13 @@ static void gather_answer(struct rules *r, const struct history_operation *o) {
 
 static void gather(struct rules *r, uint32_t at) {
     const struct history_operation *o = &r->h->operations[at];
-    if (o->asked.op == WIRE_OP_RELEASE || o->asked.op == WIRE_OP_FORCE_RELEASE)
+    bool up = o->asked.op == WIRE_OP_CONVERT_UP;
+    if (o->asked.op == WIRE_OP_RELEASE || o->asked.op == WIRE_OP_FORCE_RELEASE || up)
         r->releases[r->release_count++] = (struct ending){o->asked.token, o->invoked_ns, at};
     if (o->asked.op == WIRE_OP_LEASE_REVOKE)
         r->revokes[r->revoke_count++] = (struct ending){o->asked.lease, o->invoked_ns, at};
     if (o->returned_ns == 0) return;
-    bool asks = o->asked.op == WIRE_OP_LOCK_ACQUIRE || o->asked.op == WIRE_OP_CAMPAIGN;
+    bool asks = up || o->asked.op == WIRE_OP_LOCK_ACQUIRE || o->asked.op == WIRE_OP_CAMPAIGN;
     if (asks && (o->status == WIRE_OK || o->status == WIRE_QUEUED)) add_way(r, o);
     if (o->status == WIRE_OK) gather_answer(r, o);
 }
@@ -274,6 +276,22 @@ static bool shares(const struct grant *g) {
     return g->way != NULL && !g->way->election && g->way->mode != WIRE_MODE_EXCLUSIVE;
 }
 
+// Has its lease asked to convert this grant down, or an earlier one up?
+static bool may_be_converted(const struct rules *r, const struct grant *g, uint16_t op) {
+    for (uint32_t i = 0; i < r->h->operation_count; i++) {
+        const struct history_request *asked = &r->h->operations[i].asked;
+        if (asked->op == op && asked->name == g->name && asked->lease == g->lease &&
+            (op == WIRE_OP_CONVERT_DOWN ? asked->token == g->token : asked->token < g->token))
+            return true;
+    }
+    return false;
+}
+
+static bool may_hold_together(const struct rules *r, const struct grant *older,
+                              const struct grant *newer) {
+    return shares(newer) && (shares(older) || may_be_converted(r, older, WIRE_OP_CONVERT_DOWN));
+}
+
 // Could a candidate with a higher priority have taken it, whether known or not?
 static bool may_be_preempted(const struct grant *g) {
     return g->way == NULL || (g->way->election && g->way->mode == WIRE_POLICY_PREEMPT);
@@ -308,7 +326,7 @@ static bool none_beside(struct rules *r) {
                 may_have_ended(r, before, UINT32_MAX, g->seen_ns))
                 continue;
             beside++;
-            bool well = shares(g) && shares(before);
+            bool well = may_hold_together(r, before, g);
             if (well && (g->way->mode == WIRE_MODE_SHARED || beside < g->way->limit)) continue;
             return verdict_refuse(
                 r->verdict,
@@ -333,6 +351,7 @@ static bool in_turn(struct rules *r) {
             bool ranked = later->way->election && later->way->mode != WIRE_POLICY_FIFO;
             uint32_t a = ranked ? first->way->priority : 0, b = ranked ? later->way->priority : 0;
             if (a > b || (a == b && first->claim < later->claim)) continue;
+            if (may_be_converted(r, first, WIRE_OP_CONVERT_UP)) continue;
             return verdict_refuse(
                 r->verdict,
                 "the queue of %.*s was jumped: claim %lu, priority %u, is granted (token "
@@ -360,7 +379,7 @@ static bool delays_kept(struct rules *r) {
         if (!asked_to_end(r->revokes, r->revoke_count, before->lease, UINT32_MAX, g->seen_ns))
             ended_ns += last->ttl_ms * MS;
         uint64_t least_ns = ended_ns + first->delay_ms * (MS - MS / 1000);
-        if (g->seen_ns < least_ns)
+        if (g->seen_ns < least_ns && !may_hold_together(r, before, g))
             return verdict_refuse(
                 r->verdict,
                 "%.*s is granted with token %lu %lu us before the lock-delay of lease "
@@ -433,6 +452,7 @@ static bool held_alone(struct rules *r, const struct history_operation *o, const
     for (const struct grant *next = g; ++next < end && next->name == g->name;) {
         if (next->token == g->token || (shares(g) && shares(next)) || next->way == NULL) continue;
         if (next->seen_ns >= o->invoked_ns) return true;
+        if (may_hold_together(r, g, next)) continue;
         return verdict_refuse(
             r->verdict,
             "client %u gives back %.*s with token %lu and is told it is done, but token "

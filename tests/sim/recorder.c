@@ -120,7 +120,8 @@ static void take_answer(struct history *history, struct history_operation *o, ui
 // A client that waits or leads may get a notice later.
 static void expect_event(struct recorder *recorder, const struct history_operation *o) {
     bool campaign = o->asked.op == WIRE_OP_CAMPAIGN;
-    if (!campaign && o->asked.op != WIRE_OP_LOCK_ACQUIRE) return;
+    if (!campaign && o->asked.op != WIRE_OP_LOCK_ACQUIRE && o->asked.op != WIRE_OP_CONVERT_UP)
+        return;
     if (o->status != WIRE_OK && o->status != WIRE_QUEUED) return;
     uint32_t at = o->token % RECORDER_OPEN;
     recorder->clients[o->client].claims[at].claim = o->token;
@@ -162,6 +163,7 @@ static void record_reply(struct recorder *recorder, uint8_t client, uint64_t now
 
 static void record_notice(struct recorder *recorder, uint8_t client, uint64_t now_ns,
                           const struct wire_event *event) {
+    if (event->status == WIRE_WANTED) return; // the leader also sends it between entries
     uint32_t at = event->claim % RECORDER_OPEN;
     struct history_operation *o = history_add_operation(recorder->history);
     if (o == NULL) return;

@@ -167,6 +167,8 @@ static uint8_t needs_of(uint16_t op) {
     case WIRE_OP_LOCK_ACQUIRE:
     case WIRE_OP_CAMPAIGN:
     case WIRE_OP_RELEASE:
+    case WIRE_OP_CONVERT_UP:
+    case WIRE_OP_CONVERT_DOWN:
     case WIRE_OP_PROCLAIM:
     case WIRE_OP_CANCEL:
     case WIRE_OP_CLAIM:
@@ -209,7 +211,8 @@ static bool role_allows(const struct access_policy *policy, uint32_t identity,
 
 // An identity that has lost the permission may still give up what it has.
 static bool is_about_own_claim(uint16_t op) {
-    return op == WIRE_OP_RELEASE || op == WIRE_OP_CANCEL || op == WIRE_OP_CLAIM;
+    return op == WIRE_OP_RELEASE || op == WIRE_OP_CANCEL || op == WIRE_OP_CLAIM ||
+           op == WIRE_OP_CONVERT_DOWN;
 }
 
 static bool is_admitted(const struct access_policy *policy, const struct access_party *party) {

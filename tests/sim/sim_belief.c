@@ -37,7 +37,9 @@ static void check_exclusion(struct client *client, uint32_t target, uint8_t mode
             sim_broken(sim, "clients %u and %u both hold %s", other->number, client->number, name);
     }
     if (!is_alone(target, mode)) return;
-    if (token <= workload->newest_token[target])
+    bool may_be_kept = client->has_wished && workload->newest_holder[target] == client;
+    workload->newest_holder[target] = client;
+    if (token + may_be_kept <= workload->newest_token[target])
         sim_broken(sim, "token %lu of %s is not larger than %lu before it", (unsigned long)token,
                    name, (unsigned long)workload->newest_token[target]);
     workload->newest_token[target] = token;
@@ -74,6 +76,7 @@ static void note(struct client *client, uint32_t target) {
     if (belief->token != 0 && belief->token != token) belief_end(client, target);
     if (token == 0) return;
     const struct task *task = client_holds(client, target);
+    if (belief->mode != task->mode) belief_end(client, target);
     uint64_t now_ns = client->sim->now_ns;
     if (belief->token == 0) {
         check_exclusion(client, target, task->mode, token);
@@ -103,13 +106,18 @@ void belief_note(struct client *client) {
 #define HIDDEN_MAX_NS ((CLIENT_TTL_MAX_MS + 500) * SIM_MS)
 
 // The oldest grant under the client's leases that none of its tasks has to do with. Token 0: none.
+// A kept lock counts only while somebody waits for it.
 static struct wire_claim find_hidden(struct client *client, const struct machine *machine,
                                      uint32_t *name) {
     struct wire_claim holders[SIM_HOLDERS_MAX], oldest = {0};
     for (uint32_t target = 0; target < SIM_TARGETS; target++) {
         if (client_uses(client, target)) continue;
         for (uint32_t i = 0, count = sim_holders(machine, target, holders); i < count; i++) {
-            if (client_lease(client, holders[i].lease) == NULL) continue;
+            const struct lease *lease = client_lease(client, holders[i].lease);
+            if (lease == NULL) continue;
+            bool kept = client->has_wished && target < SIM_NAMES &&
+                        lease->granted[target] == holders[i].token;
+            if (kept && !sim_has_waiters(machine, target)) continue;
             if (oldest.token != 0 && oldest.token < holders[i].token) continue;
             oldest = holders[i];
             *name = target;
@@ -131,7 +139,7 @@ void belief_check_hidden(struct client *client) {
     if (grant.token == 0)
         client->hidden.was_absent = true;
     else if (sim->now_ns - client->hidden.since_ns > HIDDEN_MAX_NS)
-        sim_broken(sim, "lease %lu of client %u holds %s with token %lu without its knowledge",
+        sim_broken(sim, "lease %lu of client %u holds %s with token %lu without using it",
                    (unsigned long)grant.lease, client->number, client_target(name)->name,
                    (unsigned long)grant.token);
 }

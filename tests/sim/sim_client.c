@@ -191,7 +191,7 @@ static void act(struct client *client) {
         do_more(client);
         if (task->stage == STAGE_FREE)
             task_take(task);
-        else if (task->stage == STAGE_HOLDING)
+        else if (task->stage == STAGE_HOLDING && !kept_converts(task))
             task_give(task);
     }
 }
@@ -213,6 +213,7 @@ static void step_client(struct client *client) {
     for (uint32_t length;
          (length = sim_net_receive(sim->net, client->endpoint, &from, bytes, sizeof bytes)) > 0;) {
         recorder_received(&sim->recorder, number, sim->now_ns, bytes, length);
+        if (client->deaf) kept_lose_wanted(bytes, length);
         engine_receive(client->engine, client_clock(client), from, bytes, length);
     }
     engine_tick(client->engine, client_clock(client));
@@ -382,6 +383,7 @@ struct sim_workload *sim_workload_create(struct sim *sim) {
         client->sim = sim;
         client->workload = workload;
         client->number = i + 1;
+        client->deaf = sim->faults.rate[SIM_KEEP] != 0 && sim_strikes(sim, SIM_DEAF);
         if (sim_strikes(sim, SIM_DRIFT))
             client->machine.drift_ppm = (int64_t)sim_draw(sim, 801) - 400;
         client->machine.clock_base_ns =

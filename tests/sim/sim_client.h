@@ -38,6 +38,7 @@ struct lease {
     bool leasing;                 // requested
     uint64_t next_ns;             // when to request the next one
     const struct target *shunned; // not requested again under this lease; or NULL
+    uint64_t granted[SIM_NAMES], wanted[SIM_NAMES]; // the last tokens that the engine has told so
 };
 
 struct target { // a name for which clients compete
@@ -58,6 +59,8 @@ struct task { // one lock at a time, or several together
     uint32_t priority;
     uint64_t token;
     bool doubled;         // its release was sent twice
+    bool wishes;          // it keeps the lock, or listens
+    bool converts;        // up, and has no answer yet
     bool again;           // requests the same again at once
     uint64_t next_ns;     // when it acts again
     uint64_t begun_ns;    // of the open operation
@@ -105,7 +108,9 @@ struct client {
     uint64_t suspended_ns;      // it does nothing until then
     uint64_t doubt_ns;          // its clock stood still: its beliefs do not count until then
     uint64_t completed_from_ns; // start of the newest operation that succeeded
-    bool new_credentials;       // its engine has yet to be told
+    bool deaf;                  // see SIM_DEAF
+    bool has_wished;
+    bool new_credentials; // its engine has yet to be told
     struct lease leases[CLIENT_LEASES];
     uint32_t task_count;
     struct task tasks[CLIENT_TASKS];
@@ -138,9 +143,10 @@ struct sim_workload {
     uint32_t client_count;
     struct client clients[SIM_CLIENTS_MAX];
     uint64_t newest_token[SIM_TARGETS]; // of an exclusive holder that believed
-    uint8_t policies[SIM_TARGETS];      // of elections
-    bool forced[SIM_TARGETS];           // an operator has forced it at least once
-    uint64_t healed_ns, healed_index;   // when all faults had ended, and the index then
+    const struct client *newest_holder[SIM_TARGETS];
+    uint8_t policies[SIM_TARGETS];    // of elections
+    bool forced[SIM_TARGETS];         // an operator has forced it at least once
+    uint64_t healed_ns, healed_index; // when all faults had ended, and the index then
 };
 
 uint64_t client_clock(struct client *client);
@@ -155,16 +161,27 @@ bool client_uses(const struct client *client, uint32_t target); // acquires, hol
 #define SIM_HOLDERS_MAX (WIRE_ANSWER_MAX / sizeof(struct wire_claim))
 uint32_t sim_holders(const struct machine *machine, uint32_t target,
                      struct wire_claim holders[SIM_HOLDERS_MAX]);
+bool sim_has_waiters(const struct machine *machine, uint32_t target);
 // Does this token hold the name, according to this node?
 bool sim_token_holds(const struct machine *machine, uint32_t target, uint64_t token);
 
 // sim_task.c
 void task_rest(struct task *task, uint64_t rest_ns); // at most for this time
+struct call *task_begin_call(struct task *task);
+bool call_is_open(const struct call *call, enum stage stage);
+void task_on_granted(struct task *task, uint64_t token);
+void task_on_unwanted(const struct call *call, const struct engine_result *result);
 void task_take(struct task *task);
 void task_give(struct task *task);
 void task_give_up(struct task *task); // stops waiting
 void task_on_taken(void *client, uint8_t space, const char *name, uint32_t length, uint64_t token,
                    uint16_t reason); // engine_taken_fn
+
+// sim_kept.c
+struct engine_wishes kept_draw_wishes(struct task *task);
+void kept_check_grant(struct task *task, uint64_t token);
+bool kept_converts(struct task *task);                  // instead of releasing its lock
+void kept_lose_wanted(uint8_t *bytes, uint32_t length); // of a frame
 
 // sim_belief.c
 uint64_t belief_of(struct client *client, uint32_t target); // token; 0: none

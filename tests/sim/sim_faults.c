@@ -120,6 +120,9 @@ const struct sim_fault_kind sim_fault_kinds[SIM_FAULTS] = {
     [SIM_ACCESS] = {"access", "decisions about access", SIM_PER_REQUEST, 75, 20000},
     [SIM_AUTHORITY] = {"authority", "steps of replacing the authority", SIM_PER_TIME, 40, 5000},
     [SIM_HOURS] = {"hours", "hours that pass on wall clocks", SIM_PER_TIME, 40, 2000},
+    [SIM_KEEP] = {"keep", "locks kept or listened to", SIM_PER_REQUEST, 40, 1000000},
+    [SIM_CONVERT] = {"convert", "locks converted", SIM_PER_REQUEST, 30, 600000},
+    [SIM_DEAF] = {"deaf", "clients that get no `wanted`", SIM_PER_MACHINE, 40, 1000000},
 };
 
 sim_fault_set sim_fault_bit(const char *name) {

@@ -82,6 +82,9 @@ enum sim_fault {
     SIM_ACCESS,       // sim_access.c. Without it, all clients are administrators
     SIM_AUTHORITY,    // sim_keeper.c
     SIM_HOURS,
+    SIM_KEEP, // sim_kept.c
+    SIM_CONVERT,
+    SIM_DEAF, // every message that a lock is wanted is lost, also after healing
     SIM_FAULTS
 };
 typedef unsigned __int128 sim_fault_set;

@@ -33,7 +33,7 @@ uint8_t sim_workload_space(uint32_t number) {
     return targets[number].space;
 }
 
-static struct call *begin_call(struct task *task) {
+struct call *task_begin_call(struct task *task) {
     struct call *call = &task->calls[++task->call_number % CLIENT_CALLS];
     *call = (struct call){.task = task, .number = task->call_number, .name = task->name};
     task->begun_ns = task->client->sim->now_ns;
@@ -51,7 +51,7 @@ struct task *client_holds(struct client *client, uint32_t target) {
     return NULL;
 }
 
-static bool is_open(const struct call *call, enum stage stage) {
+bool call_is_open(const struct call *call, enum stage stage) {
     return call->number == call->task->call_number && call->task->stage == stage;
 }
 
@@ -77,11 +77,14 @@ static void remember(struct client *client, const struct task *task, uint32_t ta
     client->old[at].name = target;
 }
 
-static void on_granted(struct task *task, uint64_t token) {
+void task_on_granted(struct task *task, uint64_t token) {
     struct client *client = task->client;
     struct sim *sim = client->sim;
     char name[16];
     uint32_t length = sim_workload_name(task->name, name);
+    kept_check_grant(task, token);
+    if (task->name < SIM_NAMES) task->lease->granted[task->name] = token;
+    task->converts = false;
     sim->stats.grants++;
     task->token = token;
     task->doubled = false;
@@ -105,10 +108,11 @@ static void end_lease_if_denied(void *client, const struct engine_result *result
 
 // A cancelled wait has ended, and its task does something else now. Release a grant that was faster
 // than the cancel.
-static void on_unwanted(const struct call *call, const struct engine_result *result) {
+void task_on_unwanted(const struct call *call, const struct engine_result *result) {
     struct client *client = call->task->client;
     struct lease *lease = client_lease(client, result->lease);
     if (lease == NULL || result->status != WIRE_OK) return;
+    if (call->name < SIM_NAMES) lease->granted[call->name] = result->token;
     const struct target *target = &targets[call->name];
     struct engine_release_options grant = {.space = target->space,
                                            .name = target->name,
@@ -150,13 +154,13 @@ static void on_acquired(void *context, const struct engine_result *result) {
     const struct call *call = context;
     struct task *task = call->task;
     struct sim *sim = task->client->sim;
-    if (!is_open(call, STAGE_ACQUIRING)) {
-        on_unwanted(call, result);
+    if (!call_is_open(call, STAGE_ACQUIRING)) {
+        task_on_unwanted(call, result);
         return;
     }
     switch (result->status) {
     case WIRE_OK:
-        on_granted(task, result->token);
+        task_on_granted(task, result->token);
         return;
     case WIRE_WOULD_BLOCK:
     case WIRE_WAIT_TIMEOUT:
@@ -192,7 +196,7 @@ static void on_released(void *context, const struct engine_result *result) {
     struct client *client = task->client;
     struct sim *sim = client->sim;
     end_lease_if_denied(client, result);
-    if (!is_open(call, STAGE_RELEASING)) return;
+    if (!call_is_open(call, STAGE_RELEASING)) return;
     if (result->status == WIRE_OK) {
         sim->stats.releases++;
         sim_trace(sim, "client %u has given token %lu back", client->number,
@@ -234,8 +238,9 @@ void task_on_taken(void *context, uint8_t space, const char *name, uint32_t leng
         if (!belief_is_contested(client, i))
             sim_broken(sim, "client %u is told that %s was taken from it (%u), which nobody did",
                        client->number, targets[i].name, reason);
-        struct task *task = client_holds(client, i);
-        if (task != NULL && task->name == i && task->token == token) given_back(task);
+        for (struct task *task = client->tasks; task < client->tasks + client->task_count; task++)
+            if (task->stage == STAGE_HOLDING && task->name == i && task->token == token)
+                given_back(task);
     }
 }
 
@@ -254,6 +259,19 @@ bool client_uses(const struct client *client, uint32_t name) {
 
 static bool may_ask_for(const struct task *task, uint32_t name) {
     return !client_uses(task->client, name) && task->lease->shunned != &targets[name];
+}
+
+// With wishes, the tasks of one lease can want the same lock, because the engine lets them take turns.
+static bool may_take_turns(const struct task *task) {
+    const struct client *client = task->client;
+    for (const struct task *other = client->tasks; other < client->tasks + client->task_count;
+         other++) {
+        if (other->stage < STAGE_ACQUIRING) continue;
+        if (other->more_count > 0 ||
+            (other->name == task->name && (!other->wishes || other->lease != task->lease)))
+            return false;
+    }
+    return task->wishes && task->lease->shunned != &targets[task->name];
 }
 
 // How the task wants to use the name. Some tasks use it in another way than the other clients, and
@@ -316,17 +334,30 @@ void task_take(struct task *task) {
     struct sim *sim = client->sim;
     if (!task->again) choose(task);
     task->more_count = 0;
-    if (!may_ask_for(task, task->name)) {
+    task->wishes = task->name < SIM_NAMES && sim_strikes(sim, SIM_KEEP);
+    client->has_wished |= task->wishes;
+    if (!may_ask_for(task, task->name) && !may_take_turns(task)) {
         task->again &= task->lease->shunned != &targets[task->name];
         task_rest(task, 20 * SIM_MS);
         return;
     }
     struct engine_acquire_options want = wish(task);
-    struct call *call = begin_call(task);
+    if (task->wishes) want.wishes = kept_draw_wishes(task);
+    struct call *call = task_begin_call(task);
     sim->stats.requests++;
     sim_trace(sim, "client %u asks for %s (%u), for %ld ms", client->number, want.name, want.mode,
               (long)want.wait_ms);
-    bool several = task->name < SIM_NAMES && !task->again && sim_strikes(sim, SIM_SEVERAL);
+    bool several =
+        task->name < SIM_NAMES && !task->again && !task->wishes && sim_strikes(sim, SIM_SEVERAL);
+    uint64_t kept = task->wishes && sim_draw(sim, 2)
+                        ? engine_reuse_kept(client->engine, client_clock(client), &want)
+                        : 0;
+    if (kept != 0) {
+        task->again = false;
+        task->cancel_ns = 0;
+        task_on_granted(task, kept);
+        return;
+    }
     // A client that wants several locks has no place in a queue, and may wait as long as others
     // want one of them. The same holds for a candidate, as long as there are stronger ones.
     bool ranked = want.space == WIRE_SPACE_ELECTION && want.mode != WIRE_POLICY_FIFO;
@@ -366,13 +397,18 @@ void task_give(struct task *task) {
     // leases of one client.
     if (task->mode == WIRE_MODE_SHARED) grant.lease = task->lease->id;
     task->stage = STAGE_RELEASING;
-    struct call *call = begin_call(task);
+    struct call *call = task_begin_call(task);
+    if (task->wishes && sim_draw(sim, 2) &&
+        engine_release_kept(client->engine, client_clock(client), &grant)) {
+        given_back(task);
+        return;
+    }
     uint16_t status =
         engine_release(client->engine, client_clock(client), &grant, on_released, call);
     if (status != WIRE_OK) {
         task->stage = STAGE_HOLDING;
         task_rest(task, 50 * SIM_MS);
-    } else if (sim_strikes(sim, SIM_MISCHIEF)) {
+    } else if (!task->wishes && sim_strikes(sim, SIM_MISCHIEF)) {
         grant.lease = task->lease->id;
         task->doubled =
             engine_release(client->engine, client_clock(client), &grant, NULL, NULL) == WIRE_OK;
@@ -387,8 +423,12 @@ void task_give_up(struct task *task) {
     task->cancel_ns = 0;
     if (task->stage != STAGE_ACQUIRING) return;
     sim_trace(client->sim, "client %u no longer waits for %s", client->number, target->name);
-    (void)engine_cancel(client->engine, client_clock(client), target->space, target->name,
-                        (uint32_t)strlen(target->name), task->lease->id);
+    if (task->wishes)
+        (void)engine_cancel_with(client->engine, client_clock(client),
+                                 &task->calls[task->call_number % CLIENT_CALLS]);
+    else
+        (void)engine_cancel(client->engine, client_clock(client), target->space, target->name,
+                            (uint32_t)strlen(target->name), task->lease->id);
     if (task->more_count > 0 || !sim_strikes(client->sim, SIM_IMPATIENT)) return;
     // The wait has not ended yet. When it has, the task asks again under the same lease.
     struct lease *other = &client->leases[sim_draw(client->sim, CLIENT_LEASES)];
@@ -396,16 +436,26 @@ void task_give_up(struct task *task) {
     ask_again(task);
 }
 
-uint32_t sim_holders(const struct machine *machine, uint32_t target,
-                     struct wire_claim holders[SIM_HOLDERS_MAX]) {
+static uint32_t list_claims(const struct machine *machine, uint16_t op, uint32_t target,
+                            struct wire_claim holders[SIM_HOLDERS_MAX]) {
     struct {
         struct wire_request request;
         char name[16];
-    } query = {.request = {.op = WIRE_OP_HOLDERS, .mode = targets[target].space}};
+    } query = {.request = {.op = op, .mode = targets[target].space}};
     query.request.name_length = (uint8_t)sim_workload_name(target, query.name);
     struct machine_reply reply;
     uint32_t bytes = machine_query(machine, machine_time(machine), &query.request, &reply, holders);
     return bytes / (uint32_t)sizeof *holders;
+}
+
+uint32_t sim_holders(const struct machine *machine, uint32_t target,
+                     struct wire_claim holders[SIM_HOLDERS_MAX]) {
+    return list_claims(machine, WIRE_OP_HOLDERS, target, holders);
+}
+
+bool sim_has_waiters(const struct machine *machine, uint32_t target) {
+    struct wire_claim waiters[SIM_HOLDERS_MAX];
+    return list_claims(machine, WIRE_OP_QUEUE, target, waiters) > 0;
 }
 
 bool sim_token_holds(const struct machine *machine, uint32_t target, uint64_t token) {
