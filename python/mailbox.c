@@ -179,6 +179,10 @@ void conclave_mailbox_taken(void *context, const char *name, uint64_t token,
     POST(name, NULL, 0, (uintptr_t)context, reason, 0, token);
 }
 
+void conclave_mailbox_wanted(void *context, const char *name, uint64_t token) {
+    conclave_mailbox_taken(context, name, token, CONCLAVE_OK);
+}
+
 void conclave_mailbox_post(uint64_t context, const void *unused) {
     POST(NULL, NULL, 0, context);
 }

@@ -11,6 +11,7 @@ void conclave_mailbox_end(void *context, enum conclave_status status, uint64_t r
 void conclave_mailbox_lost(void *context, uint64_t lease, enum conclave_status reason);
 void conclave_mailbox_taken(void *context, const char *name, uint64_t token,
                             enum conclave_status reason);
+void conclave_mailbox_wanted(void *context, const char *name, uint64_t token);
 
 // Posts a message with nothing but its context. Python can make this the callback of a weak
 // reference, and passes that reference as `unused`.

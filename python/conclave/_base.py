@@ -5,9 +5,12 @@ import functools
 import inspect
 from typing import Any, Callable, Generic, Sequence, TypeVar
 
-from ._connection import Connection, Endpoints, Path, Settings
-from ._grants import Leadership, Lease, OnLost, Terms, new_lock
-from ._values import Policy, Value
+from . import _native
+from ._connection import Connection, Endpoints, Link, Path, Settings
+from ._errors import invalid
+from ._grants import Leadership, Lease, LockGrant, OnLost, OnWanted, Terms
+from ._kept import KeptGrant
+from ._values import Policy, Value, in_range
 from ._waiting import block, can_wait
 
 TokenHold = TypeVar("TokenHold")
@@ -22,6 +25,31 @@ def documented_as(operation: Callable[..., Any], method: Method) -> Method:
     setattr(method, "__signature__", signature.replace(parameters=[own, *list(signature.parameters.values())[1:]]))
     functools.update_wrapper(method, operation)
     return method
+
+
+def _new_lock(
+    link: Callable[[], Link],
+    name: str | Sequence[str],
+    terms: Terms,
+    shared: bool,
+    permits: int,
+    keep: float,
+    on_wanted: OnWanted | None,
+) -> LockGrant:
+    names = list(name) if isinstance(name, (list, tuple, set, frozenset)) else [name]
+    if not 1 <= len(set(names)) == len(names) <= _native.ALL_MAX:
+        raise invalid(f"A list of locks has 1 to {_native.ALL_MAX} different names.")
+    if permits and shared:
+        raise invalid("A name is either a lock or a semaphore: use shared or permits.")
+    if len(names) > 1 and (permits or shared):
+        raise invalid("Several names are locked exclusively: leave out shared and permits.")
+    if (keep or on_wanted) and (permits or len(names) > 1):
+        raise invalid("keep and on_wanted are for a single lock, not for a list or a semaphore.")
+    grant = KeptGrant(link, names[0], terms, keep) if keep else LockGrant(link, names, terms)
+    grant.shared, grant.permits = shared, in_range("permits", permits, 1, 65535) if permits else 0
+    if on_wanted is not None:
+        grant.tell_when_wanted(on_wanted)
+    return grant
 
 
 class BaseClient(Generic[TokenHold, LeaseHold]):
@@ -62,6 +90,8 @@ class BaseClient(Generic[TokenHold, LeaseHold]):
         margin: float | None = None,
         note: str = "",
         on_lost: OnLost | None = None,
+        keep: float = 0,
+        on_wanted: OnWanted | None = None,
     ) -> TokenHold:
         """Holds a lock during a block, or between acquire() and release(). It is not re-entrant.
 
@@ -73,9 +103,12 @@ class BaseClient(Generic[TokenHold, LeaseHold]):
         margin: without renewals, it counts as lost this long before others can get it.
         note: what `conclave locks` shows about this holder.
         on_lost: runs on another thread if the lock is lost. A coroutine function runs in the event loop.
+        keep: after the block, the client keeps the lock for this time (math.inf: no limit), or until another one wants
+            it. Until then, the next block needs no packet and gets the same token.
+        on_wanted: runs like on_lost, with the token, if another client wants the lock during the block.
         """
         terms = Terms(ttl, delay, margin, note, on_lost)
-        create = functools.partial(new_lock, self._connection.link, name, terms, shared, permits)
+        create = functools.partial(_new_lock, self._connection.link, name, terms, shared, permits, keep, on_wanted)
         hold: TokenHold = self._new_hold(create, wait)
         return hold
 

@@ -5,11 +5,11 @@ import functools
 import time
 from typing import TYPE_CHECKING, Any, Callable, Coroutine, Generic, Optional, Sequence, TypeVar
 
-from . import _claims, _commits, _connection, _keys, _leases, _reading, _recipes, _transactions
+from . import _claims, _commits, _connection, _grants, _kept, _keys, _leases, _reading, _recipes, _transactions
 from ._base import BaseClient, documented_as
 from ._connection import Link
 from ._events import Events, Leaders, Stream
-from ._grants import Lease, OnLost, Token
+from ._grants import Lease, OnLost, OnWanted, Token
 from ._hold import Hold
 from ._values import Event, Leader, Name, Policy, Space, Value, in_seconds
 from ._waiting import block
@@ -136,6 +136,11 @@ class Client(BaseClient[Hold[Token], Hold[Lease]]):
     lease_identity = _blocking(_leases.lease_identity)
     leases = _blocking(_leases.leases)
 
+    upgrade = _blocking(_grants.upgrade)
+    downgrade = _blocking(_grants.downgrade)
+    get_cached = _blocking(_kept.get_cached)
+    put_cached = _blocking(_kept.put_cached)
+
     set_latch = _blocking(_recipes.set_latch)
     count_down = _blocking(_recipes.count_down)
     wait_latch = _blocking(_recipes.wait_latch)
@@ -168,10 +173,22 @@ def lock(
     margin: float | None = None,
     note: str = "",
     on_lost: OnLost | None = None,
+    keep: float = 0,
+    on_wanted: OnWanted | None = None,
 ) -> Hold[Token]:
     """Client.lock() with a client for the default endpoints. It also works with `async with`."""
     return _default().lock(
-        name, wait=wait, ttl=ttl, shared=shared, permits=permits, delay=delay, margin=margin, note=note, on_lost=on_lost
+        name,
+        wait=wait,
+        ttl=ttl,
+        shared=shared,
+        permits=permits,
+        delay=delay,
+        margin=margin,
+        note=note,
+        on_lost=on_lost,
+        keep=keep,
+        on_wanted=on_wanted,
     )
 
 

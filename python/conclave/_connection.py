@@ -11,7 +11,7 @@ from typing import Any, Callable, Coroutine, Iterable, NamedTuple, Union
 from . import _native
 from ._errors import Denied, Error, InvalidArgument, Unanswered, Unavailable, UnknownOutcome, error_of, invalid
 from ._native import Answer
-from ._values import in_range, to_ms
+from ._values import Key, in_range, to_ms
 from ._worker import Pending, T, Task, start_thread, until, worker
 
 Endpoints = Union[str, bytes, Iterable[Union[str, bytes, tuple[str, int]]]]
@@ -59,6 +59,10 @@ class Settings(NamedTuple):
         return Settings(nodes, to_ms("timeout", timeout, 0.001), path, in_range("cluster", cluster, 0), accept_open)
 
 
+class Operation(Pending[Answer]):
+    context = 0  # of its callback
+
+
 class Connection:
     """Has a link in each process that uses it, and closes it when the last user is gone."""
 
@@ -102,10 +106,13 @@ class Link:
         self.on_taken: dict[tuple[bytes, int], set[Callable[[Answer], None]]] = {}  # by name and token
         self.leaving: dict[str, Pending[None]] = {}  # members that are giving up a double barrier, by their key
         self.on_close: set[Callable[[], None]] = set()
+        self.before_close: set[Callable[[], None]] = set()  # they can still send a request
+        self.keepers: dict[object, Any] = {}  # these two belong to _kept.py
+        self.cached: dict[str, tuple[int, Key | None]] = {}
         self._settings = settings
         self._handles = ctypes.c_void_p()
         self._opening: Pending[tuple[int, str]] | None = None
-        self._context = 0
+        self.context = 0  # of messages about locks that are taken, or wanted (status 0)
         self._closed = False
         self._in_flight = 0
         self._queued: collections.deque[Pending[bool]] = collections.deque()  # True: its turn. False: it has left
@@ -131,14 +138,14 @@ class Link:
         return f"Cannot connect to {os.fsdecode(self._settings.endpoints)}. {sentence}"
 
     def _begin_opening(self) -> Pending[tuple[int, str]]:
-        self._context = self._context or worker.register(self.tell_taken)
+        self.context = self.context or worker.register(self.tell_taken)
         options = _native.Options(
             operations=2 * LEASES_MAX + IN_FLIGHT_MAX,
             leases=LEASES_MAX,
             locks=4 * LEASES_MAX,
             watches=1024,
             on_taken=_native.ON_TAKEN,
-            context=self._context,
+            context=self.context,
             background=True,
             **self._settings._asdict(),
         )
@@ -165,9 +172,11 @@ class Link:
             opening.resolve((status, sentence))
 
     def close(self) -> None:
+        for prepare in list(self.before_close):
+            prepare()
         self._closed, self.groups = True, 0
         _native.handles_close(ctypes.byref(self._handles))
-        worker.unregister(self._context)
+        worker.unregister(self.context)
         self._end_opening(0, "")
         for tell in list(self.on_close):
             tell()
@@ -233,9 +242,9 @@ class Link:
         error._answer = answer
         return error
 
-    def start(self, function: Any, group: int, *arguments: Any) -> Pending[Answer]:
+    def start(self, function: Any, group: int, *arguments: Any) -> Operation:
         """Calls a function of the library that ends in _start. Statuses other than OK become exceptions."""
-        pending: Pending[Answer] = Pending()
+        pending = Operation()
 
         # The library may use the arguments until the end, even if the caller is cancelled.
         def finish(answer: Answer, _kept: object = arguments) -> None:
@@ -247,7 +256,7 @@ class Link:
             else:
                 pending.resolve(answer._replace(group=group) if group else answer)
 
-        context = worker.register(finish)
+        context = pending.context = worker.register(finish)
         try:
             status = self.call(function, group, *arguments, _native.ON_DONE, context)
         except BaseException:
@@ -256,6 +265,11 @@ class Link:
         if status != 0:
             finish(Answer([], status=status))
         return pending
+
+    def cancel(self, group: int, wait: Operation) -> None:
+        """Ends the wait for a lock. It can still succeed."""
+        if self.groups and not wait.done:
+            self.call(_native.cancel, group, wait.context)
 
     # Requests.
 

@@ -13,8 +13,8 @@ import time
 from typing import Any, Callable, Iterator, NamedTuple, Sequence, Union, get_args
 
 from . import _native
-from ._connection import Link
-from ._errors import Busy, Error, InvalidArgument, LockLost, Unavailable, UnknownOutcome, error_of, invalid
+from ._connection import Link, Operation
+from ._errors import Busy, Conflict, Error, InvalidArgument, LockLost, Unavailable, UnknownOutcome, error_of, invalid
 from ._native import Answer
 from ._values import LeaseId, Policy, Value, choice, deadline_of, decode_text, encode_text, encode_value
 from ._values import in_range, to_ms
@@ -22,6 +22,7 @@ from ._waiting import Origin, block, suspend
 from ._worker import Cancelled, Pending, Task, until, worker
 
 OnLost = Callable[[LockLost], Any]
+OnWanted = Callable[["Token"], Any]
 _EXPIRED = LockLost("Its lease has ended, or could not be renewed in time.", "lease_expired")
 
 
@@ -102,6 +103,9 @@ class Lease:
     def detach(self) -> None:
         """The end of the block then only stops the renewals. The lease lasts until it expires or is adopted."""
         self._detached = True
+
+    def note_keys(self) -> None:
+        self._has_keys = True
 
     # Losses.
 
@@ -225,7 +229,7 @@ class Grant(Lease):
 
     token = 0
     wait: float | None = None
-    election = False
+    election = wanted = False
     _last_timer = 0
 
     def __init__(self, link: Callable[[], Link], names: Sequence[str], terms: Terms) -> None:
@@ -254,13 +258,20 @@ class Grant(Lease):
         else:  # the program may still work under the other names, so it gets as long to stop as if it had died
             self._last_timer = worker.start_timer(time.monotonic() + self._options.ttl_ms / 1000, self._close)
 
-    def _close(self) -> Pending[Answer] | None:
-        worker.stop_timer(self._last_timer)
+    def _listen(self) -> None:
+        for name in self.names:
+            self._link.on_taken.setdefault((name, self.token), set()).add(self._on_taken)
+
+    def _stop_listening(self) -> None:
         for key in [(name, self.token) for name in self.names if self.token]:
             others = self._link.on_taken.get(key, set())
             others.discard(self._on_taken)
             if not others:
                 self._link.on_taken.pop(key, None)
+
+    def _close(self) -> Pending[Answer] | None:
+        worker.stop_timer(self._last_timer)
+        self._stop_listening()
         return super()._close()
 
     async def _try_until(self, end: float | None) -> int:
@@ -279,14 +290,17 @@ class Grant(Lease):
                 passing = error.status in ("timeout", "unknown", "lease_expired", "no_lease")
                 if not passing or (end is not None and time.monotonic() >= end):
                     raise
-        for held in self.names:
-            self._link.on_taken.setdefault((held, self.token), set()).add(self._on_taken)
+        self._listen()
         self._in_use = True
         return self.token
 
     async def _take(self) -> Token:
         trying = functools.partial(self._try_until, deadline_of("wait", self.wait))
-        token = Token(await self._get_link().within(self.wait, trying))
+        await self._get_link().within(self.wait, trying)
+        return self._new_token()
+
+    def _new_token(self) -> Token:
+        token = Token(self.token)
         token._grant = self
         return token
 
@@ -306,31 +320,73 @@ class Grant(Lease):
 
 class LockGrant(Grant):
     shared = False
-    permits = 0
+    permits = keep_ms = 0
+    _on_wanted: OnWanted | None = None
+    _upgrading: Operation | None = None
 
-    def _acquire(self, wait_ms: int) -> Pending[Answer]:
+    def _acquire(self, wait_ms: int) -> Operation:
         if len(self.names) > 1:
             names = (ctypes.c_char_p * len(self.names))(*self.names)
             return self._link.start(_native.acquire_all, self.group, names, len(names), self.number, wait_ms)
-        permits = [self.permits] if self.permits else []
-        function = _native.take_permit if permits else _native.share if self.shared else _native.acquire
-        return self._link.start(function, self.group, self.name, *permits, self.number, wait_ms)
+        if self.permits:
+            return self._link.start(_native.take_permit, self.group, self.name, self.permits, self.number, wait_ms)
+        options = _native.LockOptions(wait_ms=wait_ms, keep_ms=self.keep_ms, shared=bool(self.shared))
+        if self.keep_ms or self._on_wanted:
+            options.on_wanted, options.context = _native.ON_WANTED, self._link.context
+        return self._link.start(_native.acquire, self.group, self.name, self.number, ctypes.byref(options))
 
     def _release(self, name: bytes) -> Pending[Answer]:
         return self._link.start(_native.release, self.group, name, self.token, self.number)
 
+    def tell_when_wanted(self, on_wanted: OnWanted) -> None:
+        """Runs in the thread of the program."""
+        if not callable(on_wanted):
+            raise TypeError(f"on_wanted must be a function, not {type(on_wanted).__name__}.")
+        self._on_wanted, self._origin = on_wanted, Origin()
 
-def new_lock(link: Callable[[], Link], name: str | Sequence[str], terms: Terms, shared: bool, permits: int) -> Grant:
-    names = list(name) if isinstance(name, (list, tuple, set, frozenset)) else [name]
-    if not 1 <= len(set(names)) == len(names) <= _native.ALL_MAX:
-        raise invalid(f"A list of locks has 1 to {_native.ALL_MAX} different names.")
-    if permits and shared:
-        raise invalid("A name is either a lock or a semaphore: use shared or permits.")
-    if len(names) > 1 and (permits or shared):
-        raise invalid("Several names are locked exclusively: leave out shared and permits.")
-    grant = LockGrant(link, names, terms)
-    grant.shared, grant.permits = shared, in_range("permits", permits, 1, 65535) if permits else 0
-    return grant
+    def _on_taken(self, answer: Answer) -> None:
+        if answer.status != 0:
+            return super()._on_taken(answer)
+        first, self.wanted = not self.wanted, True
+        if first and self._origin and self._on_wanted and self._ending is None:
+            self._origin.call(functools.partial(self._on_wanted, self._new_token()))
+
+    async def downgrade(self) -> None:
+        self.wanted, self.shared = self.wanted and self.shared, True
+        try:
+            await self._link.start(_native.downgrade, self.group, self.name, self.number, self.token)
+        except LockLost as error:
+            self.taken(self.name, error)
+            raise
+
+    def _upgraded(self, upgrading: Operation) -> None:
+        try:
+            token = upgrading.result().token
+        except (LockLost, UnknownOutcome) as error:
+            return self.taken(self.name, LockLost(f"Its upgrade has failed. {error}", error.status))
+        except Error:
+            return
+        self._stop_listening()
+        self.token, self.shared, self.wanted = token, False, False
+        if self.number:
+            self._listen()
+
+    async def upgrade(self, wait: float | None) -> Token:
+        wait_ms = _native.FOREVER if wait is None else to_ms("wait", wait)
+        upgrading = self._link.start(_native.upgrade, self.group, self.name, self.number, self.token, wait_ms)
+        if not upgrading.done:
+            self._upgrading = upgrading
+            upgrading.then(functools.partial(self._upgraded, upgrading))
+        try:
+            await upgrading
+        except UnknownOutcome:
+            raise self.loss() from None
+        except Conflict:
+            sentence = "Another holder is upgrading the lock, and waits for this one: release it, and lock it again."
+            raise Conflict(sentence, "conflict") from None
+        finally:
+            self._link.cancel(self.group, upgrading)
+        return self._new_token()
 
 
 class Leadership(Grant):
@@ -369,6 +425,11 @@ class Token(int):
         return self._grant.alive
 
     @property
+    def wanted(self) -> bool:
+        """Another client has asked for the lock. Only a lock with `keep` or `on_wanted` learns of that."""
+        return self._grant.wanted
+
+    @property
     def lease(self) -> Lease:
         """Keys under this lease end with the lock or leadership."""
         return self._grant
@@ -387,6 +448,27 @@ class Token(int):
 
     def __reduce__(self) -> tuple[type[int], tuple[int]]:
         return int, (int(self),)  # another process gets only the number
+
+
+def _convertible(token: Token) -> LockGrant:
+    grant = token.lease if isinstance(token, Token) else None
+    if not isinstance(grant, LockGrant) or grant.permits or len(grant.names) > 1:
+        raise invalid("Pass the Token of a single lock that this process holds.")
+    grant.check()
+    return grant
+
+
+async def upgrade(link: Link, token: Token, *, wait: float | None = None) -> Token:
+    """Makes a shared lock exclusive, and returns its new token. No writer gets it in between.
+
+    After Busy and Conflict it is still shared. Conflict: another holder is upgrading, so leave the block.
+    """
+    return await _convertible(token).upgrade(wait)
+
+
+async def downgrade(link: Link, token: Token) -> None:
+    """Makes an exclusive lock shared. It keeps its token. From this call on, the program may only read."""
+    await _convertible(token).downgrade()
 
 
 AnyLease = Union[Lease, Token, int]
@@ -432,5 +514,5 @@ def lease_for(link: Link, lease: AnyLease | None, name: bytes) -> int:
         )
     kept = lease.lease if isinstance(lease, Token) else lease
     if isinstance(kept, Lease):
-        kept._has_keys = True
+        kept.note_keys()
     return number

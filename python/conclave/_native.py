@@ -11,7 +11,7 @@ library = ctypes.CDLL(str(Path(__file__).with_name("_conclave.so")))
 FOREVER = 2**64 - 1
 ERROR_BYTES = 256
 ALL_MAX = 16
-FORCED = 24  # a status
+FORCED, LIMIT = 24, 66  # statuses
 KEEPALIVE_MAX = 128
 PUT_ANY, PUT_CREATE, PUT_REPLACE, PUT_SEQUENTIAL = range(4)
 OP_PUT, OP_DELETE, OP_ADD, OP_RAISE, OP_GET, OP_RANGE = 13, 14, 15, 20, 70, 71
@@ -68,6 +68,12 @@ class LeaseOptions(Sized):
         note=c_char_p,
         program=c_char_p,
         process=c_uint32,
+    )
+
+
+class LockOptions(Sized):
+    _fields_ = _fields(
+        wait_ms=c_uint64, keep_ms=c_uint64, on_wanted=c_void_p, context=c_void_p, size=c_size_t, shared=c_uint32
     )
 
 
@@ -180,6 +186,7 @@ def _callback(name: str) -> int | None:
 
 
 ON_DONE, ON_EVENT, ON_END, ON_LOST, ON_TAKEN = map(_callback, ("done", "event", "end", "lost", "taken"))
+ON_WANTED = _callback("wanted")
 
 post = _function("mailbox_post", None, c_uint64, ctypes.py_object)
 take = _function("mailbox_take", c_size_t, c_void_p, c_int64)
@@ -219,8 +226,11 @@ lease_holder = _start("lease_holder_start", c_uint64)
 lease_identities = _start("lease_identities_start", c_void_p, c_uint32)
 places = _start("places_start", c_bool, c_char_p, c_uint64)
 acquire_all = _start("lock_acquire_all_start", c_void_p, c_uint32, c_uint64, c_uint64)
-acquire = _start("lock_acquire_start", c_char_p, c_uint64, c_uint64)
-share = _start("lock_share_start", c_char_p, c_uint64, c_uint64)
+acquire = _start("lock_acquire_with_start_v1", c_char_p, c_uint64, c_void_p)
+cancel = _function("lock_cancel_with", c_int, c_void_p, c_void_p)
+give_back = _function("lock_give_back", c_int, c_void_p, c_char_p, c_uint64)
+upgrade = _start("lock_upgrade_start", c_char_p, c_uint64, c_uint64, c_uint64)
+downgrade = _start("lock_downgrade_start", c_char_p, c_uint64, c_uint64)
 take_permit = _start("semaphore_acquire_start", c_char_p, c_uint32, c_uint64, c_uint64)
 release = _start("lock_release_under_start", c_char_p, c_uint64, c_uint64)
 campaign = _start("campaign_start_v1", c_char_p, c_uint64, c_void_p)

@@ -121,5 +121,7 @@ def _flush() -> None:
     """Lets the worker send what was posted last, such as the end of a wait after Ctrl-C."""
     if worker.started:
         wake, wait = _thread_event()
+        for callback in list(worker.at_exit):
+            worker.post(callback)
         worker.post(wake)
         wait(_EXIT_S)

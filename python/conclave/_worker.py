@@ -158,6 +158,7 @@ class Worker:
     def _begin(self) -> None:
         self.process = os.getpid()
         self.ready: collections.deque[Callback] = collections.deque()
+        self.at_exit: set[Callback] = set()
         self._thread: dict[str, int] = {}
         self._receivers: dict[int, Callable[[Answer], object]] = {}
         self._posted: dict[int, Callback] = {}
@@ -167,7 +168,7 @@ class Worker:
 
     def forked(self) -> None:
         """The parent's coroutines are kept, because they would clean up if they were collected."""
-        self._of_parents.append((self.ready, self._receivers, self._posted, self._timers))
+        self._of_parents.append((self.ready, self._receivers, self._posted, self._timers, self.at_exit))
         self._begin()
 
     # For all threads.

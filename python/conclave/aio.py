@@ -11,7 +11,7 @@ from __future__ import annotations
 import functools
 from typing import TYPE_CHECKING, Any, Callable, Coroutine, Generic, Optional, TypeVar
 
-from . import _claims, _commits, _connection, _keys, _leases, _reading, _recipes, _transactions
+from . import _claims, _commits, _connection, _grants, _kept, _keys, _leases, _reading, _recipes, _transactions
 from ._base import BaseClient, documented_as
 from ._connection import Link
 from ._events import Events, Leaders, Stream
@@ -137,6 +137,11 @@ class Client(BaseClient[AsyncHold[Token], AsyncHold[Lease]]):
     lease_holder = _awaiting(_leases.lease_holder)
     lease_identity = _awaiting(_leases.lease_identity)
     leases = _awaiting(_leases.leases)
+
+    upgrade = _awaiting(_grants.upgrade)
+    downgrade = _awaiting(_grants.downgrade)
+    get_cached = _awaiting(_kept.get_cached)
+    put_cached = _awaiting(_kept.put_cached)
 
     set_latch = _awaiting(_recipes.set_latch)
     count_down = _awaiting(_recipes.count_down)
