@@ -1,12 +1,12 @@
-"""The examples of docs/python.md."""
+"""The examples of docs/python.md and docs/kept-locks.md."""
 import re
 import unittest
 from pathlib import Path
 
 from support import run_program
 
-PAGE = (Path(__file__).parents[2] / "docs/python.md").read_text()
-EXAMPLES = re.findall(r"```python\n(.*?)```", PAGE, re.S)
+PAGE, KEPT = ((Path(__file__).parents[2] / "docs" / name).read_text() for name in ("python.md", "kept-locks.md"))
+EXAMPLES = re.findall(r"```python\n(.*?)```", PAGE + KEPT, re.S)
 
 
 class Manual(unittest.TestCase):
