@@ -15,6 +15,7 @@ growth_client = executable('growth_client', 'growth/main.c', 'growth/run.c', 'gr
 executable('crowd', 'clients/crowd.c', dependencies: client_dep)
 executable('large', 'clients/large.c', dependencies: client_dep)
 executable('snapshot', 'clients/snapshot.c', dependencies: client_dep)
+executable('kept', 'clients/kept.c', include_directories: inc_wire, dependencies: client_dep)
 executable('watch_conclave', 'watch/main.c', 'watch/conclave.c', dependencies: client_dep)
 
 # The load generator. A driver for another system is built only if the client library of that system is

@@ -1,0 +1,88 @@
+// For ./scripts/bench kept: one round of all its figures, as JSON in microseconds.
+//
+//     kept ENDPOINTS
+#include <conclave.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "clocks.h"
+
+#define LOCAL_PAIRS 1000000u
+#define SAMPLES     301u
+
+struct party {
+    conclave_t *handle;
+    uint64_t lease;
+};
+
+static const struct conclave_lock_options waiting = {.wait_ms = 5000}, trying = {0},
+                                          keeping = {.wait_ms = 5000, .keep_ms = 60000};
+
+static void must(enum conclave_status status) {
+    if (status == CONCLAVE_OK) return;
+    (void)fprintf(stderr, "kept: %s\n", conclave_status_sentence(status));
+    exit(1);
+}
+
+static struct party open_party(const char *endpoints, bool background) {
+    struct party party;
+    must(conclave_open(&(struct conclave_options){.endpoints = endpoints, .background = background},
+                       &party.handle, NULL));
+    must(conclave_lease_open(party.handle, &(struct conclave_lease_options){.ttl_ms = 10000},
+                             &party.lease));
+    return party;
+}
+
+static void close_party(struct party party) {
+    must(conclave_lease_close(party.handle, party.lease));
+    conclave_close(party.handle);
+}
+
+static double kept_pair_us(struct party party, const char *name) {
+    uint64_t token, start_ns = node_clock_ns();
+    for (uint32_t i = 0; i < LOCAL_PAIRS; i++) {
+        must(conclave_lock_acquire_with(party.handle, name, party.lease, &keeping, &token));
+        must(conclave_lock_release(party.handle, name, token));
+    }
+    return (double)(node_clock_ns() - start_ns) / 1000 / LOCAL_PAIRS;
+}
+
+// A try fails if the machine pauses for longer than the leader waits. Its time counts too.
+static double acquire_us(struct party party, const struct conclave_lock_options *options) {
+    uint64_t token, start_ns = node_clock_ns();
+    enum conclave_status status =
+        conclave_lock_acquire_with(party.handle, "kept/passed", party.lease, options, &token);
+    double took_us = (double)(node_clock_ns() - start_ns) / 1000;
+    if (status == CONCLAVE_WOULD_BLOCK) return took_us;
+    must(status);
+    must(conclave_lock_release(party.handle, "kept/passed", token));
+    return took_us;
+}
+
+static int by_size(const void *a, const void *b) {
+    return (*(const double *)a > *(const double *)b) - (*(const double *)a < *(const double *)b);
+}
+
+static double median(double samples[SAMPLES]) {
+    qsort(samples, SAMPLES, sizeof *samples, by_size);
+    return samples[SAMPLES / 2];
+}
+
+int main(int argc, char **argv) {
+    if (argc != 2) return fputs("usage: kept ENDPOINTS\n", stderr), 2;
+    struct party keeper = open_party(argv[1], true), other = open_party(argv[1], false);
+    double ordinary[SAMPLES], recalled[SAMPLES], tried[SAMPLES];
+    for (uint32_t i = 0; i < SAMPLES; i++) {
+        ordinary[i] = acquire_us(other, &waiting);
+        (void)acquire_us(keeper, &keeping);
+        recalled[i] = acquire_us(other, &waiting);
+        (void)acquire_us(keeper, &keeping);
+        tried[i] = acquire_us(other, &trying);
+    }
+    printf("{\"ordinary\": %f, \"recalled\": %f, \"tried\": %f, \"alone\": %f, \"shared\": %f}\n",
+           median(ordinary), median(recalled), median(tried), kept_pair_us(other, "kept/alone"),
+           kept_pair_us(keeper, "kept/shared"));
+    close_party(keeper);
+    close_party(other);
+    return 0;
+}
