@@ -6,3 +6,4 @@ foreach format : formats
 endforeach
 test('formats_complete', find_program('complete.sh'), args: [meson.project_build_root()] + formats,
   depends: [conclaved, conclave_cli], suite: 'upgrade', timeout: 600)
+executable('keeper', 'keeper.c', dependencies: client_dep) # for write.sh and tests/upgrade

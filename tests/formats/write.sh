@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Writes tests/formats/FORMAT with the programs of the commit that docs/storage-format.md names for this format. Needs
-# root. Run it once for a new format, and commit the result. Never write an existing directory again.
+# root, and this tree built in build/. Run it once for a new format, and commit the result. Never write an existing directory again.
 #
 #   tests/formats/write.sh FORMAT [BUILD-OF-THAT-COMMIT]
 #
@@ -109,6 +109,11 @@ write_records() { # PREFIX
     since 10 || return 0
     conclave put "$p/anew" first
     redis-cli -e eval "redis.call('del', KEYS[1]) redis.call('set', KEYS[1], 'second')" 1 "$p/anew"
+    since 11 || return 0
+    start_in_net build/tests/formats/keeper "$p/kept" > "$CLUSTER_DIR/$p.keeper"
+    eventually "the kept locks" grep -q ready "$CLUSTER_DIR/$p.keeper"
+    kill -KILL $!
+    wait $! 2> /dev/null || true
 }
 
 questions() {

@@ -14,6 +14,7 @@ upgrade_tests = {
   'abd53bb_opens': ['abd53bb4f37a', 10, true, 'opens.sh', []],
   'abd53bb_certificates': ['abd53bb4f37a', 50, false, 'secure.sh', ['certificates']],
   'abd53bb_pre_shared': ['abd53bb4f37a', 17, true, 'secure.sh', ['pre-shared']],
+  'abd53bb_kept': ['abd53bb4f37a', 10, false, 'kept.sh', []],
   'abd53bb_too_late': ['abd53bb4f37a', 5, true, 'too_late.sh', []],
   'abd53bb_hold': ['abd53bb4f37a', 40, true, 'hold.sh', ['open']],
   'abd53bb_hold_certificates': ['abd53bb4f37a', 40, true, 'hold.sh', ['certificates']],
@@ -29,6 +30,8 @@ upgrade_tests = {
   '48722f6_leader_first': ['48722f681788', 10, true, 'rolling.sh', ['leader']],
   '9543c37_tokens': ['9543c37f7139', 70, true, 'tokens.sh', []],
   '9543c37_leader_first': ['9543c37f7139', 10, true, 'rolling.sh', ['leader']],
+  'e7adfa0_leader_first': ['e7adfa01f569', 70, true, 'rolling.sh', ['leader']],
+  'e7adfa0_kept': ['e7adfa01f569', 10, true, 'kept.sh', []],
 }
 foreach name, row : upgrade_tests
   test('upgrade_' + name, find_program(row[3]), args: [meson.project_build_root()] + row[4],
