@@ -34,6 +34,13 @@ static const struct ask good[] = {
     {.op = WIRE_OP_PUT, .session = 3, .sequence = 2, .name = "name"},
     {.op = WIRE_OP_ADD, .session = 3, .sequence = 2, .name = "name", .amount = 1},
     {.op = WIRE_OP_RAISE, .session = 3, .sequence = 2, .name = "name", .amount = 1},
+    {.op = WIRE_OP_CONVERT_UP, .session = 3, .sequence = 2, .name = "name", .lease = 5, .token = 7},
+    {.op = WIRE_OP_CONVERT_DOWN,
+     .session = 3,
+     .sequence = 2,
+     .name = "name",
+     .lease = 5,
+     .token = 7},
     {.op = WIRE_OP_TXN, .session = 3, .sequence = 2, .value = txn, .value_length = sizeof txn},
     {.op = WIRE_OP_DECIDE, .session = 3, .sequence = 2, .name = "name"},
     {.op = WIRE_OP_DELETE, .session = 3, .sequence = 2, .name = "name"},
@@ -81,12 +88,15 @@ static uint32_t may_use(uint16_t op) {
     case WIRE_OP_LEASE_LIST:
         return TOKEN;
     case WIRE_OP_LOCK_ACQUIRE:
-        return MODE | COUNT | AMOUNT;
+        return MODE | COUNT | AMOUNT | TOKEN;
     case WIRE_OP_CAMPAIGN:
         return MODE | VALUE | TOKEN | AMOUNT;
     case WIRE_OP_ACQUIRE_ALL:
         return AMOUNT;
     case WIRE_OP_LEASE_KEEPALIVE:
+        return VALUE | TOKEN;
+    case WIRE_OP_CONVERT_UP:
+        return AMOUNT;
     case WIRE_OP_PROCLAIM:
         return VALUE;
     case WIRE_OP_FORCE_RELEASE:
