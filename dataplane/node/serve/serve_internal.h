@@ -72,6 +72,7 @@ struct waiting_try {
     uint64_t endpoint; // 0: it has been proposed
     uint64_t since;    // number of the last applied entry when it arrived
     uint64_t until_ns;
+    uint64_t quiet_ns; // until then, tries for the same names do not ask the keepers again
     union {
         struct wire_request request;
         uint8_t bytes[WIRE_COMMAND_MAX];

@@ -5,6 +5,7 @@
 #include "serve_internal.h"
 
 #define PATIENCE_MIN_NS (50 * MS_NS)
+#define QUIET_NS        (10 * MS_NS)
 
 static struct waiting_try *find_try(const struct tries *tries, const struct wire_request *request) {
     for (struct waiting_try *try = tries->waiting; try < tries->waiting + tries->count; try++) {
@@ -16,25 +17,50 @@ static struct waiting_try *find_try(const struct tries *tries, const struct wire
     return NULL;
 }
 
+static bool has_same_names(const struct wire_request *a, const struct wire_request *b) {
+    return a->name_length == b->name_length && a->value_length == b->value_length &&
+           memcmp(a + 1, b + 1, a->name_length + a->value_length) == 0;
+}
+
+// A lock can have thousands of keepers, and many tries.
+static void ask_keepers(struct service *service, struct waiting_try *try) {
+    const struct tries *tries = &service->tries;
+    uint64_t now_ns = service->core->now_ns;
+    for (const struct waiting_try *other = tries->waiting; other < tries->waiting + tries->count;
+         other++) {
+        if (other->endpoint != 0 && now_ns < other->quiet_ns &&
+            has_same_names(&other->asked.request, &try->asked.request))
+            return;
+    }
+    try->quiet_ns = now_ns + QUIET_NS;
+    (void)machine_try_meets_keepers(service->machine, &try->asked.request, UINT64_MAX, true);
+}
+
 bool service_delay_try(struct service *service, uint64_t endpoint,
                        const struct wire_request *request) {
     struct core *core = service->core;
     struct tries *tries = &service->tries;
-    if (core->restoring || !machine_try_meets_keepers(service->machine, request, UINT64_MAX, true))
+    if (core->restoring || !machine_try_meets_keepers(service->machine, request, UINT64_MAX, false))
         return false;
-    if (find_try(tries, request) != NULL) return true; // the client has sent it again
+    struct waiting_try *try = find_try(tries, request);
+    if (try != NULL) { // the client has sent it again
+        ask_keepers(service, try);
+        return true;
+    }
     if (tries->count == TRIES_MAX) {
         core_count(core, CONSENSUS_COUNT_BUSY_TRIES, 1);
         comms_refuse(service->comms, endpoint, request, WIRE_BUSY);
         return true;
     }
-    struct waiting_try *try = &tries->waiting[tries->count++];
+    try = &tries->waiting[tries->count++];
+    try->quiet_ns = 0;
     try->endpoint = endpoint;
     try->since = machine_number(service->machine);
     try->until_ns = core->now_ns + max_u64(PATIENCE_MIN_NS, core->options.election_ns / 3);
     memcpy(&try->asked, request, request->head.length);
     tries->due_ns = min_u64(tries->due_ns, try->until_ns);
     core_count(core, CONSENSUS_COUNT_TRIES_DELAYED, 1);
+    ask_keepers(service, try);
     return true;
 }
 
