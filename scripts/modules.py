@@ -28,7 +28,8 @@ TOP_LEVEL = ("base include protocol security monitor consensus storage dataplane
 # Module: (headers that others may include, modules that it may use). It may use only modules above it.
 MODULES: dict[str, tuple[str, str]] = {
     "include": ("conclave.h", "include/conclave"),
-    "include/conclave": ("access.h admin.h call.h commit.h dpdk.h election.h groups.h holders.h keys.h recipes.h trace.h "
+    "include/conclave": ("access.h admin.h call.h commit.h dpdk.h election.h groups.h holders.h kept.h keys.h "
+                         "recipes.h trace.h "
                          "watch.h", "include"),
     "base": ("base.h clocks.h conclave_random.h histogram.h logging.h published.h standard_files.h", ""),
     "protocol/wire": ("address.h conclave_wire.h conclave_ops.h feature_levels.h members.h operations.h path.h "

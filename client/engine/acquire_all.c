@@ -97,6 +97,10 @@ static void on_all_answered(void *context, const struct engine_result *answer) {
         request_all(engine, claim, 0);
         return;
     }
+    if (keep_relieve_cluster(engine, answer)) {
+        request_all(engine, claim, 0);
+        return;
+    }
     if (answer->status != WIRE_WOULD_BLOCK || claim->tries_once) {
         claim_refused(engine, claim, answer);
         return;

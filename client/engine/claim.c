@@ -42,7 +42,7 @@ void claim_finish(struct engine *engine, struct engine_claim *claim,
     if (claim->wanted) engine_free_block(engine, claim->wanted);
     claim->wanted = NULL;
     engine->owned--;
-    engine->claimed -= claim->lock_count ? claim->lock_count : 1;
+    engine->claimed -= claim->reserved_grants;
     engine->claims_of_several -= claim->lock_count != 0;
     if (claim->timer.position) timer_stop(&engine->claim_timers, &claim->timer);
     list_remove(&claim->held_poll);
@@ -228,6 +228,8 @@ static void on_answered(void *context, const struct engine_result *result) {
         claim_granted(engine, claim, result);
     } else if (result->status == WIRE_QUEUED) {
         claim_queued(engine, claim, result);
+    } else if (keep_relieve_cluster(engine, result) && claim->name.space == WIRE_SPACE_LOCK) {
+        claim_request_late(engine, claim);
     } else {
         claim_refused(engine, claim, result);
     }
@@ -287,6 +289,7 @@ struct engine_claim *claim_new(struct engine *engine, const struct engine_name *
     list_append(name_bucket(engine, name, lease), &claim->by_name);
     list_append(&engine->new_claims, &claim->by_lease);
     engine->owned++;
+    claim->reserved_grants = (uint8_t)locks;
     engine->claimed += locks;
     engine->claims_of_several += name == NULL;
     return claim;
@@ -359,6 +362,13 @@ void claim_request_late(struct engine *engine, struct engine_claim *claim) {
         .lease = claim->lease,
         .wait_ms = claim->tries_once ? 0 : max_u64(claim_wait_left_ms(engine, claim), 1),
     };
+    if (!keep_make_room(engine, 1u - claim->reserved_grants)) {
+        engine_count(engine, ENGINE_COUNT_LIMIT);
+        claim_fail(engine, claim, ENGINE_LIMIT);
+        return;
+    }
+    engine->claimed += 1u - claim->reserved_grants;
+    claim->reserved_grants = 1;
     claim->state = CLAIM_REQUESTED;
     claim->known_revision = engine->newest;
     request_claim(engine, claim, &options);
@@ -394,7 +404,7 @@ uint16_t engine_acquire(struct engine *engine, uint64_t now_ns,
     bool local = takes_turns(&options->wishes, grant, other);
     if (!local && grant && kept) return acquire_again(engine, options, grant, done, context);
     if (!local && other) return WIRE_BUSY;
-    struct engine_claim *claim = claim_new(engine, &name, 1, options->lease);
+    struct engine_claim *claim = claim_new(engine, &name, local ? 0 : 1, options->lease);
     if (!claim) return ENGINE_LIMIT;
     claim->mode = options->mode;
     claim->permits = options->permits;

@@ -6,10 +6,14 @@
 
 uint16_t convert_down(struct engine *engine, struct engine_grant *grant, engine_done_fn done,
                       void *context) {
+    if (!grant->was_exclusive) {
+        struct engine_result result = {.op = WIRE_OP_CONVERT_DOWN, .token = grant->token};
+        return request_finish_later(engine, &result, done, context);
+    }
     struct engine_call call = grant_call(grant, WIRE_OP_CONVERT_DOWN);
     if (!request_create(engine, &call, true, done, context)) return ENGINE_LIMIT;
     if (grant->mode == WIRE_MODE_EXCLUSIVE) list_remove(&grant->recalled); // as at the cluster
-    if (grant->used_mode == WIRE_MODE_EXCLUSIVE) grant->told = false;
+    if (grant->used_mode == WIRE_MODE_EXCLUSIVE) grant->told = grant->told_locally = false;
     grant->mode = grant->used_mode = WIRE_MODE_SHARED;
     local_wake_next(engine, &grant->name, grant->lease);
     return WIRE_OK;
@@ -18,7 +22,7 @@ uint16_t convert_down(struct engine *engine, struct engine_grant *grant, engine_
 static uint16_t convert_up(struct engine *engine, struct engine_grant *grant, uint64_t wait_ms,
                            engine_done_fn done, void *context) {
     if (wait_ms != WIRE_WAIT_FOREVER && wait_ms > WIRE_WAIT_MS_MAX) return WIRE_BAD_REQUEST;
-    struct engine_claim *claim = claim_new(engine, &grant->name, 1, grant->lease);
+    struct engine_claim *claim = claim_new(engine, &grant->name, 0, grant->lease);
     if (!claim) return ENGINE_LIMIT;
     claim_set_caller(engine, claim, wait_ms, done, context);
     claim->converts = grant->token;

@@ -371,7 +371,7 @@ static inline void claim_set_caller(const struct engine *engine, struct engine_c
     claim->context = context;
 }
 uint64_t claim_wait_left_ms(const struct engine *engine, const struct engine_claim *claim);
-void claim_request_late(struct engine *engine, struct engine_claim *claim); // after CLAIM_LOCAL
+void claim_request_late(struct engine *engine, struct engine_claim *claim); // not a campaign
 void claim_granted(struct engine *engine, struct engine_claim *claim,
                    const struct engine_result *answer);
 void claim_queued(struct engine *engine, struct engine_claim *claim,
@@ -467,6 +467,8 @@ void keep_give_back(struct engine *engine, struct engine_grant *grant); // as so
 // Drops an unused grant now. Its release counts as an operation of the caller. False: there are too many.
 bool keep_evict(struct engine *engine, struct engine_grant *grant);
 bool keep_make_room(struct engine *engine, uint32_t locks); // for so many more claimed locks
+// True: the cluster has had no room for a claim, and an unused lock is on its way back.
+bool keep_relieve_cluster(struct engine *engine, const struct engine_result *answer);
 void keep_forget(struct engine *engine, struct engine_grant *grant); // it is being dropped
 void keep_tick(struct engine *engine, struct timer *timer);
 void keep_start_returns(struct engine *engine);
@@ -474,6 +476,7 @@ void keep_start_returns(struct engine *engine);
 // ---- wanted.c
 void wanted_listen(struct engine *engine, struct engine_grant *grant);    // a new one with wishes
 void wanted_note(struct engine *engine, struct engine_grant *grant);      // may call back
+void wanted_locally(struct engine *engine, struct engine_grant *grant);   // the same; it stays kept
 bool wanted_event(struct engine *engine, const struct wire_event *event); // false: no such grant
 void wanted_compare(struct engine *engine, uint64_t lease, uint32_t sum); // from a renewal
 

@@ -242,9 +242,10 @@ struct engine_claim {
     bool tries_once;     // the caller does not want to wait
     bool was_local;
     bool orphaned;
-    bool tries_repeatedly; // several locks: the cluster is too old to queue for them
-    uint8_t lock_count;    // several locks: how many, in `wanted`. 0: one, in `name`
-    uint8_t blocking;      // several locks: position of the last one that another client held
+    bool tries_repeatedly;   // several locks: the cluster is too old to queue for them
+    uint8_t lock_count;      // several locks: how many, in `wanted`. 0: one, in `name`
+    uint8_t reserved_grants; // none while it is CLAIM_LOCAL
+    uint8_t blocking;        // several locks: position of the last one that another client held
     uint16_t wanted_length;
     uint16_t permits;
     void *wanted;                   // struct wire_wanted[], in a block
@@ -289,6 +290,7 @@ struct engine_orphan { // a claim that the cluster may have, although its acquir
     uint16_t permits;
     uint16_t wanted_length;
     void *wanted;
+    bool keeps;              // the request had WIRE_WISH_KEEP
     bool unlisted;           // the cluster has not listed all waiters or holders
     uint32_t released_bytes; // of `wanted`
     uint64_t lease;
@@ -314,6 +316,8 @@ struct engine_grant {    // a lock or leadership that the caller holds
     bool one_of_several; // acquired with others, so an event does not say which of them it means
     uint8_t used_mode;   // readers can use a kept exclusive lock
     bool told;           // the caller knows that it is wanted
+    bool told_locally;   // its present users know that an acquire of this engine waits
+    bool was_exclusive;  // when it was granted
     bool leaving;        // it goes back as soon as it is unused
     bool converting;
     struct engine_request *check; // asks the cluster; or NULL

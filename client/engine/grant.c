@@ -59,7 +59,8 @@ void grant_add(struct engine *engine, const struct engine_claim *claim, uint64_t
     struct list *bucket = name_bucket(engine, claim->name.text, claim->name.length);
     slot->depth = 1; // a free slot is in no list and has no check
     slot->mode = slot->used_mode = claim->mode;
-    slot->told = slot->converting = false;
+    slot->was_exclusive = claim->mode == WIRE_MODE_EXCLUSIVE;
+    slot->told = slot->told_locally = slot->converting = false;
     slot->leaving = leaving;
     slot->wishes = wishes;
     slot->one_of_several = claim->lock_count > 0;
@@ -77,7 +78,8 @@ void grant_add(struct engine *engine, const struct engine_claim *claim, uint64_t
     list_append(lease_bucket(engine, slot->lease), &slot->by_lease);
     if (wishes.bits == 0) return;
     wanted_listen(engine, slot);
-    if (claim->state == CLAIM_POLLING) grant_suspect(engine, slot); // events were lost
+    // The event that it is wanted may have come before the grant was known.
+    if (claim->state == CLAIM_POLLING || converted) grant_suspect(engine, slot);
 }
 
 // ---------------------------------------------------------------- grants that are taken away

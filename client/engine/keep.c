@@ -23,6 +23,7 @@ void keep_use(struct engine *engine, struct engine_grant *grant, uint8_t mode,
               const struct engine_wishes *wishes) {
     grant->depth++;
     grant->used_mode = mode;
+    grant->told_locally = false;
     list_remove(&grant->unused);
     if (wishes->bits & WIRE_WISH_KEEP) grant->wishes.keep_ns = wishes->keep_ns;
     if (wishes->on_wanted) {
@@ -135,12 +136,22 @@ bool keep_evict(struct engine *engine, struct engine_grant *grant) {
     return true;
 }
 
+static bool evict_oldest(struct engine *engine) {
+    const struct list *from = engine->kept.due.first ? &engine->kept.due : &engine->kept.unused;
+    struct engine_grant *oldest = OBJECT_OF(from->first, engine_grant, unused);
+    return oldest && keep_evict(engine, oldest);
+}
+
+bool keep_relieve_cluster(struct engine *engine, const struct engine_result *answer) {
+    uint16_t table = answer->status == WIRE_FULL ? answer->detail : 0;
+    return (table == WIRE_TABLE_LOCK || table == WIRE_TABLE_CLAIM ||
+            table == WIRE_TABLE_QUOTA + WIRE_QUOTA_CLAIMS) &&
+           evict_oldest(engine);
+}
+
 bool keep_make_room(struct engine *engine, uint32_t locks) {
-    while (engine->claimed + locks > engine->free_grants.count) {
-        const struct list *from = engine->kept.due.first ? &engine->kept.due : &engine->kept.unused;
-        struct engine_grant *oldest = OBJECT_OF(from->first, engine_grant, unused);
-        if (!oldest || !keep_evict(engine, oldest)) return false;
-    }
+    while (engine->claimed + locks > engine->free_grants.count)
+        if (!evict_oldest(engine)) return false;
     return true;
 }
 

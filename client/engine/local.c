@@ -50,9 +50,11 @@ void local_tick(struct engine *engine, struct engine_claim *claim) {
     }
     bool among_readers =
         claim != first && claim->mode == WIRE_MODE_SHARED && first->mode == WIRE_MODE_SHARED;
-    if (!claim_is_due(claim,
-                      claim->wait_ends_ns + (claim->tries_once && among_readers ? TRY_NS : 0)))
+    uint64_t end_ns = claim->wait_ends_ns + (claim->tries_once && among_readers ? TRY_NS : 0);
+    if (!claim_is_due(claim, end_ns)) {
+        if (claim == first) wanted_locally(engine, grant);
         return;
+    }
     struct engine_result end = {.status = claim->tries_once ? WIRE_WOULD_BLOCK : WIRE_WAIT_TIMEOUT,
                                 .token = grant ? grant->token : 0};
     claim_finish(engine, claim, &end);

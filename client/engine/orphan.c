@@ -38,6 +38,7 @@ void orphan_create(struct engine *engine, struct engine_claim *claim,
     *orphan = (struct engine_orphan){
         .mode = claim->mode,
         .permits = claim->permits,
+        .keeps = claim->wishes.bits & WIRE_WISH_KEEP,
         .wanted = claim->wanted,
         .wanted_length = claim->wanted_length,
         .lease = claim->lease,
@@ -142,6 +143,11 @@ static void on_listed(struct engine_orphan *orphan, const struct engine_result *
     }
 }
 
+// A grant that is to be kept is refused to all other sessions, and the try may have used another one.
+static bool is_own_token(const struct engine_orphan *orphan, const struct engine_result *answer) {
+    return answer->status == WIRE_OK || (answer->status == WIRE_MISMATCH && orphan->keeps);
+}
+
 static void on_executed(struct engine_orphan *orphan, const struct engine_result *answer) {
     switch (orphan->step) {
     case ORPHAN_FENCE:
@@ -159,7 +165,7 @@ static void on_executed(struct engine_orphan *orphan, const struct engine_result
             end_orphan(orphan);
         return;
     default:
-        release_if_late(orphan, answer->status == WIRE_OK ? answer->token : 0);
+        release_if_late(orphan, is_own_token(orphan, answer) ? answer->token : 0);
     }
 }
 

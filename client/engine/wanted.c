@@ -11,6 +11,16 @@ void wanted_listen(struct engine *engine, struct engine_grant *grant) {
     lease_listen(engine, grant->lease);
 }
 
+static void call_back(struct engine *engine, const struct engine_grant *grant) {
+    if (!grant->wishes.on_wanted || grant->returning) return;
+    char name[WIRE_NAME_MAX + 1] = {0};
+    memcpy(name, grant->name.text, grant->name.length);
+    if (engine->options.tell_wanted)
+        engine->options.tell_wanted(engine->options.context, grant->wishes, name, grant->token);
+    else
+        grant->wishes.on_wanted(grant->wishes.context, name, grant->token);
+}
+
 void wanted_note(struct engine *engine, struct engine_grant *grant) {
     list_append(&engine->kept.recalled, &grant->recalled);
     if (grant->told) return;
@@ -20,13 +30,13 @@ void wanted_note(struct engine *engine, struct engine_grant *grant) {
     // Its users only read, so other readers need not wait for them.
     if (grant->depth > 0 && grant->used_mode != grant->mode && !grant->converting)
         (void)convert_down(engine, grant, NULL, NULL);
-    if (!grant->wishes.on_wanted || grant->returning) return;
-    char name[WIRE_NAME_MAX + 1] = {0};
-    memcpy(name, grant->name.text, grant->name.length);
-    if (engine->options.tell_wanted)
-        engine->options.tell_wanted(engine->options.context, grant->wishes, name, grant->token);
-    else
-        grant->wishes.on_wanted(grant->wishes.context, name, grant->token);
+    call_back(engine, grant);
+}
+
+void wanted_locally(struct engine *engine, struct engine_grant *grant) {
+    if (grant->told || grant->told_locally) return;
+    grant->told_locally = true;
+    call_back(engine, grant);
 }
 
 bool wanted_event(struct engine *engine, const struct wire_event *event) {

@@ -16,7 +16,10 @@ static enum conclave_status load(struct conclave_cache *cache, uint64_t token) {
     char room[CONCLAVE_ROOM_BYTES];
     enum conclave_status status = conclave_get(cache->handle, cache->name, &key, room, sizeof room);
     if (status != CONCLAVE_OK && status != CONCLAVE_NOT_FOUND) return status;
-    cache->token = token;
+    // The program may have kept this lock exclusively. Its next write must not get the same token.
+    status =
+        conclave_lock_downgrade_start(cache->handle, cache->name, cache->lease, token, NULL, NULL);
+    cache->token = status == CONCLAVE_OK ? token : 0;
     cache->revision = key.modified;
     cache->value_length = key.value_length;
     memcpy(cache->value, key.value, key.value_length + 1u);

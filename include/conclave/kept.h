@@ -15,7 +15,8 @@ extern "C" {
 #define CONCLAVE_KEEP_FOREVER UINT64_MAX // for keep_ms; other values: up to CONCLAVE_TTL_MS_MAX
 
 // Another client waits for this lock, or has tried to get it. You hold it until you release it. It runs once
-// for a grant, and once more after a conversion if the lock is wanted then. The rules of conclave_done_fn apply.
+// for a grant, and once more after a conversion if the lock is wanted then. It also runs when an acquire under
+// the same lease has to wait for you. The rules of conclave_done_fn apply.
 typedef void (*conclave_wanted_fn)(void *context, const char *name, uint64_t token);
 
 struct conclave_lock_options { // zeros: exclusive, don't wait, don't keep
@@ -40,8 +41,11 @@ struct conclave_lock_options { // zeros: exclusive, don't wait, don't keep
 //
 // With keep_ms or on_wanted there is no re-entry. Acquires of the name under the same lease exclude each other
 // as those of different clients do, and are served in order. conclave_lock_cancel() cancels the oldest one.
+// Another handle that uses the lease gets CONCLAVE_MISMATCH for a kept lock. Once the lease is lost, the first
+// release ends the grant for all threads that share it, so don't release it then.
 //
 // Kept locks count towards conclave_options.locks. At that limit, the one that has been unused longest goes back.
+// If all are in use, the result is CONCLAVE_LIMIT, perhaps only in `done`.
 enum conclave_status conclave_lock_acquire_with_start(conclave_t *handle, const char *name,
                                                       uint64_t lease,
                                                       const struct conclave_lock_options *options,
@@ -76,7 +80,8 @@ enum conclave_status conclave_lock_downgrade(conclave_t *handle, const char *nam
 //   CONCLAVE_UNKNOWN   you hold nothing any more, and the handle releases the lock. conclave_interrupt() and
 //                      pthread_cancel() also have this effect once the request has been sent.
 // After _CONFLICT, _WOULD_BLOCK, _WAIT_TIMEOUT, _CANCELLED, _FULL and _TIMEOUT you still hold the shared lock.
-// While the upgrade is open, a downgrade and the last release return CONCLAVE_BUSY.
+// Don't release your share while your upgrade is open: the handle can't tell it from that of another thread.
+// A downgrade and the last release return CONCLAVE_BUSY then.
 enum conclave_status conclave_lock_upgrade_start(conclave_t *handle, const char *name,
                                                  uint64_t lease, uint64_t token, uint64_t wait_ms,
                                                  conclave_done_fn done, void *context);

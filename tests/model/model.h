@@ -56,7 +56,7 @@ struct model_claim {
     uint8_t mode;     // of a candidate: its policy
     uint8_t together; // number of claims that wait as one, with one claim number; else 0
     uint8_t place;    // among them; the first one has the end of the wait
-    bool listens, recalled;
+    bool listens, keeps, recalled;
     bool converts; // it waits to replace the shared grant of its lease
 };
 

@@ -275,6 +275,9 @@ static struct model_answer ask_again(struct model *m, uint32_t at, const struct 
         end_wait(m, at, WIRE_WAIT_TIMEOUT);
         return answer;
     }
+    if ((c->keeps || wanted->keeps) && c->session != wanted->session)
+        return (struct model_answer){.status = WIRE_MISMATCH, .token = c->token};
+    c->keeps |= wanted->keeps;
     c->session = wanted->session;
     c->listens |= wanted->listens;
     recall_for_waiters(m, c->name);
@@ -301,6 +304,7 @@ struct model_answer model_acquire(struct model *m, const struct history_request 
         .name = r->name,
         .mode = r->mode,
         .listens = r->op == WIRE_OP_LOCK_ACQUIRE && r->wishes != 0,
+        .keeps = r->op == WIRE_OP_LOCK_ACQUIRE && r->wishes & WIRE_WISH_KEEP,
     };
     if (is_mismatch(m, &wanted)) return model_refusal(WIRE_MISMATCH);
     for (uint32_t i = 0; i < m->claim_count; i++)
@@ -309,11 +313,11 @@ struct model_answer model_acquire(struct model *m, const struct history_request 
     uint32_t before, full;
     bool preempts = find_victim(m, &wanted, &before);
     bool now = preempts || (fits(m, &wanted) && !find_next(m, r->name, &before));
-    if (!now && r->wait_ms == 0) return try_in_vain(m, &wanted);
+    if (!now) recall(m, r->name, r->lease);
+    if (!now && r->wait_ms == 0) return would_block(m, r->name);
     if ((full = full_tables(m, &wanted, 1)) != 0)
         return (struct model_answer){.status = WIRE_FULL, .full = full};
     (void)add_claim(m, &wanted); // last: the others keep their places
-    if (!now) recall_for_waiters(m, r->name);
     if (!now) return (struct model_answer){.status = WIRE_QUEUED, .queued_claim = m->index};
     if (preempts) take_away(m, before, WIRE_WHAT_PREEMPTED, WIRE_PREEMPTED);
     grant(m, &m->claims[m->claim_count - 1]);
@@ -436,6 +440,7 @@ static struct model_answer convert_up(struct model *m, const struct history_requ
                                        .until_ns = wait_end(m, r->wait_ms),
                                        .name = r->name,
                                        .listens = m->claims[old].listens,
+                                       .keeps = m->claims[old].keeps,
                                        .converts = true};
     uint32_t next, full;
     if (find_next(m, r->name, &next) && m->claims[next].converts)

@@ -276,20 +276,31 @@ static bool shares(const struct grant *g) {
     return g->way != NULL && !g->way->election && g->way->mode != WIRE_MODE_EXCLUSIVE;
 }
 
-// Has its lease asked to convert this grant down, or an earlier one up?
-static bool may_be_converted(const struct rules *r, const struct grant *g, uint16_t op) {
-    for (uint32_t i = 0; i < r->h->operation_count; i++) {
-        const struct history_request *asked = &r->h->operations[i].asked;
-        if (asked->op == op && asked->name == g->name && asked->lease == g->lease &&
-            (op == WIRE_OP_CONVERT_DOWN ? asked->token == g->token : asked->token < g->token))
-            return true;
+static bool is_about(const struct history_operation *o, uint16_t op, const struct grant *g) {
+    return o->asked.op == op && o->asked.name == g->name && o->asked.lease == g->lease;
+}
+
+static bool may_be_converted_down(const struct rules *r, const struct grant *g, uint64_t until_ns) {
+    const struct history_operation *o = r->h->operations, *end = o + r->h->operation_count;
+    for (; o < end && o->invoked_ns < until_ns; o++)
+        if (is_about(o, WIRE_OP_CONVERT_DOWN, g) && o->asked.token == g->token) return true;
+    return false;
+}
+
+// Has a conversion up made its claim? Without an answer, it may have.
+static bool may_be_conversion(const struct rules *r, const struct grant *g) {
+    const struct history_operation *o = r->h->operations, *end = o + r->h->operation_count;
+    for (; o < end && o->invoked_ns < g->seen_ns; o++) {
+        bool unknown =
+            o->returned_ns == 0 || o->status == WIRE_STALE_SEQUENCE || o->status == WIRE_NO_SESSION;
+        if (is_about(o, WIRE_OP_CONVERT_UP, g) && (unknown || o->token == g->claim)) return true;
     }
     return false;
 }
 
 static bool may_hold_together(const struct rules *r, const struct grant *older,
                               const struct grant *newer) {
-    return shares(newer) && (shares(older) || may_be_converted(r, older, WIRE_OP_CONVERT_DOWN));
+    return shares(newer) && (shares(older) || may_be_converted_down(r, older, newer->seen_ns));
 }
 
 // Could a candidate with a higher priority have taken it, whether known or not?
@@ -351,7 +362,7 @@ static bool in_turn(struct rules *r) {
             bool ranked = later->way->election && later->way->mode != WIRE_POLICY_FIFO;
             uint32_t a = ranked ? first->way->priority : 0, b = ranked ? later->way->priority : 0;
             if (a > b || (a == b && first->claim < later->claim)) continue;
-            if (may_be_converted(r, first, WIRE_OP_CONVERT_UP)) continue;
+            if (may_be_conversion(r, first)) continue;
             return verdict_refuse(
                 r->verdict,
                 "the queue of %.*s was jumped: claim %lu, priority %u, is granted (token "

@@ -143,6 +143,7 @@ static void begin_life(struct client *client) {
     void *memory = aligned_alloc(64, bytes);
     memset(memory, 0, bytes);
     client->engine = engine_create(memory, &options, client_clock(client));
+    client->recalls = 0;
     client->task_count = 1 + (uint32_t)sim_draw(sim, CLIENT_TASKS);
     memset(&client->ghost, 0, sizeof client->ghost);
     watch_forget(client);
@@ -215,6 +216,7 @@ static void step_client(struct client *client) {
         recorder_received(&sim->recorder, number, sim->now_ns, bytes, length);
         if (client->deaf) kept_lose_wanted(bytes, length);
         engine_receive(client->engine, client_clock(client), from, bytes, length);
+        client->recalls = engine_counter(client->engine, ENGINE_COUNT_WANTED);
     }
     engine_tick(client->engine, client_clock(client));
     belief_note(client); // record grants before they are released

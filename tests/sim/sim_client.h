@@ -110,6 +110,7 @@ struct client {
     uint64_t completed_from_ns; // start of the newest operation that succeeded
     bool deaf;                  // see SIM_DEAF
     bool has_wished;
+    uint64_t recalls;     // ENGINE_COUNT_WANTED after the last datagram
     bool new_credentials; // its engine has yet to be told
     struct lease leases[CLIENT_LEASES];
     uint32_t task_count;

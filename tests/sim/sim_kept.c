@@ -13,6 +13,8 @@ static void on_wanted(void *context, const char *name, uint64_t token) {
     struct client *client = lease->client;
     sim_trace(client->sim, "client %u: %s with token %lu is wanted", client->number, name,
               (unsigned long)token);
+    // The counter rises just before the callback, unless a task of this client wants the lock.
+    if (engine_counter(client->engine, ENGINE_COUNT_WANTED) == client->recalls) return;
     for (uint32_t i = 0; i < SIM_NAMES; i++)
         if (strcmp(client_target(i)->name, name) == 0) lease->wanted[i] = token;
 }

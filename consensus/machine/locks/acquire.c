@@ -78,6 +78,13 @@ static void repeat_request(struct machine *m, const struct claim_request *reques
         lock_settle(m, slot);
         return;
     }
+    // Two handles that share a lease must not share a kept grant: one would release what the other uses later.
+    const struct claim *own = claim_at(m, claim);
+    if ((own->flags | request->wishes) & CLAIM_KEEPS && own->session != request->session) {
+        reply->status = WIRE_MISMATCH;
+        reply->token = own->token;
+        return;
+    }
     if (waits) claim_set_wait(m, claim, request->wait_ms);
     claim_edit(m, claim)->session = request->session; // notices go to the newest session
     if (request->wishes != 0) {
@@ -106,13 +113,12 @@ static void wait_or_refuse(struct machine *m, const struct claim_request *reques
     if (request->wait_ms == 0) {
         reply->status = WIRE_WOULD_BLOCK;
         reply->token = slot != 0 ? blocking_token(m, slot) : 0;
-        if (slot != 0) lock_recall(m, slot, 0);
-        return;
+    } else if (has_room_for_one(m, request, slot == 0, reply)) {
+        if (slot == 0) slot = lock_create(m, request);
+        claim_begin_wait(m, claim_create(m, request, slot), request->wait_ms, reply);
     }
-    if (!has_room_for_one(m, request, slot == 0, reply)) return;
-    if (slot == 0) slot = lock_create(m, request);
-    claim_begin_wait(m, claim_create(m, request, slot), request->wait_ms, reply);
-    lock_recall(m, slot, 0);
+    if (slot != 0)
+        lock_recall(m, slot, 0); // also after a refusal: the next attempt may then succeed
 }
 
 static void request_claim(struct machine *m, const struct claim_request *request,

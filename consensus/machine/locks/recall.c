@@ -9,8 +9,9 @@
 
 void claim_count_flags(struct machine *m, const struct claim *claim, int32_t sign) {
     if (claim->flags & CLAIM_KEEPS) m->keepers += (uint32_t)sign;
-    if (claim->flags & CLAIM_RECALLED)
-        m->recall_sums[claim->lease] += (uint32_t)sign * wire_recall_mark(claim->token);
+    if (!(claim->flags & CLAIM_RECALLED)) return;
+    m->recalled += (uint32_t)sign;
+    m->recall_sums[claim->lease] += (uint32_t)sign * wire_recall_mark(claim->token);
 }
 
 static bool awaits_recall(const struct claim *claim) {
@@ -61,6 +62,7 @@ static void notify_holders(const struct machine *m, uint32_t slot, uint8_t flag,
 }
 
 void machine_repeat_recall(const struct machine *m, uint32_t claim_slot) {
+    if (m->recalled == 0) return;
     const struct claim *waiter = claim_at(m, claim_slot + 1);
     for (uint32_t place = 0; place < max_u32(waiter->together, 1); place++) {
         uint32_t at = claim_find(m, waiter->id, place), lock = claim_at(m, at)->lock;

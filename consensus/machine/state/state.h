@@ -130,10 +130,10 @@ struct machine {
 
     struct pool pools[TABLES];
     // List of locks whose next waiters may be able to get them now, see together.c.
-    uint32_t *unsettled_next; // by slot of the lock; UINT32_MAX: the last one
-    uint32_t unsettled;       // the first one; 0 between entries
-    uint32_t keepers;         // claims with CLAIM_KEEPS
-    uint32_t *recall_sums;    // by slot of the lease, see locks/recall.c
+    uint32_t *unsettled_next;   // by slot of the lock; UINT32_MAX: the last one
+    uint32_t unsettled;         // the first one; 0 between entries
+    uint32_t keepers, recalled; // claims with CLAIM_KEEPS, and with CLAIM_RECALLED
+    uint32_t *recall_sums;      // by slot of the lease, see locks/recall.c
     struct index sessions, nonces, leases, locks, claims, keys, principals, revocations, uploads;
     uint32_t revocations_seen; // see machine_revocations_seen()
     struct owner *owners;      // by number

@@ -214,6 +214,32 @@ static void a_forced_lock_is_not_used_again(void **state) {
     assert_true(use(a, "x", &writing) > token);
 }
 
+static void another_handle_of_the_lease_is_refused(void **state) {
+    uint64_t token = use(a, "x", &writing);
+    is(CONCLAVE_MISMATCH, conclave_lock_acquire(b.c, "x", a.lease, 0, NULL));
+    assert_int_equal(use(a, "x", &writing), token);
+}
+
+static void a_full_table_still_serves_its_locks(void **state) {
+    struct outcome again;
+    uint64_t token = use(a, "x", &writing);
+    for (char name[] = "a"; name[0] < 'a' + 15; name[0]++) use(a, name, &writing);
+    start(a, &writing, &again);
+    soon(third.c, again.status == CONCLAVE_OK);
+    assert_int_equal(again.token, token);
+}
+
+static void the_cache_sees_writes_under_a_kept_lock(void **state) {
+    struct conclave_cache cache = {a.c, "x", a.lease};
+    for (char value = '1'; value < '4'; value++) {
+        uint64_t token = take(a, "x", &writing);
+        ok(conclave_put(a.c, "x", &value, 1, NULL, NULL, NULL));
+        ok(conclave_lock_release(a.c, "x", token));
+        ok(conclave_cache_get(&cache, WAIT_MS));
+        assert_int_equal(cache.value[0], value);
+    }
+}
+
 static void mistakes_are_refused(void **state) {
     uint64_t lease, token;
     ok(conclave_lease_grant(a.c, 60000, &lease));
@@ -333,6 +359,9 @@ SUITE(client_kept) {
         TEST(readers_of_a_kept_exclusive_lock_admit_others),
         TEST(a_child_neither_uses_nor_returns_it),
         TEST(a_forced_lock_is_not_used_again),
+        TEST(another_handle_of_the_lease_is_refused),
+        TEST(a_full_table_still_serves_its_locks),
+        TEST(the_cache_sees_writes_under_a_kept_lock),
         TEST(mistakes_are_refused),
         TEST(a_downgrade_admits_readers_but_no_writer),
         TEST(the_second_upgrade_is_refused),

@@ -415,6 +415,53 @@ static void a_child_process_leaves_orphans_to_its_parent(void **state) {
     harness_close(h);
 }
 
+static struct engine_acquire_options kept(const char *name, uint64_t lease) {
+    struct engine_acquire_options want = lock(name, lease, 0);
+    want.mode = WIRE_MODE_SHARED;
+    want.wishes = engine_wish(UINT64_MAX, NULL, NULL);
+    return want;
+}
+
+static void an_upgrade_without_an_answer_leaves_nothing_held(void **state) {
+    for (int arrives = 0; arrives < 2; arrives++) {
+        struct harness *h = open_harness(8);
+        uint64_t lease = harness_keep(h, TTL_MS);
+        struct engine_convert_options up = {
+            .grant = {
+                .name = "a", .name_length = 1, .lease = lease, .token = hold(h, kept("a", lease))}};
+        struct outcome outcome = {0};
+        h->deaf = true;
+        cut_all(h, !arrives);
+        uint16_t started = engine_convert(h->engine, h->now_ns, &up, outcome_done, &outcome);
+        assert_int_equal(finish(h, started, &outcome).status, WIRE_UNKNOWN);
+        assert_int_equal(engine_lock_held(h->engine, h->now_ns, "a", 1), 0);
+        h->deaf = false;
+        cut_all(h, false);
+        harness_run(h, 10 * SECOND);
+        assert_int_equal(fake_claims(&h->fake, "a"), 0);
+        harness_close(h);
+    }
+}
+
+static void a_kept_lock_goes_back_although_no_event_arrives(void **state) {
+    struct harness *h = open_harness(8);
+    h->fake.mute_events = true;
+    assert_int_equal(release(h, "a", hold(h, kept("a", harness_keep(h, TTL_MS)))), WIRE_OK);
+    assert_int_equal(fake_claims(&h->fake, "a"), 1);
+    hold(h, lock("a", harness_must_grant(h), 1200));
+    harness_close(h);
+}
+
+static void kept_locks_go_back_when_the_cluster_is_full(void **state) {
+    struct harness *h = open_harness(8);
+    uint64_t lease = harness_keep(h, TTL_MS);
+    hold(h,
+         lock("other", harness_must_grant(h), 0)); // so the engine has more room than the cluster
+    for (char name[] = "!"; name[0] < '!' + 80; name[0]++)
+        assert_int_equal(release(h, name, hold(h, kept(name, lease))), WIRE_OK);
+    harness_close(h);
+}
+
 SUITE(client_orphans) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_grant_without_a_reply_is_released),
@@ -432,6 +479,9 @@ SUITE(client_orphans) {
         cmocka_unit_test(without_permission_the_next_acquire_gets_the_refusal),
         cmocka_unit_test(a_release_outlasts_a_full_table_of_sessions),
         cmocka_unit_test(a_release_outlasts_revoked_credentials),
+        cmocka_unit_test(an_upgrade_without_an_answer_leaves_nothing_held),
+        cmocka_unit_test(a_kept_lock_goes_back_although_no_event_arrives),
+        cmocka_unit_test(kept_locks_go_back_when_the_cluster_is_full),
         cmocka_unit_test(many_orphans_are_settled),
         cmocka_unit_test(what_the_caller_gives_up_is_not_kept),
         cmocka_unit_test(a_child_process_leaves_orphans_to_its_parent),
