@@ -63,6 +63,34 @@ class Operation(Pending[Answer]):
     context = 0  # of its callback
 
 
+class Turns:
+    """Lets at most so many coroutines work at a time. The others wait in order."""
+
+    def __init__(self, count: int) -> None:
+        self._free = count
+        self._queued: collections.deque[Pending[bool]] = collections.deque()  # True: its turn. False: it has left
+
+    def take(self) -> Pending[bool]:
+        """The turn has come when the outcome is there. Call leave() in any case."""
+        turn: Pending[bool] = Pending()
+        if self._free:
+            self._free -= 1
+            turn.resolve(True)
+        else:
+            self._queued.append(turn)
+        return turn
+
+    def leave(self, turn: Pending[bool]) -> None:
+        turn.resolve(False)
+        if not turn.result():
+            return
+        while self._queued:
+            if not (following := self._queued.popleft()).done:
+                following.resolve(True)
+                return
+        self._free += 1
+
+
 class Connection:
     """Has a link in each process that uses it, and closes it when the last user is gone."""
 
@@ -107,15 +135,15 @@ class Link:
         self.leaving: dict[str, Pending[None]] = {}  # members that are giving up a double barrier, by their key
         self.on_close: set[Callable[[], None]] = set()
         self.before_close: set[Callable[[], None]] = set()  # they can still send a request
-        self.keepers: dict[object, Any] = {}  # these two belong to _kept.py
+        self.keepers: dict[object, Any] = {}  # these three belong to _kept.py
         self.cached: dict[str, tuple[int, Key | None]] = {}
+        self.cache_turns = Turns(LEASES_MAX // 2)
         self._settings = settings
         self._handles = ctypes.c_void_p()
         self._opening: Pending[tuple[int, str]] | None = None
         self.context = 0  # of messages about locks that are taken, or wanted (status 0)
         self._closed = False
-        self._in_flight = 0
-        self._queued: collections.deque[Pending[bool]] = collections.deque()  # True: its turn. False: it has left
+        self._turns = Turns(IN_FLIGHT_MAX)
         self._answered = 0.0  # when the cluster last did
 
     # Opening and closing.
@@ -282,25 +310,6 @@ class Link:
             await until(pending, deadline)
         return True
 
-    async def _wait_for_turn(self, began: float) -> None:
-        turn: Pending[bool] = Pending()
-        self._queued.append(turn)
-        try:
-            if not await self._while_answering(turn, began):
-                raise Unavailable(self.explained("No answer came in time; nothing was changed.", 0), "timeout")
-        except BaseException:
-            turn.resolve(False)
-            if turn.result():
-                self._next_turn()
-            raise
-
-    def _next_turn(self) -> None:
-        while self._queued:
-            if not (turn := self._queued.popleft()).done:
-                turn.resolve(True)
-                return
-        self._in_flight -= 1
-
     async def request(
         self, function: Any, where: bytes | int, *arguments: Any, reads: bool = False, began: float | None = None
     ) -> Answer:
@@ -310,17 +319,15 @@ class Link:
         """
         began = await self.connect() or began
         group = where if isinstance(where, int) else self.group_of(where)
-        if self._in_flight < IN_FLIGHT_MAX:
-            self._in_flight += 1
-        else:
-            began = began or time.monotonic()
-            await self._wait_for_turn(began)
+        turn = self._turns.take()
         try:
+            if not turn.done and not await self._while_answering(turn, began := began or time.monotonic()):
+                raise Unavailable(self.explained("No answer came in time; nothing was changed.", 0), "timeout")
             pending = self.start(function, group, *arguments)
         except BaseException:
-            self._next_turn()
+            self._turns.leave(turn)
             raise
-        pending.then(self._next_turn)
+        pending.then(functools.partial(self._turns.leave, turn))
         if began is None or await self._while_answering(pending, began):
             return await pending
         if reads:

@@ -305,6 +305,7 @@ class Grant(Lease):
         return token
 
     async def _give_back(self) -> None:
+        requests: list[Pending[Answer]]
         if self._has_keys and not self._options.delay_ms:
             # The end of the lease then removes the keys and the grant in one step, so no successor finds the keys.
             requests = [self._link.start(_native.check[self.election], self.group, n, self.token) for n in self.names]
@@ -454,6 +455,8 @@ def _convertible(token: Token) -> LockGrant:
     grant = token.lease if isinstance(token, Token) else None
     if not isinstance(grant, LockGrant) or grant.permits or len(grant.names) > 1:
         raise invalid("Pass the Token of a single lock that this process holds.")
+    if grant._ending:
+        raise LockLost("The lock was released: convert it inside its block.", "not_holder")
     grant.check()
     return grant
 

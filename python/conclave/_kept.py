@@ -12,11 +12,11 @@ from typing import AsyncIterator, Callable
 
 from . import _commits, _native, _reading, txn
 from ._connection import LEASES_MAX, Link, Operation
-from ._errors import Error, error_of, invalid
-from ._grants import Lease, LockGrant, Terms, Token
+from ._errors import Busy, Error, error_of, invalid
+from ._grants import Lease, LockGrant, Terms, Token, downgrade
 from ._native import Answer
-from ._values import Key, Value, decode_text, to_ms
-from ._worker import Pending, Task, worker
+from ._values import Key, Value, deadline_of, decode_text, to_ms
+from ._worker import Pending, Task, until, worker
 
 CACHED_MAX = 2048  # keys. The library has room for twice as many locks
 _LINGER_S = 1.0  # the library gives the last lock back before the lease ends, which avoids the lock-delay
@@ -37,6 +37,14 @@ class Keeper(Lease):
         worker.at_exit.add(self._close_if_unused)
         self.opening = Task(self._begin).start()
 
+    @staticmethod
+    def of(link: Link, name: bytes, terms: Terms) -> Keeper:
+        key = link.group_of(name), terms
+        keeper: Keeper | None = link.keepers.get(key)
+        if keeper and keeper.number and not keeper.alive:  # the library's message about it is still on its way
+            keeper._lose(keeper.loss())
+        return link.keepers.get(key) or Keeper(link, name, terms)
+
     def leave(self, user: KeptGrant, keep: float) -> None:
         self.users.discard(user)
         self._needed_until = max(self._needed_until, time.monotonic() + keep + _LINGER_S)
@@ -45,7 +53,7 @@ class Keeper(Lease):
             self._timer = worker.start_timer(self._needed_until, self._close_if_unused)
 
     def _close_if_unused(self) -> None:
-        if not self.users:
+        if all(user._ending for user in self.users):
             self.opening.cancel()
             self._close()
 
@@ -84,7 +92,7 @@ class KeptGrant(LockGrant):
         link = self._link = self._get_link()
         await link.connect()
         self._lost, self.group = None, link.group_of(self.name)
-        keeper = link.keepers.get((self.group, self._terms)) or Keeper(link, self.name, self._terms)
+        keeper = Keeper.of(link, self.name, self._terms)
         if len(keeper.users) >= LEASES_MAX:
             raise error_of(_native.LIMIT)
         self._keeper = keeper
@@ -102,6 +110,8 @@ class KeptGrant(LockGrant):
         self._link.call(_native.give_back, self.group, self.name, self.number)
 
     async def _give_back(self) -> None:
+        if self._upgrading and not self._upgrading.done:
+            return  # the library would take another reader for the one that upgrades; see _give_up()
         release = self._release(self.name)
         self._released = not release.done  # otherwise the library has refused it
         if self._released:
@@ -117,7 +127,8 @@ class KeptGrant(LockGrant):
     def _give_up(self, number: int, revoke: bool) -> None:
         """The lease goes on, so a wait must be cancelled, and a use must be released."""
         last, self._acquiring = self._upgrading or self._acquiring, None
-        if last is None or self._released:
+        # Under a lost lease, a release would end the grant for the other readers too.
+        if last is None or self._released or not self._link.remaining_ms(self.group, number):
             return
         self._link.cancel(self.group, last)
         last.then(functools.partial(self._release_late, last, number))
@@ -140,13 +151,17 @@ class KeptGrant(LockGrant):
 async def _locked(link: Link, name: str, shared: bool, wait: float | None, ttl: float) -> AsyncIterator[Token]:
     grant = KeptGrant(lambda: link, name, Terms(ttl), math.inf)
     grant.shared, grant.wait = shared, wait
+    deadline = deadline_of("wait", wait)
+    turn = link.cache_turns.take()
     try:
+        if not await until(turn, deadline):
+            raise Busy("Too many other calls of the cache are waiting: pass a longer `wait`.", "wait_timeout")
         token = await grant.begin()
         if not shared:
             grant.stop_keeping()  # no reader of this client may get the writer's token
         yield token
     finally:
-        grant.end()
+        grant.end().then(functools.partial(link.cache_turns.leave, turn))
 
 
 async def get_cached(link: Link, name: str, *, wait: float | None = None, ttl: float = 5) -> Key | None:
@@ -155,7 +170,11 @@ async def get_cached(link: Link, name: str, *, wait: float | None = None, ttl: f
         read_under, key = link.cached.pop(name, (0, None))
         if read_under != token:
             key = await _reading.get(link, name)
-        link.cached[name] = int(token), key
+            with contextlib.suppress(Error):
+                # The program may have kept this lock exclusively. Its next write must not get the same token.
+                await downgrade(link, token)
+                read_under = int(token)
+        link.cached[name] = read_under, key
         if len(link.cached) > CACHED_MAX:
             del link.cached[next(iter(link.cached))]
         return key

@@ -113,6 +113,65 @@ class Kept(unittest.TestCase):
         self.b.put_cached(self.name, None)
         self.assertIsNone(self.a.get_cached(self.name))
 
+    def test_the_cache_sees_writes_under_a_kept_lock(self):
+        for value in (b"1", b"2"):
+            with self.a.lock(self.name, keep=30) as token:
+                self.a.put(self.name, value, if_token=token)
+            self.assertEqual(self.a.get_cached(self.name).value, value)
+
+    def test_close_just_after_a_cached_read_gives_back(self):
+        for _ in range(15):
+            with conclave.Client() as client:
+                client.get_cached(self.name, ttl=600)
+        self.use(self.b)
+
+    def test_the_cache_survives_pauses_of_its_process(self):
+        run_program(
+            """
+            import conclave, os, subprocess
+            client = conclave.Client()
+            pause = f"sleep 0.1; kill -STOP {os.getpid()}; sleep 0.35; kill -CONT {os.getpid()};"
+            with subprocess.Popen(4 * pause, shell=True) as pauses:
+                while pauses.poll() is None:
+                    client.get_cached("paused", ttl=0.3)
+            """
+        )
+
+    def test_another_thread_wants_it(self):
+        with self.kept(self.a) as token:
+            sibling = self.pool.submit(self.use, self.a)
+            self.assertTrue(soon(lambda: token.wanted))
+        self.assertEqual(sibling.result(), token)
+
+    def test_an_upgrade_that_is_left_does_not_take_another_readers_share(self):
+        with self.kept(self.a, shared=True) as reader:
+            with self.kept(self.a, shared=True) as own:
+                upgrade = self.pool.submit(self.a.upgrade, own)
+                self.assertTrue(soon(lambda: reader.wanted))
+            self.assertRaises(conclave.Error, upgrade.result)
+            self.assertTrue(self.b.check_token(self.name, reader))
+        self.use(self.b)
+
+    def test_thousands_of_tasks_read_the_cache(self):
+        async def main():
+            async with conclave.aio.Client() as client:
+                return await asyncio.gather(*(client.get_cached(self.name, ttl=600) for _ in range(1500)))
+
+        self.assertEqual(set(asyncio.run(main())), {None})
+
+    def test_cancelled_upgrades_leave_nothing_held(self):
+        async def main():
+            async with conclave.aio.Client() as client:
+                for step in range(200):
+                    async with self.kept(client, shared=True) as token:
+                        upgrade = asyncio.ensure_future(client.upgrade(token))
+                        for _ in range(step):
+                            await asyncio.sleep(0)
+                        upgrade.cancel()
+                self.use(self.b)
+
+        asyncio.run(main())
+
     def test_mistakes(self):
         for options in ({"keep": -1}, {"keep": math.nan}, {"permits": 2}):
             self.assertRaises(conclave.InvalidArgument, self.use, self.a, **options)
