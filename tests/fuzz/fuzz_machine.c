@@ -200,6 +200,9 @@ static void fill_special_fields(struct wire_request *r, uint8_t more) {
         r->delay_ms = more & 4 ? 50 : 0;
     }
     if (r->op == WIRE_OP_LOCK_ACQUIRE && r->mode == WIRE_MODE_PERMIT) r->count = 2 + (more >> 7);
+    if (r->op == WIRE_OP_LOCK_ACQUIRE && r->count == 0 && more & 16 &&
+        machine_level(f.first.machine) >= FEATURE_KEPT_LOCKS)
+        r->wishes = more >> 4 & 3;
     if (r->op == WIRE_OP_FORCE_RELEASE && more < 128) r->token = some_id();
     if (r->op == WIRE_OP_CAMPAIGN) r->priority = more >> 4;
     if (r->op == WIRE_OP_PUT || r->op == WIRE_OP_DELETE) r->version = more >> 5 & 3;

@@ -366,7 +366,8 @@ void sim_workload_final_check(struct sim_workload *workload) {
             belief_end(client, target);
             if (held == 0 || client_in_doubt(client) || belief_is_contested(client, target))
                 continue;
-            if (!sim_token_holds(node_machine(leader->node), target, held))
+            if (!sim_token_holds(node_machine(leader->node), target, held) &&
+                !kept_is_converted(node_machine(leader->node), client, target))
                 sim_broken(sim, "client %u holds %s with token %lu, the cluster says it does not",
                            client->number, client_target(target)->name, (unsigned long)held);
         }

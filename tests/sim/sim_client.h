@@ -181,7 +181,9 @@ void task_on_taken(void *client, uint8_t space, const char *name, uint32_t lengt
 // sim_kept.c
 struct engine_wishes kept_draw_wishes(struct task *task);
 void kept_check_grant(struct task *task, uint64_t token);
-bool kept_converts(struct task *task);                  // instead of releasing its lock
+bool kept_converts(struct task *task); // instead of releasing its lock
+// Has the cluster granted a conversion of which the client has not heard yet?
+bool kept_is_converted(const struct machine *machine, struct client *client, uint32_t target);
 void kept_lose_wanted(uint8_t *bytes, uint32_t length); // of a frame
 
 // sim_belief.c

@@ -89,6 +89,13 @@ bool kept_converts(struct task *task) {
     return true;
 }
 
+bool kept_is_converted(const struct machine *machine, struct client *client, uint32_t target) {
+    const struct task *task = client_holds(client, target);
+    struct wire_claim holders[SIM_HOLDERS_MAX];
+    return task->converts && sim_holders(machine, target, holders) == 1 &&
+           holders[0].lease == task->lease->id && holders[0].token > task->token;
+}
+
 void kept_lose_wanted(uint8_t *bytes, uint32_t length) {
     if (wire_check(bytes, length) != WIRE_VALID) return;
     uint32_t offset = 0;
