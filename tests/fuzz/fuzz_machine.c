@@ -298,9 +298,11 @@ static void newer(void) {
         return;
     }
     uint8_t what = next();
-    run_command(what < 16    ? WIRE_OP_SESSION_CLOSE
-                : what < 140 ? WIRE_OP_FORGET
-                             : WIRE_OP_ACQUIRE_ALL);
+    run_command(what < 16     ? WIRE_OP_SESSION_CLOSE
+                : what < 140  ? WIRE_OP_FORGET
+                : what >= 224 ? WIRE_OP_CONVERT_UP
+                : what >= 200 ? WIRE_OP_CONVERT_DOWN
+                              : WIRE_OP_ACQUIRE_ALL);
 }
 
 static void pass_time(void) {
