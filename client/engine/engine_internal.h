@@ -422,8 +422,12 @@ void orphan_start_steps(struct engine *engine);
 void orphan_drop_all(struct engine *engine);
 
 // ---- grant.c
-struct engine_grant *grant_find(const struct engine *engine, const struct engine_name *name,
-                                uint64_t lease);
+struct engine_grant *grant_find_text(const struct engine *engine, uint8_t space, const char *name,
+                                     uint32_t length, uint64_t lease);
+static inline struct engine_grant *grant_find(const struct engine *engine,
+                                              const struct engine_name *name, uint64_t lease) {
+    return grant_find_text(engine, name->space, name->text, name->length, lease);
+}
 void grant_add(struct engine *engine, const struct engine_claim *claim, uint64_t token);
 bool grant_event(struct engine *engine, const struct wire_event *event); // false: no such grant
 // Why the cluster took away a grant whose lease is alive, if it no longer knows the reason.

@@ -331,7 +331,7 @@ struct engine_grant {    // a lock or leadership that the caller holds
     struct engine_wishes wishes;
     struct engine_name name;
     // Only for grants that have wishes, or are leaving.
-    uint64_t return_ns;               // if it is unused
+    uint64_t return_ns;               // if it is unused; NEVER: not set yet
     struct engine_request *returning; // or NULL
     struct timer timer;
     struct link unused; // in engine_kept.unused or .due

@@ -17,10 +17,10 @@ static struct list *lease_bucket(const struct engine *engine, uint64_t lease) {
     return hash_bucket(&engine->grants_by_lease, lease);
 }
 
-struct engine_grant *grant_find(const struct engine *engine, const struct engine_name *name,
-                                uint64_t lease) {
-    EACH(engine_grant, grant, name_bucket(engine, name->text, name->length), by_name) {
-        if (grant->lease == lease && name_equal(&grant->name, name)) return grant;
+struct engine_grant *grant_find_text(const struct engine *engine, uint8_t space, const char *name,
+                                     uint32_t length, uint64_t lease) {
+    EACH(engine_grant, grant, name_bucket(engine, name, length), by_name) {
+        if (grant->lease == lease && name_is(&grant->name, space, name, length)) return grant;
     }
     return NULL;
 }

@@ -38,35 +38,38 @@ static void return_at(struct engine *engine, struct engine_grant *grant, uint64_
     timer_wake_at(&engine->kept.timers, &grant->timer, time_ns);
 }
 
+// A release does not read the clock, which would be a fifth of the cost of a use. So the time to keep begins
+// at a tick soon after it.
 void keep_end_use(struct engine *engine, struct engine_grant *grant) {
-    if (--grant->depth == 0) {
-        list_append(&engine->kept.unused, &grant->unused);
-        return_at(engine, grant,
-                  time_add(engine->now_ns, grant->leaving ? 0 : grant->wishes.keep_ns));
-    }
     local_wake_next(engine, &grant->name, grant->lease);
+    if (--grant->depth > 0) return;
+    list_append(&engine->kept.unused, &grant->unused);
+    uint64_t keep_ns = grant->leaving ? 0 : grant->wishes.keep_ns;
+    grant->return_ns = NEVER;
+    if (keep_ns != NEVER)
+        timer_wake_at(&engine->kept.timers, &grant->timer,
+                      engine->now_ns + min_u64(keep_ns / 8, SECOND_NS));
 }
 
 uint64_t engine_reuse_kept(struct engine *engine, uint64_t now_ns,
                            const struct engine_acquire_options *options) {
-    struct engine_name name;
     engine_advance(engine, now_ns);
-    name_set(&name, options->space, options->name, options->name_length);
-    struct engine_grant *grant = grant_find(engine, &name, options->lease);
+    struct engine_grant *grant = grant_find_text(engine, options->space, options->name,
+                                                 options->name_length, options->lease);
     if (!grant || !keep_admits(grant, options->mode) || !lease_is_alive(engine, grant)) return 0;
-    if (engine->kept.local_claims > 0 && claim_for(engine, &name, options->lease)) return 0;
+    if (engine->kept.local_claims > 0 && claim_for(engine, &grant->name, grant->lease)) return 0;
     keep_use(engine, grant, options->mode, &options->wishes);
     return grant->token;
 }
 
-bool engine_release_kept(struct engine *engine, uint64_t now_ns,
-                         const struct engine_release_options *options) {
-    engine_advance(engine, now_ns);
+bool engine_release_kept(struct engine *engine, const struct engine_release_options *options,
+                         bool *goes_back) {
     struct engine_grant *grant = grant_find_released(engine, options);
     if (!grant || !grant_is_kept(grant) || grant->depth == 0 ||
-        (grant->converting && grant->depth == 1) || !lease_is_alive(engine, grant))
+        (grant->converting && grant->depth == 1))
         return false;
     keep_end_use(engine, grant);
+    *goes_back = grant->leaving;
     return true;
 }
 
@@ -79,10 +82,8 @@ void keep_give_back(struct engine *engine, struct engine_grant *grant) {
 
 uint16_t engine_give_back(struct engine *engine, uint64_t now_ns, const char *name,
                           uint32_t name_length, uint64_t lease) {
-    struct engine_name key;
     engine_advance(engine, now_ns);
-    name_set(&key, WIRE_SPACE_LOCK, name, name_length);
-    struct engine_grant *grant = grant_find(engine, &key, lease);
+    struct engine_grant *grant = grant_find_text(engine, WIRE_SPACE_LOCK, name, name_length, lease);
     if (!grant) return WIRE_NOT_FOUND;
     grant->wishes.on_wanted = NULL;
     keep_give_back(engine, grant);
@@ -119,9 +120,10 @@ void keep_start_returns(struct engine *engine) {
 
 void keep_tick(struct engine *engine, struct timer *timer) {
     struct engine_grant *grant = OBJECT_OF(timer, engine_grant, timer);
-    if (grant->depth > 0 ||
-        !timer_is_due(&engine->kept.timers, timer, grant->return_ns, engine->now_ns))
-        return;
+    if (grant->depth > 0) return;
+    if (grant->return_ns == NEVER)
+        grant->return_ns = time_add(engine->now_ns, grant->leaving ? 0 : grant->wishes.keep_ns);
+    if (!timer_is_due(&engine->kept.timers, timer, grant->return_ns, engine->now_ns)) return;
     grant->leaving = true;
     list_append(&engine->kept.due, &grant->unused);
 }

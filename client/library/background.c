@@ -96,7 +96,7 @@ void background_lock(struct background *background) {
     if (atomic_load(&background->user) != pthread_self()) {
         (void)pthread_mutex_lock(&background->mutex);
         if (is_reserved(background)) wait_for_callback(background);
-        atomic_store(&background->user, pthread_self());
+        atomic_store_explicit(&background->user, pthread_self(), memory_order_relaxed);
     }
     background->depth++;
 }
@@ -116,7 +116,7 @@ static void wake_if_needed(struct background *background) {
 void background_unlock(struct background *background) {
     if (--background->depth > 0) return;
     wake_if_needed(background);
-    atomic_store(&background->user, 0);
+    atomic_store_explicit(&background->user, 0, memory_order_relaxed);
     (void)pthread_mutex_unlock(&background->mutex);
 }
 

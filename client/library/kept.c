@@ -60,10 +60,9 @@ bool handle_release_kept(conclave_t *handle, const char *name, uint64_t token, u
     HANDLE_USE(handle, false);
     struct engine_release_options release = {.name = name, .token = token, .lease = lease};
     if (!is_undisturbed(handle) || !handle_take_name(name, &release.name_length)) return false;
-    uint64_t now_ns = handle_now_ns();
-    if (!engine_release_kept(handle->engine, now_ns, &release)) return false;
-    if (!handle->background && engine_next_timeout(handle->engine) <= now_ns)
-        handle_process_ring(handle); // the lock may be wanted
+    bool goes_back;
+    if (!engine_release_kept(handle->engine, &release, &goes_back)) return false;
+    if (goes_back && !handle->background) handle_process_ring(handle);
     return true;
 }
 

@@ -19,7 +19,7 @@ from ._values import Key, Value, deadline_of, decode_text, to_ms
 from ._worker import Pending, Task, until, worker
 
 CACHED_MAX = 2048  # keys. The library has room for twice as many locks
-_LINGER_S = 1.0  # the library gives the last lock back before the lease ends, which avoids the lock-delay
+_LINGER_S = 2.0  # the library gives the last lock back before the lease ends, which avoids the lock-delay
 _RETRY_S = 0.01
 
 
