@@ -133,15 +133,16 @@ static int watch_groups(struct groups *groups, struct topology *topology,
         if (number == SIGHUP)
             log_line(LEVEL_INFO, "SIGHUP is ignored. Settings are read only at start: to apply a "
                                  "change, restart the node");
-        if (number == SIGTERM || number == SIGINT) {
-            log_line(LEVEL_INFO, "stopping (%s)", number == SIGTERM ? "SIGTERM" : "SIGINT");
-            return EXIT_OK;
-        }
-        addresses_refresh(addresses, groups);
+        bool stops = number == SIGTERM || number == SIGINT;
+        if (!stops) addresses_refresh(addresses, groups);
         for (uint32_t i = 0; i < groups->count; i++) {
             host_tend(groups->hosts[i], groups->hosts[0]);
             log_news(groups->hosts[i]);
-            if (log_failure(groups->hosts[i])) return EXIT_FAILED;
+            if (!stops && log_failure(groups->hosts[i])) return EXIT_FAILED;
+        }
+        if (stops) {
+            log_line(LEVEL_INFO, "stopping (%s)", number == SIGTERM ? "SIGTERM" : "SIGINT");
+            return EXIT_OK;
         }
         if (host_card_has_failed(groups->hosts[0])) return EXIT_CARD;
     }
