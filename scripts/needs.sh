@@ -17,6 +17,8 @@ provided_by() { # PACKAGE
     prometheus) echo program:prometheus program:promtool ;;
     etcd-client) echo optional-program:etcdctl ;;
     redis-tools) echo optional-program:redis-cli optional-program:redis-check-rdb ;;
+    default-jdk-headless) echo optional-program:javac ;;
+    maven) echo optional-program:mvn ;;
     lld) echo program:ld.lld ;;
     llvm) echo program:llvm-symbolizer ;;
     meson | pkg-config | jq | clang | clang-format | cppcheck | valgrind | shellcheck | python3 | mount | spin | gcovr | \

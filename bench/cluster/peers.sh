@@ -1,5 +1,5 @@
-# Starts and stops the systems that Conclave is compared with: etcd, ZooKeeper and Redis; sourced by
-# scripts/bench.
+# Starts and stops the systems that Conclave is compared with: Aeron Cluster, etcd, ZooKeeper and Redis;
+# sourced by scripts/bench.
 # shellcheck shell=bash
 # shellcheck disable=SC2034 # bench/cluster/compare.sh uses the variables that peer_start sets
 #
@@ -10,9 +10,11 @@
 
 PEERS_BUILD=${PEERS_BUILD:-$PWD/build/peers}
 ETCD_MODULE=go.etcd.io/etcd/server/v3
+. bench/peers/aeron/aeron.sh
 
 # The systems that are installed. `scripts/setup --group peers` installs their packages.
 peers_available() {
+    [ ! -f "$AERON_BUILD/Client.class" ] || echo aeron
     [ ! -x "$PEERS_BUILD/etcd" ] || echo etcd
     if command -v java > /dev/null && [ -f /usr/share/java/zookeeper.jar ]; then echo zookeeper; fi
     if command -v redis-check-rdb > /dev/null; then echo redis; fi
@@ -46,13 +48,17 @@ peers_build_etcd() {
 peer_settings() { # NAME DURABILITY
     local words
     case $1 in
-    conclave) words="$(git rev-parse --short HEAD 2> /dev/null || echo "this tree"), 3 nodes, defaults, idle yield, each node bound to one CPU" ;;
+    conclave) words="$(git rev-parse --short HEAD 2> /dev/null || echo "this tree"), 3 nodes, defaults, log files of ${CLUSTER_SEGMENT:-16MiB}, idle yield, each node bound to one CPU" ;;
+    gateway-*) words="one gateway with defaults, in front of 3 nodes with kernel UDP" ;;
+    aeron) words="$AERON_VERSION, $("$AERON_JAVA" --version | awk 'NR == 1 {print $1, $2}'), 3 nodes, bench/peers/aeron/options${AERON_OPTIONS:+ and $AERON_OPTIONS}" ;;
     etcd) words="$("$PEERS_BUILD/etcd" --version | sed -n 's/^etcd Version: //p'), 3 nodes, defaults" ;;
     zookeeper) words="$(dpkg-query -W -f '${Version}' zookeeper), 3 nodes, defaults, heap 1000 MB as in its own start script" ;;
     redis) words="$(redis-cli --version | cut -d' ' -f2), " ;;
     esac
     case $1-$2 in
-    conclave-memory) words="$words, durability memory" ;;
+    conclave-memory | gateway-*-memory) words="$words, durability memory" ;;
+    aeron-disk) words="$words, sync level 1" ;;
+    aeron-memory) words="$words, data on tmpfs, sync level 0" ;;
     etcd-memory) words="$words, data on tmpfs, --unsafe-no-fsync" ;;
     zookeeper-memory) words="$words, data on tmpfs, forceSync=no" ;;
     redis-disk) words="${words}one node, appendonly yes, appendfsync always" ;;
@@ -61,26 +67,26 @@ peer_settings() { # NAME DURABILITY
     echo "$words"
 }
 
-# peer_start NAME DURABILITY: sets PEER_ENDPOINTS (the leader's) and PEER_PIDS.
+# peer_start NAME DURABILITY: sets PEER_ENDPOINTS (the leader's) and PEER_PIDS. PEER_CLIENT is the process of
+# the load generator, if the system has its own.
 peer_start() {
     local base
     case $2 in disk) base=$PEERS_BUILD ;; *) base=/dev/shm ;; esac
     mkdir -p "$PEERS_BUILD"
     PEER_DIR=$(mktemp -d "$base/conclave-peer.XXXXXX")
-    PEER_PORT=$((21000 + $$ % 9000)) PEER_PIDS=() PEER_ENDPOINTS=''
+    PEER_MEMORY=$(mktemp -d /dev/shm/conclave-peer.XXXXXX)
+    PEER_PORT=$((21000 + $$ % 9000)) PEER_PIDS=() PEER_CLIENT='' PEER_ENDPOINTS=''
     "start_$1" "$2"
 }
 
+# The data is thrown away, so the servers need no time to shut down.
 peer_stop() {
     local pid
-    for pid in "${PEER_PIDS[@]}"; do kill "$pid" 2> /dev/null || true; done
-    for pid in "${PEER_PIDS[@]}"; do
-        for _ in $(seq 50); do kill -0 "$pid" 2> /dev/null || break; sleep 0.1; done
-        kill -KILL "$pid" 2> /dev/null || true
-        wait "$pid" 2> /dev/null || true
+    for pid in ${PEER_CLIENT:-} "${PEER_PIDS[@]}"; do
+        { kill -KILL "$pid" && wait "$pid"; } 2> /dev/null || true
     done
-    PEER_PIDS=()
-    [ -z "${PEER_DIR:-}" ] || rm -rf "$PEER_DIR"
+    PEER_PIDS=() PEER_CLIENT=''
+    [ -z "${PEER_DIR:-}" ] || rm -rf "$PEER_DIR" "$PEER_MEMORY"
     PEER_DIR=''
 }
 
