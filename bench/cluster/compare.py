@@ -7,14 +7,15 @@ calculated within each round, before the median.
 """
 import json
 import os
-import re
 import statistics
 import sys
+from collections.abc import Iterable
+from pathlib import Path
 
 import plot
+from page_blocks import replace_block
 from tables import markdown, spread, table
 
-BEGIN, END = "<!-- compare: begin -->", "<!-- compare: end -->"
 MIXES = {"contended": "acquire + release, 8 to a name", "try": "try, 8 to a name", "keepalive": "keepalive, 10,000 leases",
          "holder": "read the holder", "put": "put", "campaign": "campaign + resign, 8 to a name"}
 
@@ -27,6 +28,7 @@ class Setting:
         self.system, self.durability, self.port = key.split(":")
         self.lines = []
         self.silent = []  # points without a reply in time
+        self.troubles = []  # why measurements are missing
         self.words = ""
 
     def name(self):
@@ -42,6 +44,12 @@ class Setting:
             if line["round"] not in best or line["achieved"] > best[line["round"]]["achieved"]:
                 best[line["round"]] = line
         return {number: value(line) for number, line in best.items()}
+
+    def latency(self) -> dict[int, float]:
+        return self.by_round("one", lambda line: line["first"]["p50_us"])
+
+    def rate(self, point: str = "most") -> dict[int, float]:
+        return self.by_round(point, lambda line: line["achieved"])
 
     def processor(self):
         # Conclave's CPU time has a measurement of its own, with idle = sleep (compare.sh).
@@ -71,6 +79,8 @@ def read(path):
             setting = settings.setdefault(line["setting"], Setting(line["setting"]))
             if line["point"] == "settings":
                 setting.words = line["words"]
+            elif line["point"] == "trouble":
+                setting.troubles.append(line["words"])
             elif line["operation"]["count"] == 0 and line["failed"] == 0:
                 setting.silent.append(line["point"])
             else:
@@ -78,12 +88,16 @@ def read(path):
     return settings.values(), other
 
 
+def measured(settings: Iterable[Setting]) -> list[Setting]:
+    return [setting for setting in settings if setting.at("one") and setting.at("most")]
+
+
 # ---------------------------------------------------------------- tables
 
-def ratio(ours, theirs):
+def ratio(ours, theirs, digits=1):
     """The median ratio of two {round: value}."""
     shared = [ours[number] / theirs[number] for number in ours if theirs.get(number)]
-    return f"{statistics.median(shared):,.1f}" if shared else "-"
+    return f"{statistics.median(shared):,.{digits}f}" if shared else "-"
 
 
 def middle(by_round, digits):
@@ -102,14 +116,14 @@ def main_table(settings, other, durability):
     group = [setting for setting in settings if setting.durability == durability]
     etcd = next((setting for setting in group if setting.system == "etcd"), None)
     for setting in group:
-        p50 = setting.by_round("one", lambda line: line["first"]["p50_us"])
-        most = setting.by_round("most", lambda line: line["achieved"])
+        p50 = setting.latency()
+        most = setting.rate()
         cpu = setting.processor()
         rows.append([setting.name(), spread(p50.values(), 0), ratio(p50, floors(other, durability, setting.port)),
-                     ratio(etcd.by_round("one", lambda line: line["first"]["p50_us"]), p50) if etcd else "-",
+                     ratio(etcd.latency(), p50) if etcd else "-",
                      middle(setting.by_round("one", lambda line: line["first"]["p99_us"]), 0),
                      spread(most.values(), 0),
-                     ratio(most, etcd.by_round("most", lambda line: line["achieved"])) if etcd else "-",
+                     ratio(most, etcd.rate()) if etcd else "-",
                      middle(setting.by_round("most", lambda line: line["operation"]["p99_us"] / 1000), 1),
                      middle(cpu, 1), ratio(etcd.processor(), cpu) if etcd else "-"])
     return rows
@@ -129,11 +143,26 @@ def mix_table(settings, durability):
     return rows
 
 
+def aeron_table(settings: list[Setting]) -> list[list[str]]:
+    rows = [["conclave, udp against aeron", "aeron's p50 / conclave's", "conclave's op/s / aeron's", "aeron packed, op/s",
+             "conclave's op/s / packed"]]
+    by_key = {setting.key: setting for setting in settings}
+    for durability in TIERS:
+        ours, theirs = (by_key.get(f"{system}:{durability}:udp") for system in ("conclave", "aeron"))
+        if ours and theirs:
+            packed = theirs.rate("packed")
+            rows.append([durability, ratio(theirs.latency(), ours.latency(), 2), ratio(ours.rate(), theirs.rate(), 2),
+                         spread(packed.values(), 0) if packed else "-", ratio(ours.rate(), packed, 2)])
+    return rows
+
+
 def trouble(settings):
     """Failures that make the figures less reliable, one sentence for each."""
     for setting in settings:
         failed = sum(line["failed"] for line in setting.lines)
         refused = sum(line["refused"] for line in setting.lines)
+        for words in setting.troubles:
+            yield f"{setting.name()}, {setting.durability}: {words}"
         if failed:
             yield f"{setting.name()}, {setting.durability}: {failed:,} operations failed"
         if setting.silent:
@@ -147,45 +176,32 @@ def trouble(settings):
 TIERS = {"disk": "Durable: a majority has synced it", "memory": "In memory: a majority has it"}
 
 
+def machine_words(machine: dict[str, str]) -> str:
+    return "{cpu}, {cores} cores, Linux {kernel}, {file_system}; {date}, commit {commit}".format_map(machine)
+
+
 def conditions(settings, other):
-    machine = other["machine"]
-    lines = [line for setting in settings for line in setting.lines]
-    steal = [line["steal_percent"] for line in lines]
-    rounds = len(other["floor"])
-    return (f"{machine['cpu']}, {machine['cores']} cores, Linux {machine['kernel']}, {machine['file_system']}; {machine['date']}, "
-            f"commit {machine['commit']}; {rounds} rounds; steal {spread(steal)} %; load before a round "
+    steal = [line["steal_percent"] for setting in settings for line in setting.lines]
+    return (f"{len(other['floor'])} rounds; steal {spread(steal)} %; load before a round "
             f"{spread([line['load'] for line in other['floor']])}")
 
 
-def section(settings, other, plot_name, troubles):
-    out = [conditions(settings, other) + ".", "",
-           "One operation acquires and releases a lock that no other client wants, under an existing lease. *1 client* is the "
-           "acquire alone, one at a time. *max* is the highest throughput with many operations in flight. *CPU* is the processor "
-           "time of all servers. Each figure is the median of the rounds, with the lowest and the highest in brackets. Ratios "
-           "are calculated within each round. The floor, which the hardware needs in any case, is "
-           f"{spread(floors(other, 'disk').values(), 0)} us for a synced write with three writers at once, and "
-           f"{spread(floors(other, 'memory').values(), 0)} us for a datagram there and back.", "",
-           f"![Latency over throughput]({plot_name})"]
+def section(settings, other, troubles):
+    out = ["![Latency over throughput](compare.svg)"]
     for durability, title in TIERS.items():
         if not any(setting.durability == durability for setting in settings):
             continue
-        out += ["", f"### {title}", "", markdown(main_table(settings, other, durability))]
-        mixes = mix_table(settings, durability)
-        if len(mixes) > 1:
+        floor = "a synced write with three writers at once" if durability == "disk" else "a datagram there and back"
+        out += ["", f"**{title}.** The floor is {spread(floors(other, durability).values())} us for {floor}.", "",
+                markdown(main_table(settings, other, durability))]
+        if len(mixes := mix_table(settings, durability)) > 1:
             out += ["", markdown(mixes)]
-    out += ["", "Settings:", ""]
-    out += [f"- {setting.name()}, {setting.durability}: {setting.words}" for setting in settings]
-    out += [f"- {sentence}" for sentence in troubles]
-    return "\n".join(out)
-
-
-def write_page(path, text):
-    page = open(path, encoding="utf-8").read()
-    pattern = re.compile(re.escape(BEGIN) + ".*" + re.escape(END), re.DOTALL)
-    if not pattern.search(page):
-        sys.exit(f"error: {path} has no place for the tables: add the lines {BEGIN} and {END}")
-    page = pattern.sub(lambda _: f"{BEGIN}\n{text}\n{END}", page)
-    open(path, "w", encoding="utf-8").write(page)
+    if len(against := aeron_table(settings)) > 1:
+        out += ["", markdown(against)]
+    # The description of another system begins with its version.
+    versions = {f"{s.system} {s.words.split(',')[0]}" for s in settings if not s.system.startswith(("conclave", "gateway"))}
+    out += ["", "; ".join([conditions(settings, other), *sorted(versions)]) + "."]
+    return "\n".join(out + [f"- {sentence}" for sentence in troubles])
 
 
 def summary(settings, other):
@@ -198,7 +214,7 @@ def main():
     lines, page = sys.argv[1], (sys.argv[2:] or [""])[0]
     everything, other = read(lines)
     troubles = list(trouble(everything))
-    settings = [setting for setting in everything if setting.at("one") and setting.at("most")]
+    settings = measured(everything)
     if not settings:
         sys.exit(f"error: there are no measurements; see the load generator's messages in {lines}.log")
     output = os.path.splitext(lines)[0]
@@ -212,14 +228,19 @@ def main():
             if len(mix_table(settings, durability)) > 1:
                 print()
                 table(mix_table(settings, durability), left=1)
-    print(f"\n  {conditions(settings, other)}")
+    if len(against := aeron_table(settings)) > 1:
+        print()
+        table(against, left=1)
+    machine = machine_words(other["machine"])
+    print(f"\n  {machine}; {conditions(settings, other)}")
     for sentence in troubles:
         print(f"  {sentence}")
     if page:
         open(os.path.join(os.path.dirname(page), "compare.svg"), "w", encoding="utf-8").write(picture)
-        write_page(page, section(settings, other, "compare.svg", troubles))
+        replace_block(Path(page), "compare", f"From a separate run: {machine}.\n\n{section(settings, other, troubles)}")
         print(f"  written: {page}")
     print(f"  written: {output}.json, {output}.svg\n")
 
 
-main()
+if __name__ == "__main__":
+    main()

@@ -1,4 +1,4 @@
-# ./scripts/bench compare and quick: Conclave, etcd, ZooKeeper and Redis with the same operations, one
+# ./scripts/bench compare and quick: Conclave, its gateways and other systems with the same operations, one
 # system at a time; sourced by scripts/bench.
 # shellcheck shell=bash
 #
@@ -15,16 +15,37 @@ COMPARE_SHARES="0.05 0.2 0.4 0.6 0.75 0.9"
 # The faster of the two DPDK drivers that poll a veth.
 COMPARE_VDEV=net_af_xdp
 export LIBXDP_SKIP_DISPATCHER=1
+COMPARE_SYSTEMS="conclave aeron gateway-etcd etcd zookeeper gateway-redis redis"
 
+# Prints why a setting cannot be measured here, or nothing.
+compare_obstacle() { # SYSTEM PORT
+    if [ "$1" = conclave ]; then
+        [ "$2" = udp ] || [ "$(id -u)" = 0 ] || echo "it needs root"
+    elif [[ $1 != gateway-* ]] && ! grep -qx "$1" <<< "$(peers_available)"; then
+        echo "it is not installed"
+    elif [ "$1" != aeron ] && ! grep -qx "${1#gateway-}" <<< "$(compare_drivers)"; then
+        echo "its client library is not installed"
+    fi
+}
+
+# Prints the settings that can be measured, and adds a line for each of the others.
 compare_settings() {
-    local peers peer durability
-    peers=$(peers_available)
+    local durability system port ports obstacle systems=${OPTION[--systems]:-$COMPARE_SYSTEMS}
     for durability in ${OPTION[--only]:-disk memory}; do
-        echo "conclave:$durability:udp"
-        [ "$(id -u)" != 0 ] || [ -z "$COMPARE_ALL" ] || echo "conclave:$durability:dpdk"
-        [ "$(id -u)" != 0 ] || echo "conclave:$durability:memif"
-        for peer in $peers; do echo "$peer:$durability:tcp"; done
+        for system in ${systems//,/ }; do
+            case $system in conclave) ports=$COMPARE_PORTS ;; aeron) ports=udp ;; *) ports=tcp ;; esac
+            for port in $ports; do
+                obstacle=$(compare_obstacle "$system" "$port")
+                [ -n "$obstacle" ] || { echo "$system:$durability:$port"; continue; }
+                say "SKIPPED: $system $durability $port, because $obstacle" >&2
+                compare_trouble "$system:$durability:$port" "skipped, because $obstacle"
+            done
+        done
     done
+}
+
+compare_trouble() { # SETTING WORDS
+    jq -c -n --arg setting "$1" --arg words "$2" '{point: "trouble", $setting, $words}' >> "$COMPARE_LINES"
 }
 
 compare_drivers() { "$BIN/bench/load" --drivers | cut -d' ' -f1; }
@@ -41,11 +62,20 @@ compare_prepare() {
     peers_build_etcd
 }
 
+compare_load() { # LOAD-ARGUMENT...
+    if [ "$SYSTEM" = aeron ]; then
+        aeron_load --pids "$PIDS" "$@"
+    else
+        in_net "$BIN/bench/load" -d "${SYSTEM#gateway-}" -e "$AT" --pids "$PIDS" -w json "${EXTRA[@]}" "$@"
+    fi 2>> "$COMPARE_LINES.log"
+}
+
 # compare_point POINT LOAD-ARGUMENTS...: runs the load generator once and adds one line.
 compare_point() {
     local point=$1 line
     shift
-    if ! line=$(in_net "$BIN/bench/load" -e "$AT" --pids "$PIDS" -w json "${EXTRA[@]}" "$@" 2>> "$COMPARE_LINES.log"); then
+    if ! line=$(compare_load --warm "$COMPARE_LEAD" -t "$COMPARE_SECONDS" "$@"); then
+        compare_trouble "$SETTING" "the measurement '$point' failed in round $ROUND"
         printf ' %s: failed;' "$point"
         echo '{}' > "$COMPARE_LINES.last"
         return 0
@@ -55,6 +85,9 @@ compare_point() {
 }
 compare_last() { jq -r "$1 | if . == null then \"-\" else round end" "$COMPARE_LINES.last"; }
 
+# Whether this round measures the curves and Conclave's CPU time.
+compare_wants_details() { [ -z "${OPTION[--brief]:-}" ] || [ "$ROUND" = 1 ]; }
+
 # Latency at rising request rates. The highest throughput of the first round decides the rates.
 compare_curve() {
     local file="$COMPARE_LINES.most.${SETTING//:/-}" share
@@ -62,8 +95,7 @@ compare_curve() {
         "$COMPARE_LINES" > "$file"
     awk "BEGIN {exit !($(cat "$file") >= 10)}" || return 0 # the setting did not answer
     for share in $COMPARE_SHARES; do
-        compare_point "rate $share" -d "$SYSTEM" -c 1024 -r "$(awk "BEGIN {print $share * $(cat "$file")}")" \
-            --warm 0.5 -t "$COMPARE_SECONDS"
+        compare_point "rate $share" -c 1024 -r "$(awk "BEGIN {print $share * $(cat "$file")}")"
     done
 }
 
@@ -71,29 +103,39 @@ compare_mixes() {
     local mix driver
     for mix in $COMPARE_MIXES; do
         # etcd and ZooKeeper have a second driver for their own locks and elections, which have queues.
-        for driver in "$SYSTEM" "$SYSTEM-lock"; do
+        for driver in "${SYSTEM#gateway-}"{,-lock}; do
             "$BIN/bench/load" --drivers | awk -v d="$driver" -v m="not $mix:" \
                 '/^[a-z]/ {in_it = $1 == d; found += in_it} in_it && index($0, m) {lacks = 1} END {exit !found || lacks}' || continue
-            compare_point "mix $mix" -d "$driver" -m "$mix" -c 64 --contenders 8 --leases 10000 --warm 0.5 -t "$COMPARE_SECONDS"
+            compare_point "mix $mix" -d "$driver" -m "$mix" -c 64 --contenders 8 --leases 10000
             break
         done
     done
 }
 
+# A JVM needs longer, because it compiles the code while it runs.
+compare_warm_up() {
+    case $SYSTEM in
+    aeron) aeron_warm_up ;;
+    zookeeper) compare_load -c 64 --warm 0 -t "$COMPARE_WARM_ZOOKEEPER" ;;
+    *) compare_load -c 64 --warm 0 -t "$COMPARE_WARM" ;;
+    esac > /dev/null || true
+}
+
 # Takes all points of a running system. AT has its endpoints, PIDS its processes, LEADER the process that
 # leads, EXTRA further arguments for the load generator, and in_net runs a command in its network.
 compare_points() {
-    in_net "$BIN/bench/load" -d "$SYSTEM" -e "$AT" "${EXTRA[@]}" -c 64 --warm 0 -t "$COMPARE_WARM" > /dev/null 2>> "$COMPARE_LINES.log" || true
-    bind_leader "$LEADER" ${PIDS//,/ }
-    compare_point one -d "$SYSTEM" -c 1 --warm 0.5 -t "$COMPARE_SECONDS"
+    compare_warm_up
+    bind_leader "$LEADER" ${PIDS//,/ } ${PEER_CLIENT:-}
+    compare_point one -c 1
     unbind_all
     printf ' one client %s us;' "$(compare_last '.first.p50_us')"
     local clients
     for clients in $COMPARE_CLIENTS; do
-        compare_point most -d "$SYSTEM" -c "$clients" --warm 0.5 -t "$COMPARE_SECONDS"
+        compare_point most -c "$clients"
         printf ' %s clients %s/s;' "$clients" "$(compare_last '.achieved')"
     done
-    compare_curve
+    [ "$SYSTEM" != aeron ] || compare_point packed -c "$clients" --batch "$AERON_BATCH"
+    ! compare_wants_details || compare_curve
     [ -z "$COMPARE_ALL" ] || [ $((ROUND % 2)) = 0 ] || compare_mixes
 }
 
@@ -105,6 +147,17 @@ compare_cluster() { # PORT DURABILITY
     else
         release_cluster "$1" "$2" $COMPARE_VDEV
     fi
+}
+
+# Puts a gateway between the load generator and the cluster. cluster_remove ends it.
+compare_gateway() {
+    local listen=(--listen)
+    [ "$SYSTEM" != gateway-redis ] || listen=(--listen off --redis-listen)
+    AT=${ENDPOINTS%%,*} # the node has this port for UDP only
+    "$BIN/gateway/program/conclave-gateway" --endpoints "$ENDPOINTS" "${listen[@]}" "$AT" > "$CLUSTER_DIR/gateway.log" 2>&1 &
+    CLUSTER_PID[0]=$!
+    PIDS+=,$!
+    wait_for 20 "the gateway" grep -qs 'ready for' "$CLUSTER_DIR/gateway.log"
 }
 
 compare_conclave() { # DURABILITY PORT
@@ -120,12 +173,14 @@ compare_conclave() { # DURABILITY PORT
             AT=$ENDPOINTS PIDS=$(IFS=,; echo "${CLUSTER_PID[*]}") EXTRA=()
             LEADER=$(cluster_leader_process)
             [ "$2" != memif ] || EXTRA=(--own 10.77.0.100:7100 --eal "$(cluster_eal 0)" --device "$(cluster_devices 0)")
+            [ "$SYSTEM" = conclave ] || compare_gateway
             if [ $idle = yield ]; then
                 compare_points
             else
-                compare_point processor -d conclave -c 256 --warm 0.5 -t "$COMPARE_SECONDS"
+                compare_point processor -c 256
             fi
-        )
+        ) || return
+        compare_wants_details || break
     done
 }
 
@@ -147,11 +202,14 @@ compare_setting() { # SETTING
     IFS=: read -r SYSTEM durability port <<< "$1"
     printf '  %-22s' "${SETTING//:/ }"
     # If a system does not start, the others are measured all the same.
-    if [ "$SYSTEM" = conclave ]; then
-        compare_conclave "$durability" "$port" || printf ' could not be measured;'
-    else
-        compare_peer "$durability" || printf ' could not be measured;'
-    fi
+    case $SYSTEM in
+    conclave) compare_conclave "$durability" "$port" ;;
+    gateway-*) compare_conclave "$durability" udp ;;
+    *) compare_peer "$durability" ;;
+    esac || {
+        printf ' could not be measured;'
+        compare_trouble "$SETTING" "could not be measured in round $ROUND"
+    }
     printf ' %s%s s%s\n' "$DIM" $((SECONDS - started)) "$PLAIN"
 }
 
@@ -167,20 +225,23 @@ compare_floors() {
     load=$(cut -d' ' -f1 /proc/loadavg)
     disk=$(build-release/bench/floor_disk build-release -n 1000 -w json | jq .three_writers.p50_us)
     udp=$(compare_pingpong udp)
-    [ "$(id -u)" != 0 ] || dpdk=$(compare_pingpong dpdk) memif=$(compare_pingpong memif)
-    jq -c -n --argjson round "$ROUND" --argjson disk "$disk" --argjson udp "$udp" --argjson dpdk "$dpdk" --argjson memif "$memif" --argjson load "$load" \
+    if [ "$(id -u)" = 0 ]; then dpdk=$(compare_pingpong dpdk) memif=$(compare_pingpong memif) || true; fi
+    jq -c -n --argjson round "$ROUND" --argjson disk "$disk" --argjson udp "$udp" --argjson dpdk "${dpdk:-null}" --argjson memif "${memif:-null}" --argjson load "$load" \
         '{point: "floor", round: $round, disk: $disk, udp: $udp, dpdk: $dpdk, memif: $memif, load: $load}' >> "$COMPARE_LINES"
     say "floors in us: synced write with three writers $disk; round trip over UDP $udp, DPDK on veth $dpdk, memif $memif; load $load"
+}
+
+compare_machine() {
+    jq -c -n --arg commit "$(git rev-parse --short HEAD 2> /dev/null)" --arg date "$(date +%F)" \
+        --arg cpu "$(sed -n 's/^model name.*: //p' /proc/cpuinfo | head -n 1)" --arg cores "$(nproc)" \
+        --arg kernel "$(uname -r)" --arg disk "$(findmnt -n -o FSTYPE -T . | tail -n 1)" \
+        '{point: "machine", commit: $commit, date: $date, cpu: $cpu, cores: $cores, kernel: $kernel, file_system: $disk}'
 }
 
 # Adds lines about the machine and the settings, for the page and compare.json.
 compare_describe() { # SETTINGS
     local setting name durability port words
-    jq -n --arg commit "$(git rev-parse --short HEAD 2> /dev/null)" --arg date "$(date +%F)" \
-        --arg cpu "$(sed -n 's/^model name.*: //p' /proc/cpuinfo | head -n 1)" --arg cores "$(nproc)" \
-        --arg kernel "$(uname -r)" --arg disk "$(stat -f -c %T .)" \
-        '{point: "machine", commit: $commit, date: $date, cpu: $cpu, cores: $cores, kernel: $kernel, file_system: $disk}' |
-        jq -c . >> "$COMPARE_LINES"
+    compare_machine >> "$COMPARE_LINES"
     for setting in $1; do
         IFS=: read -r name durability port <<< "$setting"
         words="$(peer_settings "$name" "$durability")"
@@ -192,19 +253,29 @@ compare_describe() { # SETTINGS
     done
 }
 
-compare() { # quick|compare ARGUMENT...
-    local rounds=5 settings started=$SECONDS order page=docs/performance.md
-    COMPARE_SECONDS=2 COMPARE_WARM=5 COMPARE_CLIENTS="256 1024 2048" COMPARE_ALL=yes
+# Sets how much is measured. COMPARE_LEAD is the time under load before each point.
+compare_extent() { # quick|compare
+    COMPARE_ROUNDS=5 COMPARE_SECONDS=2 COMPARE_LEAD=0.5 COMPARE_WARM=5 COMPARE_WARM_ZOOKEEPER=15
+    COMPARE_CLIENTS="256 1024 2048" COMPARE_PORTS="udp dpdk memif" COMPARE_ALL=yes
     if [ "$1" = quick ]; then
-        rounds=2 COMPARE_SECONDS=1 COMPARE_WARM=1 COMPARE_CLIENTS=256 COMPARE_ALL='' COMPARE_SHARES="0.3 0.85"
-        page=''
+        COMPARE_ROUNDS=2 COMPARE_SECONDS=1 COMPARE_WARM=1 COMPARE_WARM_ZOOKEEPER=1
+        COMPARE_CLIENTS=256 COMPARE_PORTS="udp memif" COMPARE_ALL='' COMPARE_SHARES="0.3 0.85"
+    elif [ -n "${OPTION[--brief]:-}" ]; then
+        COMPARE_ROUNDS=3 COMPARE_SECONDS=1 COMPARE_LEAD=0.2 COMPARE_WARM=0.5 COMPARE_WARM_ZOOKEEPER=8
+        COMPARE_PORTS="udp dpdk" COMPARE_ALL='' COMPARE_SHARES="0.05 0.2 0.5 0.75"
     fi
-    shift
-    take_options "--rounds= --only= --seconds= --no-page" "$@"
-    rounds=${OPTION[--rounds]:-$rounds} COMPARE_SECONDS=${OPTION[--seconds]:-$COMPARE_SECONDS}
-    [ -z "${OPTION[--no-page]:-}" ] || page=''
+    COMPARE_ROUNDS=${OPTION[--rounds]:-$COMPARE_ROUNDS} COMPARE_SECONDS=${OPTION[--seconds]:-$COMPARE_SECONDS}
+}
+
+compare() { # quick|compare ARGUMENT...
+    take_options "--rounds= --only= --seconds= --systems= --brief --no-page" "${@:2}"
+    check_names --systems "$COMPARE_SYSTEMS"
+    compare_extent "$1"
+    local rounds=$COMPARE_ROUNDS settings started=$SECONDS order page=docs/performance.md
+    [ "$1" = compare ] && [ -z "${OPTION[--no-page]:-}${OPTION[--systems]:-}" ] || page=''
     BIN=$PWD/build-release
     compare_prepare
+    peers_build_aeron
     COMPARE_LINES=$PWD/build/bench/compare.jsonl
     mkdir -p build/bench
     rm -f "$COMPARE_LINES"*

@@ -5,11 +5,13 @@ percentile. The ring shows a single client in a closed loop."""
 import math
 import statistics
 
-COLOURS = {"conclave:udp": "#1558b0", "conclave:dpdk": "#0e9c86", "conclave:memif": "#3b3b3b", "etcd:tcp": "#e07000", "zookeeper:tcp": "#8b5cb5",
-           "redis:tcp": "#c62f3b"}
-NAMES = {"conclave:udp": "Conclave, UDP", "conclave:dpdk": "Conclave, DPDK on veth", "conclave:memif": "Conclave, DPDK on memif", "etcd:tcp": "etcd", "zookeeper:tcp": "ZooKeeper",
-         "redis:tcp": "Redis (durable: one node)"}
-WIDTH, TOP, BOTTOM, GAP, LEFT, RIGHT = 1000, 112, 52, 64, 62, 18
+# A gateway has the colour of the system that it replaces, and a dashed line.
+STYLES = {"conclave:udp": ("Conclave, UDP", "#1558b0"), "conclave:dpdk": ("Conclave, af_xdp on veth", "#0e9c86"),
+          "conclave:memif": ("Conclave, memif", "#8c8c8c"), "aeron:udp": ("Aeron Cluster", "#222222"),
+          "zookeeper:tcp": ("ZooKeeper", "#8b5cb5"),
+          "etcd:tcp": ("etcd", "#e07000"), "gateway-etcd:tcp": ("Conclave's gateway for etcd", "#e07000"),
+          "redis:tcp": ("Redis (durable: one node)", "#c62f3b"), "gateway-redis:tcp": ("Conclave's gateway for Redis", "#c62f3b")}
+WIDTH, TOP, BOTTOM, GAP, LEFT, RIGHT = 1000, 124, 52, 64, 62, 18
 PANEL_HEIGHT = 350
 FONT = "font-family='Helvetica, Arial, sans-serif'"
 
@@ -71,16 +73,22 @@ def one_client(setting):
             statistics.median(line["operation"]["p50_us"] for line in lines))
 
 
+def stroke(key: str) -> str:
+    dashes = " stroke-dasharray='6 3'" if key.startswith("gateway") else ""
+    return f"stroke='{STYLES[key][1]}' stroke-width='2.4'{dashes}"
+
+
 def draw_setting(setting, x, y):
-    colour = COLOURS[f"{setting.system}:{setting.port}"]
+    key = f"{setting.system}:{setting.port}"
+    colour = STYLES[key][1]
     curve = setting.curve()
     middle = [f"{x.at(p['achieved']):.1f},{y.at(p['p50_us']):.1f}" for p in curve]
     upper = [f"{x.at(p['achieved']):.1f},{y.at(p['p99_us']):.1f}" for p in curve]
-    out = [f"<polygon points='{' '.join(middle + upper[::-1])}' fill='{colour}' fill-opacity='0.13'/>",
-           f"<polyline points='{' '.join(middle)}' fill='none' stroke='{colour}' stroke-width='2.6' stroke-linejoin='round'/>"]
+    out = [f"<polygon points='{' '.join(middle + upper[::-1])}' fill='{colour}' fill-opacity='0.07'/>",
+           f"<polyline points='{' '.join(middle)}' fill='none' {stroke(key)} stroke-linejoin='round'/>"]
     out += [f"<circle cx='{point.split(',')[0]}' cy='{point.split(',')[1]}' r='3.2' fill='{colour}'/>" for point in middle]
     rate, latency = one_client(setting)
-    out.append(f"<circle cx='{x.at(rate):.1f}' cy='{y.at(latency):.1f}' r='5.5' fill='white' stroke='{colour}' stroke-width='2.2'/>")
+    out.append(f"<circle cx='{x.at(rate):.1f}' cy='{y.at(latency):.1f}' r='5.5' fill='white' {stroke(key)}/>")
     return out
 
 
@@ -95,13 +103,11 @@ def panel(settings, title, begin, end, y_values):
 
 
 def legend(settings):
-    out, at = [], LEFT
-    for key, name in NAMES.items():
-        if not any(f"{s.system}:{s.port}" == key for s in settings):
-            continue
-        out += [f"<line x1='{at}' y1='58' x2='{at + 24}' y2='58' stroke='{COLOURS[key]}' stroke-width='3.5'/>",
-                text(at + 31, 62, name, 13, "start", "#222")]
-        at += 52 + 7.2 * len(name)
+    keys = [key for key in STYLES if any(f"{s.system}:{s.port}" == key for s in settings)]
+    out, columns = [], 4
+    for i, key in enumerate(keys):
+        x, y = LEFT + i % columns * (WIDTH - LEFT) // columns, 50 + i // columns * 19
+        out += [f"<line x1='{x}' y1='{y}' x2='{x + 24}' y2='{y}' {stroke(key)}/>", text(x + 31, y + 4, STYLES[key][0], 13, "start", "#222")]
     return out
 
 
