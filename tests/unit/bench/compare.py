@@ -57,4 +57,5 @@ def main():
         assert again.returncode == 0 and open(page, encoding="utf-8").read() == written
 
 
-main()
+if __name__ == "__main__":
+    main()

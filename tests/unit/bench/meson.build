@@ -19,5 +19,7 @@ endif
 test('bench_compare', find_program('python3'),
   args: [files('compare.py'), meson.project_source_root() / 'bench/cluster'],
   suite: 'unit')
+test('bench_page', find_program('python3'), args: [files('page.py'), meson.project_source_root()],
+  suite: 'unit')
 test('bench_load', find_program('load.sh'), args: [load, conclave_cli],
   suite: 'unit', timeout: 60)

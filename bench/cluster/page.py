@@ -1,0 +1,100 @@
+"""Writes the figures of docs/performance.md and README.md from the results of page.sh: page.py RESULTS SOURCE-TREE
+
+A block without results says so. It never keeps the figures of an earlier run."""
+import json
+import statistics
+import sys
+from pathlib import Path
+
+import compare
+import plot
+from page_blocks import replace_block
+from tables import markdown
+
+MISSING = "Not measured in this run."
+# Only ports that are fit for production.
+README_ROWS = {"conclave:udp": "Conclave, kernel UDP", "conclave:dpdk": "Conclave, DPDK with af_xdp",
+               "aeron:udp": "Aeron Cluster, tuned, with a minimal lock table", "etcd:tcp": "etcd",
+               "zookeeper:tcp": "ZooKeeper", "redis:tcp": "Redis (durable: one node)"}
+FAILOVER_ROWS = {"udp": "kernel UDP", "dpdk": "DPDK (`net_af_packet`), with beacons",
+                 "timeouts": "by timeouts alone, as after the loss of a host"}
+FAILOVER_COLUMNS = {"9": "kill -9", "command": "New command", "15": "SIGTERM"}
+# Assumptions of the projection.
+ROUND_TRIP_US, SYNCED_WRITE_US = 10, 30
+
+
+def saved(file: Path) -> str:
+    return file.read_text(encoding="utf-8").strip() if file.exists() else ""
+
+
+def machines(results: Path) -> str:
+    """Names the parts too if they were not all measured on the same machine, day and commit."""
+    parts: dict[str, list[str]] = {}
+    for file in sorted(results.glob("*.machine")):
+        parts.setdefault(compare.machine_words(json.loads(saved(file))), []).append(file.stem)
+    return " ".join(f"{words} ({', '.join(names)})." if len(parts) > 1 else f"{words}." for words, names in parts.items())
+
+
+def failover_table(results: Path) -> str:
+    rows = [["Cluster", *FAILOVER_COLUMNS.values()]]
+    for name, title in FAILOVER_ROWS.items():
+        lines = [json.loads(line) for line in saved(results / f"failover-{name}.jsonl").splitlines()]
+        columns = ([line["ms"] for line in lines if line["failover"]["signal"] == signal] for signal in FAILOVER_COLUMNS)
+        rows.append([title, *(f"{statistics.median(ms):.1f} ({max(ms):.1f} of {len(ms)})" if ms else "not measured" for ms in columns)])
+    return markdown(rows)
+
+
+def rounded(by_round: dict[int, float]) -> str:
+    """The median, with three significant digits."""
+    return f"{float(f'{statistics.median(by_round.values()):.3g}'):,.0f}"
+
+
+def readme_table(settings: list[compare.Setting]) -> str:
+    rows = [["", "Durable: one acquire, us", "Acquire + release per second", "In memory: one acquire, us", "Acquire + release per second"]]
+    for key, title in README_ROWS.items():
+        tiers = {setting.durability: [rounded(setting.latency()), rounded(setting.rate())]
+                 for setting in settings if f"{setting.system}:{setting.port}" == key}
+        if tiers:
+            rows.append([title, *(cell for tier in compare.TIERS for cell in tiers.get(tier, ["-", "-"]))])
+    return markdown(rows)
+
+
+def projection(settings: list[compare.Setting], floor_us: dict[int, float]) -> str:
+    rest_us = [us - 2 * floor_us[number] for setting in settings if setting.key == "conclave:memory:udp"
+               for number, us in setting.latency().items()]
+    if not rest_us:
+        return ""
+    own_us = max(0, round(statistics.median(rest_us)))
+    memory_us = own_us + 2 * ROUND_TRIP_US
+    return markdown([["One acquire", "Calculation", "Projected, us"],
+                     ["in memory", f"{own_us} us of own time + 2 round trips of {ROUND_TRIP_US} us (assumed)", str(memory_us)],
+                     ["durable", f"the same + a synced write of {SYNCED_WRITE_US} us (assumed)", str(memory_us + SYNCED_WRITE_US)]])
+
+
+def comparison_blocks(lines: Path, picture: Path) -> dict[str, str]:
+    """Also draws the plot."""
+    everything, other = compare.read(lines) if lines.exists() else ([], {})
+    settings = compare.measured(everything)
+    picture.write_text(plot.draw(settings, compare.TIERS), encoding="utf-8")
+    if not settings:
+        return dict.fromkeys(("compare", "projection", "speed"), "")
+    return {"compare": compare.section(settings, other, compare.trouble(everything)),
+            "projection": projection(settings, compare.floors(other, "memory")),
+            "speed": readme_table(settings)}
+
+
+def main(results: Path, tree: Path) -> None:
+    blocks = {"machine": machines(results), "failover": failover_table(results)}
+    if not blocks["machine"]:
+        sys.exit(f"error: {results} has no results: run ./scripts/bench page without --render")
+    blocks |= {part: saved(results / f"{part}.md") for part in ("kept", "core", "tail")}
+    blocks |= comparison_blocks(results / "compare.jsonl", tree / "docs/compare.svg")
+    for name, text in blocks.items():
+        replace_block(tree / ("README.md" if name == "speed" else "docs/performance.md"), name, text or MISSING)
+        if not text:
+            print(f"  no results for: {name}")
+    print(f"  written from {results}: docs/performance.md, docs/compare.svg, README.md")
+
+
+if __name__ == "__main__":
+    main(Path(sys.argv[1]), Path(sys.argv[2]))
