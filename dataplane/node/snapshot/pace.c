@@ -6,6 +6,9 @@
 #include "snapshot_internal.h"
 
 #define SCALE (1u << 20) // a full log, or a complete snapshot
+// Without a log on disk, a snapshot frees nothing. Unless a follower waits for it, requests come first for this long.
+// Then it hurries, so that a backup does not time out.
+#define UNHURRIED_NS SECOND_NS
 
 static uint32_t log_used(const struct snapshots *snapshots) {
     return raft_log_used(snapshots->raft, snapshots->newest.index, SCALE);
@@ -18,10 +21,14 @@ void snapshot_pace_begin(struct snapshots *snapshots) {
         raft_log_usable(snapshots->raft, SCALE) / 16 * 15; // the rest: the leader's own commands
     pace->began = log_used(snapshots);
     pace->from = snapshots->core->options.memory ? SCALE : (pace->began + pace->top) / 2;
+    pace->hurry_ns = snapshots->core->now_ns + UNHURRIED_NS;
 }
 
 bool snapshot_lags(const struct snapshots *snapshots) {
     const struct snapshot_pace *pace = &snapshots->pace;
+    const struct core *core = snapshots->core;
+    if (core->options.memory)
+        return core->effects.snapshot_peers != 0 || core->now_ns >= pace->hurry_ns;
     return pace->from >= pace->top ||
            log_used(snapshots) > pace->began + machine_snapshot_progress(snapshots->machine,
                                                                          pace->from - pace->began);

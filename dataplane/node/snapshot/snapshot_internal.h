@@ -90,6 +90,7 @@ struct snapshot_restorer {
 struct snapshot_pace {
     uint32_t began;     // share of the log when the snapshot began
     uint32_t from, top; // shares of the log between which commands are paced
+    uint64_t hurry_ns;  // without a log on disk: the snapshot lags from then on
 };
 
 struct snapshot_space {

@@ -82,7 +82,8 @@ uint64_t snapshot_take_wake_ns(const struct snapshots *snapshots) {
 uint32_t snapshot_take_step(struct snapshots *snapshots, bool busy) {
     if (snapshot_take_wake_ns(snapshots) != 0) return 0;
     uint32_t round = ++snapshots->taker.rounds;
-    if (!busy || round % BUSY_ROUNDS == 0) write_slice(snapshots);
+    bool is_awaited = snapshots->core->options.memory; // such a node takes one only on demand
+    if (!busy || is_awaited || round % BUSY_ROUNDS == 0) write_slice(snapshots);
     for (uint32_t i = 1;
          i < SLICES_MAX && snapshot_take_wake_ns(snapshots) == 0 && snapshot_lags(snapshots); i++)
         write_slice(snapshots);
