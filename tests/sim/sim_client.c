@@ -237,7 +237,10 @@ static void step_client(struct client *client) {
 static uint64_t client_wakes(const struct client *client) {
     if (client->engine == NULL) return client->next_ns;
     if (client->new_credentials) return client->suspended_ns;
-    uint64_t wake_ns = sim_when(&client->machine, engine_next_timeout(client->engine));
+    // If healing ends a suspension early, the clock still stands at its last reading.
+    uint64_t due_ns = engine_next_timeout(client->engine);
+    uint64_t wake_ns =
+        due_ns <= client->machine.clock_last_ns ? 0 : sim_when(&client->machine, due_ns);
     uint64_t arrives_ns = sim_net_next(client->port), ghost_ns = mischief_wakes(client);
     if (arrives_ns < wake_ns) wake_ns = arrives_ns;
     if (ghost_ns < wake_ns) wake_ns = ghost_ns;
