@@ -94,6 +94,12 @@ func (l lock) without(at int) lock {
 	return l.granted()
 }
 
+func (l lock) convertedDown(at int) lock {
+	l = l.copied()
+	l.claims[at].mode = shared
+	return l.granted()
+}
+
 func (l lock) end(lease, delay int64) lock {
 	at := l.find(lease)
 	if at < 0 || l.claims[at].lost {
@@ -307,6 +313,10 @@ func certainLock(l lock, in input, known map[int64]lease) []lock {
 		if r.Status == statusOK && at >= 0 && !l.claims[at].holds {
 			return []lock{l.without(at)}
 		}
+	case "convert_down":
+		if r.Status == statusOK {
+			return l.allNamed(r.Token, r.Lease, lock.convertedDown)
+		}
 	case "proclaim":
 		if r.Status == statusOK {
 			return l.allNamed(r.Token, 0, func(next lock, _ int) lock { return next })
@@ -349,6 +359,8 @@ func possibleLock(l lock, in input) []lock {
 			return l.allNamed(r.Token, 0, take)
 		}
 		return []lock{take(l, 0)}
+	case "convert_down":
+		return l.allNamed(r.Token, r.Lease, lock.convertedDown)
 	case "timeout", "cancel":
 		if at >= 0 && !l.claims[at].holds {
 			return []lock{l.without(at)}
