@@ -173,6 +173,7 @@ const char *raft_counter_name(enum raft_counter counter) {
         [RAFT_COUNT_TRANSFERS_DISK] = "hand_overs_disk",
         [RAFT_COUNT_LEADER_QUESTIONS] = "leader_questions",
         [RAFT_COUNT_LEADERS_GONE] = "leaders_gone",
+        [RAFT_COUNT_PAUSES] = "pauses",
     };
     return names[counter];
 }

@@ -268,6 +268,8 @@ void raft_step(struct raft *raft, uint64_t now_ns, const struct raft_event *even
     effects->heartbeat = false;
     effects->members_changed = false;
     raft->effects = effects;
+    if (raft->options.pause_ns != 0 && now_ns - raft->now_ns > raft->options.pause_ns)
+        raft_resume(raft, now_ns);
     raft->now_ns = now_ns;
     raft->work_left = false;
 

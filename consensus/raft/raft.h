@@ -265,9 +265,10 @@ struct raft_options {
     // The voters until the log has a table of members, including this node: 1 to RAFT_NODES_MAX.
     uint16_t node_count;
     uint16_t nodes[RAFT_NODES_MAX];
-    uint64_t election_ns;    // election timeout (3.4): followers wait one to two times this
-    uint64_t heartbeat_ns;   // at most a third of election_ns
-    uint64_t answer_ns;      // that a leader has to answer a follower's question. 0: none is asked
+    uint64_t election_ns;  // election timeout (3.4): followers wait one to two times this
+    uint64_t heartbeat_ns; // at most a third of election_ns
+    uint64_t answer_ns;    // that a leader has to answer a follower's question. 0: none is asked
+    uint64_t pause_ns; // a longer gap between two steps means that the node stood still. 0: never
     uint32_t log_entries;    // in memory; a power of two
     uint32_t log_bytes;      // in memory; a power of two, at least 4 * RAFT_ENTRY_MAX
     uint32_t window_entries; // that a peer may have not acknowledged yet
@@ -419,6 +420,7 @@ enum raft_counter {
     RAFT_COUNT_TRANSFERS_DISK,  // transfers because this node's disk was stalled
     RAFT_COUNT_LEADER_QUESTIONS,
     RAFT_COUNT_LEADERS_GONE,
+    RAFT_COUNT_PAUSES,
     RAFT_COUNTERS
 };
 uint64_t raft_counter(const struct raft *raft, enum raft_counter counter);

@@ -117,6 +117,7 @@ struct raft {
     uint64_t promise_until_ns; // with lease_reads: this node votes for no other node until then
 
     // Timers: see timers.c. UINT64_MAX: not running.
+    uint64_t patient_until_ns;      // see raft_resume()
     uint64_t election_deadline_ns;  // followers and candidates start an election then
     uint64_t vote_resend_ns;        // candidates ask again then
     uint64_t elections_deferred_ns; // when a stalled disk began to defer elections; 0: it does not
@@ -268,6 +269,8 @@ void raft_count_votes(struct raft *raft);
 void raft_begin_progress(struct raft *raft, struct raft_peer *peer); // the leader knows nothing yet
 
 // timers.c
+void raft_resume(struct raft *raft,
+                 uint64_t now_ns); // after a pause, while raft->now_ns is still the old time
 void raft_tick(struct raft *raft);
 void raft_reset_election_deadline(struct raft *raft);
 void raft_hear_leader(struct raft *raft, uint16_t leader); // the leader has sent a valid message

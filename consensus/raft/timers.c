@@ -81,6 +81,18 @@ static bool stall_defers_election(struct raft *raft) {
            raft->options.election_ns * RAFT_DEFER_TIMEOUTS;
 }
 
+// ---------------------------------------------------------------- pauses
+
+// A node that has stood still could not hear anybody. If a hypervisor has stopped all nodes, nobody has even spoken. So the
+// others and the disk get a moment to show that they work. A node that pauses again and again still acts in between.
+void raft_resume(struct raft *raft, uint64_t now_ns) {
+    RAFT_COUNT(raft, PAUSES);
+    if (raft->now_ns < raft->patient_until_ns) return;
+    raft->patient_until_ns = now_ns + raft->options.election_ns / 2;
+    raft->election_deadline_ns = max_u64(raft->election_deadline_ns, raft->patient_until_ns);
+    raft->disk_progress_ns += now_ns - raft->now_ns;
+}
+
 // ---------------------------------------------------------------- acting
 
 static uint64_t heard_ns(const struct raft_peer *peer) {
@@ -89,7 +101,9 @@ static uint64_t heard_ns(const struct raft_peer *peer) {
 
 // CheckQuorum (6.2): when will no majority have replied for more than an election timeout?
 static uint64_t quorum_deadline_ns(const struct raft *raft) {
-    return raft_majority_value(raft, raft->now_ns, heard_ns) + raft->options.election_ns + 1;
+    return max_u64(raft_majority_value(raft, raft->now_ns, heard_ns) + raft->options.election_ns +
+                       1,
+                   raft->patient_until_ns);
 }
 
 static void tick_leader(struct raft *raft) {

@@ -107,6 +107,7 @@ static bool open_node(struct host *host, char error[256]) {
     options->scrub_step_ns =
         options->scrub_ns / 1000 < SCRUB_STEP_NS ? options->scrub_ns / 1000 : SCRUB_STEP_NS;
     options->clock = host_clock;
+    options->pause_ns = max_u64(options->election_ns / 2, 2 * TOPOLOGY_QUIET_MAX_NS);
     config_shared_settings(&host->config, host->settings, sizeof host->settings);
     options->settings = host->settings;
     if (getrandom(&options->seed, sizeof options->seed, 0) != sizeof options->seed ||

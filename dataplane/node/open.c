@@ -33,6 +33,7 @@ static bool open_raft(struct stage_consensus *stage, const struct store_recovere
         .log_bytes = o->log_bytes,
         .window_entries = o->window_entries,
         .answer_ns = o->answer_ns,
+        .pause_ns = o->pause_ns,
         .lease_reads = o->lease_reads,
         .memory = o->memory,
         .backlog_bytes = largest_backlog(o),

@@ -67,6 +67,7 @@ struct node_options {
     uint32_t log_entries;
     uint32_t log_bytes;
     uint32_t window_entries;
+    uint64_t pause_ns;  // see raft.h
     uint64_t answer_ns; // see raft.h
     bool lease_reads;   // see raft.h
     struct machine_limits limits;

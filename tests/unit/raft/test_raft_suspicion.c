@@ -112,6 +112,46 @@ static void a_promise_outlasts_the_sign(void **state) {
     solo_close(&s);
 }
 
+static void stand_still(void) {
+    s.now_ns += 3 * ELECTION;
+    solo_step(&s);
+}
+
+static void open_with_pauses(uint16_t id) {
+    struct raft_options options = options_of(id, 3);
+    options.pause_ns = ELECTION / 2;
+    solo_open(&s, &options);
+}
+
+static void a_leader_does_not_blame_others_for_its_pause(void **state) {
+    open_with_pauses(1);
+    solo_lead(&s);
+    solo_propose(&s, 1);
+    solo_step(&s);
+    stand_still();
+    solo_hear_ack(&s, 2, 2);
+    solo_hear_ack(&s, 3, 2);
+    solo_pass(&s, ELECTION / 2 + MS);
+    assert_int_equal(raft_role(s.raft), WIRE_ROLE_LEADER);
+    assert_int_equal(raft_transferee(s.raft), 0);
+    solo_write(&s);
+    stand_still();
+    solo_pass(&s, ELECTION / 2 + MS);
+    assert_int_equal(raft_counter(s.raft, RAFT_COUNT_STEPPED_DOWN_QUORUM), 1);
+    solo_close(&s);
+}
+
+static void a_follower_excuses_one_pause_at_a_time(void **state) {
+    open_with_pauses(2);
+    hear_heartbeat();
+    solo_hard_state(&s);
+    stand_still();
+    assert_int_equal(raft_leader(s.raft), 1);
+    stand_still();
+    assert_int_equal(raft_role(s.raft), WIRE_ROLE_PRECANDIDATE);
+    solo_close(&s);
+}
+
 SUITE(raft_suspicion) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(followers_take_turns_and_ask_again_soon),
@@ -119,6 +159,8 @@ SUITE(raft_suspicion) {
         cmocka_unit_test(silence_alone_needs_the_whole_timeout),
         cmocka_unit_test(a_voter_needs_its_own_sign),
         cmocka_unit_test(a_promise_outlasts_the_sign),
+        cmocka_unit_test(a_leader_does_not_blame_others_for_its_pause),
+        cmocka_unit_test(a_follower_excuses_one_pause_at_a_time),
     };
     return cmocka_run_group_tests_name("raft_suspicion", tests, NULL, NULL);
 }
