@@ -39,6 +39,7 @@
 // leader's replies back to the client. The flag stays set all the way.
 #define WIRE_FRAME_RELAY  1u
 #define WIRE_FRAME_NARROW 2u // from a client: its path loses long frames (path.h)
+#define WIRE_FRAME_TO_ALL 4u // from a client of the Byzantine mode: it sends to all nodes
 
 struct wire_frame {
     uint32_t magic;
@@ -70,10 +71,19 @@ enum wire_type {
     WIRE_SNAPSHOT_REPLY = 6,
     WIRE_HELLO = 7, // asks for or reports the state of a node's disk; the first release ignores it
     WIRE_MEND = 8,  // asks for or brings entries that damage cut from a log; ignored likewise
-    WIRE_MEMBERS = 9, // the sender's table of members, for a node that has another one
-    WIRE_PROBE = 10,  // finds out whether a path carries long frames (path.h)
-    WIRE_HALF = 11,   // half of a frame that is too long for its path
-    WIRE_REPORT = 12, // asks for or brings what a node says about itself (node_report.h)
+    WIRE_MEMBERS = 9,    // the sender's table of members, for a node that has another one
+    WIRE_PROBE = 10,     // finds out whether a path carries long frames (path.h)
+    WIRE_HALF = 11,      // half of a frame that is too long for its path
+    WIRE_REPORT = 12,    // asks for or brings what a node says about itself (node_report.h)
+    WIRE_BFT_STATE = 13, // this one and the next eight: byzantine.h
+    WIRE_BFT_VOTE = 14,
+    WIRE_BFT_REPORT = 15,
+    WIRE_BFT_ENDORSE = 16,
+    WIRE_BFT_BATCH = 17,
+    WIRE_BFT_FETCH = 18,
+    WIRE_BFT_COPY = 19,
+    WIRE_BFT_OFFER = 20,
+    WIRE_BFT_CHUNK = 21,
     // A head followed by zeros, to be ignored. It makes all full frames equally long, so that
     // UDP_SEGMENT can send many of them with one call.
     WIRE_PADDING = 31,

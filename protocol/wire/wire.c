@@ -17,6 +17,7 @@
 #include <string.h>
 
 #include "base.h"
+#include "byzantine.h"
 #include "crc.h"
 #include "members.h"
 #include "node_report.h"
@@ -269,14 +270,16 @@ static enum wire_verdict check_message(const struct wire_head *head, uint32_t st
     case WIRE_EVENT:
         return verdict_of(head, event_is_sound(message), 0);
     default:
-        return WIRE_BAD_TYPE;
+        if (head->type < WIRE_BFT_STATE || head->type > WIRE_BFT_CHUNK) return WIRE_BAD_TYPE;
+        return verdict_of(head, wire_bft_is_sound(head), UINT8_MAX);
     }
 }
 
 static enum wire_verdict check_header(const struct wire_frame *frame, uint32_t length) {
     if (frame->magic != WIRE_MAGIC) return WIRE_BAD_MAGIC;
     if (frame->version != WIRE_VERSION) return WIRE_BAD_VERSION;
-    if (frame->flags > (WIRE_FRAME_RELAY | WIRE_FRAME_NARROW)) return WIRE_BAD_FLAGS;
+    if (frame->flags > (WIRE_FRAME_RELAY | WIRE_FRAME_NARROW | WIRE_FRAME_TO_ALL))
+        return WIRE_BAD_FLAGS;
     if (frame->length != length || length > WIRE_FRAME_MAX) return WIRE_BAD_LENGTH;
     if (frame->source == 0 && (frame->target != 0 || frame->counter != 0)) return WIRE_BAD_KEY;
     return WIRE_VALID;
