@@ -2,4 +2,5 @@
 inc_consensus = include_directories('.')
 subdir('containers')
 subdir('raft')
+subdir('bft')
 subdir('machine')

@@ -1,0 +1,231 @@
+// The state of bft.h, and the files that share it:
+//
+//   logs.c         the log, and the draft beside it     fetch.c     batches from other nodes
+//   propose.c      the primary's batches                votes.c     PREPARE and certificates
+//   commit.c       COMMIT                               persist.c   what is written, and read again
+//   views.c        when a view ends                     view_change.c  which log the next one continues
+//   recovery.c     first start and emptied disks        clock.c     cluster time
+//   send.c         messages and their repetition        observe.c   queries and counters
+//
+// A message only changes what is known about its sender. Each step then draws the conclusions. So the
+// order of messages does not matter, and a liar has one voice however often it speaks.
+#ifndef CONCLAVE_BFT_INTERNAL_H
+#define CONCLAVE_BFT_INTERNAL_H
+
+#include "chain.h"
+
+#define BFT_NEVER  UINT64_MAX
+#define BFT_NOBODY BFT_NODES_MAX
+
+struct bft_assembly { // a batch of which parts have arrived
+    struct wire_bft_batch first;
+    uint32_t have;
+    _Alignas(8) uint8_t bytes[BFT_BATCH_BYTES];
+};
+
+struct bft_seat {      // what a node has said. This node has a seat too
+    uint64_t heard_ns; // 0: never
+    struct wire_bft_state state;
+    struct wire_bft_vote votes[2]; // by round % 2: others may still need the one before the newest
+    struct wire_bft_report report;
+    struct wire_bft_endorse endorsed;
+    uint64_t checked; // the view of the last report whose certificate was checked
+    bool valid;       // it has the vote of a correct node
+    uint64_t waited_ns;
+    const struct wire_bft_fetch *question; // in this step
+    struct bft_assembly assembly;          // this node's own: for proposals and the replay
+};
+
+struct bft_record { // the content of BFT_ENTRY_RECORD
+    struct bft_point commit;
+    struct bft_certificate certificate;
+};
+
+struct bft_writes {
+    uint64_t height;          // of the last batch whose write has begun
+    uint64_t durable;         // index
+    uint64_t wanted;          // the commit index that the disk must know
+    struct bft_record record; // the last one
+    uint32_t begun, ended;
+    struct bft_flight {
+        struct bft_point certified, commit;
+        uint64_t last;
+    } flights[BFT_WRITES_MAX];
+    struct bft_point commit; // on the disk
+    uint64_t hard_sequence, hard_durable;
+    uint64_t replayed; // the index that the replay expects. 0: none
+};
+
+struct bft_views {
+    uint64_t entered_ns;
+    uint64_t gathered_ns; // when a quorum had come to this view. 0: not yet
+    uint64_t progress_ns; // the last commit, or the vote that ended an idle time
+    uint64_t proposed_ns;
+    uint32_t failures; // views in a row
+    uint32_t endorsed; // the seats whose reports it has endorsed
+    bool suspects;
+};
+
+struct bft_fetch {
+    uint32_t source, next; // seats
+    uint64_t due_ns;       // of the first question, or the end of the wait for an answer
+    uint64_t chosen_ns;
+    uint64_t advanced_ns; // the commit index
+    bool answered, gained;
+    struct bft_point at; // the last batch that has arrived
+};
+
+struct bft_clock {
+    uint64_t offset_ns;     // cluster time minus local time
+    struct bft_point timed; // it respects all batches up to here
+    uint64_t lost_ns;       // by this view's batches
+    uint64_t waits_ns;      // since then, a vote waits for the clock. 0: none does
+};
+
+struct bft_outbox { // the sets of seats are those that get the message after this step
+    uint32_t state, asks, votes[2], report, endorsed;
+    uint64_t heartbeat_ns, repeat_ns, pause_ns;
+    struct wire_bft_state states[BFT_NODES_MAX];
+    struct wire_bft_fetch fetch;
+    struct wire_bft_batch parts[BFT_MESSAGES_MAX];
+};
+
+struct bft {
+    struct bft_options options;
+    uint32_t quorum, witnesses; // f + 1: one of them is correct
+    uint32_t others;            // seats
+    uint64_t now_ns, wake_ns;
+    struct bft_effects *effects;
+
+    uint64_t view;
+    uint64_t first_view; // in which it may vote. BFT_NEVER: not known yet
+    bool recovering;
+    struct bft_certificate newest;
+    struct bft_point commit, checkpoint;
+    struct bft_point unjudged, approved;
+    struct chain log, draft;
+    uint32_t misfits, accused; // seats
+    uint64_t accused_ns[BFT_NODES_MAX];
+    uint64_t committed_ns; // the last time since this start. 0: never
+
+    struct bft_writes writes;
+    struct bft_views views;
+    struct bft_fetch fetch;
+    struct bft_clock clock;
+    struct bft_outbox out;
+    uint64_t counters[BFT_COUNTERS];
+    struct bft_seat *self, seats[BFT_NODES_MAX];
+};
+
+#define EACH_SEAT(bft, seat)                                                                       \
+    for (__typeof__(&(bft)->seats[0]) seat = (bft)->seats;                                         \
+         seat < (bft)->seats + (bft)->options.node_count; seat++)
+
+static inline uint32_t bft_number_of(const struct bft *bft, const struct bft_seat *seat) {
+    return (uint32_t)(seat - bft->seats);
+}
+static inline void bft_count(struct bft *bft, uint32_t counter, uint64_t n) {
+    __atomic_store_n(&bft->counters[counter], bft->counters[counter] + n, __ATOMIC_RELAXED);
+}
+// False: a step is needed at that time.
+static inline bool bft_is_due(struct bft *bft, uint64_t due_ns) {
+    if (due_ns > bft->now_ns) bft->wake_ns = min_u64(bft->wake_ns, due_ns);
+    return due_ns <= bft->now_ns;
+}
+static inline bool bft_leads(const struct bft *bft) {
+    return bft_primary(bft) == bft->options.seat;
+}
+static inline bool bft_is_mute(const struct bft *bft) {
+    return bft->recovering || bft->view < bft->first_view;
+}
+static inline bool bft_may_vote(const struct bft *bft) { // only in a view that is on the disk
+    return !bft_is_mute(bft) && bft->self->state.view == bft->view;
+}
+static inline bool bft_seat_is_whole(const struct bft_seat *seat) {
+    return seat->heard_ns != 0 && !(seat->state.head.flags & WIRE_BFT_RECOVERING);
+}
+static inline const struct bft_point *bft_last_vote(const struct bft_seat *seat) {
+    return &seat->votes[bft_ranks_below(&seat->votes[0].point, &seat->votes[1].point)].point;
+}
+
+// bft.c
+void bft_accuse(struct bft *bft, uint32_t seat, enum bft_lie lie);
+// bft_reached_by() for a number in the states of all seats.
+#define BFT_REACHED(bft, field, enough)                                                            \
+    bft_field_reached(bft, offsetof(struct wire_bft_state, field), enough)
+uint64_t bft_field_reached(const struct bft *bft, size_t offset, uint32_t enough);
+
+// logs.c
+bool bft_holds(const struct bft *bft, const struct bft_point *point); // in the log or in the draft
+// The chain that has this height on the way to a point that this node holds.
+const struct chain *bft_way_to(const struct bft *bft, const struct bft_point *point,
+                               uint64_t height);
+bool bft_descends(const struct bft *bft, const struct bft_point *point,
+                  const struct bft_point *from); // or equals
+const struct bft_point *bft_parent(const struct bft *bft, const struct bft_point *point);
+// Makes a batch of these bytes. False: see chain_measure().
+bool bft_link(const struct bft *bft, const struct bft_point *parent,
+              const struct bft_assembly *assembly, struct bft_batch *batch);
+bool bft_draft(struct bft *bft, const struct bft_point *parent,
+               const struct bft_batch *batch); // false: no room
+// Moves the way to this point into the log. Returns how far there was room.
+const struct bft_point *bft_settle(struct bft *bft, struct bft_point point);
+uint64_t bft_weight_limit(const struct bft *bft); // for new batches, unless they open a view
+
+// fetch.c
+void bft_on_part(struct bft *bft, struct bft_seat *from, const struct wire_bft_batch *part);
+void bft_fetch_step(struct bft *bft);
+// Sends at most `budget` parts of the batch, and returns their number.
+uint32_t bft_send_batch(struct bft *bft, uint32_t seats, const struct chain *chain, uint64_t height,
+                        uint32_t offset, uint32_t budget);
+
+// propose.c
+void bft_propose_step(struct bft *bft, const struct bft_event *proposal); // which may be NULL
+
+// votes.c
+void bft_on_vote(struct bft *bft, struct bft_seat *from, const struct wire_bft_vote *vote);
+uint32_t bft_voters(const struct bft *bft, const struct bft_point *point);
+void bft_vote(struct bft *bft, const struct bft_point *point);
+bool bft_votes_step(struct bft *bft); // true: there is a new certificate
+
+// commit.c
+bool bft_commit_step(struct bft *bft); // true: the commit index has risen
+void bft_on_checkpoint(struct bft *bft, const struct bft_point *point);
+
+// persist.c
+void bft_on_written(struct bft *bft, bool durable);
+void bft_cut_writes(struct bft *bft); // after the log was truncated
+void bft_persist_step(struct bft *bft);
+void bft_end_replay(struct bft *bft);
+
+// views.c
+void bft_enter_view(struct bft *bft, uint64_t view);
+bool bft_is_idle(const struct bft *bft); // nothing that it has voted for waits for its commit
+void bft_views_step(struct bft *bft);
+
+// view_change.c
+void bft_on_report(struct bft *bft, struct bft_seat *from, const struct wire_bft_report *report);
+void bft_on_endorse(struct bft *bft, struct bft_seat *from, const struct wire_bft_endorse *endorse);
+void bft_view_change_step(struct bft *bft);
+bool bft_is_safe_base(const struct bft *bft, const struct bft_point *point);
+// For the primary: this seat's log, if all correct nodes will accept it as the base. Otherwise NULL.
+const struct bft_point *bft_candidate(const struct bft *bft, const struct bft_seat *seat);
+
+// recovery.c
+void bft_recovery_step(struct bft *bft);
+
+// clock.c
+bool bft_clock_allows(struct bft *bft, const struct bft_point *point);
+void bft_clock_pass(struct bft *bft,
+                    const struct bft_point *point); // a correct node has voted for it
+void bft_clock_reset(struct bft *bft, const struct bft_point *point);
+void bft_clock_compare(struct bft *bft, const struct bft_seat *from); // after its state has arrived
+void bft_clock_open_view(struct bft *bft);                            // for the primary
+
+// send.c
+void bft_emit(struct bft *bft, uint32_t seats, const struct wire_head *head);
+void bft_repeat_to(struct bft *bft, uint32_t seats);
+void bft_describe_self(struct bft *bft);
+void bft_send_step(struct bft *bft);
+
+#endif

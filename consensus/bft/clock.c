@@ -1,0 +1,109 @@
+// Cluster time. The primary stamps each batch, and no node relies on another's clock.
+//
+// A voter's clock is a stopwatch: each batch sets it back to that batch's time, and the node votes for no
+// later batch that is more than the tolerance ahead of it. A renewal was sent before its batch got a
+// correct vote. So one correct voter is enough to keep the lease from ending early. A stamp from the future
+// only delays its batch. A stamp from the past makes leases end later, and views.c limits that.
+//
+// A node that was slow for a moment has set its clock back too far. It takes that of f + 1 others. If
+// f + 1 nodes were slow, the primary sets its own clock back instead.
+#include "bft_internal.h"
+
+uint64_t bft_time(const struct bft *bft, uint64_t now_ns) {
+    return now_ns + bft->clock.offset_ns;
+}
+
+uint64_t bft_local_time(const struct bft *bft, uint64_t time_ns) {
+    uint64_t ahead_ns = time_ns - min_u64(time_ns, bft_time(bft, bft->now_ns));
+    return time_ns > INT64_MAX ? BFT_NEVER : bft->now_ns + ahead_ns;
+}
+
+static void set_clock(struct bft *bft, uint64_t time_ns) {
+    bft->clock.offset_ns = time_ns - bft->now_ns;
+}
+
+// What the clock of each voter for this batch has shown at least.
+static uint64_t earliest_ns(const struct bft *bft, const struct bft_point *point) {
+    return point->time_ns - min_u64(point->time_ns, bft->options.tolerance_ns);
+}
+
+bool bft_clock_allows(struct bft *bft, const struct bft_point *point) {
+    struct bft_clock *clock = &bft->clock;
+    if (!bft_is_due(bft, bft_local_time(bft, earliest_ns(bft, point)))) {
+        if (clock->waits_ns == 0) bft_count(bft, BFT_COUNT_CLOCK_WAITS, 1);
+        if (clock->waits_ns == 0) clock->waits_ns = bft->now_ns;
+        return false;
+    }
+    return true;
+}
+
+void bft_clock_reset(struct bft *bft, const struct bft_point *point) {
+    bft->clock.timed = *point;
+    set_clock(bft, earliest_ns(bft, point));
+}
+
+// The first batch of a view has no request, so its time promises nothing.
+void bft_clock_pass(struct bft *bft, const struct bft_point *point) {
+    struct bft_clock *clock = &bft->clock;
+    uint64_t time_ns = bft_time(bft, bft->now_ns);
+    if (bft_descends(bft, &clock->timed, point)) return;
+    bft->self->state.waited_ns = clock->waits_ns != 0 ? bft->now_ns - clock->waits_ns : 0;
+    clock->waits_ns = 0;
+    if (point->height == bft->log.base ||
+        !bft_descends(bft, &clock->timed, bft_parent(bft, point)) ||
+        time_ns < earliest_ns(bft, point)) {
+        bft_clock_reset(bft, point);
+        return;
+    }
+    clock->timed = *point;
+    if (point->round == 1 || time_ns <= point->time_ns) return;
+    clock->lost_ns += time_ns - point->time_ns;
+    set_clock(bft, point->time_ns);
+}
+
+// The time that f + 1 clocks have reached, of those that respect all that this node's does. 0: too few do.
+static uint64_t witnessed_ns(const struct bft *bft) {
+    uint64_t times[BFT_NODES_MAX];
+    uint32_t count = 0;
+    times[count++] = bft_time(bft, bft->now_ns);
+    EACH_SEAT(bft, seat) {
+        if (seat != bft->self && seat->heard_ns != 0 &&
+            bft_descends(bft, &seat->state.timed, &bft->clock.timed))
+            times[count++] = seat->state.clock_ns + (bft->now_ns - seat->heard_ns);
+    }
+    return bft_reached_by(times, count, bft->witnesses);
+}
+
+static void lose_time(struct bft *bft, uint64_t lost_ns) {
+    uint64_t time_ns = bft_time(bft, bft->now_ns);
+    set_clock(bft, time_ns - min_u64(time_ns, lost_ns));
+    bft_count(bft, BFT_COUNT_CLOCK_LOST_US, lost_ns / US_NS);
+    EACH_SEAT(bft, seat) seat->waited_ns = 0;
+}
+
+static void yield_to_backups(struct bft *bft) {
+    uint64_t waits[BFT_NODES_MAX];
+    EACH_SEAT(bft, seat) waits[bft_number_of(bft, seat)] = seat->waited_ns;
+    uint64_t waited_ns = bft_reached_by(waits, bft->options.node_count, bft->witnesses);
+    if (waited_ns > 0) lose_time(bft, waited_ns + bft->options.tolerance_ns / 2);
+}
+
+void bft_clock_compare(struct bft *bft, const struct bft_seat *from) {
+    if (from->waited_ns > 0 && bft_leads(bft)) yield_to_backups(bft);
+    uint64_t time_ns = bft_time(bft, bft->now_ns);
+    if (from->state.clock_ns <= time_ns + bft->options.tolerance_ns / 8) return;
+    uint64_t gained_ns = max_u64(time_ns, witnessed_ns(bft)) - time_ns;
+    bft->clock.offset_ns += gained_ns;
+    bft->clock.lost_ns -= min_u64(bft->clock.lost_ns, gained_ns);
+}
+
+// After a power cut, the node that has started first is ahead of all others.
+void bft_clock_open_view(struct bft *bft) {
+    uint64_t times[BFT_NODES_MAX], time_ns = bft_time(bft, bft->now_ns);
+    EACH_SEAT(bft, seat) {
+        times[bft_number_of(bft, seat)] =
+            seat->heard_ns != 0 ? seat->state.clock_ns + (bft->now_ns - seat->heard_ns) : 0;
+    }
+    uint64_t common_ns = bft_reached_by(times, bft->options.node_count, bft->witnesses);
+    lose_time(bft, time_ns - min_u64(time_ns, common_ns + bft->options.tolerance_ns / 2));
+}

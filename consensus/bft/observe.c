@@ -1,0 +1,97 @@
+// Queries and counters. See bft.h.
+#include "bft_internal.h"
+
+uint64_t bft_view(const struct bft *bft) {
+    return bft->view;
+}
+
+uint32_t bft_primary(const struct bft *bft) {
+    return (uint32_t)(bft->view % bft->options.node_count);
+}
+
+bool bft_view_works(const struct bft *bft) {
+    return bft->commit.view == bft->view && bft->commit.round > 0;
+}
+
+bool bft_has_leader(const struct bft *bft) {
+    return bft->committed_ns != 0 && bft->commit.round > 0 &&
+           bft->now_ns - bft->committed_ns <= bft->options.idle_ns + bft_timeout_ns(bft);
+}
+
+bool bft_recovering(const struct bft *bft) {
+    return bft->recovering;
+}
+
+uint64_t bft_first(const struct bft *bft) {
+    return chain_at(&bft->log, bft->log.base)->index + 1;
+}
+
+uint64_t bft_last(const struct bft *bft) {
+    return chain_at(&bft->log, bft->log.end)->index;
+}
+
+uint64_t bft_commit(const struct bft *bft) {
+    return bft->commit.index;
+}
+
+uint64_t bft_durable(const struct bft *bft) {
+    return bft->writes.durable;
+}
+
+struct raft_entry bft_entry_at(const struct bft *bft, uint64_t index) {
+    return chain_entry(&bft->log, index);
+}
+
+uint64_t bft_view_at(const struct bft *bft, uint64_t index) {
+    if (index + 1 == bft_first(bft)) return chain_at(&bft->log, bft->log.base)->view;
+    return index >= bft_first(bft) && index <= bft_last(bft) ? chain_entry(&bft->log, index).term
+                                                             : 0;
+}
+
+uint64_t bft_truncations(const struct bft *bft) {
+    return bft->counters[BFT_COUNT_TRUNCATIONS];
+}
+
+const struct wire_bft_state *bft_peer(const struct bft *bft, uint32_t seat, uint64_t now_ns) {
+    const struct bft_seat *peer = &bft->seats[seat];
+    return peer->heard_ns != 0 && now_ns - peer->heard_ns <= bft->options.timeout_ns ? &peer->state
+                                                                                     : NULL;
+}
+
+uint32_t bft_accused(const struct bft *bft) {
+    return bft->accused;
+}
+
+uint32_t bft_misfits(const struct bft *bft) {
+    return bft->misfits;
+}
+
+uint64_t bft_counter(const struct bft *bft, uint32_t counter) {
+    return __atomic_load_n(&bft->counters[counter], __ATOMIC_RELAXED);
+}
+
+const char *bft_counter_name(uint32_t counter) {
+    static const char *const names[BFT_COUNTERS] = {
+        [BFT_COUNT_VIEWS] = "views",
+        [BFT_COUNT_VIEWS_FAILED] = "views_failed",
+        [BFT_COUNT_BATCHES] = "batches",
+        [BFT_COUNT_SUSPICIONS] = "suspicions",
+        [BFT_COUNT_RESIGNATIONS] = "resignations",
+        [BFT_COUNT_VOTES_FOLLOWED] = "votes_followed",
+        [BFT_COUNT_REPEATS] = "repeats",
+        [BFT_COUNT_FETCHES] = "fetches",
+        [BFT_COUNT_FETCHES_FAILED] = "fetches_failed",
+        [BFT_COUNT_TRUNCATIONS] = "truncations",
+        [BFT_COUNT_DROP_STALE] = "drop_stale",
+        [BFT_COUNT_DROP_PARTS] = "drop_parts",
+        [BFT_COUNT_DROP_SETTINGS] = "drop_settings",
+        [BFT_COUNT_CLOCK_WAITS] = "clock_waits",
+        [BFT_COUNT_CLOCK_LOST_US] = "clock_lost_us",
+        [BFT_COUNT_LIES + BFT_LIE_VOTES] = "lies_votes",
+        [BFT_COUNT_LIES + BFT_LIE_CERTIFICATE] = "lies_certificate",
+        [BFT_COUNT_LIES + BFT_LIE_BATCH] = "lies_batch",
+        [BFT_COUNT_LIES + BFT_LIE_COMMIT] = "lies_commit",
+        [BFT_COUNT_LIES + BFT_LIE_CHECKPOINT] = "lies_checkpoint",
+    };
+    return names[counter];
+}

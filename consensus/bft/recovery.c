@@ -1,0 +1,78 @@
+// A node whose disk is new, emptied, copied or damaged may have forgotten votes and certificates. It
+// follows the log, but does not vote.
+//
+// It has never been more than one view ahead of a quorum (views.c). So it asks a quorum for their views,
+// and waits for a commit that is two views later. That point ranks above all that it has forgotten.
+#include "bft_internal.h"
+
+static bool has_answered(const struct bft *bft, const struct bft_seat *seat) { // since this start
+    return seat != bft->self && seat->state.echo == bft->options.start;
+}
+
+// The lowest view that a quorum has not passed, plus two. A liar can delay that, but not raise it for good.
+static uint64_t find_first_view(const struct bft *bft) {
+    uint64_t views[BFT_NODES_MAX];
+    uint32_t count = 0;
+    EACH_SEAT(bft, seat) {
+        if (has_answered(bft, seat) && bft_seat_is_whole(seat)) views[count++] = seat->state.view;
+    }
+    if (count < bft->quorum) return BFT_NEVER;
+    return min_u64(bft_reached_by(views, count, count - bft->quorum + 1), BFT_NEVER - 3) + 2;
+}
+
+static bool all_have_answered(const struct bft *bft) {
+    EACH_SEAT(bft, seat) {
+        if (seat != bft->self && !has_answered(bft, seat)) return false;
+    }
+    return true;
+}
+
+// No node has ever had a certificate. A damaged disk without any state may have lost them.
+static bool cluster_is_new(const struct bft *bft) {
+    EACH_SEAT(bft, seat) {
+        const struct wire_bft_state *state = &seat->state;
+        if (state->durable.round != 0 ||
+            (state->head.flags & WIRE_BFT_DAMAGED && state->commit.index == 0))
+            return false;
+    }
+    return all_have_answered(bft);
+}
+
+static bool all_begin_alike(const struct bft *bft) {
+    EACH_SEAT(bft, seat) {
+        if (!bft_point_equals(&seat->state.commit, &bft->commit)) return false;
+    }
+    return true;
+}
+
+// An operator restores a backup on one node, and empties the others.
+uint32_t bft_vouchers_needed(const struct bft *bft, const struct bft_point *point) {
+    return bft->recovering && bft->commit.index == 0 && point->round == 0 && cluster_is_new(bft)
+               ? 1
+               : bft->witnesses;
+}
+
+static void end_recovery(struct bft *bft, uint64_t first_view) {
+    bft->recovering = false;
+    bft->first_view = first_view;
+    bft->writes.hard_sequence++;
+    bft->out.asks = bft->others;
+    bft->wake_ns = 0;
+}
+
+void bft_recovery_step(struct bft *bft) {
+    if (!bft->recovering) return;
+    bft_describe_self(bft);
+    bft->first_view = min_u64(bft->first_view, find_first_view(bft));
+    if (bft->writes.commit.view >= bft->first_view) {
+        end_recovery(bft, bft->first_view);
+    } else if (bft->commit.view >= bft->first_view) {
+        bft->writes.wanted = bft->commit.index;
+        if (bft->options.memory) bft->wake_ns = 0;
+    } else if (cluster_is_new(bft) && all_begin_alike(bft)) {
+        end_recovery(bft, bft->view + 1);
+    } else if (bft->options.disk == BFT_DISK_COPIED && bft->first_view == BFT_NEVER &&
+               all_have_answered(bft)) {
+        end_recovery(bft, bft->view + 1); // most disks were copied together, so nobody knows more
+    }
+}

@@ -1,0 +1,123 @@
+// Which log a new view continues. It must contain everything that is committed.
+//
+// Each node *reports* its newest certificate to all others. A node *endorses* a reported log if a correct
+// node has voted for it, and a quorum has reported it or logs of lower rank. This quorum shares a correct
+// node with that of any commit. So every endorsed log is safe, and that of the highest correct report gets
+// the endorsements of all correct nodes.
+//
+// The primary takes a log with 2f + 1 endorsements. Each backup then sees f + 1 of them, which is proof
+// enough. So no message is passed on, and none needs a signature.
+#include "bft_internal.h"
+
+void bft_on_report(struct bft *bft, struct bft_seat *from, const struct wire_bft_report *report) {
+    if (report->view > from->report.view && report->certificate.point.view < report->view)
+        from->report = *report;
+    else
+        bft_count(bft, BFT_COUNT_DROP_STALE, report->view != from->report.view);
+}
+
+void bft_on_endorse(struct bft *bft, struct bft_seat *from,
+                    const struct wire_bft_endorse *endorse) {
+    const struct wire_bft_endorse *kept = &from->endorsed;
+    if (endorse->view != kept->view ? endorse->view > kept->view : endorse->count >= kept->count)
+        from->endorsed = *endorse;
+    else
+        bft_count(bft, BFT_COUNT_DROP_STALE, 1);
+}
+
+static bool macs_are_equal(const uint8_t *a, const uint8_t *b) { // in constant time
+    uint8_t difference = 0;
+    for (uint32_t i = 0; i < BFT_MAC_BYTES; i++) difference |= a[i] ^ b[i];
+    return difference == 0;
+}
+
+static uint32_t count_valid_votes(const struct bft *bft,
+                                  const struct bft_certificate *certificate) {
+    const struct bft_crypto *crypto = &bft->options.crypto;
+    const struct bft_macs *vote = certificate->votes;
+    uint32_t valid = 0;
+    for (uint32_t voter = 0; voter < bft->options.node_count; voter++) {
+        uint8_t mac[BFT_MAC_BYTES];
+        if (!(certificate->voters >> voter & 1)) continue;
+        crypto->mac(crypto->keys, voter, bft->options.seat, &certificate->point, mac);
+        valid += macs_are_equal(mac, vote++->for_seat[bft->options.seat]);
+    }
+    return valid;
+}
+
+static void check_certificate(struct bft *bft, struct bft_seat *seat) {
+    seat->checked = bft->view;
+    seat->valid = count_valid_votes(bft, &seat->report.certificate) >= bft->witnesses;
+    if (!seat->valid && seat->report.certificate.voters != 0)
+        bft_accuse(bft, bft_number_of(bft, seat), BFT_LIE_CERTIFICATE);
+}
+
+// A committed point may have lost its votes on all disks. Then f + 1 correct nodes report it, or a higher one.
+// The first view waits for all nodes, so that none of them has to join like an emptied one.
+static bool deserves_endorsement(const struct bft *bft, const struct bft_seat *owner) {
+    const struct bft_point *point = &owner->report.certificate.point;
+    uint32_t equal = 0, lower = 0;
+    EACH_SEAT(bft, seat) {
+        if (point->round == 0 && !bft_seat_is_whole(seat)) return false;
+        if (seat->report.view != bft->view) continue;
+        equal += bft_point_equals(&seat->report.certificate.point, point);
+        lower += bft_ranks_below(&seat->report.certificate.point, point);
+    }
+    return (owner->valid || equal >= bft->witnesses) && equal + lower >= bft->quorum;
+}
+
+static bool endorses(const struct bft *bft, const struct bft_seat *seat,
+                     const struct bft_point *point) {
+    for (uint32_t i = 0; seat->endorsed.view == bft->view && i < seat->endorsed.count; i++)
+        if (bft_point_equals(&seat->endorsed.points[i], point)) return true;
+    return false;
+}
+
+static uint32_t count_endorsements(const struct bft *bft, const struct bft_point *point) {
+    uint32_t count = 0;
+    EACH_SEAT(bft, seat) count += endorses(bft, seat, point);
+    return count;
+}
+
+bool bft_is_safe_base(const struct bft *bft, const struct bft_point *point) {
+    return endorses(bft, bft->self, point) || count_endorsements(bft, point) >= bft->witnesses;
+}
+
+const struct bft_point *bft_candidate(const struct bft *bft, const struct bft_seat *seat) {
+    const struct bft_point *point = &seat->report.certificate.point;
+    return seat->report.view == bft->view &&
+                   count_endorsements(bft, point) >= 2 * bft->witnesses - 1
+               ? point
+               : NULL;
+}
+
+// The node has made no certificate since it left the old view, and makes none after a restart. So the
+// report covers every COMMIT that it has sent or will send for earlier views.
+static void announce_view(struct bft *bft) {
+    struct bft_seat *self = bft->self;
+    self->state.view = bft->view;
+    bft->out.state = bft->others;
+    if (bft_is_mute(bft) || bft_view_works(bft)) return;
+    self->report =
+        (struct wire_bft_report){{WIRE_BFT_REPORT, sizeof self->report}, bft->view, bft->newest};
+    self->endorsed =
+        (struct wire_bft_endorse){{WIRE_BFT_ENDORSE, sizeof self->endorsed}, bft->view};
+    bft->out.report = bft->others;
+}
+
+void bft_view_change_step(struct bft *bft) {
+    struct wire_bft_endorse *own = &bft->self->endorsed;
+    if (bft->self->state.view != bft->view && bft->writes.hard_durable == bft->writes.hard_sequence)
+        announce_view(bft);
+    if (own->view != bft->view || !bft_may_vote(bft) || bft_view_works(bft)) return;
+    EACH_SEAT(bft, seat) {
+        const struct bft_point *point = &seat->report.certificate.point;
+        uint32_t bit = 1u << bft_number_of(bft, seat);
+        if (seat->report.view != bft->view || bft->views.endorsed & bit) continue;
+        if (seat->checked != bft->view) check_certificate(bft, seat);
+        if (endorses(bft, bft->self, point) || !deserves_endorsement(bft, seat)) continue;
+        own->points[own->count++] = *point;
+        bft->views.endorsed |= bit;
+        bft->out.endorsed = bft->others;
+    }
+}

@@ -1,0 +1,119 @@
+// When a view ends (Bravo, Chockler and Gotsman 2022, "Making Byzantine Consensus Live").
+//
+// A node that gives up on the primary *wishes* for the next view, but goes on voting. So a node that
+// is alone with its doubt loses nothing. The others join f + 1 wishes or that of the primary, and a
+// quorum of wishes ends the view.
+#include "bft_internal.h"
+
+#define DOUBLINGS_MAX 5u
+
+uint64_t bft_timeout_ns(const struct bft *bft) {
+    return bft->options.timeout_ns << bft->views.failures;
+}
+
+void bft_enter_view(struct bft *bft, uint64_t view) {
+    struct bft_views *views = &bft->views;
+    bool worked = bft->commit.view >= bft->view && bft->commit.round > 1;
+    bool failed = !worked && views->gathered_ns != 0 &&
+                  bft->now_ns - views->gathered_ns >= bft_timeout_ns(bft) / 2;
+    *views = (struct bft_views){.entered_ns = bft->now_ns,
+                                .failures = min_u32(views->failures + failed, DOUBLINGS_MAX)};
+    bft->view = view;
+    bft->writes.hard_sequence++;
+    bft->fetch.next = bft_primary(bft);
+    bft->clock.lost_ns = bft->clock.waits_ns = bft->out.pause_ns = 0;
+    if (bft_descends(bft, &bft->clock.timed, &bft->newest.point))
+        bft->clock.timed = bft->newest.point;
+    bft_count(bft, BFT_COUNT_VIEWS, 1);
+    bft_count(bft, BFT_COUNT_VIEWS_FAILED, failed);
+}
+
+bool bft_is_idle(const struct bft *bft) {
+    return bft_view_works(bft) && !bft_ranks_below(&bft->commit, bft_last_vote(bft->self));
+}
+
+static uint32_t count_gathered(const struct bft *bft) {
+    uint32_t count = 0;
+    EACH_SEAT(bft, seat) count += bft_seat_is_whole(seat) && seat->state.view >= bft->view;
+    return count;
+}
+
+// The nodes that run and may vote in this view. A node that still has to enter it counts too.
+static uint32_t count_voters(const struct bft *bft, uint64_t heard_since_ns) {
+    uint32_t count = 0;
+    EACH_SEAT(bft, seat) {
+        count += seat->heard_ns >= heard_since_ns && bft_seat_is_whole(seat) &&
+                 (seat->state.view != bft->view || !(seat->state.head.flags & WIRE_BFT_MUTE));
+    }
+    return count;
+}
+
+// A node that has restarted can vote only in the next view. It is ready when it follows this one.
+static bool is_awaited(const struct bft *bft) {
+    EACH_SEAT(bft, seat) {
+        if (seat->state.head.flags & WIRE_BFT_MUTE && seat->state.commit.view == bft->view)
+            return true;
+    }
+    return false;
+}
+
+static bool resigns(struct bft *bft) {
+    const struct bft_views *views = &bft->views;
+    uint64_t turn_ns = is_awaited(bft) ? min_u64(bft->options.turn_ns, 2 * bft->options.timeout_ns)
+                                       : bft->options.turn_ns;
+    if (bft_is_mute(bft) || (bft_view_works(bft) && bft_is_due(bft, views->gathered_ns + turn_ns)))
+        return true;
+    const struct bft_point *open = bft_last_vote(bft->self);
+    if (open->view != bft->view || open->round == 1 || !bft_ranks_below(&bft->newest.point, open) ||
+        !bft_is_due(bft, views->proposed_ns + bft_timeout_ns(bft) * 3 / 4))
+        return false;
+    bft->effects->refused =
+        count_voters(bft, views->proposed_ns + bft_timeout_ns(bft) / 4) >= bft->quorum;
+    return true;
+}
+
+// With more than f accused nodes, the fault is probably this node's own.
+static bool distrusts_primary(struct bft *bft) {
+    uint64_t timeout_ns = bft_timeout_ns(bft);
+    uint32_t accused = bft_accused(bft);
+    return (accused >> bft_primary(bft) & 1 && bft_count_seats(accused) < bft->witnesses) ||
+           bft->clock.lost_ns > timeout_ns ||
+           bft_is_due(bft, bft->seats[bft_primary(bft)].heard_ns + timeout_ns) ||
+           bft_is_due(bft, bft->views.gathered_ns + bft->options.turn_ns + timeout_ns);
+}
+
+static bool gives_up(struct bft *bft) {
+    const struct bft_views *views = &bft->views;
+    uint64_t since_ns =
+        bft_view_works(bft) ? max_u64(views->progress_ns, views->gathered_ns) : views->gathered_ns;
+    uint64_t patience_ns = bft_timeout_ns(bft) + (bft_is_idle(bft) ? bft->options.idle_ns : 0);
+    return views->suspects || bft_is_due(bft, since_ns + patience_ns) ||
+           (bft_leads(bft) ? resigns(bft) : distrusts_primary(bft));
+}
+
+static void wish_for(struct bft *bft, uint64_t view) {
+    if (view <= bft->self->state.wish) return;
+    bft->self->state.wish = view;
+    bft->out.state = bft->others;
+}
+
+// Nobody goes further before a quorum has come this far. recovery.c relies on that.
+static void judge_view(struct bft *bft) {
+    if (bft->views.gathered_ns == 0 && count_gathered(bft) >= bft->quorum)
+        bft->views.gathered_ns = bft->now_ns;
+    if (bft->views.gathered_ns == 0 || bft->self->state.wish > bft->view) return;
+    if (bft->seats[bft_primary(bft)].state.wish > bft->view) {
+        wish_for(bft, bft->view + 1);
+    } else if (gives_up(bft)) {
+        wish_for(bft, bft->view + 1);
+        bft_count(bft, bft_leads(bft) ? BFT_COUNT_RESIGNATIONS : BFT_COUNT_SUSPICIONS, 1);
+    }
+}
+
+void bft_views_step(struct bft *bft) {
+    judge_view(bft);
+    wish_for(bft, max_u64(bft->view, BFT_REACHED(bft, wish, bft->witnesses)));
+    uint64_t view =
+        max_u64(BFT_REACHED(bft, wish, bft->quorum), BFT_REACHED(bft, view, bft->witnesses));
+    if (view > bft->view) bft_enter_view(bft, view);
+}
