@@ -41,6 +41,7 @@ void pool_set_fields(struct pool *pool, uint16_t from, uint16_t to) {
 }
 
 void pool_clear(struct pool *pool) {
+    if (pool->uniform) memset(pool->items, 0, ((size_t)pool->high + 1) * pool->item_bytes);
     memset(pool->groups, 0, groups_bytes(pool->high));
     pool_unselect(pool);
     pool_scan_end(pool);
@@ -60,10 +61,10 @@ void pool_note_first_change(struct pool *pool, uint32_t slot, bool whole) {
     if (slot < pool->scan_next || slot >= pool->scan_end ||
         !(pool->selected[slot / POOL_GROUP].any & fresh))
         return;
-    struct pool_copy *copy = copy_at(pool, pool->copy_count);
+    struct pool_copy *copy = copy_at(pool, pool->uniform ? slot : pool->copy_count);
     *copy = (struct pool_copy){.slot = slot, .live = pool_is_live(pool, slot)};
     memcpy(copy + 1, pool_at(pool, slot), pool->item_bytes);
-    if (++pool->copy_count > pool->copies_high)
+    if (!pool->uniform && ++pool->copy_count > pool->copies_high)
         __atomic_store_n(&pool->copies_high, pool->copy_count, __ATOMIC_RELAXED);
 }
 
@@ -73,6 +74,19 @@ static uint64_t selected_bytes(const struct pool *pool, size_t group) {
     struct pool_marks marks = pool->selected[group];
     return (uint64_t)__builtin_popcountll(marks.whole) * pool->item_bytes +
            (uint64_t)__builtin_popcountll(marks.any & ~marks.whole) * pool->fields_bytes;
+}
+
+void pool_level(struct pool *pool) {
+    uint32_t high = pool->high;
+    for (uint32_t i = 0; i < high - pool->used; i++)
+        memset(pool_at(pool, pool->freed[i]), 0, pool->item_bytes);
+    for (size_t group = 0; group < groups_up_to(high); group++)
+        pool->groups[group].changed = (struct pool_marks){0};
+    pool_unselect(pool);
+    while (high > 0 && !pool_is_live(pool, high)) high--;
+    pool_set_high(pool, high);
+    pool_put_end(pool);
+    if (high > pool->copies_high) __atomic_store_n(&pool->copies_high, high, __ATOMIC_RELAXED);
 }
 
 uint64_t pool_scan_begin(struct pool *pool) {
@@ -105,7 +119,20 @@ static struct pool_object object_of(const struct pool *pool, uint32_t slot, cons
         slot, (pool->selected[slot / POOL_GROUP].whole & pool_bit(slot)) != 0, item};
 }
 
+static struct pool_object scan_in_order(struct pool *pool, uint32_t *budget) {
+    while (pool->scan_next < pool->scan_end && *budget != 0) {
+        uint32_t slot = pool->scan_next++, group = slot / POOL_GROUP;
+        --*budget;
+        if (!(pool->selected[group].any & pool_bit(slot))) continue;
+        return object_of(pool, slot,
+                         pool->groups[group].changed.any & pool_bit(slot) ? copy_at(pool, slot) + 1
+                                                                          : pool_at(pool, slot));
+    }
+    return (struct pool_object){0};
+}
+
 struct pool_object pool_scan(struct pool *pool, uint32_t *budget) {
+    if (pool->uniform) return scan_in_order(pool, budget);
     if (pool->copy_count > 0 && *budget > 0) {
         const struct pool_copy *copy = copy_at(pool, --pool->copy_count);
         --*budget;

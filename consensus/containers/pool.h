@@ -51,6 +51,7 @@ struct pool {
     uint32_t high;     // highest slot ever used; any thread may read it
     uint32_t expected; // objects that a restore is about to bring; any thread may read it
     uint16_t fields_offset, fields_bytes;
+    bool uniform; // see pool_level()
     uint32_t copy_count;
     uint32_t copies_high;         // highest copy_count ever; any thread may read it
     uint32_t scan_next, scan_end; // slots that the snapshot has not read yet: [next, end)
@@ -139,6 +140,9 @@ static inline void pool_free(struct pool *pool, uint32_t slot) {
 
 // ---------------------------------------------------------------- snapshots
 
+// For a `uniform` pool, before each scan: forgets all that a restore would not bring back. Its scans go in the order of the
+// slots. So pools that get the same changes have the same slots and bytes, whenever they were restored.
+void pool_level(struct pool *pool);
 // Selects the slots that have changed, and returns the bytes of all that is selected.
 uint64_t pool_scan_begin(struct pool *pool);
 // Directly after that: also selects the other objects, from this group of slots on, and adds their

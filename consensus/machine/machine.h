@@ -99,6 +99,16 @@ typedef void (*machine_notice_fn)(void *context, const struct machine_notice *no
 // and aligned to 64 bytes.
 size_t machine_bytes(const struct machine_limits *limits);
 struct machine *machine_create(void *memory, const struct machine_limits *limits);
+// For the Byzantine mode, directly after machine_create(). Machines that take their snapshots at the same entries then
+// write the same bytes, and list things in the same order. Snapshots must be whole, and have no events. Each lease and
+// key that expires gets MACHINE_GRACE_NS more.
+#define MACHINE_GRACE_NS (10 * MS_NS)
+void machine_make_uniform(struct machine *machine);
+// Such a snapshot also has some bytes of the caller. False: the last restore had none.
+#define MACHINE_LABEL_BYTES 80u
+void machine_set_label(struct machine *machine, const void *label);
+bool machine_restored_label(const struct machine *machine, void *label);
+
 // A machine uses little of its memory until its tables fill. This lists the regions that it uses
 // before any table has grown by `ahead_bytes`, always in the same order. So the caller can reserve
 // addresses for all of it, and provide the pages later. Any thread may call this at any time.

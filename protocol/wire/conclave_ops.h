@@ -533,6 +533,7 @@ enum wire_progress_state { // of a member, as its leader sees it
     WIRE_PROGRESS_LEADS,
     WIRE_PROGRESS_SILENT,
     WIRE_PROGRESS_CATCHES_UP,
+    WIRE_PROGRESS_LIES, // in the Byzantine mode, where every node reports on all others
 };
 struct wire_progress {
     uint32_t behind; // entries
@@ -585,7 +586,9 @@ enum wire_permission {
 enum wire_denial {
     WIRE_DENIED_IDENTITY = 64, // the cluster does not have it
     WIRE_DENIED_REVOKED,
-    WIRE_DENIED_OWNER, // the lease or session belongs to another identity
+    WIRE_DENIED_OWNER,     // the lease or session belongs to another identity
+    WIRE_DENIED_IN_BFT,    // the Byzantine mode does not have this operation
+    WIRE_DENIED_NO_VOTERS, // the client does not know that the cluster is in that mode
 };
 const char *wire_permission_name(uint32_t permissions); // of the lowest bit: "read" ...
 
@@ -679,6 +682,7 @@ int wire_op_is_vital(uint16_t op);
 #define WIRE_STATUS_DISK_FULL   8u  // flags: its disk has no room for a larger snapshot
 #define WIRE_STATUS_SEALS       16u // flags: it accepts sealed frames
 #define WIRE_STATUS_ONLY_SEALED 32u // flags: and no others
+#define WIRE_STATUS_BFT         64u // flags: protocol = bft
 
 struct wire_status {
     uint64_t cluster;
@@ -719,6 +723,9 @@ enum wire_wait {
     WIRE_WAIT_ADDRESS = 9,     // an operator: other nodes expect this node at another address
     WIRE_WAIT_ENTRIES =
         10, // other nodes, or an operator: no node that runs has its damaged entries
+    WIRE_WAIT_SETTINGS =
+        11,                 // Byzantine mode, an operator: other nodes have another size of the log
+    WIRE_WAIT_RESTORE = 12, // the same: no quorum has its data
 };
 
 #define WIRE_HEALTH_NODES 9u

@@ -101,5 +101,8 @@ struct prefix {
 };
 uint32_t access_readable(const struct machine *m, uint32_t stamp, uint8_t space,
                          struct prefix prefix, struct prefix parts[ACCESS_PREFIXES_MAX]);
+// The identity that owns the lease. Returns the length; 0: there is none, or the stamp may not know it.
+uint32_t access_name_owner(const struct machine *m, uint32_t stamp, uint64_t lease,
+                           char name[WIRE_IDENTITY_MAX]);
 
 #endif

@@ -56,3 +56,17 @@ bool machine_knows_identities(const struct machine *m) {
     return m->pools[TABLE_PRINCIPAL].used > 0 || m->pools[TABLE_REVOCATION].used > 0 ||
            used[WIRE_QUOTA_SESSIONS] + used[WIRE_QUOTA_LEASES] + used[WIRE_QUOTA_KEYS] > 0;
 }
+
+// Returns the length, or 0 if the stamp gets no name for this lease.
+uint32_t access_name_owner(const struct machine *m, uint32_t stamp, uint64_t lease,
+                           char name[WIRE_IDENTITY_MAX]) {
+    uint32_t slot = lease_find(m, lease), owner = slot != 0 ? lease_at(m, slot)->owner : 0;
+    if (owner == 0 || !access_may_name(m, stamp, owner)) return 0;
+    if (owner == WIRE_OWNER_ADMINISTRATOR) {
+        memcpy(name, WIRE_ADMINISTRATOR_NAME, sizeof WIRE_ADMINISTRATOR_NAME);
+        return sizeof WIRE_ADMINISTRATOR_NAME - 1;
+    }
+    uint32_t length = machine_identity_name(m, owner, name), end = 0;
+    while (end < length && name[end] != 0) end++; // a zero would shift the later names
+    return end;
+}

@@ -121,7 +121,7 @@ static struct key_change change_of(const struct machine *m, const struct commit_
         change.lease_slot = key_at(m, action->key)->lease;
         if (change.lease_slot == 0) change.deadline_ns = key_deadline(key_at(m, action->key));
     } else if (step->amount != 0) {
-        change.deadline_ns = lease_deadline(m->head.time_ns, step->amount);
+        change.deadline_ns = deadline_from_now(m, step->amount);
     }
     if (change.deadline_ns != 0) change.form |= WIRE_FORM_EXPIRES;
     return change;

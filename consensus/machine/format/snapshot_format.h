@@ -14,6 +14,7 @@
 //   revoked   SNAPSHOT_REVOKED and the number of records in the table of revocations; if that is not 0
 //   former    SNAPSHOT_FORMER and machine_former_nodes(); if that is not 0
 //   newest    SNAPSHOT_NEWEST, then struct machine_newest; always from FEATURE_COMMITS on, else never
+//   label     SNAPSHOT_LABEL, then MACHINE_LABEL_BYTES; only from a uniform machine
 //   block     packed format: SNAPSHOT_BLOCK and its length, then struct snapshot_block and records
 //   object    older formats: table and slot, then the object
 //   place     SNAPSHOT_PLACE, then a journal_place: from here on, no event is missing
@@ -33,6 +34,7 @@
 #define SNAPSHOT_REVOKED  0x4b564552u
 #define SNAPSHOT_FORMER   0x4d524f46u
 #define SNAPSHOT_NEWEST   0x5357454eu
+#define SNAPSHOT_LABEL    0x4c42414cu
 #define SNAPSHOT_FORMAT_0 5u // at level 0
 #define SNAPSHOT_FORMAT_1 6u // from level 1 on
 #define SNAPSHOT_PACKED   7u // from FEATURE_SNAPSHOT_PARTS on

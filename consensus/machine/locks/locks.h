@@ -175,7 +175,7 @@ void claim_index(struct machine *m, uint32_t slot);
 query_fn lock_list_places;
 query_fn lock_list_claims;
 query_fn lock_read_claim;
-query_fn lock_check_token;
+query_fn lock_check_token, lock_state_holder;
 query_fn lock_read_leader;
 
 #endif

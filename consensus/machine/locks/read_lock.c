@@ -1,4 +1,5 @@
 // Reads of locks and elections. They don't change the state, and are not in the log.
+#include "byzantine.h"
 #include "machine/locks/locks.h"
 
 // One PLACES looks at no more than this many slots. Each slot that is in use can cost two cache misses.
@@ -140,4 +141,23 @@ uint32_t lock_read_leader(const struct machine *m, uint64_t time_ns,
     reply->leader_lease = lease_at(m, claim->lease)->id;
     text_copy(m, claim->value, out, claim->value_length);
     return claim->value_length;
+}
+
+uint32_t lock_state_holder(const struct machine *m, uint64_t time_ns,
+                           const struct wire_request *request, struct machine_reply *reply,
+                           void *out) {
+    (void)lock_check_token(m, time_ns, request, reply, out);
+    if (reply->status != WIRE_OK) return 0;
+    uint32_t lock = lock_find(m, request->mode, request + 1, request->name_length);
+    const struct claim *claim = claim_at(m, lock_find_by_token(m, lock, request->token));
+    struct wire_statement *statement = out;
+    *statement = (struct wire_statement){
+        WIRE_STATEMENT_MAGIC,   .birth = m->cluster.birth, .token = request->token,
+        .space = request->mode, .mode = claim->mode,       .name_length = request->name_length};
+    memcpy(statement->name, request + 1, request->name_length);
+    if (claim->next != 0 && claim_at(m, claim->next)->token == request->token)
+        return sizeof *statement;
+    statement->lease = lease_at(m, claim->lease)->id;
+    (void)access_name_owner(m, request->head.flags, statement->lease, statement->holder);
+    return sizeof *statement;
 }

@@ -47,7 +47,7 @@ void lease_grant(struct machine *m, const struct wire_request *request,
     uint64_t ttl = in_seconds ? (request->ttl_ms + 999) / 1000 : request->ttl_ms;
     *lease = (struct lease){
         .id = m->number,
-        .deadline_ns = lease_deadline(m->head.time_ns, in_seconds ? ttl * 1000 : ttl),
+        .deadline_ns = deadline_from_now(m, in_seconds ? ttl * 1000 : ttl),
         .ttl = (uint32_t)ttl,
         .ttl_in_seconds = in_seconds,
         .delay_ms = (uint16_t)request->delay_ms,
@@ -60,7 +60,7 @@ void lease_grant(struct machine *m, const struct wire_request *request,
 }
 
 static void lease_renew(const struct machine *m, struct lease *lease) {
-    lease->deadline_ns = lease_deadline(m->head.time_ns, lease_ttl_ms(lease));
+    lease->deadline_ns = deadline_from_now(m, lease_ttl_ms(lease));
     lease->renewals++;
 }
 

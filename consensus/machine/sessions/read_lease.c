@@ -54,20 +54,6 @@ uint32_t lease_read_note(const struct machine *m, uint64_t time_ns,
     return lease->note_length;
 }
 
-// Returns the length, or 0 if the stamp gets no name for this lease.
-static uint32_t name_owner(const struct machine *m, uint32_t stamp, uint64_t lease,
-                           char name[WIRE_IDENTITY_MAX]) {
-    uint32_t slot = lease_find(m, lease), owner = slot != 0 ? lease_at(m, slot)->owner : 0;
-    if (owner == 0 || !access_may_name(m, stamp, owner)) return 0;
-    if (owner == WIRE_OWNER_ADMINISTRATOR) {
-        memcpy(name, WIRE_ADMINISTRATOR_NAME, sizeof WIRE_ADMINISTRATOR_NAME);
-        return sizeof WIRE_ADMINISTRATOR_NAME - 1;
-    }
-    uint32_t length = machine_identity_name(m, owner, name), end = 0;
-    while (end < length && name[end] != 0) end++; // a zero would shift the later names
-    return end;
-}
-
 uint32_t lease_read_identities(const struct machine *m, uint64_t time_ns,
                                const struct wire_request *request, struct machine_reply *reply,
                                void *value) {
@@ -78,7 +64,7 @@ uint32_t lease_read_identities(const struct machine *m, uint64_t time_ns,
                       bytes + WIRE_IDENTITY_MAX < WIRE_VALUE_MAX;
          reply->total++) {
         memcpy(&id, ids + reply->total * sizeof id, sizeof id);
-        bytes += name_owner(m, request->head.flags, id, out + bytes);
+        bytes += access_name_owner(m, request->head.flags, id, out + bytes);
         out[bytes++] = 0;
     }
     return bytes;

@@ -16,6 +16,11 @@ bool machine_restore_is_too_new(const struct machine *m) {
     return m->in.too_new;
 }
 
+bool machine_restored_label(const struct machine *m, void *label) {
+    if (m->in.labelled) memcpy(label, m->label, sizeof m->label);
+    return m->in.labelled;
+}
+
 static bool take_header(struct machine *m, const struct snapshot_stream_header *header) {
     const struct machine_limits *agreed = &header->head.agreed;
     struct snapshot_in *in = &m->in;
@@ -123,6 +128,8 @@ static uint32_t unit_bytes(const struct machine *m, const struct snapshot_mark *
         return bytes + (uint32_t)sizeof(struct machine_newest);
     case SNAPSHOT_BLOCK:
         return packed && mark->slot <= SNAPSHOT_UNIT_MAX - bytes ? bytes + mark->slot : 0;
+    case SNAPSHOT_LABEL:
+        return bytes + MACHINE_LABEL_BYTES;
     case SNAPSHOT_FILLER:
     case SNAPSHOT_REVOKED:
     case SNAPSHOT_FORMER:
@@ -171,6 +178,9 @@ static bool take_unit(struct machine *m, const struct snapshot_mark *mark, uint3
         return take_place(m, (const struct journal_place *)(mark + 1));
     case SNAPSHOT_EVENT:
         return take_event(m, mark);
+    case SNAPSHOT_LABEL:
+        machine_set_label(m, mark + 1);
+        return in->labelled = true;
     case SNAPSHOT_END:
         memcpy(&sum_told, mark + 1, sizeof sum_told);
         in->ended = true;

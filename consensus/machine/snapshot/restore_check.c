@@ -74,7 +74,7 @@ static bool admit_lease(struct machine *m, uint32_t slot) {
     const struct lease *l = lease_at(m, slot);
     bool valid = l->id > 0 && l->id <= m->number && ttl_is_valid(m, l) &&
                  l->delay_ms <= WIRE_DELAY_MS_MAX &&
-                 l->deadline_ns <= lease_deadline(m->in.header.head.time_ns, lease_ttl_ms(l)) &&
+                 l->deadline_ns <= restored_deadline_max(m, lease_ttl_ms(l)) &&
                  l->note_length <= (machine_has(m, FEATURE_NOTES) ? WIRE_NOTE_MAX : 0) &&
                  restore_check_text(m, l->note, text_pieces(l->note_length)) &&
                  lease_find(m, l->id) == 0 && restore_check_owner(m, l->owner);

@@ -3,8 +3,7 @@
 #include "machine/snapshot/snapshot.h"
 
 static bool expires_within(const struct machine *m, const struct key *key, uint64_t ttl_ms) {
-    return key->lease == 0 &&
-           key_deadline(key) <= lease_deadline(m->in.header.head.time_ns, ttl_ms);
+    return key->lease == 0 && key_deadline(key) <= restored_deadline_max(m, ttl_ms);
 }
 
 bool restore_check_form(const struct machine *m, const struct key *key) {

@@ -13,6 +13,10 @@ static uint32_t format_of(uint32_t level) {
     return level >= FEATURE_BIRTH ? SNAPSHOT_FORMAT_1 : SNAPSHOT_FORMAT_0;
 }
 
+void machine_set_label(struct machine *m, const void *label) {
+    memcpy(m->label, label, sizeof m->label);
+}
+
 struct machine_part machine_snapshot_begin(struct machine *m, const struct machine_merging *rules) {
     struct snapshot_out *out = &m->out;
     assert(!out->active);
@@ -27,7 +31,10 @@ struct machine_part machine_snapshot_begin(struct machine *m, const struct machi
     out->header.tables = TABLES_FIRST;
     out->header.head = m->head;
     for (uint32_t t = 0; t < TABLES_FIRST; t++) out->header.counts[t] = m->pools[t].used;
-    if (m->journal != NULL) {
+    if (machine_is_uniform(m)) {
+        assert(rules == NULL);
+        for (uint32_t t = 0; t < TABLES; t++) pool_level(&m->pools[t]);
+    } else if (m->journal != NULL) {
         out->events_first = journal_newest(m->journal, SNAPSHOT_EVENTS_BYTES, &out->events_from);
         out->events_end = m->journal->last;
         out->events_next = m->journal->next;
@@ -106,7 +113,7 @@ static bool write_table(struct machine *m, uint8_t *buffer, uint32_t capacity, u
 static bool write_events(struct machine *m, uint8_t *buffer, uint32_t capacity, uint32_t *written) {
     struct snapshot_out *out = &m->out;
     const struct journal *j = m->journal;
-    if (j == NULL) return true;
+    if (j == NULL || machine_is_uniform(m)) return true;
     while (capacity - *written >=
            2 * sizeof(struct snapshot_mark) + sizeof(struct journal_place) + JOURNAL_EVENT_MAX) {
         if (j->first > out->events_first) { // the journal has removed events
@@ -154,6 +161,8 @@ uint32_t machine_snapshot_read(struct machine *m, void *buffer, uint32_t capacit
         if (out->cluster.level >= FEATURE_COMMITS)
             written +=
                 write_unit(out, at + written, SNAPSHOT_NEWEST, 0, &out->newest, sizeof out->newest);
+        if (machine_is_uniform(m))
+            written += write_unit(out, at + written, SNAPSHOT_LABEL, 0, m->label, sizeof m->label);
         out->begun = true;
     }
     while (out->table < TABLES && write_table(m, at, capacity, &written, &budget)) out->table++;

@@ -127,6 +127,11 @@ uint16_t lease_check(const struct machine *m, uint64_t id, uint64_t time_ns, uin
     return lease_alive(lease_at(m, *slot), time_ns) ? WIRE_OK : WIRE_LEASE_EXPIRED;
 }
 
+void machine_make_uniform(struct machine *m) {
+    m->grace_ns = MACHINE_GRACE_NS;
+    for (uint32_t t = 0; t < TABLES; t++) m->pools[t].uniform = true;
+}
+
 uint64_t lease_deadline(uint64_t time_ns, uint64_t ttl_ms) {
     uint64_t ttl_ns = ttl_ms * MS_NS;
     return time_ns + ttl_ns + ttl_ns / MACHINE_DRIFT_DIVISOR;
@@ -136,7 +141,7 @@ uint32_t first_slot_of_page(const struct machine *m, const struct wire_request *
                             struct machine_reply *reply) {
     uint32_t slot = (uint32_t)request->page;
     if (slot == 0) return 1;
-    if (request->page >> 32 == (uint32_t)m->term) return slot;
+    if (request->page >> 32 == (uint32_t)m->term || machine_is_uniform(m)) return slot;
     reply->status = WIRE_COMPACTED;
     return 0;
 }

@@ -76,6 +76,7 @@ struct snapshot_in { // the snapshot that is being restored
     bool bad;          // the stream is damaged
     bool too_new;      // it is bad because this release does not know its format or level
     bool ended;        // the end of a part was the last thing read
+    bool labelled;     // it is from a uniform machine
     bool placed;       // a journal_place of this part has been read
     uint32_t expected; // the unit that must come next; 0: any content of a part
     uint32_t buffered; // bytes of an incomplete unit in the buffer
@@ -122,6 +123,7 @@ struct machine {
     struct machine_newest newest; // replicated
     uint64_t closed_until_ns;     // replicated: see machine_closed_until()
     uint16_t former_nodes;        // replicated: see machine_former_nodes()
+    uint64_t grace_ns;            // not 0: see machine_make_uniform()
     enum machine_fault fault;
     struct machine_limits refused; // see machine_limits_refused()
     machine_notice_fn notice;
@@ -162,6 +164,7 @@ struct machine {
     struct snapshot_link stored; // of the last stored part, with its own index as `previous`
     bool unstored;               // another part has begun since then
     struct wire_members members; // version 0: there are none
+    uint8_t label[MACHINE_LABEL_BYTES];
     struct snapshot_out out;
     struct snapshot_in in;
 };
@@ -232,6 +235,16 @@ static inline uint32_t lease_find(const struct machine *m, uint64_t id) {
 }
 // Deadline of a lease that is granted or renewed at time_ns.
 uint64_t lease_deadline(uint64_t time_ns, uint64_t ttl_ms);
+static inline uint64_t deadline_from_now(const struct machine *m, uint64_t ttl_ms) {
+    return lease_deadline(m->head.time_ns + m->grace_ns, ttl_ms);
+}
+static inline uint64_t restored_deadline_max(const struct machine *m, uint64_t ttl_ms) {
+    return lease_deadline(m->in.header.head.time_ns + (m->in.labelled ? MACHINE_GRACE_NS : 0),
+                          ttl_ms);
+}
+static inline bool machine_is_uniform(const struct machine *m) {
+    return m->grace_ns != 0;
+}
 static inline bool lease_alive(const struct lease *lease, uint64_t time_ns) {
     return lease->deadline_ns > time_ns;
 }
