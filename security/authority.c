@@ -7,6 +7,7 @@
 #include <signal.h>
 #include <string.h>
 #include <sys/random.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "key_file.h"
@@ -26,6 +27,13 @@ static bool write_blocks(BIO *bio, const struct key_file *file) {
     for (uint32_t i = 0; i < file->secrets.count; i++)
         written = written && openssl.PEM_write_bio(bio, KEY_FILE_SECRET, "", file->secrets.list[i],
                                                    CIPHER_SECRET_BYTES);
+    if (file->voters.count != 0)
+        written = written &&
+                  openssl.PEM_write_bio(bio, KEY_FILE_VOTERS, "", (const uint8_t *)&file->voters,
+                                        (long)voter_list_bytes(&file->voters));
+    if (file->has_voter_secret)
+        written = written && openssl.PEM_write_bio(bio, KEY_FILE_VOTER_SECRET, "",
+                                                   file->voter_secret, CIPHER_SECRET_BYTES);
     return written &&
            (!file->has_pre_shared ||
             openssl.PEM_write_bio(bio, KEY_FILE_PRE_SHARED, "", (const uint8_t *)key,
@@ -84,6 +92,32 @@ bool authority_pre_share(const char *secret, const struct authority_order *order
     snprintf(error, 256, "the key file %.150s has no block " KEY_FILE_SECRET, secret);
     bool made = from.secrets.count > 0 && write_file(path, &file, error);
     key_file_close(&from);
+    key_file_close(&file);
+    return made;
+}
+
+// ---------------------------------------------------------------- voters
+
+bool authority_add_voter(struct new_voters *voters, uint16_t id, char error[256]) {
+    uint64_t seat = voters->list.count++;
+    for (; seat > 0 && voters->list.seats[seat - 1].id > id; seat--) {
+        voters->list.seats[seat] = voters->list.seats[seat - 1];
+        memcpy(voters->secrets[seat], voters->secrets[seat - 1], CIPHER_SECRET_BYTES);
+    }
+    if (!openssl_load(error)) return false;
+    snprintf(error, 256, "cannot make the keys of node %u", id);
+    return getrandom(voters->secrets[seat], CIPHER_SECRET_BYTES, 0) == CIPHER_SECRET_BYTES &&
+           voter_make(&voters->list.seats[seat], id, voters->secrets[seat]);
+}
+
+bool authority_write_voter(const struct new_voters *voters, uint16_t id, const char *path,
+                           char error[256]) {
+    struct key_file file = {.voters = voters->list, .has_voter_secret = id != 0};
+    if (id != 0)
+        memcpy(file.voter_secret, voters->secrets[voter_seat(&voters->list, id)],
+               CIPHER_SECRET_BYTES);
+    bool made = write_file(path, &file, error);
+    if (made && id == 0) (void)chmod(path, 0644);
     key_file_close(&file);
     return made;
 }
@@ -155,10 +189,14 @@ static bool make_certificate(struct key_file *file, const struct key_file *issue
 }
 
 bool authority_new(const char *path, uint64_t cluster, char error[256]) {
-    struct key_file file = {0};
+    return authority_new_for(path, &(struct voter_list){cluster}, error);
+}
+
+bool authority_new_for(const char *path, const struct voter_list *voters, char error[256]) {
+    struct key_file file = {.voters = *voters};
     char uri[WIRE_IDENTITY_MAX];
     if (!openssl_load(error)) return false;
-    snprintf(uri, sizeof uri, "conclave://0x%" PRIx64 "/authority", cluster);
+    snprintf(uri, sizeof uri, "conclave://0x%" PRIx64 "/authority", voters->cluster);
     const struct subject subject = {.common_name = uri, .uri = uri, .valid_s = AUTHORITY_S};
     bool made = make_certificate(&file, &file, &subject, error) && write_file(path, &file, error);
     key_file_close(&file);
@@ -203,6 +241,7 @@ bool authority_certify(const char *authority, const struct authority_order *orde
         memcpy(file.others, issuer.others, sizeof file.others);
         file.others[issuer.other_count] = issuer.own;
         file.other_count = issuer.other_count + 1;
+        file.voters = issuer.voters;
         made = write_file(path, &file, error);
         file.other_count = 0;
     }

@@ -165,6 +165,20 @@ static void begin_keyed(SHA256_CTX *hash, const uint8_t secret[CIPHER_SECRET_BYT
     explicit_bzero(block, sizeof block);
 }
 
+static_assert(sizeof(SHA256_CTX) <= sizeof(struct cipher_hash), "room for the state");
+
+void cipher_hash_begin(struct cipher_hash *hash) {
+    openssl.SHA256_Init((SHA256_CTX *)hash);
+}
+
+void cipher_hash_add(struct cipher_hash *hash, const void *bytes, size_t length) {
+    openssl.SHA256_Update((SHA256_CTX *)hash, bytes, length);
+}
+
+void cipher_hash_end(struct cipher_hash *hash, uint8_t digest[32]) {
+    openssl.SHA256_Final(digest, (SHA256_CTX *)hash);
+}
+
 void cipher_derive(const uint8_t secret[CIPHER_SECRET_BYTES], const char *label, const void *data,
                    size_t bytes, void *out, size_t length) {
     SHA256_CTX hash;

@@ -45,6 +45,14 @@ bool cipher_open(struct cipher *cipher, const struct cipher_key *key,
 // Each purpose has a label of its own.
 void cipher_derive(const uint8_t secret[CIPHER_SECRET_BYTES], const char *label, const void *data,
                    size_t bytes, void *out, size_t length);
+
+struct cipher_hash { // SHA-256
+    uint64_t state[14];
+};
+void cipher_hash_begin(struct cipher_hash *hash);
+void cipher_hash_add(struct cipher_hash *hash, const void *bytes, size_t length);
+void cipher_hash_end(struct cipher_hash *hash, uint8_t digest[32]);
+
 bool cipher_equal(const uint8_t a[16], const uint8_t b[16]); // in constant time
 
 struct cipher_random { // unpredictable numbers without a system call

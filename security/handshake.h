@@ -71,7 +71,9 @@ struct handshake_client {
     bool knocked;                // until then, the next cookie may replace the partner
 };
 
-bool handshake_check_credentials(const char *path, char error[256]);
+struct voter_list;
+// Also gives their list of voters, unless that is NULL.
+bool handshake_check_credentials(const char *path, struct voter_list *voters, char error[256]);
 // Begins a handshake with this node, or repeats the last step of the one that has begun if that is due.
 // A handshake whose first step has no answer moves to this node.
 void handshake_pursue(struct handshake_client *client, uint64_t now_ns, uint64_t node);

@@ -94,11 +94,12 @@ static enum tls_caller caller_of(const struct handshake_client *client) {
                                                                                      : TLS_CLIENT;
 }
 
-bool handshake_check_credentials(const char *path, char error[256]) {
+bool handshake_check_credentials(const char *path, struct voter_list *voters, char error[256]) {
     struct key_file file;
     SSL_CTX *context = open_credentials(&file, path, NULL, error);
     if (context == NULL) return false;
     openssl.SSL_CTX_free(context);
+    if (voters != NULL) *voters = file.voters;
     key_file_close(&file);
     return true;
 }

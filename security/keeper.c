@@ -82,7 +82,7 @@ static void tend(struct keeper *keeper) {
     if (keeper->keys.certified)
         keeper->queue.counters[KEEPER_COUNT_KEYS_MADE] +=
             keyring_tend(&keeper->ring, keeper_fresh_random(keeper), keeper->time.wall_s);
-    calls_fetch_keys(keeper);
+    if (!keeper->options.distrusts_nodes) calls_fetch_keys(keeper);
     keeper->queue.counters[KEEPER_COUNT_SECRET_LINKS] = calls_by_secret(keeper);
     keeper_publish(keeper);
 }
@@ -163,8 +163,8 @@ static const char *grant_ticket(void *context, const struct ticket *ticket, uint
                "[cluster] nodes";
     serving->expelled = node != 0 && members_have_retired(&keeper->ring.roster.members, node);
     if (to_node) {
-        struct keyring_offer offer;
-        keyring_make_offer(&keeper->ring, node, &offer);
+        struct keyring_offer offer = {0};
+        if (!keeper->options.distrusts_nodes) keyring_make_offer(&keeper->ring, node, &offer);
         memcpy(grant->extra, &offer, grant->extra_bytes = sizeof offer);
         explicit_bzero(&offer, sizeof offer);
     }
@@ -217,7 +217,8 @@ uint64_t keeper_wake_ns(const struct keeper *keeper) {
 
 bool keeper_take_file(struct keeper *keeper, struct keyring_file *file) {
     const struct keyring *ring = &keeper->ring;
-    return keeper->keys.certified && (ring->unsaved_keys || ring->unsaved_roster) &&
+    return keeper->keys.certified && !keeper->options.distrusts_nodes &&
+           (ring->unsaved_keys || ring->unsaved_roster) &&
            keyring_save(&keeper->ring, keeper_fresh_random(keeper), file);
 }
 

@@ -30,6 +30,8 @@ struct keeper_options {
     struct handshake_server *server;   // the caller owns it, and may reload it between two calls
     const struct secrets *secrets;     // without any, nothing that comes from a secret is accepted
     uint16_t listed[WIRE_MEMBERS_MAX]; // the nodes in its configuration. The rest is 0
+    // Other nodes may lie. They get no keys, with which they could pose as clients, and their offers are ignored.
+    bool distrusts_nodes;
     // Gives a new seed before each ticket and key. So a process that is resumed twice from one image of its
     // memory does not repeat an IV.
     void (*draw_seed)(void *context, uint8_t seed[CIPHER_SECRET_BYTES]);

@@ -183,6 +183,7 @@ static void on_failure(struct keeper *keeper, struct call *call, const struct ha
 static enum keyring_taken take_offer(struct keeper *keeper, const struct call *call,
                                      const struct handshake_grant *grant) {
     struct keyring_offer offer = {0};
+    if (keeper->options.distrusts_nodes) return KEYRING_TAKEN_ALL;
     memcpy(&offer, grant->extra, min_u64(grant->extra_bytes, sizeof offer));
     enum keyring_taken taken =
         keyring_take_offer(&keeper->ring, call->peer.node, &offer, keeper->time.wall_s);

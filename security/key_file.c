@@ -64,12 +64,31 @@ static const char *take_pre_shared(struct key_file *file, const uint8_t *bytes, 
     return file->has_pre_shared ? NULL : "has a damaged pre-shared key";
 }
 
+static const char *take_voters(struct key_file *file, const uint8_t *bytes, long length) {
+    struct voter_list list;
+    if (!voter_list_parse(&list, bytes, (size_t)length)) return "has a damaged list of voters";
+    if (file->voters.count != 0 && memcmp(&file->voters, &list, sizeof list) != 0)
+        return "has two different lists of voters";
+    file->voters = list;
+    return NULL;
+}
+
+static const char *take_voter_secret(struct key_file *file, const uint8_t *bytes, long length) {
+    if (file->has_voter_secret) return "has more than one voter's secret";
+    if (length != CIPHER_SECRET_BYTES) return "has a voter's secret that is not 32 bytes long";
+    memcpy(file->voter_secret, bytes, CIPHER_SECRET_BYTES);
+    file->has_voter_secret = true;
+    return NULL;
+}
+
 static const char *take_block(struct key_file *file, const char *name, const uint8_t *bytes,
                               long length) {
     if (strcmp(name, "CERTIFICATE") == 0) return take_certificate(file, bytes, length, false);
     if (strcmp(name, "TRUSTED CERTIFICATE") == 0)
         return take_certificate(file, bytes, length, true);
     if (strstr(name, "PRIVATE KEY") != NULL) return take_key(file, bytes, length);
+    if (strcmp(name, KEY_FILE_VOTERS) == 0) return take_voters(file, bytes, length);
+    if (strcmp(name, KEY_FILE_VOTER_SECRET) == 0) return take_voter_secret(file, bytes, length);
     if (strcmp(name, KEY_FILE_SECRET) == 0) return take_secret(file, bytes, length);
     if (strcmp(name, KEY_FILE_PRE_SHARED) == 0) return take_pre_shared(file, bytes, length);
     return NULL;

@@ -3,9 +3,12 @@
 #define CONCLAVE_SECURITY_KEY_FILE_H
 
 #include "certificate.h"
+#include "voters.h"
 
 #define KEY_FILE_CERTIFICATES 16u
 #define KEY_FILE_SECRET       "CONCLAVE CLUSTER SECRET"
+#define KEY_FILE_VOTERS       "CONCLAVE VOTERS"
+#define KEY_FILE_VOTER_SECRET "CONCLAVE VOTER SECRET"
 #define KEY_FILE_PRE_SHARED   "CONCLAVE PRE-SHARED KEY"
 
 // A pre-shared key is derived from the cluster's secret and its label, so nodes need no list of them.
@@ -35,6 +38,9 @@ struct key_file {
     struct secrets secrets;
     bool has_pre_shared;
     struct pre_shared_key pre_shared;
+    struct voter_list voters;
+    bool has_voter_secret;
+    uint8_t voter_secret[CIPHER_SECRET_BYTES];
 };
 
 // Refuses a file that other users have access to, and reads a pipe only once (key_text.h).

@@ -17,7 +17,7 @@ if openssl.found()
   security_uses = [openssl.partial_dependency(compile_args: true, includes: true), openssl_linked, threads]
   conclave_security = static_library('conclave_security', 'libraries.c', 'cipher.c', 'channel.c', 'ticket.c', 'dialer.c',
     'key_text.c', 'loader.c', 'openssl_' + get_option('openssl') + '.c',
-    'certificate.c', 'key_file.c', 'summary.c', 'tls.c', 'handshake_client.c', include_directories: inc_wire, dependencies: security_uses)
+    'certificate.c', 'key_file.c', 'summary.c', 'voters.c', 'tls.c', 'handshake_client.c', include_directories: inc_wire, dependencies: security_uses)
   # What only nodes and operators need.
   security_server = static_library('conclave_security_server', 'acceptor.c', 'handshake_server.c', 'authority.c', 'chain.c',
     'keyring.c', 'keyring_file.c', 'handshake_queue.c', 'keeper.c', 'keeper_calls.c',

@@ -36,7 +36,7 @@ static void read_as_key_file(const uint8_t *data, size_t size) {
     FILE *file = fopen(parties_file("input"), "w");
     MUST(file != NULL && fwrite(data, 1, size, file) == size && fchmod(fileno(file), 0600) == 0 &&
          fclose(file) == 0);
-    (void)handshake_check_credentials(parties_file("input"), error);
+    (void)handshake_check_credentials(parties_file("input"), NULL, error);
 }
 
 // The gate has checked the head and the cookie.

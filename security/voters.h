@@ -1,0 +1,71 @@
+// The keys of the Byzantine mode.
+//
+// Each node has one secret. It gives a key for signatures (Ed25519), and one from which two nodes derive the key of their
+// votes (X25519). Votes are stored, so these keys do not change with the certificates. The *list of voters* has the public
+// keys of all nodes. Nodes and clients read it from their files, because no node's word about it can be trusted.
+#ifndef CONCLAVE_SECURITY_VOTERS_H
+#define CONCLAVE_SECURITY_VOTERS_H
+
+#include "byzantine.h"
+#include "cipher.h"
+
+#define VOTER_KEY_BYTES       32u
+#define VOTER_SIGNATURE_BYTES 64u
+
+struct voter {
+    uint64_t id;
+    uint8_t signs[VOTER_KEY_BYTES], agrees[VOTER_KEY_BYTES];
+};
+
+struct voter_list {
+    uint64_t cluster;
+    uint64_t count;                    // 0: there is no list
+    struct voter seats[BFT_NODES_MAX]; // sorted by id. A file has only those in use
+};
+
+static inline size_t voter_list_bytes(const struct voter_list *list) {
+    return offsetof(struct voter_list, seats) + list->count * sizeof *list->seats;
+}
+
+static inline int voter_seat(const struct voter_list *list, uint64_t id) { // -1: it has none
+    for (uint32_t seat = 0; seat < list->count; seat++)
+        if (list->seats[seat].id == id) return (int)seat;
+    return -1;
+}
+
+bool voter_list_parse(struct voter_list *list, const void *bytes,
+                      size_t length); // false: it is damaged
+// From any key file, even one that everybody may read. False: see `error`.
+bool voter_list_read(struct voter_list *list, const char *path, char error[256]);
+
+struct voter_keys { // of one node
+    struct voter_list list;
+    uint8_t secret[CIPHER_SECRET_BYTES];
+    uint8_t shared[BFT_NODES_MAX][CIPHER_SECRET_BYTES]; // with each seat, its own too
+};
+
+bool voter_make(struct voter *voter, uint16_t id,
+                const uint8_t secret[CIPHER_SECRET_BYTES]); // false: no memory
+// Checks that the file is this node's. False: see `error`.
+bool voter_keys_read(struct voter_keys *keys, const char *path, uint64_t cluster, uint16_t id,
+                     char error[256]);
+
+struct vote_text {
+    struct bft_point point;
+    uint32_t group;
+    uint16_t from, to; // seats
+};
+
+static inline void voters_mac(const struct voter_keys *keys, uint32_t other,
+                              const struct vote_text *text, uint8_t mac[BFT_MAC_BYTES]) {
+    cipher_derive(keys->shared[other], "vote", text, sizeof *text, mac, BFT_MAC_BYTES);
+}
+
+// These two allocate, and take a tenth of a millisecond for each signature.
+bool voter_sign(const struct voter_keys *keys, const void *text, size_t length,
+                uint8_t signature[VOTER_SIGNATURE_BYTES]);
+// Have f + 1 voters signed the statement? Any bytes may be passed.
+bool voters_check_proof(const struct voter_list *list, const void *bytes, size_t length,
+                        struct wire_statement *statement);
+
+#endif
