@@ -29,27 +29,29 @@ TOP_LEVEL = ("base include protocol security monitor consensus storage dataplane
 MODULES: dict[str, tuple[str, str]] = {
     "include": ("conclave.h", "include/conclave"),
     "include/conclave": ("access.h admin.h call.h commit.h dpdk.h election.h groups.h holders.h kept.h keys.h "
-                         "recipes.h trace.h "
+                         "proof.h recipes.h trace.h "
                          "watch.h", "include"),
     "base": ("base.h clocks.h conclave_random.h histogram.h logging.h published.h standard_files.h", ""),
     "protocol/wire": ("address.h conclave_wire.h conclave_ops.h feature_levels.h members.h operations.h path.h "
-                      "operations.def node_report.h wire.h commit.h feed.h", ""),
+                      "operations.def node_report.h wire.h commit.h feed.h byzantine.h", ""),
     "protocol/names": ("names.h trains.h", "protocol/wire"),
     "security": ("acceptor.h authority.h cleanup.h dialer.h handshake.h handshake_queue.h keeper.h key_file.h "
-                 "key_text.h summary.h", "protocol/wire"),
+                 "key_text.h notary.h summary.h voters.h", "protocol/wire"),
     "monitor/counters": ("descriptions.h", ""),
     "monitor/health": ("health.h", "protocol/wire"),
     "monitor/http": ("http.h", "protocol/names"),
     "monitor/view": ("view.h", "protocol/wire monitor/health"),
     "consensus/containers": ("carve.h index.h pack.h pool.h tree.h wheel.h", "protocol/wire"),
     "consensus/raft": ("raft.h", "protocol/wire"),
+    "consensus/bft": ("bft.h", "protocol/wire consensus/containers consensus/raft"),
+    "consensus/replica": ("replica.h", "consensus/raft consensus/bft"),
     "consensus/machine": ("machine.h journal.h", "protocol/wire"),
     "consensus/machine/format": ("hash.h records.h snapshot_format.h", "protocol/wire consensus/containers "
                                                                         "consensus/machine"),
     "consensus/machine/state": ("state.h", "protocol/wire consensus/containers consensus/machine "
                                            "consensus/machine/format"),
     "consensus/machine/access": ("access.h", machine_parts("format state")),
-    "consensus/machine/locks": ("locks.h", machine_parts("state access")),
+    "consensus/machine/locks": ("locks.h", "protocol/wire " + machine_parts("state access")),
     "consensus/machine/keys": ("keys.h", machine_parts("state access")),
     "consensus/machine/sessions": ("sessions.h", machine_parts("format state access locks keys")),
     "consensus/machine/snapshot": ("", "protocol/wire consensus/raft "
@@ -59,7 +61,7 @@ MODULES: dict[str, tuple[str, str]] = {
     "storage": ("store.h disk.h", "protocol/wire consensus/raft"),
     "dataplane/port": ("port.h packet.h counters.h dpdk_eal.h", "protocol/wire protocol/names"),
     "dataplane/node/rings": ("rings.h", "dataplane/port"),
-    "dataplane/node/core": ("core.h options.h", "protocol/wire dataplane/port consensus/raft consensus/machine "
+    "dataplane/node/core": ("core.h options.h", "protocol/wire dataplane/port consensus/replica consensus/machine "
                                                 "security"),
     "dataplane/node/edge": ("edge.h", "protocol/wire dataplane/port security " + node_parts("rings core")),
     "dataplane/node/comms": ("comms.h", "protocol/wire dataplane/port " + node_parts("rings core edge")),
@@ -67,9 +69,11 @@ MODULES: dict[str, tuple[str, str]] = {
     "dataplane/node/audit": ("audit.h", "protocol/wire " + node_parts("comms")),
     "dataplane/node/trace": ("timings.h trace.h", "protocol/wire " + node_parts("edge comms")),
     "dataplane/node/watch": ("watch.h", "protocol/wire consensus/containers consensus/machine " + node_parts("comms")),
-    "dataplane/node/snapshot": ("snapshot.h", node_parts("comms persist")),
+    "dataplane/node/snapshot": ("snapshot.h checkpoint.h", node_parts("comms persist")),
+    "dataplane/node/order": ("order.h", "protocol/wire " + node_parts("comms")),
     "dataplane/node/members": ("membership.h", "protocol/wire storage " + node_parts("comms audit")),
-    "dataplane/node/serve": ("serve.h", "protocol/wire dataplane/port " + node_parts("trace watch snapshot members")),
+    "dataplane/node/serve": ("serve.h", "protocol/wire dataplane/port "
+                             + node_parts("trace watch snapshot members order")),
     "dataplane/node/reports": ("reports.h member_reports.h", "protocol/wire dataplane/port " + node_parts("serve")),
     "dataplane/node": ("node.h", "protocol/wire dataplane/port consensus/machine storage security "
                        + node_parts("core edge persist trace serve reports")),

@@ -53,6 +53,9 @@ struct store_loader {
     void *context;
 };
 
+// A bit in `group`: the directory is one of the Byzantine mode. Every file has it, so earlier releases refuse them all.
+#define STORE_GROUP_BFT 0x8000u
+
 struct store_options {
     struct disk *disk;
     uint64_t cluster;

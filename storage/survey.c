@@ -110,7 +110,12 @@ static int refuse_other_owner(const struct store *store, const struct owners *ow
                  "this node: move it back there. This node then starts without it and gets what is "
                  "missing from the other nodes",
                  name_of(owners->file, name), whose->node, (unsigned long long)whose->cluster,
-                 wire_group_number(whose->group));
+                 wire_group_number(whose->group & ~STORE_GROUP_BFT));
+    else if ((whose->group ^ o->group) & STORE_GROUP_BFT)
+        snprintf(error, STORE_ERROR_BYTES,
+                 "the data directory belongs to a cluster with [consensus] protocol = %s. To "
+                 "change the protocol, restore a backup into a new cluster",
+                 whose->group & STORE_GROUP_BFT ? "bft" : "raft");
     else if (whose->cluster == o->cluster && whose->node == o->node)
         snprintf(error, STORE_ERROR_BYTES,
                  "the data directory belongs to group %u of %u, not to group %u of %u: [cluster] "

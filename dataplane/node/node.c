@@ -47,19 +47,32 @@ static uint64_t raft_value(const void *owner, uint32_t i) {
     return raft_counter(owner, (enum raft_counter)i);
 }
 
+static uint64_t bft_value(const void *owner, uint32_t i) {
+    return bft_counter(owner, i);
+}
+
 static void list_counters(struct node *node, struct port *port) {
+    const struct core *core = &node->consensus.core;
+    const struct counter_group raft = {"raft", RAFT_COUNTERS, raft_name, raft_value,
+                                       core->replica.raft},
+                               bft = {"bft", BFT_COUNTERS, bft_counter_name, bft_value,
+                                      core->replica.bft};
     const struct counter_group groups[] = {
         {"port", PORT_COUNTERS, port_name, read_atomic, port->counters},
         {"frame", STAGE_PORT_COUNTERS, stage_port_counter_name, read_atomic, node->port.counters},
         {"node", CONSENSUS_COUNTERS, consensus_counter_name, read_atomic,
          node->consensus.core.counters},
-        {"raft", RAFT_COUNTERS, raft_name, raft_value, node->consensus.raft},
+        core->bft == NULL ? raft : bft,
         {"wal", STORE_COUNTERS + STAGE_WAL_COUNT_EXTRA, stage_wal_counter_name, read_atomic,
          node->wal.counters},
         {"security", GATE_COUNTERS, gate_counter_name, gate_counter, node->port.gate},
     };
     for (uint32_t i = 0; i < sizeof groups / sizeof groups[0]; i++)
         counters_add(&node->counters, &groups[i]);
+    if (core->bft != NULL)
+        counters_add(&node->counters,
+                     &(struct counter_group){"order", ORDER_COUNTERS, order_counter_name,
+                                             read_atomic, core->bft->counters});
 }
 
 // ---------------------------------------------------------------- opening
@@ -89,10 +102,10 @@ static bool open_store(struct node *node, const struct node_options *o, char err
     struct store_options store = {
         .disk = o->disk,
         .cluster = o->cluster,
-        .group = o->group,
+        .group = o->group | (o->bft.keys != NULL ? STORE_GROUP_BFT : 0),
         .node = o->id,
         .node_count = o->node_count,
-        .nodes_may_differ = true,
+        .nodes_may_differ = o->bft.keys == NULL,
         .random = o->seed,
         .memory = o->memory,
         .segment_bytes = o->segment_bytes,
@@ -216,7 +229,7 @@ void node_set_addresses(struct node *node, uint16_t id, const uint64_t *endpoint
 }
 
 void node_follow_members(struct node *node, const struct wire_members *first) {
-    membership_follow(node->consensus.membership, first);
+    if (node->consensus.membership != NULL) membership_follow(node->consensus.membership, first);
 }
 
 void node_rest(struct node *node) {
@@ -273,10 +286,11 @@ const char *node_failure(const struct node *node) {
     return __atomic_load_n(&node->consensus.core.failure, __ATOMIC_ACQUIRE);
 }
 bool node_leads(const struct node *node) {
-    return raft_role(node->consensus.raft) == WIRE_ROLE_LEADER;
+    return replica_role(node_replica(node)) == WIRE_ROLE_LEADER;
 }
 struct node_leader node_followed_leader(const struct node *node) {
     const struct raft *raft = node->consensus.raft;
+    if (raft == NULL) return (struct node_leader){.overdue_ns = UINT64_MAX};
     return (struct node_leader){node_leads(node) ? 0 : raft_leader(raft), raft_term(raft),
                                 raft_leader_overdue_ns(raft)};
 }
@@ -297,16 +311,16 @@ void node_status(const struct node *node, struct wire_status *status) {
     service_status(node->consensus.service, status);
 }
 void node_health(const struct node *node, struct wire_health *health) {
-    membership_health(node->consensus.membership, health);
+    service_health(node->consensus.service, health);
 }
 struct wire_release node_release(const struct node *node) {
-    return membership_release(node->consensus.membership);
+    return service_release(node->consensus.service);
 }
 void node_hold_level(struct node *node, bool holds) {
     atomic_store_explicit(&node->consensus.core.holds_level, holds, memory_order_relaxed);
 }
 const struct wire_members *node_members(const struct node *node) {
-    return membership_table(node->consensus.membership);
+    return node->consensus.membership != NULL ? membership_table(node->consensus.membership) : NULL;
 }
 void node_cluster(const struct node *node, struct keeper_cluster *cluster) {
     const struct wire_members *members = node_members(node);
@@ -317,6 +331,13 @@ void node_cluster(const struct node *node, struct keeper_cluster *cluster) {
                                 .holds = (node_release(node).flags & WIRE_RELEASE_HOLDS) != 0};
     if (members != NULL) cluster->roster.members = *members;
 }
+struct node_lies node_lies(const struct node *node) {
+    const struct core *core = &node->consensus.core;
+    if (core->bft == NULL) return (struct node_lies){0};
+    return (struct node_lies){bft_accused(core->replica.bft),
+                              core->bft->counters[ORDER_COUNT_DIVERGED]};
+}
+
 uint64_t node_damages(const struct node *node) {
     return node->consensus.core.counters[CONSENSUS_COUNT_SCRUB_DAMAGE];
 }
@@ -324,7 +345,7 @@ struct node_misplaced node_misplaced(const struct node *node) {
     return comms_misplaced(node->consensus.comms);
 }
 bool node_has_members(const struct node *node) {
-    return raft_members(node->consensus.raft)->version != 0;
+    return replica_members(node_replica(node))->version != 0;
 }
 uint64_t node_state_bytes(const struct node *node) {
     return machine_state_bytes(node->consensus.machine);
@@ -355,6 +376,10 @@ const struct store_recovered *node_recovered(const struct node *node) {
 const char *node_broken_invariant(const struct node *node) {
     return stage_consensus_check(&node->consensus);
 }
+const struct replica *node_replica(const struct node *node) {
+    return &node->consensus.core.replica;
+}
+
 const struct raft *node_raft(const struct node *node) {
     return node->consensus.raft;
 }

@@ -92,6 +92,11 @@ struct node_misplaced node_misplaced(const struct node *node);
 uint64_t node_state_bytes(const struct node *node);
 uint64_t node_damages(const struct node *node); // that the scrub has found
 
+struct node_lies {    // in the Byzantine mode
+    uint64_t accused; // seats
+    uint64_t repairs; // of this node's state, which had differed from that of the others
+};
+struct node_lies node_lies(const struct node *node);
 // Takes the next record for the audit log. Each is returned once. False: there is none. Any thread may
 // call this, but only one.
 bool node_next_audit(struct node *node, struct node_audit *audit);
@@ -139,7 +144,8 @@ const struct store_recovered *node_recovered(const struct node *node);
 // For tests, between two polls of consensus: each part checks its own state. Returns what is wrong,
 // or NULL.
 const char *node_broken_invariant(const struct node *node);
-const struct raft *node_raft(const struct node *node);       // for tests, and before the first poll
+const struct raft *node_raft(const struct node *node); // for tests. NULL in the Byzantine mode
+const struct replica *node_replica(const struct node *node); // for tests, and before the first poll
 const struct machine *node_machine(const struct node *node); // for tests
 
 #endif

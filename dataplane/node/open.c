@@ -10,55 +10,7 @@
 
 // A table has pages for this much more than it uses. No table grows that fast between two calls of
 // node_provide_memory().
-#define AHEAD_BYTES       (4u << 20)
-#define BACKLOG_BYTES_MAX (1u << 30)
-
-// Enough for the largest state and its snapshot.
-static uint32_t largest_backlog(const struct node_options *o) {
-    uint32_t bytes = o->log_bytes;
-    while (bytes < 2 * machine_bytes(&o->limits) && bytes != 0 && bytes < BACKLOG_BYTES_MAX)
-        bytes *= 2;
-    return bytes;
-}
-
-static bool open_raft(struct stage_consensus *stage, const struct store_recovered *found,
-                      char error[256]) {
-    const struct node_options *o = &stage->core.options;
-    struct raft_options options = {
-        .id = o->id,
-        .node_count = found->node_count,
-        .election_ns = o->election_ns,
-        .heartbeat_ns = o->heartbeat_ns,
-        .log_entries = o->log_entries,
-        .log_bytes = o->log_bytes,
-        .window_entries = o->window_entries,
-        .answer_ns = o->answer_ns,
-        .pause_ns = o->pause_ns,
-        .lease_reads = o->lease_reads,
-        .memory = o->memory,
-        .backlog_bytes = largest_backlog(o),
-        .seed = o->seed,
-        .noop = &o->limits,
-        .noop_length = sizeof o->limits,
-        .recovering = found->condition != STORE_WHOLE,
-        .floor_term = found->floor_term,
-        .floor_index = found->floor_index,
-        .promise_ns = found->promise_us * 1000ull,
-    };
-    memcpy(options.nodes, found->nodes, sizeof options.nodes);
-    void *memory = core_take(&stage->core, raft_bytes(&options), error);
-    if (memory == NULL) return false;
-    options.backlog = node_memory_reserve(&stage->core.memory,
-                                          raft_backlog_memory(options.backlog_bytes), false, error);
-    if (options.backlog == NULL) return false;
-    stage->raft = raft_create(memory, &options);
-    if (stage->raft == NULL)
-        snprintf(error, 256,
-                 "the [raft] settings contradict each other: log_entries and log_size must be "
-                 "powers of two, and heartbeat at most a third of election");
-    return stage->raft != NULL;
-}
-
+#define AHEAD_BYTES (4u << 20)
 bool stage_consensus_create(struct stage_consensus *stage, const struct node_options *o,
                             char error[256]) {
     struct core *core = &stage->core;
@@ -66,6 +18,8 @@ bool stage_consensus_create(struct stage_consensus *stage, const struct node_opt
     void *memory = node_memory_reserve(&core->memory, machine_bytes(&o->limits), true, error);
     if (memory == NULL) return false;
     stage->machine = machine_create(memory, &o->limits);
+    stage->protocol = o->bft.keys != NULL ? &protocol_bft : &protocol_raft;
+    if (o->bft.keys != NULL) machine_make_uniform(stage->machine);
     stage->watches = watches_create(core, stage->machine, error);
     stage->service = service_create(core, stage->machine, error);
     return stage->watches != NULL && stage->service != NULL;
@@ -85,13 +39,13 @@ static bool open_parts(struct stage_consensus *stage, const struct consensus_lin
     if (stage->audit == NULL || stage->tracer == NULL) return false;
     watches_connect(stage->watches, comms);
     stage->snapshots = snapshots_open(core, comms, stage->writer, raft, machine, error);
-    stage->membership = membership_open(core, comms, stage->audit, raft, machine, error);
-    return stage->snapshots != NULL && stage->membership != NULL;
+    return stage->snapshots != NULL && stage->protocol->open_parts(stage, error);
 }
 
 bool stage_consensus_open(struct stage_consensus *stage, const struct consensus_links *links,
                           const struct store_recovered *found, char error[256]) {
-    if (!open_raft(stage, found, error) || !open_parts(stage, links, error)) return false;
+    if (!stage->protocol->open_core(stage, found, error) || !open_parts(stage, links, error))
+        return false;
     const struct service_parts parts = {.raft = stage->raft,
                                         .comms = stage->comms,
                                         .audit = stage->audit,
@@ -99,6 +53,7 @@ bool stage_consensus_open(struct stage_consensus *stage, const struct consensus_
                                         .watches = stage->watches,
                                         .snapshots = stage->snapshots,
                                         .membership = stage->membership,
+                                        .order = stage->order,
                                         .counters = links->counters};
     return service_open(stage->service, &parts, error) &&
            reports_open(&stage->reports, &stage->core, stage->comms, stage->service, error);
@@ -128,12 +83,14 @@ static uint64_t read_clock(const struct stage_consensus *stage) {
 static void begin_loading(void *context) {
     struct stage_consensus *stage = context;
     stage->load_began_ns = read_clock(stage);
+    if (stage->protocol == &protocol_bft) cipher_hash_begin(&stage->load_hash);
     machine_restore_begin(stage->machine);
 }
 
 static void load_bytes(void *context, const void *bytes, uint32_t length) {
     struct stage_consensus *stage = context;
     (void)machine_restore_write(stage->machine, bytes, length); // its end reports a failure
+    if (stage->protocol == &protocol_bft) cipher_hash_add(&stage->load_hash, bytes, length);
     stage->load_ns = read_clock(stage) - stage->load_began_ns;
 }
 
@@ -167,23 +124,21 @@ static bool recover_snapshot(struct stage_consensus *stage, const struct store_r
                      : "the content is not valid. Run 'conclave doctor' on the data directory");
         return false;
     }
-    raft_restore_snapshot(stage->raft, found->snapshot_index, found->snapshot_term,
-                          found->snapshot_time_ns);
-    raft_restore_members(stage->raft, machine_members(stage->machine));
+    stage->protocol->restore_snapshot(stage, found);
     core_count(&stage->core, CONSENSUS_COUNT_LOAD_US,
                (stage->load_ns + read_clock(stage) - began_ns) / 1000);
     return true;
 }
 
 struct replay {
-    struct raft *raft;
+    struct stage_consensus *stage;
     uint64_t stopped_at; // index of an entry that does not fit into memory. 0: none
     bool too_new;        // it is a table of members that this release cannot read
 };
 
 static bool replay_entry(void *context, uint64_t index, const struct raft_entry *entry) {
     struct replay *replay = context;
-    if (raft_restore_entry(replay->raft, index, entry)) return true;
+    if (replay->stage->protocol->restore_entry(replay->stage, index, entry)) return true;
     replay->stopped_at = index;
     replay->too_new =
         entry->type == RAFT_ENTRY_MEMBERS && !members_are_sound(entry->data, entry->length);
@@ -191,7 +146,7 @@ static bool replay_entry(void *context, uint64_t index, const struct raft_entry 
 }
 
 static bool recover_log(struct stage_consensus *stage, struct store *store, char error[256]) {
-    struct replay replay = {.raft = stage->raft};
+    struct replay replay = {.stage = stage};
     int result = store_replay(store, replay_entry, &replay);
     if (result < 0)
         snprintf(error, 256,
@@ -213,15 +168,10 @@ bool stage_consensus_recover(struct stage_consensus *stage, struct store *store,
                              char error[256]) {
     bool on_disk = !stage->core.options.memory;
     stage->core.started_ns = stage->core.now_ns = now_ns;
-    raft_restore_hard_state(stage->raft, found->term, found->vote);
     if (on_disk && !recover_snapshot(stage, found, error)) return false;
     if (on_disk && !recover_log(stage, store, error)) return false;
-    audit_begin(stage->audit, raft_last(stage->raft));
-    raft_start(stage->raft, now_ns);
-    comms_begin(stage->comms);
-    stage->core.birth = found->birth;
-    stage->core.founder = found->founder;
+    audit_begin(stage->audit, replica_last(&stage->core.replica));
     snapshots_begin(stage->snapshots, found);
-    membership_begin(stage->membership, store, found);
+    stage->protocol->start(stage, store, found);
     return true;
 }

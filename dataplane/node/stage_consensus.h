@@ -8,7 +8,9 @@
 //   comms/     persist/                     the ways to the port stage and to the wal stage
 //   core/                                   options, time, events and counters
 //
-// open.c creates them, stage_consensus.c has the round that calls them, and receive.c gives them their
+// In the Byzantine mode, order/ takes the place of members/. Shared parts see either core as core->replica.
+//
+// open.c creates the parts, stage_raft.c and stage_bft.c have the rounds, and receive.c gives out Raft's
 // messages. After stage_consensus_recover(), no part allocates memory, waits, or makes a system call.
 #ifndef CONCLAVE_NODE_STAGE_CONSENSUS_H
 #define CONCLAVE_NODE_STAGE_CONSENSUS_H
@@ -33,7 +35,28 @@ struct consensus_inbox { // of this round
     struct raft_entry entries[INBOX_ENTRIES];
 };
 
+struct stage_consensus;
+
+struct protocol { // what differs between Raft and the Byzantine mode, in the order of its use
+    bool (*open_core)(struct stage_consensus *stage, const struct store_recovered *found,
+                      char error[256]);
+    bool (*open_parts)(struct stage_consensus *stage, char error[256]); // those that only it has
+    void (*restore_snapshot)(struct stage_consensus *stage, const struct store_recovered *found);
+    bool (*restore_entry)(struct stage_consensus *stage, uint64_t index,
+                          const struct raft_entry *entry);
+    void (*start)(struct stage_consensus *stage, struct store *store,
+                  const struct store_recovered *found);
+    uint32_t (*poll)(struct stage_consensus *stage);
+    uint64_t (*wake_ns)(const struct stage_consensus *stage);
+    const char *(*check)(const struct stage_consensus *stage);
+};
+extern const struct protocol protocol_raft, protocol_bft;
+
+#define STAGE_COMMAND_TRANSFER (1u << 16) // to the node in the lower bits; 0: to any
+#define STAGE_COMMAND_REMOVED  (1u << 17) // then there is nothing to transfer
+
 struct stage_consensus {
+    const struct protocol *protocol;
     struct raft *raft;
     struct machine *machine;
     struct comms *comms;
@@ -45,9 +68,15 @@ struct stage_consensus {
     struct membership *membership;
     struct service *service;
     struct reports reports;
-    _Atomic uint32_t order; // of another thread. 0: none
+    _Atomic uint32_t command; // of another thread. 0: none
     struct core core;
     struct consensus_inbox inbox;
+
+    // stage_bft.c. It has neither `raft` nor `membership`
+    struct order *order;
+    bool has_more; // the state has changed after the requests were looked at
+    struct cipher_hash load_hash;
+    struct bft_checkpoint checkpoint; // that was loaded
 
     // open.c
     uint64_t load_began_ns, load_ns;      // how long the snapshot took at the start
@@ -82,7 +111,9 @@ void stage_consensus_provide_memory(struct stage_consensus *stage);
 void stage_consensus_transfer_leadership(struct stage_consensus *stage, uint16_t to);
 void stage_consensus_tell_removed(struct stage_consensus *stage);
 
-// For the round: takes frames from the port stage, and returns their number.
+// For the rounds. Read the clock again after the last message was taken.
+void stage_consensus_read_clock(struct stage_consensus *stage);
+// Raft: takes frames from the port stage, and returns their number.
 uint32_t stage_consensus_receive(struct stage_consensus *stage);
 
 #endif

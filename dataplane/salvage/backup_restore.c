@@ -74,7 +74,8 @@ static bool begin_part(const struct restoring *r, uint32_t group, struct part *p
     part->disk = NULL;
     if (!backup_load(r->reader, group, &part->state, r->error)) return false;
     *owner = (struct store_owner){.cluster = target->cluster,
-                                  .group = wire_group_pack(group, target->groups),
+                                  .group = wire_group_pack(group, target->groups) |
+                                           (target->bft ? STORE_GROUP_BFT : 0),
                                   .node = target->node,
                                   .node_count = target->node_count,
                                   .segment_bytes = target->segment_bytes,

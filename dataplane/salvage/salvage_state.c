@@ -71,8 +71,10 @@ static bool apply_record(void *context, uint64_t index, const struct raft_entry 
     r->record++;
     if (index <= r->base || index > r->last || r->valid[index - r->base - 1] != r->record)
         return true;
-    machine_apply(state->machine, index, entry->term, entry->time_ns, entry->type, entry->data,
-                  entry->length, &reply);
+    bool has_no_effect = state->owner.group & STORE_GROUP_BFT && entry->type != RAFT_ENTRY_COMMAND;
+    machine_apply(state->machine, index, entry->term, entry->time_ns,
+                  has_no_effect ? RAFT_ENTRY_NOOP : entry->type, entry->data, entry->length,
+                  &reply);
     state->last_term = entry->term;
     return machine_fault(state->machine) == MACHINE_FAULT_NONE;
 }
@@ -113,6 +115,7 @@ static bool make_machine(struct salvage_state *state, const struct machine_limit
     if (state->machine_memory == MAP_FAILED) return no_memory(error);
     state->machine_bytes = machine_bytes(room);
     state->machine = machine_create(state->machine_memory, room);
+    if (state->owner.group & STORE_GROUP_BFT) machine_make_uniform(state->machine);
     journal_create(&state->journal, state->journal_memory, JOURNAL_BYTES_MIN);
     machine_set_journal(state->machine, &state->journal);
     return true;

@@ -58,7 +58,7 @@ uint64_t comms_client_address(const struct comms *comms, uint64_t endpoint) {
 
 const char *comms_check(const struct comms *comms) {
     const struct peers *peers = &comms->peers;
-    const struct wire_members *table = raft_members(comms->raft);
+    const struct wire_members *table = replica_members(&comms->core->replica);
     if (comms->outbox.open != 0 || comms->packet_count != 0) return "a round has kept a frame";
     if (peers->have_table != (table->version != 0))
         return "the peers have missed a table of members";

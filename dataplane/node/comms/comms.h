@@ -102,6 +102,7 @@ uint32_t comms_peer_endpoints(const struct comms *comms, const struct peer *peer
 struct node_misplaced comms_misplaced(const struct comms *comms);
 // Call this after each heartbeat. It probes the paths to members that receive no more entries (path.h).
 void comms_probe_paths(struct comms *comms);
+void comms_probe_seats(struct comms *comms); // the same in the Byzantine mode, in each round
 void comms_tell_gate_who_leads(const struct comms *comms); // only in a secure node
 
 // ---- Receiving
@@ -148,6 +149,7 @@ void comms_refuse(struct comms *comms, uint64_t endpoint, const struct wire_requ
                   uint16_t status);
 // `room_kib` is what this node reports about its disk.
 void comms_send_raft_message(struct comms *comms, const struct raft_message *m, uint32_t room_kib);
+void comms_send_to_seats(struct comms *comms, const struct bft_message *m); // but not to this node
 uint32_t comms_free_packets(const struct comms *comms);
 // Closes all frames and hands them to the port stage.
 void comms_flush(struct comms *comms);

@@ -43,6 +43,7 @@ struct comms {
     struct outbox outbox;
     struct peers peers;
     struct node_misplaced misplaced;
+    uint64_t probe_ns; // comms_probe_seats()
 };
 
 static inline struct peer *peers_find(const struct peers *peers, uint16_t id) {
@@ -51,6 +52,8 @@ static inline struct peer *peers_find(const struct peers *peers, uint16_t id) {
     return NULL;
 }
 
+// Byzantine mode: if the peer is silent, uses the next address of its name.
+void comms_try_named_address(struct comms *comms, struct peer *peer);
 // Sends all frames, and begins an empty one for another node. NULL: there is no packet left.
 struct wire_writer *comms_own_frame(struct comms *comms, struct route route);
 // Leader: addresses an unfinished frame for such a client to its follower.

@@ -82,7 +82,7 @@ uint64_t comms_endpoint_of(const struct comms *comms, uint16_t node) {
 static struct peer *least_needed(struct comms *comms) {
     struct peer *found = NULL;
     for (struct peer *peer = comms->peers.list; peer < comms->peers.list + PEERS_MAX; peer++)
-        if (members_find(raft_members(comms->raft), peer->id) == NULL &&
+        if (members_find(replica_members(&comms->core->replica), peer->id) == NULL &&
             !comms_is_listed(comms, peer->id) &&
             (found == NULL || peer->heard_ns < found->heard_ns))
             found = peer;
@@ -107,7 +107,7 @@ static void use_endpoint(struct peer *peer, uint64_t endpoint) {
 }
 
 void comms_follow_table(struct comms *comms) {
-    const struct wire_members *table = raft_members(comms->raft);
+    const struct wire_members *table = replica_members(&comms->core->replica);
     comms->peers.have_table = table->version != 0;
     for (const struct wire_member *member = table->list; member < table->list + table->count;
          member++) {
@@ -141,6 +141,13 @@ static bool is_named(const struct comms *comms, const struct peer *peer, uint64_
     for (uint32_t i = 0; i < count; i++)
         if (endpoints[i] == endpoint) return true;
     return false;
+}
+
+void comms_try_named_address(struct comms *comms, struct peer *peer) {
+    uint64_t turn = comms->core->now_ns / SECOND_NS % NODE_ADDRESSES_MAX;
+    const _Atomic uint64_t *named = comms->peers.listed[listed_at(comms, peer->id)];
+    uint64_t endpoint = named[turn] != 0 ? named[turn] : named[0];
+    if (endpoint != 0 && comms_peer_is_silent(comms, peer)) use_endpoint(peer, endpoint);
 }
 
 // For a frame that does not come from the address in use. `vouched`: it shows that its sender belongs

@@ -216,3 +216,17 @@ void comms_send_raft_message(struct comms *comms, const struct raft_message *m, 
         return; // snapshot/send.c sends snapshots
     }
 }
+
+void comms_send_to_seats(struct comms *comms, const struct bft_message *m) {
+    const struct replica *replica = &comms->core->replica;
+    uint32_t head_bytes = m->head->length - m->body_bytes;
+    for (uint32_t seat = 0; seat < replica->seats.count; seat++) {
+        if (!(m->seats >> seat & 1) || seat == replica->seat) continue;
+        uint8_t *out =
+            comms_node_message(comms, comms_route_to(comms, replica->seats.list[seat].id),
+                               m->head->type, 0, m->head->length);
+        if (out == NULL) continue;
+        memcpy(out, m->head, head_bytes);
+        if (m->body_bytes > 0) memcpy(out + head_bytes, m->body, m->body_bytes);
+    }
+}

@@ -38,3 +38,15 @@ struct raft_event *core_add_event(struct core *core, enum raft_event_type type) 
     event->type = type;
     return event;
 }
+
+struct bft_event *core_add_bft_event(struct core *core, enum bft_event_type type) {
+    assert(core->bft->event_count < RAFT_EVENTS_MAX);
+    struct bft_event *event = &core->bft->events[core->bft->event_count++];
+    event->type = type;
+    return event;
+}
+
+void core_accuse(struct core *core, uint32_t seat, enum bft_lie lie) {
+    *core_add_bft_event(core, BFT_EVENT_ACCUSE) =
+        (struct bft_event){BFT_EVENT_ACCUSE, seat, .lie = lie};
+}

@@ -13,12 +13,22 @@
 #include "counters.h"
 #include "node_memory.h"
 #include "options.h"
+#include "order_counters.h"
+
+struct core_bft { // takes the place of the events and effects of Raft
+    uint32_t event_count;
+    struct bft_event events[RAFT_EVENTS_MAX];
+    struct bft_effects effects;
+    _Atomic uint64_t counters[ORDER_COUNTERS];
+};
 
 struct core {
     struct node_options options;
     uint32_t limits_mark; // of this node's [limits], see machine_limits_mark()
 
     // The stage writes these.
+    struct replica replica;
+    struct core_bft *bft; // NULL: the node runs Raft
     uint64_t now_ns, started_ns;
     uint64_t birth;              // id of the cluster, chosen when it began. 0: not known yet
     bool founder;                // the cluster begins with this node's state, and has not begun yet
@@ -53,6 +63,13 @@ static inline void core_count(struct core *core, enum consensus_counter counter,
 }
 // Adds an event for the next raft_step(). The caller fills it in.
 struct raft_event *core_add_event(struct core *core, enum raft_event_type type);
+// The same in the Byzantine mode.
+struct bft_event *core_add_bft_event(struct core *core, enum bft_event_type type);
+void core_accuse(struct core *core, uint32_t seat, enum bft_lie lie);
+static inline void core_count_order(struct core *core, enum order_counter counter) {
+    COUNTER_ADD(core->bft->counters[counter], 1);
+}
+
 uint64_t core_random(struct core *core); // never 0
 
 // Asks the leader to review the members and the limit of the state, because something has happened

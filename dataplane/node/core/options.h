@@ -9,7 +9,8 @@
 #include "conclave_ops.h"
 #include "handshake_queue.h"
 #include "machine/machine.h"
-#include "raft/raft.h"
+#include "notary.h"
+#include "replica/replica.h"
 
 struct port;
 struct disk;
@@ -51,6 +52,12 @@ struct node_security {
     struct identity administrators[NODE_ADMINISTRATORS_MAX];
     uint32_t gateway_count; // identities that may get tickets in their clients' names
     struct identity gateways[NODE_ADMINISTRATORS_MAX];
+};
+
+struct node_bft {                  // the Byzantine mode. It is safe only with sealed frames
+    const struct voter_keys *keys; // owned by the caller. NULL: the node runs Raft
+    struct notary *notary;         // likewise. NULL: it signs no proofs
+    uint64_t turn_ns;              // of a primary
 };
 
 enum node_refusal { NODE_REFUSED_CLIENT, NODE_REFUSED_NODE, NODE_REFUSED_TICKET, NODE_REFUSALS };
@@ -102,6 +109,7 @@ struct node_options {
     // The answer to WIRE_OP_SETTINGS, at most WIRE_VALUE_MAX bytes. Owned by the caller; may be NULL.
     const char *settings;
     struct node_security security;
+    struct node_bft bft;
     struct port *port; // owned by the caller
     struct disk *disk; // owned by the caller
     // The counter for the moments in traces (trace.h). Any constant rate is fine. NULL: the

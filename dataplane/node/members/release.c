@@ -23,16 +23,18 @@ static bool has_level_to_hold(const struct membership *membership) {
     return machine_level(membership->machine) < FEATURE_LEVEL_NEWEST && !is_new;
 }
 
-struct wire_release membership_release(const struct membership *membership) {
-    bool holds = release_has_hold(membership) && has_level_to_hold(membership);
-    return (struct wire_release){.major = RELEASE_MAJOR,
-                                 .minor = RELEASE_MINOR,
-                                 .patch = RELEASE_PATCH,
-                                 .flags = holds ? WIRE_RELEASE_HOLDS : 0,
+struct wire_release membership_own_release(void) {
+    return (struct wire_release){RELEASE_MAJOR, RELEASE_MINOR, RELEASE_PATCH,
                                  .level_newest = FEATURE_LEVEL_NEWEST,
-                                 .level_allowed = holds
-                                                      ? (uint16_t)machine_level(membership->machine)
-                                                      : FEATURE_LEVEL_NEWEST};
+                                 .level_allowed = FEATURE_LEVEL_NEWEST};
+}
+
+struct wire_release membership_release(const struct membership *membership) {
+    struct wire_release release = membership_own_release();
+    if (!release_has_hold(membership) || !has_level_to_hold(membership)) return release;
+    release.flags = WIRE_RELEASE_HOLDS;
+    release.level_allowed = (uint16_t)machine_level(membership->machine);
+    return release;
 }
 
 bool membership_level_is_held(const struct membership *membership) {

@@ -36,6 +36,7 @@ struct writer *writer_open(struct core *core, struct raft *raft, struct stage_wa
                               .wal = wal,
                               .to_wal = wal->from_consensus,
                               .from_wal = wal->to_consensus};
+    wal->urgent = raft == NULL; // the Byzantine core keeps its own reserve
     struct store_request *all[STAGE_WAL_REQUESTS];
     for (uint32_t i = 0; i < STAGE_WAL_REQUESTS; i++) {
         struct store_request *request = all[i] = &writer->requests[i];
@@ -83,12 +84,13 @@ void writer_submit(struct writer *writer, struct store_request *request) {
 
 static bool hard_state_due(const struct writer *writer) {
     return writer->hard_state != NULL &&
-           (writer->birth_changed || raft_hard_sequence(writer->raft) > writer->hard_state_sent);
+           (writer->birth_changed ||
+            replica_hard_sequence(&writer->core->replica) > writer->hard_state_sent);
 }
 
 static void persist_hard_state(struct writer *writer) {
     if (!hard_state_due(writer)) return;
-    struct raft_hard_state state = raft_hard_state(writer->raft);
+    struct raft_hard_state state = replica_hard_state(&writer->core->replica);
     struct store_request *request = writer->hard_state;
     writer->hard_state = NULL;
     writer->hard_state_sent = state.sequence;
@@ -167,8 +169,36 @@ uint32_t writer_persist(struct writer *writer, struct writer_rules rules) {
 }
 
 bool writer_is_due(const struct writer *writer, struct writer_rules rules) {
-    return hard_state_due(writer) || append_due(writer, rules) ||
-           atomic_load_explicit(&writer->wal->failed, memory_order_relaxed);
+    return hard_state_due(writer) || append_due(writer, rules);
+}
+
+// ---------------------------------------------------------------- the Byzantine mode's log
+
+static_assert(BFT_WRITES_MAX == STAGE_APPENDS && BFT_WRITE_BYTES + STORE_BLOCK <= STORE_BATCH_BYTES,
+              "each of its writes has a request");
+
+static void persist_batches(struct writer *writer, struct bft *bft) {
+    struct store_request *request = writer->free_append[--writer->free_append_count];
+    const struct bft_write write = bft_begin_write(bft);
+    store_batch_reset(request);
+    for (uint64_t index = write.first; index <= write.last; index++) {
+        struct raft_entry entry = bft_entry_at(bft, index);
+        (void)store_batch_add(request, index, &entry);
+    }
+    (void)store_batch_add(request, write.last + 1, &write.record);
+    request->append.last_index = write.last + 1;
+    request->append.last_term = write.record.term;
+    writer_submit(writer, request);
+}
+
+uint32_t writer_persist_batches(struct writer *writer, struct writer_rules rules) {
+    struct bft *bft = writer->core->replica.bft;
+    uint32_t writes = 0;
+    persist_hard_state(writer);
+    for (; !writer->core->options.memory && !rules.log_is_replaced && bft_write_is_due(bft);
+         writes++)
+        persist_batches(writer, bft);
+    return writes;
 }
 
 // ---------------------------------------------------------------- completions
@@ -182,7 +212,10 @@ static const char *advice(const struct writer *writer) {
 }
 
 static void complete_append(struct writer *writer, struct store_request *request) {
-    if (request->status == 0) {
+    if (writer->raft == NULL && (request->status == 0 || request->status == -ECANCELED)) {
+        (void)core_add_bft_event(writer->core, request->status == 0 ? BFT_EVENT_DURABLE
+                                                                    : BFT_EVENT_WRITE_CANCELLED);
+    } else if (request->status == 0) {
         struct raft_event *event = core_add_event(writer->core, RAFT_EVENT_DURABLE);
         event->durable.index = request->append.last_index;
         event->durable.term = request->append.last_term;
@@ -199,6 +232,8 @@ static void complete_hard_state(struct writer *writer, struct store_request *req
     if (request->status != 0) {
         core_fail(writer->core, "writing the term and vote failed (%s). %s",
                   strerror(-request->status), advice(writer));
+    } else if (writer->raft == NULL) {
+        core_add_bft_event(writer->core, BFT_EVENT_HARD_STATE_DURABLE)->sequence = sequence;
     } else if (sequence > writer->hard_state_reported) {
         struct raft_event *event = core_add_event(writer->core, RAFT_EVENT_HARD_STATE_DURABLE);
         event->hard_state.sequence = writer->hard_state_reported = sequence;
@@ -207,7 +242,8 @@ static void complete_hard_state(struct writer *writer, struct store_request *req
 }
 
 bool writer_has_completions(const struct writer *writer) {
-    return !ring_is_empty(writer->from_wal);
+    return !ring_is_empty(writer->from_wal) ||
+           atomic_load_explicit(&writer->wal->failed, memory_order_relaxed);
 }
 
 uint32_t writer_collect(struct writer *writer,

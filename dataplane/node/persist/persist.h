@@ -31,6 +31,8 @@ bool writer_has_completions(const struct writer *writer);
 uint32_t writer_persist(struct writer *writer, struct writer_rules rules);
 bool writer_is_due(const struct writer *writer,
                    struct writer_rules rules); // a write could begin now
+// The same in the Byzantine mode. Nothing is due after it.
+uint32_t writer_persist_batches(struct writer *writer, struct writer_rules rules);
 // Call this after a change of core->birth or core->founder: they are part of the hard state on disk.
 void writer_save_birth(struct writer *writer);
 uint32_t writer_used_percent(const struct writer *writer); // of the log on disk

@@ -23,6 +23,14 @@ static void remember_listener(struct service *service, const struct wire_request
     if (slot != UINT32_MAX) service->listeners[slot] = (struct listener){request->lease, endpoint};
 }
 
+void service_send_result(struct service *service, uint64_t endpoint,
+                         const struct wire_request *request, const struct machine_reply *reply) {
+    service_remember_waiter(service, reply, endpoint);
+    remember_listener(service, request, reply, endpoint);
+    comms_send_reply(service->comms, endpoint, reply, reply->number, reply->value,
+                     reply->value_length);
+}
+
 // 0: the client has made this claim while another node led. It will ask this node again.
 static uint64_t endpoint_for(const struct service *service, const struct machine_notice *notice) {
     const struct waiter *waiter = &service->waiters[notice->claim_slot];
@@ -54,8 +62,8 @@ static void send_event(struct service *service, const struct machine_notice *not
 void service_on_notice(void *context, const struct machine_notice *notice) {
     struct service *service = context;
     struct waiter *waiter = &service->waiters[notice->claim_slot];
-    // All nodes apply the entry, but only the leader sends the event: followers are later.
-    if (raft_role(service->raft) == WIRE_ROLE_LEADER) send_event(service, notice);
+    // All nodes apply the entry, but only Raft's leader sends the event: followers are later.
+    if (replica_serves(&service->core->replica)) send_event(service, notice);
     // A granted claim can have more events, for example when its holder loses an election.
     bool ends = notice->status != WIRE_OK && notice->status != WIRE_WANTED;
     if (ends && waiter->claim == notice->claim) waiter->claim = 0;
@@ -74,7 +82,7 @@ static const char *fault_text(enum machine_fault fault) {
     }
 }
 
-static void fail_at(struct service *service, uint64_t index, enum machine_fault fault) {
+void service_fail_at(struct service *service, uint64_t index, enum machine_fault fault) {
     char limits[LIMITS_TEXT_BYTES];
     bool small =
         fault == MACHINE_FAULT_LIMITS && core_limits_text(service->core, service->machine, limits);
@@ -101,11 +109,11 @@ bool service_apply_due(const struct service *service) {
 }
 
 // Loads what the next entries will touch into the cache, for all of them at once.
-static void prefetch_entries(const struct service *service, uint64_t next, uint64_t last) {
+void service_prefetch_entries(const struct service *service, uint64_t next, uint64_t last) {
     const struct wire_request *requests[MACHINE_WARM_MAX];
     uint32_t count = 0;
     for (uint64_t end = next + MACHINE_WARM_MAX; next <= last && next < end; next++) {
-        struct raft_entry entry = raft_entry_at(service->raft, next);
+        struct raft_entry entry = replica_entry_at(&service->core->replica, next);
         const struct wire_request *request = entry.data;
         if (entry.type == RAFT_ENTRY_COMMAND && entry.length >= sizeof *request &&
             entry.length >= sizeof *request + request->name_length)
@@ -129,14 +137,14 @@ uint32_t service_apply(struct service *service, bool output_waits) {
     uint32_t applied = 0, bytes = 0;
     if (next > last || postpone(service, output_waits, last + 1 - next)) return 0;
     for (; next <= last && applied < APPLY_MAX && bytes < APPLY_BYTES; next++, applied++) {
-        if (applied % MACHINE_WARM_MAX == 0) prefetch_entries(service, next, last);
+        if (applied % MACHINE_WARM_MAX == 0) service_prefetch_entries(service, next, last);
         struct raft_entry entry = raft_entry_at(service->raft, next);
         struct machine_reply reply;
         machine_apply(service->machine, next, entry.term, entry.time_ns, entry.type, entry.data,
                       entry.length, &reply);
         enum machine_fault fault = machine_fault(service->machine);
         if (fault != MACHINE_FAULT_NONE) {
-            fail_at(service, next, fault);
+            service_fail_at(service, next, fault);
             return applied;
         }
         bytes += reply.op == WIRE_OP_EXPIRE_KEYS ? APPLY_BYTES
@@ -152,10 +160,7 @@ uint32_t service_apply(struct service *service, bool output_waits) {
             audit_entry(service->audit, next, endpoint, entry.data, &reply);
         }
         if (endpoint == 0) continue;
-        service_remember_waiter(service, &reply, endpoint);
-        remember_listener(service, entry.data, &reply, endpoint);
-        comms_send_reply(service->comms, endpoint, &reply, reply.number, reply.value,
-                         reply.value_length);
+        service_send_result(service, endpoint, entry.data, &reply);
         if (tracer_follows(service->tracer, next)) tracer_applied(service->tracer, endpoint);
     }
     core_count(service->core, CONSENSUS_COUNT_APPLIED, applied);

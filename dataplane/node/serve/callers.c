@@ -175,11 +175,31 @@ static bool admit_anybody(struct service *service, uint64_t endpoint,
     return false;
 }
 
+// A client believes a denial only from a quorum. One of its nodes has each committed change of access in its log. Nobody
+// could check a primary's note of early credentials, so these wait for their date.
+static bool admit_to_bft(struct service *service, uint64_t endpoint, struct wire_request *request,
+                         const struct caller_stamp *caller) {
+    uint16_t denial = caller->denial;
+    bool is_local = wire_operation(request->op)->served_by == WIRE_BY_NODE;
+    if (service->core->restoring || (caller->lacks_note && !is_local))
+        return ask_to_repeat(service, endpoint, request);
+    request->head.flags = has_roles(service) ? caller->stamp : 0;
+    if (denial == 0 && !wire_op_runs_in_machine(request->op))
+        denial = machine_denial(service->machine, request);
+    if (denial == 0) return true;
+    if (!has_roles(service) || replica_recovering(&service->core->replica) ||
+        order_access_may_change(service->order))
+        return ask_to_repeat(service, endpoint, request);
+    deny(service, endpoint, request, caller, denial);
+    return false;
+}
+
 bool service_admit_caller(struct service *service, uint64_t endpoint, struct wire_request *request,
                           const struct caller_stamp *caller) {
     uint16_t op = request->op, denial = caller->denial;
     if (wire_operation(op)->served_by == WIRE_BY_NODE_FOR_ALL)
         return admit_anybody(service, endpoint, request, caller);
+    if (service->order != NULL) return admit_to_bft(service, endpoint, request, caller);
     bool for_leader = !wire_op_is_for_any_node(op);
     if (for_leader && raft_role(service->raft) != WIRE_ROLE_LEADER)
         return true; // it gets NOT_LEADER

@@ -14,8 +14,7 @@ static uint64_t next_proposal_ns(const struct service *service) {
     return service->upkeep.raised_ns == 0 ? 0 : service->upkeep.raised_ns + RAISE_AGAIN_NS;
 }
 
-// False: the log has no room.
-static bool propose_level(struct service *service, uint32_t to) {
+bool service_propose_level(struct service *service, uint32_t to) {
     struct wire_level level = {core_random(service->core), service->core->options.first_number};
     struct wire_request *request = service_propose_own(service, WIRE_OP_RAISE_LEVEL, sizeof level);
     if (request == NULL) return false;
@@ -40,7 +39,7 @@ void service_raise_level(struct service *service) {
         membership_end_first_start(service->membership);
     if (upkeep->level_is_newest) core_ask_for_review(service->core);
     if (service->core->now_ns >= service_level_due_ns(service))
-        (void)propose_level(service, membership_common_level(service->membership));
+        (void)service_propose_level(service, membership_common_level(service->membership));
 }
 
 // ---------------------------------------------------------------- confirmation
@@ -65,7 +64,7 @@ void service_confirm_upgrade(struct service *service, uint64_t endpoint,
         service->core->now_ns >= next_proposal_ns(service) &&
         membership_survey(service->membership, &survey)) {
         reply = judge(machine_level(service->machine), &survey);
-        if (reply.status == WIRE_BUSY && propose_level(service, survey.lowest))
+        if (reply.status == WIRE_BUSY && service_propose_level(service, survey.lowest))
             audit_change(service->audit, endpoint, request);
     }
     reply.sequence = request->sequence;

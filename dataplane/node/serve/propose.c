@@ -34,19 +34,25 @@ void service_propose(struct service *service, uint64_t endpoint,
     }
 }
 
-struct wire_request *service_propose_own(struct service *service, uint16_t op, uint32_t bytes) {
+static void *own_proposal(struct service *service, uint32_t length) {
     struct proposals *proposals = &service->proposals;
-    uint32_t length = (uint32_t)sizeof(struct wire_request) + PADDED(bytes);
     if (proposals->own_count == OWN_COMMANDS_MAX || service->core->event_count == RAFT_EVENTS_MAX ||
         !raft_can_propose(service->raft, 1, length))
         return NULL;
-    struct wire_request *request = (struct wire_request *)proposals->own[proposals->own_count++];
-    memset(request, 0, length);
-    request->head.type = WIRE_REQUEST;
+    struct wire_request *request = memset(proposals->own[proposals->own_count++], 0, length);
     request->head.length = (uint16_t)length;
-    request->op = op;
-    request->value_length = (uint16_t)bytes;
     service_add_proposal(service, 0, request);
+    return request;
+}
+
+struct wire_request *service_propose_own(struct service *service, uint16_t op, uint32_t bytes) {
+    uint32_t length = (uint32_t)sizeof(struct wire_request) + PADDED(bytes);
+    struct wire_request *request = service->order != NULL
+                                       ? order_own_entry(service->order, RAFT_ENTRY_COMMAND, length)
+                                       : own_proposal(service, length);
+    if (request != NULL)
+        *request = (struct wire_request){
+            {WIRE_REQUEST, (uint16_t)length}, .op = op, .value_length = (uint16_t)bytes};
     return request;
 }
 

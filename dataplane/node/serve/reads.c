@@ -83,6 +83,15 @@ static bool expiry_is_uncommitted(const struct machine *machine, const struct wi
     return committed.status != reply->status;
 }
 
+void service_complete_read(struct service *service, const struct wire_request *request,
+                           struct machine_reply *reply, void *value) {
+    if (reply->status == WIRE_DENIED) service_excuse_old_stamp(service, request, reply);
+    if (request->op == WIRE_OP_ACCESS_LIST && request->mode == WIRE_LIST_STANDING && value != NULL)
+        service_complete_standing(service, request, value);
+    if (reply->status == WIRE_QUEUED) machine_repeat_recall(service->machine, reply->claim_slot);
+    core_count(service->core, CONSENSUS_COUNT_READS, 1);
+}
+
 static void answer_read(struct service *service, const struct waiting_read *read,
                         uint64_t time_ns) {
     const struct wire_request *request = &read->asked.request;
@@ -105,16 +114,12 @@ static void answer_read(struct service *service, const struct waiting_read *read
         comms_refuse(service->comms, read->endpoint, request, WIRE_BUSY);
         return;
     }
-    if (reply.status == WIRE_DENIED) service_excuse_old_stamp(service, request, &reply);
+    service_complete_read(service, request, &reply, bytes > 0 ? value : NULL);
     if (reply.status == WIRE_DENIED)
         audit_denial(service->audit, read->endpoint, request, reply.detail, NULL);
-    if (request->op == WIRE_OP_ACCESS_LIST && request->mode == WIRE_LIST_STANDING && bytes > 0)
-        service_complete_standing(service, request, (struct wire_standing *)value);
     service_remember_waiter(service, &reply, read->endpoint);
-    if (reply.status == WIRE_QUEUED) machine_repeat_recall(service->machine, reply.claim_slot);
     comms_send_reply(service->comms, read->endpoint, &reply, machine_number(service->machine),
                      value, bytes);
-    core_count(service->core, CONSENSUS_COUNT_READS, 1);
 }
 
 bool service_reads_due(const struct service *service) {

@@ -106,10 +106,11 @@ static void report_followers(const struct service *service, struct wire_report *
 }
 
 static uint32_t uncommitted_ms(const struct service *service) {
-    const struct raft *raft = service->raft;
-    if (raft_commit(raft) == raft_last(raft)) return 0;
-    uint64_t now_ns = raft_time(raft, service->core->now_ns);
-    uint64_t since_ns = min_u64(raft_entry_at(raft, raft_commit(raft) + 1).time_ns, now_ns);
+    const struct replica *replica = &service->core->replica;
+    if (replica_commit(replica) == replica_last(replica)) return 0;
+    uint64_t now_ns = replica_time(replica, service->core->now_ns);
+    uint64_t since_ns =
+        min_u64(replica_entry_at(replica, replica_commit(replica) + 1).time_ns, now_ns);
     return (uint32_t)min_u64((now_ns - since_ns) / MS_NS, UINT32_MAX);
 }
 
@@ -120,14 +121,15 @@ void service_report(struct service *service, struct wire_report *report) {
         end_window(service, (core->now_ns - began_ns) / MS_NS);
     *report =
         (struct wire_report){.certificate = {core->certificate_begin_s, core->certificate_end_s},
-                             .release = membership_release(service->membership),
+                             .release = service_release(service),
                              .state_bytes = machine_state_bytes(service->machine),
                              .pace = service->reporting.pace,
                              .members = members_for_clients(service_members(service))};
     service_status(service, &report->status);
-    membership_health(service->membership, &report->health);
+    service_health(service, &report->health);
     report_tables(service, report);
+    if (service->order != NULL) service_bft_report(service, report);
     if (report->status.role != WIRE_ROLE_LEADER) return;
     report->uncommitted_ms = uncommitted_ms(service);
-    report_followers(service, report);
+    if (service->order == NULL) report_followers(service, report);
 }

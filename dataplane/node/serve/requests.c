@@ -34,8 +34,7 @@ static bool leads_for(struct service *service, uint64_t endpoint,
 
 static void take_command(struct service *service, uint64_t endpoint,
                          const struct wire_request *request) {
-    if (request->op == WIRE_OP_SESSION_OPEN && (request->sequence & WIRE_SESSION_OPTIONAL) &&
-        machine_sessions_are_scarce(service->machine))
+    if (service_saves_session(service, request))
         refuse_counted(service, endpoint, request, WIRE_FULL, CONSENSUS_COUNT_SESSIONS_SAVED);
     else if (!request_is_try(request) || !service_delay_try(service, endpoint, request))
         service_propose(service, endpoint, request);
@@ -94,7 +93,10 @@ static void handle_request(struct service *service, struct wire_head *head, uint
                !wire_request_is_of(request, service->core->options.group)) {
         refuse_counted(service, endpoint, request, WIRE_OTHER_GROUP, CONSENSUS_COUNT_OTHER_GROUP);
     } else if (caller == NULL || service_admit_caller(service, endpoint, request, caller)) {
-        route_request(service, endpoint, request);
+        if (service->order != NULL)
+            service_bft_route(service, endpoint, request);
+        else
+            route_request(service, endpoint, request);
     }
 }
 

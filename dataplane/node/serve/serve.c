@@ -24,8 +24,10 @@ bool service_open(struct service *service, const struct service_parts *parts, ch
     service->watches = parts->watches;
     service->snapshots = parts->snapshots;
     service->membership = parts->membership;
+    service->order = parts->order;
     service->counters = parts->counters;
     service->search.due_ns = core->options.monitored ? 0 : UINT64_MAX;
+    if (service->order != NULL) return true; // it has all requests that wait
     proposals->pending_mask = core->options.log_entries - 1;
     proposals->pending =
         core_take(core, core->options.log_entries * sizeof *proposals->pending, error);

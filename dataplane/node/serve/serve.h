@@ -8,7 +8,8 @@
 #define CONCLAVE_NODE_SERVE_H
 
 #include "members/membership.h"
-#include "snapshot/snapshot.h"
+#include "order/order.h"
+#include "snapshot/checkpoint.h"
 #include "trace/trace.h"
 #include "watch/watch.h"
 
@@ -19,7 +20,8 @@ struct service_parts {
     struct tracer *tracer;
     struct watches *watches;
     struct snapshots *snapshots;
-    struct membership *membership;
+    struct membership *membership;   // only with `raft`
+    struct order *order;             // only without it
     const struct counters *counters; // of all stages
 };
 
@@ -49,9 +51,19 @@ uint32_t service_answer_reads(struct service *service);
 void service_search_waits(struct service *service); // a small step, if one is due
 uint64_t service_wake_ns(const struct service *service);
 
+// ---- The round of the Byzantine mode has these instead, beside service_take_frame() and service_search_waits()
+
+#define SERVICE_BFT_TICK_NS (250 * MS_NS)
+void service_bft_upkeep(struct service *service); // before order_step()
+uint32_t service_bft_apply(struct service *service);
+uint32_t service_bft_send_proofs(struct service *service);
+uint64_t service_bft_wake_ns(const struct service *service);
+
 // ---- Questions
 
 void service_status(const struct service *service, struct wire_status *status);
+void service_health(const struct service *service, struct wire_health *health);
+struct wire_release service_release(const struct service *service);
 void service_report(struct service *service, struct wire_report *report);
 const struct waited_locks *service_waits(const struct service *service); // of the last search
 const char *service_check(const struct service *service); // see node_broken_invariant()

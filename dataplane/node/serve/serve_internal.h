@@ -7,6 +7,8 @@
 //   status.c    answers about this node            seek.c         clients that miss their leader
 //   report.c    the report for monitoring          waits.c        the locks that are waited for longest
 //   level.c     higher feature levels              tries.c        tries that wait for kept locks
+//
+// The files bft_*.c are for the Byzantine mode.
 #ifndef CONCLAVE_NODE_SERVE_INTERNAL_H
 #define CONCLAVE_NODE_SERVE_INTERNAL_H
 
@@ -169,6 +171,7 @@ struct service {
     struct watches *watches;
     struct snapshots *snapshots;
     struct membership *membership;
+    struct order *order;
     const struct counters *counters;
 
     uint64_t informed_term;     // as its leader, this node has applied all earlier entries
@@ -239,11 +242,19 @@ static inline bool request_is_try(const struct wire_request *request) {
 // False: the caller proposes it now.
 bool service_delay_try(struct service *service, uint64_t endpoint,
                        const struct wire_request *request);
+uint64_t service_try_patience_ns(const struct service *service);
 uint64_t service_tries_wake_ns(const struct service *service);
 
 // ---- apply.c and reads.c
 
 bool service_apply_due(const struct service *service);
+void service_prefetch_entries(const struct service *service, uint64_t next, uint64_t last);
+void service_fail_at(struct service *service, uint64_t index, enum machine_fault fault);
+void service_send_result(struct service *service, uint64_t endpoint,
+                         const struct wire_request *request, const struct machine_reply *reply);
+// What the node adds to the state machine's answer. `value` is NULL if that has none.
+void service_complete_read(struct service *service, const struct wire_request *request,
+                           struct machine_reply *reply, void *value);
 // Remembers where to send events about the claim in this reply, if it has one that can change.
 void service_remember_waiter(struct service *service, const struct machine_reply *reply,
                              uint64_t endpoint);
@@ -257,12 +268,14 @@ bool service_reads_due(const struct service *service); // some can be answered n
 // ---- level.c, for a leader
 
 uint64_t service_level_due_ns(const struct service *service);
-void service_raise_level(struct service *service); // if that is due
+bool service_propose_level(struct service *service, uint32_t to); // false: the log has no room
+void service_raise_level(struct service *service);                // if that is due
 void service_confirm_upgrade(struct service *service, uint64_t endpoint,
                              const struct wire_request *request);
 
 // ---- upkeep.c and state_limit.c
 
+void service_expire(struct service *service, uint64_t time_ns); // proposes what is due
 uint64_t service_upkeep_wake_ns(const struct service *service);
 // Leader: proposes the limit, or hands over to a node with more space. True: some node lacks space.
 bool service_limit_state(struct service *service);
@@ -273,6 +286,18 @@ void service_note_full(struct service *service, uint16_t table); // enum wire_ta
 uint64_t service_search_wake_ns(const struct service *service);
 // Answers WIRE_OP_WAITS for a client with this stamp. Returns the number of bytes.
 uint32_t service_write_waits(struct service *service, uint32_t stamp, void *value);
+
+// ---- requests.c and bft_*.c
+
+static inline bool service_saves_session(const struct service *service,
+                                         const struct wire_request *request) {
+    return request->op == WIRE_OP_SESSION_OPEN && (request->sequence & WIRE_SESSION_OPTIONAL) &&
+           machine_sessions_are_scarce(service->machine);
+}
+void service_bft_route(struct service *service, uint64_t endpoint,
+                       const struct wire_request *request);
+void service_bft_health(const struct service *service, struct wire_health *health);
+void service_bft_report(const struct service *service, struct wire_report *report);
 
 // ---- status.c and seek.c
 

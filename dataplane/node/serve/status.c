@@ -6,20 +6,20 @@
 #include "serve_internal.h"
 
 void service_status(const struct service *service, struct wire_status *status) {
-    const struct raft *raft = service->raft;
+    const struct replica *replica = &service->core->replica;
     struct machine_sizes sizes = machine_sizes(service->machine);
     *status = (struct wire_status){
         .cluster = service->core->options.cluster,
         .node = service->core->options.id,
-        .leader = raft_leader(raft),
-        .role = (uint8_t)raft_role(raft),
-        .nodes = (uint16_t)members_voters(raft_members(raft)),
-        .leader_endpoint = comms_endpoint_of(service->comms, raft_leader(raft)),
-        .term = raft_term(raft),
-        .commit = raft_commit(raft),
+        .leader = replica_leader(replica),
+        .role = (uint8_t)replica_role(replica),
+        .nodes = (uint16_t)members_voters(replica_members(replica)),
+        .leader_endpoint = comms_endpoint_of(service->comms, replica_leader(replica)),
+        .term = replica_term(replica),
+        .commit = replica_commit(replica),
         .applied = machine_applied(service->machine),
-        .durable = raft_durable(raft),
-        .first = raft_first(raft),
+        .durable = replica_durable(replica),
+        .first = replica_first(replica),
         .snapshot = snapshots_newest_index(service->snapshots),
         .uptime_ms = (service->core->now_ns - service->core->started_ns) / MS_NS,
         .sessions = sizes.sessions,
@@ -35,16 +35,29 @@ void service_status(const struct service *service, struct wire_status *status) {
         status->flags |=
             WIRE_STATUS_SEALS |
             (service->core->options.security.accepts_open ? 0 : WIRE_STATUS_ONLY_SEALED);
-    if (raft_recovering(raft)) status->flags |= WIRE_STATUS_RECOVERING;
+    if (replica_recovering(replica)) status->flags |= WIRE_STATUS_RECOVERING;
+    if (replica->bft != NULL) status->flags |= WIRE_STATUS_BFT;
     if (machine_has_spare(service->machine)) status->flags |= WIRE_STATUS_SPARE;
     if (snapshots_disk_is_full(service->snapshots)) status->flags |= WIRE_STATUS_DISK_FULL;
+}
+
+void service_health(const struct service *service, struct wire_health *health) {
+    if (service->order != NULL)
+        service_bft_health(service, health);
+    else
+        membership_health(service->membership, health);
+}
+
+struct wire_release service_release(const struct service *service) {
+    return service->order != NULL ? membership_own_release()
+                                  : membership_release(service->membership);
 }
 
 static uint32_t write_status(const struct service *service, void *value) {
     struct wire_status *status = value;
     struct wire_health *health = (struct wire_health *)(status + 1);
     service_status(service, status);
-    membership_health(service->membership, health);
+    service_health(service, health);
     struct wire_certificate *certificate = (struct wire_certificate *)(health + 1);
     *certificate = (struct wire_certificate){service->core->certificate_begin_s,
                                              service->core->certificate_end_s};
@@ -58,8 +71,9 @@ static uint32_t write_status(const struct service *service, void *value) {
 }
 
 const struct wire_members *service_members(const struct service *service) {
-    return membership_is_removed(service->membership) ? membership_table(service->membership)
-                                                      : raft_members(service->raft);
+    return service->membership != NULL && membership_is_removed(service->membership)
+               ? membership_table(service->membership)
+               : replica_members(&service->core->replica);
 }
 
 static uint32_t write_members(const struct service *service, struct machine_reply *reply,
@@ -89,7 +103,7 @@ void service_answer_locally(struct service *service, uint64_t endpoint,
         .session = request->session, .sequence = request->sequence, .op = request->op};
     uint32_t bytes;
     if (request->op == WIRE_OP_STATUS) {
-        struct wire_release release = membership_release(service->membership);
+        struct wire_release release = service_release(service);
         memcpy(&reply.amount, &release, sizeof release);
         bytes = write_status(service, value);
     } else if (request->op == WIRE_OP_MEMBERS) {

@@ -36,6 +36,10 @@ static void ask_keepers(struct service *service, struct waiting_try *try) {
     (void)machine_try_meets_keepers(service->machine, &try->asked.request, UINT64_MAX, true);
 }
 
+uint64_t service_try_patience_ns(const struct service *service) {
+    return max_u64(PATIENCE_MIN_NS, service->core->options.election_ns / 3);
+}
+
 bool service_delay_try(struct service *service, uint64_t endpoint,
                        const struct wire_request *request) {
     struct core *core = service->core;
@@ -56,7 +60,7 @@ bool service_delay_try(struct service *service, uint64_t endpoint,
     try->quiet_ns = 0;
     try->endpoint = endpoint;
     try->since = machine_number(service->machine);
-    try->until_ns = core->now_ns + max_u64(PATIENCE_MIN_NS, core->options.election_ns / 3);
+    try->until_ns = core->now_ns + service_try_patience_ns(service);
     memcpy(&try->asked, request, request->head.length);
     tries->due_ns = min_u64(tries->due_ns, try->until_ns);
     core_count(core, CONSENSUS_COUNT_TRIES_DELAYED, 1);

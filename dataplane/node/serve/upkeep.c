@@ -16,7 +16,7 @@ static void expire_leases(struct service *service, uint64_t time_ns) {
     uint32_t count =
         machine_due_leases(service->machine, time_ns, due, (uint32_t)(sizeof due / sizeof due[0]));
     if (count == 0) return;
-    for (uint32_t i = 0; i < count; i++) due[i].term = raft_term(service->raft);
+    for (uint32_t i = 0; i < count; i++) due[i].term = replica_term(&service->core->replica);
     uint32_t bytes = count * (uint32_t)sizeof due[0];
     struct wire_request *request = service_propose_own(service, WIRE_OP_EXPIRE_LEASES, bytes);
     if (request == NULL) return; // the machine returns them again after MACHINE_RETRY_NS
@@ -44,6 +44,13 @@ static void expire_keys(struct service *service, uint64_t time_ns) {
     if (request == NULL) return;
     memcpy(request + 1, due, bytes);
     core_count(service->core, CONSENSUS_COUNT_EXPIRIES, count);
+}
+
+void service_expire(struct service *service, uint64_t time_ns) {
+    if (machine_next_due(service->machine) > time_ns) return;
+    expire_leases(service, time_ns);
+    expire_waits(service, time_ns);
+    expire_keys(service, time_ns);
 }
 
 // ---------------------------------------------------------------- limits
@@ -117,11 +124,7 @@ void service_upkeep(struct service *service) {
     if (!raft_leader_ready(service->raft) || service->core->restoring) return;
     uint64_t time_ns = raft_time(service->raft, service->core->now_ns);
     if (!service->upkeep.level_is_newest) service_raise_level(service);
-    if (machine_next_due(service->machine) <= time_ns) {
-        expire_leases(service, time_ns);
-        expire_waits(service, time_ns);
-        expire_keys(service, time_ns);
-    }
+    service_expire(service, time_ns);
     if (service->upkeep.term != raft_term(service->raft)) { // other leaders may have left work
         service->upkeep.term = raft_term(service->raft);
         service->upkeep.ticked_index =

@@ -14,8 +14,8 @@ uint64_t service_search_wake_ns(const struct service *service) {
 
 // A follower's time is that of its last entry. The leader writes four a second while leases exist.
 static uint64_t cluster_time_ns(const struct service *service) {
-    return raft_role(service->raft) == WIRE_ROLE_LEADER
-               ? raft_time(service->raft, service->core->now_ns)
+    return replica_role(&service->core->replica) == WIRE_ROLE_LEADER
+               ? replica_time(&service->core->replica, service->core->now_ns)
                : machine_time(service->machine);
 }
 

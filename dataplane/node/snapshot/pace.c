@@ -17,6 +17,7 @@ static uint32_t log_used(const struct snapshots *snapshots) {
 // A disk that keeps up needs less than half of the room that is left, so that half is not paced.
 void snapshot_pace_begin(struct snapshots *snapshots) {
     struct snapshot_pace *pace = &snapshots->pace;
+    if (snapshots->checkpoints != NULL) return; // their core limits the log
     pace->top =
         raft_log_usable(snapshots->raft, SCALE) / 16 * 15; // the rest: the leader's own commands
     pace->began = log_used(snapshots);
@@ -27,6 +28,7 @@ void snapshot_pace_begin(struct snapshots *snapshots) {
 bool snapshot_lags(const struct snapshots *snapshots) {
     const struct snapshot_pace *pace = &snapshots->pace;
     const struct core *core = snapshots->core;
+    if (snapshots->checkpoints != NULL) return checkpoint_holds_up_entries(snapshots);
     if (core->options.memory)
         return core->effects.snapshot_peers != 0 || core->now_ns >= pace->hurry_ns;
     return pace->from >= pace->top ||

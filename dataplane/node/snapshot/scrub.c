@@ -29,7 +29,7 @@ void snapshot_scrubbed(struct snapshots *snapshots, struct store_request *reques
     // A start must be able to read the batch with the snapshot's last entry, so that one must be new.
     if (request->status != 0 && request->scrub.in_log &&
         snapshots->scrub.wanted <= snapshots->newest.index)
-        snapshots->scrub.wanted = raft_last(snapshots->raft) + 1;
+        snapshots->scrub.wanted = replica_last(&snapshots->core->replica) + 1;
     if (request->status != 0 && !request->scrub.in_log) snapshots->unreadable = true;
     writer_take_back(snapshots->writer, request);
 }

@@ -93,6 +93,8 @@ static bool replaces_stream(enum store_part part) {
 }
 
 bool snapshot_stream_stays(const struct snapshots *snapshots) {
+    if (snapshots->checkpoints != NULL)
+        return !snapshots->unreadable && checkpoint_stream_stays(snapshots);
     return !snapshots->unreadable &&
            (snapshots->job == JOB_NONE ||
             (snapshots->job == JOB_TAKE && !replaces_stream(snapshots->taker.part)));

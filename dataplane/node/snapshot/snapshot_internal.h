@@ -145,6 +145,7 @@ struct snapshots {
     const struct raft *raft;
     struct machine *machine;
 
+    struct checkpoints *checkpoints; // only in the Byzantine mode, where `raft` is NULL
     enum snapshot_job job;
     uint32_t message_count;
     struct snapshot_id newest; // durable: taken or received
@@ -178,6 +179,9 @@ void snapshot_set_newest(struct snapshots *snapshots, const struct store_request
 // The end of a merge would end a transfer or a backup that is making progress.
 bool snapshot_is_read(const struct snapshots *snapshots);
 void snapshot_take_begin(struct snapshots *snapshots, bool whole); // false: as is best
+uint32_t
+snapshot_take_slice(struct snapshots *snapshots); // reads the next one, and returns its length
+void snapshot_take_finish(struct snapshots *snapshots); // the last write
 uint32_t snapshot_take_step(struct snapshots *snapshots, bool busy);
 uint64_t snapshot_take_wake_ns(const struct snapshots *snapshots);
 void snapshot_take_written(struct snapshots *snapshots, struct store_request *request);
@@ -224,6 +228,13 @@ void snapshot_trim_tend(struct snapshots *snapshots, struct store *store, uint64
 uint32_t snapshot_trim_step(struct snapshots *snapshots); // while there is no job
 // Call this before a job that writes begins. False: the files are being trimmed, so it must wait.
 bool snapshot_trim_make_way(struct snapshots *snapshots);
+
+// checkpoint.c
+void checkpoint_hash_slice(struct snapshots *snapshots, const void *bytes,
+                           uint32_t length); // 0: the end
+bool checkpoint_holds_up_entries(const struct snapshots *snapshots);
+bool checkpoint_stream_stays(const struct snapshots *snapshots);
+uint64_t checkpoint_stream_id(const struct snapshots *snapshots); // the same on all nodes
 
 void snapshot_scrub_begin(struct snapshots *snapshots);
 void snapshot_scrubbed(struct snapshots *snapshots, struct store_request *request);

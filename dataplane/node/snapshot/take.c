@@ -29,7 +29,7 @@ void snapshot_take_begin(struct snapshots *snapshots, bool whole) {
     whole |= snapshots->needs_whole || snapshots->unreadable || snapshots->core->options.memory;
     snapshot_space_plan_part(snapshots, &rules);
     snapshots->job = JOB_TAKE;
-    t->id = (struct snapshot_id){index, raft_term_at(snapshots->raft, index),
+    t->id = (struct snapshot_id){index, replica_term_at(&snapshots->core->replica, index),
                                  machine_time(snapshots->machine)};
     t->part = kind_of(machine_snapshot_begin(snapshots->machine, whole ? NULL : &rules));
     t->slice_bytes = 0;
@@ -48,6 +48,17 @@ static void submit_filled(struct snapshots *snapshots, bool final) {
     snapshot_submit(snapshots, request, &t->id, offset, final);
 }
 
+void snapshot_take_finish(struct snapshots *snapshots) {
+    submit_filled(snapshots, true);
+}
+
+uint32_t snapshot_take_slice(struct snapshots *snapshots) {
+    uint8_t *slice = snapshots->taker.slice;
+    uint32_t length = machine_snapshot_read(snapshots->machine, slice, SNAPSHOT_SLICE_BYTES);
+    if (snapshots->checkpoints != NULL) checkpoint_hash_slice(snapshots, slice, length);
+    return length;
+}
+
 // Copies a slice from the state machine, or what is left of the last slice, into a request. A full
 // request is submitted only when there is more data, because the last request must be marked as
 // final.
@@ -56,11 +67,12 @@ static void write_slice(struct snapshots *snapshots) {
     if (t->filling == NULL) t->filling = writer_lend(snapshots->writer);
     if (t->slice_bytes == 0) {
         t->slice_from = 0;
-        t->slice_bytes = machine_snapshot_read(snapshots->machine, t->slice, sizeof t->slice);
+        t->slice_bytes = snapshot_take_slice(snapshots);
     }
     if (t->slice_bytes == 0) {
         machine_snapshot_end(snapshots->machine);
-        submit_filled(snapshots, true);
+        if (snapshots->checkpoints == NULL)
+            snapshot_take_finish(snapshots); // those wait for other nodes
         return;
     }
     uint32_t room = STORE_BATCH_BYTES - t->filling->bytes;
@@ -117,7 +129,7 @@ void snapshot_take_written(struct snapshots *snapshots, struct store_request *re
         core_count(snapshots->core, CONSENSUS_COUNT_DELTAS, t->part != STORE_PART_WHOLE);
         core_count(snapshots->core, CONSENSUS_COUNT_MERGES, t->part == STORE_PART_MERGE_END);
     }
-    if (--t->in_flight == 0 && !machine_snapshot_active(snapshots->machine))
+    if (--t->in_flight == 0 && t->filling == NULL && !machine_snapshot_active(snapshots->machine))
         snapshots->job = JOB_NONE;
     writer_take_back(snapshots->writer, request);
 }

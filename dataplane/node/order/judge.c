@@ -1,0 +1,92 @@
+// What a backup votes for: requests that are their clients' own, and commands of the primary that can do no harm.
+// An entry that the state machine cannot apply would stop all nodes.
+#include "operations.h"
+#include "order_internal.h"
+
+enum judgement { JUDGED_GOOD, JUDGED_UNKNOWN, JUDGED_LIE };
+
+static enum judgement good_if(bool known) {
+    return known ? JUDGED_GOOD : JUDGED_UNKNOWN;
+}
+
+static bool are_own_limits(const struct order *order, const void *bytes, uint32_t length) {
+    const struct machine_limits *own = &order->core->options.limits;
+    return length == sizeof *own && memcmp(bytes, own, length) == 0;
+}
+
+static enum judgement judge_level(const struct order *order, const struct wire_request *request) {
+    struct wire_level given;
+    memcpy(&given, request + 1, sizeof given);
+    if (request->level < FEATURE_KEPT_LOCKS) return JUDGED_LIE;
+    return good_if(request->level <= FEATURE_LEVEL_NEWEST &&
+                   given.first_number == order->core->options.first_number);
+}
+
+// An expiry has no effect before its time, so it needs no state to judge it.
+static enum judgement judge_own_command(const struct order *order, const struct raft_entry *entry) {
+    const struct wire_request *request = entry->data;
+    if (wire_request_check(request, entry->length, true) != WIRE_OK || request->head.flags != 0)
+        return JUDGED_LIE;
+    switch (request->op) {
+    case WIRE_OP_EXPIRE_LEASES:
+    case WIRE_OP_EXPIRE_WAITS:
+    case WIRE_OP_EXPIRE_KEYS:
+        return good_if(machine_level_of(request) <= machine_level(order->machine));
+    case WIRE_OP_TICK:
+        return (request->applied | request->state_hash | request->value_length) == 0 ? JUDGED_GOOD
+                                                                                     : JUDGED_LIE;
+    case WIRE_OP_RAISE_LIMITS:
+        return good_if(are_own_limits(order, request + 1, request->value_length));
+    case WIRE_OP_RAISE_LEVEL:
+        return judge_level(order, request);
+    default:
+        return JUDGED_LIE;
+    }
+}
+
+// The proposal counts as the primary's copy.
+static enum judgement judge_request(struct order *order, const struct raft_entry *entry) {
+    const struct slot *slot = slot_find(order, entry->data, entry->length);
+    if (slot == NULL) return JUDGED_UNKNOWN;
+    if (slot->state == SLOT_WAITING) speed_note(order, slot);
+    return good_if(slot->state >= SLOT_WAITING ||
+                   bft_count_seats(slot->holders | 1u << bft_primary(order->bft)) > order->faults);
+}
+
+// `batch` has been read up to the end of the entry.
+static enum judgement judge_entry(struct order *order, const struct bft_batch *batch,
+                                  const struct raft_entry *entry) {
+    const struct wire_request *request = entry->data;
+    if (batch->point.round == 1)
+        return good_if(batch->point.index > 1 || are_own_limits(order, entry->data, entry->length));
+    if (entry->type == BFT_ENTRY_CHECKPOINT) return JUDGED_GOOD;
+    if (entry->length < sizeof *request) return JUDGED_LIE;
+    if (entry->type == RAFT_ENTRY_COMMAND && wire_op_is_internal(request->op))
+        return judge_own_command(order, entry);
+    if (entry->type != entry_type_of(request) ||
+        (request_revokes(request) && batch->at != batch->end))
+        return JUDGED_LIE;
+    return judge_request(order, entry);
+}
+
+void judge_step(struct order *order) {
+    struct bft_batch batch;
+    struct raft_entry entry;
+    if (!bft_unjudged(order->bft, &batch) ||
+        (batch.point.round > 1 && order_awaits_revocation(order)))
+        return;
+    if (!bft_point_equals(&batch.point, &order->judged.point))
+        order->judged = (struct order_judged){batch.point};
+    if (order->judged.refused) return;
+    const uint8_t *first = batch.at;
+    for (batch.at += order->judged.bytes; bft_next_entry(&batch, &entry);
+         order->judged.bytes = (size_t)(batch.at - first)) {
+        enum judgement judgement = judge_entry(order, &batch, &entry);
+        if (judgement == JUDGED_GOOD) continue;
+        order->judged.refused = judgement == JUDGED_LIE;
+        if (order->judged.refused) core_accuse(order->core, bft_primary(order->bft), BFT_LIE_BATCH);
+        return;
+    }
+    core_add_bft_event(order->core, BFT_EVENT_APPROVE)->point = batch.point;
+    speed_step(order);
+}

@@ -1,0 +1,141 @@
+// See order.h.
+#include "order_internal.h"
+
+struct order *order_open(struct core *core, struct comms *comms, const struct machine *machine,
+                         char error[256]) {
+    struct order *order = core_take(core, sizeof *order, error);
+    if (order == NULL) return NULL;
+    order->core = core;
+    order->comms = comms;
+    order->machine = machine;
+    order->bft = core->replica.bft;
+    order->seat = core->replica.seat;
+    order->faults = bft_faults_of(core->replica.seats.count);
+    TAILQ_INIT(&order->primary.ready);
+    TAILQ_INIT(&order->primary.delayed);
+    TAILQ_INIT(&order->primary.proposed);
+    return slots_open(order, error) ? order : NULL;
+}
+
+// ---------------------------------------------------------------- requests
+
+enum order_verdict order_submit(struct order *order, uint64_t endpoint,
+                                const struct wire_request *request, struct order_terms terms,
+                                const struct order_answer **answer) {
+    struct slot *slot = slot_for(order, request);
+    slot->answer.endpoint = endpoint;
+    slot->wanted_ns = order->core->now_ns;
+    *answer = &slot->answer;
+    if (slot->state == SLOT_APPLIED) return ORDER_ANSWERED;
+    if (slot->state == SLOT_WAITING) return ORDER_WAITS;
+    if (terms.declined) {
+        slot_rest(order, slot, SLOT_SET_ASIDE);
+        return ORDER_DECLINED;
+    }
+    bool is_asked_for = slot->holders != 0;
+    if (!slot_begin_wait(order, slot)) return ORDER_FULL;
+    slot->delay_ns = terms.delay_ns;
+    if (is_asked_for) spread_count_holders(order, slot);
+    primary_consider(order, slot);
+    return ORDER_WAITS;
+}
+
+uint64_t order_applied(struct order *order, const struct wire_request *request,
+                       const struct machine_reply *reply) {
+    struct slot *slot = slot_for(order, request);
+    slot_rest(order, slot, SLOT_APPLIED);
+    slot->number = machine_number(order->machine);
+    slot->answer.reply = *reply;
+    slot->answer.reply.value = slot->value;
+    if (reply->value_length > 0) memcpy(slot->value, reply->value, reply->value_length);
+    if (request_revokes(request) && reply->status == WIRE_OK && !reply->duplicate)
+        slots_forget(order);
+    return slot->answer.endpoint;
+}
+
+// ---------------------------------------------------------------- entries that are not applied yet
+
+static void scan_log(struct order *order) {
+    uint64_t applied = machine_applied(order->machine), last = bft_last(order->bft);
+    if (order->scanned.truncations != bft_truncations(order->bft))
+        memset(&order->scanned, 0, sizeof order->scanned);
+    order->scanned.truncations = bft_truncations(order->bft);
+    for (uint64_t index = max_u64(order->scanned.index, applied) + 1; index <= last; index++) {
+        struct raft_entry entry = bft_entry_at(order->bft, index);
+        const struct wire_request *request = entry.data;
+        if (entry.type != RAFT_ENTRY_COMMAND || request->op != WIRE_OP_ACCESS_CHANGE) continue;
+        order->scanned.access = index;
+        if (request_revokes(request)) order->scanned.revocation = index;
+    }
+    order->scanned.index = last;
+}
+
+bool order_access_may_change(struct order *order) {
+    scan_log(order);
+    return order->scanned.access > machine_applied(order->machine);
+}
+
+bool order_awaits_revocation(struct order *order) {
+    scan_log(order);
+    return order->scanned.revocation > machine_applied(order->machine);
+}
+
+// ---------------------------------------------------------------- the round
+
+bool order_is_current(const struct order *order) {
+    return machine_applied(order->machine) == bft_commit(order->bft) && !bft_is_behind(order->bft);
+}
+
+bool order_may_blame(const struct order *order) {
+    return order->view == bft_view(order->bft) && order->view != 0 && !order->blamed &&
+           !order_leads(order) &&
+           order->core->now_ns >= order->view_ns + bft_timeout_ns(order->bft) &&
+           order_is_current(order);
+}
+
+void order_blame(struct order *order, enum order_counter reason) {
+    order->blamed = true;
+    core_count_order(order->core, reason);
+    (void)core_add_bft_event(order->core, BFT_EVENT_SUSPECT);
+}
+
+// Only when the view's first entry is applied is it known which requests the earlier views have ordered.
+static void follow_view(struct order *order) {
+    uint64_t view = bft_view(order->bft);
+    if (view == order->view || !bft_view_works(order->bft) ||
+        bft_view_at(order->bft, machine_applied(order->machine)) != view)
+        return;
+    order->view = view;
+    order->view_ns = order->speed.began_ns = order->core->now_ns;
+    order->speed.sum_ns = order->speed.count = order->speed.slow_windows = 0;
+    order->blamed = false;
+    primary_begin_view(order);
+}
+
+bool order_can_propose(struct order *order) {
+    if (order->core->restoring) return false;
+    follow_view(order);
+    return order_leads(order) && bft_room(order->bft) > 0 && !order_awaits_revocation(order);
+}
+
+// A checkpoint of other nodes may contain the requests that wait here, and revocations.
+void order_step(struct order *order) {
+    if (order->core->restoring && !order->restores) slots_forget(order);
+    order->restores = order->core->restoring;
+    if (order->restores) return;
+    spread_step(order);
+    if (order_can_propose(order))
+        primary_step(order);
+    else
+        judge_step(order);
+}
+
+void order_stepped(struct order *order) {
+    if (order->core->bft->effects.refused) primary_doubt_clients(order);
+}
+
+uint64_t order_wake_ns(const struct order *order) {
+    bool delays =
+        !TAILQ_EMPTY(&order->primary.delayed) && order->primary.delayed_ns > order->core->now_ns;
+    return min_u64(spread_wake_ns(order), delays ? order->primary.delayed_ns : UINT64_MAX);
+}

@@ -1,0 +1,62 @@
+// The Byzantine mode: requests on their way into the log. Clients send each one to all nodes. The primary
+// proposes its copies. A backup compares the proposal with its own, and sees what the primary withholds.
+//
+// A request that waits too long is *spread* as in Bracha's broadcast: each node tells the others of its copy.
+// With f + 1 copies it is the client's own, and with 2 f + 1 every correct primary must order it. So neither
+// a lost packet nor a client that sends to only some nodes can discredit a primary.
+//
+// This part reads the state machine, sends through comms, and changes the core only by events.
+#ifndef CONCLAVE_NODE_ORDER_H
+#define CONCLAVE_NODE_ORDER_H
+
+#include "comms/comms.h"
+
+struct order;
+
+struct order *order_open(struct core *core, struct comms *comms, const struct machine *machine,
+                         char error[256]);
+
+// ---- Requests. They are checked and stamped
+
+struct order_answer {
+    uint64_t endpoint; // of the client. 0: its own copy has not arrived
+    struct machine_reply reply;
+};
+
+enum order_verdict {
+    ORDER_WAITS,
+    ORDER_ANSWERED, // it has been applied a moment ago
+    ORDER_FULL,
+    ORDER_DECLINED,
+};
+
+struct order_terms {
+    uint64_t delay_ns; // for a try: it may wait this long for keepers
+    bool declined;     // this node refuses it, but would vote for it
+};
+
+// After ORDER_ANSWERED, *answer is valid until the next call.
+enum order_verdict order_submit(struct order *order, uint64_t endpoint,
+                                const struct wire_request *request, struct order_terms terms,
+                                const struct order_answer **answer);
+void order_on_copy(struct order *order, uint32_t seat, const struct wire_bft_copy *copy);
+// For each applied entry of a client. Keeps the reply for retries, and returns the client's endpoint or 0.
+uint64_t order_applied(struct order *order, const struct wire_request *request,
+                       const struct machine_reply *reply);
+bool order_access_may_change(struct order *order); // by an entry of the log that is not applied yet
+
+// ---- In the order of a round
+
+bool order_can_propose(struct order *order);
+// Then: adds an entry of the primary itself, and returns its zeroed bytes. NULL: there is no room.
+void *order_own_entry(struct order *order, uint8_t type, uint32_t length);
+void order_step(struct order *order);    // proposes or approves a batch, and spreads requests
+void order_stepped(struct order *order); // after each bft_step()
+uint64_t order_wake_ns(const struct order *order);
+
+// Is this node a backup that is up to date, in a view that has worked for a timeout? Only then can it
+// blame the primary for work that is not done.
+bool order_may_blame(const struct order *order);
+void order_blame(struct order *order, enum order_counter reason);
+
+#endif

@@ -1,0 +1,149 @@
+// The state of order.h, and the files that share it:
+//
+//   order.c    the round, and views         slots.c    the table of requests
+//   spread.c   copies between nodes         primary.c  what the primary proposes
+//   judge.c    what a backup votes for      speed.c    primaries that are slow on purpose
+#ifndef CONCLAVE_NODE_ORDER_INTERNAL_H
+#define CONCLAVE_NODE_ORDER_INTERNAL_H
+
+#include <sys/queue.h>
+
+#include "order.h"
+
+enum slot_state {
+    SLOT_UNUSED,
+    SLOT_RUMOURED, // by at most f other nodes
+    SLOT_WAITING,  // from here on, the request is known to be the client's
+    SLOT_SET_ASIDE,
+    SLOT_APPLIED,
+};
+
+TAILQ_HEAD(slot_list, slot);
+
+struct slot {
+    struct slot *same_hash;
+    uint64_t hash;
+    TAILQ_ENTRY(slot) age;   // in `waiting`, `spare` or a list of `rumours`
+    TAILQ_ENTRY(slot) timer; // while it waits
+    TAILQ_ENTRY(slot) turn;  // in `queue`
+    struct slot_list *queue; // the primary's `ready`, `delayed` or `proposed`. NULL: none
+    uint64_t arrived_ns, wanted_ns, due_ns;
+    uint64_t spread_ns; // 0: not yet
+    uint64_t delay_ns;
+    uint64_t number;  // of the last applied entry, when the request arrived or was applied
+    uint16_t holders; // seats
+    uint8_t state, teller, announcements;
+    struct order_answer answer;
+    union {
+        struct wire_request request;
+        uint8_t bytes[WIRE_COMMAND_MAX];
+    };
+    _Alignas(8) uint8_t value[WIRE_ANSWER_MAX];
+};
+
+#define ORDER_OWNERS (1u << WIRE_OWNER_BITS)
+
+struct slots {
+    struct slot *all, **by_hash;
+    uint32_t count, used, waiting_count;
+    struct slot_list waiting, spare, timers, rumours[BFT_NODES_MAX];
+    uint32_t rumour_count[BFT_NODES_MAX];
+    uint32_t waiting_of[ORDER_OWNERS];
+};
+
+#define ORDER_OWN_MAX 8u
+
+struct order_primary {
+    struct slot_list ready, delayed, proposed;
+    uint64_t seen,
+        delayed_ns; // the applied index at the last look at `delayed`, and when it is due
+    uint32_t count, weight;
+    struct raft_entry entries[BFT_BATCH_ENTRIES];
+    _Alignas(8) uint8_t own[ORDER_OWN_MAX][WIRE_COMMAND_MAX];
+    uint64_t doubted_ns[ORDER_OWNERS]; // until then, this identity's requests must be spread first
+};
+
+struct order_speed {
+    uint64_t began_ns, sum_ns, count;
+    uint32_t slow_windows;
+    uint64_t mean_ns[BFT_NODES_MAX]; // in the last window of each primary
+};
+
+struct order {
+    struct core *core;
+    struct comms *comms;
+    const struct machine *machine;
+    const struct bft *bft;
+    uint32_t seat, faults;
+    uint64_t view,
+        view_ns;   // the last view of which an entry was applied, and when the first one was
+    bool blamed;   // its primary
+    bool restores; // core->restoring, at the last step
+    struct {       // the log up to `index`
+        uint64_t index, truncations, access, revocation;
+    } scanned;
+    struct order_judged { // how far the batch has been found good
+        struct bft_point point;
+        size_t bytes;
+        bool refused;
+    } judged;
+    uint64_t spread_ns; // no timer is looked at before
+    struct order_speed speed;
+    struct slots slots;
+    struct order_primary primary;
+};
+
+static inline uint32_t slot_owner(const struct slot *slot) {
+    return wire_stamp_owner(slot->request.head.flags);
+}
+static inline uint8_t entry_type_of(const struct wire_request *request) {
+    return wire_op_is_logged(request->op) ? RAFT_ENTRY_COMMAND : BFT_ENTRY_READ;
+}
+// Each node judges credentials when a request arrives. So no request may follow a revocation in the
+// log unless it has arrived after that was applied.
+static inline bool request_revokes(const struct wire_request *request) {
+    return request->op == WIRE_OP_ACCESS_CHANGE &&
+           (request->mode == WIRE_ACCESS_REVOKE || request->mode == WIRE_ACCESS_REMOVE_IDENTITY);
+}
+static inline bool order_leads(const struct order *order) {
+    return order->view != 0 && order->view == bft_view(order->bft) &&
+           bft_primary(order->bft) == order->seat;
+}
+static inline uint64_t order_patience_ns(const struct order *order) { // before a request is spread
+    return order->core->options.election_ns / 8;
+}
+
+// order.c
+bool order_awaits_revocation(struct order *order);
+bool order_is_current(const struct order *order);
+
+// slots.c
+bool slots_open(struct order *order, char error[256]);
+struct slot *slot_find(const struct order *order, const void *request, uint32_t length);
+struct slot *slot_for(struct order *order,
+                      const struct wire_request *request); // found, or SLOT_UNUSED
+bool slot_begin_wait(struct order *order,
+                     struct slot *slot); // false: its identity has had its share
+void slot_rumour(struct order *order, struct slot *slot, uint32_t teller);
+void slot_rest(struct order *order, struct slot *slot, enum slot_state state);
+void slot_queue(struct slot *slot, struct slot_list *queue); // which may be NULL
+void slots_forget(struct order *order);                      // all that is not applied
+
+// spread.c
+void spread_announce(struct order *order, struct slot *slot);
+void spread_count_holders(struct order *order, struct slot *slot);
+uint64_t spread_wake_ns(const struct order *order);
+void spread_step(struct order *order);
+
+// primary.c
+void primary_consider(struct order *order, struct slot *slot);
+void primary_begin_view(struct order *order);
+void primary_step(struct order *order);
+void primary_doubt_clients(struct order *order);
+
+// judge.c and speed.c
+void judge_step(struct order *order);
+void speed_note(struct order *order, const struct slot *slot); // it has been proposed
+void speed_step(struct order *order);
+
+#endif

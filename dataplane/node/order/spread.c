@@ -1,0 +1,70 @@
+// Copies of requests between nodes, and the timers of requests that wait. See order.h.
+#include "order_internal.h"
+
+// Under overload every request waits. Copies must not add much to that.
+#define TIMERS_AT_ONCE 32u
+#define PAUSE_NS       MS_NS
+#define FORGOTTEN_NS                                                                               \
+    (2 * SECOND_NS) // a client that still wants its request has repeated it by then
+
+void spread_announce(struct order *order, struct slot *slot) {
+    const struct wire_bft_copy copy = {
+        {WIRE_BFT_COPY, (uint16_t)(sizeof copy + slot->request.head.length)},
+        machine_number(order->machine)};
+    comms_send_to_seats(order->comms, &(struct bft_message){UINT32_MAX, slot->request.head.length,
+                                                            &copy.head, slot->bytes});
+    slot->announcements += slot->announcements < UINT8_MAX;
+    core_count_order(order->core, ORDER_COUNT_COPIES_SENT);
+}
+
+void spread_count_holders(struct order *order, struct slot *slot) {
+    if (slot->announcements == 0) spread_announce(order, slot);
+    if (slot->spread_ns == 0 && bft_count_seats(slot->holders) > 2 * order->faults)
+        slot->spread_ns = order->core->now_ns;
+}
+
+// A request that was applied here waits again if f + 1 nodes have got it anew, after they had forgotten it.
+void order_on_copy(struct order *order, uint32_t seat, const struct wire_bft_copy *copy) {
+    bool counts =
+        !order->core->restoring && copy->applied >= machine_changes(order->machine).access;
+    struct slot *slot = counts ? slot_for(order, (const struct wire_request *)(copy + 1)) : NULL;
+    if (slot == NULL || (slot->state == SLOT_APPLIED && copy->applied < slot->number)) {
+        core_count_order(order->core, ORDER_COUNT_DROP_COPIES);
+        return;
+    }
+    if (slot->state == SLOT_UNUSED) slot_rumour(order, slot, seat);
+    slot->holders |= 1u << seat;
+    if (slot->state != SLOT_WAITING &&
+        (bft_count_seats(slot->holders) <= order->faults || !slot_begin_wait(order, slot)))
+        return;
+    spread_count_holders(order, slot);
+    primary_consider(order, slot);
+}
+
+static void on_timer(struct order *order, struct slot *slot) {
+    uint64_t now_ns = order->core->now_ns, timeout_ns = bft_timeout_ns(order->bft);
+    if (now_ns - slot->wanted_ns >= max_u64(FORGOTTEN_NS, 4 * timeout_ns)) {
+        slot_rest(order, slot, SLOT_SET_ASIDE);
+        core_count_order(order->core, ORDER_COUNT_DROP_REQUESTS);
+        return;
+    }
+    TAILQ_REMOVE(&order->slots.timers, slot, timer);
+    TAILQ_INSERT_TAIL(&order->slots.timers, slot, timer);
+    slot->due_ns = now_ns + order_patience_ns(order);
+    if (order_is_current(order) && bft_has_leader(order->bft)) spread_announce(order, slot);
+    if (slot->spread_ns != 0 && now_ns >= slot->spread_ns + slot->delay_ns + timeout_ns &&
+        order_may_blame(order))
+        order_blame(order, ORDER_COUNT_WITHHELD);
+}
+
+uint64_t spread_wake_ns(const struct order *order) {
+    const struct slot *first = TAILQ_FIRST(&order->slots.timers);
+    return first != NULL ? max_u64(first->due_ns, order->spread_ns) : UINT64_MAX;
+}
+
+void spread_step(struct order *order) {
+    uint32_t count = 0;
+    for (; count < TIMERS_AT_ONCE && order->core->now_ns >= spread_wake_ns(order); count++)
+        on_timer(order, TAILQ_FIRST(&order->slots.timers));
+    if (count > 0) order->spread_ns = order->core->now_ns + PAUSE_NS;
+}

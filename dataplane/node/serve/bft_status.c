@@ -1,0 +1,70 @@
+// What a node in the Byzantine mode says about itself and the others. It is only its word.
+#include "serve_internal.h"
+
+static enum wire_wait find_wait(const struct core *core) {
+    const struct bft *bft = core->replica.bft;
+    uint32_t whole = 0, heard = 0, used = 0;
+    for (uint32_t seat = 0; seat < core->replica.seats.count; seat++) {
+        const struct wire_bft_state *peer = bft_peer(bft, seat, core->now_ns);
+        if (peer == NULL) continue;
+        heard++;
+        whole += !(peer->head.flags & WIRE_BFT_RECOVERING);
+        used += peer->durable.round != 0 || peer->head.flags & WIRE_BFT_DAMAGED;
+    }
+    if (bft_has_leader(bft)) return bft_recovering(bft) ? WIRE_WAIT_LEADER : WIRE_WAIT_NOTHING;
+    if (bft_misfits(bft) != 0) return WIRE_WAIT_SETTINGS;
+    if (used == 0) return WIRE_WAIT_FIRST_START;
+    if (!bft_recovering(bft)) return WIRE_WAIT_NOTHING;
+    return heard - whole > core->replica.seats.count - bft_quorum_of(core->replica.seats.count)
+               ? WIRE_WAIT_RESTORE
+               : WIRE_WAIT_LEADER;
+}
+
+void service_bft_health(const struct service *service, struct wire_health *health) {
+    const struct core *core = service->core;
+    const struct bft *bft = core->replica.bft;
+    uint64_t closed_ns = machine_closed_until(service->machine);
+    uint32_t on = 0, lost = 0;
+    *health = (struct wire_health){
+        .birth = machine_birth(service->machine),
+        .level = machine_level(service->machine),
+        .state = !bft_recovering(bft) ? WIRE_DISK_WHOLE
+                 : bft_last(bft) == 0 ? WIRE_DISK_BLANK
+                                      : WIRE_DISK_LOST,
+        .wait = find_wait(core),
+        .closed_ms =
+            (uint32_t)((closed_ns - min_u64(closed_ns, bft_time(bft, core->now_ns))) / MS_NS)};
+    for (uint32_t seat = 0; seat < core->replica.seats.count; seat++) {
+        const struct wire_bft_state *peer = bft_peer(bft, seat, core->now_ns);
+        uint16_t id = core->replica.seats.list[seat].id;
+        bool awaited =
+            health->wait == WIRE_WAIT_SETTINGS ? bft_misfits(bft) >> seat & 1 : peer == NULL;
+        if (seat == core->replica.seat) continue;
+        if (awaited && health->wait != WIRE_WAIT_NOTHING) health->on[on++] = id;
+        if (peer != NULL && peer->head.flags & WIRE_BFT_RECOVERING &&
+            replica_leader_ready(&core->replica))
+            health->lost[lost++] = id;
+    }
+}
+
+static struct wire_progress progress_of(const struct core *core, uint32_t seat) {
+    const struct bft *bft = core->replica.bft;
+    const struct wire_bft_state *peer = bft_peer(bft, seat, core->now_ns);
+    uint64_t behind =
+        peer != NULL ? bft_commit(bft) - min_u64(bft_commit(bft), peer->durable.index) : 0;
+    struct wire_progress progress = {(uint32_t)min_u64(behind, UINT32_MAX)};
+    if (bft_accused(bft) >> seat & 1)
+        progress.state = WIRE_PROGRESS_LIES;
+    else if (peer == NULL)
+        progress.state = WIRE_PROGRESS_SILENT;
+    else if (peer->head.flags & WIRE_BFT_MUTE)
+        progress.state = WIRE_PROGRESS_CATCHES_UP;
+    else if (seat == bft_primary(bft))
+        progress.state = WIRE_PROGRESS_LEADS;
+    return progress;
+}
+
+void service_bft_report(const struct service *service, struct wire_report *report) {
+    for (uint32_t seat = 0; seat < report->members.count; seat++)
+        report->followers[seat].progress = progress_of(service->core, seat);
+}

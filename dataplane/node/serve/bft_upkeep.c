@@ -1,0 +1,86 @@
+// The primary's own commands in the Byzantine mode, and how the backups notice that it leaves them out.
+#include "serve_internal.h"
+
+#define AGAIN_NS (50 * MS_NS) // a command is applied before it is proposed again
+
+// The lowest level that all nodes support, and whether they have this node's limits. 0: one of them is silent.
+static uint32_t common_level(const struct service *service, bool *same_limits) {
+    const struct core *core = service->core;
+    uint32_t level = FEATURE_LEVEL_NEWEST;
+    *same_limits = true;
+    for (uint32_t seat = 0; seat < core->replica.seats.count; seat++) {
+        const struct wire_bft_state *peer = bft_peer(core->replica.bft, seat, core->now_ns);
+        level = peer != NULL ? min_u32(level, peer->level) : 0;
+        *same_limits &= peer != NULL && peer->limits == core->limits_mark;
+    }
+    return level;
+}
+
+// Every release with this mode has the level of FEATURE_KEPT_LOCKS.
+static void propose_tick(struct service *service, uint64_t time_ns) {
+    const struct machine_limits *limits = &service->core->options.limits;
+    bool same_limits;
+    uint32_t level = max_u32(common_level(service, &same_limits), FEATURE_KEPT_LOCKS);
+    if (level > machine_level(service->machine)) (void)service_propose_level(service, level);
+    if (same_limits && machine_has_spare(service->machine)) {
+        struct wire_request *request =
+            service_propose_own(service, WIRE_OP_RAISE_LIMITS, sizeof *limits);
+        if (request != NULL) memcpy(request + 1, limits, sizeof *limits);
+        core_count(service->core, CONSENSUS_COUNT_LIMITS, request != NULL);
+    }
+    if (time_ns >= checkpoints_wanted_ns(service->snapshots))
+        (void)order_own_entry(service->order, BFT_ENTRY_CHECKPOINT, 0);
+    core_count(service->core, CONSENSUS_COUNT_TICKS,
+               service_propose_own(service, WIRE_OP_TICK, 0) != NULL);
+    service->upkeep.ticked_ns = service->core->now_ns;
+    service->upkeep.term = bft_view(service->core->replica.bft);
+}
+
+static uint64_t tick_due_ns(const struct service *service) {
+    const struct bft *bft = service->core->replica.bft;
+    uint64_t ticked_ns = service->upkeep.ticked_ns,
+             wanted_ns = bft_local_time(bft, checkpoints_wanted_ns(service->snapshots));
+    if (service->upkeep.term != bft_view(bft)) return 0;
+    return min_u64(ticked_ns + SERVICE_BFT_TICK_NS, max_u64(ticked_ns + AGAIN_NS, wanted_ns));
+}
+
+static bool is_overdue(struct machine *machine, uint64_t time_ns) {
+    struct wire_expiry lease;
+    struct wire_wait_expiry wait;
+    uint8_t keys[WIRE_VALUE_MAX];
+    uint32_t count;
+    return machine_due_leases(machine, time_ns, &lease, 1) > 0 ||
+           machine_due_waits(machine, time_ns, &wait, 1) > 0 ||
+           machine_due_keys(machine, time_ns, keys, &count) > 0;
+}
+
+static void watch_primary(struct service *service, uint64_t time_ns) {
+    uint64_t late_ns = time_ns - min_u64(time_ns, bft_timeout_ns(service->core->replica.bft));
+    bool is_new = !machine_has(service->machine, FEATURE_KEPT_LOCKS);
+    if ((is_new || machine_next_due(service->machine) <= late_ns) &&
+        order_may_blame(service->order) && (is_new || is_overdue(service->machine, late_ns)))
+        order_blame(service->order, ORDER_COUNT_WITHHELD);
+}
+
+void service_bft_upkeep(struct service *service) {
+    const struct core *core = service->core;
+    uint64_t time_ns = bft_time(core->replica.bft, core->now_ns);
+    if (!order_can_propose(service->order)) {
+        if (!core->restoring) watch_primary(service, time_ns);
+        return;
+    }
+    if (core->now_ns >= tick_due_ns(service)) propose_tick(service, time_ns);
+    service_expire(service, time_ns);
+}
+
+// A backup looks with each heartbeat.
+uint64_t service_bft_wake_ns(const struct service *service) {
+    if (checkpoints_apply_limit(service->snapshots) > machine_applied(service->machine)) return 0;
+    if (notary_is_busy(service->core->options.bft.notary))
+        return 0; // its thread can't wake this one
+    uint64_t wake_ns = service_search_wake_ns(service);
+    if (!order_can_propose(service->order)) return wake_ns;
+    wake_ns = min_u64(
+        wake_ns, bft_local_time(service->core->replica.bft, machine_next_due(service->machine)));
+    return min_u64(wake_ns, tick_due_ns(service));
+}
