@@ -1,5 +1,6 @@
 // Questions about a group, for the judgement and for those who collect or show its nodes.
 #include "base.h"
+#include "byzantine.h"
 #include "judge.h"
 
 const struct health_node *health_leader(const struct health_group *group) {
@@ -20,12 +21,22 @@ const struct wire_status *health_find_led(const struct health_group *group) {
     return NULL;
 }
 
-uint64_t health_highest_commit(const struct health_group *group) {
-    uint64_t commit = 0;
+uint32_t health_faults(const struct health_group *group) {
+    uint32_t nodes = 0;
     EACH_NODE(group, node) {
-        if (health_has_answered(node)) commit = max_u64(commit, node->report.status.commit);
+        if (node->report.status.flags & WIRE_STATUS_BFT)
+            nodes = max_u32(nodes, node->report.status.nodes);
     }
-    return commit;
+    return nodes != 0 ? bft_faults_of(max_u32(BFT_NODES_MIN, min_u32(nodes, group->count))) : 0;
+}
+
+uint64_t health_highest_commit(const struct health_group *group) {
+    uint64_t commits[HEALTH_NODES_MAX];
+    uint32_t count = 0;
+    EACH_NODE(group, node) {
+        if (health_has_answered(node)) commits[count++] = node->report.status.commit;
+    }
+    return bft_reached_by(commits, count, health_faults(group) + 1);
 }
 
 bool health_lags(const struct health_node *node, uint64_t due) {

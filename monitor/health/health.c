@@ -85,6 +85,7 @@ void judge_find_as(struct judge *judge, enum health_severity severity, enum heal
 static void judge_group(struct judge *judge) {
     judge_contradictions(judge);
     judge_old_releases(judge);
+    judge_liars(judge);
     judge_waiting(judge);
     judge_leader(judge);
     judge_disks(judge);

@@ -60,6 +60,7 @@ static inline bool health_has_answered(const struct health_node *node) {
 const struct health_node *health_leader(const struct health_group *group);
 // The status of the first node that knows a leader. NULL: none does.
 const struct wire_status *health_find_led(const struct health_group *group);
+uint32_t health_faults(const struct health_group *group); // so many nodes may lie. 0 with Raft
 uint64_t health_highest_commit(const struct health_group *group);
 bool health_lags(const struct health_node *node, uint64_t due); // or has no leader, or recovers
 bool health_states_differ(const struct health_node *a, const struct health_node *b);

@@ -38,6 +38,7 @@ bool judge_has_explained(const struct judge *judge, uint16_t node);
 
 // Each of these looks at judge->group.
 void judge_contradictions(struct judge *judge);
+void judge_liars(struct judge *judge);
 void judge_waiting(struct judge *judge);
 void judge_leader(struct judge *judge);
 void judge_progress(struct judge *judge);

@@ -77,16 +77,19 @@ static const char *const reasons[] = {
     [WIRE_WAIT_REMOVED] =
         "It has been removed from the cluster: stop it, and take it out of the list of "
         "endpoints.",
+    [WIRE_WAIT_SETTINGS] =
+        "Its [raft] log_size differs from that of %s: set the same on all nodes.",
+    [WIRE_WAIT_RESTORE] = "Too many nodes have lost their data for the Byzantine mode: see "
+                          "docs/operating/byzantine.md.",
     [WIRE_WAIT_ADDRESS] =
         "It is expected at another address by %s: see conclave member move --help.",
 };
-static_assert(HEALTH_DAMAGED_ENTRIES - HEALTH_FIRST_START ==
-                  WIRE_WAIT_ENTRIES - WIRE_WAIT_FIRST_START,
+static_assert(HEALTH_QUORUM_LOST - HEALTH_FIRST_START == WIRE_WAIT_RESTORE - WIRE_WAIT_FIRST_START,
               "a kind for each reason");
 
 static void tell_waiting(struct judge *judge, const struct health_node *node) {
     const struct wire_health *health = &node->report.health;
-    uint16_t wait = health->wait <= WIRE_WAIT_ENTRIES ? health->wait : WIRE_WAIT_LEADER;
+    uint16_t wait = health->wait <= WIRE_WAIT_RESTORE ? health->wait : WIRE_WAIT_LEADER;
     char ids[96], why[400];
     (void)snprintf(why, sizeof why, reasons[wait], node_list_text(health->on, ids));
     if (wait == WIRE_WAIT_LEADER && health->on[0])
@@ -115,7 +118,8 @@ void judge_leader(struct judge *judge) {
     if (any && !led)
         judge_find(judge, HEALTH_NO_LEADER, 0,
                    "No node that answered knows a leader: an election is in progress, or too few "
-                   "nodes can reach each other. More than half are needed.");
+                   "nodes can reach each other. More than %s are needed.",
+                   health_faults(judge->group) > 0 ? "two thirds" : "half");
     if (led && judge->cluster->leader_silent && judge->group == judge->cluster->groups)
         judge_find(judge, HEALTH_NO_LEADER, 0,
                    "The nodes know a leader, but it does not answer reads: check that it runs, and "

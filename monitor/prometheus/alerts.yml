@@ -34,7 +34,7 @@ groups:
         annotations: {summary: "Node {{ $labels.member }} is behind the others"}
       - alert: ConclaveMemberDoesNotVote
         expr: >-
-          max without (instance) (conclave_findings{kind=~"first_start|copied_disk|needs_leader|most_disks_lost|other_nodes|other_cluster|not_added|removed|other_address|damaged_entries|release_too_old"}) > 0
+          max without (instance) (conclave_findings{kind=~"first_start|copied_disk|needs_leader|most_disks_lost|other_nodes|other_cluster|not_added|removed|other_address|damaged_entries|release_too_old|quorum_lost|other_log_size"}) > 0
         for: 2m
         labels: {severity: critical}
         annotations: {summary: "Node {{ $labels.member }} does not vote ({{ $labels.kind }})"}
@@ -47,6 +47,10 @@ groups:
         expr: max without (instance) (conclave_findings{kind=~"state_differs|two_leaders|clusters_differ"}) > 0
         labels: {severity: critical}
         annotations: {summary: "The nodes contradict each other ({{ $labels.kind }})"}
+      - alert: ConclaveNodeLies
+        expr: max without (instance, level) (conclave_findings{kind="lies"}) > 0
+        labels: {severity: critical}
+        annotations: {summary: "Node {{ $labels.member }} is accused of lying"}
       - alert: ConclaveDiskFull
         expr: max without (instance) (conclave_findings{kind="disk_full"}) > 0
         for: 1m

@@ -53,6 +53,13 @@ tests:
         exp_samples: [{labels: '{alertname="ConclaveNodesContradict"}', value: 1}]
   - interval: 1m
     input_series:
+      - {series: 'conclave_findings{instance="a",kind="lies",level="problem",member="2"}', values: 1x1500}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveNodeLies"}', value: 1}]
+  - interval: 1m
+    input_series:
       - {series: 'conclave_findings{instance="a",kind="disk_full",level="problem",member="3"}', values: 1x1500}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
