@@ -52,7 +52,8 @@ void config_fill_profile(struct config *config) {
 // More than a round trip. With an election timeout above the default, the nodes may be far apart.
 static uint64_t answer_ns(const struct config *config) {
     uint64_t election_ns = config->node.election_ns;
-    if (config->beacons.are_off || (config->port.type == CONFIG_DPDK && config->beacons.count == 0))
+    if (config->consensus.bft || config->beacons.are_off ||
+        (config->port.type == CONFIG_DPDK && config->beacons.count == 0))
         return 0;
     return election_ns > profiles[CONFIG_DEFAULT].election_ns ? election_ns / 4
                                                               : min_u64(election_ns / 4, 3 * MS_NS);
@@ -139,6 +140,7 @@ bool config_read(struct config *config, const char *path, struct config_errors *
     if (text != NULL && config_parse(config, path, text, bytes, errors)) {
         config_resolve_path(&reader, "security", "secret", config->security.secret);
         config_resolve_path(&reader, "security", "credentials", config->security.credentials);
+        config_resolve_path(&reader, "consensus", "key", config->consensus.key);
     }
     free(text);
     return errors->count == 0;
@@ -214,7 +216,8 @@ void config_shared_settings(const struct config *config, char *text, size_t byte
         used += (size_t)snprintf(text + used, bytes - used, "%s %u", i > 0 ? "," : "", ids[i]);
     for (const struct config_key *key = keys; key < keys + count && used < bytes; key++) {
         bool shared = strcmp(key->section, "raft") == 0 || strcmp(key->section, "limits") == 0 ||
-                      strcmp(key->name, "groups") == 0 || strcmp(key->name, "durability") == 0;
+                      strcmp(key->name, "groups") == 0 || strcmp(key->name, "durability") == 0 ||
+                      (config->consensus.bft && strcmp(key->name, "turn") == 0);
         if (!shared || strcmp(key->name, "profile") == 0)
             continue; // the profile only sets other keys
         char value[32];

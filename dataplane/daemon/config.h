@@ -18,7 +18,7 @@
 #define CONFIG_EAL_BYTES 2048u
 // PORT_DPDK_DEVICES_MAX names of RTE_ETH_NAME_MAX_LEN.
 #define CONFIG_DEVICE_BYTES (8u * 64u)
-#define CONFIG_KEYS_MAX     56u
+#define CONFIG_KEYS_MAX     64u
 // The highest CPU number in a cpu_set_t.
 #define CONFIG_CPU_MAX 1023u
 
@@ -85,6 +85,10 @@ struct config {
         char uri_prefix[WIRE_IDENTITY_MAX + 1];
         bool pre_shared; // the secret counts
     } security;
+    struct {
+        bool bft;
+        char key[CONFIG_PATH_BYTES]; // a path, like those above
+    } consensus;
     uint32_t line[CONFIG_KEYS_MAX]; // of each key, in the order of the table; 0: default
 };
 

@@ -260,10 +260,44 @@ static void check_groups(struct config_reader *reader) {
             sizeof c->data_dir - CONFIG_GROUP_DIR_BYTES - 1);
 }
 
+static void check_consensus(struct config_reader *reader) {
+    const struct config *c = reader->config;
+    const struct {
+        bool broken;
+        const char *text;
+    } rules[] = {
+        {c->node.node_count < BFT_NODES_MIN, "needs at least 4 nodes in [cluster] nodes"},
+        {c->groups > 1, "has only one group; remove [cluster] groups"},
+        {c->security.pre_shared, "needs certificates, because every node knows a pre-shared key; "
+                                 "set [security] credentials = FILE and pre_shared = off"},
+        {c->security.accept != CONFIG_SEALED,
+         "serves only sealed frames; remove [security] accept"},
+        {c->consensus.key[0] == 0,
+         "needs key = FILE; 'conclave cluster new --protocol bft' makes it"},
+        {c->node.lease_reads, "trusts no single node with reads; remove [raft] lease_reads"},
+        {c->beacons.count > 0, "goes by timeouts alone; remove [cluster] beacons"},
+        {c->node.log_bytes < BFT_LOG_BYTES_MIN, "needs [raft] log_size of at least 256KiB"},
+    };
+    for (size_t i = 0; c->consensus.bft && i < sizeof rules / sizeof *rules; i++)
+        if (rules[i].broken)
+            config_error(reader, config_key_line(c, "consensus", "protocol"), "consensus",
+                         "protocol", "bft %s", rules[i].text);
+    static const char *const names[] = {"key", "turn"};
+    for (size_t i = 0; !c->consensus.bft && was_accepted(reader, "consensus", "protocol") &&
+                       i < sizeof names / sizeof *names;
+         i++) {
+        uint32_t line = config_key_line(c, "consensus", names[i]);
+        if (line != 0)
+            config_error(reader, line, "consensus", names[i],
+                         "has no effect with Raft; add protocol = bft, or remove it");
+    }
+}
+
 void config_check(struct config_reader *reader) {
     require_keys(reader);
     check_port_keys(reader);
     check_security(reader);
+    check_consensus(reader);
     check_member(reader);
     check_times(reader);
     check_window(reader);

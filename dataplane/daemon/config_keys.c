@@ -132,6 +132,13 @@ static const struct config_key keys[] = {
     {"port", "dscp", CONFIG_KIND_NUMBER, false, FIELD(port.dscp), .fallback = "0", .min = 0,
      .max = 63},
 
+    {"consensus", "protocol", CONFIG_KIND_CHOICE, false, FIELD(consensus.bft), .fallback = "raft",
+     .choices = {"raft", "bft"}},
+    {"consensus", "key", CONFIG_KIND_TEXT, false, FIELD(consensus.key), .min = 1,
+     .max = CONFIG_PATH_BYTES - 1},
+    {"consensus", "turn", CONFIG_KIND_DURATION, false, FIELD(node.bft.turn_ns), .fallback = "10s",
+     .min = 100 * MS_NS, .max = 3600 * SECOND_NS},
+
     {"raft", "profile", CONFIG_KIND_CHOICE, false, FIELD(profile), .fallback = "default",
      .choices = {"default", "fast", "wide-area"}},
     TIME("election", election_ns, ELECTION_MIN, ELECTION_MAX),
@@ -199,5 +206,6 @@ uint32_t config_key_line(const struct config *config, const char *section, const
 bool config_key_applies(const struct config *config, const struct config_key *key) {
     if (key->port == CONFIG_UDP_ONLY) return config->port.type == CONFIG_UDP;
     if (key->port == CONFIG_DPDK_ONLY) return config->port.type == CONFIG_DPDK;
+    if (strcmp(key->section, "consensus") == 0) return config->consensus.bft;
     return !key->secure || config_is_secure(config);
 }

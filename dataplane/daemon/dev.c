@@ -15,6 +15,7 @@
 
 #include "base.h"
 #include "dev_gateway.h"
+#include "dev_keys.h"
 #include "groups_status.h"
 #include "host_report.h"
 
@@ -44,7 +45,7 @@ struct dev {
     uint32_t groups;
     uint32_t base_port;
     uint64_t status_port; // as in struct dev_options
-    bool memory;
+    bool memory, bft;
     enum topology_idle idle;
     char data[CONFIG_DATA_DIR_BYTES - 16]; // leaves room for "/node9"
     bool temporary;
@@ -111,8 +112,30 @@ static void fill_config(const struct dev *dev, uint32_t number, struct config *c
     o->limits.claims = 16384;
     config->durability = dev->memory ? CONFIG_MEMORY : CONFIG_DISK;
     snprintf(config->data_dir, sizeof config->data_dir, "%s/node%u", dev->data, number + 1);
+    if (dev->bft) dev_keys_configure(dev->data, config);
     config_derive(config);
     o->monitored = dev->status_port != 0; // all nodes, because any of them may lead
+}
+
+// Each command would add four lines about its handshakes.
+static void write_warnings(enum log_level level, const char *text) {
+    if (level > LEVEL_INFO)
+        fprintf(stderr, "%s: %s\n", level == LEVEL_ERROR ? "ERROR" : "WARNING", text);
+}
+
+static bool make_keys(struct dev *dev) {
+    char error[256], *path = dev->gateway.credentials;
+    if (!dev->bft) return true;
+    log_set_writer(write_warnings);
+    if (!dev_keys_make(dev->data, DEV_CLUSTER, dev->nodes, error)) {
+        fprintf(stderr, "conclave dev: %s\n", error);
+        return false;
+    }
+    char *directory = realpath(dev->data, NULL);
+    snprintf(path, sizeof dev->gateway.credentials, "%s/" DEV_CREDENTIALS,
+             directory != NULL ? directory : dev->data);
+    free(directory);
+    return true;
 }
 
 static bool open_nodes(struct dev *dev) {
@@ -188,10 +211,20 @@ static void print_start(const struct dev *dev) {
     fflush(stdout);
 }
 
+static void print_credentials(const char *path) {
+    printf("\n  export CONCLAVE_CREDENTIALS='");
+    for (; *path != 0; path++) {
+        if (*path == '\'') printf("'\\'");
+        putchar(*path);
+    }
+    putchar('\'');
+}
+
 static void print_ready(const struct dev *dev, uint32_t leader) {
     printf("\nready: node %u leads", leader);
     if (dev->groups > 1) printf(" group 0; the others have leaders too");
     printf("\n\nIn another terminal:\n\n  export CONCLAVE_ENDPOINTS=%s", dev->gateway.endpoints);
+    if (dev->bft) print_credentials(dev->gateway.credentials);
     printf("\n  conclave status -w table\n"
            "  conclave lock demo -- sh -c 'echo $CONCLAVE_TOKEN'\n\n");
     if (dev->gateway.stage == GATEWAY_READY) dev_gateway_print(&dev->gateway);
@@ -303,7 +336,8 @@ static int run_cluster(struct dev *dev) {
     if (!create_data_dir(dev)) return EXIT_SYSTEM;
     int code = EXIT_SYSTEM;
     print_start(dev);
-    if (open_nodes(dev) && open_status_port(dev)) code = watch_nodes(dev, &signals);
+    if (make_keys(dev) && open_nodes(dev) && open_status_port(dev))
+        code = watch_nodes(dev, &signals);
     close_nodes(dev);
     if (dev->temporary && nftw(dev->data, remove_file, 8, FTW_DEPTH | FTW_PHYS) != 0)
         fprintf(stderr, "conclave dev: cannot remove %s: %s\n", dev->data, strerror(errno));
@@ -325,6 +359,7 @@ int dev_run(const struct dev_options *options) {
                     .redis.wanted = wants_redis ? options->redis_port : 0,
                     .instances = (uint32_t)options->redis_instances},
         .memory = options->durability == DEV_MEMORY,
+        .bft = options->protocol == DEV_BFT,
         .idle = (enum topology_idle)options->idle,
     };
     if (strlen(options->data) >= sizeof dev.data) {

@@ -8,6 +8,8 @@
 #define DEV_SLEEP         2
 #define DEV_DURABILITIES  "disk|memory"
 #define DEV_MEMORY        1
+#define DEV_PROTOCOLS     "raft|bft"
+#define DEV_BFT           1
 #define DEV_INSTANCES_MAX 9
 #define DEV_ANY_PORT      UINT64_MAX // the usual port if it is free, or else any other
 
@@ -15,8 +17,8 @@ struct dev_options {
     uint64_t nodes, groups, base_port;
     uint64_t status_port, etcd_port, redis_port; // 0: none
     uint64_t redis_instances;
-    unsigned durability, idle; // indices in the lists above
-    const char *data;          // directory; "": a temporary one
+    unsigned durability, idle, protocol; // indices in the lists above
+    const char *data;                    // directory; "": a temporary one
 };
 
 // Runs until SIGINT, SIGTERM or SIGHUP. Returns the exit code: 0 stopped by a signal, 1 could not

@@ -3,6 +3,7 @@
 #ifndef CONCLAVE_DEV_GATEWAY_H
 #define CONCLAVE_DEV_GATEWAY_H
 
+#include <limits.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -16,7 +17,8 @@ struct dev_port {
     uint16_t number; // 0: the kernel is choosing one
 };
 
-struct dev_gateway { // zero at first
+struct dev_gateway {
+    char credentials[PATH_MAX]; // "": the cluster is open // zero at first
     // Set these before dev_gateway_start().
     struct dev_port etcd, redis; // only `wanted`
     uint32_t instances;          // of Redis

@@ -118,6 +118,16 @@ void health_text_wait(const struct node_options *options, const struct wire_heal
     case WIRE_WAIT_ENTRIES:
         entries_are_missing(health->on[0] != 0 ? on : NULL, text);
         break;
+    case WIRE_WAIT_SETTINGS:
+        snprintf(text, HEALTH_TEXT_BYTES,
+                 "[raft] log_size is different on %s. Set the same on all nodes, then restart them",
+                 on);
+        break;
+    case WIRE_WAIT_RESTORE:
+        snprintf(text, HEALTH_TEXT_BYTES,
+                 "too many nodes have lost their data for the Byzantine mode. See "
+                 "docs/operating/byzantine.md");
+        break;
     case WIRE_WAIT_MEMBERS:
         snprintf(
             text, HEALTH_TEXT_BYTES,

@@ -22,6 +22,7 @@ struct host_snapshot { // of the consensus thread, for other threads
     struct node_misplaced misplaced;
     uint64_t state_bytes;
     uint64_t damages; // that the scrub has found
+    struct node_lies lies;
 };
 static_assert(sizeof(struct host_snapshot) % sizeof(uint64_t) == 0, "it is copied by words");
 
@@ -46,6 +47,7 @@ struct host_reported {
     bool spare, disk_full, closed, holds;
     uint32_t held_level;
     uint64_t damages;
+    struct node_lies lies;
     struct wire_members members;
     uint64_t compared;    // version of the members that the configuration was last compared with
     uint64_t stranger_ns; // time of the last line; 0: none yet

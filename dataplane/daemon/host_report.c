@@ -185,7 +185,9 @@ static void write_role(const struct host *host, const struct wire_status *now,
         snprintf(text, HOST_REPORT_BYTES,
                  "%s: knows no leader, term %" PRIu64
                  "; at least %u of the %u nodes must run and reach each other",
-                 host->name, now->term, now->nodes / 2u + 1, now->nodes);
+                 host->name, now->term,
+                 now->flags & WIRE_STATUS_BFT ? bft_quorum_of(now->nodes) : now->nodes / 2u + 1,
+                 now->nodes);
 }
 
 enum log_level host_report_role(struct host *host, char text[HOST_REPORT_BYTES]) {
@@ -196,6 +198,9 @@ enum log_level host_report_role(struct host *host, char text[HOST_REPORT_BYTES])
     bool same = host->reported.any && leads == led && now.leader == before->leader &&
                 (now.term == before->term || now.leader == 0) &&
                 ((now.flags ^ before->flags) & WIRE_STATUS_RECOVERING) == 0;
+    // Primaries take turns every few seconds.
+    same |= now.flags & WIRE_STATUS_BFT && now.leader != 0 && before->leader != 0 &&
+            now.flags == before->flags;
     bool starts = !host->reported.any;
     host->reported.any = true;
     *before = now;
@@ -292,6 +297,27 @@ static enum log_level report_members(struct host *host, char text[HOST_REPORT_BY
                                                   : " (learner)");
     }
     return LEVEL_INFO;
+}
+
+static enum log_level report_lies(struct host *host, char text[HOST_REPORT_BYTES]) {
+    struct node_lies now = host->seen.lies, *before = &host->reported.lies;
+    before->accused &= now.accused;
+    if (now.accused != before->accused) {
+        int seat = __builtin_ctzll(now.accused ^ before->accused);
+        before->accused |= 1u << seat;
+        snprintf(text, HOST_REPORT_BYTES,
+                 "%s: has caught node %" PRIu64
+                 " lying. The counters bft.lies_* say how. See docs/operating/byzantine.md",
+                 host->name, host->config.node.bft.keys->list.seats[seat].id);
+        return LEVEL_ERROR;
+    }
+    if (now.repairs == before->repairs) return LEVEL_NONE;
+    before->repairs = now.repairs;
+    snprintf(text, HOST_REPORT_BYTES,
+             "%s: its state differs from that of the other nodes, so it takes theirs. Check this "
+             "host's memory, and report a bug",
+             host->name);
+    return LEVEL_ERROR;
 }
 
 static enum log_level report_disk(struct host *host, char text[HOST_REPORT_BYTES]) {
@@ -443,7 +469,7 @@ enum log_level host_report_next(struct host *host, char text[HOST_REPORT_BYTES])
     static enum log_level (*const reports[])(struct host *, char[HOST_REPORT_BYTES]) = {
         host_report_audit, report_wait,      report_repair,      report_limits, report_stranger,
         report_misplaced,  report_members,   report_other_nodes, report_disk,   report_closed,
-        report_links,      host_report_hold, host_report_beacon,
+        report_links,      host_report_hold, host_report_beacon, report_lies,
     };
     enum log_level level = LEVEL_NONE;
     for (size_t i = 0; i < sizeof reports / sizeof *reports && level == LEVEL_NONE; i++)

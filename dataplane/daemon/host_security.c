@@ -28,6 +28,8 @@ struct host_security {
     struct node *node;
     struct handshake_server *server;
     struct keeper *keeper;
+    struct voter_keys voter; // these two only in the Byzantine mode
+    struct notary notary;
     // Of the thread that calls host_security_tend().
     uint64_t refusal_s[NODE_REFUSALS]; // when the last such line was written
     uint64_t expired_s;                // likewise
@@ -149,7 +151,8 @@ static void *run_keeper(void *context) {
             warn_of_end(security, time.wall_s);
         }
         exchange_with_host(security, time);
-        if (keeper_poll(security->keeper, time)) continue;
+        bool signed_one = notary_sign_next(&security->notary);
+        if (keeper_poll(security->keeper, time) || signed_one) continue;
         uint64_t wake_ns = min_u64(keeper_wake_ns(security->keeper), time.now_ns + SECOND_NS / 2);
         const struct timespec until = {(time_t)(wake_ns / SECOND_NS), (long)(wake_ns % SECOND_NS)};
         (void)sem_clockwait(&security->steps, CLOCK_MONOTONIC, &until);
@@ -254,12 +257,29 @@ static struct handshake_server *open_server(const struct config *config, struct 
     return handshake_server_create(&options, error);
 }
 
+static bool read_voter(const struct config *config, struct voter_keys *keys, char error[256]) {
+    const struct node_options *o = &config->node;
+    if (!config->consensus.bft) return true;
+    if (!voter_keys_read(keys, config->consensus.key, o->cluster, o->id, error)) return false;
+    bool same = keys->list.count == o->node_count;
+    for (uint32_t i = 0; i < o->node_count; i++)
+        same &= voter_seat(&keys->list, o->nodes[i].id) >= 0;
+    snprintf(
+        error, 256,
+        "[cluster] nodes has other ids than the list of voters in [consensus] key. The members of "
+        "a cluster in the Byzantine mode cannot change: restore a backup into a new one");
+    return same;
+}
+
 bool host_security_check(const struct config *config, char error[256]) {
     struct secrets secrets = {0};
     struct handshake_server *server = open_server(config, &secrets, error);
     explicit_bzero(&secrets, sizeof secrets);
     handshake_server_destroy(server);
-    return server != NULL;
+    struct voter_keys keys;
+    bool valid = server != NULL && read_voter(config, &keys, error);
+    explicit_bzero(&keys, sizeof keys);
+    return valid;
 }
 
 static bool open_keeper(struct host_security *security, char error[256]) {
@@ -270,6 +290,7 @@ static bool open_keeper(struct host_security *security, char error[256]) {
     struct keeper_options options = {.place = {node->cluster, node->group, node->id},
                                      .server = security->server,
                                      .secrets = &secrets,
+                                     .distrusts_nodes = security->config->consensus.bft,
                                      .draw_seed = draw_seed,
                                      .report = take_report,
                                      .wake = wake,
@@ -289,11 +310,16 @@ struct host_security *host_security_open(struct config *config, const char *name
     }
     security->name = security->log.name = name;
     security->config = config;
+    if (config->consensus.bft) {
+        security->notary = (struct notary){&security->voter, wake, security};
+        config->node.bft.keys = &security->voter;
+        config->node.bft.notary = &security->notary;
+    }
     sem_init(&security->steps, 0, 0);
     pthread_mutex_init(&security->lock, NULL);
     snprintf(error, 256, "the kernel returned no random numbers");
     if (getrandom(options->seed, sizeof options->seed, 0) != sizeof options->seed ||
-        !open_keeper(security, error)) {
+        !open_keeper(security, error) || !read_voter(config, &security->voter, error)) {
         host_security_close(security);
         return NULL;
     }

@@ -12,6 +12,7 @@ void host_publish(struct host *host, uint64_t now_ns) {
     snapshot.former_nodes = machine_former_nodes(node_machine(host->node));
     snapshot.misplaced = node_misplaced(host->node);
     snapshot.state_bytes = node_state_bytes(host->node);
+    snapshot.lies = node_lies(host->node);
     snapshot.damages = node_damages(host->node);
     published_write(host->published.words, &snapshot, sizeof snapshot);
     host->published.written_ns = now_ns;
