@@ -9,6 +9,7 @@
 #include "engine_internal.h"
 
 struct layout {
+    size_t zeroed;
     uint8_t *memory; // NULL: only count the bytes
     size_t bytes;
 };
@@ -33,6 +34,16 @@ static uint32_t orphans_max(const struct engine_options *options) {
 
 static uint32_t blocks_max(const struct engine_options *options) {
     return orphans_max(options) + transfer_slots(options);
+}
+
+static void place_agreement(struct engine *engine, struct layout *layout) {
+    struct agreement *agreement = &engine->agreement;
+    uint32_t nodes = engine->options.voter_count;
+    agreement->agreed = take_array(layout, 1, sizeof *agreement->agreed);
+    agreement->replies =
+        take_array(layout, engine->request_count, nodes * sizeof *agreement->replies);
+
+    agreement->events = take_array(layout, AGREE_EVENTS, nodes * sizeof *agreement->events);
 }
 
 // Places all tables in the memory behind the engine. Returns the blocks for values.
@@ -69,7 +80,12 @@ static uint8_t *place_tables(struct engine *engine, struct layout *layout) {
     engine->lost = take_array(layout, options->leases, LOST_PER_LEASE * sizeof *engine->lost);
     engine->watches = take_array(layout, options->watches, sizeof *engine->watches);
     engine->watch_timers = take_timers(layout, options->watches);
-    return take_array(layout, blocks_max(options), WIRE_VALUE_MAX);
+    if (options->voter_count != 0) place_agreement(engine, layout);
+    uint8_t *blocks = take_array(layout, blocks_max(options), WIRE_VALUE_MAX);
+    layout->zeroed = layout->bytes;
+    engine->agreement.values = take_array(layout, engine->request_count,
+                                          options->voter_count * sizeof(struct agree_value));
+    return blocks;
 }
 
 static void list_free_slots(struct engine *engine, uint8_t *blocks) {
@@ -92,11 +108,19 @@ static void list_free_slots(struct engine *engine, uint8_t *blocks) {
         list_append(&engine->more_sessions.unused, &engine->sessions[i].link);
 }
 
-size_t engine_bytes(const struct engine_options *options) {
+static struct layout measure(const struct engine_options *options) {
     struct engine engine = {.options = *options};
     struct layout layout = {0};
     (void)place_tables(&engine, &layout);
-    return layout.bytes;
+    return layout;
+}
+
+size_t engine_bytes(const struct engine_options *options) {
+    return measure(options).bytes;
+}
+
+size_t engine_bytes_to_zero(const struct engine_options *options) {
+    return measure(options).zeroed;
 }
 
 struct engine *engine_create(void *memory, const struct engine_options *options, uint64_t now_ns) {
@@ -115,6 +139,7 @@ struct engine *engine_create(void *memory, const struct engine_options *options,
 
     engine->now_ns = now_ns;
     members_begin(engine);
+    engine->members.supported = engine_agrees(engine); // and so are probes
     engine->random = options->seed;
     engine->sessions->nonce = options->nonce;
     // Replies to an earlier client with the same address must not match these requests.
@@ -296,6 +321,13 @@ static const char *denial(uint16_t detail) {
     if (detail > 0 && detail < WIRE_DENIED_IDENTITY) return permissions[__builtin_ctz(detail)];
     if (detail == WIRE_DENIED_REVOKED)
         return "These credentials were revoked: ask the operator for new ones.";
+    if (detail == WIRE_DENIED_IN_BFT)
+        return "A cluster in the Byzantine mode cannot change its members, choose its leader, hold "
+               "an upgrade or trace requests. 'conclave status' lists its nodes. For others, "
+               "restore a backup into a new cluster.";
+    if (detail == WIRE_DENIED_NO_VOTERS)
+        return "The cluster is in the Byzantine mode, but these credentials lack its list of "
+               "voters: append the cluster's file voters.pem to them.";
     if (detail == WIRE_DENIED_OWNER)
         return "The lease belongs to another identity, and using it needs the permission 'admin'.";
     return "The credentials are valid, but the cluster does not have their identity: an operator "
@@ -310,6 +342,9 @@ const char *engine_problem(const struct engine *engine) {
         [TROUBLE_NO_LEADER] =
             "Some nodes answer, but none of them leads: an election is in progress, or too few "
             "nodes can reach each other. More than half are needed.",
+        [TROUBLE_NO_AGREEMENT] =
+            "Too few nodes have given the same answer. In the Byzantine mode, more than two thirds "
+            "must run and reach each other, and the endpoints must name all nodes.",
         [TROUBLE_BUSY] = "The leader is overloaded, or this identity has reached its quota of "
                          "requests: send fewer.",
         [TROUBLE_CLUSTER] = "An endpoint belongs to another cluster: check the list of endpoints "
@@ -416,6 +451,7 @@ static const char *const counter_names[] = {
     [ENGINE_COUNT_KEPT_RETURNS] = "kept_returns",
     [ENGINE_COUNT_KEPT_RETURNS_REFUSED] = "kept_returns_refused",
     [ENGINE_COUNT_KEPT_EVICTED] = "kept_evicted",
+    [ENGINE_COUNT_DISAGREEMENTS] = "disagreements",
 };
 static_assert(sizeof counter_names / sizeof *counter_names == ENGINE_COUNTERS,
               "every counter has a name");

@@ -86,6 +86,9 @@ struct engine_options {
     uint32_t more_sessions; // limit: sessions beside the first one
     uint32_t window;        // limit: open sequence numbers of a session; 0: WIRE_SESSION_WINDOW
     bool sealed;            // the caller seals all datagrams
+    // The ids of all nodes of a cluster in the Byzantine mode (agree.h), which also needs `cluster`. 0: it runs Raft.
+    uint32_t voter_count;
+    uint16_t voters[WIRE_VOTERS_MAX];
     engine_notice_fn notice;
     engine_taken_fn taken;
     // Calls the `lost` of a lease. NULL: the engine calls it directly.
@@ -150,6 +153,7 @@ struct engine_datagram {
 };
 
 size_t engine_bytes(const struct engine_options *options);
+size_t engine_bytes_to_zero(const struct engine_options *options); // the rest may have any content
 // The memory must be aligned to 64 and zeroed. It still belongs to the caller.
 struct engine *engine_create(void *memory, const struct engine_options *options, uint64_t now_ns);
 // The name of one of the configured endpoints now has these addresses. An endpoint with the IP address 0
@@ -475,7 +479,8 @@ enum engine_counter {
     ENGINE_COUNT_KEPT_REUSED,         // acquires that needed no packet
     ENGINE_COUNT_KEPT_RETURNS,
     ENGINE_COUNT_KEPT_RETURNS_REFUSED,
-    ENGINE_COUNT_KEPT_EVICTED, // to make room for another lock
+    ENGINE_COUNT_KEPT_EVICTED,  // to make room for another lock
+    ENGINE_COUNT_DISAGREEMENTS, // the first f + 1 replies from the log were not equal
     ENGINE_COUNTERS
 };
 void engine_note(struct engine *engine, enum engine_counter counter);

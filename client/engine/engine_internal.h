@@ -233,12 +233,14 @@ void train_test_answered(struct engine *engine, const struct engine_request *tes
 void train_test_unanswered(struct engine *engine, const struct engine_request *test);
 
 // ---- reply.c
+struct engine_request *request_find_open(struct engine *engine, const struct wire_reply *reply);
 void request_reply(struct engine *engine, uint32_t from, const struct wire_reply *reply);
 // Does this status refuse the client itself, whatever it asks for?
 static inline bool reply_refuses_client(uint16_t status, uint16_t detail) {
     return status == WIRE_UNAUTHENTICATED ||
            (status == WIRE_DENIED &&
-            (detail == WIRE_DENIED_IDENTITY || detail == WIRE_DENIED_REVOKED));
+            (detail == WIRE_DENIED_IDENTITY || detail == WIRE_DENIED_REVOKED ||
+             detail == WIRE_DENIED_NO_VOTERS));
 }
 
 // ---- revoked.c
@@ -298,7 +300,10 @@ bool paths_relay(struct engine *engine, uint32_t follower, uint64_t hint);
 // The time until a relay to this leader can begin. 0: it has just begun. Otherwise very long.
 uint64_t paths_until_relay_ns(const struct engine *engine, uint64_t hint);
 bool paths_send(struct engine *engine,
-                struct engine_datagram *datagram); // a probe or a second half
+                struct engine_datagram *datagram);              // a probe or a second half
+static inline bool engine_agrees(const struct engine *engine) { // see agree.h
+    return engine->options.voter_count != 0;
+}
 static inline bool paths_have_work(const struct engine *engine) {
     return (engine->paths.cut_for | engine->paths.probes) != 0;
 }
@@ -523,6 +528,9 @@ static inline bool watch_has_reached(const struct engine_watch *watch, uint64_t 
 }
 struct engine_request *watch_read_revision(struct engine *engine, engine_done_fn done,
                                            void *context);
+uint64_t watch_opened_ago_ns(const struct engine_watch *watch,
+                             uint64_t asked_ns); // as the replying node sees it
+uint64_t watch_revision_at(const void *moments, uint32_t bytes, uint64_t ago_ns);
 void watch_ask_next(struct engine_watch *watch); // its question has ended, or is cancelled now
 // The events of an answer. `frame` is NULL for WATCH. The question is still open unless it is the last one.
 void watch_take_events(struct engine_watch *watch, const struct engine_result *answer,

@@ -2,6 +2,7 @@
 #ifndef CONCLAVE_CLIENT_ENGINE_STATE_H
 #define CONCLAVE_CLIENT_ENGINE_STATE_H
 
+#include "agree.h"
 #include "base.h"
 #include "engine.h"
 #include "feed.h"
@@ -125,6 +126,7 @@ struct engine_request {
     bool settles;       // belongs to an orphan, or returns a kept lock
     bool postponed;     // was denied, and waits for new credentials
     uint8_t configured; // the caller's question for one node: the endpoint that it has named
+    uint16_t replied;   // seats, see agree.h
     uint32_t attempts;
     uint32_t redirects;
     uint32_t redirected_at; // its attempts at the last redirection
@@ -444,6 +446,7 @@ enum engine_trouble {
     TROUBLE_NONE = 0,
     TROUBLE_SILENT,
     TROUBLE_NO_LEADER,
+    TROUBLE_NO_AGREEMENT,
     TROUBLE_BUSY,
     TROUBLE_CLUSTER,
     TROUBLE_GROUP,
@@ -560,6 +563,7 @@ struct engine {
 
     uint64_t counters[ENGINE_COUNTERS];
     _Alignas(8) uint8_t frame[WIRE_FRAME_MAX];
+    struct agreement agreement;
     struct engine_paths paths;
     struct engine_addresses addresses[ENGINE_ENDPOINTS_MAX];
     struct engine_credentials credentials;

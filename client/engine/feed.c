@@ -19,6 +19,7 @@ void feed_set_busy(struct engine_watch *watch, bool busy) {
 
 // The watches share a socket, and one change can concern them all. So those that were not busy before get only one frame.
 static uint16_t frames_for(const struct engine_watch *watch) {
+    if (engine_agrees(watch->engine)) return 1; // it keeps one of each node, to compare them
     if (watch_mirrors(watch)) return watch->feed.window;
     uint32_t share = watch->feed.busy ? WIRE_FEED_FRAMES_MAX / watch->engine->busy_watches : 0;
     return (uint16_t)max_u32(1, min_u32(share, watch->feed.window));

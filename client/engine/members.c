@@ -62,6 +62,7 @@ void members_note_status(struct engine *engine, const struct wire_status *status
 
 // A handle that was given the cluster's id has not asked for a status, and knows nothing before its first question.
 static bool may_have_table(const struct engine *engine) {
+    if (engine_agrees(engine)) return false;
     return engine->members.supported ||
            (engine->options.cluster != 0 && engine->members.asked_ns == 0);
 }

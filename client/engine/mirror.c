@@ -36,7 +36,7 @@ void mirror_find_leader(struct engine *engine) {
 
 bool mirror_choose_node(struct engine_watch *watch, const struct wire_feed *frame) {
     struct engine *engine = watch->engine;
-    if (frame->flags & WIRE_FEED_LEADS) return true;
+    if (frame->flags & WIRE_FEED_LEADS || engine_agrees(engine)) return true;
     mirror_find_leader(engine);
     uint32_t leader = engine->leader;
     if (leader != engine->leader_confirmed || leader == watch->endpoint ||

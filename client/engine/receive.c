@@ -54,7 +54,8 @@ static bool frame_is_ours(struct engine *engine, uint32_t from, const void *byte
     if (frame->cluster != engine->cluster || engine->cluster == 0) {
         drop_frame(engine, ENGINE_COUNT_DROP_CLUSTER,
                    engine->cluster == 0 && frame_says_busy(bytes) ? TROUBLE_BUSY : TROUBLE_CLUSTER);
-        if (engine->cluster != 0 && frame_answers_status(engine, bytes, from))
+        if (engine->cluster != 0 && !engine_agrees(engine) &&
+            frame_answers_status(engine, bytes, from))
             seek_foreign(engine, from);
         return false;
     }
@@ -71,6 +72,9 @@ static bool take_event(struct engine *engine, const struct wire_event *event) {
 
 static void take_message(struct engine *engine, uint32_t endpoint, const struct wire_head *head,
                          uint32_t length) {
+    if (engine_agrees(engine) && (head->type == WIRE_REPLY || head->type == WIRE_EVENT) &&
+        (head = agree_take(engine, &endpoint, head)) == NULL)
+        return;
     const void *message = head;
     if (head->type == WIRE_REPLY) {
         request_reply(engine, endpoint, message);
@@ -120,5 +124,6 @@ void engine_take(struct engine *engine, uint64_t now_ns, const struct engine_dat
     for (const struct wire_head *head; (head = wire_next(bytes, &offset)) != NULL;) {
         take_message(engine, endpoint, head, length);
     }
-    if (engine->now_ns >= engine->members.ask_ns) members_ask(engine, endpoint);
+    if (engine->now_ns >= engine->members.ask_ns && !engine_agrees(engine))
+        members_ask(engine, endpoint);
 }

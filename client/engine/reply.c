@@ -1,20 +1,24 @@
 // Replies to open requests.
 #include "engine_internal.h"
 
-static struct engine_request *find_open(struct engine *engine, uint32_t from,
-                                        const struct wire_reply *reply) {
+inline struct engine_request *request_find_open(struct engine *engine,
+                                                const struct wire_reply *reply) {
     // The reply that opens a session may name the new session.
     uint64_t session = reply->op == WIRE_OP_SESSION_OPEN ? 0 : reply->session;
     EACH(engine_request, request, request_bucket(engine, session, reply->sequence), by_sequence) {
         if (request->wire.session != session || request->wire.sequence != reply->sequence) continue;
-        if (request->wire.op != reply->op || request->attempts == 0) continue;
-        // The node answers only for itself, so the reply must come from the node that was asked.
-        bool own = wire_op_is_for_any_node(reply->op) || reply->status == WIRE_NOT_LEADER ||
-                   reply->status == WIRE_BUSY;
-        if (own && request->target != from) continue;
-        return request;
+        if (request->wire.op == reply->op && request->attempts != 0) return request;
     }
     return NULL;
+}
+
+static struct engine_request *find_open(struct engine *engine, uint32_t from,
+                                        const struct wire_reply *reply) {
+    struct engine_request *request = request_find_open(engine, reply);
+    // The node answers only for itself, so the reply must come from the node that was asked.
+    bool own = wire_op_is_for_any_node(reply->op) || reply->status == WIRE_NOT_LEADER ||
+               reply->status == WIRE_BUSY;
+    return request != NULL && own && request->target != from ? NULL : request;
 }
 
 static void on_not_leader(struct engine *engine, struct engine_request *request, uint32_t from,
@@ -121,7 +125,8 @@ void request_reply(struct engine *engine, uint32_t from, const struct wire_reply
         if (revoked_postpone(engine, request)) return;
     }
     if (wire_op_watches(reply->op)) { // shows neither who leads nor how long a packet takes
-        if (engine->trouble == TROUBLE_SILENT) engine->trouble = TROUBLE_NONE;
+        if (engine->trouble == TROUBLE_SILENT || engine->trouble == TROUBLE_NO_AGREEMENT)
+            engine->trouble = TROUBLE_NONE;
         note_refusal(engine, reply);
         if (reply->op == WIRE_OP_FEED && reply->status == WIRE_OK)
             feed_take_frame(engine, request, reply);

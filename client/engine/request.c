@@ -28,6 +28,7 @@ static void wake_at(struct engine *engine, struct engine_request *request, uint6
 void request_open(struct engine *engine, struct engine_request *request, uint64_t session,
                   uint64_t sequence) {
     request->state = REQUEST_OPEN;
+    request->replied = 0;
     request->wire.session = session;
     request->wire.sequence = sequence;
     list_append(request_bucket(engine, session, sequence), &request->by_sequence);

@@ -67,6 +67,7 @@ static bool any_node_answers(const struct engine *engine) {
 
 // The nodes that answer may no longer be members, and then never learn of a leader.
 static bool is_lost(const struct engine *engine) {
+    if (engine->trouble == TROUBLE_NO_AGREEMENT) return true;
     return !any_node_answers(engine) ||
            (engine->leaderless_ns != 0 &&
             engine->now_ns - engine->leaderless_ns > ELECTION_NS_USUAL);
@@ -122,6 +123,12 @@ void route_heard(struct engine *engine, uint32_t endpoint) {
 
 void route_silence(struct engine *engine, uint32_t index, uint64_t since_ns) {
     struct engine_endpoint *endpoint = &engine->endpoints[index];
+    if (engine_agrees(engine)) { // no other node is left to try
+        if (engine->paths.probes == 0)
+            paths_suspect(engine, engine->agreement.probed++ % engine->endpoint_count);
+        engine->trouble = TROUBLE_NO_AGREEMENT;
+        return;
+    }
     paths_suspect(engine, index);
     members_suspect(engine);
     // The node has sent something else, or another request has already counted this silence.

@@ -30,6 +30,7 @@ static bool is_a_poor_guess(const struct engine *engine) {
 // When to ask the next node. NEVER: there is no reason to ask.
 static uint64_t question_due_ns(const struct engine *engine) {
     uint64_t since_ns = NEVER, first_ns;
+    if (engine_agrees(engine)) return NEVER; // it sends to all nodes
     // A sealed engine is still waiting for its handshake, which tries the other nodes by itself.
     if (engine->cluster == 0 && (engine->options.sealed || engine->learn_request == NULL))
         return NEVER;

@@ -116,9 +116,22 @@ static void send_requests(struct engine *engine, struct engine_datagram *datagra
         datagram->joins = train_add(engine, first, datagram->length, to_leader->first != NULL);
 }
 
+static bool send_to_all(struct engine *engine, struct engine_datagram *datagram) {
+    bool narrow = agree_path_is_narrow(engine);
+    struct wire_writer writer;
+    wire_begin(&writer, engine->frame, sizeof engine->frame, engine->cluster, engine->group, 0);
+    ((struct wire_frame *)engine->frame)->flags =
+        WIRE_FRAME_TO_ALL | (narrow ? WIRE_FRAME_NARROW : 0);
+    write_queue(engine, &writer, &engine->to_send[ROUTE_MAX], engine->leader);
+    engine->agreement.length =
+        engine->options.sealed && !narrow ? wire_finish_for_seal(&writer) : wire_finish(&writer);
+    return agree_send(engine, datagram);
+}
+
 bool engine_send(struct engine *engine, uint64_t now_ns, struct engine_datagram *datagram) {
     engine_advance(engine, now_ns);
     if (engine->closed) return false;
+    if (engine->agreement.length != 0 && agree_send(engine, datagram)) return true;
     if (paths_have_work(engine) && paths_send(engine, datagram)) return true;
     retry_requests(engine);
     admit_requests(engine);
@@ -133,6 +146,7 @@ bool engine_send(struct engine *engine, uint64_t now_ns, struct engine_datagram 
         engine_wake_at(engine, seek_due_ns(engine)); // what was sent may have started this timer
         return false;
     }
+    if (engine_agrees(engine) && to_leader->first) return send_to_all(engine, datagram);
     send_requests(engine, datagram, target);
     return true;
 }

@@ -265,6 +265,8 @@ static void abandon_request(struct engine *engine, struct engine_request *reques
 void engine_forked(struct engine *engine, uint64_t now_ns, uint64_t seed) {
     engine_advance(engine, now_ns);
     engine->random = seed;
+    // Such nodes take two equal reads for one, and would give the second an old answer.
+    if (engine_agrees(engine)) engine->read_sequence = engine_random(engine) >> 1;
     abandon_all_sessions(engine);
     lease_expire_all(engine);
     claim_abandon_all(engine);

@@ -33,7 +33,7 @@ struct engine_request *watch_ask(struct engine *engine, const struct watch_quest
         .value = &question->feed,
         .value_length = question->frames > 0 ? sizeof question->feed : 0,
         .mode = (uint8_t)(question->name->space | (question->prefix ? WIRE_WATCH_PREFIX : 0)),
-        .endpoint = question->endpoint,
+        .endpoint = engine_agrees(engine) ? ROUTE_MAX : question->endpoint,
         .name = question->name->text,
         .name_length = question->name->length,
         .revision = question->revision,
@@ -230,19 +230,29 @@ static void on_revision_read(void *context, const struct engine_result *answer) 
 // its first question. So the node lists which revision was the newest at which time. The times are
 // relative to the moment when it replies. The reply was on its way for at least half of the
 // shortest round trip. If it took longer, the watch starts too early, but never too late.
-static uint64_t find_start(const struct engine_watch *watch, const struct engine_result *answer) {
-    uint64_t shortest_ns = watch->engine->now_ns - answer->first_sent_ns;
+uint64_t watch_opened_ago_ns(const struct engine_watch *watch, uint64_t asked_ns) {
+    uint64_t shortest_ns = watch->engine->now_ns - asked_ns;
     if (watch->engine->measured && watch->engine->shortest_ns < shortest_ns)
         shortest_ns = watch->engine->shortest_ns;
+    if (engine_agrees(watch->engine)) shortest_ns = 0; // its round trips include the log
     uint64_t ago_ns = watch->engine->now_ns - watch->opened_ns;
-    ago_ns -= ago_ns < shortest_ns / 2 ? ago_ns : shortest_ns / 2;
+    return ago_ns - min_u64(ago_ns, shortest_ns / 2);
+}
+
+uint64_t watch_revision_at(const void *moments, uint32_t bytes, uint64_t ago_ns) {
     uint64_t revision = 0;
-    for (uint32_t i = 0; i < answer->value_length / sizeof(struct wire_moment); i++) {
+    for (uint32_t i = 0; i < bytes / sizeof(struct wire_moment); i++) {
         struct wire_moment moment;
-        memcpy(&moment, (const uint8_t *)answer->value + i * sizeof moment, sizeof moment);
+        memcpy(&moment, (const uint8_t *)moments + i * sizeof moment, sizeof moment);
         if (i == 0 || moment.ago_ns >= ago_ns) revision = moment.revision;
     }
-    return revision > watch->known_revision ? revision : watch->known_revision;
+    return revision;
+}
+
+static uint64_t find_start(const struct engine_watch *watch, const struct engine_result *answer) {
+    uint64_t ago_ns = watch_opened_ago_ns(watch, answer->first_sent_ns);
+    return max_u64(watch_revision_at(answer->value, answer->value_length, ago_ns),
+                   watch->known_revision);
 }
 
 static bool reply_was_slow(const struct engine *engine, const struct engine_result *answer) {
@@ -275,7 +285,7 @@ static void locate_start(struct engine *engine, struct engine_watch *watch) {
     struct engine_call call = {
         .op = WIRE_OP_WATCH,
         .mode = (uint8_t)(watch->name.space | (watch->prefix ? WIRE_WATCH_PREFIX : 0)),
-        .endpoint = engine->leader,
+        .endpoint = engine_agrees(engine) ? ROUTE_MAX : engine->leader,
         .name = watch->name.text,
         .name_length = watch->name.length,
         .lease = engine->now_ns - watch->opened_ns + RETRY_NS_MIN,
