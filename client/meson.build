@@ -5,7 +5,7 @@ conclave_engine = static_library('conclave_engine',
   'engine/engine.c', 'engine/request.c', 'engine/send.c', 'engine/reply.c', 'engine/receive.c',
   'engine/session.c', 'engine/route.c', 'engine/seek.c', 'engine/round_trip.c', 'engine/lease.c',
   'engine/claim.c', 'engine/orphan.c', 'engine/acquire_all.c', 'engine/grant.c', 'engine/watch.c', 'engine/call.c',
-  'engine/admit.c', 'engine/retry.c', 'engine/timers.c', 'engine/train.c', 'engine/members.c', 'engine/paths.c',
+  'engine/admit.c', 'engine/agree.c', 'engine/agree_watch.c', 'engine/retry.c', 'engine/timers.c', 'engine/train.c', 'engine/members.c', 'engine/paths.c',
   'engine/feed.c', 'engine/mirror.c', 'engine/keep.c', 'engine/wanted.c', 'engine/local.c', 'engine/convert.c',
   'engine/revoked.c', 'engine/retired.c',
   'engine/transfer.c', 'engine/commit.c', 'engine/steps.c', 'engine/fetch.c',
@@ -26,8 +26,9 @@ conclave_whole = static_library('conclave_whole',
   'library/watch.c', 'library/blocking.c', 'library/blocking_keys.c', 'library/transport_socket.c',
   'library/members.c', 'library/backup.c', 'library/drive.c', 'library/background.c', 'library/holders.c',
   'library/access.c', 'library/revocation.c', 'library/call.c', 'library/unsized.c', crc_plain_source,
-  'library/upgrade.c', 'library/commit.c', 'library/entry.c', 'library/read.c', 'library/key_watch.c', 'library/kept.c',
-  openssl.found() ? ['library/sealing.c', 'library/search.c', 'library/turns.c', 'library/tickets.c', 'library/credentials.c'] : 'library/without_openssl.c',
+  'library/upgrade.c', 'library/proof.c', 'library/commit.c', 'library/entry.c', 'library/read.c', 'library/key_watch.c', 'library/kept.c',
+  openssl.found() ? ['library/sealing.c', 'library/search.c', 'library/turns.c', 'library/tickets.c', 'library/credentials.c',
+    'library/passes.c', 'library/verifier.c'] : 'library/without_openssl.c',
   'recipes/wait.c', 'recipes/guard.c', 'recipes/count.c', 'recipes/barrier.c', 'recipes/group.c',
   'recipes/rate.c', 'recipes/observer.c', 'recipes/follower.c', 'recipes/cache.c',
   include_directories: [inc_public, inc_wire, inc_engine, inc_security, inc_announce,
@@ -59,7 +60,7 @@ install_headers('../include/conclave.h')
 install_headers('../include/conclave/election.h', '../include/conclave/groups.h', '../include/conclave/keys.h',
   '../include/conclave/watch.h', '../include/conclave/recipes.h', '../include/conclave/access.h',
   '../include/conclave/trace.h', '../include/conclave/admin.h', '../include/conclave/holders.h',
-  '../include/conclave/kept.h', '../include/conclave/call.h', '../include/conclave/commit.h', subdir: 'conclave')
+  '../include/conclave/kept.h', '../include/conclave/proof.h', '../include/conclave/call.h', '../include/conclave/commit.h', subdir: 'conclave')
 import('pkgconfig').generate(libconclave_shared, name: 'conclave', filebase: 'conclave',
   description: 'Locks, elections, agreed values and watches of a Conclave cluster')
 
@@ -95,7 +96,7 @@ cli_sources = cli_text_sources + guard_decision_sources + files('cli/main.c',
   'cli/verbs/holder.c', 'cli/verbs/leader.c', 'cli/verbs/lease.c', 'cli/verbs/listing.c', 'cli/verbs/lock.c',
   'cli/verbs/member.c', 'cli/verbs/shared_secret.c', 'cli/verbs/places.c', 'cli/verbs/put.c', 'cli/verbs/status.c', 'cli/verbs/trace.c',
   'cli/base/expiry.c', 'cli/verbs/access_change.c', 'cli/verbs/revoke.c',
-  'cli/verbs/upgrade.c', 'cli/base/key_name.c', 'cli/verbs/del.c', 'cli/verbs/txn_commit.c',
+  'cli/verbs/upgrade.c', 'cli/verbs/proof.c', 'cli/base/key_name.c', 'cli/verbs/del.c', 'cli/verbs/txn_commit.c',
   'cli/verbs/txn.c', 'cli/verbs/watch.c', 'cli/shell/input.c', 'cli/shell/shell.c', 'cli/shell/worker.c')
 # The parts of `conclave tune` that make no system call.
 tune_pure_sources = files('cli/tune/text.c', 'cli/tune/formats.c', 'cli/tune/report.c', 'cli/tune/layout.c',

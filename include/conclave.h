@@ -5,6 +5,7 @@
 //     conclave/keys.h      keys, decisions, transactions
 //     conclave/commit.h    large values, long transactions, ranges, keys that expire, names with any bytes
 //     conclave/kept.h      locks that a handle keeps until they are wanted; upgrades and downgrades
+//     conclave/proof.h     signed proofs of locks, from a cluster in the Byzantine mode
 //     conclave/groups.h    clusters that divide their names among several Raft groups
 //     conclave/recipes.h   barriers, latches, membership, rate limits, guards for fenced resources
 //     conclave/trace.h     where a node spends the time of a request
@@ -708,6 +709,7 @@ enum conclave_status conclave_node_counters(conclave_t *handle, uint32_t endpoin
 #include "conclave/holders.h"
 #include "conclave/kept.h"
 #include "conclave/keys.h"
+#include "conclave/proof.h"
 #include "conclave/recipes.h"
 #include "conclave/trace.h"
 #include "conclave/watch.h"

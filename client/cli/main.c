@@ -16,6 +16,8 @@ static const struct verb_entry verbs[] = {
     {NULL, &verb_queue},
     {NULL, &verb_check_token},
     {NULL, &verb_force_release},
+    {NULL, &verb_proof_get},
+    {NULL, &verb_proof_verify},
     {"Elections", &verb_elect},
     {NULL, &verb_elections},
     {NULL, &verb_leader},

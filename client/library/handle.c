@@ -169,7 +169,7 @@ static enum conclave_status create_engine(conclave_t *handle, struct engine_opti
         handle->calls[i].handle = handle;
         handle_free_call(&handle->calls[i]);
     }
-    memset(handle->memory, 0, bytes);
+    memset(handle->memory, 0, engine_bytes_to_zero(options));
     handle->engine = engine_create(handle->memory, options, handle_now_ns());
     if (handle->sealing) sealing_serve(handle->sealing, handle->engine);
     for (uint32_t i = 0; i < handle->endpoints.count; i++) {
@@ -220,7 +220,26 @@ static enum conclave_status use_credentials(conclave_t *handle, const struct han
         errno = ESHUTDOWN;
         return CONCLAVE_SYSTEM;
     }
-    return sealing_open(&handle->sealing, handle->transport, path, user, !*only_sealed, error);
+    return sealing_open(&handle->sealing, handle->transport, path, user, !*only_sealed,
+                        &handle->voters, error);
+}
+
+// No node's word counts here, not even about the cluster's id.
+static enum conclave_status use_voters(const struct voter_list *voters,
+                                       struct engine_options *options, char *error) {
+    if ((options->cluster != 0 && options->cluster != voters->cluster) || options->group != 0) {
+        (void)set_error(error, "The credentials are for a cluster in the Byzantine mode. It has "
+                               "only group 0, and the options must not name another cluster.");
+        errno = EINVAL;
+        return CONCLAVE_BAD_REQUEST;
+    }
+    options->cluster = voters->cluster;
+    options->groups = 1;
+    options->sealed = true;
+    options->voter_count = (uint32_t)voters->count;
+    for (uint32_t seat = 0; seat < voters->count; seat++)
+        options->voters[seat] = (uint16_t)voters->seats[seat].id;
+    return CONCLAVE_OK;
 }
 
 // The members may have changed since the other handle was opened.
@@ -244,6 +263,7 @@ static enum conclave_status open_handle(const struct opening *opening,
         return CONCLAVE_SYSTEM;
     }
     handle->next = handle;
+    if (opening->own) handle->voters = opening->own->voters;
     handle->on_notice = options->on_notice;
     handle->on_taken = options->on_taken;
     handle->context = options->context;
@@ -258,6 +278,8 @@ static enum conclave_status open_handle(const struct opening *opening,
         handle->transport->ops->use_ipv6(handle->transport);
     if (status == CONCLAVE_OK)
         status = use_credentials(handle, opening->user, options, &engine_options.sealed, error);
+    if (status == CONCLAVE_OK && handle->voters.count != 0)
+        status = use_voters(&handle->voters, &engine_options, error);
     if (status == CONCLAVE_OK) status = create_engine(handle, &engine_options, error);
     if (status == CONCLAVE_OK && opening->own) learn_nodes(handle, opening->own);
     if (status == CONCLAVE_OK && !opening->own) holder_find_user(handle->user_name); // it can block

@@ -15,6 +15,7 @@
 #include "sealing.h"
 #include "sized.h"
 #include "transport.h"
+#include "voters.h"
 
 // A longer batch is sent in portions. The cluster then works while the program starts the rest, and
 // the requests are still in the cache when they are sent.
@@ -58,6 +59,7 @@ struct conclave {
     conclave_t *next; // ring of the handles that are driven together; alone: itself
     void *memory;
     struct transport *transport;
+    struct voter_list voters;      // count 0: the cluster runs Raft
     struct sealing *sealing;       // NULL: the handle has no credentials
     struct background *background; // NULL: the program drives the handle
     _Atomic pthread_t user;        // without `background`: the thread that is in a call; 0: none

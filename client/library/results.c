@@ -150,6 +150,10 @@ static const char *wait_name(uint16_t wait) {
         return "other_address";
     case WIRE_WAIT_ENTRIES:
         return "damaged_entries";
+    case WIRE_WAIT_SETTINGS:
+        return "other_log_size";
+    case WIRE_WAIT_RESTORE:
+        return "quorum_lost";
     default:
         return "needs_leader";
     }

@@ -13,6 +13,7 @@
 
 #include "base.h"
 #include "key_text.h"
+#include "passes.h"
 #include "search.h"
 #include "tickets.h"
 #include "wire.h"
@@ -64,6 +65,8 @@ struct sealing {
     struct tickets tickets;
     struct handshake_user user;
     uint8_t user_bytes[HANDSHAKE_USER_MAX];
+    bool bft; // then `passes` takes the place of `search` and `tickets`, but for its dialer
+    struct passes passes;
 };
 
 static void transmit(struct sealing *sealing, const struct engine_datagram *datagram) {
@@ -106,12 +109,14 @@ static bool look_at_file(struct sealing *sealing) {
     sealing->replaced = true;
     sealing->renamed = false;
     sealing->failure[0] = 0;
+    if (sealing->bft) passes_renew(&sealing->passes, sealing->now_ns);
     return true;
 }
 
 // ---------------------------------------------------------------- getting tickets
 
 static bool cannot_send(const struct sealing *sealing) {
+    if (sealing->bft) return passes_are_refused(&sealing->passes);
     return !tickets_exist(&sealing->tickets) && !sealing->tickets.dialer.accepts_open;
 }
 
@@ -159,10 +164,23 @@ static void follow_group(struct sealing *sealing) {
     tickets_forget(&sealing->tickets);
 }
 
+static void review_passes(struct sealing *sealing) {
+    uint64_t now_ns = sealing->now_ns;
+    if (now_ns - sealing->looked_ns >= LOOK_SOON_NS) (void)look_at_file(sealing);
+    passes_tick(&sealing->passes, now_ns);
+    sealing->refused = cannot_send(sealing) && now_ns >= sealing->grace_ns;
+    if (sealing->refused) passes_rest(&sealing->passes);
+    sealing->review_ns = is_stuck(sealing) ? now_ns : now_ns + LOOK_NS;
+}
+
 // The leader's ticket is the one that most nodes accept.
 static void review(struct sealing *sealing) {
     const struct tickets *tickets = &sealing->tickets;
     uint64_t now_ns = sealing->now_ns;
+    if (sealing->bft) {
+        review_passes(sealing);
+        return;
+    }
     drop_ended_tickets(sealing);
     follow_group(sealing);
     if (now_ns - sealing->looked_ns >= LOOK_SOON_NS) (void)look_at_file(sealing);
@@ -214,6 +232,7 @@ static bool is_needed(const struct sealing *sealing, uint64_t now_ns) {
 uint64_t sealing_due_ns(const struct sealing *sealing) {
     if (sealing->refused) return 0;
     uint64_t due_ns = sealing->search.active ? sealing->search.next_ns : UINT64_MAX;
+    if (sealing->bft) due_ns = passes_due_ns(&sealing->passes);
     bool looks = is_stuck(sealing) && is_needed(sealing, sealing->looked_ns);
     return looks ? min_u64(due_ns, sealing->looked_ns + LOOK_SOON_NS) : due_ns;
 }
@@ -229,6 +248,8 @@ bool sealing_tick(struct sealing *sealing, uint64_t now_ns) {
     }
     if (!is_needed(sealing, now_ns)) {
         search_stop(&sealing->search);
+        passes_rest(&sealing->passes);
+        if (sealing->bft) passes_tick(&sealing->passes, now_ns);
         sealing->refuser = sealing->needed_ns = 0;
         return false;
     }
@@ -245,7 +266,9 @@ void sealing_send(struct sealing *sealing, uint64_t now_ns,
     struct engine_datagram out = *datagram;
     sealing->now_ns = sealing->needed_ns = now_ns;
     if (now_ns >= sealing->review_ns) review(sealing);
-    enum dialer_way way = tickets_seal(&sealing->tickets, now_ns, datagram, sealing->frame);
+    enum dialer_way way = sealing->bft
+                              ? passes_seal(&sealing->passes, now_ns, datagram, sealing->frame)
+                              : tickets_seal(&sealing->tickets, now_ns, datagram, sealing->frame);
     if (way == DIALER_SEALED) out.bytes = sealing->frame;
     if (sealing->broke_train) out.joins = false;
     sealing->broke_train = way == DIALER_TAKEN;
@@ -284,6 +307,7 @@ static bool take_plain(struct sealing *sealing, const struct engine_datagram *da
 
 // True: it is for the engine.
 static bool take_datagram(struct sealing *sealing, struct engine_datagram *datagram) {
+    if (sealing->bft) return passes_receive(&sealing->passes, sealing->now_ns, datagram);
     enum sealed_kind kind = sealed_kind_of(datagram->bytes, datagram->length);
     if (kind == SEALED_COOKIE || kind == SEALED_TLS_ANSWER) {
         on_handshake(sealing, datagram);
@@ -323,6 +347,7 @@ static bool draw_seed(struct sealing *sealing) {
 
 // The child keeps the tickets. With the parent's channels, both would use the same IVs.
 bool sealing_unshare(struct sealing *sealing) {
+    if (sealing->bft) passes_forget(&sealing->passes);
     tickets_forget_channels(&sealing->tickets);
     search_stop(&sealing->search);
     sealing->refuser = sealing->review_ns = 0;
@@ -339,6 +364,7 @@ void sealing_close(struct sealing *sealing, bool openssl_is_gone) {
         cipher_forget(sealing->tickets.dialer.cipher);
     } else {
         search_stop(&sealing->search);
+        passes_rest(&sealing->passes);
         cipher_destroy(sealing->tickets.dialer.cipher);
     }
     free(sealing->path);
@@ -373,9 +399,10 @@ static void keep_user(struct sealing *sealing, const struct handshake_user *user
 // The keys get pages of their own, which are left out of core dumps.
 enum conclave_status sealing_open(struct sealing **result, struct transport *transport,
                                   const char *credentials, const struct handshake_user *user,
-                                  bool accepts_open, char error[CONCLAVE_ERROR_BYTES]) {
+                                  bool accepts_open, struct voter_list *voters,
+                                  char error[CONCLAVE_ERROR_BYTES]) {
     char reason[256] = "not enough memory for the keys of a handle";
-    if (user == NULL && !handshake_check_credentials(credentials, reason))
+    if (user == NULL && !handshake_check_credentials(credentials, voters, reason))
         return refuse(error, reason, EINVAL);
     struct sealing *sealing =
         mmap(NULL, sizeof *sealing, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
@@ -395,14 +422,19 @@ enum conclave_status sealing_open(struct sealing **result, struct transport *tra
     if (user != NULL) keep_user(sealing, user);
     dialer->send = send_control;
     dialer->context = sealing;
-    dialer->accepts_open = accepts_open;
-    dialer->follows_leader = true;
+    sealing->bft = voters->count != 0;
+    dialer->accepts_open = accepts_open && !sealing->bft;
+    dialer->follows_leader = !sealing->bft;
+    sealing->passes.dialer = dialer;
+    sealing->passes.model = &sealing->search.handshake;
+    sealing->passes.voters = voters;
     *result = sealing;
     return CONCLAVE_OK;
 }
 
 void sealing_serve(struct sealing *sealing, struct engine *engine) {
-    sealing->engine = sealing->search.engine = sealing->tickets.engine = engine;
+    sealing->engine = sealing->search.engine = sealing->tickets.engine = sealing->passes.engine =
+        engine;
 }
 
 // ---------------------------------------------------------------- state
@@ -410,6 +442,7 @@ void sealing_serve(struct sealing *sealing, struct engine *engine) {
 // A handshake that has failed explains nothing while a ticket works.
 const char *sealing_problem(const struct sealing *sealing) {
     const struct tickets *tickets = &sealing->tickets;
+    if (sealing->bft) return passes_failure(&sealing->passes);
     bool lacks_ticket = !tickets_exist(tickets) ||
                         (tickets_are_refused(tickets) && engine_misses_nodes(sealing->engine));
     if (lacks_ticket && sealing->search.failure[0]) return sealing->search.failure;

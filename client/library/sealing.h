@@ -11,11 +11,14 @@
 
 struct sealing;
 struct handshake_user;
+struct voter_list;
 
-// It copies `user`, which may be NULL. After a failure, `error` contains a sentence.
+// It copies `user`, which may be NULL. Without one, it reads *voters from the file. It keeps that pointer.
+// After a failure, `error` contains a sentence.
 enum conclave_status sealing_open(struct sealing **result, struct transport *transport,
                                   const char *credentials, const struct handshake_user *user,
-                                  bool accepts_open, char error[CONCLAVE_ERROR_BYTES]);
+                                  bool accepts_open, struct voter_list *voters,
+                                  char error[CONCLAVE_ERROR_BYTES]);
 void sealing_serve(struct sealing *sealing, struct engine *engine); // before the first frame
 void sealing_close(struct sealing *sealing, bool openssl_is_gone);  // not the transport
 

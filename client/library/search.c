@@ -70,8 +70,9 @@ static bool has_failed(const struct search *search, uint64_t node) {
 
 // Returns the number of nodes that have not failed, and which of them has the next turn.
 static uint32_t count_left(const struct search *search, uint64_t *next) {
-    uint64_t nodes[ENGINE_NODES_MAX];
-    uint32_t count = engine_nodes(search->engine, nodes), left = 0, last = 0;
+    uint64_t nodes[ENGINE_NODES_MAX] = {search->only};
+    uint32_t count = search->only != 0 ? 1 : engine_nodes(search->engine, nodes), left = 0,
+             last = 0;
     while (last < count && nodes[last] != search->node) last++;
     for (uint32_t i = 1; i <= count; i++)
         if (!has_failed(search, nodes[(last + i) % count]) && left++ == 0)

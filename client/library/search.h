@@ -13,6 +13,7 @@ struct search { // the caller zeroes it, and sets the first two fields
     struct handshake_client handshake;
     struct engine *engine;
 
+    uint64_t only; // not 0: it asks no other node
     bool active;
     struct turn turn; // from the cookie on
     uint64_t next_ns; // of the next step

@@ -19,7 +19,8 @@ static enum conclave_status refuse(char error[CONCLAVE_ERROR_BYTES]) {
 
 enum conclave_status sealing_open(struct sealing **result, struct transport *transport,
                                   const char *credentials, const struct handshake_user *user,
-                                  bool accepts_open, char error[CONCLAVE_ERROR_BYTES]) {
+                                  bool accepts_open, struct voter_list *voters,
+                                  char error[CONCLAVE_ERROR_BYTES]) {
     return refuse(error);
 }
 
@@ -27,6 +28,19 @@ enum conclave_status conclave_credentials_read(const char *path,
                                                struct conclave_credentials *credentials,
                                                char error[CONCLAVE_ERROR_BYTES]) {
     return refuse(error);
+}
+
+enum conclave_status conclave_verifier_open(const char *voters, conclave_verifier_t **verifier,
+                                            char error[CONCLAVE_ERROR_BYTES]) {
+    *verifier = NULL;
+    return refuse(error);
+}
+
+void conclave_verifier_close(conclave_verifier_t *verifier) {}
+
+enum conclave_status conclave_verifier_check(const conclave_verifier_t *verifier, const void *bytes,
+                                             size_t length, struct conclave_proven *proven) {
+    return CONCLAVE_DENIED;
 }
 
 const char *sealing_counter_name(uint32_t index) {

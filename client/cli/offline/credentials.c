@@ -19,10 +19,14 @@
 #include "config.h"
 #include "offline.h"
 
-#define DAY_MS          86400000ull
-#define VALID_MS        (3650 * DAY_MS)
-#define AUTHORITY_FILE  "authority.pem"
-#define SECRET_FILE     "cluster.secret"
+#define DAY_MS         86400000ull
+#define VALID_MS       (3650 * DAY_MS)
+#define AUTHORITY_FILE "authority.pem"
+#define SECRET_FILE    "cluster.secret"
+#define VOTER_FILE     "voter.key"
+#define VOTERS_FILE    "voters.pem"
+#define BFT_SETTINGS                                                                               \
+    "[consensus]\nprotocol = bft\nkey = " VOTER_FILE "\n\n[raft]\nlog_size = 64MiB\n\n"
 #define ADMINISTRATOR   "admin"
 #define DIRECTORY_BYTES 400u // so that data_dir fits
 #define EXITS           (1u << EXIT_SYSTEM)
@@ -31,6 +35,8 @@ struct order {
     const char *nodes, *id, *directory, *data_dir, *out;
     uint64_t groups, valid_ms;
     bool pre_shared;
+    unsigned bft; // the place in "raft|bft"
+    struct new_voters voters;
     char error[256];
 };
 #define AT(field) offsetof(struct order, field)
@@ -95,8 +101,10 @@ static char *config_text(const struct order *order, unsigned node, const char *d
                  "[cluster]\nid = %s\nnodes = %s\ngroups = %" PRIu64
                  "\n\n[node]\nid = %u\ndata_dir = \"%s\"\n\n[status]\nlisten = 127.0.0.1:%u\n\n"
                  "[limits]\nhistory = 64MiB\n\n"
-                 "[security]\nsecret = " SECRET_FILE "\n%sadministrators = " ADMINISTRATOR "\n",
+                 "%s[security]\n%s%sadministrators = " ADMINISTRATOR "\n",
                  order->id, order->nodes, order->groups, node, data_dir, port,
+                 order->bft ? BFT_SETTINGS : "",
+                 order->bft && !order->pre_shared ? "" : "secret = " SECRET_FILE "\n",
                  order->pre_shared ? "" : "credentials = node.pem\npre_shared = off\n") < 0)
         output_no_memory();
     return text;
@@ -138,13 +146,16 @@ static bool make_node(struct order *order, const struct config *config, const ch
                                               : "/var/lib/conclave/data";
     const struct authority_order certificate = {.node = id, .valid_s = order->valid_ms / 1000};
     char *text = config_text(order, id, data_dir, port_of_node(config, id));
-    bool made = make_directory(order, directory) &&
-                write_text(order, PATH("%s/node.ini", directory), text) &&
-                authority_copy_secret(PATH("%s/authority/" SECRET_FILE, root),
-                                      PATH("%s/" SECRET_FILE, directory), order->error) &&
-                (order->pre_shared ||
-                 authority_certify(PATH("%s/authority/" AUTHORITY_FILE, root), &certificate,
-                                   PATH("%s/node.pem", directory), order->error));
+    bool made =
+        make_directory(order, directory) &&
+        write_text(order, PATH("%s/node.ini", directory), text) &&
+        (order->bft ? authority_write_voter(&order->voters, id, PATH("%s/" VOTER_FILE, directory),
+                                            order->error)
+                    : authority_copy_secret(PATH("%s/authority/" SECRET_FILE, root),
+                                            PATH("%s/" SECRET_FILE, directory), order->error)) &&
+        (order->pre_shared ||
+         authority_certify(PATH("%s/authority/" AUTHORITY_FILE, root), &certificate,
+                           PATH("%s/node.pem", directory), order->error));
     free(text);
     return made;
 }
@@ -175,14 +186,24 @@ static char *endpoints_of(const char *nodes) {
     return list;
 }
 
+static bool make_voters(struct order *order, const struct config *config, const char *root) {
+    for (uint32_t i = 0; i < config->node.node_count; i++)
+        if (!authority_add_voter(&order->voters, config->node.nodes[i].id, order->error))
+            return false;
+    return authority_write_voter(&order->voters, 0, PATH("%s/" VOTERS_FILE, root), order->error);
+}
+
 static bool make_cluster(struct order *order, const struct config *config, const char *root,
                          const char *endpoints) {
     const char *authority = PATH("%s/authority", root),
                *pem = PATH("%s/" ADMINISTRATOR "/" ADMINISTRATOR ".pem", root);
-    bool made = make_directory(order, authority) &&
-                authority_new_secret(PATH("%s/" SECRET_FILE, authority), order->error) &&
-                (order->pre_shared || authority_new(PATH("%s/" AUTHORITY_FILE, authority),
-                                                    config->node.cluster, order->error));
+    order->voters.list.cluster = config->node.cluster;
+    bool made =
+        make_directory(order, authority) &&
+        (order->bft ? make_voters(order, config, root)
+                    : authority_new_secret(PATH("%s/" SECRET_FILE, authority), order->error)) &&
+        (order->pre_shared || authority_new_for(PATH("%s/" AUTHORITY_FILE, authority),
+                                                &order->voters.list, order->error));
     for (uint32_t i = 0; made && i < config->node.node_count; i++)
         made = make_node(order, config, root, config->node.nodes[i].id);
     return made && make_directory(order, PATH("%s/" ADMINISTRATOR, root)) &&
@@ -251,6 +272,7 @@ static int run_cluster_new(struct cli *cli, struct args *args) {
     bool made =
         make_directory(&order, order.directory) && make_cluster(&order, &config, root, endpoints);
     (void)sigprocmask(SIG_SETMASK, &before, NULL);
+    explicit_bzero(&order.voters, sizeof order.voters);
     if (made) print_cluster(&order, &config, endpoints);
     if (made && order.id != id && output_manner.format != OUTPUT_JSON)
         output_error("warning",
@@ -369,6 +391,11 @@ static int run_cluster_extend(struct cli *cli, struct args *args) {
         return EXIT_USAGE;
     }
     if (!read_model(&order, &model)) return EXIT_USAGE;
+    if (model.consensus.bft) {
+        output_error("usage", "The members of a cluster in the Byzantine mode cannot change: "
+                              "restore a backup into a new one.");
+        return EXIT_USAGE;
+    }
     char *nodes = nodes_with(order.nodes, &model, node);
     (void)snprintf(id, sizeof id, "0x%" PRIx64, model.node.cluster);
     order.id = id;
@@ -431,6 +458,8 @@ static const struct option_spec cluster_options[] = {
     {0, "id", "ID", OPTION_TEXT, AT(id), 0, 0,
      "the cluster's id (default: a random one). Give it to make keys for an open cluster that "
      "exists"},
+    {0, "protocol", "raft|bft", OPTION_CHOICE, AT(bft), 0, 0,
+     "raft (default) survives crashes; bft also survives nodes that lie, and needs at least 4"},
     {0, "groups", "N", OPTION_NUMBER, AT(groups), 1, CONCLAVE_GROUPS_MAX,
      "number of Raft groups (default 1)"},
     {0, "data-dir", "DIR", OPTION_TEXT, AT(data_dir), 0, 0,

@@ -7,7 +7,9 @@
 #define AT(field) offsetof(struct dev_options, field)
 static const struct option_spec options[] = {
     {0, "nodes", "N", OPTION_NUMBER, AT(nodes), 1, CONCLAVE_ENDPOINTS_MAX,
-     "number of nodes, 1 to 9 (default 3)"},
+     "number of nodes, 1 to 9 (default 3; 4 with bft)"},
+    {0, "protocol", DEV_PROTOCOLS, OPTION_CHOICE, AT(protocol), 0, 0,
+     "raft (default), or bft: the Byzantine mode, with keys for its nodes and for you"},
     {0, "groups", "N", OPTION_NUMBER, AT(groups), 1, CONCLAVE_GROUPS_MAX,
      "divide the names among N groups, as on machines with many cores (default 1)"},
     {0, "data", "DIR", OPTION_TEXT, AT(data), 0, 0,
@@ -36,8 +38,7 @@ static const struct option_spec options[] = {
 };
 
 static int run_dev(struct cli *cli, struct args *args) {
-    struct dev_options dev = {.nodes = 3,
-                              .groups = 1,
+    struct dev_options dev = {.groups = 1,
                               .base_port = 7100,
                               .status_port = DEV_ANY_PORT,
                               .etcd_port = DEV_ANY_PORT,
@@ -47,7 +48,11 @@ static int run_dev(struct cli *cli, struct args *args) {
                               .data = ""};
     struct words words;
     int ends = cli_read(cli, args, &dev, &words);
-    return ends >= 0 ? ends : dev_run(&dev);
+    if (ends >= 0) return ends;
+    if (dev.nodes == 0) dev.nodes = dev.protocol == DEV_BFT ? 4 : 3;
+    if (dev.protocol != DEV_BFT || (dev.nodes >= 4 && dev.groups == 1)) return dev_run(&dev);
+    output_error("usage", "--protocol bft needs at least 4 nodes, and has only one group.");
+    return EXIT_USAGE;
 }
 
 const struct verb verb_dev = {

@@ -142,6 +142,7 @@ static int run_restore(struct cli *cli, struct args *args) {
                                    .node = node->id,
                                    .node_count = node->node_count,
                                    .groups = config.groups,
+                                   .bft = config.consensus.bft,
                                    .segment_bytes = node->segment_bytes,
                                    .segment_count = node->segment_count,
                                    .drop_leases = restore.drop_leases,

@@ -41,6 +41,7 @@ struct trace_answer {
 };
 
 struct tracer {
+    char denial[CONCLAVE_ERROR_BYTES]; // why a node gives no traces
     struct cli *cli;
     uint64_t count, observe_ms; // from the options; observe_ms 0: send own operations
     uint64_t lease, token;      // token 0: not held
@@ -129,6 +130,9 @@ static void ask_for_traces(struct node *node);
 static void told_traces(void *context, const struct conclave_result *result) {
     struct node *node = context;
     node->open = false;
+    if (result->status == CONCLAVE_DENIED && conclave_problem(node->tracer->cli->handle))
+        (void)snprintf(node->tracer->denial, sizeof node->tracer->denial, "%s",
+                       conclave_problem(node->tracer->cli->handle));
     if (result->status != CONCLAVE_OK) return;
     node->next = result->next;
     for (uint32_t i = 0; i < result->listed; i++) take_trace(node->tracer, &result->traces[i]);
@@ -163,6 +167,7 @@ static enum conclave_status collect_traces(struct tracer *tracer) {
     uint64_t began_ns = now_ns(), silent_ms = cli_timeout_ms(tracer->cli, 5000);
     for (uint64_t ms = 0; ms < patience_ms && tracer->status == CONCLAVE_OK;
          ms = (now_ns() - began_ns) / MS_NS) {
+        if (tracer->denial[0] != 0) break;
         if (!tracer->observe_ms && tracer->leader.count >= tracer->count) break;
         if (!tracer->observe_ms && tracer->leader.count == 0 && ms > silent_ms) break;
         ask_next_node(tracer);
@@ -295,6 +300,10 @@ static enum exit_status show_traces(struct tracer *tracer, enum conclave_status 
     if (tracer->leader.count > 0) {
         print_summary(tracer);
         return EXIT_DONE;
+    }
+    if (tracer->denial[0] != 0) {
+        output_error("not_found", "No node reported a request. %s", tracer->denial);
+        return EXIT_ABSENT;
     }
     output_error("not_found", "No node reported a request: %s.",
                  tracer->observe_ms

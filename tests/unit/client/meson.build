@@ -15,7 +15,7 @@ endforeach
 # The same cluster behind real handshakes and channels. The program replaces time(), also for OpenSSL.
 program = executable('unit_sealing', 'test_sealing.c', 'test_crowd.c', 'sealed_world.c', '../security/parties.c',
   '../../../client/library/sealing.c', '../../../client/library/search.c', '../../../client/library/tickets.c',
-  '../../../client/library/turns.c', fakes, export_dynamic: true,
+  '../../../client/library/turns.c', '../../../client/library/passes.c', fakes, export_dynamic: true,
   include_directories: [inc_node, include_directories('../security', '../../../client/library')],
   dependencies: [suite_dep, engine_dep, machine_dep, security_dep, names_dep])
 foreach name : ['sealing', 'crowd']
@@ -41,7 +41,7 @@ test('client_names', executable('test_client_names', 'test_names.c', link_args: 
 # A recipe by itself, with the library played by the test.
 test('client_observer', executable('test_client_observer', 'test_observer.c',
   '../../../client/recipes/observer.c',
-  include_directories: [inc_public, include_directories('../../../client/library')],
+  include_directories: [inc_public, inc_security, include_directories('../../../client/library')],
   dependencies: [cmocka, engine_dep, names_dep]), suite: 'unit')
 
 test('client_listing', executable('test_client_listing', 'test_listing.c', '../../../client/cli/verbs/listing.c',

@@ -214,7 +214,7 @@ void world_open(void) {
     for (uint32_t i = 0; i < FAKE_NODES; i++) open_node(i);
     world_certify_client("authority", "alice", DAY_S);
     if (sealing_open(&world.sealing, &world.transport, parties_file("client"), NULL, false,
-                     error) != CONCLAVE_OK)
+                     &world.voters, error) != CONCLAVE_OK)
         abort();
     sealing_serve(world.sealing, world.harness->engine);
 }

@@ -6,6 +6,7 @@
 #include "harness.h"
 #include "parties.h"
 #include "sealing.h"
+#include "voters.h"
 
 #define WORLD_INBOX 256u
 
@@ -21,6 +22,7 @@ struct world_node {
 struct world {
     struct harness *harness; // its clock, engine and cluster. Its network is not used
     struct sealing *sealing;
+    struct voter_list voters;
     struct transport transport;
     struct world_node nodes[FAKE_NODES];
     struct wire_members members; // what the nodes answer

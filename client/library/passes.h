@@ -1,0 +1,48 @@
+// A handle's tickets in the Byzantine mode, where they take the place of tickets.h. A node knows the secret of each ticket
+// that it issues, and could use it to pose as the others. So the handle gets one from each node, and takes a frame only
+// from the node whose certificate it has seen. No node can hold up the handshakes with the others.
+#ifndef CONCLAVE_CLIENT_PASSES_H
+#define CONCLAVE_CLIENT_PASSES_H
+
+#include "dialer.h"
+#include "search.h"
+#include "voters.h"
+
+struct node_pass {
+    struct search search; // `only` is the address. 0: the place is free
+    struct pass pass;
+    uint16_t node;    // that has issued it
+    uint32_t version; // of the credentials
+    bool withheld;    // from the dialer
+    bool failed;      // the last handshake
+    uint64_t got_ns, used_ns, renew_ns, end_ns;
+    uint64_t channel; // that was opened with it. 0: none yet
+};
+
+struct passes { // the caller zeroes it, and sets the first four fields
+    struct engine *engine;
+    struct dialer *dialer;
+    const struct handshake_client *model; // for each handshake
+    const struct voter_list *voters;
+    uint32_t version,
+        told;          // of the credentials: the newest, and the last one that the engine knows of
+    bool sends_to_all; // and not only questions to single nodes
+    struct identity identity;
+    uint64_t release_ns; // of the withheld passes. 0: there are none
+    struct node_pass list[ENGINE_NODES_MAX];
+};
+
+enum dialer_way passes_seal(struct passes *passes, uint64_t now_ns,
+                            const struct engine_datagram *datagram, void *sealed);
+bool passes_receive(struct passes *passes, uint64_t now_ns,
+                    struct engine_datagram *datagram); // true: it is for the engine
+uint64_t passes_due_ns(const struct passes *passes);
+void passes_tick(struct passes *passes, uint64_t now_ns);
+void passes_renew(struct passes *passes, uint64_t now_ns); // the credentials have changed
+void passes_rest(struct passes *passes);                   // stops all handshakes
+void passes_forget(struct passes *passes);                 // and all tickets and channels
+
+bool passes_are_refused(const struct passes *passes);    // by a quorum, since the last rest
+const char *passes_failure(const struct passes *passes); // a sentence if too few work, or NULL
+
+#endif
