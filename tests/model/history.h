@@ -141,8 +141,9 @@ struct history {
     // Tokens, revisions, ids and the index of an answer are numbers: the log index of an entry plus
     // this first number (struct wire_level).
     uint64_t first_number;
-    bool named; // a client knows a number already, so first_number cannot change
-    bool early; // a node's clock has jumped: leases and waits may end before their time
+    bool named;        // a client knows a number already, so first_number cannot change
+    uint64_t grace_ns; // what the Byzantine mode adds to each TTL
+    bool early;        // a node's clock has jumped: leases and waits may end before their time
     uint16_t places[2 * HISTORY_NAMES]; // hash table of the names: number + 1
     struct history_name names[HISTORY_NAMES];
     struct history_operation operations[HISTORY_OPERATIONS]; // in the order of invoked_ns

@@ -280,7 +280,7 @@ void history_commit(struct history *history, uint64_t index, uint64_t term, uint
         take_limits(&e->asked, data);
         return;
     }
-    if (type == RAFT_ENTRY_MEMBERS) { // changes nothing that clients can see
+    if (type != RAFT_ENTRY_COMMAND) { // changes nothing that clients can see
         e->asked.op = WIRE_OP_TICK;
         return;
     }

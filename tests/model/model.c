@@ -102,7 +102,7 @@ uint16_t model_lease_status(struct model *m, uint64_t id) {
 
 // The server adds 1/1000 to the TTL, because clocks may run at slightly different rates.
 static void extend(const struct model *m, struct model_lease *lease) {
-    lease->deadline_ns = m->time_ns + lease->ttl_ms * (MS + MS / 1000);
+    lease->deadline_ns = m->time_ns + m->history->grace_ns + lease->ttl_ms * (MS + MS / 1000);
 }
 
 // Everything under the lease ends with it.

@@ -115,7 +115,8 @@ static struct model_key key_after(const struct model *m, const struct step *put,
                            .value = put->value,
                            .lease = put->is.number,
                            .tag = put->is.form & WIRE_FORM_TAG};
-    if (put->is.amount != 0) to.deadline_ns = m->time_ns + put->is.amount * (MS + MS / 1000);
+    if (put->is.amount != 0)
+        to.deadline_ns = m->time_ns + m->history->grace_ns + put->is.amount * (MS + MS / 1000);
     if (put->large.length > WIRE_VALUE_MAX)
         to.upload = put->large.upload;
     else if (put->large.length > 0)

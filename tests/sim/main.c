@@ -27,6 +27,7 @@ static const char help[] =
     "  --calm MS      time without faults at the end, in which clients must make progress\n"
     "                 (default 6000)\n"
     "  --nodes N, --clients N   use these numbers instead of random ones\n"
+    "  --bft          the Byzantine mode, with up to f liars; --extra-liar: with f + 1\n"
     "  --without A,B  switch these faults off; --without help lists all\n"
     "  --with A,B     let these faults strike in every life, at their highest rate\n"
     "  --open         without security; otherwise seven of eight lives are sealed\n"
@@ -95,6 +96,12 @@ static void print_summary(const struct sim_stats *s, uint64_t lives, double simu
     printf("checked    %" PRIu64 " operations in the order of the log (%" PRIu64 " not); %" PRIu64
            " acts of mischief; %" PRIu64 " histories cut\n",
            s->checked, s->unchecked, s->mischief, s->histories_cut);
+    if (s->lying == 0) return;
+    printf("liars      in %" PRIu64 " lives, with twins in %" PRIu64, s->lying, s->twins);
+    for (uint32_t lie = 0; lie < LIES; lie++)
+        printf("%s%s %" PRIu64, lie % 6 == 0 ? "\n           " : ", ", lie_names[lie],
+               s->lies[lie]);
+    printf("\n");
 }
 
 static bool parse_faults(char *names, sim_fault_set *faults) {
@@ -131,7 +138,7 @@ static bool take_number(int o, uint64_t number, struct sim_plan *plan) {
         options->calm_ns = number * SIM_MS;
         return true;
     case 'N':
-        options->nodes = number <= SIM_NODES_MAX ? (uint32_t)number : SIM_NODES_MAX;
+        options->nodes = number <= SIM_MACHINES_MAX ? (uint32_t)number : SIM_MACHINES_MAX;
         return true;
     case 'c':
         options->clients = number <= SIM_CLIENTS_MAX ? (uint32_t)number : SIM_CLIENTS_MAX;
@@ -159,6 +166,8 @@ static const struct option names[] = {{"seed", required_argument, NULL, 's'},
                                       {"history", required_argument, NULL, 'y'},
                                       {"regressions", required_argument, NULL, 'R'},
                                       {"open", no_argument, NULL, 'o'},
+                                      {"bft", no_argument, NULL, 'b'},
+                                      {"extra-liar", no_argument, NULL, 'x'},
                                       {"help", no_argument, NULL, 'h'},
                                       {0}};
 
@@ -181,6 +190,12 @@ static bool parse(int argc, char **argv, struct sim_plan *plan, enum mode *mode,
             break;
         case 'o':
             options->open = true;
+            break;
+        case 'x':
+            options->extra_liar = options->bft = true;
+            break;
+        case 'b':
+            options->bft = true;
             break;
         case 't':
             plan->twice = true;
@@ -239,6 +254,8 @@ static void run_list(const struct sim_options *options, FILE *seeds, struct sim_
     while (fgets(line, sizeof line, seeds) != NULL)
         if (sscanf(line, "--faulty %" SCNu64 " --calm %" SCNu64, &faulty_ms, &calm_ms) == 2)
             one.faulty_ns = faulty_ms * SIM_MS, one.calm_ns = calm_ms * SIM_MS;
+        else if (strncmp(line, "--bft", 5) == 0)
+            one.bft = true;
         else if (strncmp(line, "--open", 6) == 0 || strncmp(line, "--sealed", 8) == 0)
             one.open = line[2] == 'o';
         else if (sscanf(line, "%" SCNu64, &one.seed) == 1)

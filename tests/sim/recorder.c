@@ -181,18 +181,27 @@ static void record_notice(struct recorder *recorder, uint8_t client, uint64_t no
     o->asked.mode = recorder->clients[client].claims[at].space;
 }
 
+static void record_message(struct recorder *recorder, uint8_t client, uint64_t now_ns,
+                           const struct wire_head *head) {
+    const void *message = head;
+    if (head->type == WIRE_REPLY) record_reply(recorder, client, now_ns, message);
+    if (head->type == WIRE_EVENT) record_notice(recorder, client, now_ns, message);
+}
+
+void recorder_agreed(struct recorder *recorder, uint64_t now_ns, const struct wire_head *head) {
+    if (recorder->receiver != 0) record_message(recorder, recorder->receiver, now_ns, head);
+}
+
 void recorder_received(struct recorder *recorder, uint8_t client, uint64_t now_ns,
                        const void *bytes, uint32_t length) {
     _Alignas(8) uint8_t room[WIRE_FRAME_MAX];
-    if (wire_check(bytes, length) != WIRE_VALID) return;
+    recorder->receiver = client;
+    if (recorder->agrees || wire_check(bytes, length) != WIRE_VALID) return;
     bytes = whole_frame(recorder->clients[client].halves_received, bytes, room);
     if (bytes == NULL) return;
     uint32_t offset = 0;
-    for (const struct wire_head *head; (head = wire_next(bytes, &offset)) != NULL;) {
-        const void *message = head;
-        if (head->type == WIRE_REPLY) record_reply(recorder, client, now_ns, message);
-        if (head->type == WIRE_EVENT) record_notice(recorder, client, now_ns, message);
-    }
+    for (const struct wire_head *head; (head = wire_next(bytes, &offset)) != NULL;)
+        record_message(recorder, client, now_ns, head);
 }
 
 // ---------------------------------------------------------------- watches

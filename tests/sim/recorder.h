@@ -22,6 +22,8 @@ struct recorder_observer { // sees all requests and replies, also those that the
 
 struct recorder {
     struct history *history;
+    bool agrees; // the Byzantine mode: what a client receives counts only with recorder_agreed()
+    uint8_t receiver; // the last one. 0: it is not recorded
     struct recorder_observer observer;
     struct {
         struct path_half halves_sent[RECORDER_HALVES], halves_received[RECORDER_HALVES];
@@ -54,6 +56,7 @@ static inline bool denial_is_of_client(uint16_t detail) {
 void recorder_begin(struct recorder *recorder, uint8_t client);
 void recorder_sent(struct recorder *recorder, uint8_t client, uint64_t now_ns, const void *frame);
 // Ignores damaged frames.
+void recorder_agreed(struct recorder *recorder, uint64_t now_ns, const struct wire_head *head);
 void recorder_received(struct recorder *recorder, uint8_t client, uint64_t now_ns,
                        const void *bytes, uint32_t length);
 // A watch was opened. Returns its number for the calls below; RECORDER_NONE: no room.

@@ -17,10 +17,11 @@
 #include "sim_faults.h"
 #include "ticket.h"
 
-#define SIM_NODES_MAX   5u
-#define SIM_CLIENTS_MAX 8u
-#define SIM_MS          1000000ull
-#define SIM_SECTOR      512u
+#define SIM_NODES_MAX    5u // with Raft
+#define SIM_MACHINES_MAX 7u
+#define SIM_CLIENTS_MAX  8u
+#define SIM_MS           1000000ull
+#define SIM_SECTOR       512u
 
 struct sim;
 struct sim_machine;
@@ -235,7 +236,8 @@ struct sim_stats {
     uint64_t access[SIM_ACCESS_COUNTS], keys[SIM_KEY_COUNTS];
     uint64_t path_acts[SIM_PATH_ACTS], searched;
     uint64_t path_taken[SIM_SEALED_KINDS], path_sent[SIM_SEALED_KINDS]; // before and after the act
-    uint64_t mischief; // misuse by clients, for example repeated releases
+    uint64_t lying, twins, lies[16]; // lives with them; by enum lie
+    uint64_t mischief;               // misuse by clients, for example repeated releases
 };
 
 #endif

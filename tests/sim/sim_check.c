@@ -24,6 +24,7 @@ void sim_check_hash(struct sim *sim, struct sim_machine *m) {
     uint64_t index = machine_applied(machine), hash = machine_hash(machine);
     if (index == m->checked || index == 0) return;
     m->checked = index;
+    if (sim_lies(sim, m)) return;
     if (index > sim->stats.applied) sim->stats.applied = index;
     if (sim->hashes[index % SIM_HASHES].index == index) {
         if (sim->hashes[index % SIM_HASHES].hash != hash)
@@ -46,15 +47,17 @@ static void check_first_start(struct sim *sim, const struct sim_machine *leader)
 
 // Election safety (thesis 3.2).
 void sim_check_node(struct sim *sim, const struct sim_machine *machine) {
-    const struct raft *raft = node_raft(machine->node);
+    const struct replica *replica = node_replica(machine->node);
     const char *broken = node_broken_invariant(machine->node);
     if (broken != NULL) sim_broken(sim, "in node %u, %s", machine->id, broken);
+    if (sim_lies(sim, machine)) return;
     sim_logs_check(sim, machine);
-    if (raft_role(raft) != WIRE_ROLE_LEADER) return;
-    uint16_t *leader = &sim->leaders[raft_term(raft) % SIM_TERMS];
+    if (sim->bft != NULL) sim_bft_check(sim, machine);
+    if (sim->bft != NULL || replica_role(replica) != WIRE_ROLE_LEADER) return;
+    uint16_t *leader = &sim->leaders[replica_term(replica) % SIM_TERMS];
     if (*leader != 0 && *leader != machine->id)
         sim_broken(sim, "nodes %u and %u both lead term %lu", *leader, machine->id,
-                   (unsigned long)raft_term(raft));
+                   (unsigned long)replica_term(replica));
     if (*leader == 0) check_first_start(sim, machine);
     *leader = machine->id;
 }
@@ -71,11 +74,18 @@ static void check_promise(struct sim *sim, struct sim_machine *machine,
     case WIRE_VOTE_REPLY:
         // A node that was set back without a trace may learn it while its vote is on the way to the
         // port.
-        if ((head->flags & WIRE_VOTE_GRANTED) && raft_recovering(node_raft(machine->node)) &&
+        if ((head->flags & WIRE_VOTE_GRANTED) && replica_recovering(node_replica(machine->node)) &&
             !(machine->lacks && machine->lacks_to > 0))
             sim_broken(sim, "node %u votes, though its log is not whole", machine->id);
         if (head->flags == WIRE_VOTE_GRANTED && sim_strikes(sim, SIM_AMBUSH_VOTE))
             machine->ambushed = true;
+        return;
+    case WIRE_BFT_REPORT:
+        if (sim_draw(sim, 16) == 0 && sim_strikes(sim, SIM_AMBUSH_VOTE)) machine->ambushed = true;
+        return;
+    case WIRE_BFT_VOTE:
+    case WIRE_BFT_STATE:
+        if (sim_draw(sim, 4) == 0 && sim_strikes(sim, SIM_AMBUSH_ACK)) machine->ambushed = true;
         return;
     case WIRE_APPEND_REPLY:
         if (sim_strikes(sim, SIM_AMBUSH_ACK)) machine->ambushed = true;
@@ -84,7 +94,8 @@ static void check_promise(struct sim *sim, struct sim_machine *machine,
         const struct wire_reply *reply = (const struct wire_reply *)head;
         if (!executed(reply)) return;
         const struct machine *state = node_machine(machine->node);
-        uint64_t committed = raft_commit(node_raft(machine->node));
+        if (sim->bft != NULL && machine_applied(state) == 0) return; // it has begun a restore since
+        uint64_t committed = replica_commit(node_replica(machine->node));
         committed += machine_number(state) - machine_applied(state); // as clients see it
         if (reply->index == 0 || reply->index > committed)
             sim_broken(sim, "node %u answers %u to %u for index %lu but has committed %lu",
@@ -111,7 +122,7 @@ void sim_check_sent(struct sim *sim, uint64_t from, uint64_t to, const void *byt
     uint32_t offset = 0;
     for (uint32_t i = 0; i < sim->node_count; i++) {
         struct sim_machine *machine = &sim->machines[i];
-        if (machine->endpoint != from || machine->node == NULL) continue;
+        if (machine->endpoint != from || machine->node == NULL || sim_lies(sim, machine)) continue;
         if (wire_check_as(bytes, length, sim->seal != NULL) != WIRE_VALID)
             sim_broken(sim, "node %u sends a malformed frame", machine->id);
         // A follower passes on the leader's replies, and may not know of their entries yet.
@@ -124,7 +135,7 @@ void sim_check_sent(struct sim *sim, uint64_t from, uint64_t to, const void *byt
 void sim_check_final(struct sim *sim) {
     const struct sim_machine *leader = sim_leader(sim);
     if (leader == NULL) sim_broken(sim, "no leader at the end of the calm phase");
-    uint64_t commit = raft_commit(node_raft(leader->node));
+    uint64_t commit = replica_commit(node_replica(leader->node));
     uint32_t level = 0;
     for (uint32_t i = 0; i < sim->node_count; i++) {
         const struct sim_machine *m = &sim->machines[i];
@@ -137,7 +148,7 @@ void sim_check_final(struct sim *sim) {
             sim_broken(sim, "node %u stays behind: applied %lu of %lu", m->id,
                        (unsigned long)applied, (unsigned long)commit);
         for (uint32_t j = 0; j < i; j++) {
-            if (sim->machines[j].node == NULL) continue;
+            if (sim->machines[j].node == NULL || sim_lies(sim, &sim->machines[j])) continue;
             const struct machine *a = node_machine(m->node);
             const struct machine *b = node_machine(sim->machines[j].node);
             if (machine_applied(a) != machine_applied(b)) continue;

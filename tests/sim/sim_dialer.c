@@ -17,7 +17,7 @@ struct sim_dialer {
     struct errand {
         uint64_t address, knock_ns;
         struct handshake_client handshake;
-    } errands[SIM_NODES_MAX];
+    } errands[SIM_MACHINES_MAX];
     struct dialer dialer;
 };
 
@@ -29,7 +29,7 @@ static void send_datagram(void *context, uint64_t to, const void *bytes, uint32_
 // The file is read for each step of a handshake.
 static struct errand *errand_for(struct sim_dialer *own, uint64_t address) {
     struct errand *errand = own->errands;
-    for (struct errand *one = own->errands; one < own->errands + SIM_NODES_MAX; one++)
+    for (struct errand *one = own->errands; one < own->errands + SIM_MACHINES_MAX; one++)
         if (errand->address != address &&
             (one->address == address || one->knock_ns < errand->knock_ns))
             errand = one;
@@ -54,7 +54,7 @@ static void on_handshake(struct sim_dialer *own, uint64_t from, const void *byte
     uint64_t now_ns = own->seal->sim->now_ns;
     struct handshake_end end;
     bool expected = false;
-    for (uint32_t i = 0; i < SIM_NODES_MAX; i++) expected |= own->errands[i].address == from;
+    for (uint32_t i = 0; i < SIM_MACHINES_MAX; i++) expected |= own->errands[i].address == from;
     if (!expected || handshake_receive(&errand_for(own, from)->handshake, now_ns, from, bytes,
                                        &end) != HANDSHAKE_DONE)
         return;

@@ -164,7 +164,7 @@ bool sim_damages(struct sim *sim, const struct sim_machine *machine, enum sim_fa
 
 void sim_faults_draw_atlas(struct sim *sim) {
     struct sim_faults *faults = &sim->faults;
-    faults->beyond = sim_draw(sim, 4) == 0;
+    faults->beyond = sim_draw(sim, 4) == 0 && (sim->bft == NULL || sim->bft->liars == 0);
     if (faults->beyond) {
         faults->unlucky = (1u << sim->node_count) - 1;
         sim->stats.beyond++;
@@ -223,14 +223,14 @@ void sim_faults_draw(struct sim *sim) {
 bool sim_can_be_lost(const struct sim *sim, const struct sim_machine *machine) {
     uint32_t whole = 0;
     if (!sim->memory) return true;
-    if (machine->node != NULL && raft_last(node_raft(machine->node)) == 0 &&
+    if (machine->node != NULL && replica_last(node_replica(machine->node)) == 0 &&
         sim->members.table.version != 0 &&
         !member_votes(members_find(&sim->members.table, machine->id)))
         return true; // it has nothing to lose
     for (uint32_t i = 0; i < sim->node_count; i++) {
         const struct sim_machine *other = &sim->machines[i];
         if (other != machine && other->node != NULL && !sim_disk_faulty(other->disk) &&
-            !raft_recovering(node_raft(other->node)))
+            !replica_recovering(node_replica(other->node)))
             whole |= 1u << i;
     }
     return sim_is_majority(sim, whole);
@@ -279,7 +279,7 @@ bool sim_crash(struct sim *sim, struct sim_machine *machine) {
 void sim_stopped(struct sim *sim, struct sim_machine *machine, const char *reason) {
     bool starting = machine->node == NULL;
     const char *what = starting ? "does not start" : "stops";
-    if (!sim_disk_faulty(machine->disk) && !machine->swapped)
+    if (!sim_disk_faulty(machine->disk) && !machine->swapped && !sim_lies(sim, machine))
         sim_broken(sim, "node %u %s: %s", machine->id, what, reason);
     sim_trace(sim, "node %u %s: %s", machine->id, what, reason);
     snprintf(machine->complaint, sizeof machine->complaint, "%.*s", (int)strcspn(reason, " "),
@@ -571,6 +571,7 @@ void sim_faults_step(struct sim *sim) {
     strike_by_time(sim);
     end_plot(sim);
     sim_losses_step(sim);
+    if (sim->bft != NULL) sim_bft_step(sim);
     sim_restore_step(sim);
     sim_members_step(sim);
     sim_operator_step(sim->admin);

@@ -6,6 +6,7 @@
 
 #include "recorder.h"
 #include "sim.h"
+#include "sim_bft.h"
 
 #define SIM_NAMES         4u     // of locks
 #define SIM_TARGETS       8u     // locks, semaphores and elections
@@ -62,7 +63,7 @@ struct sim_machine { // a host with its node
     uint64_t checked;      // index at which its state was last compared
     uint32_t larger;       // how much larger its lease limit is from the next start on
     uint16_t listed_count; // its [cluster] nodes; 0: it has never started
-    uint16_t listed[SIM_NODES_MAX];
+    uint16_t listed[SIM_MACHINES_MAX];
     uint64_t resolves_to; // what its name resolves to
     uint64_t resolves_ns; // until then; 0: it is up to date
 };
@@ -73,7 +74,7 @@ struct sim_machine { // a host with its node
 #define SIM_ACTOR_READER  1u
 #define SIM_ACTOR_CLIENTS 2u
 #define SIM_ACTOR_NODES   (SIM_ACTOR_CLIENTS + SIM_CLIENTS_MAX)
-#define SIM_ACTORS        (SIM_ACTOR_NODES + SIM_STAGES * SIM_NODES_MAX)
+#define SIM_ACTORS        (SIM_ACTOR_NODES + SIM_STAGES * SIM_MACHINES_MAX)
 #define SIM_LEAVES        32u
 static_assert(SIM_ACTORS <= SIM_LEAVES, "a leaf for each actor");
 // How often the simulator strikes faults and checks progress.
@@ -101,14 +102,17 @@ struct sim_event {
 
 struct sim_options {
     uint64_t seed;
-    uint64_t faulty_ns;    // simulated time with faults
-    uint64_t calm_ns;      // then without faults: progress is required
-    sim_fault_set without; // faults that are switched off
-    sim_fault_set with;    // faults that strike at their highest rate
-    uint32_t nodes;        // 0: drawn from the seed
-    uint32_t clients;      // 0: drawn from the seed
-    uint32_t more_keys;    // than the few that the tables usually have room for
-    bool open;             // no security. Otherwise the seed decides
+    uint64_t faulty_ns;                  // simulated time with faults
+    uint64_t calm_ns;                    // then without faults: progress is required
+    sim_fault_set without;               // faults that are switched off
+    sim_fault_set with;                  // faults that strike at their highest rate
+    uint32_t nodes;                      // 0: drawn from the seed
+    uint32_t clients;                    // 0: drawn from the seed
+    uint32_t more_keys;                  // than the few that the tables usually have room for
+    bool open;                           // no security. Otherwise the seed decides
+    bool bft;                            // the Byzantine mode
+    bool extra_liar;                     // one more than it tolerates
+    const struct sim_bft_script *script; // may be NULL
     bool verbose;
     bool check_wake;     // checks that polls before the due time do nothing
     const char *history; // file for the history, as JSON lines; NULL: none
@@ -116,15 +120,16 @@ struct sim_options {
 
 // sim_liveness.c: nodes that can work together must do so.
 struct sim_liveness {
-    uint64_t cut_ns[SIM_NODES_MAX][SIM_NODES_MAX]; // last time the link was cut in either direction
+    uint64_t cut_ns[SIM_MACHINES_MAX]
+                   [SIM_MACHINES_MAX]; // last time the link was cut in either direction
     uint64_t commit;
     uint64_t worked_ns; // last time an entry was committed
     uint64_t next_ns;   // next check
     uint64_t healed_ns;
-    uint64_t progressed_ns;                   // every client had made progress since then
-    uint64_t snapshot_held_ns[SIM_NODES_MAX]; // a write of its snapshot is delayed until then
+    uint64_t progressed_ns;                      // every client had made progress since then
+    uint64_t snapshot_held_ns[SIM_MACHINES_MAX]; // a write of its snapshot is delayed until then
     // By set of machines: for how long since `worked_ns` it has had such a write.
-    uint64_t excused_ns[1u << SIM_NODES_MAX];
+    uint64_t excused_ns[1u << SIM_MACHINES_MAX];
 };
 
 #define SIM_FIRST_TABLES 16u
@@ -162,7 +167,7 @@ struct sim {
     struct sim_stats stats;
     struct sim_net *net;
     uint32_t node_count;
-    struct sim_machine machines[SIM_NODES_MAX];
+    struct sim_machine machines[SIM_MACHINES_MAX];
     bool memory;    // durability of this life
     uint32_t group; // wire_group_pack(): the only one, or the second of two
     bool lease_reads;
@@ -179,6 +184,7 @@ struct sim {
     struct sim_access *access; // NULL: all clients are administrators
     struct sim_seal *seal;     // NULL: this life is open
     struct sim_stranger *stranger;
+    struct sim_bft *bft; // NULL: this life runs Raft
     struct sim_members members;
     struct sim_restored restored;
     struct recorder recorder;

@@ -231,6 +231,7 @@ struct handshake_queue *sim_keeper_create(struct sim_machine *machine,
     struct keeper_options options = {{node->cluster, node->group, node->id},
                                      &keeper->server,
                                      keeper->server.has_secret ? &sim_secrets : &none,
+                                     .distrusts_nodes = sim->bft != NULL,
                                      .draw_seed = draw_seed,
                                      .report = take_report,
                                      .context = keeper};

@@ -28,8 +28,8 @@ bool sim_machine_runs(const struct sim *sim, const struct sim_machine *machine) 
 }
 
 bool sim_machine_whole(const struct sim_machine *machine) {
-    return machine->node != NULL && !raft_recovering(node_raft(machine->node)) &&
-           raft_hard_state(node_raft(machine->node)).floor_index == 0;
+    return machine->node != NULL && !replica_recovering(node_replica(machine->node)) &&
+           replica_hard_state(node_replica(machine->node)).floor_index == 0;
 }
 
 static bool up(const struct sim *sim, const struct sim_machine *machine) {
@@ -56,14 +56,14 @@ static bool works(struct sim *sim) {
     uint64_t commit = 0;
     for (uint32_t i = 0; i < sim->node_count; i++) {
         if (sim->machines[i].node == NULL) continue;
-        uint64_t one = raft_commit(node_raft(sim->machines[i].node));
+        uint64_t one = replica_commit(node_replica(sim->machines[i].node));
         if (one > commit) commit = one;
     }
     bool rose = commit > sim->liveness.commit;
     if (rose) sim->liveness.commit = commit;
     const struct sim_machine *leader = sim_leader(sim);
-    return rose || (leader != NULL &&
-                    raft_commit(node_raft(leader->node)) == raft_last(node_raft(leader->node)));
+    return rose || (leader != NULL && replica_commit(node_replica(leader->node)) ==
+                                          replica_last(node_replica(leader->node)));
 }
 
 uint64_t sim_liveness_hold_snapshot(struct sim *sim, const struct sim_machine *machine,
@@ -79,7 +79,7 @@ static void excuse_held_snapshots(struct sim *sim, uint64_t passed_ns) {
         const struct node *node = sim->machines[i].node;
         if (node == NULL || sim->now_ns >= sim->liveness.snapshot_held_ns[i]) continue;
         held |= 1u << i;
-        leaders |= (uint32_t)(raft_role(node_raft(node)) == WIRE_ROLE_LEADER) << i;
+        leaders |= (uint32_t)(replica_role(node_replica(node)) == WIRE_ROLE_LEADER) << i;
     }
     for (uint32_t set = 1; held != 0 && set < 1u << sim->node_count; set++)
         if (held & (set | leaders)) sim->liveness.excused_ns[set] += passed_ns;

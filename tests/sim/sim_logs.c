@@ -27,7 +27,7 @@ struct sim_logs {
     uint8_t holders[INDICES];       // the machines that have ever had that entry
     struct seen {
         uint64_t commit, last, last_term, led_term;
-    } seen[SIM_NODES_MAX];
+    } seen[SIM_MACHINES_MAX];
 };
 
 struct sim_logs *sim_logs_create(void) {
@@ -40,25 +40,25 @@ void sim_logs_destroy(struct sim_logs *logs) {
     free(logs);
 }
 
-static struct print print_of(const struct raft *raft, uint64_t index) {
-    struct raft_entry entry = raft_entry_at(raft, index);
+static struct print print_of(const struct replica *replica, uint64_t index) {
+    struct raft_entry entry = replica_entry_at(replica, index);
     struct {
         uint64_t term, before, time_ns, type;
-    } facts = {entry.term, raft_term_at(raft, index - 1), entry.time_ns, entry.type};
+    } facts = {entry.term, replica_term_at(replica, index - 1), entry.time_ns, entry.type};
     uint64_t hash = XXH3_64bits_withSeed(&facts, sizeof facts, 1);
     return (struct print){entry.term, XXH3_64bits_withSeed(entry.data, entry.length, hash)};
 }
 
 // The entries that this node has added since the last check.
 static void check_matching(struct sim *sim, const struct sim_machine *machine,
-                           const struct raft *raft, struct seen *seen) {
+                           const struct replica *replica, struct seen *seen) {
     struct sim_logs *logs = sim->logs;
-    uint64_t from = seen->last + 1, last = raft_last(raft);
-    bool grown = seen->last <= last && raft_term_at(raft, seen->last) == seen->last_term;
-    if (!grown) from = raft_commit(raft) + 1; // its end was replaced: check all of it again
-    if (from < raft_first(raft)) from = raft_first(raft);
+    uint64_t from = seen->last + 1, last = replica_last(replica);
+    bool grown = seen->last <= last && replica_term_at(replica, seen->last) == seen->last_term;
+    if (!grown) from = replica_commit(replica) + 1; // its end was replaced: check all of it again
+    if (from < replica_first(replica)) from = replica_first(replica);
     for (uint64_t i = from; i <= last && i < INDICES; i++) {
-        struct print now = print_of(raft, i), *known = &logs->newest[i];
+        struct print now = print_of(replica, i), *known = &logs->newest[i];
         if (known->term == now.term && known->hash != now.hash)
             sim_broken(sim, "node %u has another entry at index %lu, term %lu than a node before",
                        machine->id, (unsigned long)i, (unsigned long)now.term);
@@ -68,16 +68,16 @@ static void check_matching(struct sim *sim, const struct sim_machine *machine,
         logs->holders[i] |= sim_bit(sim, machine);
     }
     seen->last = last;
-    seen->last_term = raft_term_at(raft, last);
+    seen->last_term = replica_term_at(replica, last);
 }
 
 // A leader commits with a majority of the newest table in its log. That is its present one, or one that
 // it has committed in the same poll.
 static void check_majority(struct sim *sim, const struct sim_machine *machine, uint64_t index) {
-    const struct wire_members *tables[] = {raft_members(node_raft(machine->node)),
+    const struct wire_members *tables[] = {replica_members(node_replica(machine->node)),
                                            &sim->members.table};
     if (index >= INDICES ||
-        sim->logs->newest[index].term != raft_term_at(node_raft(machine->node), index))
+        sim->logs->newest[index].term != replica_term_at(node_replica(machine->node), index))
         return;
     for (uint32_t i = 0; i < 2; i++) {
         uint32_t having = sim->logs->holders[index] & sim_machines_voting(sim, tables[i]);
@@ -88,18 +88,19 @@ static void check_majority(struct sim *sim, const struct sim_machine *machine, u
 }
 
 static void check_commits(struct sim *sim, const struct sim_machine *machine,
-                          const struct raft *raft, struct seen *seen) {
+                          const struct replica *replica, struct seen *seen) {
     struct sim_logs *logs = sim->logs;
-    uint64_t commit = raft_commit(raft);
+    uint64_t commit = replica_commit(replica);
     if (commit == seen->commit) return;
-    uint64_t from = commit > seen->commit ? seen->commit + 1 : raft_first(raft); // after a restart
-    if (from < raft_first(raft)) from = raft_first(raft);
+    uint64_t from =
+        commit > seen->commit ? seen->commit + 1 : replica_first(replica); // after a restart
+    if (from < replica_first(replica)) from = replica_first(replica);
     for (uint64_t i = from; i <= commit && i < INDICES; i++) {
-        struct print now = print_of(raft, i), *known = &logs->commits[i];
+        struct print now = print_of(replica, i), *known = &logs->commits[i];
         if (known->term == 0) {
-            struct raft_entry entry = raft_entry_at(raft, i);
+            struct raft_entry entry = replica_entry_at(replica, i);
             *known = now;
-            logs->commit_terms[i] = raft_term(raft);
+            logs->commit_terms[i] = replica_term(replica);
             if (sim->restored.at_ns == 0)
                 history_commit(sim->recorder.history, i, entry.term, entry.time_ns, entry.type,
                                entry.data);
@@ -112,7 +113,7 @@ static void check_commits(struct sim *sim, const struct sim_machine *machine,
                        (unsigned long)known->term);
         }
     }
-    if (commit > logs->committed) check_majority(sim, machine, commit);
+    if (commit > logs->committed && sim->bft == NULL) check_majority(sim, machine, commit);
     if (commit > logs->committed) logs->committed = commit;
     seen->commit = commit;
 }
@@ -121,15 +122,15 @@ static void check_commits(struct sim *sim, const struct sim_machine *machine,
 // leader of an older term may come late, if its votes were delayed. It need not have entries of
 // newer terms.
 static void check_complete(struct sim *sim, const struct sim_machine *machine,
-                           const struct raft *raft, struct seen *seen) {
+                           const struct replica *replica, struct seen *seen) {
     const struct sim_logs *logs = sim->logs;
-    uint64_t term = raft_term(raft), last = raft_last(raft);
-    if (raft_role(raft) != WIRE_ROLE_LEADER || term == seen->led_term) return;
+    uint64_t term = replica_term(replica), last = replica_last(replica);
+    if (replica_role(replica) != WIRE_ROLE_LEADER || term == seen->led_term) return;
     seen->led_term = term;
-    for (uint64_t i = raft_first(raft); i <= logs->committed && i < INDICES; i++) {
+    for (uint64_t i = replica_first(replica); i <= logs->committed && i < INDICES; i++) {
         const struct print *known = &logs->commits[i];
         if (known->term == 0 || logs->commit_terms[i] >= term) continue;
-        struct print now = i <= last ? print_of(raft, i) : (struct print){0};
+        struct print now = i <= last ? print_of(replica, i) : (struct print){0};
         if (known->term != now.term || known->hash != now.hash)
             sim_broken(sim, "node %u leads term %lu without the entry committed at index %lu",
                        machine->id, (unsigned long)term, (unsigned long)i);
@@ -141,9 +142,11 @@ void sim_logs_forget(struct sim *sim, const struct sim_machine *machine) {
 }
 
 void sim_logs_check(struct sim *sim, const struct sim_machine *machine) {
-    const struct raft *raft = node_raft(machine->node);
+    const struct replica *replica = node_replica(machine->node);
     struct seen *seen = &sim->logs->seen[machine - sim->machines];
-    check_complete(sim, machine, raft, seen);
-    check_matching(sim, machine, raft, seen);
-    check_commits(sim, machine, raft, seen);
+    if (sim->bft == NULL) {
+        check_complete(sim, machine, replica, seen);
+        check_matching(sim, machine, replica, seen);
+    }
+    check_commits(sim, machine, replica, seen);
 }

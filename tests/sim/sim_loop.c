@@ -145,7 +145,7 @@ static void poll_machine(struct sim *sim, struct sim_machine *machine, enum node
         sim_boot(sim, machine);
     }
     if (machine->node != NULL && sim->now_ns >= paused_until(machine, stage)) {
-        enum wire_role before = raft_role(node_raft(machine->node));
+        enum wire_role before = replica_role(node_replica(machine->node));
         if (stage == STAGE_CONSENSUS) give_sign_of_crash(sim, machine);
         (void)poll_stage(sim, machine, stage);
         if (stage == STAGE_PORT && sim->seal != NULL) sim_keeper_poll(machine);
@@ -173,7 +173,7 @@ static uint64_t condition(const struct sim_machine *machine) {
 }
 
 static void look_around(struct sim *sim) {
-    uint64_t before[SIM_NODES_MAX];
+    uint64_t before[SIM_MACHINES_MAX];
     for (uint32_t i = 0; i < sim->node_count; i++) before[i] = condition(&sim->machines[i]);
     sim_faults_step(sim);
     sim_liveness_step(sim);

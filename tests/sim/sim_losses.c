@@ -25,9 +25,9 @@ static bool another_knows(const struct sim *sim, const struct sim_machine *machi
     for (uint32_t i = 0; i < sim->node_count; i++)
         if (&sim->machines[i] != machine && !sim->machines[i].swapped &&
             (sim_voters(sim).sure >> i & 1) &&
-            (sim->memory
-                 ? sim->machines[i].node != NULL && raft_last(node_raft(sim->machines[i].node)) > 0
-                 : sim_disk_has_entries(sim->machines[i].disk)))
+            (sim->memory ? sim->machines[i].node != NULL &&
+                               replica_last(node_replica(sim->machines[i].node)) > 0
+                         : sim_disk_has_entries(sim->machines[i].disk)))
             return true;
     return false;
 }
@@ -47,7 +47,7 @@ bool sim_can_lack(const struct sim *sim, const struct sim_machine *machine) {
 
 static uint32_t never_set_back(const struct sim *sim) {
     uint32_t set = 0;
-    for (uint32_t i = 0; i < SIM_NODES_MAX; i++)
+    for (uint32_t i = 0; i < SIM_MACHINES_MAX; i++)
         if (i < sim->node_count && !sim->machines[i].set_back) set |= 1u << i;
     return set;
 }
@@ -79,7 +79,7 @@ static bool others_have_all(struct sim *sim, const struct sim_machine *machine) 
     if (machine->node == NULL || leader == NULL || leader == machine) return false;
     const struct raft *raft = node_raft(machine->node);
     uint64_t last = raft_last(raft), term = raft_term(raft);
-    if (raft_term(node_raft(leader->node)) != term) return false;
+    if (replica_term(node_replica(leader->node)) != term) return false;
     for (uint32_t i = 0; i < sim->node_count; i++) {
         const struct sim_machine *other = &sim->machines[i];
         if (other == machine || other->node == NULL || !is_sound(other)) continue;
@@ -167,7 +167,8 @@ bool sim_lose(struct sim *sim, struct sim_machine *machine, enum sim_fault fault
         (machine->lacks || !(witnessed || others_have_all(sim, machine))))
         return false;
     uint64_t term, last = 0; // or its floor
-    if (machine->node != NULL) raft_newest(node_raft(machine->node), &term, &last);
+    if (machine->node != NULL && sim->bft == NULL)
+        raft_newest(node_raft(machine->node), &term, &last);
     if (machine->node != NULL && !sim_crash(sim, machine)) return false; // stopped for this
     if (sim->memory && !sim_can_be_lost(sim, machine)) return false;
     if (fault >= SIM_FILE_LOST && fault <= SIM_FILE_BACK) {
@@ -221,7 +222,8 @@ struct sim_machine *sim_who_has_all(struct sim *sim) {
     if (raft_durable(raft) != raft_last(raft)) return NULL;
     for (uint32_t i = 0; i < sim->node_count; i++) {
         const struct sim_machine *other = &sim->machines[i];
-        if (other->node != NULL && raft_term(node_raft(other->node)) > raft_term(raft)) return NULL;
+        if (other->node != NULL && replica_term(node_replica(other->node)) > raft_term(raft))
+            return NULL;
     }
     return leader;
 }
@@ -242,7 +244,7 @@ static bool damage_others(struct sim *sim, const struct sim_machine *keeper, boo
 // Each entry is intact on all disks but one, and the keeper has all entries.
 bool sim_damage_several(struct sim *sim, bool rot) {
     const struct sim_machine *keeper = sim_who_has_all(sim);
-    struct sim_disk_range ranges[SIM_NODES_MAX];
+    struct sim_disk_range ranges[SIM_MACHINES_MAX];
     if (keeper == NULL) return false;
     stop_all(sim);
     return all_sound(sim, true) && damage_others(sim, keeper, rot, ranges, 0);
@@ -263,11 +265,11 @@ static uint64_t newest_snapshot(struct sim *sim) {
 bool sim_damage_all(struct sim *sim, bool rot) {
     const struct sim_machine *leader = sim_who_has_all(sim);
     const struct sim_machine *keeper = &sim->machines[sim_draw(sim, sim->node_count)];
-    struct sim_disk_range ranges[SIM_NODES_MAX + 2];
+    struct sim_disk_range ranges[SIM_MACHINES_MAX + 2];
     if (leader == NULL || keeper == leader || !(sim_voters(sim).sure & sim_bit(sim, keeper)))
         return false;
     uint64_t end = raft_match(node_raft(leader->node), keeper->id);
-    if (end == 0 || end == raft_last(node_raft(leader->node))) return false;
+    if (end == 0 || end == replica_last(node_replica(leader->node))) return false;
     stop_all(sim);
     if (!all_sound(sim, true)) return false;
     ranges[0] = (struct sim_disk_range){end, UINT64_MAX};
@@ -332,7 +334,7 @@ static void replace(struct sim *sim, struct sim_machine *machine) {
 static bool is_whole_again(const struct sim_machine *machine) {
     return sim_machine_whole(machine) && sim_disk_term(machine->disk) > 0 &&
            !sim_disk_recovering(machine->disk) &&
-           raft_durable(node_raft(machine->node)) >= machine->lacks_to;
+           replica_durable(node_replica(machine->node)) >= machine->lacks_to;
 }
 
 void sim_losses_step(struct sim *sim) {

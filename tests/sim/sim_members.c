@@ -52,10 +52,13 @@ bool sim_is_majority_of(struct sim_voters voters, uint32_t set) {
 }
 
 bool sim_is_majority(const struct sim *sim, uint32_t set) {
+    if (sim->bft != NULL)
+        return bft_count_seats(set & ~sim->bft->liars) >= bft_quorum_of(sim->bft->seats);
     return sim_is_majority_of(sim_voters(sim), set);
 }
 
 bool sim_is_member(const struct sim *sim, const struct sim_machine *machine) {
+    if (sim_lies(sim, machine)) return false;
     const struct wire_members *table = &sim->members.table;
     return !machine->absent && (table->version == 0 || members_find(table, machine->id) != NULL);
 }
@@ -146,13 +149,16 @@ void sim_tell_endpoints(const struct sim *sim, struct engine_options *options) {
     options->endpoint_count = sim->node_count;
     for (uint32_t i = 0; i < sim->node_count; i++)
         options->endpoints[i] = sim_first_port(sim, sim->machines[i].resolves_to);
-    if (sim->group == 0) return;
+    if (sim->bft != NULL) options->endpoint_count = options->voter_count = sim->bft->seats;
+    for (uint32_t i = 0; i < options->voter_count; i++) options->voters[i] = sim->machines[i].id;
+    if (sim->group == 0 && sim->bft == NULL) return;
     options->cluster = SIM_CLUSTER; // no first group is there to ask
     options->groups = wire_group_count(sim->group);
     options->group = wire_group_number(sim->group);
 }
 
 void sim_tell_address(const struct sim *sim, struct engine *engine, uint32_t machine) {
+    if (sim->bft != NULL && machine >= sim->bft->seats) return; // a twin
     uint64_t address = sim_first_port(sim, sim->machines[machine].resolves_to);
     engine_set_addresses(engine, machine, &address, 1);
 }
@@ -215,7 +221,7 @@ static void switch_off(struct sim *sim, struct sim_machine *machine) {
 // says so, and the operator updates the list.
 static void update_list(struct sim *sim, struct sim_machine *machine) {
     if (sim->seal == NULL || machine->node == NULL || !machine->lacks ||
-        raft_last(node_raft(machine->node)) != 0 ||
+        replica_last(node_replica(machine->node)) != 0 ||
         members_find(&sim->members.table, machine->id) == NULL)
         return;
     for (uint32_t i = 0; i < machine->listed_count; i++)

@@ -184,6 +184,7 @@ static void transmit(struct sim_net *net, uint64_t from, uint64_t to, const void
     if (sim->seal == NULL && !sim_net_passes(net, from, to, bytes, length)) return;
     if (to == net->detour.sender && is_disguised(&net->detour, bytes, length))
         from = swapped(&net->detour, from);
+    if (sim->bft != NULL && (from = sim_heard_as(sim, from, number_of(net, target))) == 0) return;
     bring_old(net, from, target->endpoint, bytes, length);
     if (source->cut_to[number_of(net, target)] ||
         ((source->narrow || target->narrow) && length > NET_NARROW_BYTES)) {
@@ -192,6 +193,7 @@ static void transmit(struct sim_net *net, uint64_t from, uint64_t to, const void
     }
     if (sim_strikes(sim, SIM_LOSS)) return;
     deliver(net, target, from, bytes, length);
+    if (sim->bft != NULL) sim_net_inject(net, from, sim_twin_of(sim, to), bytes, length);
     if (sim_strikes(sim, SIM_DUPLICATE)) deliver(net, target, from, bytes, length);
 }
 

@@ -238,7 +238,7 @@ static const struct sim_machine *first_to_move(const struct sim *sim,
 // A node that was away for long may know none of today's members.
 static bool announces_address(const struct sim_machine *machine) {
     const struct sim *sim = machine->sim;
-    const struct wire_members *own = raft_members(node_raft(machine->node));
+    const struct wire_members *own = replica_members(node_replica(machine->node));
     bool knows_one = false;
     for (const struct wire_member *m = own->list; m < own->list + own->count; m++)
         knows_one |= m->id != machine->id && members_find(&sim->members.table, m->id) != NULL;
@@ -334,6 +334,7 @@ bool sim_operator_begin(struct sim_operator *op, enum sim_fault task) {
 }
 
 void sim_operator_step(struct sim_operator *op) {
+    op->sim->recorder.receiver = 0;
     struct sim *sim = op->sim;
     _Alignas(8) uint8_t bytes[WIRE_FRAME_MAX];
     struct engine_datagram datagram;

@@ -53,6 +53,8 @@ static void send_question(struct sim_reader *reader, const struct sim_machine *t
     _Alignas(8) uint8_t bytes[WIRE_FRAME_MAX];
     struct wire_writer writer;
     wire_begin(&writer, bytes, sizeof bytes, SIM_CLUSTER, sim->group, 0);
+    if (reader->sim->bft != NULL && reader->sim->bft->client_lies)
+        ((struct wire_frame *)writer.data)->flags = WIRE_FRAME_TO_ALL;
     uint16_t op = draw_question(sim, space);
     if (op == WIRE_OP_RANGE || op == WIRE_OP_LEASE_LIST) name = "";
     struct wire_request *request =
@@ -116,12 +118,15 @@ uint64_t sim_reader_step(struct sim_reader *reader) {
         const struct wire_head *head;
         uint32_t offset = 0;
         if (wire_check(bytes, length) != WIRE_VALID) continue; // damaged by the network
+        if (sim->bft != NULL) continue;                        // one node's word proves nothing
         recorder_received(&sim->recorder, 0, sim->now_ns, bytes, length);
         while ((head = wire_next(bytes, &offset)) != NULL)
             if (head->type == WIRE_REPLY) on_reply(reader, (const struct wire_reply *)head);
     }
     if (sim->now_ns >= reader->next_ns) {
         reader->next_ns = sim->now_ns + sim_draw(sim, reader->pace_ns);
+        if (sim->bft != NULL)
+            reader->next_ns += sim->bft->client_lies ? sim_draw(sim, 100 * SIM_MS) : SECOND_NS;
         ask_node(reader);
     }
     uint64_t arrives_ns = sim_net_next(reader->port);

@@ -32,7 +32,7 @@ struct sim_seal *sim_seal_create(struct sim *sim) {
 }
 
 void sim_seal_destroy(struct sim_seal *seal) {
-    for (uint32_t i = 0; i < SIM_NODES_MAX; i++) sim_keeper_destroy(seal->keepers[i]);
+    for (uint32_t i = 0; i < SIM_MACHINES_MAX; i++) sim_keeper_destroy(seal->keepers[i]);
     free(seal->thief);
     free(seal->sent);
     free(seal);

@@ -27,7 +27,7 @@ struct sim_seal {
     struct identity identity; // of new clients
     uint64_t skipped_s;       // of the wall clock
     uint32_t rotation;        // steps so far. Three of them replace the authority
-    struct sim_keeper *keepers[SIM_NODES_MAX];
+    struct sim_keeper *keepers[SIM_MACHINES_MAX];
     struct sim_thief *thief; // NULL: the secret would let it in
     uint32_t count, mask;
     uint64_t *sent; // a set of hashes. The lowest bit says that the frame was opened

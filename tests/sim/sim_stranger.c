@@ -53,8 +53,8 @@ static void forge_raft(struct sim *sim, struct wire_writer *writer) {
         wire_add(writer, WIRE_APPEND, 0, sizeof *append + sizeof(struct wire_entry));
     const struct sim_machine *leader = sim_leader(sim);
     if (leader != NULL) {
-        append->prev_index = raft_last(node_raft(leader->node));
-        append->prev_term = append->term = raft_term(node_raft(leader->node));
+        append->prev_index = replica_last(node_replica(leader->node));
+        append->prev_term = append->term = replica_term(node_replica(leader->node));
     }
     append->commit = append->prev_index + 1;
     append->count = 1;

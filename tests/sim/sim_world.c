@@ -100,6 +100,7 @@ void sim_boot(struct sim *sim, struct sim_machine *machine) {
     machine->sim = sim;
     struct node_options options = draw_options(sim, machine);
     sim_configure(sim, machine, &options);
+    if (sim->bft != NULL) sim_bft_configure(machine, &options);
     if (sim->seal != NULL) sim_seal_configure(machine, &options);
     if (!sim->memory && sim_strikes(sim, SIM_TIGHT)) {
         machine->tight_ns = sim->now_ns + sim_draw(sim, 4000 * SIM_MS);
@@ -118,10 +119,10 @@ void sim_boot(struct sim *sim, struct sim_machine *machine) {
     if (machine->must_tell && node_recovered(machine->node)->trouble[0] == 0)
         sim_broken(sim, "node %u does not say that a file is gone", machine->id);
     machine->must_tell = false;
-    if (raft_recovering(node_raft(machine->node))) sim->stats.recoveries++;
+    if (replica_recovering(node_replica(machine->node))) sim->stats.recoveries++;
     sim_trace(sim, "node %u starts, log to %lu%s", machine->id,
-              (unsigned long)raft_last(node_raft(machine->node)),
-              raft_recovering(node_raft(machine->node)) ? ", not whole" : "");
+              (unsigned long)replica_last(node_replica(machine->node)),
+              replica_recovering(node_replica(machine->node)) ? ", not whole" : "");
 }
 
 // A node reports a failed durable write, and then does nothing more.
@@ -149,23 +150,34 @@ void sim_polled(struct sim *sim, struct sim_machine *machine, enum wire_role bef
         return;
     }
     check_doomed(sim, machine);
-    const struct raft *raft = node_raft(machine->node);
-    if (raft_role(raft) != before && raft_role(raft) == WIRE_ROLE_LEADER) {
+    const struct replica *replica = node_replica(machine->node);
+    if (replica_role(replica) != before && replica_role(replica) == WIRE_ROLE_LEADER) {
         sim->stats.elections++;
-        sim_trace(sim, "node %u leads term %lu", machine->id, (unsigned long)raft_term(raft));
-    } else if (raft_role(raft) != before && before == WIRE_ROLE_LEADER) {
+        sim_trace(sim, "node %u leads term %lu", machine->id, (unsigned long)replica_term(replica));
+    } else if (replica_role(replica) != before && before == WIRE_ROLE_LEADER) {
         sim_trace(sim, "node %u leads no longer, term %lu", machine->id,
-                  (unsigned long)raft_term(raft));
+                  (unsigned long)replica_term(replica));
     }
+}
+
+// A primary may be a liar, so any correct node that follows one stands for it.
+static bool can_speak_for_cluster(const struct sim *sim, const struct sim_machine *machine) {
+    if (machine->node == NULL || sim_lies(sim, machine)) return false;
+    const struct replica *replica = node_replica(machine->node);
+    return sim->bft != NULL ? replica_leader(replica) != 0 : replica_leader_ready(replica);
+}
+
+static uint64_t newness(const struct sim *sim, const struct sim_machine *machine) {
+    return sim->bft != NULL ? machine_applied(node_machine(machine->node))
+                            : replica_term(node_replica(machine->node));
 }
 
 struct sim_machine *sim_leader(struct sim *sim) {
     struct sim_machine *leader = NULL;
     for (uint32_t i = 0; i < sim->node_count; i++) {
         struct sim_machine *m = &sim->machines[i];
-        if (m->node == NULL || !raft_leader_ready(node_raft(m->node))) continue;
-        if (leader == NULL || raft_term(node_raft(m->node)) > raft_term(node_raft(leader->node)))
-            leader = m;
+        if (!can_speak_for_cluster(sim, m)) continue;
+        if (leader == NULL || newness(sim, m) > newness(sim, leader)) leader = m;
     }
     return leader;
 }
@@ -174,12 +186,15 @@ static void create(struct sim *sim) {
     sim_loop_begin(sim);
     sim_faults_draw(sim);
     if (sim->options.nodes != 0) sim->node_count = sim->options.nodes;
+    if (sim->options.bft) sim_bft_create(sim);
     if (sim->node_count == 1) sim->memory = false;
     if (sim_strikes(sim, SIM_SECOND_GROUP)) sim->group = wire_group_pack(1, 2);
     uint32_t founders = sim->node_count;
     if (sim->faults.rate[SIM_MEMBERS] != 0) sim->node_count = SIM_NODES_MAX;
     sim_faults_draw_atlas(sim);
     sim->recorder.history = history_create();
+    sim->recorder.agrees = sim->bft != NULL;
+    sim->recorder.history->grace_ns = sim->bft != NULL ? MACHINE_GRACE_NS : 0;
     sim->logs = sim_logs_create();
     sim->net = sim_net_create(sim);
     if (!sim->options.open && sim->options.seed % 8 != 7) {
@@ -190,6 +205,7 @@ static void create(struct sim *sim) {
         struct sim_machine *machine = &sim->machines[i];
         machine->sim = sim;
         machine->id = (uint16_t)(i + 1);
+        if (sim->bft != NULL) sim_bft_place(sim, machine);
         machine->lacks = true;
         machine->endpoint =
             wire_endpoint_pack(0x0a000001u + i, 7100) + wire_group_number(sim->group);
@@ -221,13 +237,15 @@ void sim_describe(const struct sim *sim) {
             printf("node %u is down\n", m->id);
             continue;
         }
-        const struct raft *raft = node_raft(m->node);
+        const struct replica *replica = node_replica(m->node);
         printf("node %u: role %u, leader %u, term %lu, log %lu to %lu, durable %lu, commit %lu, "
                "applied %lu\n",
-               m->id, raft_role(raft), raft_leader(raft), (unsigned long)raft_term(raft),
-               (unsigned long)raft_first(raft), (unsigned long)raft_last(raft),
-               (unsigned long)raft_durable(raft), (unsigned long)raft_commit(raft),
+               m->id, replica_role(replica), replica_leader(replica),
+               (unsigned long)replica_term(replica), (unsigned long)replica_first(replica),
+               (unsigned long)replica_last(replica), (unsigned long)replica_durable(replica),
+               (unsigned long)replica_commit(replica),
                (unsigned long)machine_applied(node_machine(m->node)));
+        if (sim->bft != NULL) sim_bft_describe(m);
         struct wire_counter counters[256];
         uint32_t count = counters_read(node_counters(m->node), 0, counters, 256);
         for (uint32_t c = 0, shown = 0; c < count; c++)
@@ -251,6 +269,8 @@ void sim_destroy(struct sim *sim) {
     if (sim->net != NULL) sim_net_destroy(sim->net);
     if (sim->seal != NULL) sim_seal_destroy(sim->seal);
     free(sim->stranger);
+    if (sim->bft != NULL) sim_bft_count(sim);
+    free(sim->bft);
     if (sim->logs != NULL) sim_logs_destroy(sim->logs);
     history_destroy(sim->recorder.history);
 }
@@ -272,7 +292,7 @@ static bool rebuilding(struct sim *sim) {
     for (uint32_t i = 0; i < sim->node_count && leader != NULL; i++) {
         const struct node *node = sim->machines[i].node;
         if (node != NULL && sim_is_member(sim, &sim->machines[i]) &&
-            machine_applied(node_machine(node)) + 200 < raft_commit(node_raft(leader->node)))
+            machine_applied(node_machine(node)) + 200 < replica_commit(node_replica(leader->node)))
             return true;
     }
     return false;
@@ -286,7 +306,7 @@ static bool settled(struct sim *sim) {
         const struct node *node = sim->machines[i].node;
         if (sim->machines[i].retired || !sim_is_member(sim, &sim->machines[i])) continue;
         if (!sim_machine_whole(&sim->machines[i]) ||
-            machine_applied(node_machine(node)) + 200 < raft_commit(node_raft(leader->node)))
+            machine_applied(node_machine(node)) + 200 < replica_commit(node_replica(leader->node)))
             return false;
     }
     return true;

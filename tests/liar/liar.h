@@ -1,0 +1,57 @@
+// Makes a node of the Byzantine mode lie. The linker puts these files between the node's own parts (--wrap), for the
+// simulator and for the program `lying_conclaved`. No released program contains them.
+#ifndef CONCLAVE_LIAR_H
+#define CONCLAVE_LIAR_H
+
+#include "bft/bft_internal.h"
+#include "comms/comms_internal.h"
+#include "conclave_random.h"
+
+enum lie {
+    LIE_REPLIES,    // false replies, events and watches. All liars say the same
+    LIE_SHUN,       // sends nothing to some nodes
+    LIE_ALTER,      // changes a number in a message, and signs it again (ByzzFuzz)
+    LIE_MACS,       // its votes are valid for only some nodes
+    LIE_REPORT,     // a false certificate, or an old one
+    LIE_COMMIT,     // calls everything that it has voted for committed
+    LIE_CHUNKS,     // of checkpoints
+    LIE_EQUIVOCATE, // as primary: another batch for some nodes
+    LIE_CENSOR,     // leaves out the requests of some sessions, and expiries
+    LIE_FORGE,      // requests, and commands that would stop a node
+    LIE_TIME,       // stamps from the future and from the past
+    LIE_DELAY,      // waits before each batch, but never for a timeout
+    LIES
+};
+extern const char *const lie_names[LIES];
+
+struct liar {
+    uint32_t lies;    // a bit for each
+    uint32_t victims; // seats. They change with each view
+    uint32_t percent; // of the chances to lie that it takes
+    uint64_t random, view;
+    uint64_t told[LIES];
+    uint64_t next_batch_ns;
+    struct bft_point real, fake; // LIE_EQUIVOCATE
+    struct bft_certificate old;
+    struct bft_event events[RAFT_EVENTS_MAX + 1];
+    struct raft_entry entries[BFT_BATCH_ENTRIES];
+    _Alignas(8) uint8_t forged[WIRE_COMMAND_MAX];
+};
+
+// The program provides this. NULL: that node is honest.
+struct liar *liar_of(const struct core *core);
+
+static inline uint64_t liar_draw(struct liar *liar, uint64_t below) {
+    return random_next(&liar->random) % below;
+}
+static inline bool liar_always(struct liar *liar, enum lie lie) {
+    bool tells = liar != NULL && liar->lies >> lie & 1;
+    if (tells) liar->told[lie]++;
+    return tells;
+}
+static inline bool liar_sometimes(struct liar *liar, enum lie lie) {
+    return liar != NULL && liar->lies >> lie & 1 && liar_draw(liar, 100) < liar->percent &&
+           liar_always(liar, lie);
+}
+
+#endif

@@ -1,0 +1,192 @@
+// See sim_bft.h.
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "agree.h"
+#include "sim_internal.h"
+
+static struct sim *current;
+
+// A disk that goes back without a trace makes its node a liar. The others damage more than f disks, or are not supported.
+static const enum sim_fault excluded[] = {SIM_BACK_IN_PLACE, SIM_FILE_BACK, SIM_DAMAGE_SEVERAL,
+                                          SIM_DAMAGE_ALL,    SIM_SCATTER,   SIM_MEMBERS,
+                                          SIM_SECOND_GROUP,  SIM_RESTORE};
+
+static void deal_keys(struct sim_bft *bft) {
+    for (uint32_t a = 0; a < bft->seats; a++)
+        for (uint32_t b = 0; b < bft->seats; b++)
+            bft->keys[a].shared[b][0] = (uint8_t)(1u << a | 1u << b);
+}
+
+static void draw_liars(struct sim *sim) {
+    struct sim_bft *bft = sim->bft;
+    uint32_t most = bft_faults_of(bft->seats),
+             count = sim_draw(sim, 4) != 0 ? most : (uint32_t)sim_draw(sim, most);
+    uint32_t lies = 1u << sim_draw(sim, LIES),
+             percent = sim_draw(sim, 3) == 0 ? 100 : 1 + (uint32_t)sim_draw(sim, 20);
+    if (sim->options.extra_liar) count = most + 1;
+    for (uint64_t more = sim_draw(sim, 6); more > 0; more--) lies |= 1u << sim_draw(sim, LIES);
+    while (bft_count_seats(bft->liars) < count) bft->liars |= 1u << sim_draw(sim, bft->seats);
+    if (count > 0 && sim->options.open && bft->seats + count <= SIM_MACHINES_MAX &&
+        sim_draw(sim, 2) == 0) {
+        bft->liars |= ((1u << count) - 1) << bft->seats;
+        sim->node_count += count;
+        sim->faults.rate[SIM_READDRESS] = sim->faults.rate[SIM_SWAP] =
+            sim->faults.rate[SIM_FILE_OTHERS] = 0;
+        if (sim_draw(sim, 2) == 0) lies = 0;
+    }
+    for (struct liar *liar = bft->minds; liar < bft->minds + sim->node_count; liar++) {
+        liar->lies = lies;
+        liar->percent = percent;
+        liar->random = sim_draw(sim, UINT64_MAX);
+    }
+    if (count > 0) sim->faults.rate[SIM_MOVE_ALL] = 0; // that needs the word of all nodes
+    sim_trace(sim, "%u nodes; the machines %#x tell the lies %#x, in %u %%", bft->seats, bft->liars,
+              lies, percent);
+}
+
+static void follow_script(struct sim *sim, const struct sim_bft_script *script) {
+    struct sim_bft *bft = sim->bft;
+    sim->slow_snapshots_ns = 0;
+    bft->turn_ns = 1000 * SECOND_NS;
+    bft->client_lies = script->client_lies;
+    bft->liars = script->lies == 0 ? 0 : sim->options.extra_liar ? 6 : 2;
+    for (uint32_t i = 0; i < bft->seats; i++)
+        bft->minds[i] = (struct liar){script->lies, .percent = 100, .view = 1};
+}
+
+void sim_bft_create(struct sim *sim) {
+    static const uint32_t sizes[] = {4, 4, 4, 4, 4, 4, 4, 4, 4, 4, 5, 7};
+    static struct cipher *cipher; // it loads the hash function
+    char error[256];
+    if (cipher == NULL && (cipher = cipher_create(CIPHER_FASTEST, error)) == NULL)
+        sim_broken(sim, "%s", error);
+    struct sim_bft *bft = sim->bft = calloc(1, sizeof *bft);
+    current = sim;
+    sim->options.open |= sim->options.seed % 4 != 0; // twins can't share channels
+    sim->node_count = bft->seats = sim->options.nodes >= BFT_NODES_MIN
+                                       ? sim->options.nodes
+                                       : sizes[sim_draw(sim, sizeof sizes / sizeof *sizes)];
+    sim->lease_reads = false;
+    bft->turn_ns = sim_draw(sim, 3) == 0 ? 10 * SECOND_NS : (50 + sim_draw(sim, 1000)) * SIM_MS;
+    bft->client_lies = sim_draw(sim, 5) == 0;
+    for (size_t i = 0; i < sizeof excluded / sizeof *excluded; i++)
+        sim->faults.rate[excluded[i]] = 0;
+    if (sim->options.open) sim->faults.rate[SIM_DETOUR] = 0;
+    deal_keys(bft);
+    if (sim->options.script != NULL)
+        follow_script(sim, sim->options.script);
+    else
+        draw_liars(sim);
+}
+
+void sim_bft_place(struct sim *sim, struct sim_machine *machine) {
+    uint32_t liars = sim->bft->liars;
+    for (uint32_t twin = machine->id; twin > sim->bft->seats; twin--, liars &= liars - 1)
+        machine->id = (uint16_t)(__builtin_ctz(liars) + 1);
+}
+
+void sim_bft_configure(struct sim_machine *machine, struct node_options *options) {
+    const struct sim *sim = machine->sim;
+    options->bft = (struct node_bft){&sim->bft->keys[machine->id - 1], NULL, sim->bft->turn_ns};
+    options->log_bytes = sim->small_logs ? BFT_LOG_BYTES_MIN : 2 * BFT_LOG_BYTES_MIN;
+    options->node_count = (uint16_t)sim->bft->seats;
+    for (uint32_t i = 0; i < sim->bft->seats; i++)
+        options->nodes[i] = (struct node_peer){
+            sim->machines[i].id,
+            &sim->machines[i] == machine ? machine->endpoint : sim->machines[i].resolves_to};
+}
+
+// ---------------------------------------------------------------- liars
+
+bool sim_lies(const struct sim *sim, const struct sim_machine *machine) {
+    return sim->bft != NULL && (sim->bft->liars & sim_bit(sim, machine)) != 0;
+}
+
+struct liar *liar_of(const struct core *core) {
+    const struct sim_machine *machine = core->options.clock_context;
+    const struct sim *sim = machine->sim;
+    return sim_lies(sim, machine) && sim->bft->lying ? &sim->bft->minds[machine - sim->machines]
+                                                     : NULL;
+}
+
+uint64_t sim_twin_of(const struct sim *sim, uint64_t endpoint) {
+    for (const struct sim_machine *twin = sim->machines + sim->bft->seats;
+         twin < sim->machines + sim->node_count; twin++)
+        if (sim->machines[twin->id - 1].endpoint == endpoint) return twin->endpoint;
+    return 0;
+}
+
+uint64_t sim_heard_as(const struct sim *sim, uint64_t from, uint32_t place) {
+    bool hears_twins = sim->bft->twins_heard >> place % 32 & 1;
+    for (const struct sim_machine *twin = sim->machines + sim->bft->seats;
+         twin < sim->machines + sim->node_count; twin++)
+        if (twin->endpoint == from) return hears_twins ? sim->machines[twin->id - 1].endpoint : 0;
+    return hears_twins && sim_twin_of(sim, from) != 0 ? 0 : from;
+}
+
+// The first start needs all nodes, until their disks know of it.
+void sim_bft_step(struct sim *sim) {
+    struct sim_bft *bft = sim->bft;
+    bool begun = sim->stats.applied > 0;
+    for (uint32_t i = 0; i < bft->seats; i++)
+        begun &= !sim->machines[i].lacks && sim->machines[i].checked > 0;
+    if (begun && !bft->lying) sim_trace(sim, "the liars begin");
+    bft->lying |= begun;
+    if (sim->options.script != NULL && sim->options.script->observe != NULL)
+        sim->options.script->observe();
+    if (bft->lying && sim->node_count > bft->seats && sim_draw(sim, 100) == 0)
+        bft->twins_heard = (uint32_t)sim_draw(sim, UINT32_MAX);
+}
+
+void sim_bft_count(struct sim *sim) {
+    sim->stats.twins += sim->bft->lying && sim->node_count > sim->bft->seats;
+    sim->stats.lying += sim->bft->lying && sim->bft->liars != 0;
+    for (uint32_t i = 0; i < sim->node_count; i++)
+        for (uint32_t lie = 0; lie < LIES; lie++)
+            sim->stats.lies[lie] += sim->bft->minds[i].told[lie];
+}
+
+// ---------------------------------------------------------------- rules
+
+void sim_bft_check(struct sim *sim, const struct sim_machine *machine) {
+    const struct bft *bft = node_replica(machine->node)->bft;
+    const struct core *core = bft->options.crypto.keys;
+    const struct bft_point *point = &bft->newest.point;
+    struct bft_point *known =
+        &sim->bft->certified[(point->view * 509 + point->round) % SIM_CERTIFICATES];
+    if (bft_accused(bft) & ~sim->bft->liars)
+        sim_broken(sim, "node %u accuses correct nodes: %#x", machine->id, bft_accused(bft));
+    if (core->bft->counters[ORDER_COUNT_DIVERGED] != 0 &&
+        (sim->options.script == NULL || !sim->options.script->may_diverge))
+        sim_broken(sim, "the checkpoint of node %u differs from the others'", machine->id);
+    if (bft->newest.voters == 0) return;
+    if (known->view == point->view && known->round == point->round &&
+        !bft_point_equals(known, point))
+        sim_broken(sim, "round %lu of view %lu has two certificates", point->round, point->view);
+    *known = *point;
+}
+
+void sim_bft_describe(const struct sim_machine *machine) {
+    const struct bft *bft = node_replica(machine->node)->bft;
+    const struct bft_point *points[] = {bft_last_vote(bft->self), &bft->newest.point, &bft->commit,
+                                        &bft->checkpoint};
+    printf("  %swishes %lu, votes from %ld, failures %u, clock %lu ms; vote, certificate, commit, "
+           "checkpoint:",
+           sim_lies(machine->sim, machine) ? "LIAR, " : "", bft->self->state.wish, bft->first_view,
+           bft->views.failures, (unsigned long)(bft_time(bft, bft->now_ns) / MS_NS));
+    for (uint32_t i = 0; i < 4; i++)
+        printf(" %lu.%lu at %lu", points[i]->view, points[i]->round, points[i]->index);
+}
+
+// The history has what a client has believed, and not what single nodes have said.
+// NOLINTBEGIN(bugprone-reserved-identifier)
+__typeof__(agree_take) __real_agree_take, __wrap_agree_take;
+
+const struct wire_head *__wrap_agree_take(struct engine *engine, uint32_t *endpoint,
+                                          const struct wire_head *head) {
+    head = __real_agree_take(engine, endpoint, head);
+    if (head != NULL) recorder_agreed(&current->recorder, current->now_ns, head);
+    return head;
+}
+// NOLINTEND(bugprone-reserved-identifier)

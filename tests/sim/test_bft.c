@@ -1,0 +1,136 @@
+// Whole nodes and clients in the Byzantine mode, with one lie or accident at a time. Node 2 is the first primary, and would
+// stay it for the whole life.
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "machine/state/state.h"
+#include "sim_internal.h"
+#include "suite.h"
+
+static struct sim *sim;
+static void (*accident)(void);
+static struct {
+    uint64_t view, replaced_ns, snapshots, order[ORDER_COUNTERS], bft[BFT_COUNTERS];
+} seen; // by node 1
+
+static const struct core *core_of(uint32_t machine) {
+    return node_replica(sim->machines[machine].node)->bft->options.crypto.keys;
+}
+
+static void observe(void) {
+    if (accident != NULL) accident();
+    const struct core *core = core_of(0);
+    seen.view = bft_view(core->replica.bft);
+    if (seen.view <= 1) seen.replaced_ns = sim->now_ns;
+    seen.snapshots = core->counters[CONSENSUS_COUNT_SNAPSHOTS_RECEIVED];
+    for (uint32_t i = 0; i < ORDER_COUNTERS; i++) seen.order[i] = core->bft->counters[i];
+    for (uint32_t i = 0; i < BFT_COUNTERS; i++) seen.bft[i] = bft_counter(core->replica.bft, i);
+}
+
+static struct sim_options calm_options(uint64_t seed) {
+    sim_fault_set work = SIM_FAULT_BIT(SIM_KEYS) | SIM_FAULT_BIT(SIM_WATCH);
+    return (struct sim_options){seed,       2 * SECOND_NS, 6 * SECOND_NS, ~work,      work,
+                                .nodes = 4, .clients = 6,  .open = true,  .bft = true};
+}
+
+static void live(struct sim_bft_script script, void (*happens)(void)) {
+    struct sim_options options = calm_options(1);
+    script.observe = observe;
+    options.script = &script;
+    accident = happens;
+    if (!sim_live(sim, &options)) fail_msg("%s", sim->broken_rule);
+}
+
+static void a_correct_primary_stays(void **state) {
+    live((struct sim_bft_script){0}, NULL);
+    assert_int_equal(seen.view, 1);
+    assert_int_equal(seen.order[ORDER_COUNT_COPIES_SENT], 0);
+}
+
+static void false_answers_are_not_believed(void **state) {
+    live((struct sim_bft_script){1u << LIE_REPLIES}, NULL);
+    assert_true(sim->stats.lies[LIE_REPLIES] > 500);
+}
+
+static void a_primary_that_withholds_is_replaced(void **state) {
+    live((struct sim_bft_script){1u << LIE_CENSOR}, NULL);
+    assert_in_range(seen.replaced_ns, 1, 3 * SIM_ELECTION_NS);
+    assert_int_equal(seen.view, 2);
+}
+
+// The first window has quick batches too, and two slow ones follow. Each ends with a batch, up to a timeout late.
+static void a_primary_that_delays_is_replaced(void **state) {
+    live((struct sim_bft_script){1u << LIE_DELAY}, NULL);
+    assert_in_range(seen.replaced_ns, 1, 3 * 2 * SIM_ELECTION_NS);
+    assert_int_equal(seen.view, 2);
+}
+
+static void a_forged_request_gets_no_vote(void **state) {
+    live((struct sim_bft_script){1u << LIE_FORGE}, NULL);
+    assert_int_equal(seen.view, 2);
+}
+
+static void a_lying_client_costs_each_primary_one_turn(void **state) {
+    live((struct sim_bft_script){.client_lies = true}, NULL);
+    assert_in_range(seen.view, 2, 5);
+}
+
+static void fall_behind(void) {
+    if (sim->now_ns / SIM_MS != 100) return;
+    for (uint32_t i = 1; i < 4; i++)
+        sim_net_cut(sim->net, sim->machines[i].endpoint, sim->machines[0].endpoint, true);
+}
+
+// Node 1 is cut off until the end of the faults, and then hears the liar first.
+static void a_false_checkpoint_is_not_loaded(void **state) {
+    live((struct sim_bft_script){1u << LIE_CHUNKS}, fall_behind);
+    assert_true(seen.snapshots > 0);
+    assert_true(seen.bft[BFT_COUNT_LIES + BFT_LIE_CHECKPOINT] > 0);
+}
+
+static void damage_state(void) {
+    if (sim->now_ns / SIM_MS == 500) session_at(node_machine(sim->machines[0].node), 1)->nonce = 2;
+}
+
+static void a_damaged_state_is_repaired(void **state) {
+    live((struct sim_bft_script){.may_diverge = true}, damage_state);
+    assert_int_equal(seen.order[ORDER_COUNT_DIVERGED], 1);
+    assert_true(seen.snapshots > 0);
+}
+
+// This shows that the checkers can see what the other lives exclude.
+static void two_liars_of_four_are_found_out(void **state) {
+    static const struct {
+        uint32_t lies;
+        const char *rule;
+    } cases[] = {{1u << LIE_REPLIES, "token"}, {1u << LIE_FORGE, "index"}};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct sim_options options = calm_options(1);
+        options.extra_liar = true;
+        options.script = &(struct sim_bft_script){cases[i].lies};
+        assert_false(sim_live(sim, &options));
+        print_message("%s\n", sim->broken_rule);
+        assert_non_null(strstr(sim->broken_rule, cases[i].rule));
+    }
+}
+
+SUITE(bft_nodes) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_correct_primary_stays),
+        cmocka_unit_test(false_answers_are_not_believed),
+        cmocka_unit_test(a_primary_that_withholds_is_replaced),
+        cmocka_unit_test(a_primary_that_delays_is_replaced),
+        cmocka_unit_test(a_forged_request_gets_no_vote),
+        cmocka_unit_test(a_lying_client_costs_each_primary_one_turn),
+        cmocka_unit_test(a_false_checkpoint_is_not_loaded),
+        cmocka_unit_test(a_damaged_state_is_repaired),
+        cmocka_unit_test(two_liars_of_four_are_found_out),
+    };
+    sim = calloc(1, sizeof *sim);
+    return cmocka_run_group_tests_name("bft_nodes", tests, NULL, NULL);
+}
