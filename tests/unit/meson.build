@@ -3,6 +3,7 @@
 suite_dep = declare_dependency(link_with: static_library('suite', 'suite.c', dependencies: cmocka),
   include_directories: include_directories('.'), dependencies: cmocka)
 subdir('raft')
+subdir('bft')
 subdir('machine')
 subdir('storage')
 subdir('wire')

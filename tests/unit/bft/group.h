@@ -1,0 +1,59 @@
+// Cores of the Byzantine mode with a network that the test controls. Each step takes a tenth of a millisecond, and so
+// does a message or a write. Node 1 is the first primary. Every step checks that correct nodes commit the same log.
+#ifndef TESTS_BFT_GROUP_H
+#define TESTS_BFT_GROUP_H
+
+#include "bft/bft_internal.h"
+
+#define TIMEOUT    (100 * MS_NS)
+#define TOLERANCE  (10 * MS_NS)
+#define GROUP_MAIL 512u
+#define GROUP_DISK 8192u
+
+union mail {
+    struct wire_head head;
+    struct wire_bft_state state;
+    struct wire_bft_vote vote;
+    struct wire_bft_report report;
+    struct wire_bft_endorse endorse;
+    uint8_t bytes[WIRE_FRAME_MAX];
+};
+
+struct member {
+    struct bft *bft; // NULL: it is down
+    void *draft;
+    bool disk_waits;
+    uint64_t hard_view, hard_sequence;
+    uint32_t mail_count, stored_count;
+    uint32_t senders[GROUP_MAIL];
+    union mail mail[GROUP_MAIL];
+    struct stored {
+        uint64_t index;
+        struct raft_entry entry;
+    } disk[GROUP_DISK];
+};
+
+extern struct group {
+    uint32_t count, liars; // seats
+    uint64_t now_ns, starts;
+    uint32_t work; // entries that wait for a primary
+    bool (*filter)(uint32_t from, uint32_t to,
+                   union mail *mail);       // may change it. False: it is lost
+    struct bft_point committed[GROUP_DISK]; // by height
+    struct member members[7];
+} group;
+
+static inline struct bft *core(uint32_t seat) {
+    return group.members[seat].bft;
+}
+
+void group_open(uint32_t count); // and runs it until its first view works
+void group_close(void);
+void group_run(uint64_t ns);
+bool group_orders(uint32_t entries,
+                  uint64_t within_ns); // do all correct nodes that run commit so many more?
+void group_stop(uint32_t seat);
+void group_start(uint32_t seat, enum bft_disk disk);
+void group_send(uint32_t from, uint32_t to, const union mail *mail);
+
+#endif
