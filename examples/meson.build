@@ -12,6 +12,10 @@ foreach name, file : {'recipes': '../docs/recipes.md', 'recipes_data': '../docs/
   test('examples_' + name, transcript_runner, args: [conclave_cli, files(file)], env: example_path,
     depends: examples, suite: 'transcript', timeout: 180, priority: 5)
 endforeach
+if not get_option('b_lto')
+  test('bft_liar', find_program('../tests/cluster/bft_liar.sh'), args: meson.project_build_root(),
+    depends: [conclaved, conclave_cli, lying_conclaved, examples], suite: 'cluster', timeout: cluster_timeout, priority: 20)
+endif
 # It uses the shared libraries, as an installed program does.
 dpdk_queue = executable('dpdk_queue', 'dpdk_queue.c', include_directories: inc_public,
   link_with: [libconclave_dpdk, libconclave_shared], dependencies: dpdk_dep)

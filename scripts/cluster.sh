@@ -10,11 +10,12 @@
 #            cards
 #   memif    like mesh, but the cables are shared memory, without the kernel. A client can have such a port too,
 #            as number 0. Other clients have a veth to each node
-# With CLUSTER_SEALED=1 the cluster is secure, and clients are its administrator.
+# With CLUSTER_SEALED=1 the cluster is secure, and clients are its administrator. CLUSTER_BFT=1 also gives it the Byzantine mode.
 # CLUSTER_IDLE, CLUSTER_SUBMIT and CLUSTER_BEACONS set [topology] idle, [wal] submit and [cluster] beacons.
 # With CLUSTER_HUGEPAGES=0, DPDK ports neither reserve nor use hugepages.
 
 BIN=${BIN:-$PWD/build}
+[ -z "${CLUSTER_BFT:-}" ] || CLUSTER_SEALED=1 CLUSTER_NODES=${CLUSTER_NODES:-4}
 CLUSTER_NODES=${CLUSTER_NODES:-3}
 CLUSTER_LINKS=${CLUSTER_LINKS:-bridge}
 CLUSTER_GROUPS=${CLUSTER_GROUPS:-1}
@@ -39,7 +40,7 @@ cluster_init() {
     done
     export CONCLAVE_ENDPOINTS=$ENDPOINTS
     if [ -n "${CLUSTER_SEALED:-}" ]; then
-        "$BIN/client/conclave" cluster new --id 0xc0c1 --nodes "$nodes" --dir "$CLUSTER_DIR/keys" > /dev/null
+        "$BIN/client/conclave" cluster new --id 0xc0c1 --nodes "$nodes" --dir "$CLUSTER_DIR/keys" ${CLUSTER_BFT:+--protocol bft} > /dev/null
         export CONCLAVE_CREDENTIALS=$CLUSTER_DIR/keys/admin/admin.pem
     fi
     if [ "$CLUSTER_PORT" = dpdk ]; then cluster_network; fi
@@ -208,9 +209,12 @@ segment_size = ${CLUSTER_SEGMENT:-16MiB}
 segments = 4
 INI
     [ -z "${CLUSTER_SUBMIT:-}" ] || echo "submit = $CLUSTER_SUBMIT"
-    [ -z "${CLUSTER_SEALED:-}" ] ||
-        printf '\n[security]\nsecret = %s/cluster.secret\ncredentials = %s/node.pem\nadministrators = admin\n' \
-            "keys/node-$i" "keys/node-$i"
+    [ -z "${CLUSTER_SEALED:-}" ] || printf '\n[security]\ncredentials = keys/node-%s/node.pem\nadministrators = admin\n' "$i"
+    if [ -n "${CLUSTER_BFT:-}" ]; then
+        printf 'pre_shared = off\n\n[consensus]\nprotocol = bft\nkey = keys/node-%s/voter.key\n' "$i"
+    elif [ -n "${CLUSTER_SEALED:-}" ]; then
+        echo "secret = keys/node-$i/cluster.secret"
+    fi
     [ -z "${CLUSTER_LEASES:-}" ] || printf '\n[limits]\nleases = %s\n' "$CLUSTER_LEASES"
     if [ "$CLUSTER_PORT" = dpdk ]; then
         printf '\n[port]\ntype = dpdk\neal = %s\ndevice = %s\n' "$(cluster_eal "$i")" "$(cluster_devices "$i")"
@@ -257,7 +261,7 @@ cluster_start() {
     local i
     for i in "$@"; do
         rm -f "$CLUSTER_DIR/$i"-*.sock # a killed node leaves them behind
-        start_in_net "$BIN/dataplane/conclaved" --config "$(cluster_config_file "$i")" >> "$CLUSTER_DIR/node$i.log" 2>&1
+        start_in_net "${CLUSTER_PROGRAM:-$BIN/dataplane/conclaved}" --config "$(cluster_config_file "$i")" >> "$CLUSTER_DIR/node$i.log" 2>&1
         CLUSTER_PID[$i]=$!
         [ "$CLUSTER_LINKS" != memif ] || wait_for 10 "node $i's shared memory" [ -S "$CLUSTER_DIR/$i-0.sock" ]
     done

@@ -127,3 +127,8 @@ foreach how : [['udp', 'open'], ['udp', 'secure'], ['dpdk', 'open']]
   test('torrent_' + '_'.join(how), find_program('torrent.sh'), args: [meson.project_build_root(), how],
     depends: [cluster_programs, torrent], suite: ['cluster', 'full'], timeout: cluster_timeout, priority: 20)
 endforeach
+# The Byzantine mode. examples/meson.build has the test with a liar.
+foreach name, words : {'bft_kills_udp': ['bft_kills', 'udp'], 'bft_kills_dpdk': ['bft_kills', 'dpdk'], 'bft_operating': ['bft_operating', 'udp']}
+  test(name, find_program(words[0] + '.sh'), args: [meson.project_build_root(), words[1]], depends: cluster_programs,
+    suite: words[1] == 'udp' ? 'cluster' : ['cluster', 'full'], timeout: cluster_timeout, priority: 12)
+endforeach

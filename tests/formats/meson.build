@@ -4,6 +4,8 @@ foreach format : formats
   test('format_' + format, find_program('opens.sh'), args: [meson.project_build_root(), format],
     depends: [conclaved, conclave_cli], suite: 'upgrade', timeout: 600, priority: format.to_int() < 5 ? 4 : 10)
 endforeach
+test('format_bft', find_program('bft.sh'), args: meson.project_build_root(),
+  depends: [conclaved, conclave_cli], suite: 'upgrade', timeout: 600)
 test('formats_complete', find_program('complete.sh'), args: [meson.project_build_root()] + formats,
   depends: [conclaved, conclave_cli], suite: 'upgrade', timeout: 600)
 executable('keeper', 'keeper.c', dependencies: client_dep) # for write.sh and tests/upgrade

@@ -351,6 +351,10 @@ class Transcript:
             raise Mismatch("%s does not hold: %s %s %s" % (text, left, name, right))
 
     def cluster(self):
+        if "TRANSCRIPT_ENDPOINTS" in os.environ:  # the caller has one
+            self.env["CONCLAVE_ENDPOINTS"] = self.names["endpoints"] = os.environ["TRANSCRIPT_ENDPOINTS"]
+            self.env["CONCLAVE_CREDENTIALS"] = os.environ["TRANSCRIPT_CREDENTIALS"]
+            return
         for _ in range(20):  # another may take a port between the look and the start
             base = free_ports()
             process = Process("exec conclave dev --durability memory --etcd-port 0 --base-port %d" % base,

@@ -32,6 +32,10 @@ upgrade_tests = {
   '9543c37_leader_first': ['9543c37f7139', 10, true, 'rolling.sh', ['leader']],
   'e7adfa0_leader_first': ['e7adfa01f569', 70, true, 'rolling.sh', ['leader']],
   'e7adfa0_kept': ['e7adfa01f569', 10, true, 'kept.sh', []],
+  '3b3b8ba_leader_first': ['3b3b8ba8c194', 70, true, 'rolling.sh', ['leader']],
+  '3b3b8ba_byzantine': ['3b3b8ba8c194', 5, true, 'byzantine.sh', []],
+  'abd53bb_byzantine': ['abd53bb4f37a', 5, false, 'byzantine.sh', []],
+  'byzantine': ['d195fb6e975a', 5, false, 'byzantine.sh', []],
 }
 foreach name, row : upgrade_tests
   test('upgrade_' + name, find_program(row[3]), args: [meson.project_build_root()] + row[4],

@@ -1,0 +1,34 @@
+#!/usr/bin/env bash
+# The Byzantine mode under load: all nodes are killed and one stays away, a disk is emptied, and each node has to vote
+# afterwards. Nothing that was acknowledged may be lost.
+#
+#   tests/cluster/bft_kills.sh BUILD udp|dpdk
+. "$(dirname "$0")/bft_lib.sh"
+cluster_test_begin "$@"
+await_health
+cd "$CLUSTER_DIR" || exit
+witness_start
+
+say "killing all nodes, and starting three"
+cluster_kill 1 2 3 4
+cluster_start 1 3 4
+witness_works
+cluster_start 2
+await_health
+
+say "emptying the disk of node 3"
+cluster_kill 3
+rm -r "$CLUSTER_DIR/data3"
+put_values 600 > /dev/null
+cluster_start 3
+eventually "a checkpoint for node 3" counter_above 3 node.snapshots_received 0
+await_health
+
+say "the cluster needs nodes 2 and 3 now"
+cluster_kill 1
+witness_works
+cluster_start 1
+witness_stop
+await_health
+for node in 1 2 3 4; do [ "$(counter $node order.diverged)" = 0 ] || die "node $node has had another state"; done
+cluster_test_end

@@ -1,0 +1,35 @@
+#!/usr/bin/env bash
+# The examples run unchanged beside a node that lies to clients and nodes. It is caught and named.
+#
+#   tests/cluster/bft_liar.sh BUILD
+. "$(dirname "$0")/bft_lib.sh"
+cluster_test_prepare "$1" udp
+port=$(endpoint 1)
+printf '\n[status]\nlisten = %s\n' "$port" >> "$CLUSTER_DIR/node1.ini"
+cluster_start 1 3 4
+start_liar 2 replies,equivocate,forge,report,commit,macs,chunks
+conclave put started 1 > /dev/null
+
+eventually "status to name the liar" ends_with 15 'Node 2 was caught lying by nodes' conclave status --check
+metrics_name_it() { curl -sf "http://$port/metrics" | grep 'kind="lies"' | grep -q '"2"'; }
+eventually "the metrics to name it" metrics_name_it
+eventually "a line in the log" grep -q 'has caught node 2 lying' "$CLUSTER_DIR/node1.log"
+
+for page in docs/recipes.md docs/recipes-data.md; do
+    say "$page"
+    OWN_NETWORK=1 TRANSCRIPT_ENDPOINTS=$ENDPOINTS TRANSCRIPT_CREDENTIALS=$CONCLAVE_CREDENTIALS PATH=$BIN/examples:$PWD/examples:$PATH \
+        tests/transcript/run.py "$BIN/client/conclave" $page
+done
+
+say "a proof"
+# shellcheck disable=SC2016 # the inner shell has the token
+proof=$(conclave lock disk -- sh -c '"$0" proof get disk "$CONCLAVE_TOKEN"' "$BIN/client/conclave")
+expect 0 conclave proof verify --voters "$CLUSTER_DIR/keys/voters.pem" "$proof"
+said '^disk [0-9]* exclusive (administrator)'
+read -r _ token _ < "$CLUSTER_DIR/said"
+expect 5 conclave proof get disk "$token"
+expect 8 conclave proof verify --voters "$CLUSTER_DIR/keys/voters.pem" "${proof/6469736b/6469736c}"
+
+say "released programs have no lies"
+if nm "$BIN/dataplane/conclaved" "$BIN/client/conclave" | grep -E ' (liar_of|lie_names)$'; then die "they have"; fi
+cluster_test_end

@@ -1,0 +1,62 @@
+#!/usr/bin/env bash
+# What operators do in the Byzantine mode: identities, revocation, backup, restore and recovery, and all that is refused.
+#
+#   tests/cluster/bft_operating.sh BUILD
+. "$(dirname "$0")/bft_lib.sh"
+cluster_test_begin "$1" udp
+cd "$CLUSTER_DIR" || exit
+refuses() { # TEXT COMMAND...
+    if "${@:2}" > said 2>&1 < /dev/null; then die "it has worked: ${*:2}"; fi
+    said "$1"
+}
+start_with() { sed "$1" node1.ini > other.ini && timeout 60 "$BIN/dataplane/conclaved" --config other.ini; } # SED-SCRIPT
+has_data() { [ "$(conclave get app/a)" = 1 ] || die "the key is gone"; }
+
+say "roles and revocation"
+conclave role set app read,write,lock:app/ > /dev/null
+conclave identity set app app > /dev/null
+conclave credentials new app --authority keys/authority > /dev/null
+expect 0 as app.pem put app/a 1
+refuses "permission" as app.pem put other 1
+conclave identity revoke app > /dev/null
+refuses revoked as app.pem get app/a
+
+say "credentials without the list of voters, and those of another cluster"
+(umask 077 && sed '/BEGIN CONCLAVE VOTERS/,$d' keys/admin/admin.pem > plain.pem)
+refuses voters.pem as plain.pem put a 1
+cat keys/voters.pem >> plain.pem
+expect 0 as plain.pem put a 1
+conclave cluster new --protocol bft --nodes "$(sed -n 's/^nodes = //p' node1.ini)" --dir foreign > /dev/null
+refuses handshake as foreign/admin/admin.pem put a 1
+
+say "what this mode does not have"
+refuses "cannot change its members" conclave member remove 4
+refuses "trace" conclave trace
+refuses "cannot change" conclave cluster extend 5@127.0.0.1:9 --dir keys
+refuses "at least 4 nodes" conclave cluster new --protocol bft --nodes 1@127.0.0.1:9 --dir small
+conclave snapshot save one.backup > /dev/null
+cluster_stop 1 2 3 4
+refuses "protocol = bft" start_with '/^protocol\|^key =/d'
+refuses "needs certificates" start_with '/^pre_shared/d'
+refuses "another node" start_with 's|node-1/voter|node-2/voter|'
+refuses "cannot change" start_with 's/4@/5@/'
+
+say "two lost disks need the operator"
+rm -r data3 data4
+cluster_start 1 2 3 4
+eventually "status to say so" ends_with 13 'Too many nodes have lost' conclave status --check
+cluster_stop 1 2 3 4
+expect 0 conclave doctor data1
+expect 0 conclave cluster recover data1 --yes
+rm -r data2 data3 data4
+cluster_start 1 2 3 4
+has_data
+
+say "a backup"
+cluster_stop 1 2 3 4
+rm -r data?
+expect 0 conclave snapshot restore one.backup --config node3.ini
+cluster_start 1 2 3 4
+has_data
+await_health
+cluster_test_end

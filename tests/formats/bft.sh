@@ -1,0 +1,36 @@
+#!/usr/bin/env bash
+# The stored directories, voters' keys and backup of a cluster in the Byzantine mode still open. With `write`, this makes them.
+#
+#   tests/formats/bft.sh BUILD [write]
+. "$(dirname "$0")/../cluster/bft_lib.sh"
+stored=$PWD/tests/formats/bft/cluster.tar.xz
+cluster_test_prepare "$1" udp
+cd "$CLUSTER_DIR" || exit
+content() { conclave get early && conclave get late && conclave holders held -w json | jq -c '[.. | .token? // empty]'; }
+
+if [ "${2:-}" = write ]; then
+    cluster_start 1 2 3 4
+    conclave put early 1
+    conclave lock held --detach --ttl 24h
+    conclave snapshot save backup
+    conclave put late 2
+    content > content
+    cluster_kill 1 2 3 4
+    tar -cJSf "$stored" --owner 0 --group 0 --exclude ticket-keys data? keys/node-?/voter.key keys/voters.pem backup content
+    exit
+fi
+
+tar -xf "$stored"
+sed -i '/BEGIN CONCLAVE VOTERS/,$d' "$CONCLAVE_CREDENTIALS"
+cat keys/voters.pem >> "$CONCLAVE_CREDENTIALS"
+cluster_start 1 2 3 4
+content | diff content - || die "the content has changed"
+conclave put after 3 > /dev/null
+await_health # which includes that the stored votes are valid
+
+cluster_stop 1 2 3 4
+rm -r data?
+expect 0 conclave snapshot restore backup --config node1.ini
+cluster_start 1 2 3 4
+[ "$(conclave get early)" = 1 ] || die "the backup lacks its key"
+cluster_test_end
