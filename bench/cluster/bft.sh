@@ -1,0 +1,42 @@
+# ./scripts/bench bft: what the Byzantine mode costs, beside a secure cluster with Raft. Sourced by scripts/bench.
+# shellcheck shell=bash disable=SC2034 # cluster_remove reads CLUSTER_PID
+
+bft_load() { # IN-FLIGHT SECONDS FILTER
+    "$BIN/bench/load" -d conclave -e "$ENDPOINTS" -m put -c "$1" --warm 0.5 -t "$2" -w json | jq -es ".[0] | select(.failed == 0) | $3"
+}
+
+# bft_side raft|bft|down|hesitant DURABILITY: prints the p50 of one client in microseconds, and the operations per second.
+# With `down`, one node is killed. A `hesitant` one is stopped for 25 of each 30 ms, also during its turn as primary.
+bft_side() {
+    export CLUSTER_SEALED=1 CLUSTER_LOG=64MiB CLUSTER_SEGMENT=64MiB CLUSTER_PIN=0
+    [ "$1" = raft ] || export CLUSTER_BFT=1
+    release_cluster udp "$2" net_af_packet
+    # shellcheck disable=SC2046 # one argument for each node
+    cluster_start $(seq "$CLUSTER_NODES")
+    cluster_wait_settled
+    local leader
+    leader=$(cluster_leader)
+    [ "$1" != down ] || cluster_kill "$leader" 2> /dev/null
+    if [ "$1" = hesitant ]; then
+        while cluster_signal STOP "$leader" && sleep 0.025 && cluster_signal CONT "$leader"; do sleep 0.005; done > /dev/null &
+        CLUSTER_PID[0]=$!
+    fi
+    echo "[$(bft_load 1 2 .p50_us), $(bft_load 512 3 .achieved)]"
+}
+
+bft() {
+    take_options "--rounds=" "$@"
+    local durability side round figures=$PWD/build-release/bft.jsonl
+    release_build
+    say "medians of ${OPTION[--rounds]:-5} rounds; the client and all nodes share $(nproc) cores"
+    printf '  %-42s %9s %9s %10s %6s %13s\n' '' raft bft difference ratio quartiles
+    for durability in disk memory; do
+        for ((round = 0; round < ${OPTION[--rounds]:-5}; round++)); do
+            for side in raft bft down hesitant; do (bft_side $side $durability); done | jq -sc .
+        done > "$figures"
+        jq -c '[.[0, 1][0]]' "$figures" | sealed_row "put, $durability, p50 in us" .0f
+        jq -c '[.[0, 1][1]]' "$figures" | sealed_row "put/s, $durability, 512 in flight" .0f
+        jq -c '[.[0, 2][1]]' "$figures" | sealed_row "  bft with the primary killed" .0f
+        jq -c '[.[0, 3][1]]' "$figures" | sealed_row "  bft with a hesitant primary" .0f
+    done
+}
