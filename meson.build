@@ -5,7 +5,7 @@
 #   gateway -> client
 project('conclave', 'c',
   # The only source of the release's number: see docs/versions.md. Scripts read the next line.
-  version: '0.5.0',
+  version: '0.6.0',
   meson_version: '>= 1.0.0',
   default_options: [
     'c_std=gnu17', 'cpp_std=gnu++17',
