@@ -19,6 +19,11 @@ uint16_t convert_down(struct engine *engine, struct engine_grant *grant, engine_
     return WIRE_OK;
 }
 
+void convert_for_readers(struct engine *engine, struct engine_grant *grant) {
+    if (grant->told && grant->depth > 0 && grant->used_mode != grant->mode && !grant->converting)
+        (void)convert_down(engine, grant, NULL, NULL);
+}
+
 static uint16_t convert_up(struct engine *engine, struct engine_grant *grant, uint64_t wait_ms,
                            engine_done_fn done, void *context) {
     if (wait_ms != WIRE_WAIT_FOREVER && wait_ms > WIRE_WAIT_MS_MAX) return WIRE_BAD_REQUEST;
@@ -65,6 +70,7 @@ void convert_ended(struct engine *engine, const struct engine_claim *claim,
         keep_end_use(engine, grant);
     } else { // checks have meant nothing while it was being converted
         grant_suspect(engine, grant);
+if (result->status != WIRE_OK) convert_for_readers(engine, grant);
         engine_wake_at(engine, engine->now_ns);
     }
 }

@@ -502,6 +502,8 @@ static inline void local_wake_next(struct engine *engine, const struct engine_na
 // ---- convert.c
 uint16_t convert_down(struct engine *engine, struct engine_grant *grant, engine_done_fn done,
                       void *context);
+// Converts a wanted grant down if its users only read, so that other readers need not wait for them.
+void convert_for_readers(struct engine *engine, struct engine_grant *grant);
 // A conversion up is about to end with this result, which it may change.
 void convert_ended(struct engine *engine, const struct engine_claim *claim,
                    struct engine_result *result);

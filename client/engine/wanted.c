@@ -27,9 +27,7 @@ void wanted_note(struct engine *engine, struct engine_grant *grant) {
     grant->told = true;
     engine_count(engine, ENGINE_COUNT_WANTED);
     if (grant_is_kept(grant)) keep_give_back(engine, grant);
-    // Its users only read, so other readers need not wait for them.
-    if (grant->depth > 0 && grant->used_mode != grant->mode && !grant->converting)
-        (void)convert_down(engine, grant, NULL, NULL);
+    convert_for_readers(engine, grant);
     call_back(engine, grant);
 }
 

@@ -307,6 +307,18 @@ static void an_upgrade_waits_for_readers_of_its_handle(void **state) {
     soon(third.c, upgrade.status == CONCLAVE_OK);
 }
 
+static void a_failed_upgrade_admits_the_readers_that_came_meanwhile(void **state) {
+    struct outcome upgrade = {PENDING}, reader;
+    uint64_t token = use(a, "x", &writing);
+    take(a, "x", &reading), take(a, "x", &reading);
+    ok(conclave_lock_upgrade_start(a.c, "x", a.lease, token, WAIT_MS, note, &upgrade));
+    start(b, &reading, &reader);
+    soon(third.c, counter(a, "wanted") == 1);
+    ok(conclave_lock_cancel_with(a.c, &upgrade));
+    soon(third.c, reader.status != PENDING);
+    ok(reader.status);
+}
+
 // ---------------------------------------------------------------- threads
 
 static atomic_int inside, failures, written;
@@ -366,6 +378,7 @@ SUITE(client_kept) {
         TEST(a_downgrade_admits_readers_but_no_writer),
         TEST(the_second_upgrade_is_refused),
         TEST(an_upgrade_waits_for_readers_of_its_handle),
+        TEST(a_failed_upgrade_admits_the_readers_that_came_meanwhile),
         TEST(threads_exclude_each_other_and_read_nothing_stale),
     };
     live_conclave = argv[1];
