@@ -4,7 +4,11 @@
 #
 #   tests/cluster/bft_kills.sh BUILD udp|dpdk
 . "$(dirname "$0")/bft_lib.sh"
-cluster_test_begin "$@"
+cluster_test_prepare "$@"
+for node in 1 2 3 4; do # each takes its first number from the clock
+    cluster_start $node
+    [ $node = 4 ] || sleep 1
+done
 await_health
 cd "$CLUSTER_DIR" || exit
 witness_start

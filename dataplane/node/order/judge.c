@@ -15,11 +15,9 @@ static bool are_own_limits(const struct order *order, const void *bytes, uint32_
 }
 
 static enum judgement judge_level(const struct order *order, const struct wire_request *request) {
-    struct wire_level given;
-    memcpy(&given, request + 1, sizeof given);
+
     if (request->level < FEATURE_KEPT_LOCKS) return JUDGED_LIE;
-    return good_if(request->level <= FEATURE_LEVEL_NEWEST &&
-                   given.first_number == order->core->options.first_number);
+    return good_if(request->level <= FEATURE_LEVEL_NEWEST);
 }
 
 // An expiry has no effect before its time, so it needs no state to judge it.
