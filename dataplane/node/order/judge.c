@@ -14,10 +14,22 @@ static bool are_own_limits(const struct order *order, const void *bytes, uint32_
     return length == sizeof *own && memcmp(bytes, own, length) == 0;
 }
 
+// Every release with this mode has the level of FEATURE_KEPT_LOCKS.
+struct order_common order_common(const struct order *order) {
+    struct order_common common = {FEATURE_LEVEL_NEWEST, true};
+    for (uint32_t seat = 0; seat < order->core->replica.seats.count; seat++) {
+        const struct wire_bft_state *peer = bft_peer(order->bft, seat, order->core->now_ns);
+        if (peer == NULL) return (struct order_common){FEATURE_KEPT_LOCKS, false};
+        common.level = min_u32(common.level, max_u32(peer->level, FEATURE_KEPT_LOCKS));
+        common.limits &= peer->limits == order->core->limits_mark;
+    }
+    return common;
+}
+
 static enum judgement judge_level(const struct order *order, const struct wire_request *request) {
 
     if (request->level < FEATURE_KEPT_LOCKS) return JUDGED_LIE;
-    return good_if(request->level <= FEATURE_LEVEL_NEWEST);
+    return good_if(request->level <= order_common(order).level);
 }
 
 // An expiry has no effect before its time, so it needs no state to judge it.
@@ -34,7 +46,8 @@ static enum judgement judge_own_command(const struct order *order, const struct 
         return (request->applied | request->state_hash | request->value_length) == 0 ? JUDGED_GOOD
                                                                                      : JUDGED_LIE;
     case WIRE_OP_RAISE_LIMITS:
-        return good_if(are_own_limits(order, request + 1, request->value_length));
+        return good_if(are_own_limits(order, request + 1, request->value_length) &&
+                       order_common(order).limits);
     case WIRE_OP_RAISE_LEVEL:
         return judge_level(order, request);
     default:

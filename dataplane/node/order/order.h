@@ -45,6 +45,13 @@ uint64_t order_applied(struct order *order, const struct wire_request *request,
                        const struct machine_reply *reply);
 bool order_access_may_change(struct order *order); // by an entry of the log that is not applied yet
 
+// What all nodes say that they support. A node that lacks it would stop at the entry, so backups check this too.
+struct order_common {
+    uint32_t level;
+    bool limits; // they have those of this node
+};
+struct order_common order_common(const struct order *order);
+
 // ---- In the order of a round
 
 bool order_can_propose(struct order *order);

@@ -3,31 +3,34 @@
 
 #define AGAIN_NS (50 * MS_NS) // a command is applied before it is proposed again
 
-// The lowest level that all nodes support, and whether they have this node's limits. 0: one of them is silent.
-static uint32_t common_level(const struct service *service, bool *same_limits) {
-    const struct core *core = service->core;
-    uint32_t level = FEATURE_LEVEL_NEWEST;
-    *same_limits = true;
-    for (uint32_t seat = 0; seat < core->replica.seats.count; seat++) {
-        const struct wire_bft_state *peer = bft_peer(core->replica.bft, seat, core->now_ns);
-        level = peer != NULL ? min_u32(level, peer->level) : 0;
-        *same_limits &= peer != NULL && peer->limits == core->limits_mark;
+// A liar can make the backups refuse a raise, and that costs the primary its turn.
+#define RAISE_AGAIN_NS (10 * SECOND_NS)
+
+static void propose_raises(struct service *service) {
+    struct core *core = service->core;
+    const struct machine_limits *limits = &core->options.limits;
+    struct order_common common = order_common(service->order);
+    bool level = common.level > machine_level(service->machine);
+    if (!machine_has(service->machine, FEATURE_KEPT_LOCKS)) {
+        (void)service_propose_level(service, common.level);
+        return;
     }
-    return level;
+    if (core->now_ns < service->upkeep.next_raise_ns ||
+        !(level || (common.limits && machine_has_spare(service->machine))))
+        return;
+    service->upkeep.next_raise_ns = core->now_ns + RAISE_AGAIN_NS;
+    if (level) {
+        (void)service_propose_level(service, common.level);
+        return;
+    }
+    struct wire_request *request =
+        service_propose_own(service, WIRE_OP_RAISE_LIMITS, sizeof *limits);
+    if (request != NULL) memcpy(request + 1, limits, sizeof *limits);
+    core_count(core, CONSENSUS_COUNT_LIMITS, request != NULL);
 }
 
-// Every release with this mode has the level of FEATURE_KEPT_LOCKS.
 static void propose_tick(struct service *service, uint64_t time_ns) {
-    const struct machine_limits *limits = &service->core->options.limits;
-    bool same_limits;
-    uint32_t level = max_u32(common_level(service, &same_limits), FEATURE_KEPT_LOCKS);
-    if (level > machine_level(service->machine)) (void)service_propose_level(service, level);
-    if (same_limits && machine_has_spare(service->machine)) {
-        struct wire_request *request =
-            service_propose_own(service, WIRE_OP_RAISE_LIMITS, sizeof *limits);
-        if (request != NULL) memcpy(request + 1, limits, sizeof *limits);
-        core_count(service->core, CONSENSUS_COUNT_LIMITS, request != NULL);
-    }
+    propose_raises(service);
     if (time_ns >= checkpoints_wanted_ns(service->snapshots))
         (void)order_own_entry(service->order, BFT_ENTRY_CHECKPOINT, 0);
     core_count(service->core, CONSENSUS_COUNT_TICKS,

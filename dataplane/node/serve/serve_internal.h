@@ -108,11 +108,12 @@ struct reads {
 };
 
 struct upkeep {
-    uint64_t term;         // of the last upkeep
-    uint64_t ticked_ns;    // cluster time of the last tick proposed
-    uint64_t ticked_index; // entries up to here need no further tick
-    uint64_t raised_ns;    // when this leader last proposed a higher feature level. 0: never
-    bool level_is_newest;  // the cluster's feature level is the highest that this release knows
+    uint64_t term;          // of the last upkeep
+    uint64_t ticked_ns;     // cluster time of the last tick proposed
+    uint64_t ticked_index;  // entries up to here need no further tick
+    uint64_t raised_ns;     // when this leader last proposed a higher feature level. 0: never
+    uint64_t next_raise_ns; // only in the Byzantine mode
+    bool level_is_newest;   // the cluster's feature level is the highest that this release knows
 };
 
 struct state_limit {
