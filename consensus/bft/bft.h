@@ -181,7 +181,7 @@ struct raft_hard_state bft_hard_state(const struct bft *bft);
 const struct bft_point *bft_next_checkpoint(const struct bft *bft, const struct bft_point *last,
                                             uint64_t asked);
 // Do the disks of this node and of a quorum say that this index is committed? Then f + 1 correct nodes
-// will get there, and vouch for its checkpoint.
+// can compute its checkpoint again after a power cut.
 bool bft_is_stable(const struct bft *bft, uint64_t index);
 bool bft_needs_checkpoint(const struct bft *bft, uint64_t now_ns);
 uint32_t bft_vouchers_needed(const struct bft *bft, const struct bft_point *point);

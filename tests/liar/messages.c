@@ -96,6 +96,7 @@ static void falsify(struct liar *liar, const struct bft *bft, bool victim, union
         if (victim) switch_to_fake(liar, &m->vote.point);
         return;
     case WIRE_BFT_STATE:
+        if (victim && liar_always(liar, LIE_CHUNKS)) m->state.recorded = 0;
         if (liar_always(liar, LIE_COMMIT))
             m->state.durable = m->state.commit = m->state.vouched = *bft_last_vote(bft->self);
         if (victim) switch_to_fake(liar, &m->state.durable);

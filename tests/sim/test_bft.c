@@ -103,6 +103,22 @@ static void a_damaged_state_is_repaired(void **state) {
     assert_true(seen.snapshots > 0);
 }
 
+// While node 1 is cut off, the liar keeps node 3 at an old checkpoint. Then it falls silent.
+static void split_checkpoints(void) {
+    struct liar *liar = &sim->bft->minds[1];
+    fall_behind();
+    if (sim->now_ns >= 1000 * SIM_MS) liar->victims = 1u << 2;
+    if (sim->now_ns < 1900 * SIM_MS) return;
+    liar->lies = 1u << LIE_SHUN;
+    liar->victims = UINT32_MAX;
+    liar->view = bft_view(core_of(1)->replica.bft);
+}
+
+static void some_stored_checkpoint_has_enough_vouchers(void **state) {
+    live((struct sim_bft_script){1u << LIE_CHUNKS}, split_checkpoints);
+    assert_true(seen.snapshots > 0);
+}
+
 // This shows that the checkers can see what the other lives exclude.
 static void two_liars_of_four_are_found_out(void **state) {
     static const struct {
@@ -129,6 +145,7 @@ SUITE(bft_nodes) {
         cmocka_unit_test(a_lying_client_costs_each_primary_one_turn),
         cmocka_unit_test(a_false_checkpoint_is_not_loaded),
         cmocka_unit_test(a_damaged_state_is_repaired),
+        cmocka_unit_test(some_stored_checkpoint_has_enough_vouchers),
         cmocka_unit_test(two_liars_of_four_are_found_out),
     };
     sim = calloc(1, sizeof *sim);

@@ -104,6 +104,18 @@ uint64_t checkpoint_stream_id(const struct snapshots *snapshots) {
     return id | 1;
 }
 
+// Only then is it certain that f + 1 correct nodes will vouch for it. The commit alone is not enough, because a liar can
+// keep some of them at the previous checkpoint.
+static bool is_stable(const struct snapshots *snapshots) {
+    const struct checkpoints *checkpoints = snapshots->checkpoints;
+    const struct replica *replica = &snapshots->core->replica;
+    uint32_t hashed = 0;
+    for (uint32_t seat = 0; seat < replica->seats.count; seat++)
+        hashed += checkpoints->offers[seat].hashed[0].point.index >= checkpoints->last.index;
+    return hashed >= bft_quorum_of(replica->seats.count) &&
+           bft_is_stable(replica->bft, checkpoints->last.index);
+}
+
 // Whoever reads the old one gets time until the next one is due.
 static void finish_taking(struct snapshots *snapshots) {
     struct checkpoints *checkpoints = snapshots->checkpoints;
@@ -112,8 +124,7 @@ static void finish_taking(struct snapshots *snapshots) {
     bool is_read = (snapshot_backup_runs(snapshots) && !awaited) ||
                    core->now_ns < checkpoints->asked_ns + core->options.election_ns;
     if (snapshots->taker.filling == NULL || machine_snapshot_active(snapshots->machine) ||
-        !bft_is_stable(core->replica.bft, checkpoints->last.index) ||
-        (is_read && !checkpoint_holds_up_entries(snapshots)))
+        !is_stable(snapshots) || (is_read && !checkpoint_holds_up_entries(snapshots)))
         return;
     checkpoints->replaces = true;
     snapshot_take_finish(snapshots);
