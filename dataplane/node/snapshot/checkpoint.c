@@ -1,7 +1,7 @@
 // Takes checkpoints, and compares them with those of the other nodes. See checkpoint.h.
 #include "checkpoint_internal.h"
 
-#define ASKED_PAUSE_NS SECOND_NS // a primary can't have more checkpoints than this allows
+#define PAUSE_NS_PER_BYTE 25u // of the state: several times what a checkpoint takes
 
 static_assert(sizeof(struct bft_point) == MACHINE_LABEL_BYTES, "the snapshot carries its point");
 
@@ -41,20 +41,25 @@ uint64_t checkpoints_apply_limit(const struct snapshots *snapshots) {
     return next != NULL ? next->index : bft_commit(snapshots->core->replica.bft);
 }
 
+// The cluster time from which a primary may ask for another one. A liar must not keep the nodes busy with them.
+static uint64_t pause_end_ns(const struct snapshots *snapshots) {
+    const struct bft_point *last = &snapshots->checkpoints->last;
+    if (last->index == 0) return 0;
+    return last->time_ns + SECOND_NS + machine_state_bytes(snapshots->machine) * PAUSE_NS_PER_BYTE;
+}
+
 void checkpoints_note_asked(struct snapshots *snapshots) {
     struct checkpoints *checkpoints = snapshots->checkpoints;
-    if (checkpoints->last.index == 0 ||
-        machine_time(snapshots->machine) >= checkpoints->last.time_ns + ASKED_PAUSE_NS)
+    if (machine_time(snapshots->machine) >= pause_end_ns(snapshots))
         checkpoints->asked = machine_applied(snapshots->machine);
 }
 
 uint64_t checkpoints_wanted_ns(const struct snapshots *snapshots) {
-    const struct bft_point *last = &snapshots->checkpoints->last;
     bool wanted =
         snapshots->unreadable ||
         max_u64(snapshots->backup.wanted, snapshots->scrub.wanted) > snapshots->newest.index;
     if (!wanted || snapshots->job != JOB_NONE) return UINT64_MAX;
-    return last->index != 0 ? last->time_ns + ASKED_PAUSE_NS : 0;
+    return pause_end_ns(snapshots);
 }
 
 // NULL: the state is not at a checkpoint that still has to be taken.
@@ -116,13 +121,14 @@ static bool is_stable(const struct snapshots *snapshots) {
            bft_is_stable(replica->bft, checkpoints->last.index);
 }
 
-// Whoever reads the old one gets time until the next one is due.
+// Whoever reads the old one gets time until the next one is due. A liar could read for ever, so a backup waits less.
 static void finish_taking(struct snapshots *snapshots) {
     struct checkpoints *checkpoints = snapshots->checkpoints;
     const struct core *core = snapshots->core;
     bool awaited = snapshots->backup.wanted > snapshots->newest.index;
-    bool is_read = (snapshot_backup_runs(snapshots) && !awaited) ||
-                   core->now_ns < checkpoints->asked_ns + core->options.election_ns;
+    bool is_sent = core->now_ns < checkpoints->asked_ns + core->options.election_ns;
+    bool is_read = awaited ? is_sent && machine_time(snapshots->machine) < pause_end_ns(snapshots)
+                           : is_sent || snapshot_backup_runs(snapshots);
     if (snapshots->taker.filling == NULL || machine_snapshot_active(snapshots->machine) ||
         !is_stable(snapshots) || (is_read && !checkpoint_holds_up_entries(snapshots)))
         return;
