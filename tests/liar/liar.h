@@ -20,6 +20,7 @@ enum lie {
     LIE_FORGE,      // requests, and commands that would stop a node
     LIE_TIME,       // stamps from the future and from the past
     LIE_DELAY,      // waits before each batch, but never for a timeout
+    LIE_REPLAY,     // proposes the opening of a session again
     LIES
 };
 extern const char *const lie_names[LIES];
@@ -35,7 +36,8 @@ struct liar {
     struct bft_certificate old;
     struct bft_event events[RAFT_EVENTS_MAX + 1];
     struct raft_entry entries[BFT_BATCH_ENTRIES];
-    _Alignas(8) uint8_t forged[WIRE_COMMAND_MAX];
+    _Alignas(8) uint8_t forged[WIRE_COMMAND_MAX], replayed[WIRE_COMMAND_MAX];
+    uint64_t replay_ns; // 0: it has nothing to replay
 };
 
 // The program provides this. NULL: that node is honest.

@@ -2,8 +2,9 @@
 #include "liar.h"
 #include "operations.h"
 
-const char *const lie_names[LIES] = {"replies", "shun",       "alter",  "macs",  "report", "commit",
-                                     "chunks",  "equivocate", "censor", "forge", "time",   "delay"};
+const char *const lie_names[LIES] = {"replies", "shun",   "alter",      "macs",   "report",
+                                     "commit",  "chunks", "equivocate", "censor", "forge",
+                                     "time",    "delay",  "replay"};
 
 static void make_tick(struct liar *liar, struct raft_entry *entry, uint64_t applied) {
     *(struct wire_request *)liar->forged = (struct wire_request){
@@ -23,6 +24,22 @@ static void forge(struct liar *liar, struct raft_entry *entry) {
     ((struct wire_request *)liar->forged)->sequence += 1 + liar_draw(liar, 3);
 }
 
+// In place of a tick, so that nothing is withheld.
+static void replay(struct liar *liar, const struct bft *bft, struct raft_entry *entry) {
+    const struct wire_request *request = entry->data, *kept = (const void *)liar->replayed;
+    if (entry->length == 0) return;
+    if (request->op == WIRE_OP_SESSION_OPEN && liar->replay_ns == 0) {
+        memcpy(liar->replayed, request, entry->length);
+        liar->replay_ns = bft->now_ns + bft->options.timeout_ns / 2;
+    } else if (request->op == WIRE_OP_TICK && liar->replay_ns != 0 &&
+               bft->now_ns >= liar->replay_ns &&
+               bft_entry_weight(kept->head.length) == bft_entry_weight(entry->length) &&
+               liar_sometimes(liar, LIE_REPLAY)) {
+        entry->data = kept;
+        entry->length = kept->head.length;
+    }
+}
+
 static bool is_disliked(const struct liar *liar, const struct raft_entry *entry) {
     const struct wire_request *request = entry->data;
     return entry->length > 0 && request->op != WIRE_OP_TICK &&
@@ -40,6 +57,7 @@ static void alter_proposal(struct liar *liar, struct bft *bft, struct bft_event 
         make_tick(liar, &liar->entries[count++], 0);
     else if (liar_sometimes(liar, LIE_FORGE))
         forge(liar, &liar->entries[liar_draw(liar, count)]);
+    for (uint32_t i = 0; i < count; i++) replay(liar, bft, &liar->entries[i]);
     event->propose.entries = liar->entries;
     event->propose.count = count;
     if (!liar_sometimes(liar, LIE_TIME)) return;

@@ -119,6 +119,12 @@ static void some_stored_checkpoint_has_enough_vouchers(void **state) {
     assert_true(seen.snapshots > 0);
 }
 
+static void a_replayed_request_gets_no_vote(void **state) {
+    live((struct sim_bft_script){1u << LIE_REPLAY}, NULL);
+    assert_int_equal(sim->stats.lies[LIE_REPLAY], 1);
+    assert_int_equal(seen.view, 2);
+}
+
 // This shows that the checkers can see what the other lives exclude.
 static void two_liars_of_four_are_found_out(void **state) {
     static const struct {
@@ -146,6 +152,7 @@ SUITE(bft_nodes) {
         cmocka_unit_test(a_false_checkpoint_is_not_loaded),
         cmocka_unit_test(a_damaged_state_is_repaired),
         cmocka_unit_test(some_stored_checkpoint_has_enough_vouchers),
+        cmocka_unit_test(a_replayed_request_gets_no_vote),
         cmocka_unit_test(two_liars_of_four_are_found_out),
     };
     sim = calloc(1, sizeof *sim);

@@ -26,7 +26,8 @@ enum order_verdict order_submit(struct order *order, uint64_t endpoint,
     slot->answer.endpoint = endpoint;
     slot->wanted_ns = order->core->now_ns;
     *answer = &slot->answer;
-    if (slot->state == SLOT_APPLIED) return ORDER_ANSWERED;
+    slot->repeated = slot->state == SLOT_APPLIED;
+    if (slot->repeated) return ORDER_ANSWERED;
     if (slot->state == SLOT_WAITING) return ORDER_WAITS;
     if (terms.declined) {
         slot_rest(order, slot, SLOT_SET_ASIDE);

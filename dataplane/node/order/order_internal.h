@@ -33,6 +33,8 @@ struct slot {
     uint64_t number;  // of the last applied entry, when the request arrived or was applied
     uint16_t holders; // seats
     uint8_t state, teller, announcements;
+    bool repeated; // by its client, since it was applied
+    bool measured; // see speed.c
     struct order_answer answer;
     union {
         struct wire_request request;

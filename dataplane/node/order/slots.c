@@ -94,6 +94,7 @@ void slot_rest(struct order *order, struct slot *slot, enum slot_state state) {
     TAILQ_INSERT_TAIL(&order->slots.spare, slot, age);
     slot->state = state;
     slot->holders = 0;
+    slot->repeated = slot->measured = false;
 }
 
 void slot_rumour(struct order *order, struct slot *slot, uint32_t teller) {
@@ -133,6 +134,8 @@ bool slot_begin_wait(struct order *order, struct slot *slot) {
 void slots_forget(struct order *order) {
     struct slots *slots = &order->slots;
     for (struct slot *slot = slots->all; slot < slots->all + slots->used; slot++) {
+        slot->holders = 0;
+        slot->repeated = false;
         if (slot->state == SLOT_WAITING) core_count_order(order->core, ORDER_COUNT_DROP_REQUESTS);
         if (slot->state != SLOT_APPLIED && slot->state != SLOT_UNUSED)
             slot_rest(order, slot, SLOT_UNUSED);
