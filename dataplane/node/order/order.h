@@ -3,7 +3,7 @@
 //
 // A request that waits too long is *spread* as in Bracha's broadcast: each node tells the others of its copy.
 // With f + 1 copies it is the client's own, and with 2 f + 1 every correct primary must order it. So neither
-// a lost packet nor a client that sends to only some nodes can discredit a primary.
+// a lost packet nor a client that sends to only some nodes makes a primary look like a censor.
 //
 // This part reads the state machine, sends through comms, and changes the core only by events.
 #ifndef CONCLAVE_NODE_ORDER_H

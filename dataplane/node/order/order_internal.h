@@ -141,6 +141,7 @@ void spread_step(struct order *order);
 void primary_consider(struct order *order, struct slot *slot);
 void primary_begin_view(struct order *order);
 void primary_step(struct order *order);
+void primary_note_late(struct order *order, const struct slot *slot); // its timer has ended
 void primary_doubt_clients(struct order *order);
 
 // judge.c and speed.c

@@ -33,15 +33,22 @@ void primary_begin_view(struct order *order) {
     }
 }
 
+static void doubt(struct order *order, const struct slot *slot, uint64_t for_ns) {
+    uint64_t now_ns = order->core->now_ns,
+             *doubted_ns = &order->primary.doubted_ns[slot_owner(slot)];
+    if (slot->spread_ns != 0 || slot->announcements == 0) return;
+    if (*doubted_ns <= now_ns) core_count_order(order->core, ORDER_COUNT_CLIENTS_DOUBTED);
+    *doubted_ns = max_u64(*doubted_ns, now_ns + for_ns);
+}
+
 void primary_doubt_clients(struct order *order) {
     struct slot *slot;
-    TAILQ_FOREACH(slot, &order->primary.proposed, turn) {
-        uint64_t *doubted_ns = &order->primary.doubted_ns[slot_owner(slot)];
-        if (slot->spread_ns != 0 || slot->announcements == 0 || *doubted_ns > order->core->now_ns)
-            continue;
-        *doubted_ns = order->core->now_ns + DOUBT_NS;
-        core_count_order(order->core, ORDER_COUNT_CLIENTS_DOUBTED);
-    }
+    TAILQ_FOREACH(slot, &order->primary.proposed, turn) doubt(order, slot, DOUBT_NS);
+}
+
+// Its client may send to the backups late on purpose. But it may also have lost packets, so the doubt is short.
+void primary_note_late(struct order *order, const struct slot *slot) {
+    if (slot->queue == &order->primary.proposed) doubt(order, slot, SECOND_NS);
 }
 
 static bool add_entry(struct order_primary *primary, uint32_t room, uint8_t type, const void *data,
