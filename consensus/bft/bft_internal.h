@@ -106,7 +106,8 @@ struct bft {
     struct chain log, draft;
     uint32_t misfits, accused; // seats
     uint64_t accused_ns[BFT_NODES_MAX];
-    uint64_t committed_ns; // the last time since this start. 0: never
+    uint64_t favoured_ns[BFT_NODES_MAX]; // see views.c
+    uint64_t committed_ns;               // the last time since this start. 0: never
 
     struct bft_writes writes;
     struct bft_views views;

@@ -6,6 +6,7 @@
 #include "bft_internal.h"
 
 #define DOUBLINGS_MAX 5u
+#define FAVOURS       8u
 
 uint64_t bft_timeout_ns(const struct bft *bft) {
     return bft->options.timeout_ns << bft->views.failures;
@@ -49,19 +50,26 @@ static uint32_t count_voters(const struct bft *bft, uint64_t heard_since_ns) {
 }
 
 // A node that has restarted can vote only in the next view. It is ready when it follows this one.
-static bool is_awaited(const struct bft *bft) {
+// A liar could use that to shorten all turns but its own. So each node gets FAVOURS at once, and then one in as many turns.
+static bool does_favour(struct bft *bft) {
+    uint64_t cost_ns = FAVOURS * bft->options.turn_ns;
     EACH_SEAT(bft, seat) {
-        if (seat->state.head.flags & WIRE_BFT_MUTE && seat->state.commit.view == bft->view)
-            return true;
+        uint64_t *favoured_ns = &bft->favoured_ns[bft_number_of(bft, seat)];
+        if (!(seat->state.head.flags & WIRE_BFT_MUTE) || seat->state.commit.view != bft->view ||
+            *favoured_ns > bft->now_ns + (FAVOURS - 1) * cost_ns)
+            continue;
+        if (!bft_is_due(bft, bft->views.gathered_ns + 2 * bft->options.timeout_ns)) return false;
+        *favoured_ns = max_u64(*favoured_ns, bft->now_ns) + cost_ns;
+        return true;
     }
     return false;
 }
 
 static bool resigns(struct bft *bft) {
     const struct bft_views *views = &bft->views;
-    uint64_t turn_ns = is_awaited(bft) ? min_u64(bft->options.turn_ns, 2 * bft->options.timeout_ns)
-                                       : bft->options.turn_ns;
-    if (bft_is_mute(bft) || (bft_view_works(bft) && bft_is_due(bft, views->gathered_ns + turn_ns)))
+    if (bft_is_mute(bft) ||
+        (bft_view_works(bft) &&
+         (bft_is_due(bft, views->gathered_ns + bft->options.turn_ns) || does_favour(bft))))
         return true;
     const struct bft_point *open = bft_last_vote(bft->self);
     if (open->view != bft->view || open->round == 1 || !bft_ranks_below(&bft->newest.point, open) ||

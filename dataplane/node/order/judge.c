@@ -57,9 +57,9 @@ static enum judgement judge_own_command(const struct order *order, const struct 
 
 // The proposal counts as the primary's copy. An applied request needs new copies: its client may be revoked by now.
 static enum judgement judge_request(struct order *order, const struct raft_entry *entry) {
-    const struct slot *slot = slot_find(order, entry->data, entry->length);
+    struct slot *slot = slot_find(order, entry->data, entry->length);
     if (slot == NULL) return JUDGED_UNKNOWN;
-    if (slot->state == SLOT_WAITING) speed_note(order, slot);
+    if (slot->state == SLOT_WAITING) speed_note(order, slot, entry->time_ns);
     return good_if(slot->state == SLOT_WAITING || slot->state == SLOT_SET_ASIDE || slot->repeated ||
                    bft_count_seats(slot->holders | 1u << bft_primary(order->bft)) > order->faults);
 }

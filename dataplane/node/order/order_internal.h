@@ -146,7 +146,8 @@ void primary_doubt_clients(struct order *order);
 
 // judge.c and speed.c
 void judge_step(struct order *order);
-void speed_note(struct order *order, const struct slot *slot); // it has been proposed
+void speed_note(struct order *order, struct slot *slot,
+                uint64_t time_ns); // it was proposed with this stamp
 void speed_step(struct order *order);
 
 #endif

@@ -9,8 +9,13 @@
 #define NOISE_SHARE  128u // of the timeout: shorter waits are never too long
 #define SLOW_WINDOWS 2u   // in a row, of one timeout each
 
-void speed_note(struct order *order, const struct slot *slot) {
-    if (slot->delay_ns != 0) return;
+// A stamp from the future delays the vote. A request counts once, so that repeating it does not lower the mean.
+void speed_note(struct order *order, struct slot *slot, uint64_t time_ns) {
+    uint64_t allowed_ns = bft_time(order->bft, order->core->now_ns) + MACHINE_GRACE_NS;
+    if (slot->delay_ns != 0 || slot->measured) return;
+    slot->measured = true;
+    if (time_ns > allowed_ns)
+        order->speed.sum_ns += min_u64(time_ns - allowed_ns, bft_timeout_ns(order->bft));
     order->speed.sum_ns += order->core->now_ns - max_u64(slot->arrived_ns, order->view_ns);
     order->speed.count++;
 }
