@@ -62,7 +62,9 @@ uint32_t path_join(struct path_half *slots, uint32_t count, uint64_t from, void 
     struct path_half *slot = find_slot(slots, count, from, half->checksum);
     bool second = (half->head.flags & WIRE_HALF_SECOND) != 0;
     uint32_t bytes = half->head.length - (uint32_t)sizeof *half;
-    if (slot->from == 0 || slot->second == second) {
+    uint16_t source = ((const struct wire_frame *)frame)->source;
+    if (slot->from == 0 || slot->second == second || slot->source != source) {
+        slot->source = source;
         slot->from = from;
         slot->checksum = half->checksum;
         slot->length = (uint16_t)bytes;

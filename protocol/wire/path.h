@@ -31,6 +31,7 @@ struct path_half {   // that waits for the other one
     uint64_t serial; // higher for later halves; 0 if the slot is free
     uint32_t checksum;
     uint16_t length;
+    uint16_t source; // of its frame. Unlike the address, a seal proves it
     bool second;
     uint8_t bytes[WIRE_HALF_MAX];
 };

@@ -217,6 +217,8 @@ static void halves_join_in_either_order_and_only_from_one_sender(void **state) {
         assert_int_equal(path_join(slots, 4, 100, half), 0);
         (void)path_cut(whole, !first, half);
         assert_int_equal(path_join(slots, 4, 200, half), 0);
+        ((struct wire_frame *)half)->source++; // another node at the first address
+        assert_int_equal(path_join(slots, 4, 100, half), 0);
     }
 }
 
