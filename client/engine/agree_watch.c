@@ -2,7 +2,7 @@
 // same position, so the shorter one is the beginning of the longer one.
 //
 // The answer that counts is the longest one that f + 1 nodes support. A quorum has f + 1 correct nodes, so a liar can neither
-// add nor hide an event, nor hold the watch back.
+// add nor hide an event. The watch can end if one correct node has lost its history.
 #include "engine_internal.h"
 
 static uint32_t header_bytes(const struct wire_reply *reply) {
@@ -17,6 +17,15 @@ static bool ends_before(const struct wire_reply *a, const struct wire_reply *b) 
     return is_before_end(a->revision, a->next_event, b);
 }
 
+static const struct wire_feed *feed_of(const struct ballot *ballot, uint32_t seat) {
+    return (const void *)&ballot->values[seat];
+}
+
+// A gateway drops its mirror when these change, so one node must not decide them.
+static bool have_same_rights(const struct wire_feed *a, const struct wire_feed *b) {
+    return a->access == b->access && !((a->flags ^ b->flags) & WIRE_FEED_HIDDEN);
+}
+
 // Does this seat's answer have exactly the events of the other's, up to where that one ends?
 static bool supports(const struct ballot *ballot, uint32_t seat, uint32_t other) {
     const struct wire_reply *reply = &ballot->replies[seat], *claim = &ballot->replies[other];
@@ -24,6 +33,7 @@ static bool supports(const struct ballot *ballot, uint32_t seat, uint32_t other)
                                          .value_length = reply->value_length};
     uint32_t first = header_bytes(reply), end = first;
     if (ends_before(reply, claim) || reply->value_length < claim->value_length) return false;
+    if (first > 0 && !have_same_rights(feed_of(ballot, seat), feed_of(ballot, other))) return false;
     for (uint32_t at = first;; end = at) {
         const struct wire_happened *event = watch_next_event(&answer, &at);
         if (event == NULL || !is_before_end(event->revision, event->number, claim)) break;
@@ -50,22 +60,17 @@ static uint64_t witnessed(const struct ballot *ballot, uint32_t seats, const uin
     return bft_reached_by(numbers, count, ballot->witnesses);
 }
 
-static const struct wire_feed *feed_of(const struct ballot *ballot, uint32_t seat) {
-    return (const void *)&ballot->values[seat];
-}
-
 static void merge_feed(const struct ballot *ballot, uint32_t best, struct wire_feed *feed) {
     uint32_t seats = supporters_of(ballot, best), all = ballot_seats_with(ballot, WIRE_OK),
-             newest = 0, complete = 0;
+             newest = 0;
     uint64_t changed = feed->changed;
     EACH_SEAT_IN(seats, seat)
     newest += feed_of(ballot, seat)->flags & WIRE_FEED_NEWEST &&
               feed_of(ballot, seat)->changed == changed;
-    EACH_SEAT_IN(seats, seat) complete += !(feed_of(ballot, seat)->flags & WIRE_FEED_HIDDEN);
+
     *feed = (struct wire_feed){
-        .flags = WIRE_FEED_FIRST | WIRE_FEED_LAST |
-                 (complete < ballot->witnesses ? WIRE_FEED_HIDDEN : 0),
-        .access = witnessed(ballot, all, &feed_of(ballot, 0)->access, sizeof *ballot->values),
+        .flags = WIRE_FEED_FIRST | WIRE_FEED_LAST | (feed->flags & WIRE_FEED_HIDDEN),
+        .access = feed->access,
         .time_ns = witnessed(ballot, all, &feed_of(ballot, 0)->time_ns, sizeof *ballot->values)};
     if (newest < ballot->witnesses || changed >= ballot->replies[best].revision) return;
     feed->flags |= WIRE_FEED_NEWEST;

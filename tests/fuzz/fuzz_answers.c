@@ -40,5 +40,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     MUST(agreed.reply.value_length == sizeof(struct wire_feed) + events * EVENT_BYTES);
     MUST(memcmp(agreed.value.bytes + sizeof(struct wire_feed),
                 values[2].bytes + sizeof(struct wire_feed), events * EVENT_BYTES) == 0);
+    const struct wire_feed *feed = (const void *)&agreed.value;
+    MUST(!(feed->flags & WIRE_FEED_HIDDEN) && feed->access == 0);
     return 0;
 }
