@@ -28,10 +28,19 @@ static struct node_pass *add_pass(struct passes *passes, uint64_t address) {
     return oldest;
 }
 
-static uint32_t enough(const struct passes *passes) {
+static uint32_t count_passes(const struct passes *passes) {
     uint32_t count = 0;
     EACH_PASS(passes, one) count++;
-    return min_u32(count, bft_quorum_of((uint32_t)passes->voters->count));
+    return count;
+}
+
+static uint32_t enough(const struct passes *passes) {
+    return min_u32(count_passes(passes), bft_quorum_of((uint32_t)passes->voters->count));
+}
+
+// One node can have many addresses, so the others count too.
+static bool is_hopeless(const struct passes *passes, uint32_t failed) {
+    return failed >= enough(passes) && count_passes(passes) - failed < enough(passes);
 }
 
 // ---------------------------------------------------------------- handshakes
@@ -120,7 +129,7 @@ void passes_tick(struct passes *passes, uint64_t now_ns) {
         note_result(one, now_ns, search_tick(&one->search, now_ns));
         vain += one->search.vain > 0;
     }
-    if (vain >= enough(passes)) engine_set_renewing(passes->engine, false);
+    if (is_hopeless(passes, vain)) engine_set_renewing(passes->engine, false);
 }
 
 void passes_renew(struct passes *passes, uint64_t now_ns) {
@@ -150,7 +159,7 @@ void passes_forget(struct passes *passes) {
 bool passes_are_refused(const struct passes *passes) {
     uint32_t failed = 0;
     EACH_PASS(passes, one) failed += one->failed;
-    return failed > 0 && failed >= enough(passes);
+    return is_hopeless(passes, failed);
 }
 
 const char *passes_failure(const struct passes *passes) {
