@@ -103,6 +103,7 @@ static void take_ticket(struct passes *passes, uint64_t now_ns, struct node_pass
                               .used_ns = now_ns,
                               .renew_ns = now_ns + valid_ns / 2,
                               .end_ns = now_ns + valid_ns};
+    passes->valid_ns = now_ns + 1;
     if (passes->release_ns == 0) passes->release_ns = now_ns + WITHHOLD_NS;
     EACH_PASS(passes, other) current += now_ns < other->end_ns && other->version == passes->version;
     if (current < enough(passes) && passes->sends_to_all) return;
@@ -181,6 +182,7 @@ enum dialer_way passes_seal(struct passes *passes, uint64_t now_ns,
     struct node_pass *one = find_pass(passes, datagram->endpoint);
     if (one == NULL) one = add_pass(passes, datagram->endpoint);
     one->used_ns = now_ns;
+    if (now_ns < one->end_ns) passes->valid_ns = now_ns + 1;
     passes->sends_to_all |=
         (((const struct wire_frame *)datagram->bytes)->flags & WIRE_FRAME_TO_ALL) != 0;
     if (now_ns >= one->renew_ns) pursue(one, now_ns);

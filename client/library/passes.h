@@ -28,6 +28,7 @@ struct passes { // the caller zeroes it, and sets the first four fields
         told;          // of the credentials: the newest, and the last one that the engine knows of
     bool sends_to_all; // and not only questions to single nodes
     struct identity identity;
+    uint64_t valid_ns;   // a frame from before this time may have reached a node. 0: none has
     uint64_t release_ns; // of the withheld passes. 0: there are none
     struct node_pass list[ENGINE_NODES_MAX];
 };

@@ -168,6 +168,9 @@ static void review_passes(struct sealing *sealing) {
     uint64_t now_ns = sealing->now_ns;
     if (now_ns - sealing->looked_ns >= LOOK_SOON_NS) (void)look_at_file(sealing);
     passes_tick(&sealing->passes, now_ns);
+    sealing->ended_ns = sealing->passes.valid_ns;
+    if (sealing->ended_ns != 0)
+        sealing->grace_ns = max_u64(sealing->grace_ns, sealing->ended_ns + GRACE_NS);
     sealing->refused = cannot_send(sealing) && now_ns >= sealing->grace_ns;
     if (sealing->refused) passes_rest(&sealing->passes);
     sealing->review_ns = is_stuck(sealing) ? now_ns : now_ns + LOOK_NS;
