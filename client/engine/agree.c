@@ -123,8 +123,12 @@ static bool decide(const struct ballot *ballot, uint32_t newest, const struct wi
            agree_on_standing(ballot, newest, agreed);
 }
 
-// One node's word must not change what the engine believes about the cluster or about its credentials.
-static bool take_word(struct agreed *agreed, const struct wire_reply *reply) {
+// One node's word must not change what the engine believes about the cluster or about its credentials. With a second id, it could accuse another node twice.
+static bool take_word(struct agreed *agreed, uint16_t node, const struct wire_reply *reply) {
+    const struct wire_status *status = (const void *)(reply + 1);
+    bool has_status =
+        (reply->op == WIRE_OP_STATUS || reply->op == WIRE_OP_REPORT) && reply->status == WIRE_OK;
+    if (has_status && (reply->value_length < sizeof *status || status->node != node)) return false;
     memcpy(agreed, reply, sizeof *reply + reply->value_length);
     agreed->reply.index = 0;
     if (reply->status == WIRE_DENIED && reply->detail == WIRE_DENIED_REVOKED)
@@ -195,7 +199,7 @@ const struct wire_head *agree_take(struct engine *engine, uint32_t *endpoint,
     struct engine_request *request = request_find_open(engine, reply);
     if (request == NULL) return NULL; // the other nodes were faster
     if (request->endpoint == ROUTE_MAX) *endpoint = request->target;
-    bool counts = wire_op_is_local(reply->op) ? take_word(agreed, reply)
+    bool counts = wire_op_is_local(reply->op) ? take_word(agreed, engine->frame_source, reply)
                                               : take_reply(engine, request, seat, reply);
     return counts ? &agreed->reply.head : NULL;
 }
