@@ -161,7 +161,7 @@ static bool may_go_on(struct search *search, uint64_t now_ns, const struct seale
     const struct handshake_client *handshake = &search->handshake;
     bool begins = head->kind == SEALED_COOKIE && handshake->talk == NULL && handshake->id != 0 &&
                   head->id == handshake->id;
-    return !begins || turn_take(&search->turn, now_ns);
+    return !begins || turn_take(&search->turn, now_ns, search->only);
 }
 
 enum search_result search_receive(struct search *search, uint64_t now_ns,

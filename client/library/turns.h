@@ -16,7 +16,8 @@ struct turn { // zero: it has none
 };
 
 // Any thread may call these. A turn also ends by itself, because a program may stop polling a handle.
-bool turn_take(struct turn *turn, uint64_t now_ns); // false: all are taken
+// `distrusted` is 0, or an endpoint that may drag its handshakes out. It gets only a quarter of the turns.
+bool turn_take(struct turn *turn, uint64_t now_ns, uint64_t distrusted); // false: all are taken
 void turn_end(struct turn *turn);
 
 #endif
