@@ -34,12 +34,13 @@ static void observe(void) {
 
 static struct sim_options calm_options(uint64_t seed) {
     sim_fault_set work = SIM_FAULT_BIT(SIM_KEYS) | SIM_FAULT_BIT(SIM_WATCH);
-    return (struct sim_options){seed,       2 * SECOND_NS, 6 * SECOND_NS, ~work,      work,
-                                .nodes = 4, .clients = 6,  .open = true,  .bft = true};
+    return (struct sim_options){seed,       SECOND_NS,    6 * SECOND_NS, ~work,      work,
+                                .nodes = 4, .clients = 6, .open = true,  .bft = true};
 }
 
 static void live(struct sim_bft_script script, void (*happens)(void)) {
     struct sim_options options = calm_options(1);
+    if (script.client_lies) options.faulty_ns *= 2; // for more than four turns
     script.observe = observe;
     options.script = &script;
     accident = happens;
@@ -80,8 +81,12 @@ static void a_lying_client_costs_each_primary_one_turn(void **state) {
     assert_in_range(seen.view, 2, 5);
 }
 
+static bool is_about_ms(uint64_t ms) {
+    return sim->now_ns / SIM_MS - ms < 5;
+}
+
 static void fall_behind(void) {
-    if (sim->now_ns / SIM_MS != 100) return;
+    if (!is_about_ms(100)) return;
     for (uint32_t i = 1; i < 4; i++)
         sim_net_cut(sim->net, sim->machines[i].endpoint, sim->machines[0].endpoint, true);
 }
@@ -94,7 +99,7 @@ static void a_false_checkpoint_is_not_loaded(void **state) {
 }
 
 static void damage_state(void) {
-    if (sim->now_ns / SIM_MS == 500) session_at(node_machine(sim->machines[0].node), 1)->nonce = 2;
+    if (is_about_ms(500)) session_at(node_machine(sim->machines[0].node), 1)->nonce = 2;
 }
 
 static void a_damaged_state_is_repaired(void **state) {
@@ -107,8 +112,8 @@ static void a_damaged_state_is_repaired(void **state) {
 static void split_checkpoints(void) {
     struct liar *liar = &sim->bft->minds[1];
     fall_behind();
-    if (sim->now_ns >= 1000 * SIM_MS) liar->victims = 1u << 2;
-    if (sim->now_ns < 1900 * SIM_MS) return;
+    if (sim->now_ns >= 500 * SIM_MS) liar->victims = 1u << 2;
+    if (sim->now_ns < 600 * SIM_MS) return;
     liar->lies = 1u << LIE_SHUN;
     liar->victims = UINT32_MAX;
     liar->view = bft_view(core_of(1)->replica.bft);
