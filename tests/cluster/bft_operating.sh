@@ -34,7 +34,9 @@ refuses "cannot change its members" conclave member remove 4
 refuses "trace" conclave trace
 refuses "cannot change" conclave cluster extend 5@127.0.0.1:9 --dir keys
 refuses "at least 4 nodes" conclave cluster new --protocol bft --nodes 1@127.0.0.1:9 --dir small
+conclave put gone 1 > /dev/null
 conclave snapshot save one.backup > /dev/null
+conclave del gone > /dev/null # after a checkpoint
 cluster_stop 1 2 3 4
 refuses "protocol = bft" start_with '/^protocol\|^key =/d'
 refuses "needs certificates" start_with '/^pre_shared/d'
