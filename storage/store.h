@@ -55,6 +55,7 @@ struct store_loader {
 
 // A bit in `group`: the directory is one of the Byzantine mode. Every file has it, so earlier releases refuse them all.
 #define STORE_GROUP_BFT 0x8000u
+#define STORE_GROUP_AT  16u // the offset of `group` in each file
 
 struct store_options {
     struct disk *disk;

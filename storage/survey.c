@@ -11,6 +11,8 @@
 #include "conclave_ops.h"
 #include "store_internal.h"
 
+static_assert(offsetof(struct wal_batch_header, group) == STORE_GROUP_AT, "as store.h says");
+
 struct stamp { // the start of every block
     uint32_t magic;
     uint16_t version;

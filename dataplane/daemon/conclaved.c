@@ -386,6 +386,12 @@ int main(int argc, char **argv) {
         config_print_errors(&errors, stderr);
         return EXIT_USAGE;
     }
+    if (first_start && config.consensus.bft) {
+        fputs("conclaved: in the Byzantine mode, the first start needs all nodes: leave out "
+              "--first-start\n",
+              stderr);
+        return EXIT_USAGE;
+    }
     config.node.all_new = first_start;
     // A new cluster counts tokens from here. That is above the tokens of any former cluster that
     // wrote fewer than 2^20 entries a second, and small enough for a double.

@@ -89,12 +89,14 @@ void health_text_wait(const struct node_options *options, const struct wire_heal
     text[0] = 0;
     switch (health->wait) {
     case WIRE_WAIT_FIRST_START:
-        snprintf(
-            text, HEALTH_TEXT_BYTES,
-            "its data directory is new, and a new cluster starts only when all its nodes run. "
-            "Waiting for %s. %sTo start the cluster without them, restart every remaining node "
-            "with --first-start, but only if no node of this cluster has ever had data",
-            on, options->security.handshakes != NULL ? WRONG_KEYS : "");
+        snprintf(text, HEALTH_TEXT_BYTES,
+                 "its data directory is new, and a new cluster starts only when all its nodes run. "
+                 "Waiting for %s. %s%s",
+                 on, options->security.handshakes != NULL ? WRONG_KEYS : "",
+                 options->bft.keys != NULL
+                     ? "The Byzantine mode cannot start without them"
+                     : "To start the cluster without them, restart every remaining node with "
+                       "--first-start, but only if no node of this cluster has ever had data");
         break;
     case WIRE_WAIT_COPY:
         snprintf(text, HEALTH_TEXT_BYTES,

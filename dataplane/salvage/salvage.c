@@ -67,6 +67,7 @@ enum salvage_result salvage_inspect_on(struct disk *const *disks, uint32_t group
         if (i == 0) {
             found->cluster = state.owner.cluster;
             found->node = state.owner.node;
+            found->bft = (state.owner.group & STORE_GROUP_BFT) != 0;
             found->node_count = state.owner.node_count;
             memcpy(found->nodes, state.owner.nodes, sizeof found->nodes);
             found->unfinished = state.found.unfinished;

@@ -62,6 +62,7 @@ struct salvage {
     uint16_t node_count;               // 0: unknown
     uint16_t nodes[SALVAGE_NODES_MAX]; // the voters
     bool unfinished;                   // salvage_recover() was interrupted in this directory
+    bool bft;                          // it is one of the Byzantine mode
     int64_t written_s;                 // time of the last write, in seconds since 1970; 0: unknown
     uint32_t groups;
     struct salvage_group group[SALVAGE_GROUPS_MAX];

@@ -56,9 +56,7 @@ static const char *node_list_text(const uint16_t ids[WIRE_HEALTH_NODES], char te
 }
 
 static const char *const reasons[] = {
-    [WIRE_WAIT_FIRST_START] =
-        "A new cluster starts when all its nodes run. Waiting for %s. To start a new cluster "
-        "without them, restart this node with conclaved --first-start.",
+    [WIRE_WAIT_FIRST_START] = "A new cluster starts when all its nodes run. Waiting for %s.",
     [WIRE_WAIT_COPY] = "Its data directory was copied or restored. It votes again when a leader "
                        "has brought it up to date, or when all nodes run. Waiting for %s.",
     [WIRE_WAIT_LEADER] = "Its disk has lost data. It votes again when a leader has brought it up "
@@ -92,6 +90,9 @@ static void tell_waiting(struct judge *judge, const struct health_node *node) {
     uint16_t wait = health->wait <= WIRE_WAIT_RESTORE ? health->wait : WIRE_WAIT_LEADER;
     char ids[96], why[400];
     (void)snprintf(why, sizeof why, reasons[wait], node_list_text(health->on, ids));
+    if (wait == WIRE_WAIT_FIRST_START && !(node->report.status.flags & WIRE_STATUS_BFT))
+        (void)sprintf(strchr(why, 0), " To start a new cluster without them, restart this node "
+                                      "with conclaved --first-start.");
     if (wait == WIRE_WAIT_LEADER && health->on[0])
         (void)sprintf(strchr(why, 0), " No contact with %s.", ids);
     judge_find(judge, HEALTH_FIRST_START + wait - WIRE_WAIT_FIRST_START, node->id, "Node %u %s. %s",

@@ -31,6 +31,7 @@ refuses handshake as foreign/admin/admin.pem put a 1
 
 say "what this mode does not have"
 refuses "cannot change its members" conclave member remove 4
+refuses "cannot hold" conclave upgrade hold data1
 refuses "trace" conclave trace
 refuses "cannot change" conclave cluster extend 5@127.0.0.1:9 --dir keys
 refuses "at least 4 nodes" conclave cluster new --protocol bft --nodes 1@127.0.0.1:9 --dir small
@@ -39,6 +40,8 @@ conclave snapshot save one.backup > /dev/null
 conclave del gone > /dev/null # after a checkpoint
 cluster_stop 1 2 3 4
 refuses "protocol = bft" start_with '/^protocol\|^key =/d'
+refuses "needs all nodes" "$BIN/dataplane/conclaved" --config node1.ini --first-start
+refuses "cannot change" conclave cluster recover data1 --yes --nodes 1
 refuses "needs certificates" start_with '/^pre_shared/d'
 refuses "another node" start_with 's|node-1/voter|node-2/voter|'
 refuses "cannot change" start_with 's/4@/5@/'

@@ -110,6 +110,12 @@ static bool take_nodes(struct recover *r) {
     char text[128];
     r->count = r->found.node_count;
     memcpy(r->nodes, r->found.nodes, sizeof r->nodes);
+    if (r->nodes_text && r->found.bft && r->count > 0) {
+        output_error(
+            "usage",
+            "A cluster in the Byzantine mode cannot change its members: leave out --nodes.");
+        return false;
+    }
     if (r->nodes_text) {
         r->count = 0;
         (void)snprintf(text, sizeof text, "%s", r->nodes_text);

@@ -8,9 +8,20 @@
 
 #include "hold_file.h"
 #include "offline.h"
+#include "store.h"
 #include "stored.h"
 
 #define NODE_FILE "hard-state" // every group of every release has it
+
+// The node may be running, so its store can't be opened.
+static bool is_byzantine(int directory) {
+    uint32_t group;
+    int file = openat(directory, "members", O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    if (file < 0) return false;
+    bool known = pread(file, &group, sizeof group, STORE_GROUP_AT) == sizeof group;
+    close(file);
+    return known && group == STORE_GROUP_BFT;
+}
 
 // An order in any other place would hold nothing, and nobody would notice before the level rises.
 static enum exit_status check_directory(int directory, const char *path) {
@@ -23,7 +34,11 @@ static enum exit_status check_directory(int directory, const char *path) {
     if (faccessat(directory, "../" NODE_FILE, F_OK, AT_EACCESS) == 0)
         return stored_failed(path, "", SALVAGE_ABSENT,
                              "has only one group of a node: give the directory above it");
-    return EXIT_DONE;
+    if (!is_byzantine(directory)) return EXIT_DONE;
+    output_error(
+        "usage",
+        "The Byzantine mode cannot hold the feature level: take a backup before the upgrade.");
+    return EXIT_USAGE;
 }
 
 // O_EXCL follows no link, because root may run this in a directory of the service's user.
