@@ -357,6 +357,9 @@ const char *engine_problem(const struct engine *engine) {
             "anew, and 12 for kept locks and conversions.",
         [TROUBLE_GROUP] = "The cluster has fewer groups than requested: use a lower number.",
     };
+    if (engine->trouble == TROUBLE_BUSY && engine_agrees(engine))
+        return "The nodes are overloaded or not ready, or this identity has reached its quota of "
+               "requests: see 'conclave status --check'.";
     if (engine->trouble == TROUBLE_DENIED) return denial(engine->detail);
     return engine->trouble == TROUBLE_FULL ? full_table(engine->detail)
                                            : sentences[engine->trouble];

@@ -29,6 +29,12 @@ expect 0 as plain.pem put a 1
 conclave cluster new --protocol bft --nodes "$(sed -n 's/^nodes = //p' node1.ini)" --dir foreign > /dev/null
 refuses handshake as foreign/admin/admin.pem put a 1
 
+say "a new authority passes the list on"
+conclave cluster new --id 0xc0c1 --nodes "$(sed -n 's/^nodes = //p' node1.ini)" --dir next > /dev/null
+cat keys/voters.pem >> next/authority/authority.pem
+conclave credentials new later --authority next/authority > /dev/null
+grep -qF -- "$(sed -n '/BEGIN/{n;p}' keys/voters.pem)" later.pem || die "its credentials lack the list"
+
 say "what this mode does not have"
 refuses "cannot change its members" conclave member remove 4
 refuses "cannot hold" conclave upgrade hold data1

@@ -105,7 +105,7 @@ static bool has_same_members(const struct backup_target *target, const struct ba
 static void tell_members(const struct backup_target *target, const struct backup_summary *old) {
     char now[IDS_BYTES], before[IDS_BYTES];
     (void)ids_text(target->nodes, target->node_count, now);
-    if (old->member_count > 0 && !has_same_members(target, old))
+    if (!target->bft && old->member_count > 0 && !has_same_members(target, old))
         output_error("warning",
                      "The new cluster has %s, as in [cluster] nodes, but the old one had %s. To "
                      "change that, use 'conclave member' when the cluster runs.",
