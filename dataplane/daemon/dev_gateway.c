@@ -95,6 +95,8 @@ static void spawn(struct dev_gateway *gateway) {
                                  gateway->directory,
                                  gateway->credentials[0] != 0 ? "--credentials" : NULL,
                                  gateway->credentials,
+                                 "--identity",
+                                 "gateway",
                                  NULL};
     int ends[2] = {-1, -1};
     pid_t parent = getpid(), child = pipe2(ends, O_CLOEXEC | O_NONBLOCK) == 0 ? fork() : -1;

@@ -23,6 +23,7 @@ static const char help[] =
     "  --redis-flush on|off       allow FLUSHDB and FLUSHALL (default off)\n"
     "  --prefix PREFIX            store the clients' keys under this prefix\n"
     "  --credentials FILE         of the gateway, for a secure cluster\n"
+    "  --identity gateway         all clients act with these credentials\n"
     "  --data-dir DIR             keep the history of keys across restarts\n"
     "\n"
     "A configuration for clients on other machines:\n"
@@ -60,6 +61,7 @@ enum {
     PREFIX,
     CREDENTIALS,
     DATA_DIR,
+    IDENTITY,
     FLAGS
 };
 
@@ -71,6 +73,7 @@ static const struct option options[] = {
     {"redis-flush", required_argument, NULL, REDIS_FLUSH},
     {"prefix", required_argument, NULL, PREFIX},
     {"credentials", required_argument, NULL, CREDENTIALS},
+    {"identity", required_argument, NULL, IDENTITY},
     {"data-dir", required_argument, NULL, DATA_DIR},
     {"config", required_argument, NULL, 'c'},
     {"check", no_argument, NULL, 'k'},
@@ -100,7 +103,8 @@ int main(int argc, char **argv) {
         [ENDPOINTS] = {"cluster", "endpoints"},      [LISTEN] = {"etcd", "listen"},
         [REDIS_LISTEN] = {"redis", "listen"},        [REDIS_INSTANCES] = {"redis", "instances"},
         [REDIS_FLUSH] = {"redis", "flush"},          [PREFIX] = {"mirror", "prefix"},
-        [CREDENTIALS] = {"security", "credentials"}, [DATA_DIR] = {"mirror", "data_dir"}};
+        [CREDENTIALS] = {"security", "credentials"}, [DATA_DIR] = {"mirror", "data_dir"},
+        [IDENTITY] = {"users", "identity"}};
     struct configuration_source source = {.flags = flags, .flag_count = FLAGS};
     bool only_check = false;
     standard_files_reserve();

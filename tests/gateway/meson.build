@@ -5,3 +5,5 @@ foreach name, seconds : {'pair': 6, 'queues': 4, 'restore': 8, 'groups': 3, 'ful
     depends: [conclaved, conclave_cli, conclave_gateway], suite: seconds > 10 ? ['cluster', 'full'] : 'cluster',
     timeout: cluster_timeout, priority: seconds)
 endforeach
+test('bft_dev', find_program('../cluster/bft_dev.sh'), args: meson.project_build_root(), depends: [conclave_cli, conclave_gateway],
+  suite: 'cluster', timeout: cluster_timeout)
