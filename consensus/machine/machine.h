@@ -103,7 +103,8 @@ struct machine *machine_create(void *memory, const struct machine_limits *limits
 // write the same bytes, and list things in the same order. Snapshots must be whole, and have no events. Each lease and
 // key that expires gets MACHINE_GRACE_NS more.
 #define MACHINE_GRACE_NS (10 * MS_NS)
-void machine_make_uniform(struct machine *machine);
+void machine_set_uniform(struct machine *machine,
+                         bool uniform); // false: only after machine_rebuild_cluster()
 // Such a snapshot also has some bytes of the caller. False: the last restore had none.
 #define MACHINE_LABEL_BYTES 80u
 void machine_set_label(struct machine *machine, const void *label);

@@ -19,7 +19,7 @@ bool stage_consensus_create(struct stage_consensus *stage, const struct node_opt
     if (memory == NULL) return false;
     stage->machine = machine_create(memory, &o->limits);
     stage->protocol = o->bft.keys != NULL ? &protocol_bft : &protocol_raft;
-    if (o->bft.keys != NULL) machine_make_uniform(stage->machine);
+    if (o->bft.keys != NULL) machine_set_uniform(stage->machine, true);
     stage->watches = watches_create(core, stage->machine, error);
     stage->service = service_create(core, stage->machine, error);
     return stage->watches != NULL && stage->service != NULL;

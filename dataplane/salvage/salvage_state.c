@@ -115,7 +115,7 @@ static bool make_machine(struct salvage_state *state, const struct machine_limit
     if (state->machine_memory == MAP_FAILED) return no_memory(error);
     state->machine_bytes = machine_bytes(room);
     state->machine = machine_create(state->machine_memory, room);
-    if (state->owner.group & STORE_GROUP_BFT) machine_make_uniform(state->machine);
+    if (state->owner.group & STORE_GROUP_BFT) machine_set_uniform(state->machine, true);
     journal_create(&state->journal, state->journal_memory, JOURNAL_BYTES_MIN);
     machine_set_journal(state->machine, &state->journal);
     return true;
@@ -275,6 +275,8 @@ static bool write_state(struct salvage_state *state, uint64_t term, char *error)
                                                  .term = term,
                                                  .time_ns = machine_time(state->machine),
                                                  .install = true}};
+    machine_set_uniform(state->machine,
+                        false); // a cluster begins with a snapshot that has no label
     machine_snapshot_begin(state->machine, NULL);
     while ((read = machine_snapshot_read(state->machine, state->buffer + have,
                                          2 * STORE_SNAPSHOT_BYTES - have)) > 0) {

@@ -41,8 +41,7 @@ void machine_rebuild_cluster(struct machine *m, const struct machine_rebuild *re
     level_reach(m, rebuild->revoked_s != 0 ? FEATURE_FINAL_REVOCATION : level);
     if (rebuild->revoked_s != 0) revocation_cover_all_names(m, rebuild->revoked_s);
     if (m->in.labelled || machine_is_uniform(m)) m->head.time_ns += MACHINE_GRACE_NS;
-    m->grace_ns = 0; // its snapshot suits either protocol
-    for (uint32_t t = 0; t < TABLES; t++) m->pools[t].uniform = false;
+
     cluster->birth = rebuild->birth;
     memset(cluster->seen, 0, sizeof cluster->seen);
     forget_members(m);

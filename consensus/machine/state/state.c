@@ -127,9 +127,9 @@ uint16_t lease_check(const struct machine *m, uint64_t id, uint64_t time_ns, uin
     return lease_alive(lease_at(m, *slot), time_ns) ? WIRE_OK : WIRE_LEASE_EXPIRED;
 }
 
-void machine_make_uniform(struct machine *m) {
-    m->grace_ns = MACHINE_GRACE_NS;
-    for (uint32_t t = 0; t < TABLES; t++) m->pools[t].uniform = true;
+void machine_set_uniform(struct machine *m, bool uniform) {
+    m->grace_ns = uniform ? MACHINE_GRACE_NS : 0;
+    for (uint32_t t = 0; t < TABLES; t++) m->pools[t].uniform = uniform;
 }
 
 uint64_t lease_deadline(uint64_t time_ns, uint64_t ttl_ms) {

@@ -123,7 +123,7 @@ struct machine {
     struct machine_newest newest; // replicated
     uint64_t closed_until_ns;     // replicated: see machine_closed_until()
     uint16_t former_nodes;        // replicated: see machine_former_nodes()
-    uint64_t grace_ns;            // not 0: see machine_make_uniform()
+    uint64_t grace_ns;            // not 0: see machine_set_uniform()
     enum machine_fault fault;
     struct machine_limits refused; // see machine_limits_refused()
     machine_notice_fn notice;
