@@ -21,7 +21,7 @@ bft_side() {
         while cluster_signal STOP "$leader" && sleep 0.025 && cluster_signal CONT "$leader"; do sleep 0.005; done > /dev/null &
         CLUSTER_PID[0]=$!
     fi
-    echo "[$(bft_load 1 2 .p50_us), $(bft_load 512 3 .achieved)]"
+    echo "[$(bft_load 1 2 .operation.p50_us), $(bft_load 512 3 .achieved)]"
 }
 
 bft() {
