@@ -68,6 +68,10 @@ static bool judge_pair(const struct history *h, const struct history_hold *a,
     }
     if (is_election(h, a) && b->mode == WIRE_POLICY_PREEMPT) return true;
     if (overlap && is_forced(h, a, b->from_ns)) return true;
+    // A conversion down begins a new belief in the old token, and needs no answer.
+    if (overlap && b->mode == WIRE_MODE_SHARED && b->token < a->token &&
+        is_forced(h, b, a->from_ns))
+        return true;
     if (overlap)
         return verdict_refuse(
             verdict,
