@@ -27,15 +27,18 @@ static bool all_have_answered(const struct bft *bft) {
     return true;
 }
 
-// No node has ever had a certificate. A damaged disk without any state may have lost them.
+// No node has ever had a certificate. A damaged disk without any state may have lost them, but not without a
+// quorum of whole disks showing it.
 static bool cluster_is_new(const struct bft *bft) {
+    uint32_t whole = 0;
+    bool damaged = false;
     EACH_SEAT(bft, seat) {
         const struct wire_bft_state *state = &seat->state;
-        if (state->durable.round != 0 ||
-            (state->head.flags & WIRE_BFT_DAMAGED && state->commit.index == 0))
-            return false;
+        if (state->durable.round != 0) return false;
+        damaged |= state->head.flags & WIRE_BFT_DAMAGED && state->commit.index == 0;
+        whole += bft_seat_is_whole(seat);
     }
-    return all_have_answered(bft);
+    return (!damaged || whole >= bft->quorum) && all_have_answered(bft);
 }
 
 static bool all_begin_alike(const struct bft *bft) {

@@ -29,6 +29,10 @@ test('sim_twice', sim, args: ['--twice', '--seeds', '40', '--from', '5000'], sui
 test('sim_check_wake', sim, args: ['--check-wake', '--seeds', '40', '--from', '6000'], suite: 'sim', timeout: 120)
 # The Byzantine mode, with liars. Its lives take twice as long.
 test('sim_bft', sim, args: ['--bft', '--seeds', (first / 3).to_string()], suite: 'sim', timeout: 480, priority: 20)
+# A disk is damaged during the first start; a forced holder converts down.
+foreach seed : ['10512', '12665']
+  test('sim_bft_' + seed, sim, args: ['--bft', '--seed', seed], suite: 'sim', timeout: 120)
+endforeach
 test('sim_bft_more', sim, args: ['--bft', '--seeds', first.to_string(), '--from', '1000'], suite: ['sim', 'full'], timeout: 480, priority: 40)
 test('bft_nodes', executable('test_bft', 'test_bft.c', objects: sim.extract_objects(sim_sources), link_args: sim_wraps,
     link_with: checkers, include_directories: [inc_test_disk], dependencies: [suite_dep, model_dep, node_dep, engine_dep, salvage_dep]),
