@@ -70,7 +70,7 @@ MODULES: dict[str, tuple[str, str]] = {
     "dataplane/node/trace": ("timings.h trace.h", "protocol/wire " + node_parts("edge comms")),
     "dataplane/node/watch": ("watch.h", "protocol/wire consensus/containers consensus/machine " + node_parts("comms")),
     "dataplane/node/snapshot": ("snapshot.h checkpoint.h", node_parts("comms persist")),
-    "dataplane/node/order": ("order.h", "protocol/wire " + node_parts("comms")),
+    "dataplane/node/order": ("order.h", "protocol/wire consensus/containers " + node_parts("comms")),
     "dataplane/node/members": ("membership.h", "protocol/wire storage " + node_parts("comms audit")),
     "dataplane/node/serve": ("serve.h", "protocol/wire dataplane/port "
                              + node_parts("trace watch snapshot members order")),

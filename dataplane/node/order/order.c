@@ -47,8 +47,9 @@ uint64_t order_applied(struct order *order, const struct wire_request *request,
     slot_rest(order, slot, SLOT_APPLIED);
     slot->number = machine_number(order->machine);
     slot->answer.reply = *reply;
-    slot->answer.reply.value = slot->value;
-    if (reply->value_length > 0) memcpy(slot->value, reply->value, reply->value_length);
+    uint8_t *value = slot_annex(&order->slots, slot)->value;
+    slot->answer.reply.value = value;
+    if (reply->value_length > 0) memcpy(value, reply->value, reply->value_length);
     if (request_revokes(request) && reply->status == WIRE_OK && !reply->duplicate)
         slots_forget(order);
     return slot->answer.endpoint;

@@ -8,6 +8,7 @@
 
 #include <sys/queue.h>
 
+#include "containers/index.h"
 #include "order.h"
 
 enum slot_state {
@@ -21,8 +22,7 @@ enum slot_state {
 TAILQ_HEAD(slot_list, slot);
 
 struct slot {
-    struct slot *same_hash;
-    uint64_t hash;
+    uint32_t hash;
     TAILQ_ENTRY(slot) age;   // in `waiting`, `spare` or a list of `rumours`
     TAILQ_ENTRY(slot) timer; // while it waits
     TAILQ_ENTRY(slot) turn;  // in `queue`
@@ -36,17 +36,22 @@ struct slot {
     bool repeated; // by its client, since it was applied
     bool measured; // see speed.c
     struct order_answer answer;
-    union {
-        struct wire_request request;
-        uint8_t bytes[WIRE_COMMAND_MAX];
-    };
+    const struct wire_request *request; // in `room`, or in its annex
+    _Alignas(8) uint8_t room[160];
+};
+
+// Most requests need neither of these. Without them, ten slots share a page.
+struct slot_annex {
+    _Alignas(8) uint8_t request[WIRE_COMMAND_MAX];
     _Alignas(8) uint8_t value[WIRE_ANSWER_MAX];
 };
 
 #define ORDER_OWNERS (1u << WIRE_OWNER_BITS)
 
 struct slots {
-    struct slot *all, **by_hash;
+    struct slot *all;
+    struct slot_annex *annexes;
+    struct index by_hash; // it counts the slots from 1
     uint32_t count, used, waiting_count;
     struct slot_list waiting, spare, timers, rumours[BFT_NODES_MAX];
     uint32_t rumour_count[BFT_NODES_MAX];
@@ -95,8 +100,11 @@ struct order {
     struct order_primary primary;
 };
 
+static inline struct slot_annex *slot_annex(const struct slots *slots, const struct slot *slot) {
+    return &slots->annexes[slot - slots->all];
+}
 static inline uint32_t slot_owner(const struct slot *slot) {
-    return wire_stamp_owner(slot->request.head.flags);
+    return wire_stamp_owner(slot->request->head.flags);
 }
 static inline uint8_t entry_type_of(const struct wire_request *request) {
     return wire_op_is_logged(request->op) ? RAFT_ENTRY_COMMAND : BFT_ENTRY_READ;

@@ -79,7 +79,7 @@ static void release_tries(struct order *order) {
         uint64_t until_ns = slot->arrived_ns + slot->delay_ns;
         next = TAILQ_NEXT(slot, turn);
         if (now_ns < until_ns &&
-            machine_try_meets_keepers(order->machine, &slot->request, slot->number, false))
+            machine_try_meets_keepers(order->machine, slot->request, slot->number, false))
             primary->delayed_ns = min_u64(primary->delayed_ns, until_ns);
         else
             slot_queue(slot, &primary->ready);
@@ -91,11 +91,11 @@ void primary_step(struct order *order) {
     uint32_t room = bft_room(order->bft);
     release_tries(order);
     for (struct slot *slot; (slot = TAILQ_FIRST(&primary->ready)) != NULL;) {
-        if (!add_entry(primary, room, entry_type_of(&slot->request), slot->bytes,
-                       slot->request.head.length))
+        if (!add_entry(primary, room, entry_type_of(slot->request), slot->request,
+                       slot->request->head.length))
             break;
         slot_queue(slot, &primary->proposed);
-        if (request_revokes(&slot->request)) break;
+        if (request_revokes(slot->request)) break;
     }
     if (primary->count == 0) return;
     struct bft_event *event = core_add_bft_event(order->core, BFT_EVENT_PROPOSE);

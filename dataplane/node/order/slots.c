@@ -15,55 +15,70 @@ bool slots_open(struct order *order, char error[256]) {
     slots->count =
         min_u32(max_u32(order->core->options.log_bytes / LOG_BYTES_PER_SLOT, SLOTS_MIN), SLOTS_MAX);
     slots->all = core_take(order->core, slots->count * sizeof *slots->all, error);
-    slots->by_hash = core_take(order->core, 4 * sizeof(struct slot *) * slots->count, error);
+    uint8_t *buckets = core_take(order->core, index_bytes(slots->count), error);
+    slots->annexes = core_take(order->core, slots->count * sizeof *slots->annexes, error);
+    if (slots->all == NULL || slots->annexes == NULL || buckets == NULL) return false;
+    index_create(&slots->by_hash, slots->count, &buckets);
     TAILQ_INIT(&slots->waiting);
     TAILQ_INIT(&slots->spare);
     TAILQ_INIT(&slots->timers);
     for (uint32_t seat = 0; seat < BFT_NODES_MAX; seat++) TAILQ_INIT(&slots->rumours[seat]);
-    return slots->all != NULL && slots->by_hash != NULL;
+    return true;
 }
 
-static uint64_t hash_of(const struct order *order, const void *request, uint32_t length) {
-    return XXH3_64bits_withSeed(request, length, order->core->options.watch_secret[0]);
+static uint32_t hash_of(const struct order *order, const void *request, uint32_t length) {
+    return (uint32_t)XXH3_64bits_withSeed(request, length, order->core->options.watch_secret[0]);
 }
 
-static struct slot **bucket_of(const struct slots *slots, uint64_t hash) {
-    return &slots->by_hash[hash & (4 * slots->count - 1)];
+static uint32_t number_of(const struct slots *slots, const struct slot *slot) {
+    return (uint32_t)(slot - slots->all) + 1;
 }
 
-static struct slot *search(const struct slots *slots, uint64_t hash, const void *request,
+static struct slot *search(const struct slots *slots, uint32_t hash, const void *request,
                            uint32_t length) {
-    struct slot *slot = *bucket_of(slots, hash);
-    while (slot != NULL && (slot->hash != hash || slot->request.head.length != length ||
-                            memcmp(slot->bytes, request, length) != 0))
-        slot = slot->same_hash;
-    return slot;
+    for (struct index_at at = index_first(&slots->by_hash, hash); at.slot != 0;
+         at = index_next(&slots->by_hash, hash, at)) {
+        struct slot *slot = &slots->all[at.slot - 1];
+        if (slot->request->head.length == length && memcmp(slot->request, request, length) == 0)
+            return slot;
+    }
+    return NULL;
 }
 
 struct slot *slot_find(const struct order *order, const void *request, uint32_t length) {
     return search(&order->slots, hash_of(order, request, length), request, length);
 }
 
+// The oldest slots are in no cache. Each call fetches what a later one will need.
+static void prefetch_spares(const struct slots *slots) {
+    const struct slot *second = TAILQ_NEXT(TAILQ_FIRST(&slots->spare), age);
+    const char *third = (const char *)TAILQ_NEXT(second, age);
+    __builtin_prefetch(index_home(&slots->by_hash, second->hash));
+    for (size_t at = 0; at < sizeof(struct slot); at += 64) __builtin_prefetch(third + at, 1);
+}
+
+// A tenth of the slots is always spare.
 static struct slot *take_oldest(struct slots *slots) {
     if (slots->used < slots->count) return &slots->all[slots->used++];
-    struct slot *slot = TAILQ_FIRST(&slots->spare), **link = bucket_of(slots, slot->hash);
+    struct slot *slot = TAILQ_FIRST(&slots->spare);
     TAILQ_REMOVE(&slots->spare, slot, age);
-    while (*link != slot) link = &(*link)->same_hash;
-    *link = slot->same_hash;
+    index_remove(&slots->by_hash, slot->hash, number_of(slots, slot));
+    prefetch_spares(slots);
     return slot;
 }
 
 struct slot *slot_for(struct order *order, const struct wire_request *request) {
     struct slots *slots = &order->slots;
-    uint64_t hash = hash_of(order, request, request->head.length);
+    uint32_t hash = hash_of(order, request, request->head.length);
     struct slot *slot = search(slots, hash, request, request->head.length);
     if (slot != NULL) return slot;
     slot = take_oldest(slots);
     memset(slot, 0, offsetof(struct slot, answer.reply));
-    memcpy(slot->bytes, request, request->head.length);
+    void *room =
+        request->head.length <= sizeof slot->room ? slot->room : slot_annex(slots, slot)->request;
+    slot->request = memcpy(room, request, request->head.length);
     slot->hash = hash;
-    slot->same_hash = *bucket_of(slots, hash);
-    *bucket_of(slots, hash) = slot;
+    index_add(&slots->by_hash, hash, number_of(slots, slot));
     TAILQ_INSERT_TAIL(&slots->spare, slot, age);
     return slot;
 }

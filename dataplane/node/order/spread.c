@@ -9,10 +9,10 @@
 
 void spread_announce(struct order *order, struct slot *slot) {
     const struct wire_bft_copy copy = {
-        {WIRE_BFT_COPY, (uint16_t)(sizeof copy + slot->request.head.length)},
+        {WIRE_BFT_COPY, (uint16_t)(sizeof copy + slot->request->head.length)},
         machine_number(order->machine)};
-    comms_send_to_seats(order->comms, &(struct bft_message){UINT32_MAX, slot->request.head.length,
-                                                            &copy.head, slot->bytes});
+    comms_send_to_seats(order->comms, &(struct bft_message){UINT32_MAX, slot->request->head.length,
+                                                            &copy.head, slot->request});
     slot->announcements += slot->announcements < UINT8_MAX;
     core_count_order(order->core, ORDER_COUNT_COPIES_SENT);
 }
