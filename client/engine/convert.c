@@ -70,7 +70,7 @@ void convert_ended(struct engine *engine, const struct engine_claim *claim,
         keep_end_use(engine, grant);
     } else { // checks have meant nothing while it was being converted
         grant_suspect(engine, grant);
-if (result->status != WIRE_OK) convert_for_readers(engine, grant);
+        if (result->status != WIRE_OK) convert_for_readers(engine, grant);
         engine_wake_at(engine, engine->now_ns);
     }
 }
