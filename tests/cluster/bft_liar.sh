@@ -13,6 +13,8 @@ conclave put started 1 > /dev/null
 eventually "status to name the liar" ends_with 15 'Node 2 was caught lying by nodes' conclave status --check
 metrics_name_it() { curl -sf "http://$port/metrics" | grep 'kind="lies"' | grep -q '"2"'; }
 eventually "the metrics to name it" metrics_name_it
+diff <(conclave counters --explain | awk '/^(bft|order)[.]/ { print $2 }' | sort) \
+    <(curl -sf "http://$port/metrics" | awk '/^# TYPE conclave_(bft|order)_/ { print $3 }' | sort) || die "other counters are described"
 eventually "a line in the log" grep -q 'has caught node 2 lying' "$CLUSTER_DIR/node1.log"
 
 for page in docs/recipes.md docs/recipes-data.md; do
