@@ -169,7 +169,7 @@ static void review_passes(struct sealing *sealing) {
     if (now_ns - sealing->looked_ns >= LOOK_SOON_NS) (void)look_at_file(sealing);
     passes_tick(&sealing->passes, now_ns);
     sealing->ended_ns = sealing->passes.valid_ns;
-    if (sealing->ended_ns != 0)
+    if (sealing->ended_ns != 0 && !cannot_send(sealing))
         sealing->grace_ns = max_u64(sealing->grace_ns, sealing->ended_ns + GRACE_NS);
     sealing->refused = cannot_send(sealing) && now_ns >= sealing->grace_ns;
     if (sealing->refused) passes_rest(&sealing->passes);
