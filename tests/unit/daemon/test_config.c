@@ -179,16 +179,18 @@ static void names_that_are_none(void **state) {
     (void)state;
     must_refuse(MINIMUM "[rafts]\nwindow = 3\nelection = x\n",
                 "f:7: [rafts]: no such section; allowed: [cluster], [node], [security], [port], "
+                "[consensus], "
                 "[raft], [wal], "
                 "[snapshot], [limits], [topology], [status]");
-    must_refuse(MINIMUM "[]\n",
-                "f:7: []: no such section; allowed: [cluster], [node], [security], [port], [raft], "
-                "[wal], [snapshot], [limits], [topology], [status]");
+    must_refuse(MINIMUM "[]\n", "f:7: []: no such section; allowed: [cluster], [node], [security], "
+                                "[port], [consensus], [raft], "
+                                "[wal], [snapshot], [limits], [topology], [status]");
     // inih would truncate this name to 49 bytes.
-    must_refuse(MINIMUM "[raftraftraftraftraftraftraftraftraftraftraftraftraftraft]\n",
-                "f:7: [raftraftraftraftraftraftraftraftraftraftraftraftraftraft]: no such section; "
-                "allowed: [cluster], [node], [security], [port], [raft], [wal], [snapshot], "
-                "[limits], [topology], [status]");
+    must_refuse(
+        MINIMUM "[raftraftraftraftraftraftraftraftraftraftraftraftraftraft]\n",
+        "f:7: [raftraftraftraftraftraftraftraftraftraftraftraftraftraft]: no such section; "
+        "allowed: [cluster], [node], [security], [port], [consensus], [raft], [wal], [snapshot], "
+        "[limits], [topology], [status]");
     refuse_key("raft", "electoin = 100ms",
                "[raft] electoin: no such key; allowed: profile, election, heartbeat, log_entries, "
                "log_size, window, lease_reads");

@@ -481,7 +481,7 @@ static void fixed_sizes_and_flags(void **state) {
                  {WIRE_REPLY, 56, 0},
                  {WIRE_EVENT, 56, 0},
                  {0, 8, 0},
-                 {13, 8, 0},
+                 {22, 8, 0},
                  {35, 56, 0},
                  {65535, 56, 0}};
     for (uint32_t i = 0; i < sizeof rules / sizeof *rules; i++) {
