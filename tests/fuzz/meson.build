@@ -28,8 +28,8 @@ foreach name, dependency : fuzz_targets
   corpus = meson.current_source_dir() / 'corpus' / name
   replay = executable((get_option('fuzz') ? 'replay_' : 'fuzz_') + name, 'fuzz_' + name + '.c', 'replay.c',
     dependencies: dependency)
-  # Handshakes are expensive, so without --full only libFuzzer runs their inputs, unchanged.
-  test('fuzz_' + name, replay, args: corpus, suite: name in ['handshake', 'chain'] ? ['fuzz', 'full'] : 'fuzz', timeout: 120)
+  # Handshakes and whole clusters are expensive, so without --full only libFuzzer runs their inputs, unchanged.
+  test('fuzz_' + name, replay, args: corpus, suite: name in ['handshake', 'chain', 'bft'] ? ['fuzz', 'full'] : 'fuzz', timeout: 480)
   if get_option('fuzz')
     fuzzer = executable('fuzz_' + name, 'fuzz_' + name + '.c', dependencies: dependency, link_args: '-fsanitize=fuzzer')
     test('libfuzzer_' + name, fuzzer, args: ['-runs=0', corpus], suite: 'fuzz')
