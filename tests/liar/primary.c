@@ -24,20 +24,21 @@ static void forge(struct liar *liar, struct raft_entry *entry) {
     ((struct wire_request *)liar->forged)->sequence += 1 + liar_draw(liar, 3);
 }
 
-// In place of a tick, so that nothing is withheld.
-static void replay(struct liar *liar, const struct bft *bft, struct raft_entry *entry) {
+// For a batch of one entry. True: it has got a second one, which the backups have applied and still remember.
+static bool replay(struct liar *liar, const struct bft *bft) {
+    const struct raft_entry *entry = liar->entries;
     const struct wire_request *request = entry->data, *kept = (const void *)liar->replayed;
-    if (entry->length == 0) return;
-    if (request->op == WIRE_OP_SESSION_OPEN && liar->replay_ns == 0) {
+    if (entry->length > 0 && request->op == WIRE_OP_SESSION_OPEN && liar->replay_ns == 0) {
         memcpy(liar->replayed, request, entry->length);
-        liar->replay_ns = bft->now_ns + bft->options.timeout_ns / 2;
-    } else if (request->op == WIRE_OP_TICK && liar->replay_ns != 0 &&
-               bft->now_ns >= liar->replay_ns &&
-               bft_entry_weight(kept->head.length) == bft_entry_weight(entry->length) &&
-               liar_sometimes(liar, LIE_REPLAY)) {
-        entry->data = kept;
-        entry->length = kept->head.length;
+        liar->replay_ns = bft->now_ns + bft->options.timeout_ns / 8;
     }
+    if (liar->replay_ns == 0 || bft->now_ns < liar->replay_ns ||
+        bft_entry_weight(kept->head.length) + bft_entry_weight(entry->length) > bft_room(bft) ||
+        !liar_sometimes(liar, LIE_REPLAY))
+        return false;
+    liar->entries[1] =
+        (struct raft_entry){.data = kept, .length = kept->head.length, .type = RAFT_ENTRY_COMMAND};
+    return true;
 }
 
 static bool is_disliked(const struct liar *liar, const struct raft_entry *entry) {
@@ -57,7 +58,7 @@ static void alter_proposal(struct liar *liar, struct bft *bft, struct bft_event 
         make_tick(liar, &liar->entries[count++], 0);
     else if (liar_sometimes(liar, LIE_FORGE))
         forge(liar, &liar->entries[liar_draw(liar, count)]);
-    for (uint32_t i = 0; i < count; i++) replay(liar, bft, &liar->entries[i]);
+    count += count == 1 && replay(liar, bft);
     event->propose.entries = liar->entries;
     event->propose.count = count;
     if (!liar_sometimes(liar, LIE_TIME)) return;
@@ -67,7 +68,7 @@ static void alter_proposal(struct liar *liar, struct bft *bft, struct bft_event 
 
 static void begin_view(struct liar *liar, const struct bft *bft) {
     liar->view = bft->view;
-    liar->victims = (uint32_t)liar_draw(liar, 1u << BFT_NODES_MAX);
+    if (!liar->keeps_victims) liar->victims = (uint32_t)liar_draw(liar, 1u << BFT_NODES_MAX);
     if (liar_draw(liar, 4) == 0) liar->old = bft->newest;
 }
 

@@ -112,11 +112,11 @@ static void a_damaged_state_is_repaired(void **state) {
 static void split_checkpoints(void) {
     struct liar *liar = &sim->bft->minds[1];
     fall_behind();
+    liar->keeps_victims = true;
     if (sim->now_ns >= 500 * SIM_MS) liar->victims = 1u << 2;
     if (sim->now_ns < 600 * SIM_MS) return;
     liar->lies = 1u << LIE_SHUN;
     liar->victims = UINT32_MAX;
-    liar->view = bft_view(core_of(1)->replica.bft);
 }
 
 static void some_stored_checkpoint_has_enough_vouchers(void **state) {

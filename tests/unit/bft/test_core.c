@@ -102,7 +102,10 @@ static void a_commit_survives_its_only_witness_and_a_power_cut(void **state) {
 
 static bool claims_endorsements(uint32_t from, uint32_t to, union mail *mail) {
     if (to == 2 && mail->head.type == WIRE_BFT_ENDORSE) mail->endorse.points[0] = core(2)->commit;
-    return true;
+    if (mail->head.type == WIRE_BFT_STATE &&
+        mail->state.durable.view == 1) // the commit stays secret
+        mail->state.durable = (struct bft_point){0};
+    return mail->head.type != WIRE_BFT_VOTE || mail->vote.point.view > 1;
 }
 
 static void a_primary_cannot_choose_an_older_log(void **state) {
@@ -110,11 +113,11 @@ static void a_primary_cannot_choose_an_older_log(void **state) {
     group_stop(1);
     group.liars = 1 << 2;
     group.filter = claims_endorsements;
-    while (bft_view(core(0)) < 3 &&
-           !bft_point_equals(bft_last_vote(core(2)->self), &core(0)->unjudged)) {
+    while (bft_view(core(0)) < 3 && bft_last_vote(core(2)->self)->view < 2) {
         if (core(2)->self->endorsed.view == 2) core(2)->self->endorsed.points[0] = core(2)->commit;
         group_run(100 * US_NS);
     }
+    assert_int_equal(bft_last_vote(core(2)->self)->height, secret.height);
     assert_true(group_orders(3, 5 * TIMEOUT));
     assert_true(bft_has(core(0), &secret));
 }
@@ -188,8 +191,16 @@ static void a_liars_word_commits_nothing(void **state) {
     assert_int_equal(bft_commit(core(0)), commit);
 }
 
+// So some batch always waits for its commit.
+static bool disks_lag(uint32_t from, uint32_t to, union mail *mail) {
+    if (mail->head.type == WIRE_BFT_STATE)
+        mail->state.durable = *bft_parent(core(from), &mail->state.durable);
+    return true;
+}
+
 static void steady_load_ends_no_view(void **state) {
     group_open(4);
+    group.filter = disks_lag;
     group.work = 2000;
     group_run(TIMEOUT * 3 / 2);
     assert_true(group.work > 0);
