@@ -30,7 +30,8 @@ for node in "${order[@]}"; do
     [ "$node" = "${order[-1]}" ] || ! level_has_risen || die "the level has risen while an old node runs: $(levels)"
     compare_states
 done
-eventually "the new feature level" level_has_risen
+# The last release may have the newest level already.
+[ "${RELEASES[$RELEASED]}" = "$(jq -s 'map(.level) | max' tests/formats/*/origin.json)" ] || eventually "the new feature level" level_has_risen
 say "feature levels: $(levels)"
 many_operations "$OLD" after
 lossy_clients "$LEDGER_BUILD"
