@@ -9,7 +9,14 @@ needs_root "other owners"
 cluster_test_begin "$@"
 cd "$CLUSTER_DIR" || exit
 conclave put key 1 > /dev/null
-conclave snapshot save backup > /dev/null
+# A new cluster serves a moment before its log has the table of members.
+backup_has_members() {
+    rm -rf backup probe
+    conclave snapshot save backup > /dev/null
+    sed "s|^data_dir = .*|data_dir = $PWD/probe|; s/^\(nodes = [^,]*\),.*/\1/" node1.ini > probe.ini
+    ends_with 0 'the old one had' conclave snapshot restore backup --config probe.ini
+}
+eventually "a backup with the members" backup_has_members
 restore() { # DIRECTORY PATTERN [SED-COMMAND]
     sed "s|^data_dir = .*|data_dir = $PWD/$1|; ${3:-}" node1.ini > restore.ini
     ends_with 0 "$2" conclave snapshot restore backup --config restore.ini || die "restore does not say '$2': $(cat said)"
