@@ -8,7 +8,6 @@
 
 static void propose_raises(struct service *service) {
     struct core *core = service->core;
-    const struct machine_limits *limits = &core->options.limits;
     struct order_common common = order_common(service->order);
     bool level = common.level > machine_level(service->machine);
     if (!machine_has(service->machine, FEATURE_KEPT_LOCKS)) {
@@ -19,14 +18,10 @@ static void propose_raises(struct service *service) {
         !(level || (common.limits && machine_has_spare(service->machine))))
         return;
     service->upkeep.next_raise_ns = core->now_ns + RAISE_AGAIN_NS;
-    if (level) {
+    if (level)
         (void)service_propose_level(service, common.level);
-        return;
-    }
-    struct wire_request *request =
-        service_propose_own(service, WIRE_OP_RAISE_LIMITS, sizeof *limits);
-    if (request != NULL) memcpy(request + 1, limits, sizeof *limits);
-    core_count(core, CONSENSUS_COUNT_LIMITS, request != NULL);
+    else
+        service_propose_limits(service);
 }
 
 static void propose_tick(struct service *service, uint64_t time_ns) {

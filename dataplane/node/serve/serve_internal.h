@@ -276,6 +276,7 @@ void service_confirm_upgrade(struct service *service, uint64_t endpoint,
 
 // ---- upkeep.c and state_limit.c
 
+void service_propose_limits(struct service *service);           // those of this node
 void service_expire(struct service *service, uint64_t time_ns); // proposes what is due
 uint64_t service_upkeep_wake_ns(const struct service *service);
 // Leader: proposes the limit, or hands over to a node with more space. True: some node lacks space.

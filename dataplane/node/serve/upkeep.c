@@ -61,21 +61,25 @@ static bool has_our_limits(const struct service *service, const struct peer *pee
            service->core->now_ns - peer->reported.heard_ns <= service->core->options.election_ns;
 }
 
+void service_propose_limits(struct service *service) {
+    const struct machine_limits *limits = &service->core->options.limits;
+    struct wire_request *request =
+        service_propose_own(service, WIRE_OP_RAISE_LIMITS, sizeof *limits);
+    if (request == NULL) return; // a later tick tries again
+    memcpy(request + 1, limits, sizeof *limits);
+    core_count(service->core, CONSENSUS_COUNT_LIMITS, 1);
+}
+
 // Larger tables take effect when all nodes have them. A node with smaller ones would have to stop.
 // So an operator raises [limits] on one node after the other, and nothing else is needed after the
 // last restart. A new release may have larger defaults, so they also wait while the level is held.
 static void raise_limits(struct service *service) {
-    const struct node_options *o = &service->core->options;
     if (!machine_has_spare(service->machine) || membership_level_is_held(service->membership))
         return;
     EACH_MEMBER(service->comms, raft_members(service->raft), member, peer) {
         if (!has_our_limits(service, peer)) return;
     }
-    struct wire_request *request =
-        service_propose_own(service, WIRE_OP_RAISE_LIMITS, sizeof o->limits);
-    if (request == NULL) return; // the next tick tries again
-    memcpy(request + 1, &o->limits, sizeof o->limits);
-    core_count(service->core, CONSENSUS_COUNT_LIMITS, 1);
+    service_propose_limits(service);
 }
 
 // ---------------------------------------------------------------- ticks
