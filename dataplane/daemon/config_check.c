@@ -29,7 +29,7 @@ static void check_port_keys(struct config_reader *reader) {
     const struct config_key *keys = config_keys(&count);
     if (!was_accepted(reader, "port", "type")) return;
     for (uint32_t i = 0; i < count; i++) {
-        if (reader->lines[i] == 0 || keys[i].secure || strcmp(keys[i].section, "consensus") == 0 ||
+        if (reader->lines[i] == 0 || keys[i].port == CONFIG_ANY_PORT ||
             config_key_applies(config, &keys[i]))
             continue;
         config_error(reader, reader->lines[i], keys[i].section, keys[i].name,
