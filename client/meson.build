@@ -98,9 +98,7 @@ cli_sources = cli_text_sources + guard_decision_sources + files('cli/main.c',
   'cli/base/expiry.c', 'cli/verbs/access_change.c', 'cli/verbs/revoke.c',
   'cli/verbs/upgrade.c', 'cli/verbs/proof.c', 'cli/base/key_name.c', 'cli/verbs/del.c', 'cli/verbs/txn_commit.c',
   'cli/verbs/txn.c', 'cli/verbs/watch.c', 'cli/shell/input.c', 'cli/shell/shell.c', 'cli/shell/worker.c')
-# The parts of `conclave tune` that make no system call.
-tune_pure_sources = files('cli/tune/text.c', 'cli/tune/formats.c', 'cli/tune/report.c', 'cli/tune/layout.c',
-  'cli/tune/judge_cpus.c', 'cli/tune/judge_net.c', 'cli/tune/judge_disk.c', 'cli/tune/judge_system.c')
+subdir('cli/tune')
 cli_sources += files('cli/offline/snapshot_save.c', 'cli/offline/stored.c', 'cli/offline/stored_backup.c')
 cli_deps = [dependency('jansson', required: server), dependency('libedit', required: server)]
 if server
@@ -108,8 +106,7 @@ if server
     'cli/offline/cluster.c', 'cli/offline/credentials.c', 'cli/offline/dev_verb.c', 'cli/offline/doctor.c',
     'cli/offline/credentials_show.c', 'cli/offline/undone.c', 'cli/offline/upgrade_hold.c',
     'cli/offline/snapshot.c', 'cli/offline/wal.c')
-  cli_sources += tune_pure_sources + files('cli/tune/root.c', 'cli/tune/read_cpus.c', 'cli/tune/read_net.c',
-    'cli/tune/read_disk.c', 'cli/tune/read_system.c', 'cli/tune/print.c', 'cli/tune/changes.c', 'cli/tune/tune.c')
+  cli_sources += tune_sources
   cli_sources += processor_check_source
   cli_deps += [client_dpdk_dep, dev_dep, salvage_dep]
 else
