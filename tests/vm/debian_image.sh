@@ -1,17 +1,19 @@
 #!/usr/bin/env bash
 # Makes the root disk of a fresh Debian host. Guests reach no package source, so it has what PACKAGE depends on or
-# recommends, but not PACKAGE itself.
+# recommends, but none of the project's own packages.
 #   debian_image.sh DIR PACKAGE      writes DIR/root.img
 set -euo pipefail
 dir=$1 package=$2
 # shellcheck source=tests/vm/common.sh
 . "$(dirname "$0")/common.sh"
 base=$("$here/debian.sh")
+own=$(sed -n 's/^Package: //p' "$here/../../packaging/debian/control" | paste -sd '|')
+needs=$(for field in Depends Recommends; do dpkg-deb -f "$package" $field; done | tr , '\n' | sed 's/^ //' | grep -vE "^($own|)( |$)" | paste -sd ,)
 root=$(mktemp -d "$dir/root.XXXXXX")
 trap 'rm -rf --one-file-system "$root"' EXIT
 cp -a "$base/." "$root"
 DEBIAN_FRONTEND=noninteractive chroot "$root" sh -c 'apt-get update && apt-get satisfy -y --no-install-recommends "$@"' - \
-  "$(dpkg-deb -f "$package" Depends)" "$(dpkg-deb -f "$package" Recommends)" > "$dir/apt.log" 2>&1 || { tail "$dir/apt.log"; exit 1; }
+  "$needs" > "$dir/apt.log" 2>&1 || { tail "$dir/apt.log"; exit 1; }
 rm -rf "$root"/var/lib/apt/lists/* "$root"/var/cache/apt/archives/*.deb
 mkdir -p "$root/usr/lib/modules"
 cp -a "$(printf '%s\n' /lib/modules/*-cloud-amd64 | tail -1)" "$root/usr/lib/modules/"
