@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -40,7 +41,8 @@ struct control { // the length of a train's segments, for the kernel or from it
 struct transport_socket {
     struct transport transport; // first: ops get this
     int family;
-    bool sends_trains; // the kernel knows them
+    enum trains_setting trains; // from the environment
+    bool sends_trains;
     struct train_refusals refusals;
     struct train departure;
     struct train arrivals[ARRIVALS];
@@ -173,17 +175,26 @@ static uint32_t socket_receive(struct transport *transport, uint64_t now_ns,
 
 // ---------------------------------------------------------------- opening and closing
 
-// The socket also works without its options. But a kernel that does not know UDP_SEGMENT would send
-// a train as one datagram.
+// False: the variable has a wrong value.
+static bool read_trains_setting(enum trains_setting *setting) {
+    static const char *const names[] = {TRAINS_SETTING_NAMES};
+    const char *text = secure_getenv("CONCLAVE_TRAINS");
+    *setting = TRAINS_AUTO;
+    if (!text || !*text) return true;
+    for (; *setting <= TRAINS_OFF; (*setting)++)
+        if (strcasecmp(text, names[*setting]) == 0) return true;
+    return false;
+}
+
+// The socket also works without its options.
 static int create_socket(struct transport_socket *udp) {
     int fd = socket(udp->family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0) return fd;
-    const int off = 0, on = 1, bytes = QUEUE_BYTES;
+    const int off = 0, bytes = QUEUE_BYTES;
     if (udp->family == AF_INET6) (void)setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
     (void)setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &bytes, sizeof bytes);
     (void)setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &bytes, sizeof bytes);
-    (void)setsockopt(fd, IPPROTO_UDP, UDP_GRO, &on, sizeof on);
-    udp->sends_trains = setsockopt(fd, IPPROTO_UDP, UDP_SEGMENT, &off, sizeof off) == 0;
+    udp->sends_trains = trains_enable(fd, udp->trains);
     udp->refusals = (struct train_refusals){0};
     udp->departure.length = udp->arrived = udp->taken = 0;
     return fd;
@@ -222,8 +233,18 @@ static const struct transport_ops socket_ops = {
 
 static enum conclave_status socket_open(void *context, struct transport **transport,
                                         char error[CONCLAVE_ERROR_BYTES]) {
+    enum trains_setting trains;
+    if (!read_trains_setting(&trains)) {
+        (void)snprintf(error, CONCLAVE_ERROR_BYTES,
+                       "The variable CONCLAVE_TRAINS is wrong: use 'auto', 'on' or 'off'.");
+        errno = EINVAL;
+        return CONCLAVE_BAD_REQUEST;
+    }
     struct transport_socket *udp = malloc(sizeof *udp);
-    if (udp) udp->family = AF_INET;
+    if (udp) {
+        udp->family = AF_INET;
+        udp->trains = trains;
+    }
     int fd = udp ? create_socket(udp) : -1;
     if (fd < 0) {
         (void)snprintf(error, CONCLAVE_ERROR_BYTES,

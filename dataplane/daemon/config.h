@@ -66,7 +66,9 @@ struct config {
         uint64_t gateway; // an endpoint >> 16. 0: none
         uint8_t prefix_length;
         uint16_t vlan; // 0: none
+        bool take_over;
         uint32_t buffer_bytes;
+        uint8_t trains; // enum trains_setting
         uint8_t dscp;
     } port;
     struct {

@@ -3,6 +3,7 @@
 
 #include "base.h"
 #include "config_internal.h"
+#include "trains.h"
 
 #define GIB (1024ull * MIB)
 
@@ -127,8 +128,12 @@ static const struct config_key keys[] = {
      .min = 0, .max = 128, .port = CONFIG_DPDK_ONLY},
     {"port", "vlan", CONFIG_KIND_NUMBER, false, FIELD(port.vlan), .fallback = "0", .min = 0,
      .max = 4094, .port = CONFIG_DPDK_ONLY},
+    {"port", "take_over", CONFIG_KIND_CHOICE, false, FIELD(port.take_over), .fallback = "off",
+     .choices = {"off", "on"}, .port = CONFIG_DPDK_ONLY},
     {"port", "buffer", CONFIG_KIND_SIZE, false, FIELD(port.buffer_bytes), .fallback = "4MiB",
      .min = BUFFER_MIN, .max = BUFFER_MAX, .port = CONFIG_UDP_ONLY},
+    {"port", "trains", CONFIG_KIND_CHOICE, false, FIELD(port.trains), .fallback = "auto",
+     .choices = {TRAINS_SETTING_NAMES}, .port = CONFIG_UDP_ONLY},
     {"port", "dscp", CONFIG_KIND_NUMBER, false, FIELD(port.dscp), .fallback = "0", .min = 0,
      .max = 63},
 

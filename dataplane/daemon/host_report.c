@@ -11,6 +11,7 @@
 #include "health_text.h"
 #include "host_internal.h"
 #include "members.h"
+#include "trains.h"
 
 // ---------------------------------------------------------------- at start
 
@@ -95,6 +96,15 @@ static void log_small_buffer(const struct host *host) {
              granted / 1024, wanted / 1024, wanted, wanted);
 }
 
+static void log_trains(enum trains_setting trains) {
+    if (trains == TRAINS_OFF || !trains_accelerator_is_loaded()) return;
+    if (trains == TRAINS_AUTO)
+        log_line(LEVEL_INFO, "  port        trains are off, because VMA or XLIO is loaded");
+    else
+        log_line(LEVEL_WARNING, "  port        VMA or XLIO is loaded, and loses trains. Remove "
+                                "[port] trains = on");
+}
+
 static void log_links(const struct port *port) {
     for (const struct port_link *link = port->links; link < port->links + port->link_count; link++)
         log_line(link->degraded ? LEVEL_WARNING : LEVEL_INFO, "  link        %s: %s", link->name,
@@ -118,6 +128,7 @@ void host_log_start(const struct host *host) {
     log_line(LEVEL_INFO, "  port        %s %s", c->port.type == CONFIG_UDP ? "udp" : "dpdk",
              endpoint_text(host->port->endpoint, endpoint));
     if (group == 0 && c->port.type == CONFIG_UDP) log_small_buffer(host);
+    if (group == 0 && c->port.type == CONFIG_UDP) log_trains(c->port.trains);
     if (group == 0 && host->port->link_count > 0) log_links(host->port);
     if (c->listen != 0)
         log_line(LEVEL_INFO, "  published   %s", endpoint_text(c->endpoint, endpoint));

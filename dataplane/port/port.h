@@ -116,6 +116,7 @@ struct port_udp_options {
     uint64_t published;    // with address 0: where other nodes expect this one. 0: nowhere
     uint32_t buffer_bytes; // SO_RCVBUF and SO_SNDBUF. The kernel may allow less
     uint8_t dscp;          // 0 to 63, for all datagrams that it sends
+    uint8_t trains;        // enum trains_setting
 };
 // On failure, both open functions return NULL, and `error` says what happened and what to do.
 struct port *port_udp_open(const struct port_udp_options *options, char error[256]);
@@ -141,6 +142,7 @@ struct port_dpdk_options {
     uint8_t prefix_length; // of this node's subnet. 0: all addresses are neighbours
     uint16_t vlan;         // 0: frames have no tag
     uint8_t dscp;          // 0 to 63, for all IP packets that the port sends
+    bool take_over;        // also open a card that the host uses, and so cut the host off
     bool probes;           // look for another machine with this address before announcing it
     // With several links: how long a neighbour may not answer before the port asks for it on all
     // links. The port takes at least 20 ms.

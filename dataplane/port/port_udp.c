@@ -436,14 +436,9 @@ struct port *port_udp_open(const struct port_udp_options *options, char error[25
         return NULL;
     }
     if (options->buffer_bytes != 0) set_buffers(udp->fd, options->buffer_bytes);
-    // All three may fail. The first one only counts lost datagrams. Without the others, datagrams
-    // are sent and received one by one. If the kernel does not know UDP_SEGMENT, the port must not
-    // send trains: the kernel would send each as one datagram.
-    int on = 1, no_segment = 0;
-    setsockopt(udp->fd, SOL_SOCKET, SO_RXQ_OVFL, &on, sizeof on);
-    setsockopt(udp->fd, IPPROTO_UDP, UDP_GRO, &on, sizeof on);
-    udp->takes_trains =
-        setsockopt(udp->fd, IPPROTO_UDP, UDP_SEGMENT, &no_segment, sizeof no_segment) == 0;
+    // This may fail. It only counts lost datagrams.
+    setsockopt(udp->fd, SOL_SOCKET, SO_RXQ_OVFL, &(int){1}, sizeof(int));
+    udp->takes_trains = trains_enable(udp->fd, options->trains);
     if ((options->dscp != 0 && !set_dscp(udp, options->dscp, error)) ||
         (is_wildcard(options->endpoint) && !track_sources(udp, options->published, error)) ||
         !bind_socket(udp, options->endpoint, error)) {

@@ -1,5 +1,6 @@
-// What the kernel sockets of nodes and clients share: control messages, and the destinations for which the
-// kernel refuses trains (UDP_SEGMENT). That depends on the route, so it can change.
+// What the kernel sockets of nodes and clients share: control messages, whether they use trains
+// (UDP_SEGMENT and UDP_GRO), and the destinations for which the kernel refuses them. That depends on the
+// route, so it can change.
 #ifndef CONCLAVE_TRAINS_H
 #define CONCLAVE_TRAINS_H
 
@@ -22,6 +23,15 @@ static inline void socket_add_control(struct msghdr *message, int level, int typ
     memcpy(CMSG_DATA(header), value, bytes);
     message->msg_controllen += CMSG_SPACE(bytes);
 }
+
+enum trains_setting { TRAINS_AUTO, TRAINS_ON, TRAINS_OFF }; // auto: on, except under VMA and XLIO
+#define TRAINS_SETTING_NAMES "auto", "on", "off"
+
+// True: the process has NVIDIA's VMA or XLIO. These libraries let the kernel accept the option
+// UDP_SEGMENT, but then send a train as one long datagram.
+bool trains_accelerator_is_loaded(void);
+// Prepares a new UDP socket. True: it may send trains.
+bool trains_enable(int fd, enum trains_setting setting);
 
 #define TRAINS_PAUSE_NS  (10 * SECOND_NS)
 #define TRAINS_SLOT_BITS 8u

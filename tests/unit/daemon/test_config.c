@@ -15,6 +15,7 @@
 #include "config.h"
 #include "store_internal.h"
 #include "suite.h"
+#include "trains.h"
 
 static struct config config;
 static struct config_errors errors;
@@ -131,7 +132,7 @@ static void every_key_is_read(void **state) {
                 "[node]\n  id = 7\n\tdata_dir = a dir\ndurability = memory ; loud\n"
                 "[port]\r\ntype = dpdk\r\neal = --in-memory -a 0000:01:00.0,x=y:z\r\n"
                 "device = 0000:01:00.0\nrx_descriptors = 64\ntx_descriptors = 32768\n"
-                "gateway = 192.168.1.1\nprefix_length = 24\n"
+                "gateway = 192.168.1.1\nprefix_length = 24\ntake_over = on\n"
                 "[raft]\nelection = 2 s\nheartbeat = 1500us\nlog_entries = 1024\nlog_size = 64KiB\n"
                 "window = 1024\n[wal]\nsegment_size = 1GiB\nsegments = 32\n[snapshot]\nat = 90%\n"
                 "[limits]\nsessions = 1\nleases = 2\nlocks = 3\nclaims = 4\n"
@@ -144,6 +145,7 @@ static void every_key_is_read(void **state) {
     assert_string_equal(config.port.device, "0000:01:00.0");
     assert_true(config.port.rx_descriptors == 64 && config.port.tx_descriptors == 32768);
     assert_true(config.port.gateway == 0xc0a80101 && config.port.prefix_length == 24);
+    assert_true(config.port.take_over);
     assert_true(o->election_ns == 2000000000 && o->heartbeat_ns == 1500000);
     assert_true(o->log_entries == 1024 && o->log_bytes == 65536 && o->window_entries == 1024);
     assert_true(o->segment_bytes == 1 << 30 && o->segment_count == 32 && o->snapshot_percent == 90);
@@ -441,6 +443,8 @@ static void keys_against_each_other(void **state) {
                "[port] eal: has no effect with type = udp; remove it, or set type = dpdk");
     refuse_key("port", "buffer = 1MiB\ntype = dpdk",
                "[port] buffer: has no effect with type = dpdk; remove it, or set type = udp");
+    accept_key("port", "trains = off");
+    assert_int_equal(config.port.trains, TRAINS_OFF);
     refuse_key("port", "gateway = 10.0.0.254\ntype = dpdk",
                "[port] gateway: has no effect with prefix_length = 0, because every address then "
                "counts as a neighbour; set prefix_length to 1 to 32");

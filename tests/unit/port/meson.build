@@ -2,6 +2,17 @@ test('port_udp', executable('test_port_udp', 'test_port_udp.c', dependencies: [c
 test('port_udp_routes', executable('test_port_udp_routes', 'test_port_udp_routes.c',
   dependencies: [cmocka, port_udp_dep]), suite: 'unit')
 
+program = executable('test_port_trains', 'test_port_trains.c', '../../../client/library/transport_socket.c',
+  include_directories: [inc_public, include_directories('../../../client/library')],
+  dependencies: [cmocka, port_udp_dep, engine_dep])
+test('port_trains', program, suite: 'unit')
+# The first two imitations have the real names, and the others answer the real question.
+foreach name, flags : {'vma': [], 'xlio': [], 'renamed_vma': ['-DAPI_FD=-1'], 'renamed_xlio': ['-DAPI_FD=-2']}
+  imitation = shared_module(name, 'accelerator.c', c_args: flags, override_options: ['b_sanitize=none'])
+  test('port_trains_' + name, program, args: 'accelerated', depends: imitation, suite: 'unit',
+    env: {'LD_PRELOAD': imitation.full_path(), 'ASAN_OPTIONS': 'verify_asan_link_order=0'})
+endforeach
+
 names = ['net_frame', 'net_neighbours', 'port_dpdk', 'port_links', 'port_groups', 'net_links', 'net_managed',
   'port_watch']
 sources = ['ring_devices.c']
