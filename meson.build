@@ -88,7 +88,7 @@ if server
   subdir('gateway')
   subdir('fakes')
 endif
-if server and get_option('bench')
+if server
   subdir('bench')
 endif
 if server and get_option('tests')
