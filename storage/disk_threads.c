@@ -98,3 +98,7 @@ uint32_t disk_threads_poll(struct disk_threads *t, struct disk_completion *compl
 int disk_threads_wait_fd(const struct disk_threads *t) {
     return t->event_fd;
 }
+
+bool disk_threads_are_busy(const struct disk_threads *t) {
+    return t->submitted != t->polled;
+}

@@ -13,5 +13,6 @@ bool disk_threads_submit(struct disk_threads *threads, struct disk_job job);
 uint32_t disk_threads_poll(struct disk_threads *threads, struct disk_completion *completions,
                            uint32_t max);
 int disk_threads_wait_fd(const struct disk_threads *threads);
+bool disk_threads_are_busy(const struct disk_threads *threads);
 
 #endif

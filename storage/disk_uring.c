@@ -271,6 +271,11 @@ void disk_uring_use_workers(struct disk *disk) {
     if (d->ring != NULL) disk_ring_use_workers(d->ring);
 }
 
+bool disk_uring_is_busy(const struct disk *disk) {
+    const struct disk_uring *d = (const struct disk_uring *)disk;
+    return d->ring != NULL ? disk_ring_is_busy(d->ring) : disk_threads_are_busy(d->threads);
+}
+
 // The threads need the CPU that polling would take.
 bool disk_uring_gains_from_polling(const struct disk *disk) {
     const struct disk_uring *d = (const struct disk_uring *)disk;

@@ -2,7 +2,6 @@
 //
 // Whichever handle polls the port receives the datagrams of all handles. So each channel has an
 // inbox, like the buffer of a socket. A handle that nobody drives fills only its own inbox.
-#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -107,7 +106,8 @@ static uint32_t channel_receive(struct transport *transport, uint64_t now_ns,
     // An empty ring starts again at its first packet, which is still in the CPU's cache.
     channel->first = channel->count ? (channel->first + channel->lent) % INBOX_PACKETS : 0;
     // Yielding before the poll, instead of after the last one, lets a reply be handled at once.
-    if (channel->dpdk->yield && channel->lent + channel->count == 0) (void)sched_yield();
+    if (channel->dpdk->yield && channel->lent + channel->count == 0)
+        yielding_try_or_nap(&channel->dpdk->yielding);
     if (channel->count < TRANSPORT_BURST) poll_port(channel->dpdk, now_ns);
     channel->lent = channel->count < TRANSPORT_BURST ? channel->count : TRANSPORT_BURST;
     for (uint32_t i = 0; i < channel->lent; i++) {

@@ -12,6 +12,7 @@
 #include "conclave/dpdk.h"
 #include "port/port.h"
 #include "transport.h"
+#include "yielding.h"
 
 #define INBOX_PACKETS 512u // as many as in the receive queue of a device
 #define HELD_PACKETS  32u
@@ -20,6 +21,7 @@ struct conclave_dpdk {
     struct port *port;
     struct conclave_dpdk_queue queue; // poll is NULL if the library polls the devices itself
     bool yield;
+    struct yielding yielding;
     pid_t process;  // that started the port
     uint32_t users; // the open channels, and the program until it stops the port
 

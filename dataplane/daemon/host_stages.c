@@ -51,6 +51,9 @@ static uint64_t wal_quiet(void *context, uint64_t now_ns) {
     const struct host *host = context;
     return disk_uring_gains_from_polling(host->disk) ? now_ns : node_wake_wal(host->node);
 }
+static bool wal_waits(void *context) {
+    return disk_uring_is_busy(((struct host *)context)->disk);
+}
 
 static const struct topology_stage stages[STAGES] = {
     [STAGE_PORT] = {.poll = poll_port,
@@ -60,7 +63,10 @@ static const struct topology_stage stages[STAGES] = {
     [STAGE_CONSENSUS] = {.poll = poll_consensus,
                          .finish_round = complete_consensus,
                          .quiet_until_ns = consensus_quiet},
-    [STAGE_WAL] = {.poll = poll_wal, .wait_fd = disk_fd, .quiet_until_ns = wal_quiet},
+    [STAGE_WAL] = {.poll = poll_wal,
+                   .wait_fd = disk_fd,
+                   .quiet_until_ns = wal_quiet,
+                   .waits_for_disk = wal_waits},
 };
 
 int host_cpu(const struct host *host, enum node_stage stage) {

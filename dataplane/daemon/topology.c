@@ -16,6 +16,7 @@
 #include "base.h"
 #include "clocks.h"
 #include "counters.h"
+#include "yielding.h"
 
 struct lcore {
     int cpu; // -1: not pinned
@@ -25,8 +26,12 @@ struct lcore {
     pthread_t thread;
     bool started;
     struct topology *topology;
-    bool fed_by_others;        // another thread runs a stage of the same owner
-    uint32_t empty_rounds;     // in a row
+    bool fed_by_others;    // another thread runs a stage of the same owner
+    bool real_time;        // its yields let no ordinary thread run
+    bool waits_for_disk;   // one of its stages does
+    uint32_t empty_rounds; // in a row
+    struct yielding yielding;
+    uint64_t yielded_ns;       // only if it spins
     uint64_t last_ns;          // start of the previous round; 0: the thread has idled since then
     const uint64_t *allocated; // bytes, counted by jemalloc for this thread; NULL: unknown
     uint64_t allocated_at_start;
@@ -39,6 +44,7 @@ struct topology {
     void (*on_start)(void);
     uint32_t lcore_count;
     uint32_t stage_count;
+    _Alignas(64) _Atomic uint32_t disk_waiters; // lcores with waits_for_disk
     _Alignas(64) struct lcore lcores[TOPOLOGY_LCORES_MAX];
 };
 
@@ -92,6 +98,7 @@ static void remove_failed_stages(struct lcore *lcore) {
 }
 
 static_assert(TOPOLOGY_SLEEP_MIN_NS << 4 <= TOPOLOGY_SLEEP_MAX_NS, "the sleep doubles four times");
+#define SHORTEST_NAP_NS US_NS // and the timer slack
 
 struct descriptors {
     struct pollfd fds[TOPOLOGY_STAGES_MAX];
@@ -112,18 +119,34 @@ static bool collect_descriptors(const struct lcore *lcore, struct descriptors *d
     return complete;
 }
 
-static void wait_for(struct lcore *lcore, struct descriptors *descriptors, uint64_t ns) {
+static void wait_for(struct lcore *lcore, enum topology_counter reason,
+                     struct descriptors *descriptors, uint64_t ns) {
     struct timespec time_out = {.tv_nsec = (long)ns};
-    COUNTER_ADD(lcore->counters[TOPOLOGY_COUNT_SLEEPS], 1);
+    COUNTER_ADD(lcore->counters[reason], 1);
     ppoll(descriptors->fds, descriptors->count, &time_out, NULL);
 }
 
-static void lcore_sleep(struct lcore *lcore, uint32_t empty) {
+// `nap_ns`: how long at most, if work can arrive without waking the thread.
+static void lcore_sleep(struct lcore *lcore, enum topology_counter reason, uint64_t nap_ns) {
     struct descriptors descriptors;
     bool wakes = collect_descriptors(lcore, &descriptors) && !lcore->fed_by_others;
-    uint32_t doublings = empty - TOPOLOGY_YIELDS_FIRST;
-    wait_for(lcore, &descriptors,
-             wakes || doublings > 4 ? TOPOLOGY_SLEEP_MAX_NS : TOPOLOGY_SLEEP_MIN_NS << doublings);
+    wait_for(lcore, reason, &descriptors, wakes ? TOPOLOGY_SLEEP_MAX_NS : nap_ns);
+}
+
+// False: it has not yielded, because of a busy neighbour.
+static bool try_yield(struct lcore *lcore) {
+    enum yielding_result result = yielding_try(&lcore->yielding);
+    if (result == YIELDING_LONG) COUNTER_ADD(lcore->counters[TOPOLOGY_COUNT_LONG_YIELDS], 1);
+    return result != YIELDING_PAUSED;
+}
+
+static bool any_waits_for_disk(const struct topology *topology) {
+    return atomic_load_explicit(&topology->disk_waiters, memory_order_relaxed) > 0;
+}
+
+static void let_others_run(struct lcore *lcore) {
+    if ((lcore->real_time && any_waits_for_disk(lcore->topology)) || !try_yield(lcore))
+        lcore_sleep(lcore, TOPOLOGY_COUNT_AVOIDED_YIELDS, SHORTEST_NAP_NS);
 }
 
 // For how long all stages permit the thread to sleep.
@@ -143,25 +166,51 @@ static void lcore_yield(struct lcore *lcore, uint64_t now_ns) {
     struct descriptors descriptors;
     uint64_t ns = quiet_ns(lcore, now_ns);
     if (ns >= TOPOLOGY_SLEEP_MIN_NS && collect_descriptors(lcore, &descriptors))
-        wait_for(lcore, &descriptors, ns);
+        wait_for(lcore, TOPOLOGY_COUNT_SLEEPS, &descriptors, ns);
     else
-        sched_yield();
+        let_others_run(lcore);
+}
+
+static void lcore_spin(struct lcore *lcore, uint64_t now_ns) {
+    if (any_waits_for_disk(lcore->topology)) {
+        let_others_run(lcore);
+    } else if (now_ns - lcore->yielded_ns >= TOPOLOGY_SPIN_MAX_NS) {
+        lcore->yielded_ns = now_ns;
+        try_yield(lcore);
+    } else {
+#if defined(__x86_64__)
+        __builtin_ia32_pause();
+#endif
+    }
 }
 
 static void lcore_idle(struct lcore *lcore, uint64_t now_ns) {
     uint32_t empty = lcore->empty_rounds++;
     lcore->last_ns = 0;
     if (lcore->idle == TOPOLOGY_SPIN) {
-#if defined(__x86_64__)
-        __builtin_ia32_pause();
-#endif
+        lcore_spin(lcore, now_ns);
     } else if (lcore->idle == TOPOLOGY_YIELD) {
         lcore_yield(lcore, now_ns);
     } else if (empty < TOPOLOGY_YIELDS_FIRST) {
-        sched_yield();
+        let_others_run(lcore);
     } else {
-        lcore_sleep(lcore, empty);
+        uint32_t doublings = empty - TOPOLOGY_YIELDS_FIRST;
+        lcore_sleep(lcore, TOPOLOGY_COUNT_SLEEPS,
+                    doublings > 4 ? TOPOLOGY_SLEEP_MAX_NS : TOPOLOGY_SLEEP_MIN_NS << doublings);
     }
+}
+
+// Tells the other threads whether a stage of this one waits for the disk.
+static void publish_disk_wait(struct lcore *lcore) {
+    bool waits = false;
+    for (uint32_t i = 0; i < lcore->stage_count && !waits; i++) {
+        const struct topology_stage *stage = &lcore->stages[i];
+        waits = stage->waits_for_disk != NULL && stage->waits_for_disk(stage->context);
+    }
+    if (waits == lcore->waits_for_disk) return;
+    lcore->waits_for_disk = waits;
+    atomic_fetch_add_explicit(&lcore->topology->disk_waiters, waits ? 1 : -1u,
+                              memory_order_relaxed);
 }
 
 static void record_round_time(struct lcore *lcore, uint64_t now_ns) {
@@ -195,6 +244,7 @@ static void lcore_round(struct lcore *lcore) {
     }
     COUNTER_ADD(lcore->counters[TOPOLOGY_COUNT_ROUNDS], 1);
     if (failed) remove_failed_stages(lcore);
+    publish_disk_wait(lcore);
     if (work > 0) {
         lcore->empty_rounds = 0;
         return;
@@ -226,6 +276,8 @@ static void *lcore_run(void *argument) {
     struct lcore *lcore = argument;
     struct topology *topology = lcore->topology;
     if (topology->on_start != NULL) topology->on_start();
+    int policy = sched_getscheduler(0) & ~SCHED_RESET_ON_FORK;
+    lcore->real_time = policy == SCHED_FIFO || policy == SCHED_RR;
     size_t bytes = sizeof lcore->allocated;
     if (mallctl != NULL) mallctl("thread.allocatedp", (void *)&lcore->allocated, &bytes, NULL, 0);
     while (lcore->stage_count > 0 && !atomic_load_explicit(&topology->stop, memory_order_relaxed)) {
@@ -352,6 +404,8 @@ const char *topology_counter_name(enum topology_counter counter) {
         [TOPOLOGY_COUNT_SLEEPS] = "sleeps",
         [TOPOLOGY_COUNT_LONGEST_US] = "longest_round_us",
         [TOPOLOGY_COUNT_ALLOCATED_BYTES] = "allocated_bytes",
+        [TOPOLOGY_COUNT_LONG_YIELDS] = "long_yields",
+        [TOPOLOGY_COUNT_AVOIDED_YIELDS] = "avoided_yields",
     };
     return names[counter];
 }

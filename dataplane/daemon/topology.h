@@ -4,13 +4,19 @@
 //
 // In each round, an lcore reads the clock once and polls each stage once. If no stage had work, the
 // idle policy decides what happens next:
-//   spin   the next round, at once: for a CPU that runs nothing else
+//   spin   the next round, at once: for a CPU that runs nothing else. Even there, the kernel has
+//          workers that only this CPU can run, and that would wait for the next tick. One of them
+//          finishes each direct write, on whichever CPU gets the disk's interrupt. So all spinning
+//          threads yield while any stage waits for the disk, and otherwise every TOPOLOGY_SPIN_MAX_NS
 //   yield  sched_yield(), then the next round: takes all idle time, but lets other programs run.
 //          If all stages permit it (quiet_until_ns), the thread waits for their descriptors instead
 //   sleep  yields a few times, then waits for the stages' file descriptors. It waits at most
 //          TOPOLOGY_SLEEP_MAX_NS, because the stages also have timers. Work can also arrive without
 //          a descriptor: from a stage on another thread, or on a port that must be polled. Then the
 //          first wait is short, and each further one is twice as long
+//
+// No policy yields to a busy neighbour (yielding.h). The thread waits for its descriptors instead,
+// or takes the shortest nap if work can arrive without one.
 //
 // If a stage reports a failure, all stages of its owner are no longer polled. A thread without
 // stages ends.
@@ -30,6 +36,8 @@
 #define TOPOLOGY_SLEEP_MAX_NS MS_NS
 // The kernel's timer slack makes shorter sleeps this long.
 #define TOPOLOGY_SLEEP_MIN_NS (50 * US_NS)
+// A yield takes under 1 us, so it delays about one request in a hundred, and by no more than that.
+#define TOPOLOGY_SPIN_MAX_NS (50 * US_NS)
 // The longest sleep of quiet stages. Orders of other threads, such as to stop, wait this long.
 #define TOPOLOGY_QUIET_MAX_NS (10 * MS_NS)
 // Enough for a reply from another process on the same machine. With 2, a single client waits a
@@ -55,6 +63,8 @@ struct topology_stage {
     // Optional. The stage need not be polled before this time, unless a descriptor of its thread is
     // readable. Never set it for a stage that gets work from another thread.
     uint64_t (*quiet_until_ns)(void *context, uint64_t now_ns);
+    // Optional. Whether the stage has an operation in flight that the kernel must finish.
+    bool (*waits_for_disk)(void *context);
 };
 
 enum topology_counter {
@@ -63,6 +73,8 @@ enum topology_counter {
     TOPOLOGY_COUNT_SLEEPS,          // empty rounds after which the thread slept
     TOPOLOGY_COUNT_LONGEST_US,      // longest round with work
     TOPOLOGY_COUNT_ALLOCATED_BYTES, // since the 1000th round; 0 without jemalloc
+    TOPOLOGY_COUNT_LONG_YIELDS,     // yields in which another thread took a time slice
+    TOPOLOGY_COUNT_AVOIDED_YIELDS,  // times that the thread slept instead of yielding
     TOPOLOGY_COUNTERS
 };
 

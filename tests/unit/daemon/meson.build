@@ -15,3 +15,4 @@ test('clock', executable('test_clock', 'test_clock.c', dependencies: [topology_d
 test('cpus', executable('test_cpus', 'test_cpus.c', '../../disk/durable_names.c', include_directories: inc_test_disk,
   dependencies: [suite_dep, surroundings_dep]), args: 'cpus', suite: 'unit')
 test('key_copies', executable('test_key_copies', 'test_key_copies.c', dependencies: [config_dep, cmocka]), suite: 'unit')
+test('idle', executable('test_idle', 'test_idle.c', dependencies: [topology_dep, cmocka]), suite: 'unit')

@@ -1,0 +1,196 @@
+// Tests the idle policies beside other threads. Above all: a thread that spins must let the kernel's
+// workers run, and no thread may keep yielding to a busy neighbour.
+//
+// The scheduler of a test machine cannot be relied on, so this program has its own sched_yield().
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <stdatomic.h>
+#include <unistd.h>
+
+#include "topology.h"
+#include "yielding.h"
+
+static _Atomic uint64_t yields;
+static _Atomic bool neighbour_is_busy;
+static _Atomic int policy = SCHED_OTHER;
+
+int sched_yield(void) {
+    yields++;
+    if (neighbour_is_busy) usleep(2 * YIELDING_LONG_NS / US_NS);
+    return 0;
+}
+
+int sched_getscheduler(pid_t thread) {
+    return policy;
+}
+
+// ---------------------------------------------------------------- the decision
+
+static uint64_t pause_after_long_yield(struct yielding *yielding, uint64_t *now_ns) {
+    assert_int_equal(yielding_note(yielding, *now_ns, *now_ns + 4 * MS_NS), YIELDING_LONG);
+    uint64_t pause_ns = yielding->paused_until_ns - (*now_ns + 4 * MS_NS);
+    *now_ns = yielding->paused_until_ns;
+    return pause_ns;
+}
+
+static void yield_shortly(struct yielding *yielding, uint64_t *now_ns, uint32_t count) {
+    for (uint32_t i = 0; i < count; i++, *now_ns += YIELDING_LONG_NS)
+        assert_int_equal(yielding_note(yielding, *now_ns, *now_ns + YIELDING_LONG_NS - 1),
+                         YIELDING_SHORT);
+}
+
+static void single_long_yields_cause_no_pause(void **state) {
+    struct yielding yielding = {0};
+    uint64_t now_ns = SECOND_NS;
+    for (uint32_t i = 0; i < 10; i++) {
+        assert_int_equal(pause_after_long_yield(&yielding, &now_ns), 0);
+        yield_shortly(&yielding, &now_ns, YIELDING_SHORT_IN_A_ROW);
+    }
+}
+
+static void pauses_grow_while_the_neighbour_stays(void **state) {
+    static const uint64_t pauses_ms[] = {0, 16, 64, 256, 1024, 4096, 8000, 8000};
+    struct yielding yielding = {0};
+    uint64_t now_ns = SECOND_NS;
+    for (size_t i = 0; i < sizeof pauses_ms / sizeof *pauses_ms; i++) {
+        assert_int_equal(pause_after_long_yield(&yielding, &now_ns), pauses_ms[i] * MS_NS);
+        yield_shortly(&yielding, &now_ns, YIELDING_SHORT_IN_A_ROW - 1);
+        now_ns += 60 * SECOND_NS; // an unused node does not yield, and so learns nothing
+    }
+    yield_shortly(&yielding, &now_ns, 1);
+    assert_int_equal(pause_after_long_yield(&yielding, &now_ns), 0);
+}
+
+// ---------------------------------------------------------------- threads
+
+static _Atomic bool disk_is_busy;
+static _Atomic uint64_t polls;
+
+static uint32_t poll_sometimes_busy(void *context, uint64_t now_ns) {
+    return ++polls % 3 == 0; // so that `sleep` keeps yielding too
+}
+static uint32_t poll_nothing(void *context, uint64_t now_ns) {
+    return 0;
+}
+static const char *no_failure(void *context) {
+    return NULL;
+}
+static bool waits_for_disk(void *context) {
+    return disk_is_busy;
+}
+
+// Lcore 0 is tested. Lcore 1 sleeps, and has the stage that uses the disk.
+static struct topology *start(enum topology_idle idle,
+                              uint32_t (*poll)(void *context, uint64_t now_ns)) {
+    const struct topology_stage tested = {.owner = 1, .poll = poll, .failure = no_failure};
+    const struct topology_stage wal = {
+        .owner = 2, .poll = poll_nothing, .failure = no_failure, .waits_for_disk = waits_for_disk};
+    char error[256];
+    struct topology *topology = topology_create();
+    assert_true(topology_bind(topology, topology_lcore(topology, -1, idle), &tested));
+    assert_true(topology_bind(topology, topology_lcore(topology, -1, TOPOLOGY_SLEEP), &wal));
+    assert_true(topology_start(topology, error));
+    return topology;
+}
+
+static void stop(struct topology *topology) {
+    topology_stop(topology);
+    topology_destroy(topology);
+    disk_is_busy = neighbour_is_busy = false;
+    policy = SCHED_OTHER;
+}
+
+static void await_more(const struct topology *topology, uint32_t lcore,
+                       enum topology_counter counter, uint64_t more) {
+    uint64_t wanted = topology_counter(topology, lcore, counter) + more;
+    for (uint32_t i = 0; i < 60000 && topology_counter(topology, lcore, counter) < wanted; i++)
+        usleep(1000);
+    assert_true(topology_counter(topology, lcore, counter) >= wanted);
+}
+
+static void set_disk(const struct topology *topology, bool busy) {
+    disk_is_busy = busy;
+    await_more(topology, 1, TOPOLOGY_COUNT_SLEEPS, 2);
+    await_more(topology, 0, TOPOLOGY_COUNT_ROUNDS, 2);
+}
+
+// In how many percent of its rounds lcore 0 yields, or sleeps instead.
+static uint64_t percent_giving_way(const struct topology *topology) {
+    uint64_t rounds = topology_counter(topology, 0, TOPOLOGY_COUNT_ROUNDS);
+    uint64_t before = yields + topology_counter(topology, 0, TOPOLOGY_COUNT_AVOIDED_YIELDS);
+    await_more(topology, 0, TOPOLOGY_COUNT_ROUNDS, 5000);
+    uint64_t after = yields + topology_counter(topology, 0, TOPOLOGY_COUNT_AVOIDED_YIELDS);
+    return 100 * (after - before) / (topology_counter(topology, 0, TOPOLOGY_COUNT_ROUNDS) - rounds);
+}
+
+static void spinning_gives_way_while_another_thread_waits_for_the_disk(void **state) {
+    struct topology *topology = start(TOPOLOGY_SPIN, poll_nothing);
+    for (uint32_t i = 0; i < 2; i++) {
+        set_disk(topology, true);
+        assert_true(percent_giving_way(topology) > 50);
+        set_disk(topology, false);
+        assert_true(percent_giving_way(topology) < 50);
+    }
+    stop(topology);
+}
+
+static void spinning_gives_way_now_and_then_without_the_disk(void **state) {
+    struct topology *topology = start(TOPOLOGY_SPIN, poll_nothing);
+    uint64_t wanted = yields + 100;
+    for (uint32_t i = 0; i < 60000 && yields < wanted; i++) usleep(1000);
+    assert_true(yields >= wanted);
+    assert_int_equal(topology_counter(topology, 0, TOPOLOGY_COUNT_SLEEPS), 0);
+    assert_int_equal(topology_counter(topology, 0, TOPOLOGY_COUNT_AVOIDED_YIELDS), 0);
+    stop(topology);
+}
+
+static void a_real_time_thread_sleeps_for_the_disk(void **state) {
+    policy = SCHED_FIFO;
+    struct topology *topology = start(TOPOLOGY_SPIN, poll_nothing);
+    set_disk(topology, true);
+    uint64_t before = yields;
+    await_more(topology, 0, TOPOLOGY_COUNT_AVOIDED_YIELDS, 20);
+    assert_int_equal(yields, before);
+    stop(topology);
+}
+
+static void no_policy_keeps_yielding_to_a_busy_neighbour(void **state) {
+    for (enum topology_idle idle = TOPOLOGY_SPIN; idle <= TOPOLOGY_SLEEP; idle++) {
+        disk_is_busy = neighbour_is_busy = true;
+        struct topology *topology = start(idle, poll_sometimes_busy);
+        await_more(topology, 0, TOPOLOGY_COUNT_AVOIDED_YIELDS, 100);
+        // The pauses after 14 long yields add up to more than await_more() waits.
+        assert_in_range(topology_counter(topology, 0, TOPOLOGY_COUNT_LONG_YIELDS), 2, 14);
+        neighbour_is_busy = false;
+        uint64_t wanted = yields + YIELDING_SHORT_IN_A_ROW;
+        for (uint32_t i = 0; i < 60000 && yields < wanted; i++) usleep(1000);
+        assert_true(yields >= wanted);
+        stop(topology);
+    }
+}
+
+static void a_client_naps_beside_a_busy_neighbour(void **state) {
+    struct yielding yielding = {0};
+    neighbour_is_busy = true;
+    yields = 0;
+    for (uint32_t i = 0; i < 100; i++) yielding_try_or_nap(&yielding);
+    neighbour_is_busy = false;
+    assert_in_range(yields, 2, 14);
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(single_long_yields_cause_no_pause),
+        cmocka_unit_test(pauses_grow_while_the_neighbour_stays),
+        cmocka_unit_test(spinning_gives_way_while_another_thread_waits_for_the_disk),
+        cmocka_unit_test(spinning_gives_way_now_and_then_without_the_disk),
+        cmocka_unit_test(a_real_time_thread_sleeps_for_the_disk),
+        cmocka_unit_test(no_policy_keeps_yielding_to_a_busy_neighbour),
+        cmocka_unit_test(a_client_naps_beside_a_busy_neighbour),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
