@@ -40,6 +40,8 @@ void host_save_cpu_time(struct host *host);
 bool host_register(struct host *host, struct topology *topology, char error[256]);
 // Puts all three stages on one lcore of the topology.
 bool host_register_on(struct host *host, struct topology *topology, int lcore, char error[256]);
+// The policy that [topology] idle means for a thread on this CPU. -1: it is not pinned.
+enum topology_idle host_idle(const struct config *config, int cpu);
 
 // Call this regularly on the thread that opened the host. It provides memory and disk space ahead of
 // need, and passes on the members of the node's first group.

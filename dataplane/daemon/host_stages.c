@@ -114,7 +114,7 @@ void host_save_cpu_time(struct host *host) {
         host->config.topology.idle = CONFIG_IDLE_SLEEP;
 }
 
-static enum topology_idle idle_for(const struct config *config, int cpu) {
+enum topology_idle host_idle(const struct config *config, int cpu) {
     switch (config->topology.idle) {
     case CONFIG_IDLE_SPIN:
         return TOPOLOGY_SPIN;
@@ -134,12 +134,12 @@ bool host_register(struct host *host, struct topology *topology, char error[256]
     const struct config *c = &host->config;
     bool separate = c->topology.threads == CONFIG_SEPARATE;
     if (c->topology.port.count == 0 && !separate)
-        return host_register_on(host, topology, topology_lcore(topology, -1, idle_for(c, -1)),
+        return host_register_on(host, topology, topology_lcore(topology, -1, host_idle(c, -1)),
                                 error);
     for (uint32_t i = 0; i < STAGES; i++) {
         int cpu = host_cpu(host, i);
         int lcore =
-            (separate ? topology_new_lcore : topology_lcore)(topology, cpu, idle_for(c, cpu));
+            (separate ? topology_new_lcore : topology_lcore)(topology, cpu, host_idle(c, cpu));
         if (!bind_stage(host, topology, lcore, i, error)) return false;
     }
     return true;
