@@ -37,6 +37,7 @@ struct disk_uring {
     uint64_t scratch; // bit i: file i is temporary
     uint64_t ours;    // bit i: a blocking call has created or written file i
     uint64_t awaited; // bit i: no earlier process can write to file i any more
+    bool nameless;    // see disk_uring_open_nameless()
     bool warned;      // about missing O_DIRECT
     bool identified;  // this process has recorded the identity of the files
     bool loaded;      // the start is over: buffers were registered, or an operation was submitted
@@ -64,10 +65,17 @@ static bool is_report_due(double *reported) {
     return true;
 }
 
+static int open_file(const struct disk_uring *d, const char *name, int flags) {
+    if (!d->nameless) return openat(d->directory_fd, name, flags | O_RDWR | O_CLOEXEC, 0600);
+    errno = ENOENT;
+    if (!(flags & O_CREAT)) return -1;
+    return openat(d->directory_fd, ".", (flags & O_DIRECT) | O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+}
+
 static int open_direct(struct disk_uring *d, const char *name, int flags) {
-    int fd = openat(d->directory_fd, name, flags | O_RDWR | O_CLOEXEC | O_DIRECT, 0600);
+    int fd = open_file(d, name, flags | O_DIRECT);
     if (fd >= 0 || errno != EINVAL) return fd;
-    fd = openat(d->directory_fd, name, flags | O_RDWR | O_CLOEXEC, 0600);
+    fd = open_file(d, name, flags);
     if (fd >= 0 && !d->warned)
         log_line(LEVEL_WARNING,
                  "%s: the file system does not support O_DIRECT, so writes go through the "
@@ -119,8 +127,8 @@ static void keep_file(struct disk_uring *d, uint32_t file, int fd) {
 
 // The file is deleted at once, and disappears when it is closed.
 static int open_scratch(struct disk_uring *d, uint32_t file) {
-    int fd = openat(d->directory_fd, "scratch", O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    if (fd < 0 || unlinkat(d->directory_fd, "scratch", 0) != 0) {
+    int fd = open_file(d, "scratch", O_CREAT | O_TRUNC);
+    if (fd < 0 || (!d->nameless && unlinkat(d->directory_fd, "scratch", 0) != 0)) {
         int result = -errno;
         if (fd >= 0) close(fd);
         return result;
@@ -137,6 +145,7 @@ static void stop_reading_ahead(struct disk_uring *d) {
 
 static int uring_await_writes(struct disk *disk, uint32_t file, const char *name) {
     struct disk_uring *d = (struct disk_uring *)disk;
+    if (d->nameless) return 0;
     if (d->awaited >> file & 1) return 0; // by now, this process may have the file open itself
     int result = late_writes_await(d->directory_fd, d->directory, name);
     if (result == 0) d->awaited |= 1ull << file;
@@ -405,21 +414,22 @@ static bool choose_ring_or_threads(struct disk_uring *d, char error[256]) {
 }
 
 static int open_lock(const struct disk_uring *d) {
-    int fd = openat(d->directory_fd, "lock", O_RDWR | O_CLOEXEC);
+    int fd = open_file(d, "lock", 0);
     if (fd >= 0 || errno != ENOENT) return fd;
-    fd = openat(d->directory_fd, "lock", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    fd = open_file(d, "lock", O_CREAT);
     if (fd >= 0) give_to_owner(d, fd);
     return fd;
 }
 
-struct disk *disk_uring_open(const char *directory, char error[256]) {
+static struct disk *open_disk(const char *directory, bool nameless, char error[256]) {
     struct disk_uring *d = calloc(1, sizeof *d);
     if (d == NULL) return NULL;
     d->disk.ops = &uring_ops;
+    d->nameless = nameless;
     d->directory_fd = d->lock_fd = -1;
     for (uint32_t i = 0; i < DISK_FILES_MAX; i++) d->fds[i] = -1;
     snprintf(d->directory, sizeof d->directory, "%s", directory);
-    if (mkdir(directory, 0700) != 0 && errno != EEXIST) {
+    if (!nameless && mkdir(directory, 0700) != 0 && errno != EEXIST) {
         snprintf(error, 256,
                  "cannot create %.150s: %s. Its parent directory must exist and be writable",
                  directory, strerror(errno));
@@ -447,4 +457,12 @@ struct disk *disk_uring_open(const char *directory, char error[256]) {
     if (choose_ring_or_threads(d, error)) return &d->disk;
     uring_close(&d->disk);
     return NULL;
+}
+
+struct disk *disk_uring_open(const char *directory, char error[256]) {
+    return open_disk(directory, false, error);
+}
+
+struct disk *disk_uring_open_nameless(const char *directory, char error[256]) {
+    return open_disk(directory, true, error);
 }
