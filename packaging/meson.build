@@ -11,6 +11,7 @@ programs = (is_variable('conclave_cli') ? [conclave_cli] : []) + (server ? [conc
 programs += gateway ? [conclave_gateway] : []
 installable = programs + [libconclave_shared, libconclave_static] + (server ? [libconclave_dpdk] : [])
 installable += get_option('python') ? [python_native] : []
+installable += is_variable('dissector') ? [dissector] : []
 foreach program : meson.can_run_host_binaries() ? programs : []
   installable += custom_target(output: program.name() + '.1', command: [find_program('man_page.py'), program],
     capture: true, install: true, install_dir: get_option('mandir') / 'man1', install_tag: 'man')

@@ -18,6 +18,8 @@ provided_by() { # PACKAGE
     etcd-client) echo optional-program:etcdctl ;;
     redis-tools) echo optional-program:redis-cli optional-program:redis-check-rdb ;;
     default-jdk-headless) echo optional-program:javac ;;
+    tshark) echo optional-program:tshark optional-program:dumpcap ;;
+    lua-check) echo program:luacheck ;;
     maven) echo optional-program:mvn ;;
     lld) echo program:ld.lld ;;
     llvm) echo program:llvm-symbolizer ;;
