@@ -26,6 +26,7 @@ if gateway
   subdir('redis_compare')
 endif
 subdir('monitor')
+subdir('wire')
 subdir('upgrade')
 subdir('formats')
 subdir('clients')
