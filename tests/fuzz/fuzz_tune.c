@@ -27,6 +27,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         MUST(text_starts("/var/lib/conclave", mount.point));
     (void)format_number(format_field(text, "Max open files"), &number);
     (void)format_chosen(text);
+    (void)format_argument(text, "port");
+    (void)format_unit_has(text, "PrivateDevices", "no false");
+    (void)format_pmd(text, "0x8086", "0x1592");
     (void)format_cgroup(text, "cpu");
     (void)format_route(text, 0x0100000a);
     (void)format_row(text, "eth0");

@@ -7,6 +7,7 @@ import subprocess
 import sys
 import tempfile
 import unittest
+from pathlib import Path
 
 from host import CARD, CGROUP, CLOCK, CONCLAVE, CPU, DISK, DPDK, DRIVE, LIMITS, MOUNTS, NODE, OTHER, PAGES, PCI
 from host import ROUTES, UDP, XDP, Host
@@ -197,6 +198,25 @@ class Checks(Case):
         host.write(f"{PCI}/{OTHER}/numa_node", 0)
         self.assertEqual(proposal(1), ([1], [2], [3]))
 
+    def test_suggestions(self):
+        host = self.new_host()
+        worker, descriptors = {"wal": ("submit", "worker")}, {"port": ("rx_descriptors", "2048")}
+        cases = [
+            (NODE, worker),
+            (NODE + "submit = worker\n", {}),
+            (NODE + "[topology]\nthreads = separate\n", {}),
+            (UDP, {}),
+            (XDP, {}),
+            (DPDK.replace("wal = 6", "wal = 5"), worker | descriptors),
+            (DPDK + "rx_descriptors = 2048\n", {}),
+        ]
+        for config, wanted in cases:
+            lines = host.tune(config)["suggestions"]
+            self.assertEqual({line["section"]: (line["key"], line["value"]) for line in lines}, wanted)
+        text = host.run(DPDK.replace("wal = 6", "wal = 5")).stdout
+        pasted = text[text.index("\n; ") : text.index("\n; Proposed")]
+        self.assertEqual(host.tune(DPDK.replace("wal = 6", "wal = 5") + pasted)["suggestions"], [])
+
     def test_stacked_devices(self):
         host = self.new_host(UNFLUSHED | {MOUNTINFO: MOUNTS.replace("259:1", "253:0")})
         host.link("sys/dev/block/253:0", "sys/devices/virtual/block/dm-0")
@@ -256,6 +276,29 @@ class Changes(Case):
         host.tune(DPDK, "--apply")
         self.assertEqual(len(host.tune(DPDK, "--undo")["changes"]), 2)
         self.assertEqual((host.read(f"{PAGES}/nr_hugepages"), host.read(TRANSPARENT)), ("0", "never"))
+
+    def test_only(self):
+        host = self.new_host(NO_PAGES | {RMEM: 212992, GOVERNOR: "powersave"})
+        result = host.tune(UDP, "--only", "net", "--apply")
+        self.assertEqual({name.split(".")[0] for name in result["checks"]}, {"net"})
+        self.assertEqual((result["status"], host.read(RMEM), host.read(GOVERNOR)), (0, "4194304", "powersave"))
+        self.assertNotIn("topology", host.run(UDP, "--only", "net.mtu").stdout)
+        for wrong in ["ne"], [""], ["memory.hugepages"], ["cp", "--apply"], ["net", "--undo"]:
+            done = host.run(UDP, "--only", *wrong)
+            self.assertEqual((done.returncode, done.stdout), (2, ""))
+        self.assertEqual((host.read(RMEM), host.read(GOVERNOR)), ("4194304", "powersave"))
+
+    def test_drop_in_only_adds_small_hugepages(self):
+        drop_in = Path(__file__).parents[2] / "packaging/systemd/hugepages.conf"
+        options = drop_in.read_text().split("node.ini")[1].split()
+        large = PAGES.replace("2048", "1048576")
+        for total, free, wanted in (0, 0, 64), (5000, 64, 5000), (5000, 4, 5060):
+            pools = {f"{PAGES}/nr_hugepages": total, f"{PAGES}/free_hugepages": free}
+            pools |= {f"{large}/nr_hugepages": 8, f"{large}/free_hugepages": 0}
+            host = self.new_host(pools | {GOVERNOR: "powersave"})
+            host.run(DPDK, *options)
+            after = [host.read(path) for path in (f"{PAGES}/nr_hugepages", f"{large}/nr_hugepages", GOVERNOR)]
+            self.assertEqual(after, [str(wanted), "8", "powersave"])
 
     def test_mtu_of_used_interface_stays(self):
         host = self.new_host({f"{NET}/mtu": 1460})

@@ -3,6 +3,7 @@
 #define CONCLAVE_TUNE_FACTS_H
 
 #include "config.h"
+#include "drivers.h"
 #include "formats.h"
 
 // One file, or the result of one system call.
@@ -47,10 +48,22 @@ struct card {
     struct interface interface;
     // The rest is for PCI devices that DPDK drives.
     bool pci;
-    struct fact class, vendor, driver, group;
+    struct fact class, vendor, model, driver, group;
     bool group_is_fake;         // vfio made it up, because there is no IOMMU
     const char *group_blocker;  // another device in the group, which the kernel drives
     const char *reason_to_keep; // why the kernel must keep the card. NULL: there is none
+    bool has_verbs;             // a driver that works beside the kernel's can reach the card
+    const char *dpdk_driver;    // the installed one that knows the card: "ice". NULL: none does
+    bool needs_no_firmware;     // although other cards of this driver do
+    const char *firmware, *packed_firmware; // the paths that were found, or NULL
+};
+
+struct service_facts {
+    bool runs;              // the process is a node
+    struct fact status;     // of the process
+    const char *drop_ins;   // the text of all of them. NULL: the shipped unit is not in use
+    struct fact unreadable; // one of them. Without a path: all were read
+    const char *examples;   // the directory of those that Conclave installs
 };
 
 struct net_facts {
@@ -61,6 +74,10 @@ struct net_facts {
     struct card cards[EAL_CARDS_MAX];
     bool has_vfio_pci, has_vfio_iommu;
     struct fact no_iommu_mode, receive_max, send_max;
+    struct fact plugins;   // the directory of DPDK's drivers, or a driver that cannot be read
+    const char *installed; // their names, separated by blanks. NULL: there are none
+    const char *abi;       // the major number of their libraries
+    struct service_facts service;
 };
 
 #define DRIVES_MAX 16u
@@ -116,6 +133,8 @@ struct source {
 };
 void read_cpus(const struct source *source, struct cpu_facts *cpus);
 void read_net(const struct source *source, struct net_facts *net);
+// Adds to what read_net() has found out about a DPDK port.
+void read_drivers(const struct source *source, struct net_facts *net);
 void read_disk(const struct source *source, struct disk_facts *disk);
 void read_system(const struct source *source, const struct net_facts *net,
                  struct system_facts *system);

@@ -3,6 +3,7 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -153,7 +154,45 @@ struct texts format_row(const char *text, const char *word) {
     return (struct texts){0};
 }
 
-// ---------------------------------------------------------------- EAL
+// ---------------------------------------------------------------- units
+
+bool format_unit_has(const char *text, const char *key, const char *words) {
+    struct texts lines = lines_of(text);
+    for (size_t i = 0; i < lines.count; i++) {
+        struct texts row = text_split(lines.at[i], "= \t\r\"");
+        for (size_t j = 1; j < row.count && strcmp(row.at[0], key) == 0; j++)
+            if (text_among(row.at[j], words)) return true;
+    }
+    return false;
+}
+
+// ---------------------------------------------------------------- DPDK
+
+static bool id_matches(json_t *id, uint64_t wanted) {
+    uint64_t value = (uint64_t)json_integer_value(id);
+    return json_is_integer(id) && (value == wanted || value == UINT16_MAX); // RTE_PCI_ANY_ID
+}
+
+const char *format_pmd(const char *text, const char *vendor, const char *device) {
+    uint64_t vendor_id, device_id;
+    if (!text || !format_hex(vendor, &vendor_id) || !format_hex(device, &device_id)) return NULL;
+    json_t *driver = json_loads(text, 0, NULL), *ids = json_object_get(driver, "pci_ids");
+    const char *name = json_string_value(json_object_get(driver, "name")), *found = NULL;
+    for (size_t i = 0; name && !found && i < json_array_size(ids); i++)
+        if (id_matches(json_array_get(json_array_get(ids, i), 0), vendor_id) &&
+            id_matches(json_array_get(json_array_get(ids, i), 1), device_id))
+            found = text_of("%s", name);
+    json_decref(driver);
+    return found;
+}
+
+const char *format_argument(const char *arguments, const char *key) {
+    struct texts parts = text_split(arguments ? arguments : "", ",");
+    const char *value = NULL;
+    for (size_t i = 0; i < parts.count; i++)
+        if (text_starts(parts.at[i], text_of("%s=", key))) value = parts.at[i] + strlen(key) + 1;
+    return value;
+}
 
 const char *format_pci(const char *text) {
     static const uint64_t highest[] = {UINT32_MAX, 0xff, 0x1f, 7};
@@ -180,17 +219,23 @@ static void add_card(struct eal *eal, struct eal_card card) {
     if ((card.pci || card.interface) && eal->count < EAL_CARDS_MAX) eal->cards[eal->count++] = card;
 }
 
-static void add_pci(struct eal *eal, const char *device) {
+// With `adds` false, a card only gets its arguments.
+static void add_pci(struct eal *eal, const char *device, bool adds) {
     const char *pci = format_pci(text_of("%.*s", (int)strcspn(device, ","), device));
-    if (pci) add_card(eal, (struct eal_card){.pci = pci});
+    if (pci && adds) add_card(eal, (struct eal_card){.pci = pci});
+    for (uint32_t i = 0; pci && i < eal->count; i++)
+        if (eal->cards[i].pci && strcmp(eal->cards[i].pci, pci) == 0)
+            eal->cards[i].arguments = strchr(device, ',');
 }
 
 static void add_virtual(struct eal *eal, const char *device, const char *devices) {
     struct texts parts = text_split(device, ",");
     if (parts.count == 0 || (*devices && !text_among(parts.at[0], devices))) return;
     struct eal_card card = {.xdp = text_starts(device, "net_af_xdp"), .queues = 1};
-    if (card.xdp) card.queue_key = "queue_count";
-    if (text_starts(device, "net_af_packet")) card.queue_key = "qpairs";
+    if (card.xdp || text_starts(device, "net_af_packet")) {
+        card.driver = card.xdp ? "af_xdp" : "af_packet";
+        card.queue_key = card.xdp ? "queue_count" : "qpairs";
+    }
     for (size_t i = 1; i < parts.count; i++) {
         const char *part = parts.at[i];
         if (text_starts(part, "iface=")) card.interface = part + strlen("iface=");
@@ -213,7 +258,7 @@ static void add_memory(struct eal *eal, const char *list) {
 struct eal format_eal(const char *arguments, const char *devices) {
     struct texts words = text_split(arguments, " \t\n"), names = text_split(devices, " ,");
     struct eal eal = {0};
-    for (size_t i = 0; i < names.count; i++) add_pci(&eal, names.at[i]);
+    for (size_t i = 0; i < names.count; i++) add_pci(&eal, names.at[i], true);
     for (size_t i = 0; i < words.count; i++) {
         const char *value;
         eal.no_huge |= strcmp(words.at[i], "--no-huge") == 0;
@@ -222,9 +267,12 @@ struct eal format_eal(const char *arguments, const char *devices) {
         if ((value = option_value(words, i, "-m")) ||
             (value = option_value(words, i, "--socket-mem")))
             add_memory(&eal, value);
-        if (names.count == 0 &&
-            ((value = option_value(words, i, "-a")) || (value = option_value(words, i, "--allow"))))
-            add_pci(&eal, value);
+        if ((value = option_value(words, i, "-a")) || (value = option_value(words, i, "--allow")))
+            add_pci(&eal, value, names.count == 0);
+        if ((value = option_value(words, i, "-d")))
+            eal.plugins = text_join(eal.plugins, " ", value);
+        if ((value = option_value(words, i, "--iova-mode")))
+            eal.virtual_addresses = strcmp(value, "va") == 0;
     }
     return eal;
 }

@@ -30,15 +30,25 @@ const char *format_route(const char *text, uint32_t ip);
 // Returns the first line of a table that begins or ends with `word`, split into words.
 struct texts format_row(const char *text, const char *word);
 
+// Reads systemd's unit files. Does a line for this key have one of these words as a value?
+bool format_unit_has(const char *text, const char *key, const char *words);
+// Reads the JSON with which a driver of DPDK describes itself. Returns the driver's name if it knows
+// this PCI device. The ids are as in /sys: "0x8086".
+const char *format_pmd(const char *text, const char *vendor, const char *device);
+
 #define EAL_CARDS_MAX 8u
 struct eal {
     bool no_huge, in_memory;
-    bool named;            // some device is named, perhaps one without hardware
-    uint64_t memory_bytes; // of -m or --socket-mem
+    bool named;             // some device is named, perhaps one without hardware
+    uint64_t memory_bytes;  // of -m or --socket-mem
+    bool virtual_addresses; // --iova-mode=va
+    const char *plugins;    // of -d, separated by blanks, or NULL
     uint32_t count;
     struct eal_card {
         const char *pci;       // "0000:01:00.0", or NULL ...
         const char *interface; // ... and the kernel's interface below a virtual device
+        const char *arguments; // of a PCI device: ",key=value,key=value", or NULL
+        const char *driver;    // of a virtual device: "af_xdp", "af_packet", or NULL
         bool xdp;
         const char *queue_key; // the driver's argument for its queues: "qpairs". NULL: it has none
         uint64_t queues;       // its value. 0: not a number
@@ -46,6 +56,8 @@ struct eal {
 };
 // `arguments` and `devices` are the values of [port] eal and [port] device.
 struct eal format_eal(const char *arguments, const char *devices);
+// The last value of a key in the arguments of a device.
+const char *format_argument(const char *arguments, const char *key);
 const char *format_pci(const char *text); // "1:00.0" gives "0000:01:00.0"
 
 #endif

@@ -55,13 +55,21 @@ static void judge_mtu(const struct interface *interface, bool xdp, struct report
         check_set(check, interface->mtu.path, interface->mtu.text, text_of("%u", MTU_WHOLE));
 }
 
-static void judge_xdp_use(const struct interface *interface, struct report *report) {
+static void judge_shared(const struct config *config, const struct card *card,
+                         struct report *report) {
+    const struct interface *interface = &card->interface;
     struct check *check = report_add(report, "net.shared", interface->name, "only for the node");
     if (!interface->flags.text) return check_unknown(check, interface->flags);
     check->current = interface->use ? interface->use : "only for the node";
-    if (interface->use)
+    if (!interface->use) return;
+    if (card->xdp)
         check_fail(check, GRADE_BROKEN,
                    "af_xdp takes all its packets from the host. Give the node another interface.",
+                   NULL);
+    else
+        check_fail(check, config->port.take_over ? GRADE_IMPROVABLE : GRADE_BROKEN,
+                   "DPDK takes the packets of this port from the host, although the kernel keeps "
+                   "the interface. Give the node another port, or a virtual function.",
                    NULL);
 }
 
@@ -114,9 +122,35 @@ static void judge_buffer(const char *name, struct fact limit, uint32_t bytes,
 
 // ---------------------------------------------------------------- PCI devices
 
-// DPDK drives cards of NVIDIA (Mellanox) through the kernel's driver.
-static bool card_needs_vfio(const struct card *card) {
-    return card->pci && !is(card->vendor, "0x15b3");
+#define IOMMU_ADVICE                                                                               \
+    "Turn on the IOMMU (VT-d, AMD-Vi) in the firmware and in the kernel, and reboot."
+#define IOMMU_COMMAND                                                                              \
+    "echo 'GRUB_CMDLINE_LINUX=\"$GRUB_CMDLINE_LINUX intel_iommu=on iommu=pt\"' > "                 \
+    "/etc/default/grub.d/conclave-iommu.cfg && update-grub"
+
+// Without an IOMMU, a card needs physical addresses. DPDK knows them only for hugepages.
+static void judge_without_iommu(const struct net_facts *net, const struct card *card,
+                                struct check *check) {
+    bool uio = is(card->driver, "igb_uio uio_pci_generic");
+    check->current = "none";
+    check_fail(check, GRADE_BROKEN, IOMMU_ADVICE, IOMMU_COMMAND);
+    if (!uio && !is(net->no_iommu_mode, "Y")) return;
+    check->current = "none: the card can write to all memory";
+    if (net->eal.no_huge || net->eal.virtual_addresses)
+        check->advice = IOMMU_ADVICE " Or remove --no-huge and --iova-mode=va from [port] eal.";
+    else if (uio || allows_physical_addresses(&net->service))
+        check->grade = GRADE_IMPROVABLE;
+    else
+        check_fail(check, GRADE_BROKEN,
+                   "The node may not read physical addresses. Turn on the IOMMU if the host has "
+                   "one. Otherwise give the service the capabilities.",
+                   drop_in_command(&net->service, "vfio-noiommu.conf"));
+}
+
+// In vfio's mode without an IOMMU, DPDK chooses physical addresses even for a card that has one.
+static bool lacks_addresses(const struct net_facts *net) {
+    return is(net->no_iommu_mode, "Y") && !net->eal.virtual_addresses &&
+           (net->eal.no_huge || !allows_physical_addresses(&net->service));
 }
 
 // Returns whether vfio-pci can use the card.
@@ -126,13 +160,7 @@ static bool judge_iommu(const struct net_facts *net, const struct card *card,
     if (!card->group.text && card->group.error != ENOENT) {
         check_unknown(check, card->group);
     } else if (!card->group.text || card->group_is_fake) {
-        bool works = is(net->no_iommu_mode, "Y") || is(card->driver, "igb_uio uio_pci_generic");
-        check->current = works ? "none: the card can write to all memory" : "none";
-        check_fail(
-            check, works ? GRADE_IMPROVABLE : GRADE_BROKEN,
-            "Turn on the IOMMU (VT-d, AMD-Vi) in the firmware and in the kernel, and reboot.",
-            "echo 'GRUB_CMDLINE_LINUX=\"$GRUB_CMDLINE_LINUX intel_iommu=on iommu=pt\"' > "
-            "/etc/default/grub.d/conclave-iommu.cfg && update-grub");
+        judge_without_iommu(net, card, check);
     } else if (card->group_blocker) {
         check->current = text_of("group %s, with %s", card->group.text, card->group_blocker);
         check_fail(
@@ -140,6 +168,10 @@ static bool judge_iommu(const struct net_facts *net, const struct card *card,
             "The kernel may drive no other device of the group. Unbind them if the host does "
             "not need them, or move the card to another slot.",
             NULL);
+    } else if (lacks_addresses(net)) {
+        check->current =
+            text_of("group %s, but vfio has enable_unsafe_noiommu_mode", card->group.text);
+        check_fail(check, GRADE_BROKEN, "Add --iova-mode=va to [port] eal.", NULL);
     } else {
         check->current = text_of("group %s", card->group.text);
     }
@@ -179,23 +211,35 @@ static void judge_binding(const struct net_facts *net, const struct card *card, 
     }
 }
 
+// The service loads the modules of ConnectX by itself, so their absence need not stop a node.
+static void judge_verbs(const struct card *card, const struct driver *driver,
+                        struct report *report) {
+    struct check *check = report_add(report, "net.modules", card->name, "loaded");
+    check->current = card->has_verbs ? "loaded" : text_of("not loaded: %s", driver->verbs);
+    if (!card->has_verbs)
+        check_fail(check, GRADE_IMPROVABLE, "They must be loaded when the node starts.",
+                   text_of("modprobe -a %s ib_uverbs", driver->verbs));
+}
+
 // Returns whether the kernel keeps the card's interface. Otherwise only DPDK can see the link.
 static bool judge_pci(const struct net_facts *net, const struct card *card, struct check *check,
                       struct report *report) {
     if (!check_word(check, card->class) || !check_word(check, card->vendor) ||
         (card->driver.error != ENOENT && !check_word(check, card->driver)))
         return false;
-    check->wanted = card_needs_vfio(card) ? "vfio-pci" : "mlx5_core";
+    const struct driver *beside = driver_beside_kernel(card->vendor.text, card->driver.text);
+    check->wanted = beside ? beside->kernel : "vfio-pci";
     check->current = card->driver.text ? card->driver.text : "none";
     if (!text_starts(card->class.text, "0x02")) {
         check->current = text_of("not a network card (class %s)", card->class.text);
         check_fail(check, GRADE_BROKEN, "Correct the address in [port].", NULL);
-    } else if (card_needs_vfio(card)) {
+    } else if (!beside) {
         judge_binding(net, card, check, report);
-    } else if (!is(card->driver, "mlx5_core mlx4_core")) {
+    } else if (!is(card->driver, beside->kernel)) {
         check_fail(check, GRADE_BROKEN, "DPDK needs the kernel's driver for this card.",
-                   text_of("dpdk-devbind.py --bind=mlx5_core %s", card->name));
+                   text_of("dpdk-devbind.py --bind=%s %s", beside->kernel, card->name));
     } else {
+        judge_verbs(card, beside, report);
         return card->interface.name != NULL;
     }
     return false;
@@ -219,9 +263,8 @@ static void judge_card(const struct config *config, const struct net_facts *net,
     if (card->pci && !judge_pci(net, card, check, report)) return;
     judge_link(&card->interface, report);
     judge_mtu(&card->interface, card->xdp, report);
-    if (!card->xdp) return;
-    judge_xdp_use(&card->interface, report);
-    judge_xdp(config, &card->interface, report);
+    if (card->xdp || card->pci) judge_shared(config, card, report);
+    if (card->xdp) judge_xdp(config, &card->interface, report);
 }
 
 // Returns whether an earlier virtual device has the interface of this one.
@@ -246,6 +289,7 @@ void judge_net(const struct config *config, const struct net_facts *net, struct 
     for (uint32_t i = 0; i < net->count; i++) {
         if (judge_twin(net, i, report)) continue;
         judge_card(config, net, &net->cards[i], report);
+        judge_drivers(net, i, report);
         if (net->eal.cards[i].queue_key) judge_vdev(config, &net->eal.cards[i], report);
     }
     if (config->port.type != CONFIG_UDP) return;

@@ -1,6 +1,8 @@
 // Proposes a [topology]: one CPU of each core, all on one NUMA node, and isolated ones first. The
-// core of the first CPU stays with the system.
+// core of the first CPU stays with the system. Also suggests the keys whose defaults are not safe.
 #include "report.h"
+
+#define RX_DESCRIPTORS 2048 // 2.5 ms of full frames at 10 Gbit/s
 
 struct cores {
     uint32_t count;
@@ -68,4 +70,33 @@ void layout_propose(const struct config *config, const struct facts *facts, stru
     } else if (report->proposes) {
         report->port = report->consensus = report->wal = slice(&cores, 0, groups);
     }
+}
+
+static bool has_cpu(const struct config_cpus *cpus, uint16_t cpu) {
+    for (uint32_t i = 0; i < cpus->count; i++)
+        if (cpus->cpu[i] == cpu) return true;
+    return false;
+}
+
+// Can a write that blocks in the file system hold up the heartbeats?
+static bool wal_shares_thread(const struct config *config) {
+    const struct config_cpus *wal = &config->topology.wal;
+    bool shares = wal->count == 0;
+    for (uint32_t i = 0; i < wal->count; i++)
+        shares |= has_cpu(&config->topology.port, wal->cpu[i]) ||
+                  has_cpu(&config->topology.consensus, wal->cpu[i]);
+    return shares && config->topology.threads == CONFIG_SHARED;
+}
+
+void layout_suggest(const struct config *config, const struct facts *facts, struct report *report) {
+    bool has_card = false;
+    for (uint32_t i = 0; i < facts->net.count; i++) has_card |= facts->net.cards[i].pci;
+    if (has_card && config->port.rx_descriptors < RX_DESCRIPTORS)
+        report->suggestions[report->suggestion_count++] =
+            (struct suggestion){"port", "rx_descriptors", text_of("%d", RX_DESCRIPTORS),
+                                "With fewer, the card drops frames during a short pause."};
+    if (config->submit == CONFIG_SUBMIT_DIRECT && wal_shares_thread(config))
+        report->suggestions[report->suggestion_count++] = (struct suggestion){
+            "wal", "submit", "worker",
+            "Unless the wal stage has its own CPU, a busy disk can hold up heartbeats."};
 }

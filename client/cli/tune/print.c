@@ -54,12 +54,16 @@ static void print_stage(const char *name, const struct config_cpus *cpus) {
 
 static void print_report(const struct report *report) {
     for (const struct check *check = report->first; check; check = check->next) print_check(check);
+    for (uint32_t i = 0; i < report->suggestion_count; i++) {
+        const struct suggestion *line = &report->suggestions[i];
+        (void)printf("\n; %s\n[%s]\n%s = %s\n", line->why, line->section, line->key, line->value);
+    }
     if (report->proposes) {
         (void)puts("\n; Proposed for this host:\n[topology]");
         print_stage("port", &report->port);
         print_stage("consensus", &report->consensus);
         print_stage("wal", &report->wal);
-    } else {
+    } else if (!report->partial) {
         (void)puts("\nNo [topology] is proposed: too few spare cores were found.");
     }
     for (enum grade grade = 0; grade < GRADES; grade++)
@@ -77,6 +81,17 @@ static json_t *stage_json(const struct config_cpus *cpus) {
     return list;
 }
 
+static json_t *suggestions_json(const struct report *report) {
+    json_t *list = json_array();
+    for (uint32_t i = 0; i < report->suggestion_count; i++) {
+        const struct suggestion *line = &report->suggestions[i];
+        json_array_append_new(list,
+                              json_pack("{s:s, s:s, s:s, s:s}", "section", line->section, "key",
+                                        line->key, "value", line->value, "advice", line->why));
+    }
+    return list;
+}
+
 static json_t *report_json(const struct report *report) {
     json_t *checks = json_array();
     for (const struct check *check = report->first; check; check = check->next)
@@ -91,7 +106,8 @@ static json_t *report_json(const struct report *report) {
             ? json_null()
             : json_pack("{s:o, s:o, s:o}", "port", stage_json(&report->port), "consensus",
                         stage_json(&report->consensus), "wal", stage_json(&report->wal));
-    return json_pack("{s:o, s:o}", "checks", checks, "topology", topology);
+    return json_pack("{s:o, s:o, s:o}", "checks", checks, "topology", topology, "suggestions",
+                     suggestions_json(report));
 }
 
 void print_result(const struct report *report, json_t *changes) {

@@ -102,6 +102,21 @@ static void read_pci_interfaces(const char *root, struct card *card) {
     }
 }
 
+// For a card that stays with the kernel: the interface that the host uses, or else the first one.
+// mlx4 has one address for two ports, and its argument `port` selects one.
+static void read_shared_interface(const char *root, const char *arguments, struct card *card) {
+    const char *directory = text_of("%s/net", card->device.text);
+    const char *wanted = format_argument(arguments, "port");
+    struct texts names = root_list(root, directory, "*");
+    for (size_t i = 0; i < names.count && !card->interface.use; i++) {
+        const char *port = root_read(root, text_of("%s/%s/dev_port", directory, names.at[i])).text;
+        if (wanted && port && !text_among(text_of("port=%s", port), arguments)) continue;
+        struct interface next = read_interface(root, names.at[i]);
+        if (!card->interface.name || next.use) card->interface = next;
+    }
+    card->has_verbs = root_has(root, text_of("%s/infiniband_verbs", card->device.text));
+}
+
 static void read_group(const char *root, struct card *card) {
     const char *group = text_of("%s/iommu_group", card->device.text);
     const char *name = root_read(root, text_of("%s/name", group)).text;
@@ -116,7 +131,7 @@ static void read_group(const char *root, struct card *card) {
     }
 }
 
-static struct card read_pci_card(const char *root, const char *address) {
+static struct card read_pci_card(const char *root, const char *address, const char *arguments) {
     struct card card = {.name = address, .pci = true};
     const char *directory = text_of(PCI "/devices/%s", address);
     card.device = root_resolve(root, directory);
@@ -124,9 +139,13 @@ static struct card read_pci_card(const char *root, const char *address) {
     if (!card.device.text) return card;
     card.class = root_read(root, text_of("%s/class", directory));
     card.vendor = root_read(root, text_of("%s/vendor", directory));
+    card.model = root_read(root, text_of("%s/device", directory));
     card.driver = root_link(root, text_of("%s/driver", directory));
     read_group(root, &card);
-    read_pci_interfaces(root, &card);
+    if (driver_beside_kernel(card.vendor.text, NULL))
+        read_shared_interface(root, arguments, &card);
+    else
+        read_pci_interfaces(root, &card);
     return card;
 }
 
@@ -137,13 +156,14 @@ static void read_dpdk_cards(const struct source *source, struct net_facts *net) 
         net->lost = "the configuration names no card; add -a PCI_ADDRESS to [port] eal";
     for (; net->count < net->eal.count; net->count++) {
         const struct eal_card *card = &net->eal.cards[net->count];
-        net->cards[net->count] = card->pci ? read_pci_card(root, card->pci)
+        net->cards[net->count] = card->pci ? read_pci_card(root, card->pci, card->arguments)
                                            : read_kernel_card(root, card->interface, card->xdp);
     }
     net->pci_bus = root_resolve(root, PCI "/devices");
     net->has_vfio_pci = root_has(root, PCI "/drivers/vfio-pci");
     net->has_vfio_iommu = root_has(root, "/sys/module/vfio_iommu_type1");
     net->no_iommu_mode = root_read(root, "/sys/module/vfio/parameters/enable_unsafe_noiommu_mode");
+    read_drivers(source, net);
 }
 
 // ---------------------------------------------------------------- UDP

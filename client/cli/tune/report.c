@@ -11,6 +11,22 @@ struct check *report_add(struct report *report, const char *name, const char *su
     return report->last = check;
 }
 
+void report_keep(struct report *report, const char *name) {
+    struct check **at = &report->first;
+    report->last = NULL;
+    while (*at) {
+        if (text_starts(text_of("%s.", (*at)->name), text_of("%s.", name))) {
+            report->last = *at;
+            at = &(*at)->next;
+        } else {
+            *at = (*at)->next;
+        }
+    }
+    report->partial = true;
+    report->proposes = false;
+    report->suggestion_count = 0;
+}
+
 uint32_t report_count(const struct report *report, enum grade grade) {
     uint32_t count = 0;
     for (const struct check *check = report->first; check; check = check->next)

@@ -31,13 +31,20 @@ struct check {
 
 struct report {
     struct check *first, *last;
+    bool partial;  // it has only some checks, and no proposal
     bool proposes; // false: the host has no cores to spare, or they are not known
     struct config_cpus port, consensus, wal;
+    uint32_t suggestion_count;
+    struct suggestion { // a line for the configuration
+        const char *section, *key, *value, *why;
+    } suggestions[2];
 };
 
 // Adds a check whose grade is ok.
 struct check *report_add(struct report *report, const char *name, const char *subject,
                          const char *wanted);
+// Removes the checks that do not have this name, or are not in this family ("net").
+void report_keep(struct report *report, const char *name);
 uint32_t report_count(const struct report *report, enum grade grade);
 
 void check_fail(struct check *check, enum grade grade, const char *advice, const char *command);
@@ -52,9 +59,14 @@ struct setting *check_set(struct check *check, const char *path, const char *fro
 void check_write(struct check *check, const char *path, const char *from, const char *to);
 
 void layout_propose(const struct config *config, const struct facts *facts, struct report *report);
+void layout_suggest(const struct config *config, const struct facts *facts, struct report *report);
 // These come after the proposal.
 void judge_cpus(const struct config *config, const struct facts *facts, struct report *report);
 void judge_net(const struct config *config, const struct net_facts *net, struct report *report);
+// These belong to judge_net().
+void judge_drivers(const struct net_facts *net, uint32_t index, struct report *report);
+bool allows_physical_addresses(const struct service_facts *service);
+const char *drop_in_command(const struct service_facts *service, const char *name); // installs it
 void judge_disk(const struct config *config, const struct disk_facts *disk, struct report *report);
 void judge_system(const struct config *config, const struct facts *facts, struct report *report);
 

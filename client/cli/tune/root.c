@@ -9,6 +9,8 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 // Enough for the routes of the whole Internet.
@@ -41,6 +43,28 @@ struct fact root_read(const char *root, const char *path) {
     fact.error = fd < 0 ? errno : read_all(fd, &fact.text);
     if (fd >= 0) close(fd);
     return fact;
+}
+
+static struct texts strings_in(const char *at, const char *end, const char *prefix) {
+    const char *all = "";
+    while ((at = memmem(at, (size_t)(end - at), prefix, strlen(prefix))) != NULL) {
+        at += strlen(prefix);
+        all = text_of("%s\n%.*s", all, (int)strnlen(at, (size_t)(end - at)), at);
+    }
+    return text_split(all, "\n");
+}
+
+struct texts root_strings(const char *root, const char *path, const char *prefix) {
+    struct stat file;
+    int fd = open(root_path(root, path), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (fd < 0) return (struct texts){0};
+    size_t size = fstat(fd, &file) == 0 ? (size_t)file.st_size : 0;
+    char *bytes = mmap(NULL, size, PROT_READ, MAP_PRIVATE, fd, 0);
+    close(fd);
+    if (bytes == MAP_FAILED) return (struct texts){0};
+    struct texts found = strings_in(bytes, bytes + size, prefix);
+    munmap(bytes, size);
+    return found;
 }
 
 struct fact root_link(const char *root, const char *path) {

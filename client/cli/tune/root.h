@@ -8,6 +8,9 @@
 const char *root_path(const char *root, const char *path); // for system calls
 // The content of a file, without white space at its end.
 struct fact root_read(const char *root, const char *path);
+// The rest of each string in a binary file that begins with `prefix`. If `at` is NULL, the file
+// cannot be read, and errno says why.
+struct texts root_strings(const char *root, const char *path, const char *prefix);
 // The last part of the target of a symbolic link.
 struct fact root_link(const char *root, const char *path);
 // The path without symbolic links.

@@ -11,7 +11,7 @@
 #include "root.h"
 
 struct tune_options {
-    const char *config, *root;
+    const char *config, *root, *only;
     uint64_t pid;
     bool apply, undo, strict;
 };
@@ -23,6 +23,8 @@ static const struct option_spec options[] = {
      "make the changes that are marked with --apply, and check again. They last until a reboot"},
     {0, "undo", NULL, OPTION_FLAG, offsetof(struct tune_options, undo), 0, 0,
      "restore the values from before the first --apply"},
+    {0, "only", "CHECK", OPTION_TEXT, offsetof(struct tune_options, only), 0, 0,
+     "report and apply only this check, such as memory.hugepages, or this family, such as net"},
     {0, "strict", NULL, OPTION_FLAG, offsetof(struct tune_options, strict), 0, 0,
      "also fail if something could be better"},
     {0, "pid", "PID", OPTION_NUMBER, offsetof(struct tune_options, pid), 1, INT_MAX,
@@ -32,7 +34,7 @@ static const struct option_spec options[] = {
     {0},
 };
 
-static struct report examine(const struct source *source) {
+static struct report examine(const struct source *source, const char *only) {
     struct facts *facts = text_allocate(1, sizeof *facts);
     read_cpus(source, &facts->cpus);
     read_net(source, &facts->net);
@@ -40,10 +42,12 @@ static struct report examine(const struct source *source) {
     read_system(source, &facts->net, &facts->system);
     struct report report = {0};
     layout_propose(source->config, facts, &report);
+    layout_suggest(source->config, facts, &report);
     judge_cpus(source->config, facts, &report);
     judge_net(source->config, &facts->net, &report);
     judge_disk(source->config, &facts->disk, &report);
     judge_system(source->config, facts, &report);
+    if (only) report_keep(&report, only);
     return report;
 }
 
@@ -54,6 +58,24 @@ static enum exit_status status_of_report(const struct report *report, bool stric
     return report_count(report, GRADE_UNKNOWN) > 0 ? EXIT_ABSENT : EXIT_DONE;
 }
 
+static enum exit_status no_such_check(const char *only) {
+    output_error("usage",
+                 "No check '%s' applies to this configuration. Without --only, the command lists "
+                 "those that do.",
+                 text_shown(only));
+    return EXIT_USAGE;
+}
+
+static enum exit_status apply(const struct source *source, const struct tune_options *given,
+                              struct changes *changes) {
+    struct report report = examine(source, given->only);
+    if (!report.first) return no_such_check(given->only);
+    changes_apply(changes, &report);
+    report = examine(source, given->only);
+    print_result(&report, changes->done);
+    return status_of_report(&report, given->strict);
+}
+
 static enum exit_status change_host(const struct source *source, const struct tune_options *given) {
     struct changes changes;
     enum exit_status status = changes_open(&changes, source->root);
@@ -61,11 +83,7 @@ static enum exit_status change_host(const struct source *source, const struct tu
         changes_undo(&changes);
         print_result(NULL, changes.done);
     } else if (status == EXIT_DONE) {
-        struct report report = examine(source);
-        changes_apply(&changes, &report);
-        report = examine(source);
-        print_result(&report, changes.done);
-        status = status_of_report(&report, given->strict);
+        status = apply(source, given, &changes);
     }
     changes_close(&changes);
     return changes.failed ? EXIT_SYSTEM : changes.refused ? EXIT_REFUSED : status;
@@ -85,6 +103,7 @@ static const struct config *read_config(const char *path) {
 static const char *find_source(const struct tune_options *given, struct source *source) {
     char real[PATH_MAX] = "/";
     if (given->apply && given->undo) return "Give only one of --apply and --undo.";
+    if (given->only && given->undo) return "--undo restores everything: leave out --only.";
     if (!given->config && !given->undo)
         return "--config FILE is missing: see conclave tune --help.";
     if (given->root && !realpath(given->root, real))
@@ -103,7 +122,8 @@ static enum exit_status tune(const struct tune_options *given) {
     if (mistake || (!given->undo && !(source.config = read_config(given->config))))
         return EXIT_USAGE;
     if (given->apply || given->undo) return change_host(&source, given);
-    struct report report = examine(&source);
+    struct report report = examine(&source, given->only);
+    if (!report.first) return no_such_check(given->only);
     print_result(&report, NULL);
     return status_of_report(&report, given->strict);
 }
@@ -123,7 +143,8 @@ const struct verb verb_tune = {
     .summary = "check this host against a node's configuration",
     .options = options,
     .help =
-        "Checks CPUs, network cards, the disk, hugepages, the clock and limits, prints the "
+        "Checks CPUs, network cards and their drivers, the disk, hugepages, the clock and limits, "
+        "prints the "
         "commands that fix them, and proposes a [topology]. Without --apply it changes nothing. "
         "It exits with 15 if something is broken, and otherwise with 10 if something could not "
         "be read. --apply refuses to take a card that the host uses, and then exits with 8.",
