@@ -12,11 +12,11 @@ needs=$(for field in Depends Recommends; do dpkg-deb -f "$package" $field; done 
 root=$(mktemp -d "$dir/root.XXXXXX")
 trap 'rm -rf --one-file-system "$root"' EXIT
 cp -a "$base/." "$root"
-DEBIAN_FRONTEND=noninteractive chroot "$root" sh -c 'apt-get update && apt-get satisfy -y --no-install-recommends "$@"' - \
-  "$needs" > "$dir/apt.log" 2>&1 || { tail "$dir/apt.log"; exit 1; }
+DEBIAN_FRONTEND=noninteractive chroot "$root" sh -c 'apt-get update && apt-get satisfy -y --no-install-recommends "$@"' - "$needs" \
+  > "$dir/apt.log" 2>&1 || { tail "$dir/apt.log"; exit 1; }
 rm -rf "$root"/var/lib/apt/lists/* "$root"/var/cache/apt/archives/*.deb
 mkdir -p "$root/usr/lib/modules"
-cp -a "$(printf '%s\n' /lib/modules/*-cloud-amd64 | tail -1)" "$root/usr/lib/modules/"
+cp -a "$(printf '%s\n' /lib/modules/*-cloud-amd64 | tail -1)" "$("$here/full_kernel.sh")"/lib/modules/* "$root/usr/lib/modules/"
 
 units=$root/etc/systemd/system
 mkdir -p "$units"/{sysinit.target.wants,service.d} "$root/etc/systemd/system.conf.d"

@@ -54,7 +54,8 @@ commands_below() {
     /^```/ { code = $0 == "```sh"; next } here && code' "$checkout/docs/operating/deploying.md" | sed 's/10\.0\.0\./10.66.0./g'
 }
 
-# follow N HEADING...: runs these sections of the page for one host. Only the variables at its top get other values.
+# follow N HEADING...: runs these sections of the page for one host. Only the variables at its top get other values,
+# and `variables` can set more. A line of the page that reports a failure with `|| echo` fails the step.
 # The commands run in a shell of their own, because `set -e` has no effect in a function whose status is tested.
 follow() {
   local heading file=$dir/commands${1// /}
@@ -62,7 +63,8 @@ follow() {
     commands_below Deploying
     echo "ids='$1' disk=/dev/mapper/data card=0000:00:03.0 interface=eth0 port_cpu=0 consensus_cpu=1 wal_cpu=2"
     [ "$1" != 2 ] || echo file_system=ext4
-    for heading in "${@:2}"; do commands_below "$heading" | grep . || echo "echo 'no commands below $heading'; false"; done
+    echo "${variables:-}"
+    for heading in "${@:2}"; do commands_below "$heading" | sed 's/|| \(echo ".*"\)$/|| { \1; false; }/' | grep . || echo "echo 'no commands below $heading'; false"; done
   } > "$file"
   (cd "$dir" && timeout 1500 bash -ec "$(declare -p here dir net checkout slow; declare -f in_net guest on ssh scp conclave); . $file") \
     < /dev/null > "$file.log" 2>&1 || { tail -n 15 "$file.log"; why "host $1 cannot follow: ${*:2}"; }

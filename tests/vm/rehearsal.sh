@@ -5,11 +5,12 @@
 #   rehearsal.sh DIR STEP...     these steps, with the files and guests of DIR, which stay. `stop.sh DIR` ends the guests
 # Steps:  image boot install      in this order, once. Later, `boot` starts stopped guests, and `upgrade` installs this checkout
 #         udp af_xdp af_packet vfio      each sets the cluster up with that port
-#         certificate link reset power replace second_card vlan numa tune      after vfio, in any order
+#         certificate link reset power replace second_card vlan numa tune used_host      after vfio, in any order
+#         no_iommu                after these: it leaves guest 3 without an IOMMU
 # Prints "ok STEP" or "not ok STEP" with the reason, and stops at the first failure. CHECKOUT/build must be built.
 set -uo pipefail
-usual="image boot install udp af_xdp af_packet vfio certificate link reset power replace second_card vlan numa tune upgrade"
-[ $# != 1 ] || { sed -n '3,9s/^# \{0,1\}//p' "$0"; exit 2; }
+usual="image boot install udp af_xdp af_packet vfio certificate link reset power replace second_card vlan numa tune used_host upgrade no_iommu"
+[ $# != 1 ] || { sed -n '3,10s/^# \{0,1\}//p' "$0"; exit 2; }
 checkout=$(realpath "$(dirname "$0")/../..")
 dir=${1:-$(mktemp -d "${TMPDIR:-/tmp}/conclave.XXXXXX")} slow=5 token=''
 mkdir -p "$dir"
@@ -178,12 +179,35 @@ step_numa() {
 }
 step_tune() {
   local tune='conclave tune --config /etc/conclave/node.ini' settings='sysctl vm.nr_hugepages; cat /proc/irq/*/smp_affinity' before
-  on 1 'systemctl stop conclave && sysctl -q vm.nr_hugepages=0' && before=$(on 1 "$settings") || return
+  on 1 'systemctl stop conclave && rm -rf /run/conclave-tune && sysctl -q vm.nr_hugepages=0' && before=$(on 1 "$settings") || return
   on 1 "$tune --apply" > "$dir/tune.log" # under emulation, some findings remain
   [ "$(on 1 "$settings")" != "$before" ] || { cat "$dir/tune.log"; why "--apply has changed nothing"; return; }
   on 1 'systemctl start conclave' && back && on 1 "systemctl stop conclave && conclave tune --undo" || return
   [ "$(on 1 "$settings")" = "$before" ] || why "--undo has left changes" || return
-  on 1 'sysctl -q -p /etc/sysctl.d/60-conclave.conf && systemctl start conclave' && back
+  on 1 'systemctl start conclave' && back
+}
+# The page leaves alone what a host already has: a larger pool of hugepages, a file system, and the files of a node.
+step_used_host() {
+  local state='cat /proc/sys/vm/nr_hugepages /etc/fstab; blkid -p /dev/nvme3n1; md5sum /etc/conclave/*' before
+  on 1 'sysctl -q vm.nr_hugepages=150 && mkfs.ext4 -q -F /dev/nvme3n1' && before=$(on 1 "$state") || return
+  variables='disk=/dev/nvme3n1 file_system=ext4' follow 1 "Mount the disk" > /dev/null
+  [ "$(on 1 "$state")" = "$before" ] || why "the page has formatted a disk in use" || return
+  before=$(on 1 "$state" | grep -v nvme3n1) # scp overwrites that disk
+  follow 1 Install > /dev/null
+  on 1 'systemctl restart conclave' && back || return
+  [ "$(on 1 "$state" | grep -v nvme3n1)" = "$before" ] || why "the page has changed the hugepages or the node's files"
+}
+# A new host 3 has no IOMMU. Without its drop-in, the node cannot start, and `conclave tune` must know that.
+step_no_iommu() {
+  local drop_in=/etc/systemd/system/conclave.service.d/vfio-noiommu.conf
+  "$here/stop.sh" "$dir" 3
+  rm "$dir"/{root,data}3.img
+  NO_IOMMU=yes boot 3 && follow 3 Install "Mount the disk" "Without an IOMMU" vfio-pci Start && back || return
+  on 3 'ls /dev/vfio/noiommu-* > /dev/null' || why "guest 3 has an IOMMU" || return
+  on 3 "systemctl stop conclave && mv $drop_in /run/ && systemctl daemon-reload" || return
+  ! on 3 'systemctl start conclave' > /dev/null || why "the drop-in is not needed" || return
+  on 3 'conclave tune --config /etc/conclave/node.ini | grep -q "^broken *net.iommu"' || why "tune finds nothing" || return
+  on 3 "mv /run/${drop_in##*/} $drop_in && systemctl daemon-reload && systemctl restart conclave" && back
 }
 
 for step in ${*:-$usual}; do
