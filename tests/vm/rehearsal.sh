@@ -47,6 +47,7 @@ step_boot() {
 }
 step_install() {
   follow "1 2 3" "Create the keys" || return
+  sed -i 's/^history = .*/history = 64KiB/' "$dir"/cluster/node-?/node.ini || return
   tee -a "$dir"/cluster/node-?/node.ini > /dev/null << END || return
 # For an emulated processor.
 [raft]
@@ -57,7 +58,6 @@ log_entries = 4096
 segment_size = 2MiB
 [limits]
 $(printf '%s = 1024\n' sessions leases locks claims keys pieces watches)
-history = 64KiB
 [topology]
 idle = sleep
 END
