@@ -11,12 +11,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include <rte_eal.h>
 #include <rte_errno.h>
 #include <rte_lcore.h>
 #include <rte_log.h>
+
+#include "dpdk_advice.h"
 
 #define ARGUMENTS_MAX 64
 #define TEXT_MAX      2048
@@ -80,8 +81,15 @@ static int add_defaults(int count) {
 }
 
 static void describe_failure(int reason, char error[256]) {
+    char cause[DPDK_ADVICE_BYTES];
     if (reason == EALREADY) {
         snprintf(error, 256, "the program has already started DPDK: pass a queue instead of eal");
+        return;
+    }
+    // ENOTSUP: a driver could not start its device.
+    if ((reason == ENOTSUP && dpdk_advise(NULL, cause)) ||
+        (reason == EINVAL && dpdk_advise_on_addresses(cause))) {
+        snprintf(error, 256, "DPDK did not start: %s", cause);
         return;
     }
     if (reason == ENOTSUP && dpdk_eal_missing_module() != NULL) {
@@ -165,12 +173,6 @@ void dpdk_eal_stop(void) {
         state = EAL_STOPPED;
     }
     pthread_mutex_unlock(&start_lock);
-}
-
-const char *dpdk_eal_missing_module(void) {
-    bool missing = access("/sys/module/vfio_pci", F_OK) == 0 &&
-                   access("/sys/module/vfio_iommu_type1", F_OK) != 0;
-    return missing ? "load the module that vfio-pci lacks: `modprobe vfio_iommu_type1`" : NULL;
 }
 
 void dpdk_eal_adopt_thread(void) {

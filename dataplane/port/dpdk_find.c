@@ -4,6 +4,7 @@
 
 #include <rte_ethdev.h>
 
+#include "dpdk_advice.h"
 #include "dpdk_device.h"
 #include "dpdk_eal.h"
 
@@ -28,10 +29,14 @@ static const char *advice(void) {
 }
 
 static uint32_t find_only_device(uint16_t ids[PORT_DPDK_DEVICES_MAX], char error[256]) {
-    char names[96];
+    char names[96], cause[DPDK_ADVICE_BYTES];
     if (rte_eth_dev_count_avail() == 1) {
         ids[0] = (uint16_t)rte_eth_find_next_owned_by(0, RTE_ETH_DEV_NO_OWNER);
         return 1;
+    }
+    if (rte_eth_dev_count_avail() == 0 && dpdk_advise(NULL, cause)) {
+        snprintf(error, 256, "DPDK found no network device: %s", cause);
+        return 0;
     }
     if (rte_eth_dev_count_avail() == 0) {
         snprintf(error, 256,
@@ -46,19 +51,26 @@ static uint32_t find_only_device(uint16_t ids[PORT_DPDK_DEVICES_MAX], char error
     return 0;
 }
 
+static void describe_missing(const char *name, char error[256]) {
+    char names[96], cause[DPDK_ADVICE_BYTES];
+    if (dpdk_advise(name, cause)) {
+        snprintf(error, 256, "DPDK has no device %.32s: %s", name, cause);
+        return;
+    }
+    list_devices(names, sizeof names);
+    snprintf(error, 256, "DPDK has no device %.32s. It found: %.70s. Correct [port] device, or %s",
+             name, names, advice());
+}
+
 // Adds the device with this name to `ids`. False: `error` says what to do.
 static bool find_device(const char *name, uint16_t *ids, uint32_t count, char error[256]) {
-    char names[96];
     if (count == PORT_DPDK_DEVICES_MAX) {
         snprintf(error, 256, "[port] device names more than %u devices: name fewer",
                  PORT_DPDK_DEVICES_MAX);
         return false;
     }
     if (rte_eth_dev_get_port_by_name(name, &ids[count]) != 0) {
-        list_devices(names, sizeof names);
-        snprintf(error, 256,
-                 "DPDK has no device %.32s. It found: %.70s. Correct [port] device, or %s", name,
-                 names, advice());
+        describe_missing(name, error);
         return false;
     }
     for (uint32_t i = 0; i < count; i++) {

@@ -48,3 +48,14 @@ program = executable('test_port_start', 'test_port_start.c', link_args: wraps,
   dependencies: [cmocka, port_dpdk_dep, threads])
 test('port_start', program, suite: 'unit')
 test('port_start_fails', program, args: 'fails', suite: 'unit')
+
+wraps = []
+foreach name : ['rte_eal_init', 'rte_eal_using_phys_addrs', 'rte_devargs_next', 'dlopen']
+  wraps += '-Wl,--wrap=' + name
+endforeach
+program = executable('test_port_advice', 'test_port_advice.c', link_args: wraps,
+  dependencies: [cmocka, port_dpdk_dep, threads])
+test('port_advice', program, suite: 'unit')
+foreach failure : ['probe', 'addresses']
+  test('port_advice_' + failure, program, args: failure, suite: 'unit')
+endforeach
