@@ -7,6 +7,7 @@
 
 #include "audit_text.h"
 #include "base.h"
+#include "config_internal.h"
 #include "disk.h"
 #include "health_text.h"
 #include "host_internal.h"
@@ -111,6 +112,18 @@ static void log_links(const struct port *port) {
                  link->setup);
 }
 
+// The default stays low, because memory that was reserved for it must still be enough.
+static void log_short_queue(const struct host *host) {
+    const struct port *port = host->port;
+    bool has_card = false;
+    for (uint32_t i = 0; i < port->link_count; i++) has_card |= !port->links[i].is_virtual;
+    if (has_card && config_key_line(&host->config, "port", "rx_descriptors") == 0)
+        log_line(LEVEL_WARNING,
+                 "  link        the default receive queue of %u frames can overflow in a short "
+                 "pause. Set [port] rx_descriptors = 2048",
+                 host->config.port.rx_descriptors);
+}
+
 void host_log_start(const struct host *host) {
     const struct config *c = &host->config;
     struct wire_status status;
@@ -130,6 +143,7 @@ void host_log_start(const struct host *host) {
     if (group == 0 && c->port.type == CONFIG_UDP) log_small_buffer(host);
     if (group == 0 && c->port.type == CONFIG_UDP) log_trains(c->port.trains);
     if (group == 0 && host->port->link_count > 0) log_links(host->port);
+    if (group == 0) log_short_queue(host);
     if (c->listen != 0)
         log_line(LEVEL_INFO, "  published   %s", endpoint_text(c->endpoint, endpoint));
     if (group == 0) log_security(host);

@@ -2,12 +2,8 @@
 #include "dpdk_device.h"
 
 #include <assert.h>
-#include <net/if.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/ioctl.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
 #include <rte_errno.h>
 #include <rte_ethdev.h>
@@ -16,6 +12,7 @@
 #include "base.h"
 #include "dpdk_share.h"
 #include "dpdk_xdp.h"
+#include "interface.h"
 
 static_assert(RTE_MBUF_DEFAULT_DATAROOM >= NET_FRAME_MAX + NET_VLAN_BYTES, "a frame fits one mbuf");
 
@@ -110,6 +107,7 @@ static void describe(const struct dpdk_device *device, const struct setup *setup
     rte_ether_format_addr(mac, sizeof mac, &address);
     rte_eth_dev_get_name_by_port(device->id, link->name);
     link->degraded = !steer_groups(device, setup->groups, steering) && !device->is_virtual;
+    link->is_virtual = device->is_virtual;
     if (setup->socket != SOCKET_ID_ANY)
         snprintf(numa, sizeof numa, ", NUMA node %d", setup->socket);
     bool checks = (setup->conf.rxmode.offloads & RTE_ETH_RX_OFFLOAD_UDP_CKSUM) != 0;
@@ -253,6 +251,23 @@ static void set_host(struct dpdk_device *device, const struct port_dpdk_options 
     memcpy(host->mac, mac.addr_bytes, NET_MAC_BYTES);
 }
 
+// The driver of a card that stays with the kernel takes all broadcasts, and all frames for the card's
+// MAC. An isolated port would not help: the node needs ARP, and so does the host. af_xdp takes only
+// some queues, which may be intended, so the slow task just warns.
+static bool spares_host(struct dpdk_device *device, bool take_over, char error[256]) {
+    char use[INTERFACE_USE_BYTES], name[RTE_ETH_NAME_MAX_LEN] = "";
+    bool takes_frames = !device->is_virtual || strcmp(device->driver, "net_af_xdp") == 0;
+    device->cuts_host_off = device->interface != 0 && takes_frames && !take_over;
+    if (!device->cuts_host_off || device->is_virtual || !interface_is_used(device->interface, use))
+        return true;
+    rte_eth_dev_get_name_by_port(device->id, name);
+    snprintf(error, 256,
+             "the host uses %.24s (%.72s), and DPDK would cut it off. Choose another port or a "
+             "virtual function, or use a socket. To take it anyway, turn on [port] take_over",
+             name, use);
+    return false;
+}
+
 bool dpdk_device_open(struct dpdk_device *device, uint16_t id, struct port_link *link,
                       const struct port_dpdk_options *options, char error[256]) {
     struct setup setup = {
@@ -271,10 +286,10 @@ bool dpdk_device_open(struct dpdk_device *device, uint16_t id, struct port_link 
     device->id = id;
     device->trust = leaves_checksums_partial(setup.info.driver_name) ? NET_TRUST_PARTIAL : 0;
     device->is_virtual = is_virtual(setup.info.driver_name);
-    if (device->is_virtual) {
-        device->interface = setup.info.if_index;
-        setup.rx = RTE_MIN(setup.rx, (uint16_t)DESCRIPTORS_LEAST);
-    }
+    device->driver = setup.info.driver_name;
+    device->interface = setup.info.if_index;
+    if (!spares_host(device, options->take_over, error)) return false;
+    if (device->is_virtual) setup.rx = RTE_MIN(setup.rx, (uint16_t)DESCRIPTORS_LEAST);
     if (strcmp(setup.info.driver_name, "net_af_xdp") == 0) dpdk_xdp_remove_stale(device->interface);
     set_host(device, options);
     if (!start_device(device, &setup, error)) {
@@ -304,6 +319,7 @@ bool dpdk_device_borrow(struct dpdk_device *device, const struct port_dpdk_optio
     device->queue = queue->tx_queue;
     device->pool = queue->pool;
     device->borrowed = true;
+    device->driver = info.driver_name;
     device->trust = leaves_checksums_partial(info.driver_name) ? NET_TRUST_PARTIAL : 0;
     set_host(device, options);
     return true;
@@ -321,33 +337,41 @@ bool dpdk_device_restore(const struct dpdk_device *device) {
     return open_multicast(device) == 0;
 }
 
-// The drivers af_packet and af_xdp always report a link, so the kernel is asked.
-static bool lacks_carrier(uint32_t interface) {
-    struct ifreq request = {.ifr_ifindex = (int)interface};
-    int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    if (fd < 0) return false;
-    bool known = ioctl(fd, SIOCGIFNAME, &request) == 0 && ioctl(fd, SIOCGIFFLAGS, &request) == 0;
-    bool lacks = known ? !(request.ifr_flags & IFF_RUNNING) : errno == ENODEV;
-    close(fd);
-    return lacks;
-}
-
 bool dpdk_device_is_gone(const struct dpdk_device *device) {
-    char name[IF_NAMESIZE];
-    return device->interface != 0 && if_indextoname(device->interface, name) == NULL &&
-           (errno == ENXIO || errno == ENODEV);
+    return device->is_virtual && device->interface != 0 && interface_is_gone(device->interface);
 }
 
-bool dpdk_device_has_link(const struct dpdk_device *device) {
+// DPDK does not pass on the errors of drivers. But these report a failed question as a link that is down
+// and has 100 Mbit/s, while a link without a carrier has no speed. bnxt writes a flag into that field.
+static bool means_no_answer(const char *driver, const struct rte_eth_link *link) {
+    static const struct {
+        const char *driver;
+        uint32_t speed;
+    } signs[] = {{"net_ice", RTE_ETH_SPEED_NUM_100M},
+                 {"net_ixgbe", RTE_ETH_SPEED_NUM_100M},
+                 {"net_ixgbe_vf", RTE_ETH_SPEED_NUM_100M},
+                 {"net_bnxt", RTE_ETH_LINK_SPEED_100M}};
+    for (size_t i = 0; i < RTE_DIM(signs); i++)
+        if (strcmp(driver, signs[i].driver) == 0) return link->link_speed == signs[i].speed;
+    return false;
+}
+
+enum dpdk_carrier dpdk_device_carrier(const struct dpdk_device *device) {
     struct rte_eth_link link;
-    if (device->interface != 0 && lacks_carrier(device->interface)) return false;
-    // A driver that does not report its link is assumed to have one.
-    return rte_eth_link_get_nowait(device->id, &link) != 0 || link.link_status == RTE_ETH_LINK_UP;
+    // The drivers af_packet and af_xdp always report a link, so the kernel is asked.
+    if (device->is_virtual && device->interface != 0 && interface_lacks_carrier(device->interface))
+        return DPDK_NO_CARRIER;
+    int result = rte_eth_link_get_nowait(device->id, &link);
+    if (result == -ENOTSUP) return DPDK_CARRIER; // a driver that does not report its link
+    if (result != 0) return DPDK_NO_ANSWER;
+    if (link.link_status == RTE_ETH_LINK_UP) return DPDK_CARRIER;
+    return means_no_answer(device->driver, &link) ? DPDK_NO_ANSWER : DPDK_NO_CARRIER;
 }
 
 void dpdk_device_join(struct dpdk_device *device, const struct dpdk_device *first,
                       const struct port_dpdk_options *options) {
     device->id = first->id;
+    device->driver = first->driver;
     device->queue = (uint16_t)options->group;
     device->receives = first->receives;
     device->trust = first->trust;
@@ -378,6 +402,8 @@ uint32_t dpdk_device_receive(struct dpdk_device *device, struct rte_mbuf ***mbuf
         device->received_at = 0;
         device->received_count =
             rte_eth_rx_burst(device->id, device->queue, device->received, PACKET_BURST);
+        COUNTER_ADD(device->polls, 1);
+        if (device->received_count != 0) COUNTER_ADD(device->arrived, device->received_count);
     }
     uint32_t count = min_u32(device->received_count, max);
     *mbufs = device->received + device->received_at;
@@ -404,7 +430,22 @@ static void flush_answers(struct dpdk_device *device, struct dpdk_sent *sent) {
     uint16_t taken = rte_eth_tx_burst(device->id, device->queue, device->answers, total);
     if (taken < total) rte_pktmbuf_free_bulk(device->answers + taken, total - taken);
     sent->full += total - taken;
+    COUNTER_ADD(device->accepted, taken);
     device->answer_count = 0;
+}
+
+// A driver may offer an offload that it refuses later: ENA does so for IPv6. Then this group computes all
+// checksums itself. Returns the number of staged frames that needed it.
+static uint32_t prepare_checksums(struct dpdk_device *device) {
+    uint16_t count = (uint16_t)device->staged_count;
+    uint16_t good = rte_eth_tx_prepare(device->id, device->queue, device->staged, count);
+    if (good == count) return 0;
+    for (uint32_t i = good; i < count; i++) {
+        net_complete_checksums(&device->host, rte_pktmbuf_mtod(device->staged[i], uint8_t *));
+        device->staged[i]->ol_flags &= ~device->offload_flags;
+    }
+    device->offload_flags = 0;
+    return (uint32_t)(count - good);
 }
 
 struct dpdk_sent dpdk_device_flush(struct dpdk_device *device) {
@@ -412,14 +453,11 @@ struct dpdk_sent dpdk_device_flush(struct dpdk_device *device) {
     uint32_t ready = device->staged_count;
     COUNTER_ADD(device->offered, 1);
     if (ready > 0) {
-        uint32_t good = ready;
-        if (device->offload_flags) {
-            good = rte_eth_tx_prepare(device->id, device->queue, device->staged, (uint16_t)ready);
-        }
-        sent.packets = rte_eth_tx_burst(device->id, device->queue, device->staged, (uint16_t)good);
+        if (device->offload_flags) sent.refused = prepare_checksums(device);
+        sent.packets = rte_eth_tx_burst(device->id, device->queue, device->staged, (uint16_t)ready);
         sent.bytes = device->staged_until[sent.packets];
-        sent.full = good - sent.packets;
-        sent.refused = ready - good;
+        sent.full = ready - sent.packets;
+        COUNTER_ADD(device->accepted, sent.packets);
         if (sent.packets < ready) {
             rte_pktmbuf_free_bulk(device->staged + sent.packets, ready - sent.packets);
         }

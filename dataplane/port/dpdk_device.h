@@ -18,6 +18,7 @@
 
 struct dpdk_device {
     uint16_t id;
+    const char *driver;     // its name
     uint16_t queue;         // number of this group's send queue, and of its receive queue
     uint16_t receives;      // receive queues to poll. The first groups have them
     bool borrowed;          // somebody else has started the device, polls it, and will close it
@@ -27,9 +28,14 @@ struct dpdk_device {
     // Each device has a pool of its own: af_xdp sends without a copy only from the pool of its
     // device.
     struct rte_mempool *pool;
-    struct net_host host;     // this node, with the MAC of this device
-    uint32_t interface;       // index of the kernel's interface behind a virtual device. 0: none
-    _Atomic uint64_t offered; // counts the bursts that this group has tried to send
+    struct net_host host; // this node, with the MAC of this device
+    uint32_t interface;   // index of the kernel's interface behind it. 0: none
+    bool cuts_host_off;   // that interface loses its frames, and the options don't permit that
+    // Totals of this group, for the slow task.
+    _Atomic uint64_t offered;  // bursts that it has tried to send
+    _Atomic uint64_t accepted; // frames that the send queue has taken
+    _Atomic uint64_t polls;
+    _Atomic uint64_t arrived;             // frames
     uint32_t received_at, received_count; // the frames of `received` that are not taken yet
     uint32_t answer_count;
     uint32_t staged_count;
@@ -55,7 +61,8 @@ bool dpdk_device_borrow(struct dpdk_device *device, const struct port_dpdk_optio
 // Sets up again what a driver need not keep when it repairs its card. False: the card stays deaf to
 // neighbour discovery.
 bool dpdk_device_restore(const struct dpdk_device *device);
-bool dpdk_device_has_link(const struct dpdk_device *device);
+enum dpdk_carrier { DPDK_CARRIER, DPDK_NO_CARRIER, DPDK_NO_ANSWER }; // no answer from the firmware
+enum dpdk_carrier dpdk_device_carrier(const struct dpdk_device *device);
 // Its kernel interface was deleted. A new one with that name does not reach the driver.
 bool dpdk_device_is_gone(const struct dpdk_device *device);
 void dpdk_device_leave(struct dpdk_device *device); // each group, before the device is closed
@@ -73,7 +80,7 @@ uint32_t dpdk_device_trust(const struct dpdk_device *device, const struct rte_mb
 struct dpdk_sent {    // numbers of packets
     uint32_t packets; // sent
     uint32_t full;    // dropped, because the queue of the device was full
-    uint32_t refused; // dropped, because the driver refused them
+    uint32_t refused; // the driver refused to compute their checksums, so the port did
     uint64_t bytes;   // of payload, sent
 };
 // Sends the staged datagrams, then the port's own frames.

@@ -6,6 +6,7 @@
 #include <rte_ethdev.h>
 
 #include "base.h"
+#include "card_health.h"
 #include "dpdk_device.h"
 #include "dpdk_share.h"
 #include "net_links.h"
@@ -17,6 +18,8 @@ struct dpdk_signals {
     _Atomic bool announce;  // from any thread: announce the address once
     _Atomic bool silent;    // from the polling thread
     _Atomic uint64_t rival; // from the polling thread: the MAC in a conflict. 0: there is none
+    _Atomic bool
+        refused_offload; // from any polling thread: the driver refused to compute checksums
 };
 
 struct dpdk_card {                 // what the slow task knows
@@ -25,10 +28,12 @@ struct dpdk_card {                 // what the slow task knows
     _Atomic bool recovered;        // from the same thread: it has done that
     uint32_t recovery_readings;    // so far
     struct rte_eth_stats stats;    // at the last reading
-    uint64_t offered;              // by all groups, at the last reading
-    uint32_t idle, stuck;          // readings in a row with nothing to send, and with nothing sent
-    uint32_t refusals;             // of the `stuck` readings, those with new frames to send
+    uint64_t polls[WIRE_GROUPS_MAX]; // of each group, at the last reading
+    struct card_health health;
+    enum dpdk_carrier carrier;
     bool had_carrier;
+    bool told_of_offload, told_of_host;
+    uint32_t host_reading; // at which it next looks whether the host uses the card
     enum port_link_state reported;
 };
 

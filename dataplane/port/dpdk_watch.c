@@ -5,7 +5,7 @@
 // A card that was reset has lost its queues. To set it up again, all polling threads would have to
 // stop, and a secure node no longer has the privileges. So the link stays PORT_LINK_FAILED, and the
 // process ends unless another link works. Some drivers repair the card themselves and keep the queues.
-// Then the link is only down meanwhile.
+// Then the link is only down meanwhile. Many drivers raise no event at all: see card_health.h.
 #include <stdio.h>
 #include <string.h>
 
@@ -13,15 +13,15 @@
 #include <rte_timer.h>
 #include <rte_version.h>
 
+#include "dpdk_facts.h"
 #include "dpdk_port.h"
+#include "interface.h"
 
 #define LINKS_NS      (50 * MS_NS)
 #define STATS_NS      SECOND_NS
 #define CLOSE_WAIT_MS 10000u // for the end of a repair
 // Times are counted in readings, so that a pause of the whole process does not count.
-#define HANG_READINGS     5u  // as long as the kernel's watchdog waits for most cards
-#define HANG_REFUSALS     2u  // a single burst may have been dropped for another reason
-#define IDLE_READINGS     30u // after them, a card gets something to send
+#define HOST_READINGS     30u // the host may get its address after the node's start
 #define START_READINGS    10u // a card may take this long for its first carrier
 #define RECOVERY_READINGS 60u // a driver may take this long to repair its card
 
@@ -56,6 +56,7 @@ void dpdk_watch_begin(struct port_dpdk *dpdk) {
     for (uint32_t i = 0; i < dpdk->device_count; i++) {
         struct dpdk_card *card = &dpdk->common->cards[i];
         rte_eth_stats_get(dpdk->devices[i].id, &card->stats);
+        dpdk_facts_open(&dpdk->devices[i], &dpdk->common->links[i].card);
         for (size_t e = 0; e < RTE_DIM(events); e++)
             rte_eth_dev_callback_register(dpdk->devices[i].id, events[e].type, on_event, card);
     }
@@ -74,6 +75,8 @@ void dpdk_watch_end(struct port_dpdk *dpdk) {
             while (rte_eth_dev_callback_unregister(dpdk->devices[i].id, events[e].type, on_event,
                                                    &dpdk->common->cards[i]) == -EAGAIN)
                 rte_pause(); // the callback is running
+    for (uint32_t i = 0; i < dpdk->device_count; i++)
+        dpdk_facts_close(&dpdk->common->links[i].card);
 }
 
 // ---------------------------------------------------------------- counters
@@ -83,49 +86,59 @@ static void count_rise(struct port *port, enum port_counter counter, uint64_t be
     if (now > before) port_count(port, counter, now - before);
 }
 
-static uint64_t bursts_offered(const struct dpdk_common *common, uint32_t link) {
-    uint64_t sum = 0;
-    for (uint32_t i = 0; i < WIRE_GROUPS_MAX; i++)
-        if (common->ports[i] != NULL) sum += common->ports[i]->devices[link].offered;
-    return sum;
-}
-
-// Many cards raise no event when they lose their set-up. They keep their carrier, but send nothing. A
-// driver that has never counted a frame may just not count.
-static void detect_hang(struct dpdk_common *common, uint32_t link, uint64_t sent) {
-    struct dpdk_card *card = &common->cards[link];
-    uint64_t offered = bursts_offered(common, link);
-    bool busy = offered != card->offered;
-    card->offered = offered;
-    card->idle = busy ? 0 : card->idle + 1;
-    if (sent != card->stats.opackets || sent == 0 || common->signals[link].down) {
-        card->stuck = card->refusals = 0;
-        return;
-    }
-    card->refusals += busy;
-    card->stuck += card->refusals > 0;
-    if (card->stuck > 1 || card->idle >= IDLE_READINGS) common->signals[link].announce = true;
-    if (card->stuck >= HANG_READINGS && card->refusals >= HANG_REFUSALS)
-        card->failure = "has a carrier, but has stopped sending";
-}
-
-static void read_stats(struct port_dpdk *dpdk, uint32_t link) {
+// False: the driver has no counters, or its question has failed.
+static bool read_stats(struct port_dpdk *dpdk, uint32_t link) {
     struct dpdk_card *card = &dpdk->common->cards[link];
     struct rte_eth_stats now;
-    if (rte_eth_stats_get(dpdk->devices[link].id, &now) != 0) return;
+    if (rte_eth_stats_get(dpdk->devices[link].id, &now) != 0) return false;
     count_rise(&dpdk->port, PORT_COUNT_CARD_RX_MISSED, card->stats.imissed, now.imissed);
     count_rise(&dpdk->port, PORT_COUNT_CARD_RX_NO_BUFFER, card->stats.rx_nombuf, now.rx_nombuf);
     count_rise(&dpdk->port, PORT_COUNT_CARD_RX_ERRORS, card->stats.ierrors, now.ierrors);
     count_rise(&dpdk->port, PORT_COUNT_CARD_TX_ERRORS, card->stats.oerrors, now.oerrors);
-    if (!dpdk->devices[link].is_virtual) detect_hang(dpdk->common, link, now.opackets);
     card->stats = now;
+    return true;
+}
+
+static void add_groups(struct port_dpdk *dpdk, uint32_t link, struct card_reading *reading) {
+    uint64_t *polls = dpdk->common->cards[link].polls;
+    reading->polled = true;
+    for (uint32_t i = 0; i < WIRE_GROUPS_MAX; i++) {
+        const struct port_dpdk *group = dpdk->common->ports[i];
+        uint64_t before = polls[i];
+        if (group != NULL) {
+            reading->offered += group->devices[link].offered;
+            reading->accepted += group->devices[link].accepted;
+            reading->arrived += group->devices[link].arrived;
+            polls[i] = group->devices[link].polls;
+        }
+        if (i < dpdk->devices[link].receives && polls[i] == before) reading->polled = false;
+    }
+}
+
+// A question that gets no answer waits for its timeout, so the facts are not read after one.
+static void read_card(struct port_dpdk *dpdk, uint32_t link) {
+    const struct dpdk_device *device = &dpdk->devices[link];
+    struct dpdk_card *card = &dpdk->common->cards[link];
+    struct card_reading reading = {.down = card->carrier != DPDK_CARRIER,
+                                   .link_known = card->carrier != DPDK_NO_ANSWER,
+                                   .counted = read_stats(dpdk, link)};
+    reading.sent = card->stats.opackets;
+    reading.missed = card->stats.imissed;
+    if (reading.link_known && (reading.counted || !card->health.has_counted))
+        dpdk_facts_update(device, &dpdk->common->links[link].card, !reading.down);
+    if (device->is_virtual) return;
+    add_groups(dpdk, link, &reading);
+    struct card_verdict verdict = card_judge(&card->health, &reading);
+    if (verdict.wants_frame) dpdk->common->signals[link].announce = true;
+    if (verdict.failure != NULL && !card->recovering) card->failure = verdict.failure;
 }
 
 // ---------------------------------------------------------------- readings
 
 static void finish_recovery(struct port_dpdk *dpdk, uint32_t link) {
     struct dpdk_card *card = &dpdk->common->cards[link];
-    card->recovery_readings = card->stuck = card->refusals = 0;
+    card->recovery_readings = 0;
+    card->health = (struct card_health){0};
     port_count(&dpdk->port, PORT_COUNT_CARD_RECOVERIES, 1);
     if (!dpdk_device_restore(&dpdk->devices[link]))
         card->failure = "has recovered from an error, but refuses its multicast filter";
@@ -137,10 +150,12 @@ static void read_link(struct port_dpdk *dpdk, uint32_t link) {
     struct dpdk_card *card = &dpdk->common->cards[link];
     bool usable = !card->recovering && card->failure == NULL;
     if (usable && atomic_exchange(&card->recovered, false)) finish_recovery(dpdk, link);
-    bool up = usable && dpdk_device_has_link(&dpdk->devices[link]);
+    card->carrier = usable ? dpdk_device_carrier(&dpdk->devices[link]) : DPDK_NO_CARRIER;
+    bool up = card->carrier == DPDK_CARRIER;
     if (!up && dpdk_device_is_gone(&dpdk->devices[link])) card->failure = "was removed";
     dpdk->common->signals[link].down = !up;
     card->had_carrier |= up;
+    if (!up) dpdk->common->links[link].card.speed_mbps = 0;
 }
 
 static void read_cards(struct port_dpdk *dpdk, uint64_t now_ns) {
@@ -157,7 +172,7 @@ static void read_cards(struct port_dpdk *dpdk, uint64_t now_ns) {
         struct dpdk_card *card = &common->cards[i];
         if (card->failure != NULL) continue;
         if (!card->recovering)
-            read_stats(dpdk, i);
+            read_card(dpdk, i);
         else if (++card->recovery_readings > RECOVERY_READINGS)
             card->failure = "has not recovered from an error within a minute";
     }
@@ -178,6 +193,13 @@ static enum log_level report_conflict(const char *name, uint64_t rival,
     return LEVEL_ERROR;
 }
 
+static const char *why_down(const struct dpdk_card *card) {
+    if (card->recovering) return "the card has had an error, and its driver is repairing it";
+    if (card->carrier == DPDK_NO_ANSWER) return "the card does not answer its driver";
+    return "it has no carrier, or the card was reset. Check the cable, the switch, and that the "
+           "interface is set up. If they are fine, restart the node";
+}
+
 static enum log_level report(const struct dpdk_common *common, uint32_t link, uint64_t rival,
                              char text[PORT_TEXT_BYTES]) {
     const char *name = common->links[link].name;
@@ -188,10 +210,7 @@ static enum log_level report(const struct dpdk_common *common, uint32_t link, ui
         return LEVEL_INFO;
     case PORT_LINK_DOWN:
         snprintf(text, PORT_TEXT_BYTES, "link %s is down: %s", name,
-                 common->cards[link].recovering
-                     ? "the card has had an error, and its driver is repairing it"
-                     : "it has no carrier. Check the cable, the switch, and that the interface is "
-                       "set up");
+                 why_down(&common->cards[link]));
         return LEVEL_WARNING;
     case PORT_LINK_SILENT:
         snprintf(text, PORT_TEXT_BYTES,
@@ -218,6 +237,34 @@ static enum log_level report_twin(const char *name, char text[PORT_TEXT_BYTES]) 
     return LEVEL_WARNING;
 }
 
+static bool report_offload(struct dpdk_common *common, uint32_t link, char text[PORT_TEXT_BYTES]) {
+    struct dpdk_card *card = &common->cards[link];
+    if (card->told_of_offload || !common->signals[link].refused_offload) return false;
+    card->told_of_offload = true;
+    snprintf(text, PORT_TEXT_BYTES,
+             "link %s: the driver refuses to compute checksums, although it has offered that. The "
+             "node now computes them itself, and has lost no packet",
+             common->links[link].name);
+    return true;
+}
+
+static bool report_host(struct port_dpdk *dpdk, uint32_t link, char text[PORT_TEXT_BYTES]) {
+    const struct dpdk_device *device = &dpdk->devices[link];
+    struct dpdk_card *card = &dpdk->common->cards[link];
+    char use[INTERFACE_USE_BYTES];
+    if (!device->cuts_host_off || dpdk->common->readings < card->host_reading) return false;
+    card->host_reading = dpdk->common->readings + HOST_READINGS;
+    bool told = card->told_of_host;
+    card->told_of_host = interface_is_used(device->interface, use);
+    if (told || !card->told_of_host) return false;
+    snprintf(
+        text, PORT_TEXT_BYTES,
+        "link %.48s: the host uses this interface (%.72s), but the node takes its frames. Give "
+        "the node an interface of its own, or turn on [port] take_over",
+        dpdk->common->links[link].name, use);
+    return true;
+}
+
 static enum port_link_state state_of(const struct dpdk_common *common, uint32_t link,
                                      uint64_t rival) {
     if (common->cards[link].failure != NULL) return PORT_LINK_FAILED;
@@ -235,6 +282,7 @@ enum log_level dpdk_watch(struct port *port, uint64_t now_ns, char text[PORT_TEX
     read_cards(dpdk, now_ns);
     for (uint32_t i = 0; i < common->link_count; i++) {
         struct dpdk_card *card = &common->cards[i];
+        if (report_offload(common, i, text) || report_host(dpdk, i, text)) return LEVEL_WARNING;
         uint64_t rival = common->signals[i].rival;
         enum port_link_state state = state_of(common, i, rival);
         common->links[i].state = state;

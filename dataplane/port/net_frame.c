@@ -277,6 +277,11 @@ uint8_t *net_build_ethernet(const struct net_host *host, const uint8_t *destinat
 }
 
 // With the don't-fragment flag, the identification may be constant (RFC 6864, 4.1).
+static void set_ipv4_checksum(uint8_t *ip) {
+    put16(ip + IPV4_CHECKSUM, 0);
+    put16(ip + IPV4_CHECKSUM, net_checksum_finish(net_checksum_add(0, ip, NET_IPV4_BYTES)));
+}
+
 static void build_ipv4(const struct net_host *host, uint64_t destination, uint8_t protocol,
                        uint32_t payload_length, enum net_checksums checksums, uint8_t *out) {
     memset(out, 0, NET_IPV4_BYTES);
@@ -288,9 +293,7 @@ static void build_ipv4(const struct net_host *host, uint64_t destination, uint8_
     out[IPV4_PROTOCOL] = protocol;
     put32(out + IPV4_SOURCE, (uint32_t)host->address);
     put32(out + IPV4_DESTINATION, (uint32_t)destination);
-    if (checksums == NET_CHECKSUM_FULL) {
-        put16(out + IPV4_CHECKSUM, net_checksum_finish(net_checksum_add(0, out, NET_IPV4_BYTES)));
-    }
+    if (checksums == NET_CHECKSUM_FULL) set_ipv4_checksum(out);
 }
 
 static uint32_t pad_frame(uint8_t *out, uint32_t length) {
@@ -355,6 +358,21 @@ uint32_t net_build_echo_reply(const struct net_host *host, const struct net_pars
     return pad_frame(out, net_ethernet_bytes(host) + NET_IPV4_BYTES + length);
 }
 
+static void set_udp_checksum(const struct net_host *host, const uint8_t *ip, uint8_t *udp) {
+    uint32_t udp_length = get16(udp + UDP_LENGTH);
+    put16(udp + UDP_CHECKSUM, 0);
+    uint16_t checksum = net_checksum_finish(
+        net_checksum_add(udp_pseudo_sum(host, ip, udp_length), udp, udp_length));
+    put16(udp + UDP_CHECKSUM,
+          checksum != 0 ? checksum : 0xffff); // zero would mean that there is none
+}
+
+void net_complete_checksums(const struct net_host *host, uint8_t *frame) {
+    uint8_t *ip = frame + net_ethernet_bytes(host);
+    if (!net_is_ipv6(host->address)) set_ipv4_checksum(ip);
+    set_udp_checksum(host, ip, ip + net_ip_bytes(host));
+}
+
 uint32_t net_build_udp(const struct net_host *host, const uint8_t mac[NET_MAC_BYTES],
                        uint64_t endpoint, uint32_t payload_length, enum net_checksums checksums,
                        uint8_t *out) {
@@ -370,14 +388,9 @@ uint32_t net_build_udp(const struct net_host *host, const uint8_t mac[NET_MAC_BY
     put16(udp + UDP_SOURCE, host->port);
     put16(udp + UDP_DESTINATION, (uint16_t)endpoint);
     put16(udp + UDP_LENGTH, udp_length);
-    put16(udp + UDP_CHECKSUM, 0);
-    uint64_t pseudo = udp_pseudo_sum(host, ip, udp_length);
-    if (checksums == NET_CHECKSUM_DEVICE) {
-        put16(udp + UDP_CHECKSUM, checksum_fold(pseudo));
-    } else {
-        uint16_t checksum = net_checksum_finish(net_checksum_add(pseudo, udp, udp_length));
-        put16(udp + UDP_CHECKSUM,
-              checksum != 0 ? checksum : 0xffff); // zero would mean that there is none
-    }
+    if (checksums == NET_CHECKSUM_DEVICE)
+        put16(udp + UDP_CHECKSUM, checksum_fold(udp_pseudo_sum(host, ip, udp_length)));
+    else
+        set_udp_checksum(host, ip, udp);
     return pad_frame(out, (uint32_t)(udp - out) + udp_length);
 }

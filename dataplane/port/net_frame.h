@@ -136,6 +136,8 @@ enum net_checksums {
 uint32_t net_build_udp(const struct net_host *host, const uint8_t mac[NET_MAC_BYTES],
                        uint64_t endpoint, uint32_t payload_length, enum net_checksums checksums,
                        uint8_t *out);
+// Gives a frame of net_build_udp() complete checksums, whatever their fields contain.
+void net_complete_checksums(const struct net_host *host, uint8_t *frame);
 
 // The internet checksum (RFC 1071). net_checksum_add() adds bytes to a sum that begins with 0, and
 // net_checksum_finish() returns the checksum. All parts except the last must have an even length.

@@ -1,4 +1,4 @@
-// What all ports share: the names of their counters, and the states of their links.
+// What all ports share: the names of their counters, and what is known about their links.
 #include "port.h"
 
 #include <string.h>
@@ -35,6 +35,7 @@ const char *port_counter_name(enum port_counter counter) {
         [PORT_COUNT_CARD_RX_ERRORS] = "card_rx_errors",
         [PORT_COUNT_CARD_TX_ERRORS] = "card_tx_errors",
         [PORT_COUNT_CARD_RECOVERIES] = "card_recoveries",
+        [PORT_COUNT_TX_OFFLOAD_REFUSED] = "tx_offload_refused",
     };
     if ((unsigned)counter >= PORT_COUNTERS) return "unknown";
     return names[counter];
@@ -63,4 +64,24 @@ uint32_t port_links_text(const struct port *port, char text[PORT_LINKS_TEXT_MAX]
         at = stpcpy(stpcpy(at, port->links[i].name), states[atomic_load(&port->links[i].state)]);
     }
     return (uint32_t)(at - text);
+}
+
+uint32_t port_card_page(const struct port *port, uint64_t place, struct wire_card_page *page) {
+    if (place >> 32 >= port->link_count) return 0;
+    const struct port_link *link = &port->links[place >> 32];
+    const struct port_card *card = &link->card;
+    page->card = (struct wire_card){.speed_mbps = card->speed_mbps,
+                                    .fec = card->fec,
+                                    .pause = card->pause,
+                                    .counters = (uint16_t)card->counter_count};
+    memcpy(page->card.link, link->name, WIRE_CARD_TEXT_BYTES);
+    wire_card_clean(page->card.link, WIRE_CARD_TEXT_BYTES);
+    memcpy(page->card.driver, card->driver, WIRE_CARD_TEXT_BYTES);
+    memcpy(page->card.firmware, card->firmware, WIRE_CARD_TEXT_BYTES);
+    uint32_t count = 0;
+    for (uint32_t i = (uint32_t)place; i < card->counter_count && count < WIRE_CARD_PAGE; i++) {
+        memcpy(page->counters[count].name, card->counters[i].name, WIRE_CARD_TEXT_BYTES);
+        page->counters[count++].value = card->counters[i].value;
+    }
+    return (uint32_t)(sizeof page->card + count * sizeof *page->counters);
 }

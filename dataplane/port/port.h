@@ -13,6 +13,7 @@
 
 #include "counters.h"
 #include "logging.h"
+#include "node_report.h"
 #include "packet.h"
 
 enum port_counter {
@@ -47,6 +48,8 @@ enum port_counter {
     PORT_COUNT_CARD_RX_ERRORS,    // damaged frames
     PORT_COUNT_CARD_TX_ERRORS,
     PORT_COUNT_CARD_RECOVERIES, // times that the driver has repaired the card by itself
+    // dpdk: datagrams whose checksums the port computed after the driver had refused to
+    PORT_COUNT_TX_OFFLOAD_REFUSED,
     PORT_COUNTERS
 };
 
@@ -63,11 +66,27 @@ enum port_link_state {
     PORT_LINK_FAILED, // the card was reset, removed, or hangs. Only a new process can use it again
 };
 
-struct port_link { // only `state` changes
-    char name[64];
+struct
+    port_card { // what a card tells about itself. watch() updates the atomic fields once a second
+    char driver[WIRE_CARD_TEXT_BYTES], firmware[WIRE_CARD_TEXT_BYTES]; // see struct wire_card
+    _Atomic uint32_t speed_mbps;
+    _Atomic uint8_t fec, pause;
+    uint32_t driver_counters; // how many the driver has
+    uint32_t counter_count;   // of those, the ones with a name of their own
+    struct port_card_counter {
+        char name[WIRE_CARD_TEXT_BYTES];
+        uint32_t id; // the driver's
+        _Atomic uint64_t value;
+    } * counters;
+};
+
+struct port_link { // only the atomic fields change
+    char name[WIRE_CARD_TEXT_BYTES];
     char setup[PORT_TEXT_BYTES]; // for the log: driver, queues, offloads and steering
     bool degraded;               // `setup` tells of something that has failed
+    bool is_virtual;             // it is no card, and ignores the number of descriptors
     _Atomic enum port_link_state state;
+    struct port_card card;
 };
 
 struct port;
@@ -104,6 +123,8 @@ bool port_has_failed(const struct port *port); // a link is PORT_LINK_FAILED
 // Writes "NAME=STATE" for each link, separated by commas, without a zero. Returns the length.
 #define PORT_LINKS_TEXT_MAX (PORT_DPDK_DEVICES_MAX * 80u)
 uint32_t port_links_text(const struct port *port, char text[PORT_LINKS_TEXT_MAX]);
+// Writes the answer to WIRE_OP_CARD, and returns its length. 0: there is no such card. It never waits.
+uint32_t port_card_page(const struct port *port, uint64_t place, struct wire_card_page *page);
 
 const char *port_counter_name(enum port_counter counter);
 static inline void port_count(struct port *port, enum port_counter counter, uint64_t n) {

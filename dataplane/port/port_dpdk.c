@@ -26,7 +26,10 @@ static uint32_t flush_device(struct port_dpdk *dpdk, struct dpdk_device *device)
     if (device->staged_count + device->answer_count == 0) return 0;
     struct dpdk_sent sent = dpdk_device_flush(device);
     if (sent.full != 0) port_count(&dpdk->port, PORT_COUNT_TX_DROP_FULL, sent.full);
-    if (sent.refused != 0) port_count(&dpdk->port, PORT_COUNT_TX_ERRORS, sent.refused);
+    if (sent.refused != 0) {
+        port_count(&dpdk->port, PORT_COUNT_TX_OFFLOAD_REFUSED, sent.refused);
+        dpdk->common->signals[device - dpdk->devices].refused_offload = true;
+    }
     if (sent.packets == 0) return 0;
     port_count(&dpdk->port, PORT_COUNT_TX_PACKETS, sent.packets);
     port_count(&dpdk->port, PORT_COUNT_TX_BYTES, sent.bytes);
@@ -363,7 +366,7 @@ bool port_dpdk_wait_for_links(struct port *port, uint32_t wait_ms) {
     for (uint32_t waited_ms = 0;; waited_ms++) {
         uint32_t links = 0;
         for (uint32_t i = 0; i < dpdk->device_count; i++)
-            links += dpdk_device_has_link(&dpdk->devices[i]);
+            links += dpdk_device_carrier(&dpdk->devices[i]) == DPDK_CARRIER;
         if (links == dpdk->device_count || waited_ms == wait_ms) return links > 0;
         usleep(1000);
     }

@@ -91,7 +91,9 @@ static const struct {
     enum health_kind kind;
     const char *sentence;
 } troubles[] = {
-    {"down", HEALTH_LINK_DOWN, "has no carrier: check the cable and the switch"},
+    {"down", HEALTH_LINK_DOWN,
+     "has no carrier, or its card was reset: check the cable and the switch, and then the node's "
+     "log"},
     {"silent", HEALTH_LINK_SILENT,
      "has a carrier, but the other nodes answer only on other links: check the switch and its "
      "VLANs"},

@@ -99,4 +99,79 @@ struct waited_locks { // the longest wait first
     struct wire_waited_lock list[WIRE_WAITS_MAX];
 };
 
+// ---------------------------------------------------------------- the answer to CARD
+
+enum wire_fec { WIRE_FEC_UNKNOWN, WIRE_FEC_OFF, WIRE_FEC_BASER, WIRE_FEC_RS, WIRE_FEC_LLRS };
+// rx: the card stops sending when it receives a pause frame. tx: it sends pause frames.
+enum wire_pause {
+    WIRE_PAUSE_UNKNOWN,
+    WIRE_PAUSE_OFF,
+    WIRE_PAUSE_RX,
+    WIRE_PAUSE_TX,
+    WIRE_PAUSE_BOTH
+};
+
+#define WIRE_CARD_TEXT_BYTES   64u
+#define WIRE_CARD_COUNTERS_MAX 1024u // of one card
+#define WIRE_CARD_PAGE         11u   // counters in one answer
+
+struct
+    wire_card { // a link of a DPDK port. Texts end with a zero, and are empty if they are not known
+    char link[WIRE_CARD_TEXT_BYTES], driver[WIRE_CARD_TEXT_BYTES], firmware[WIRE_CARD_TEXT_BYTES];
+    uint32_t speed_mbps; // 0: not known, or the link is down
+    uint8_t fec, pause;
+    uint16_t counters; // of its driver, in all
+};
+
+struct wire_card_page { // the answer ends after the last counter that it has
+    struct wire_card card;
+    struct wire_card_counter {
+        char name[WIRE_CARD_TEXT_BYTES];
+        uint64_t value;
+    } counters[WIRE_CARD_PAGE];
+};
+static_assert(sizeof(struct wire_card_page) == 992, "no padding, and it fits a value");
+
+// The field `skip` of a request for this card, with its counters from `first` on. Both count from 0.
+static inline uint64_t wire_card_place(uint32_t card, uint32_t first) {
+    return (uint64_t)card << 32 | first;
+}
+
+static inline uint8_t wire_pause_of(bool rx, bool tx) {
+    return (uint8_t)(WIRE_PAUSE_OFF + rx + 2 * tx);
+}
+
+// NULL: it is not known, or from a later release.
+static inline const char *wire_fec_name(uint8_t fec) {
+    static const char *const names[] = {NULL, "off", "baser", "rs", "llrs"};
+    return fec <= WIRE_FEC_LLRS ? names[fec] : NULL;
+}
+
+static inline const char *wire_pause_name(uint8_t pause) {
+    static const char *const names[] = {NULL, "off", "rx", "tx", "both"};
+    return pause <= WIRE_PAUSE_BOTH ? names[pause] : NULL;
+}
+
+// Makes a driver's text printable ASCII, and fills the rest of its bytes, at least one, with zeros.
+static inline void wire_card_clean(char *text, size_t bytes) {
+    size_t length = 0;
+    for (; length + 1 < bytes && text[length] != 0; length++)
+        if (text[length] < ' ' || text[length] > '~') text[length] = '?';
+    memset(text + length, 0, bytes - length);
+}
+
+// Returns the number of counters, or -1 if the bytes are no such answer. Its texts are clean then.
+static inline int wire_card_read(struct wire_card_page *page, const void *bytes, size_t length) {
+    if (length < sizeof page->card) return -1;
+    length = min_u64(length, sizeof *page);
+    memcpy(page, bytes, length);
+    int count = (int)((length - sizeof page->card) / sizeof *page->counters);
+    wire_card_clean(page->card.link, sizeof page->card.link);
+    wire_card_clean(page->card.driver, sizeof page->card.driver);
+    wire_card_clean(page->card.firmware, sizeof page->card.firmware);
+    for (int i = 0; i < count; i++)
+        wire_card_clean(page->counters[i].name, sizeof page->counters[i].name);
+    return page->card.counters <= WIRE_CARD_COUNTERS_MAX ? count : -1;
+}
+
 #endif

@@ -1,0 +1,38 @@
+// Decides whether a network card has failed although its driver has raised no event. This is a pure
+// function of one reading per second. Times are counted in readings, so that a pause of the whole
+// process does not count.
+//
+// A missing carrier alone is never a failure: a switch that restarts would end all nodes.
+#ifndef CONCLAVE_CARD_HEALTH_H
+#define CONCLAVE_CARD_HEALTH_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct card_reading {
+    bool down;                // it has no carrier, or the driver cannot tell
+    bool link_known, counted; // the driver's questions for the link and the counters were answered
+    bool polled;              // each receive queue was polled since the last reading
+    uint64_t sent, missed;    // totals of the card: opackets and imissed. Only if `counted`
+    uint64_t offered;         // total of the port: bursts that it has tried to send
+    uint64_t accepted;        // frames that the send queues have taken
+    uint64_t arrived;         // frames that the receive queues have delivered
+};
+
+struct card_health { // zero at first, and after a repair
+    struct card_reading last;
+    bool knew_link, has_counted, has_sent; // ever. A driver may lack each of them
+    uint32_t idle, stuck; // readings in a row with nothing to send, and with nothing sent
+    uint32_t refusals;    // of the `stuck` readings, those with new frames to send
+    uint32_t mute;        // readings in a row with a failed question and no frame
+    uint32_t deaf, calm;  // readings with missed frames but no arrival; those without, since then
+};
+
+struct card_verdict {
+    const char *failure; // continues the sentence "the card ...". NULL: it has not failed
+    bool wants_frame;    // give it something to send, so that a hang shows
+};
+
+struct card_verdict card_judge(struct card_health *card, const struct card_reading *now);
+
+#endif
