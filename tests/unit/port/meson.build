@@ -59,3 +59,14 @@ test('port_advice', program, suite: 'unit')
 foreach failure : ['probe', 'addresses']
   test('port_advice_' + failure, program, args: failure, suite: 'unit')
 endforeach
+
+wraps = []
+foreach name : ['dev_info_get', 'dev_configure', 'dev_close', 'link_get_nowait', 'stats_get', 'dev_fw_version_get',
+  'fec_get', 'dev_flow_ctrl_get', 'xstats_get_names', 'xstats_get']
+  wraps += '-Wl,--wrap=rte_eth_' + name
+endforeach
+foreach name : ['port_cards', 'port_host']
+  test(name, executable('test_' + name, 'test_' + name + '.c', 'fake_driver.c', 'ring_devices.c', link_args: wraps,
+      dependencies: [cmocka, port_dpdk_dep, threads, cc.find_library('rte_net_ring')]),
+    suite: 'unit', timeout: 120)
+endforeach
