@@ -14,7 +14,7 @@ capture_cluster() ( # BUILD FILE COMMAND...
     cluster_test_prepare "$1" udp
     dumpcap -q -i lo -B 32 -f udp -w - > "$2" 2> "$CLUSTER_DIR/dumpcap.log" &
     LEDGER=$!
-    eventually "the capture to begin" grep -q '^File:' "$CLUSTER_DIR/dumpcap.log"
+    eventually "the capture to begin" grep -qs '^File:' "$CLUSTER_DIR/dumpcap.log"
     cluster_start 1 2 3
     cluster_wait_leader
     "${@:3}" > /dev/null

@@ -15,7 +15,7 @@ from captures import OPERATIONS, ROOT, Packet, append, fields, frame, of_each_ty
 
 SEED, ROUNDS = int(os.environ.get("SEED", 1)), int(os.environ.get("ROUNDS", 4000))
 NOTES = ["conclave.cut", "conclave.malformed", "conclave.unknown", "conclave.bad_checksum"]
-FAILURES = ["_ws.lua.error", "_ws.malformed.expert", "_ws.malformed.dissector_bug", "_ws.short", "_ws.unreassembled"]
+FAILURES = ["_ws.lua.error", "_ws.malformed.expert", "_ws.short", "_ws.unreassembled"]
 chance = random.Random(SEED)
 
 
@@ -59,11 +59,14 @@ def damage(datagram: bytes, other: bytes) -> tuple[Packet, bool]:
 def main() -> None:
     all_families = families()
     cases = [damage(*(chance.choice(chance.choice(all_families)) for _ in range(2))) for _ in range(ROUNDS)]
-    shown = fields(sys.argv[1], [packet for packet, _ in cases], [*NOTES, *FAILURES, "frame.protocols"])
+    shown = fields(
+        sys.argv[1], [packet for packet, _ in cases], [*NOTES, *FAILURES, "_ws.expert.message", "frame.protocols"]
+    )
     assert len(shown) == ROUNDS
     for (packet, needs_note), one in zip(cases, shown):
         context = f"SEED={SEED}: {one} for {packet.payload.hex()}, of which {packet.captured} bytes are captured"
         assert not any(name in one for name in FAILURES), context
+        assert "Dissector bug" not in str(one), context
         assert packet.quoted or one["frame.protocols"][0].endswith(":udp:conclave"), context
         assert re.fullmatch(r"[^\0-\x1f\x7f-\x9f\ufffd]+", one["info"][0]), context
         assert not needs_note or any(name in one for name in NOTES), context

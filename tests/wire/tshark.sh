@@ -9,9 +9,13 @@ set -uo pipefail
 type tshark > /dev/null 2>&1 || { echo "SKIPPED: tshark is missing" >&2 && exit 77; }
 home=$(mktemp -d)
 trap 'rm -rf "$home"' EXIT
+install -m 644 "$1/protocol/dissector/conclave.lua" "$home" && install -m 644 "$2" "$home/capture" && chmod 755 "$home" || exit 1
+# Newer versions load no script of the user if that is root.
+as_nobody=(setpriv --reuid 65534 --regid 65534 --clear-groups)
+"${as_nobody[@]}" test -r "$home/capture" 2> /dev/null || as_nobody=()
 # A client may get a port that Wireshark knows from another protocol, so the magic number must count first.
-HOME=$home XDG_CONFIG_HOME=$home tshark -n -o udp.try_heuristic_first:TRUE \
-    -X "lua_script:$1/protocol/dissector/conclave.lua" -r "$2" "${@:3}" 2> "$home/said"
+HOME=$home XDG_CONFIG_HOME=$home "${as_nobody[@]}" tshark -n -o udp.try_heuristic_first:TRUE \
+    -X "lua_script:$home/conclave.lua" -r "$home/capture" "${@:3}" 2> "$home/said"
 status=$?
 if grep -q 'another copy is already loaded' "$home/said"; then
     echo "SKIPPED: an installed dissector hides the one of this build" >&2
