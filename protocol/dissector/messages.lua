@@ -30,17 +30,21 @@ local FLAGS = {
         {C.WIRE_BFT_MUTE, "mute"}},
     bft_batch = {{C.WIRE_BFT_LAST, "last"}},
 }
--- The members that a summary has, in this order.
-local SAID = {"term", "view", "wish", "height", "index", "last_index", "commit", "match", "first", "next", "offset",
-    "total", "state"}
+-- The members that a summary has.
+local SAID = {"term", "view", "wish", "index", "last_index", "commit", "match", "first", "next", "offset", "total",
+    "state"}
 
 local function show_struct(message)
-    local members = structs.show(message.span, message.tree, layout.bodies["wire_type"][message.type])
-    local point = members.point or members.goal or {}
-    for _, name in ipairs(SAID) do
-        local value = members[name] or point[name]
-        if value and type(value) ~= "table" then message.words[#message.words + 1] = name .. "=" .. tostring(value) end
+    local special, words = {}, message.words
+    local function show_and_say(range, member)
+        local value = structs.show_member(message.tree, member, range)
+        words[#words + 1] = member.name .. "=" .. tostring(value)
+        return value
     end
+    for _, name in ipairs(SAID) do special[name] = show_and_say end
+    local members = structs.show(message.span, message.tree, layout.bodies["wire_type"][message.type], special)
+    local point = members.point or members.goal or members.parent
+    if point then words[#words + 1] = ("view=%s height=%s"):format(tostring(point.view), tostring(point.height)) end
     return members
 end
 

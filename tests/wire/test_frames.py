@@ -60,6 +60,7 @@ CASES = {
         Packet(LONG, captured=500, quoted=True),
         Packet(b"CNCX" + LONG[4:]),
     ],
+    "cut": [Packet(frame(append(ACQUIRE), source=1), captured=70)],
     "sealed": [Packet(sealed(1, bytes(32) + ACQUIRE))],
 }
 NOTES = ["cut", "malformed", "unknown", "bad_checksum"]
@@ -143,6 +144,9 @@ class Frames(unittest.TestCase):
         self.assertEqual(self.notes("faults"), ["bad_checksum", "cut", "malformed", "unknown", "unknown", "cut", ""])
         self.assertEqual(self.column("faults", "name"), ["painter", "long", "", "", "", "long", ""])
         self.assertEqual(self.column("faults", "type")[3], "999,append")
+
+    def test_a_cut_message_says_what_it_has(self):
+        self.assertEqual(self.column("cut", "info"), ["append term=2; [cut]"])
 
     def test_sealed_content_is_not_interpreted(self):
         self.assertEqual(self.column("sealed", "info"), ["sealed inward id=77 sequence=0 bytes=64"])
