@@ -1,9 +1,13 @@
 // See stored.h.
 #include "stored.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 const char *stored_time_text(int64_t seconds, char text[STORED_TIME_BYTES]) {
     time_t time = (time_t)seconds;
@@ -31,6 +35,19 @@ enum exit_status stored_failed(const char *path, const char *between, enum salva
 }
 
 // ---------------------------------------------------------------- a data directory
+
+enum exit_status stored_check_node_directory(int directory, const char *path) {
+    if (directory < 0 || faccessat(directory, STORED_NODE_FILE, F_OK, AT_EACCESS) != 0)
+        return errno == ENOENT || errno == ENOTDIR
+                   ? stored_failed(path, "", SALVAGE_ABSENT,
+                                   "is not the data directory of a node: see data_dir in its "
+                                   "configuration")
+                   : stored_failed(path, "cannot be read: ", SALVAGE_FAILED, strerror(errno));
+    if (faccessat(directory, "../" STORED_NODE_FILE, F_OK, AT_EACCESS) == 0)
+        return stored_failed(path, "", SALVAGE_ABSENT,
+                             "has only one group of a node: give the directory above it");
+    return EXIT_DONE;
+}
 
 static const struct column columns[] = {
     {"directory", "DIRECTORY", COLUMN_TEXT, true},

@@ -11,6 +11,11 @@ const char *stored_time_text(int64_t seconds, char text[STORED_TIME_BYTES]); // 
 enum exit_status stored_failed(const char *path, const char *between, enum salvage_result result,
                                const char *reason);
 
+#define STORED_NODE_FILE "hard-state" // every group of every release has it
+// Prints an error unless this is the data directory of a node, which may be running. `directory` is
+// what open() has just returned for `path`.
+enum exit_status stored_check_node_directory(int directory, const char *path);
+
 // Of `snapshot restore` and `cluster recover`. `offset` is that of a uint64_t.
 #define STORED_LOCK_DELAY_OPTION(offset)                                                           \
     {                                                                                              \

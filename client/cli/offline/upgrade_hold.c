@@ -11,8 +11,6 @@
 #include "store.h"
 #include "stored.h"
 
-#define NODE_FILE "hard-state" // every group of every release has it
-
 // The node may be running, so its store can't be opened.
 static bool is_byzantine(int directory) {
     uint32_t group;
@@ -25,16 +23,8 @@ static bool is_byzantine(int directory) {
 
 // An order in any other place would hold nothing, and nobody would notice before the level rises.
 static enum exit_status check_directory(int directory, const char *path) {
-    if (directory < 0 || faccessat(directory, NODE_FILE, F_OK, AT_EACCESS) != 0)
-        return errno == ENOENT || errno == ENOTDIR
-                   ? stored_failed(path, "", SALVAGE_ABSENT,
-                                   "is not the data directory of a node: see data_dir in its "
-                                   "configuration")
-                   : stored_failed(path, "cannot be read: ", SALVAGE_FAILED, strerror(errno));
-    if (faccessat(directory, "../" NODE_FILE, F_OK, AT_EACCESS) == 0)
-        return stored_failed(path, "", SALVAGE_ABSENT,
-                             "has only one group of a node: give the directory above it");
-    if (!is_byzantine(directory)) return EXIT_DONE;
+    enum exit_status status = stored_check_node_directory(directory, path);
+    if (status != EXIT_DONE || !is_byzantine(directory)) return status;
     output_error(
         "usage",
         "The Byzantine mode cannot hold the feature level: take a backup before the upgrade.");
