@@ -3,7 +3,7 @@
 inc_port = [inc_wire, inc_dataplane, include_directories('.')]
 
 conclave_port = static_library('conclave_port', 'port.c', 'port_udp.c', 'udp_sources.c', 'counters.c',
-  'card_drivers.c',
+  'card_drivers.c', 'capture_ring.c',
   include_directories: inc_port, dependencies: names_dep)
 port_udp_dep = declare_dependency(link_with: conclave_port, dependencies: names_dep, include_directories: inc_port)
 

@@ -29,6 +29,7 @@ const char *port_counter_name(enum port_counter counter) {
         [PORT_COUNT_ARP_POSTPONED] = "arp_postponed",
         [PORT_COUNT_NEIGHBOUR_MOVES] = "neighbour_moves",
         [PORT_COUNT_ADDRESS_CONFLICTS] = "address_conflicts",
+        [PORT_COUNT_CAPTURE_DROPS] = "capture_drops",
         [PORT_COUNT_LINK_LOSSES] = "link_losses",
         [PORT_COUNT_CARD_RX_MISSED] = "card_rx_missed",
         [PORT_COUNT_CARD_RX_NO_BUFFER] = "card_rx_no_buffer",

@@ -41,6 +41,7 @@ enum port_counter {
     PORT_COUNT_ARP_POSTPONED,     // dpdk: times that an ARP request had to wait for the budget
     PORT_COUNT_NEIGHBOUR_MOVES,   // dpdk: to another link
     PORT_COUNT_ADDRESS_CONFLICTS, // dpdk: ARP packets of other machines with this node's address
+    PORT_COUNT_CAPTURE_DROPS,     // frames that a capture lacks, because its reader was too slow
     // dpdk: the thread that calls watch() writes these, in the first group's port.
     PORT_COUNT_LINK_LOSSES,
     PORT_COUNT_CARD_RX_MISSED,    // dropped by the card, because a receive queue was full
@@ -90,6 +91,7 @@ struct port_link { // only the atomic fields change
 };
 
 struct port;
+struct capture_ring;
 
 struct port_ops {
     // Fills data, length and endpoint of the packets, and returns how many it has filled. If it
@@ -117,6 +119,7 @@ struct port {
     _Atomic uint64_t counters[PORT_COUNTERS]; // only the polling thread writes them
     const struct port_link *links; // the same for all groups of a node. Any thread may read them
     uint32_t link_count;           // 0: the kernel owns the cards
+    _Atomic(struct capture_ring *) capture; // gets a copy of each frame. Any thread may set it
 };
 
 bool port_has_failed(const struct port *port); // a link is PORT_LINK_FAILED

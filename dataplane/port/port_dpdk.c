@@ -18,12 +18,25 @@
 #include <rte_mbuf.h>
 
 #include "address.h"
+#include "capture_ring.h"
 #include "dpdk_eal.h"
 #include "dpdk_port.h"
+
+static void capture_frames(struct port_dpdk *dpdk, const struct dpdk_device *device,
+                           enum capture_direction direction, struct rte_mbuf *const *mbufs,
+                           uint32_t count) {
+    struct capture_ring *ring = capture_ring_of(&dpdk->port);
+    for (uint32_t i = 0; ring != NULL && i < count; i++)
+        capture_ring_put_frame(ring, &dpdk->port, direction, (uint32_t)(device - dpdk->devices),
+                               rte_pktmbuf_mtod(mbufs[i], const void *), mbufs[i]->data_len,
+                               mbufs[i]->pkt_len);
+}
 
 // Returns the number of datagrams that were sent.
 static uint32_t flush_device(struct port_dpdk *dpdk, struct dpdk_device *device) {
     if (device->staged_count + device->answer_count == 0) return 0;
+    capture_frames(dpdk, device, CAPTURE_SENT, device->staged, device->staged_count);
+    capture_frames(dpdk, device, CAPTURE_SENT, device->answers, device->answer_count);
     struct dpdk_sent sent = dpdk_device_flush(device);
     if (sent.full != 0) port_count(&dpdk->port, PORT_COUNT_TX_DROP_FULL, sent.full);
     if (sent.refused != 0) {
@@ -268,6 +281,7 @@ static uint32_t receive_burst(struct port_dpdk *dpdk, struct dpdk_device *device
     struct rte_mbuf **mbufs;
     uint32_t received = dpdk_device_receive(device, &mbufs, room);
     if (received == 0) return 0;
+    capture_frames(dpdk, device, CAPTURE_RECEIVED, mbufs, received);
     uint32_t filled = 0;
     for (uint32_t i = 0; i < received; i++) {
         struct net_parsed parsed;

@@ -25,6 +25,7 @@
 #include <unistd.h>
 
 #include "base.h"
+#include "capture_ring.h"
 #include "names.h"
 #include "port/port.h"
 #include "trains.h"
@@ -78,6 +79,12 @@ struct port_udp {
     uint8_t rx_buffers[PACKET_BURST][RX_BUFFER_BYTES];
     struct train_refusals refusals;
 };
+
+static void capture_packets(struct port *port, enum capture_direction direction,
+                            struct packet *const *packets, uint32_t count) {
+    struct capture_ring *ring = capture_ring_of(port);
+    if (ring != NULL) capture_ring_put_packets(ring, port, direction, packets, count);
+}
 
 // ---------------------------------------------------------------- receiving
 
@@ -167,6 +174,7 @@ static uint32_t udp_rx_burst(struct port *port, uint64_t now_ns, struct packet *
     if (filled != 0) {
         port_count(port, PORT_COUNT_RX_PACKETS, filled);
         port_count(port, PORT_COUNT_RX_BYTES, bytes);
+        capture_packets(port, CAPTURE_RECEIVED, packets, filled);
     }
     return filled;
 }
@@ -293,6 +301,7 @@ static uint32_t udp_tx_burst(struct port *port, uint64_t now_ns, struct packet *
     struct port_udp *udp = (struct port_udp *)port;
     uint32_t sent = 0;
     udp->now_ns = now_ns;
+    capture_packets(port, CAPTURE_SENT, packets, total);
     for (uint32_t first = 0; first < total; first += PACKET_BURST) {
         uint32_t left = total - first < PACKET_BURST ? total - first : PACKET_BURST;
         arrange_trains(udp, packets + first, left);
