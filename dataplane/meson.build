@@ -1,5 +1,6 @@
 inc_dataplane = include_directories('.')
 subdir('port')
+subdir('capture')
 subdir('node')
 subdir('status')
 subdir('settings')
@@ -7,4 +8,4 @@ subdir('daemon')
 subdir('salvage')
 conclaved = executable('conclaved', 'daemon/conclaved.c', processor_check_source,
   c_args: '-DCONCLAVE_VERSION_TEXT="' + meson.project_version() + '"',
-  dependencies: [host_dep, port_dpdk_dep, dependency('libsystemd')], install: true)
+  dependencies: [host_dep, capture_dep, port_dpdk_dep, dependency('libsystemd')], install: true)

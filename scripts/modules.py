@@ -59,7 +59,8 @@ MODULES: dict[str, tuple[str, str]] = {
     "consensus/machine/apply": ("", "protocol/wire consensus/raft "
                                 + machine_parts("format state access locks keys sessions")),
     "storage": ("store.h disk.h", "protocol/wire consensus/raft"),
-    "dataplane/port": ("port.h packet.h counters.h dpdk_eal.h", "protocol/wire protocol/names"),
+    "dataplane/port": ("port.h packet.h counters.h dpdk_eal.h capture_ring.h net_frame.h", "protocol/wire protocol/names"),
+    "dataplane/capture": ("capture.h pcapng.h", "dataplane/port"),
     "dataplane/node/rings": ("rings.h", "dataplane/port"),
     "dataplane/node/core": ("core.h options.h", "protocol/wire dataplane/port consensus/replica consensus/machine "
                                                 "security"),
@@ -82,7 +83,8 @@ MODULES: dict[str, tuple[str, str]] = {
     "dataplane/salvage": ("salvage.h backup_file.h backup_format.h", "protocol/wire consensus/machine storage"),
     "dataplane/settings": ("settings.h", ""),
     "dataplane/daemon": ("config.h dev.h hold_file.h log.h", "protocol/wire protocol/names dataplane/port dataplane/node "
-                                                       "storage security dataplane/status dataplane/settings"),
+                                                       "storage security dataplane/status dataplane/settings "
+                                                       "dataplane/capture"),
     "client/engine": ("engine.h", f"{PUBLIC} protocol/wire"),
     "client/announce": ("announce.h", ""),
     "client/library": ("entry.h handle.h sized.h transport.h", f"{PUBLIC} protocol/wire protocol/names client/engine "
@@ -96,7 +98,7 @@ MODULES: dict[str, tuple[str, str]] = {
     "client/cli/shell": ("shell.h", "client/cli/base client/cli/verbs"),
     "client/cli/tune": ("tune.h", "client/cli/base protocol/wire dataplane/daemon"),
     "client/cli/offline": ("offline.h", f"{PUBLIC} client/cli/base protocol/wire security storage dataplane/daemon "
-                                        "dataplane/salvage client/cli/tune"),
+                                        "dataplane/salvage dataplane/capture client/cli/tune"),
     "client/cli": ("", "client/cli/base client/cli/verbs client/cli/shell client/cli/tune client/cli/offline"),
     "gateway/common": ("bytes.h metrics.h metrics.def tables.h", ""),
     "gateway/serve": ("buffer.h connection.h rpc.h server.h", "protocol/names gateway/common"),

@@ -12,6 +12,7 @@
 #include <systemd/sd-daemon.h>
 
 #include "addresses.h"
+#include "capture.h"
 #include "clocks.h"
 #include "disk.h"
 #include "groups_status.h"
@@ -125,7 +126,8 @@ static bool log_failure(const struct host *host) {
 
 // Returns the exit status when a signal ends the node, or when the node fails.
 static int watch_groups(struct groups *groups, struct topology *topology,
-                        struct addresses *addresses, const sigset_t *signals) {
+                        struct addresses *addresses, struct capture *capture,
+                        const sigset_t *signals) {
     const struct timespec interval = {.tv_nsec = WATCH_NS};
     for (;;) {
         int number = sigtimedwait(signals, NULL, &interval);
@@ -135,6 +137,7 @@ static int watch_groups(struct groups *groups, struct topology *topology,
                                  "change, restart the node");
         bool stops = number == SIGTERM || number == SIGINT;
         if (!stops) addresses_refresh(addresses, groups);
+        if (capture != NULL) capture_tend(capture, node_clock_ns());
         for (uint32_t i = 0; i < groups->count; i++) {
             host_tend(groups->hosts[i], groups->hosts[0]);
             log_news(groups->hosts[i]);
@@ -210,6 +213,14 @@ static struct status_port *open_status_port(const struct groups *groups,
     return port;
 }
 
+// NULL: there is not enough memory, and the node runs without it.
+static struct capture *create_capture(const struct groups *groups, const struct config *config) {
+    struct port *ports[WIRE_GROUPS_MAX];
+    for (uint32_t i = 0; i < groups->count; i++)
+        ports[i] = host_config(groups->hosts[i])->node.port;
+    return capture_create(config->data_dir, ports, groups->count);
+}
+
 // `apart`: this thread does not run on the CPUs of the stages.
 static int run_topology(struct groups *groups, const struct config *config, bool apart,
                         struct topology *topology, struct addresses *addresses,
@@ -239,11 +250,13 @@ static int run_topology(struct groups *groups, const struct config *config, bool
         open_status_port(groups, config, topology); // hardening forbids listen()
     if (config_is_secure(config)) finish_hardening();
     sd_notify(0, "READY=1");
-    int code = watch_groups(groups, topology, addresses, signals);
+    struct capture *capture = create_capture(groups, config);
+    int code = watch_groups(groups, topology, addresses, capture, signals);
     sd_notify(0, "STOPPING=1");
     status_port_close(status);
     if (code != EXIT_FAILED) groups_transfer_leadership(groups);
     topology_stop(topology);
+    capture_destroy(capture);
     if (code == EXIT_OK) log_line(LEVEL_INFO, "stopped");
     return code;
 }

@@ -12,6 +12,7 @@ fuzz_targets = {
   'answers': engine_dep,
   'proof': [security_dep, wire_dep],
   'net': net_dep,
+  'pcapng': pcapng_dep,
   'config': config_dep,
   'machine': machine_dep,
   'steps': machine_dep,

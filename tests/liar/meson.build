@@ -3,5 +3,5 @@ liar_wraps = '-Wl,--wrap=bft_step,--wrap=bft_room,--wrap=comms_send_to_seats,--w
 # Link-time optimization would go around the wraps.
 if not get_option('b_lto')
   lying_conclaved = executable('lying_conclaved', liar_sources, 'program.c', objects: conclaved.extract_all_objects(recursive: false),
-    link_args: liar_wraps, dependencies: [host_dep, port_dpdk_dep, dependency('libsystemd')])
+    link_args: liar_wraps, dependencies: [host_dep, capture_dep, port_dpdk_dep, dependency('libsystemd')])
 endif
