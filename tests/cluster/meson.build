@@ -132,3 +132,10 @@ foreach name, words : {'bft_kills_udp': ['bft_kills', 'udp'], 'bft_kills_dpdk': 
   test(name, find_program(words[0] + '.sh'), args: [meson.project_build_root(), words[1]], depends: cluster_programs,
     suite: words[1] == 'udp' ? 'cluster' : ['cluster', 'full'], timeout: cluster_timeout, priority: 12)
 endforeach
+# The idle policies, and captures of the ports.
+foreach policy : ['auto', 'spin', 'yield', 'sleep']
+  test('idle_' + policy, find_program('idle.sh'), args: [meson.project_build_root(), policy], depends: cluster_programs,
+    suite: policy == 'spin' ? 'cluster' : ['cluster', 'full'], timeout: cluster_timeout, priority: 4)
+  test('idle_three_' + policy, find_program('idle.sh'), args: [meson.project_build_root(), policy],
+    env: {'CLUSTER_NODES': '3'}, depends: cluster_programs, suite: ['cluster', 'full'], timeout: cluster_timeout, priority: 8)
+endforeach
