@@ -106,6 +106,8 @@ if server
     'cli/offline/cluster.c', 'cli/offline/credentials.c', 'cli/offline/dev_verb.c', 'cli/offline/doctor.c',
     'cli/offline/credentials_show.c', 'cli/offline/undone.c', 'cli/offline/upgrade_hold.c',
     'cli/offline/snapshot.c', 'cli/offline/wal.c')
+  cli_sources += files('cli/offline/capture_pipe.c', 'cli/offline/capture_verb.c')
+  cli_deps += pcapng_dep
   cli_sources += tune_sources
   cli_sources += processor_check_source
   cli_deps += [client_dpdk_dep, dev_dep, salvage_dep]

@@ -44,6 +44,7 @@ static const struct verb_entry verbs[] = {
     {NULL, &verb_top},
     {NULL, &verb_counters},
     {NULL, &verb_trace},
+    {NULL, &verb_capture},
     {NULL, &verb_dev},
     {NULL, &verb_tune},
     {"Members", &verb_member_list},

@@ -11,7 +11,7 @@ static int refuse(struct cli *cli, struct args *args) {
 
 #define MISSING(text)                                                                              \
     { .name = (text), .summary = "not in this build", .run = refuse }
-const struct verb verb_upgrade_hold = MISSING("upgrade hold");
+const struct verb verb_upgrade_hold = MISSING("upgrade hold"), verb_capture = MISSING("capture");
 const struct verb verb_dev = MISSING("dev"), verb_doctor = MISSING("doctor"),
                   verb_wal_inspect = MISSING("wal inspect"),
                   verb_cluster_inspect = MISSING("cluster inspect"),
