@@ -14,11 +14,11 @@
 #include "addresses.h"
 #include "capture.h"
 #include "clocks.h"
-#include "disk.h"
 #include "groups_status.h"
 #include "harden.h"
 #include "host_report.h"
 #include "host_security.h"
+#include "in_use.h"
 #include "key_text.h"
 #include "log.h"
 #include "placement.h"
@@ -284,21 +284,13 @@ static int await_address(struct addresses *addresses, struct config *config,
     return -1;
 }
 
-static bool is_in_use(const char *directory) {
-    char ignored[256];
-    struct disk *disk = disk_view_open(directory, ignored);
-    if (disk == NULL) return errno == EBUSY;
-    disk->ops->close(disk);
-    return false;
-}
-
 // A node locks this directory before it opens its ports and the directories of its other groups.
 // Both the node and the kernel close them in reverse order, so this lock is the last to go. If it
 // stays, groups_open() reports that. False: a signal has ended the wait.
 static bool await_predecessor(const char *directory, const sigset_t *signals) {
     const struct timespec interval = {.tv_nsec = WATCH_NS};
-    for (uint64_t i = 0; i < PREDECESSOR_WAIT_S * SECOND_NS / WATCH_NS && is_in_use(directory);
-         i++) {
+    for (uint64_t i = 0;
+         i < PREDECESSOR_WAIT_S * SECOND_NS / WATCH_NS && in_use_directory(directory); i++) {
         if (i == 0)
             log_line(LEVEL_INFO, "waiting up to %ld s for the process that uses %s to end",
                      PREDECESSOR_WAIT_S, directory);
@@ -335,6 +327,8 @@ static int run_node(struct config *config, struct addresses *addresses) {
     int code = await_address(addresses, config, &signals);
     if (code >= 0) return code;
     if (!await_predecessor(config->data_dir, &signals)) return EXIT_OK;
+    // Until the process ends. A node does not depend on it, so a failure does not matter.
+    if (config->port.type == CONFIG_DPDK) (void)in_use_claim_port(config_bound_endpoint(config));
     struct groups groups;
     if (!groups_open(&groups, config, port_dpdk_open, error)) {
         log_line(LEVEL_ERROR, "cannot start: %s", error);

@@ -21,7 +21,7 @@ static cpu_set_t own_cpus(void) {
     return set;
 }
 
-static cpu_set_t named_cpus(const struct config *config) {
+cpu_set_t cpus_named_set(const struct config *config) {
     const struct config_cpus *stages[] = {&config->topology.port, &config->topology.consensus,
                                           &config->topology.wal};
     cpu_set_t set;
@@ -32,7 +32,7 @@ static cpu_set_t named_cpus(const struct config *config) {
 }
 
 bool cpus_leave_to_stages(const struct config *config) {
-    cpu_set_t own = own_cpus(), named = named_cpus(config);
+    cpu_set_t own = own_cpus(), named = cpus_named_set(config);
     if (CPU_COUNT(&named) == 0) return true;
     CPU_AND(&named, &named, &own);
     CPU_XOR(&own, &own, &named);
@@ -40,12 +40,12 @@ bool cpus_leave_to_stages(const struct config *config) {
 }
 
 uint32_t cpus_named(const struct config *config) {
-    cpu_set_t named = named_cpus(config);
+    cpu_set_t named = cpus_named_set(config);
     return (uint32_t)CPU_COUNT(&named);
 }
 
 uint32_t cpus_usable(const struct config *config) {
-    cpu_set_t own = own_cpus(), named = named_cpus(config);
+    cpu_set_t own = own_cpus(), named = cpus_named_set(config);
     CPU_OR(&own, &own, &named);
     return CPU_COUNT(&own) > 0 ? (uint32_t)CPU_COUNT(&own) : 1;
 }

@@ -2,6 +2,8 @@
 #ifndef CONCLAVE_CPUS_H
 #define CONCLAVE_CPUS_H
 
+#include <sched.h>
+
 #include "config.h"
 
 // Takes the CPUs that [topology] names from this thread. All threads that it creates later inherit
@@ -20,7 +22,8 @@ struct cpus_plan {
 };
 // The groups would like `wanted` threads. `fixed`: the configuration allows no fewer.
 struct cpus_plan cpus_plan(uint32_t wanted, bool fixed, uint32_t cpus, uint64_t quota);
-uint32_t cpus_named(const struct config *config); // the number of different CPUs in [topology]
+cpu_set_t cpus_named_set(const struct config *config); // the CPUs in [topology]
+uint32_t cpus_named(const struct config *config);      // their number
 // The number of CPUs of this thread and of [topology] together.
 uint32_t cpus_usable(const struct config *config);
 

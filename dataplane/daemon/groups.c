@@ -42,12 +42,20 @@ static uint32_t wanted_threads(const struct config *config) {
     return config->topology.port.count > 0 ? cpus_named(config) : config->groups;
 }
 
+static bool has_fixed_threads(const struct config *config) {
+    return config->topology.port.count > 0 || config->topology.threads == CONFIG_SEPARATE;
+}
+
+struct cpus_plan groups_plan(const struct config *config, uint64_t quota) {
+    return cpus_plan(wanted_threads(config), has_fixed_threads(config), cpus_usable(config), quota);
+}
+
 bool groups_register(struct groups *groups, const struct config *config, struct topology *topology,
                      char error[256]) {
-    bool fixed = config->topology.port.count > 0 || config->topology.threads == CONFIG_SEPARATE;
+    bool fixed = has_fixed_threads(config);
     uint32_t first = topology_lcores(topology);
     groups->quota = cpus_quota("");
-    groups->plan = cpus_plan(wanted_threads(config), fixed, cpus_usable(config), groups->quota);
+    groups->plan = groups_plan(config, groups->quota);
     for (uint32_t i = 0, threads = groups->plan.threads; i < groups->count; i++) {
         if (!groups->plan.may_poll) host_save_cpu_time(groups->hosts[i]);
         if (!fixed && i >= threads

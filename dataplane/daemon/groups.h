@@ -4,8 +4,8 @@
 //
 // [topology] assigns CPUs to the stages. Without it, each group has one thread, but there are not
 // more threads than CPUs, or than the CPU quota allows: further groups share these threads.
-#ifndef CONCLAVE_GROUPS_H
-#define CONCLAVE_GROUPS_H
+#ifndef CONCLAVE_DAEMON_GROUPS_H
+#define CONCLAVE_DAEMON_GROUPS_H
 
 #include "cpus.h"
 #include "host.h"
@@ -20,7 +20,8 @@ struct groups {
 // Opens a host for each group. False with a sentence in error; then no host is open.
 bool groups_open(struct groups *groups, const struct config *config, host_dpdk_fn dpdk,
                  char error[256]);
-void groups_close(struct groups *groups); // after topology_stop()
+void groups_close(struct groups *groups);                                  // after topology_stop()
+struct cpus_plan groups_plan(const struct config *config, uint64_t quota); // for groups_register()
 bool groups_register(struct groups *groups, const struct config *config, struct topology *topology,
                      char error[256]);
 // Call this before topology_stop(). For each group that this node leads, it makes another node the

@@ -33,19 +33,17 @@ uint64_t host_clock(void *context) {
     return node_clock_ns();
 }
 
-static bool open_udp(struct host *host, char error[256]) {
-    const struct config *config = &host->config;
+static struct port *open_udp(const struct config *config, char error[256]) {
     const struct port_udp_options options = {.endpoint = config_bound_endpoint(config),
                                              .published = config->endpoint,
                                              .buffer_bytes = config->port.buffer_bytes,
-                                             .dscp = config->port.dscp};
-    host->port = port_udp_open(&options, error);
-    return host->port != NULL;
+                                             .dscp = config->port.dscp,
+                                             .trains = config->port.trains};
+    return port_udp_open(&options, error);
 }
 
-static bool open_dpdk(struct host *host, host_dpdk_fn dpdk, const struct host *first,
-                      char error[256]) {
-    const struct config *config = &host->config;
+static struct port *open_dpdk(const struct config *config, host_dpdk_fn dpdk, struct port *first,
+                              char error[256]) {
     const struct port_dpdk_options options = {
         .endpoint = config_bound_endpoint(config),
         .eal = config->port.eal,
@@ -57,17 +55,23 @@ static bool open_dpdk(struct host *host, host_dpdk_fn dpdk, const struct host *f
         .vlan = config->port.vlan,
         .dscp = config->port.dscp,
         .probes = true,
+        .take_over = config->port.take_over,
         .silence_ns = config->node.heartbeat_ns,
         .groups = config->groups,
         .group = wire_group_number(config->node.group),
-        .first = first != NULL ? first->port : NULL,
+        .first = first,
     };
     if (dpdk == NULL) {
         snprintf(error, 256, "[port] type = dpdk works only in conclaved; set type = udp");
-        return false;
+        return NULL;
     }
-    host->port = dpdk(&options, error);
-    return host->port != NULL;
+    return dpdk(&options, error);
+}
+
+struct port *host_open_port(const struct config *config, host_dpdk_fn dpdk, struct port *first,
+                            char error[256]) {
+    return config->port.type == CONFIG_UDP ? open_udp(config, error)
+                                           : open_dpdk(config, dpdk, first, error);
 }
 
 struct loading {
@@ -133,12 +137,13 @@ static bool open_parts(struct host *host, host_dpdk_fn dpdk, const struct host *
     if (secure && (host->security = host_security_open(&host->config, host->name, error)) == NULL)
         return false;
     placement_prefer(host->numa_nodes[STAGE_WAL]);
-    host->disk = disk_uring_open(host->config.data_dir, error);
+    if (host->disk == NULL) host->disk = disk_uring_open(host->config.data_dir, error);
     if (host->disk == NULL) return false;
     if (host->config.submit == CONFIG_SUBMIT_WORKER) disk_uring_use_workers(host->disk);
-    bool udp = host->config.port.type == CONFIG_UDP;
     placement_prefer(host->numa_nodes[STAGE_PORT]);
-    if (!(udp ? open_udp(host, error) : open_dpdk(host, dpdk, first, error))) return false;
+    if (host->port == NULL)
+        host->port = host_open_port(&host->config, dpdk, first != NULL ? first->port : NULL, error);
+    if (host->port == NULL) return false;
     placement_prefer(host->numa_nodes[STAGE_CONSENSUS]);
     if (!open_node(host, error)) return false;
     host_place_memory(host);
@@ -160,8 +165,8 @@ static void set_names(struct host *host) {
         snprintf(host->stage_names[i], sizeof host->stage_names[i], "%s%s", names[i], suffix);
 }
 
-struct host *host_open(const struct config *config, host_dpdk_fn dpdk, const struct host *first,
-                       char error[256]) {
+static struct host *create_host(const struct config *config, const struct host *first,
+                                char error[256]) {
     struct host *host = aligned_alloc(CACHE_LINE_BYTES, ROUND_UP(sizeof *host, CACHE_LINE_BYTES));
     if (host == NULL) {
         snprintf(error, 256, "not enough memory");
@@ -175,11 +180,35 @@ struct host *host_open(const struct config *config, host_dpdk_fn dpdk, const str
                  config->node.election_ns);
     set_names(host);
     host_find_numa_nodes(host);
+    return host;
+}
+
+static struct host *open_or_close(struct host *host, host_dpdk_fn dpdk, const struct host *first,
+                                  char error[256]) {
     bool opened = open_parts(host, dpdk, first, error);
     placement_prefer(-1);
     if (opened) return host;
     host_close(host);
     return NULL;
+}
+
+struct host *host_open(const struct config *config, host_dpdk_fn dpdk, const struct host *first,
+                       char error[256]) {
+    struct host *host = create_host(config, first, error);
+    return host != NULL ? open_or_close(host, dpdk, first, error) : NULL;
+}
+
+struct host *host_open_on(const struct config *config, struct port *port, struct disk *disk,
+                          char error[256]) {
+    struct host *host = create_host(config, NULL, error);
+    if (host == NULL) {
+        port->ops->close(port);
+        disk->ops->close(disk);
+        return NULL;
+    }
+    host->port = port;
+    host->disk = disk;
+    return open_or_close(host, NULL, NULL, error);
 }
 
 void host_close(struct host *host) {
