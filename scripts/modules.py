@@ -82,9 +82,9 @@ MODULES: dict[str, tuple[str, str]] = {
                                           "dataplane/node " + node_parts("reports")),
     "dataplane/salvage": ("salvage.h backup_file.h backup_format.h", "protocol/wire consensus/machine storage"),
     "dataplane/settings": ("settings.h", ""),
-    "dataplane/daemon": ("config.h dev.h hold_file.h log.h", "protocol/wire protocol/names dataplane/port dataplane/node "
-                                                       "storage security dataplane/status dataplane/settings "
-                                                       "dataplane/capture"),
+    "dataplane/daemon": ("addresses.h config.h dev.h groups.h hold_file.h in_use.h log.h placement.h",
+                         "protocol/wire protocol/names dataplane/port dataplane/node storage security dataplane/status "
+                         "dataplane/settings dataplane/capture"),
     "client/engine": ("engine.h", f"{PUBLIC} protocol/wire"),
     "client/announce": ("announce.h", ""),
     "client/library": ("entry.h handle.h sized.h transport.h", f"{PUBLIC} protocol/wire protocol/names client/engine "
@@ -97,9 +97,12 @@ MODULES: dict[str, tuple[str, str]] = {
                                     "client/announce client/cli/base client/cli/guard"),
     "client/cli/shell": ("shell.h", "client/cli/base client/cli/verbs"),
     "client/cli/tune": ("tune.h", "client/cli/base protocol/wire dataplane/daemon"),
+    "client/cli/qualify": ("qualify.h", "client/cli/base protocol/wire security storage dataplane/port dataplane/daemon "
+                                        "client/library"),
     "client/cli/offline": ("offline.h", f"{PUBLIC} client/cli/base protocol/wire security storage dataplane/daemon "
-                                        "dataplane/salvage dataplane/capture client/cli/tune"),
-    "client/cli": ("", "client/cli/base client/cli/verbs client/cli/shell client/cli/tune client/cli/offline"),
+                                        "dataplane/salvage dataplane/capture client/cli/tune client/cli/qualify"),
+    "client/cli": ("", "client/cli/base client/cli/verbs client/cli/shell client/cli/tune client/cli/qualify "
+                       "client/cli/offline"),
     "gateway/common": ("bytes.h metrics.h metrics.def tables.h", ""),
     "gateway/serve": ("buffer.h connection.h rpc.h server.h", "protocol/names gateway/common"),
     "gateway/mirror": ("image.h mirror.h names.h watchers.h", "protocol/wire client/engine gateway/common"),

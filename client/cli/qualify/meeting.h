@@ -1,0 +1,57 @@
+// How the hosts find each other, keep in step, and exchange their results. It has no port and no clock.
+//
+// No host is in charge. Each sends its state to all others every MEETING_TICK_NS, so any message may be
+// lost. Two hosts are partners once each has repeated the other's random number. A host begins when
+// all others are its partners, when its patience ends, or shortly after a partner has begun. From then
+// on it can only lose partners.
+#ifndef CONCLAVE_QUALIFY_MEETING_H
+#define CONCLAVE_QUALIFY_MEETING_H
+
+#include "message.h"
+
+#define MEETING_TICK_NS    (100 * MS_NS)
+#define MEETING_FOLLOW_NS  (2 * SECOND_NS) // for hosts that the partner has heard first
+#define MEETING_SILENCE_NS (5 * SECOND_NS) // then a partner is lost
+
+struct meeting_peer {
+    uint16_t node;
+    uint64_t endpoint;
+    enum contact contact;
+    uint64_t heard_ns;
+    struct message_state state; // its last one
+    uint64_t pieces;            // that have arrived of its results
+    union meeting_results {
+        struct results results;
+        uint8_t pieces[PIECES][PIECE_BYTES];
+    } its;
+};
+
+struct meeting {
+    // The caller sets these, and node and endpoint of each peer. The rest starts with zeros.
+    uint16_t node;
+    uint64_t run, settings; // as in the messages
+    uint64_t begin_ns;      // at the latest
+    uint32_t peer_count;
+    struct meeting_peer peers[HOSTS_MAX - 1];
+
+    uint32_t done, flags; // as in its state
+    union meeting_results own;
+};
+
+typedef void (*meeting_send_fn)(void *context, uint64_t endpoint, const void *data, uint32_t bytes);
+void meeting_tick(struct meeting *meeting, uint64_t now_ns, meeting_send_fn send, void *context);
+// For a state, a piece, or a message of another version, after message_check(). False: it was ignored.
+bool meeting_receive(struct meeting *meeting, uint64_t now_ns, uint64_t from,
+                     const struct message_head *head);
+void meeting_note_node(struct meeting *meeting, uint64_t from); // it has sent a frame of a cluster
+
+// This host has done the step, and has these results so far. After the last step, they are final: the
+// partners get them, and further calls change nothing.
+void meeting_finish_step(struct meeting *meeting, enum step step, const struct results *results);
+bool meeting_all_finished(const struct meeting *meeting, enum step step); // all partners
+// All hosts are partners, have the same settings, and do not refuse.
+bool meeting_allows_cluster(const struct meeting *meeting);
+bool meeting_is_over(const struct meeting *meeting); // partners have each other's results
+const struct results *meeting_results_of(const struct meeting_peer *peer); // clean, or NULL
+
+#endif

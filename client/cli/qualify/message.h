@@ -1,0 +1,77 @@
+// The datagrams between the hosts. Nodes and clients drop them, because they have another magic number.
+// All integers are little-endian. Only probes are longer than 512 bytes, so the hosts can also work
+// together on a path that is too narrow for a cluster.
+#ifndef CONCLAVE_QUALIFY_MESSAGE_H
+#define CONCLAVE_QUALIFY_MESSAGE_H
+
+#include "results.h"
+
+#define MESSAGE_MAGIC   0x51434e43u // "CNCQ" in memory
+#define MESSAGE_VERSION 1u
+// The client of the temporary cluster shares an endpoint with a node. So these numbers replace the
+// magic number of its frames on their way.
+#define MESSAGE_MAGIC_REQUEST 0x3e434e43u
+#define MESSAGE_MAGIC_REPLY   0x3c434e43u
+
+enum message_type { MESSAGE_STATE = 1, MESSAGE_PIECE, MESSAGE_PROBE, MESSAGE_ANSWER };
+
+struct message_head { // the same in all versions
+    uint32_t magic;
+    uint32_t checksum; // CRC32C of all that follows
+    uint16_t version, type;
+    uint16_t from, to; // node ids
+    uint64_t run;      // the sender's random number for this run, not 0
+    uint64_t
+        your_run; // the receiver's, as far as the sender knows. 0: it does not count the receiver in
+};
+static_assert(sizeof(struct message_head) == 32, "no padding");
+
+#define STATE_BEGUN   1u // it waits for no further host
+#define STATE_REFUSES 2u // it cannot be a node of the temporary cluster
+#define STATE_LEAVES  4u
+
+struct message_state { // sent to each host again and again
+    struct message_head head;
+    uint64_t settings; // a hash of texts.settings
+    uint64_t pieces;   // a bit for each one that the sender has of the receiver's results
+    uint32_t done;     // number of steps
+    uint32_t flags;
+};
+static_assert(sizeof(struct message_state) == 56, "no padding");
+
+#define PIECE_BYTES 472u
+#define PIECES      ((sizeof(struct results) + PIECE_BYTES - 1) / PIECE_BYTES)
+static_assert(PIECES < 64, "sets of pieces are 64-bit masks");
+
+struct message_piece { // of the sender's results
+    struct message_head head;
+    uint64_t number;
+    uint8_t bytes[PIECE_BYTES];
+};
+static_assert(sizeof(struct message_piece) == 512, "no padding");
+
+struct message_probe { // zeros follow. An answer has the same fields, and nothing follows
+    struct message_head head;
+    uint64_t sent_ns; // by the clock of the host that probes
+    uint16_t kind;    // enum probe_kind
+    uint16_t bytes;   // of the probe
+    uint32_t is_last; // of its burst
+};
+static_assert(sizeof(struct message_probe) == 48, "no padding");
+
+union message {
+    struct message_head head;
+    struct message_state state;
+    struct message_piece piece;
+    struct message_probe probe;
+};
+
+// Sets magic number, version and checksum.
+void message_finish(struct message_head *head, uint32_t bytes);
+
+enum message_verdict { MESSAGE_VALID, MESSAGE_GARBAGE, MESSAGE_OTHER_VERSION };
+// `data` is aligned to 8. In a valid message, the length fits the type, and numbers fit their arrays.
+// One of another version has a whole head.
+enum message_verdict message_check(const void *data, uint32_t bytes);
+
+#endif

@@ -1,0 +1,47 @@
+// Durations and their percentiles. All samples are kept, so the percentiles are exact: the buckets of
+// base/histogram.h begin at 10 us, which is more than a round trip between good cards.
+#ifndef CONCLAVE_QUALIFY_SPREAD_H
+#define CONCLAVE_QUALIFY_SPREAD_H
+
+#include <stdbool.h>
+
+#include "base.h"
+
+enum point {
+    POINT_MIN,
+    POINT_P50,
+    POINT_P75,
+    POINT_P90,
+    POINT_P99,
+    POINT_P999,
+    POINT_P9999,
+    POINT_MAX,
+    POINTS
+};
+
+struct spread {
+    uint64_t count;
+    uint64_t ns[POINTS];
+};
+
+const char *point_name(enum point point); // "p99.9"
+// One sample in so many lies above the point: 1,000 for p99.9. 1 for the minimum and the maximum.
+uint64_t point_rarity(enum point point);
+// With fewer samples than its rarity, a percentile would only repeat the maximum.
+static inline bool spread_has(const struct spread *spread, enum point point) {
+    return spread->count >= point_rarity(point);
+}
+
+struct samples { // for one thread at a time. All zeros: it has no room
+    uint32_t *ticks;
+    uint32_t count, capacity;
+};
+
+// Touches all its memory, so that adding causes no page fault. False: not enough memory.
+bool samples_open(struct samples *samples, uint32_t capacity);
+void samples_close(struct samples *samples);
+// Keeps multiples of 10 ns, up to 42 s. False: it is full.
+bool samples_add(struct samples *samples, uint64_t ns);
+struct spread samples_spread(struct samples *samples); // by nearest rank. Sorts them
+
+#endif
