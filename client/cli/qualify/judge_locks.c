@@ -1,0 +1,82 @@
+// Judges the locks of the temporary cluster, and says what their figures do not show.
+#include <inttypes.h>
+
+#include "report.h"
+
+#define NODE_SPARE_NS (50 * US_NS) // above twice the floor
+#define TAIL_TIMES    10u
+#define SOLID_SAMPLES 10u // above a percentile
+
+static void judge_absence(struct report *report) {
+    const struct gathered *gathered = report->gathered;
+    if (gathered->hosts[gathered->own].results->is.is_byzantine)
+        report_find(
+            report, GRADE_NOTE, "locks.skipped", 0,
+            "Start the cluster, and measure it with conclave-bench.",
+            "Locks were not measured: the Byzantine mode needs keys that tie it to the real "
+            "cluster.");
+    else if (report_grade(report) == GRADE_BROKEN)
+        report_find(report, GRADE_NOTE, "locks.skipped", 0,
+                    "Fix what is broken, and run this command again.",
+                    "Locks were not measured. That needs all hosts, with the same settings.");
+    else
+        report_find(report, GRADE_BROKEN, "locks.skipped", 0,
+                    "Look for loss and slow disks above, or raise --time.",
+                    "The temporary cluster granted no lock in time.");
+}
+
+static void judge_latency(struct report *report, const struct figure *acquire) {
+    const uint64_t *ns = acquire->spread.ns;
+    if (acquire->floor_ns > 0 && ns[POINT_P50] > 2 * acquire->floor_ns + NODE_SPARE_NS)
+        report_find(report, GRADE_IMPROVABLE, "locks.median", 0,
+                    "The stages wait for their CPUs or for each other. Give each its own CPU in "
+                    "[topology], with idle = auto, and each node its own drive.",
+                    "An acquire takes %s, but network and disks explain only %s.",
+                    TIME(ns[POINT_P50]), TIME(acquire->floor_ns));
+    if (spread_has(&acquire->spread, POINT_P999) && ns[POINT_P999] > TAIL_TIMES * ns[POINT_P50])
+        report_find(report, GRADE_IMPROVABLE, "locks.tail", 0,
+                    "Look for pauses of CPUs, slow writes and loss of about this length in the "
+                    "other figures.",
+                    "One acquire in a thousand takes %s or more, but the median is %s.",
+                    TIME(ns[POINT_P999]), TIME(ns[POINT_P50]));
+}
+
+static void judge_samples(struct report *report, const struct spread *spread) {
+    uint64_t rarity = point_rarity(POINT_P9999), wanted = SOLID_SAMPLES * rarity;
+    const char *advice = "For a solid figure, raise --time on all hosts.";
+    if (spread->count < rarity)
+        report_find(report, GRADE_NOTE, "locks.samples", 0, advice,
+                    "%" PRIu64 " acquires are too few for p99.99, so it is left out. It needs "
+                    "%" PRIu64 ", and better %" PRIu64 ".",
+                    spread->count, rarity, wanted);
+    else if (spread->count < wanted)
+        report_find(report, GRADE_NOTE, "locks.samples", 0, advice,
+                    "p99.99 is only a rough figure: no more than %" PRIu64 " of the %" PRIu64
+                    " acquires took longer. A solid one needs %" PRIu64 " acquires.",
+                    spread->count / rarity, spread->count, wanted);
+}
+
+void judge_locks(struct report *report) {
+    const struct figure *acquire = report->figures, *end = acquire + report->figure_count;
+    while (acquire < end && acquire->kind != FIGURE_LOCK) acquire++;
+    if (acquire == end) return judge_absence(report);
+    const struct numbers *client = &gathered_results(report->gathered, acquire->node)->is;
+    if (client->locks.elections > 0)
+        report_find(report, GRADE_BROKEN, "locks.elections", 0,
+                    "Remove the longest pauses and the loss, or raise [raft] election.",
+                    "The temporary cluster lost its leader, and held %" PRIu64
+                    " election%s. The client repeated %" PRIu64 " requests.",
+                    client->locks.elections, client->locks.elections == 1 ? "" : "s",
+                    client->locks.resent);
+    judge_latency(report, acquire);
+    judge_samples(report, &acquire->spread);
+    if (client->groups > 1)
+        report_find(report, GRADE_NOTE, "locks.groups", 0,
+                    "Firewalls must also pass the UDP ports of the other groups.",
+                    "Network, disk and locks were measured with the port and the CPUs of the first "
+                    "of %" PRIu64 " groups.",
+                    client->groups);
+    if (report->gathered->count == 1)
+        report_find(report, GRADE_NOTE, "locks.alone", 0, "Add the round trip of your clients.",
+                    "With one node, the client's requests crossed no network.");
+}

@@ -1,0 +1,209 @@
+// Judges the paths. One bad cable spoils many of them, so each check makes one finding: it describes the
+// worst path, and names the host that all bad paths have in common.
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "report.h"
+
+#define EVIDENCE_MIN       3u            // lost datagrams. Fewer can be an accident
+#define LOSS_BROKEN        1.0           // percent. Then p99 of a lock is the time of a retry
+#define TRAIN_LOSS_MORE    5.0           // percentage points
+#define NARROW_MTU         1072u         // see path.h
+#define SEARCH_PROBES      100u          // with fewer, the MTU may not be exact
+#define WAITING_NS         (50 * US_NS)  // above twice the floor
+#define CARD_ROUND_TRIP_NS (20 * US_NS)  // twice what cards with settings for latency need
+#define FAR_NS             (500 * US_NS) // distance explains this, and cards do not
+
+struct path {
+    const struct gathered *gathered;
+    uint16_t node;
+    const struct results *results;
+    const struct link_results *link;
+};
+
+struct verdict {
+    double badness; // 0: the path is good
+    enum grade grade;
+    char text[256];
+};
+
+static double loss_of(const struct path *path, enum probe_kind kind) {
+    uint64_t lost = figures_lost(path->gathered, path->node, path->link, kind);
+    return lost >= EVIDENCE_MIN ? report_percent(lost, path->link->sent[kind]) : 0;
+}
+
+static bool loses_long_frames(const struct path *path) {
+    return path->link->longest_bytes > 0 && path->link->longest_bytes < path->link->full_bytes &&
+           loss_of(path, PROBE_FULL) == 100 && loss_of(path, PROBE_SHORT) < 50;
+}
+
+static void check_loss(const struct path *path, struct verdict *verdict) {
+    double brief = loss_of(path, PROBE_SHORT);
+    double full = loses_long_frames(path) ? 0 : loss_of(path, PROBE_FULL);
+    verdict->badness = brief > full ? brief : full;
+    verdict->grade = verdict->badness >= LOSS_BROKEN ? GRADE_BROKEN : GRADE_IMPROVABLE;
+    (void)snprintf(verdict->text, sizeof verdict->text, "loses %.2f %% of its %s datagrams",
+                   verdict->badness, brief > full ? "short" : "full-size");
+}
+
+static void check_mtu(const struct path *path, struct verdict *verdict) {
+    const struct link_results *link = path->link;
+    bool drops = loses_long_frames(path);
+    uint64_t mtu = drops ? link->longest_bytes : link->route_bytes;
+    if (link->route_bytes != 0) mtu = min_u64(mtu, link->route_bytes);
+    if (mtu == 0 || mtu >= link->full_bytes) return;
+    verdict->badness = (double)(link->full_bytes - mtu);
+    bool rough = mtu != link->route_bytes && link->sent[PROBE_SIZED] < SEARCH_PROBES;
+    bool too_small = drops && !rough && link->longest_bytes < NARROW_MTU;
+    verdict->grade = too_small ? GRADE_BROKEN : GRADE_IMPROVABLE;
+    (void)snprintf(verdict->text, sizeof verdict->text,
+                   "has an MTU of %" PRIu64 "%s, so it %s full frames of %" PRIu64 " bytes", mtu,
+                   rough ? " or a little more" : "", drops ? "drops" : "fragments",
+                   link->full_bytes);
+}
+
+// A kernel may send a train as one packet, so a lossy path loses eight datagrams at a time.
+static void check_trains(const struct path *path, struct verdict *verdict) {
+    double trains = loss_of(path, PROBE_TRAIN), single = loss_of(path, PROBE_FULL);
+    if (trains < 3 * single + TRAIN_LOSS_MORE) return;
+    verdict->badness = trains;
+    verdict->grade = GRADE_BROKEN;
+    (void)snprintf(verdict->text, sizeof verdict->text,
+                   "loses %.1f %% of the frames in trains, but only %.1f %% of single ones", trains,
+                   single);
+}
+
+static void check_distance(const struct path *path, struct verdict *verdict) {
+    uint64_t median_ns = path->link->round_trips[PROBE_SHORT].ns[POINT_P50];
+    if (3 * median_ns <= path->results->is.election_ns) return;
+    verdict->badness = (double)median_ns;
+    verdict->grade = GRADE_BROKEN;
+    (void)snprintf(verdict->text, sizeof verdict->text,
+                   "needs %s for a round trip, and an election needs three within %s",
+                   TIME(median_ns), TIME(path->results->is.election_ns));
+}
+
+static void check_waiting(const struct path *path, struct verdict *verdict) {
+    const uint64_t *ns = path->link->round_trips[PROBE_SHORT].ns;
+    if (ns[POINT_P50] <= 2 * ns[POINT_MIN] + WAITING_NS) return;
+    verdict->badness = (double)ns[POINT_P50];
+    verdict->grade = GRADE_IMPROVABLE;
+    (void)snprintf(verdict->text, sizeof verdict->text,
+                   "usually needs %s for a round trip, although it can do %s", TIME(ns[POINT_P50]),
+                   TIME(ns[POINT_MIN]));
+}
+
+static void check_cards(const struct path *path, struct verdict *verdict) {
+    uint64_t median_ns = path->link->round_trips[PROBE_SHORT].ns[POINT_P50];
+    struct verdict waiting = {0};
+    check_waiting(path, &waiting);
+    if (median_ns <= CARD_ROUND_TRIP_NS || median_ns >= FAR_NS || waiting.badness > 0) return;
+    verdict->badness = (double)median_ns;
+    verdict->grade = path->results->is.is_dpdk ? GRADE_IMPROVABLE : GRADE_NOTE;
+    (void)snprintf(verdict->text, sizeof verdict->text,
+                   "needs %s for a round trip through %s. Cards with DPDK in one rack should "
+                   "need less than %s",
+                   TIME(median_ns), path->results->is.is_dpdk ? "DPDK" : "the kernel",
+                   TIME(CARD_ROUND_TRIP_NS));
+}
+
+static const struct check {
+    const char *name;
+    void (*run)(const struct path *path, struct verdict *verdict);
+    bool shows_drops;
+    const char *advice;
+} checks[] = {
+    {"network.loss", check_loss, true,
+     "Each lost datagram costs a retry. Check cables, optics, firewalls, and the error counters of "
+     "the switch. If a port has counted overruns or missed frames, raise [port] buffer or "
+     "rx_descriptors."},
+    {"network.mtu", check_mtu, false,
+     "Set the MTU to 1500 on all interfaces, switches and tunnels of this path. Nodes can work "
+     "with "
+     "1072 or more, but notice a narrow path only after losing frames."},
+    {"network.trains", check_trains, true,
+     "With a socket accelerator, or a driver that cannot segment UDP, set [port] trains = off. "
+     "Otherwise a queue is too short: check the switch, and [port] buffer or the descriptors."},
+    {"network.distance", check_distance, false,
+     "Set [raft] profile = wide-area, or raise [raft] election."},
+    {"network.waiting", check_waiting, false,
+     "A thread sleeps or waits for its CPU, or a card delays its interrupts. Give the port stage "
+     "its own CPU in [topology], with idle = auto, and see 'conclave tune'."},
+    {"network.cards", check_cards, false,
+     "Use [port] type = dpdk with the card's own driver, and its arguments for latency. 'conclave "
+     "tune' checks them."},
+};
+
+struct tally {
+    struct path worst;
+    struct verdict verdict;
+    uint32_t bad;
+    uint32_t ends[HOSTS_MAX]; // how many bad paths begin or end at each host
+};
+
+static void count_path(struct tally *tally, const struct check *check, const struct path *path) {
+    struct verdict verdict = {0};
+    // A host that has gone in the middle explains all that was lost.
+    if (path->link->contact != CONTACT_GOOD && path->link->step <= STEP_NETWORK) return;
+    check->run(path, &verdict);
+    if (verdict.badness <= 0) return;
+    tally->bad++;
+    for (uint32_t i = 0; i < path->gathered->count; i++) {
+        uint16_t node = path->gathered->hosts[i].node;
+        tally->ends[i] += node == path->node || node == path->link->peer;
+    }
+    if (tally->bad > 1 &&
+        (verdict.grade != tally->verdict.grade ? verdict.grade < tally->verdict.grade
+                                               : verdict.badness <= tally->verdict.badness))
+        return;
+    tally->verdict = verdict;
+    tally->worst = *path;
+}
+
+static uint16_t common_host(const struct gathered *gathered, const struct tally *tally) {
+    uint32_t count = 0;
+    uint16_t node = 0;
+    for (uint32_t i = 0; i < gathered->count; i++) {
+        if (tally->ends[i] != tally->bad) continue;
+        node = gathered->hosts[i].node;
+        count++;
+    }
+    return count == 1 ? node : 0;
+}
+
+static void report_tally(struct report *report, const struct check *check,
+                         const struct tally *tally) {
+    const struct path *worst = &tally->worst;
+    const struct results *receiver = gathered_results(report->gathered, worst->link->peer);
+    uint16_t common = common_host(report->gathered, tally);
+    char others[96] = "", drops[320] = "";
+    if (common != 0)
+        (void)snprintf(others, sizeof others,
+                       " %u paths are affected, and all begin or end at node %u.", tally->bad,
+                       common);
+    else if (tally->bad > 1)
+        (void)snprintf(others, sizeof others, " %u paths are affected.", tally->bad);
+    bool at_receiver = receiver != NULL && receiver->says.drops[0] != 0;
+    const char *counted = at_receiver ? receiver->says.drops : worst->results->says.drops;
+    if (check->shows_drops && counted[0] != 0)
+        (void)snprintf(drops, sizeof drops, " The %s port counted: %s.",
+                       at_receiver ? "receiving" : "sending", counted);
+    report_find(report, tally->verdict.grade, check->name, common, check->advice,
+                "The path from node %u to node %" PRIu64 " %s.%s%s", worst->node, worst->link->peer,
+                tally->verdict.text, others, drops);
+}
+
+void judge_network(struct report *report) {
+    const struct gathered *gathered = report->gathered;
+    for (size_t c = 0; c < sizeof checks / sizeof *checks; c++) {
+        struct tally tally = {0};
+        for (uint32_t i = 0; i < gathered->count; i++) {
+            const struct gathered_host *host = &gathered->hosts[i];
+            for (uint32_t k = 0; host->results != NULL && k < host->results->is.link_count; k++)
+                count_path(&tally, &checks[c],
+                           &(struct path){gathered, host->node, host->results,
+                                          &host->results->is.links[k]});
+        }
+        if (tally.bad > 0) report_tally(report, &checks[c], &tally);
+    }
+}
