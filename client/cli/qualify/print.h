@@ -1,0 +1,36 @@
+// The report as text, JSON and HTML. All three have the same figures and findings.
+#ifndef CONCLAVE_QUALIFY_PRINT_H
+#define CONCLAVE_QUALIFY_PRINT_H
+
+#include <jansson.h>
+#include <stdio.h>
+
+#include "report.h"
+
+void print_text(const struct report *report, FILE *out);
+void print_html(const struct report *report, FILE *out); // one file that loads nothing
+json_t *print_json(const struct report *report);         // the caller owns it
+
+// ---------------------------------------------------------------- the words that they share
+
+struct section {
+    const char *key, *title;
+    const char *floor; // a sentence about what it is
+    const char *lost;  // the heading of that column. NULL: there is none
+};
+extern const struct section print_sections[FIGURE_KINDS];
+extern const char *const print_grades[GRADES];
+
+#define PRINT_COLUMNS 5u
+extern const enum point print_columns[PRINT_COLUMNS]; // of tables
+
+#define PRINT_BYTES 64u
+const char *print_subject(const struct figure *figure, char text[PRINT_BYTES]); // "1 > 2 short"
+const char *print_point(const struct figure *figure, enum point point, char text[PRINT_BYTES]);
+const char *print_floor(const struct figure *figure, char text[PRINT_BYTES]);
+const char *print_lost(const struct figure *figure, char text[PRINT_BYTES]);
+const char *print_summary(const struct report *report, char text[PRINT_BYTES]);
+const char *print_cluster(const struct report *report,
+                          char text[PRINT_BYTES]); // "3 nodes, durable"
+
+#endif
