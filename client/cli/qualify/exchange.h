@@ -1,0 +1,49 @@
+// Divides the configured port among its users, by the magic numbers of the datagrams: the meeting, the
+// probes, the node of the temporary cluster, and its client.
+//
+// It is a port itself. Whoever polls it also drives the other users, and gets the frames for the node.
+// So they all run on the thread of the port stage, and no datagram waits for another thread.
+#ifndef CONCLAVE_QUALIFY_EXCHANGE_H
+#define CONCLAVE_QUALIFY_EXCHANGE_H
+
+#include <pthread.h>
+
+#include "locker.h"
+#include "port.h"
+#include "probes.h"
+
+struct exchange {
+    struct port port; // first: its functions get this
+    // The real ports, one for each group. Only the first one is measured. The others are polled too,
+    // because a card may put any frame into their queues.
+    uint32_t group_count;
+    struct port *groups[WIRE_GROUPS_MAX];
+    uint64_t own_endpoint; // as the other hosts know it
+
+    pthread_mutex_t lock;
+    struct meeting meeting;           // any thread may use it with the lock
+    _Atomic uint64_t probes_until_ns; // until when it sends probes
+    _Atomic uint64_t ignored;         // datagrams that were for none of the users
+
+    // Change these only while nobody polls.
+    struct probes probes;
+    bool has_node;
+    struct locker *locker; // NULL: this host runs no client
+
+    uint64_t tick_ns;
+    uint32_t handled; // datagrams that the node did not get, since exchange_poll() began
+    uint32_t loop_count;
+    struct packet loop[PACKET_BURST]; // from the client to the node of this host
+    struct packet spare[PACKET_BURST], burst[PROBES_TRAIN], single;
+};
+
+// The caller has set the groups, own_endpoint and the meeting, and the rest is zero.
+void exchange_begin(struct exchange *exchange);
+// For a stage, while there is no node. Returns how much it did.
+uint32_t exchange_poll(struct exchange *exchange, uint64_t now_ns);
+// Sends this host's state at once.
+void exchange_tick(struct exchange *exchange, uint64_t now_ns);
+// The `send` of the locker's options, with the exchange as its context.
+void exchange_send_request(void *context, uint64_t endpoint, const void *data, uint32_t bytes);
+
+#endif
