@@ -79,8 +79,9 @@ if server
     requires: 'conclave = ' + meson.project_version(), description: 'libconclave over a DPDK port')
 endif
 
-# The command line. Only offline/, tune/ and the DPDK port need the server's libraries.
-inc_cli = include_directories('cli/base', 'cli/guard', 'cli/verbs', 'cli/shell', 'cli/offline', 'cli/tune')
+# The command line. Only offline/, tune/, qualify/ and the DPDK port need the server's libraries.
+inc_cli = include_directories('cli/base', 'cli/guard', 'cli/verbs', 'cli/shell', 'cli/offline', 'cli/tune',
+  'cli/qualify')
 # What people write, and how it is answered: unit tests take these too.
 cli_text_sources = files('cli/base/args.c', 'cli/base/lexer.c', 'cli/base/output.c', 'cli/base/suggest.c',
   'cli/base/values.c', 'cli/verbs/txn_text.c')
@@ -110,7 +111,8 @@ if server
   cli_deps += pcapng_dep
   cli_sources += tune_sources
   cli_sources += processor_check_source
-  cli_deps += [client_dpdk_dep, dev_dep, salvage_dep]
+  subdir('cli/qualify')
+  cli_deps += [qualify_dep, client_dpdk_dep, dev_dep, salvage_dep]
 else
   cli_sources += files('cli/base/network_without_dpdk.c', 'cli/offline/without_server.c')
   foreach name : ['file', 'output', 'plain', 'save']

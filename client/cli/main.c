@@ -3,6 +3,7 @@
 
 #include "cli.h"
 #include "offline.h"
+#include "qualify.h"
 #include "shell.h"
 #include "standard_files.h"
 #include "tune.h"
@@ -47,6 +48,7 @@ static const struct verb_entry verbs[] = {
     {NULL, &verb_capture},
     {NULL, &verb_dev},
     {NULL, &verb_tune},
+    {NULL, &verb_qualify},
     {"Members", &verb_member_list},
     {NULL, &verb_member_add},
     {NULL, &verb_member_remove},

@@ -1,6 +1,7 @@
 // For a build without the server's dependencies (-Dserver=disabled): these verbs only say so.
 #include "cli.h"
 #include "offline.h"
+#include "qualify.h"
 #include "tune.h"
 
 static int refuse(struct cli *cli, struct args *args) {
@@ -12,6 +13,7 @@ static int refuse(struct cli *cli, struct args *args) {
 #define MISSING(text)                                                                              \
     { .name = (text), .summary = "not in this build", .run = refuse }
 const struct verb verb_upgrade_hold = MISSING("upgrade hold"), verb_capture = MISSING("capture");
+const struct verb verb_qualify = MISSING("qualify");
 const struct verb verb_dev = MISSING("dev"), verb_doctor = MISSING("doctor"),
                   verb_wal_inspect = MISSING("wal inspect"),
                   verb_cluster_inspect = MISSING("cluster inspect"),

@@ -1,0 +1,136 @@
+// Overwrites blocks of a file without a name, each with a sync, as the log does. First with blocking
+// calls, which are the floor. Then through the ring, on the CPU of the wal stage and with its idle policy.
+#include <string.h>
+#include <sys/statvfs.h>
+
+#include "clocks.h"
+#include "disk.h"
+#include "run.h"
+
+#define BLOCK_BYTES 4096u
+#define FILE_BYTES  MIB
+#define WRITES_MAX  (1u << 18)
+#define PREPARE_NS  (2 * SECOND_NS) // for the log of the temporary node
+
+struct writer {
+    struct disk *disk;
+    struct samples times;
+    uint64_t duration_ns, until_ns; // 0: the first write has not ended
+    uint64_t submitted_ns;          // 0: no write is in flight
+    int32_t result;                 // of the last write
+    atomic_bool has_ended;
+    _Alignas(BLOCK_BYTES) uint8_t block[BLOCK_BYTES];
+};
+
+static uint64_t next_offset(const struct writer *writer) {
+    return (uint64_t)writer->times.count * BLOCK_BYTES % FILE_BYTES;
+}
+
+// The first write sets up the ring, and does not count. False: this was the last one.
+static bool note_write(struct writer *writer, int32_t result) {
+    uint64_t now_ns = node_clock_ns();
+    writer->result = result;
+    if (writer->until_ns == 0) {
+        writer->until_ns = now_ns + writer->duration_ns;
+        return result == BLOCK_BYTES;
+    }
+    return result == BLOCK_BYTES && samples_add(&writer->times, now_ns - writer->submitted_ns) &&
+           now_ns < writer->until_ns;
+}
+
+static uint32_t poll_writer(void *context, uint64_t now_ns) {
+    struct writer *writer = context;
+    struct disk *disk = writer->disk;
+    struct disk_completion completion;
+    if (writer->has_ended) return 0;
+    bool submits = writer->submitted_ns == 0;
+    if (submits) {
+        writer->submitted_ns = node_clock_ns();
+        (void)disk->ops->submit_write(disk, 0, next_offset(writer), writer->block, BLOCK_BYTES, 0);
+    }
+    if (disk->ops->poll(disk, &completion, 1) == 0) return submits;
+    writer->has_ended = !note_write(writer, completion.result);
+    writer->submitted_ns = 0;
+    return 1;
+}
+
+static int writer_fd(void *context) {
+    struct disk *disk = ((struct writer *)context)->disk;
+    return disk->ops->wait_fd(disk);
+}
+
+static bool writer_waits(void *context) {
+    return disk_uring_is_busy(((struct writer *)context)->disk);
+}
+
+static struct spread write_plainly(const struct run *run, struct writer *writer) {
+    struct disk *disk = writer->disk;
+    do writer->submitted_ns = node_clock_ns();
+    while (note_write(writer,
+                      disk->ops->write(disk, 0, next_offset(writer), writer->block, BLOCK_BYTES)) &&
+           !run->stops);
+    writer->submitted_ns = 0;
+    return samples_spread(&writer->times);
+}
+
+static struct spread write_as_stage(struct run *run, struct writer *writer) {
+    const struct topology_stage stage = {.name = "wal",
+                                         .context = writer,
+                                         .poll = poll_writer,
+                                         .wait_fd = writer_fd,
+                                         .waits_for_disk = writer_waits};
+    int cpu = run_cpu(&run->first.topology.wal);
+    char error[256];
+    writer->times.count = 0;
+    writer->until_ns = 0;
+    (void)writer->disk->ops->register_buffers(writer->disk, (void *[]){writer->block},
+                                              (uint32_t[]){BLOCK_BYTES}, 1);
+    struct topology *topology = run_start_stages(run, &stage, &cpu, 1, false, error);
+    if (topology == NULL) run_fail(run, error);
+    while (topology != NULL && !writer->has_ended && run_pause(run, UINT64_MAX)) continue;
+    run_stop_stages(&topology);
+    return samples_spread(&writer->times);
+}
+
+// The temporary node must start soon, and must not fill a disk that others use.
+static uint64_t log_room_bytes(const char *directory, uint64_t file_ns) {
+    struct statvfs space;
+    uint64_t bytes = PREPARE_NS * FILE_BYTES / max_u64(file_ns, 1);
+    if (statvfs(directory, &space) != 0 || space.f_blocks == 0) return bytes;
+    return min_u64(bytes, (uint64_t)space.f_bavail * space.f_frsize / 2);
+}
+
+static void write_both_ways(struct run *run, struct writer *writer, uint64_t duration_ns) {
+    struct disk_results *results = &run->results.is.disk;
+    char error[256];
+    bool created;
+    uint64_t began_ns = node_clock_ns();
+    writer->result = writer->disk->ops->open(writer->disk, 0, "probe", FILE_BYTES, &created);
+    run->log_room_bytes = log_room_bytes(run->directory, node_clock_ns() - began_ns);
+    writer->duration_ns = duration_ns / 2;
+    if (writer->result == 0) results->plain = write_plainly(run, writer);
+    if (writer->result == BLOCK_BYTES && !run->stops) results->ring = write_as_stage(run, writer);
+    if (writer->result == BLOCK_BYTES) return;
+    (void)snprintf(error, sizeof error, "cannot write in %.150s: %s", run->directory,
+                   writer->result < 0 ? strerror(-writer->result) : "the write was cut short");
+    run_fail(run, error);
+}
+
+void measure_disk(struct run *run) {
+    static struct writer writer; // the kernel may still read its block after a signal
+    char error[256] = "not enough memory to measure the disk";
+    uint64_t duration_ns = run_begin_step(run, STEP_DISK, 3);
+    memset(writer.block, 0xc1, sizeof writer.block);
+    run->results.is.disk.in_memory = disk_examine(run->directory).weakness == DISK_IN_MEMORY;
+    if (samples_open(&writer.times, WRITES_MAX))
+        writer.disk = disk_uring_open_nameless(run->directory, error);
+    if (writer.disk == NULL) {
+        run_fail(run, error);
+    } else {
+        if (run->config.submit == CONFIG_SUBMIT_WORKER) disk_uring_use_workers(writer.disk);
+        write_both_ways(run, &writer, duration_ns);
+        writer.disk->ops->close(writer.disk);
+    }
+    samples_close(&writer.times);
+    run_finish_step(run, STEP_DISK);
+}
