@@ -18,6 +18,7 @@ fuzz_targets = {
   'steps': machine_dep,
   'backup': salvage_dep,
   'tune': tune_dep,
+  'qualify': qualify_pure_dep,
   'report': view_dep,
   'wal': [fakes_dep, storage_dep],
 }

@@ -13,6 +13,7 @@ subdir('node')
 subdir('daemon')
 subdir('monitor')
 subdir('client')
+subdir('qualify')
 subdir('scripts')
 if gateway
   subdir('mirror')
