@@ -143,3 +143,23 @@ foreach name, suites : {'dpdk_open': [], 'dpdk_secure': ['full'], 'udp_open': ['
   test('capture_' + name, find_program('capture.sh'), args: [meson.project_build_root(), name.split('_')],
     depends: [cluster_programs, dissector], suite: ['cluster'] + suites, timeout: cluster_timeout, priority: 8)
 endforeach
+# `conclave qualify`. Each entry has the script, the port and the case. Those with `true` are in the default suite.
+foreach how : [['qualify', 'udp', 'plain', true], ['qualify', 'udp', 'refusals', true],
+    ['qualify', 'net_af_xdp', 'plain'], ['qualify', 'net_af_xdp', 'refusals'], ['qualify', 'net_af_packet', 'refusals'],
+    ['qualify', 'udp6', 'secure'], ['qualify', 'udp', 'secure'], ['qualify', 'udp', 'alone'], ['qualify', 'udp', 'nine'],
+    ['qualify', 'udp', 'split'], ['qualify', 'net_af_packet', 'split'], ['qualify', 'udp', 'byzantine'],
+    ['qualify', 'udp', 'late'], ['qualify_faults', 'udp', 'own_mtu'], ['qualify_faults', 'udp', 'frozen'],
+    ['qualify_faults', 'udp', 'one_way'], ['qualify_faults', 'udp', 'node'], ['qualify_faults', 'udp', 'settings'],
+    ['qualify_faults', 'udp', 'killed'], ['qualify_faults', 'udp', 'killed_early'],
+    ['qualify_faults', 'net_af_xdp', 'interrupted']]
+  test('qualify_@0@_@1@'.format(how[2], how[1]), find_program(how[0] + '.sh'),
+    args: [meson.project_build_root(), how[1], how[2]], depends: [conclaved, conclave_cli],
+    suite: how.length() > 3 ? 'cluster' : ['cluster', 'full'], timeout: cluster_timeout, priority: how[2] == 'late' ? 95 : 7)
+endforeach
+foreach fault : ['loss', 'mtu', 'disk', 'cpu', 'silent']
+  foreach port : ['udp', 'net_af_xdp']
+    test('qualify_@0@_@1@'.format(fault, port), find_program('qualify_faults.sh'),
+      args: [meson.project_build_root(), port, fault], depends: conclave_cli, suite: ['cluster', 'full'],
+      timeout: cluster_timeout, priority: 12)
+  endforeach
+endforeach
