@@ -62,7 +62,7 @@ fault_frozen() {
     FROZEN=$CLUSTER_DIR/data2
     fsfreeze -f "$FROZEN"
     qualify_start 1 3 && qualify_ends 15 1 3
-    eventually "the report of host 2" grep -q '</html>' "$CLUSTER_DIR/2.html"
+    eventually "the report of host 2" grep -qs "</html>" "$CLUSTER_DIR/2.html"
     names 1 host.failure 2 'stuck while measuring the disk'
     names 2 host.failure 2 'stuck while measuring the disk'
     fsfreeze -u "$FROZEN"

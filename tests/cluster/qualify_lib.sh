@@ -85,7 +85,7 @@ qualify_all() { # STATUSES
     # shellcheck disable=SC2046 # one argument for each host
     qualify_start $(seq "$HOSTS") && qualify_ends "$1" $(seq "$HOSTS")
 }
-await_step() { eventually "host $1 to be $2" grep -q "$2" "$CLUSTER_DIR/$1.log"; } # HOST WORDS
+await_step() { eventually "host $1 to be $2" grep -qs "$2" "$CLUSTER_DIR/$1.log"; } # HOST WORDS
 
 reports() { # HOST DESCRIPTION JQ-CONDITION
     jq -e "$3" "$CLUSTER_DIR/$1.json" > /dev/null || die "the report of host $1 does not show that $2"

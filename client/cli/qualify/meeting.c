@@ -144,7 +144,8 @@ void meeting_finish_step(struct meeting *meeting, enum step step, const struct r
     for (uint32_t i = 0; i < meeting->peer_count; i++) {
         own->is.links[i].peer = meeting->peers[i].node;
         own->is.links[i].contact = meeting->peers[i].contact;
-        own->is.links[i].step = meeting->peers[i].state.done;
+        const struct message_state *state = &meeting->peers[i].state;
+        own->is.links[i].step = max_u32(state->done, state->flags & STATE_BEGUN ? STEP_NETWORK : 0);
     }
     results_clean(own);
     meeting->done = step + 1;
