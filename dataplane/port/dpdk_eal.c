@@ -104,9 +104,9 @@ static void describe_failure(int reason, char error[256]) {
         return;
     }
     snprintf(error, 256,
-             "DPDK did not start (%s). Reserve hugepages (`echo 64 > "
-             "/sys/kernel/mm/hugepages/hugepages-2048kB/nr_hugepages`) or use --no-huge. Each "
-             "process needs its own --file-prefix. Details: CONCLAVE_EAL_LOG=debug",
+             "DPDK did not start (%s). Reserve hugepages (`conclave tune --config FILE --only "
+             "memory.hugepages --apply`) or use --no-huge. Each process needs its own "
+             "--file-prefix. Details: CONCLAVE_EAL_LOG=debug",
              rte_strerror(reason));
 }
 

@@ -16,6 +16,7 @@
 bool interface_is_used(uint32_t index, char use[INTERFACE_USE_BYTES]);
 
 // ---- interface_facts.c
+bool interface_is_up(uint32_t index); // as set by the administrator
 bool interface_lacks_carrier(uint32_t index);
 bool interface_is_gone(uint32_t index);
 // Sets those of speed, FEC, pause frames and firmware that the kernel knows, and leaves the others.

@@ -22,6 +22,11 @@ static int ask_kernel(uint32_t index, unsigned long question, struct ifreq *requ
     return error;
 }
 
+bool interface_is_up(uint32_t index) {
+    struct ifreq request = {0};
+    return ask_kernel(index, SIOCGIFFLAGS, &request) == 0 && (request.ifr_flags & IFF_UP) != 0;
+}
+
 bool interface_lacks_carrier(uint32_t index) {
     struct ifreq request = {0};
     int error = ask_kernel(index, SIOCGIFFLAGS, &request);

@@ -61,11 +61,17 @@ static bool has_gateway(const char *table, uint32_t name_column, uint32_t flags_
     return found;
 }
 
-static bool is_used_itself(const char *name, char use[INTERFACE_USE_BYTES]) {
+// A bridge that is down forwards nothing. Open vSwitch leaves its own one down.
+static bool is_bridge(const char *name) {
     char path[64];
-    if (has_address(name, use)) return true;
     snprintf(path, sizeof path, "/sys/class/net/%.15s/bridge", name);
-    bool bridge = access(path, F_OK) == 0 || strcmp(name, "ovs-system") == 0;
+    return strcmp(name, "ovs-system") == 0 ||
+           (access(path, F_OK) == 0 && interface_is_up(if_nametoindex(name)));
+}
+
+static bool is_used_itself(const char *name, char use[INTERFACE_USE_BYTES]) {
+    if (has_address(name, use)) return true;
+    bool bridge = is_bridge(name);
     if (!bridge && !has_gateway("/proc/net/route", 0, 3, name) &&
         !has_gateway("/proc/net/ipv6_route", 9, 8, name))
         return false;

@@ -55,7 +55,8 @@ static void routes_count_without_an_address(void **state) {
 static void interfaces_above_it_count(void **state) {
     assert_string_equal(use_after("ip link add link card name above type macvlan"), "free");
     assert_string_equal(use_after("ip link add top type bridge && ip link set above master top"),
-                        "top is a bridge");
+                        "free");
+    assert_string_equal(use_after("ip link set top up"), "top is a bridge");
     assert_string_equal(use_after("ip link del top && ip address add 10.0.0.1/24 dev above"),
                         "above has the address 10.0.0.1");
 }
