@@ -59,7 +59,8 @@ MODULES: dict[str, tuple[str, str]] = {
     "consensus/machine/apply": ("", "protocol/wire consensus/raft "
                                 + machine_parts("format state access locks keys sessions")),
     "storage": ("store.h disk.h", "protocol/wire consensus/raft"),
-    "dataplane/port": ("port.h packet.h counters.h dpdk_eal.h capture_ring.h net_frame.h", "protocol/wire protocol/names"),
+    "dataplane/port": ("port.h packet.h counters.h dpdk_eal.h capture_ring.h net_frame.h card_drivers.h",
+                       "protocol/wire protocol/names"),
     "dataplane/capture": ("capture.h pcapng.h", "dataplane/port"),
     "dataplane/node/rings": ("rings.h", "dataplane/port"),
     "dataplane/node/core": ("core.h options.h", "protocol/wire dataplane/port consensus/replica consensus/machine "
@@ -96,7 +97,7 @@ MODULES: dict[str, tuple[str, str]] = {
     "client/cli/verbs": ("verbs.h", f"{PUBLIC} protocol/wire protocol/names monitor/counters monitor/health monitor/view "
                                     "client/announce client/cli/base client/cli/guard"),
     "client/cli/shell": ("shell.h", "client/cli/base client/cli/verbs"),
-    "client/cli/tune": ("tune.h", "client/cli/base protocol/wire dataplane/daemon"),
+    "client/cli/tune": ("tune.h", "client/cli/base protocol/wire dataplane/port dataplane/daemon"),
     "client/cli/qualify": ("qualify.h", "client/cli/base protocol/wire security storage dataplane/port dataplane/daemon "
                                         "client/library"),
     "client/cli/offline": ("offline.h", f"{PUBLIC} client/cli/base protocol/wire security storage dataplane/daemon "

@@ -1,5 +1,5 @@
 # `conclave tune`. No test lets it change the machine that runs the test.
-tune_dep = declare_dependency(include_directories: inc_cli, dependencies: [config_dep, client_dep, dependency('jansson')],
+tune_dep = declare_dependency(include_directories: inc_cli, dependencies: [config_dep, client_dep, port_udp_dep, dependency('jansson')],
   link_with: static_library('tune_pure', tune_pure_sources, cli_text_sources, include_directories: inc_cli,
     dependencies: [config_dep, client_dep, dependency('jansson')]))
 test('tune_judge', executable('test_tune_judge', 'test_judge.c', dependencies: [tune_dep, cmocka]), suite: 'unit')

@@ -2,8 +2,8 @@
 #ifndef CONCLAVE_TUNE_FACTS_H
 #define CONCLAVE_TUNE_FACTS_H
 
+#include "card_drivers.h"
 #include "config.h"
-#include "drivers.h"
 #include "formats.h"
 
 // One file, or the result of one system call.
@@ -76,7 +76,7 @@ struct net_facts {
     struct fact no_iommu_mode, receive_max, send_max;
     struct fact plugins;   // the directory of DPDK's drivers, or a driver that cannot be read
     const char *installed; // their names, separated by blanks. NULL: there are none
-    const char *abi;       // the major number of their libraries
+    unsigned abi;          // the major number of their libraries
     struct service_facts service;
 };
 

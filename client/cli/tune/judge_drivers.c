@@ -14,13 +14,18 @@ static bool is_installed(const struct net_facts *net, const char *name) {
 
 // ---------------------------------------------------------------- the driver
 
+static const char *package_of(const char *name, unsigned abi) {
+    char package[DRIVER_PACKAGE_BYTES];
+    card_driver_package(name, abi, package);
+    return text_of("%s", package);
+}
+
 // A driver that is missing cannot say which cards it knows. So these are all of the card's vendor.
 static const char *missing_packages(const struct net_facts *net, const char *vendor) {
     const char *packages = NULL;
-    for (const struct driver *driver = drivers; driver->name; driver++)
-        if (driver->vendors && text_among(vendor, driver->vendors) &&
-            !is_installed(net, driver->name))
-            packages = text_join(packages, " ", driver_package(driver->name, net->abi));
+    for (const struct driver *driver = card_drivers; driver->name; driver++)
+        if (card_driver_serves(driver, vendor) && !is_installed(net, driver->name))
+            packages = text_join(packages, " ", package_of(driver->name, net->abi));
     return packages;
 }
 
@@ -47,13 +52,12 @@ static void judge_virtual_driver(const struct net_facts *net, const struct card 
     if (!net->plugins.text) return check_unknown(check, net->plugins);
     check->current = text_of("%s is missing", name);
     check_fail(check, GRADE_BROKEN, NULL,
-               text_of("apt-get install %s", driver_package(name, net->abi)));
+               text_of("apt-get install %s", package_of(name, net->abi)));
 }
 
 // Debian 13, which has the libraries of number 25, has moved Intel's firmware.
-static const char *firmware_package(const struct driver *driver, const char *abi) {
-    return driver->firmware_package && strverscmp(abi, "25") >= 0 ? "firmware-intel-misc"
-                                                                  : driver->firmware_package;
+static const char *firmware_package(const struct driver *driver, unsigned abi) {
+    return driver->firmware_package && abi >= 25 ? "firmware-intel-misc" : driver->firmware_package;
 }
 
 static void judge_firmware(const struct net_facts *net, const struct card *card,
@@ -121,9 +125,9 @@ bool allows_physical_addresses(const struct service_facts *service) {
 // The operator's own drop-ins count too, so this looks for a setting instead of a file's name.
 static void judge_drop_in(const struct service_facts *service, const struct card *card,
                           const char *virtual, struct report *report) {
-    const char *name = virtual                                         ? text_of("%s.conf", virtual)
-                       : driver_beside_kernel(card->vendor.text, NULL) ? "mlx5.conf"
-                                                                       : "vfio-pci.conf";
+    const char *name = virtual ? text_of("%s.conf", virtual)
+                       : card_driver_beside_kernel(card->vendor.text, NULL) ? "mlx5.conf"
+                                                                            : "vfio-pci.conf";
     struct check *check = report_add(report, "net.drop_in", card->name, name);
     check->current = "present";
     if (virtual ? format_unit_has(service->drop_ins, "RestrictAddressFamilies",
@@ -139,7 +143,7 @@ static void judge_drop_in(const struct service_facts *service, const struct card
 void judge_drivers(const struct net_facts *net, uint32_t index, struct report *report) {
     const struct card *card = &net->cards[index];
     const struct eal_card *given = &net->eal.cards[index];
-    const struct driver *driver = driver_named(card->dpdk_driver);
+    const struct driver *driver = card_driver_named(card->dpdk_driver);
     bool is_card = card->vendor.text && card->class.text && text_starts(card->class.text, "0x02");
     if (!card->device.text || !(is_card || given->driver)) return;
     if (given->driver)

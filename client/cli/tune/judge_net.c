@@ -227,7 +227,7 @@ static bool judge_pci(const struct net_facts *net, const struct card *card, stru
     if (!check_word(check, card->class) || !check_word(check, card->vendor) ||
         (card->driver.error != ENOENT && !check_word(check, card->driver)))
         return false;
-    const struct driver *beside = driver_beside_kernel(card->vendor.text, card->driver.text);
+    const struct driver *beside = card_driver_beside_kernel(card->vendor.text, card->driver.text);
     check->wanted = beside ? beside->kernel : "vfio-pci";
     check->current = card->driver.text ? card->driver.text : "none";
     if (!text_starts(card->class.text, "0x02")) {

@@ -84,7 +84,7 @@ static const char *firmware_places(const char *root, const struct driver *driver
 }
 
 static void read_firmware(const char *root, const struct eal_card *given, struct card *card) {
-    const struct driver *driver = driver_named(card->dpdk_driver);
+    const struct driver *driver = card_driver_named(card->dpdk_driver);
     if (!driver || !driver->firmware) return;
     struct texts places = text_split(firmware_places(root, driver, given), "\n");
     root = software_root(root);
@@ -121,7 +121,7 @@ static void read_service(const struct source *source, struct service_facts *serv
 void read_drivers(const struct source *source, struct net_facts *net) {
     const char *root = software_root(source->root);
     struct texts more = text_split(net->eal.plugins ? net->eal.plugins : "", " ");
-    net->abi = text_of("%d", DPDK_ABI_NUMBER);
+    net->abi = DPDK_ABI_NUMBER;
     net->plugins = root_resolve(root, DPDK_PLUGINS);
     for (size_t i = 0; i < more.count; i++) read_plugins(root, more.at[i], net);
     read_plugins(root, DPDK_PLUGINS, net);

@@ -142,7 +142,7 @@ static struct card read_pci_card(const char *root, const char *address, const ch
     card.model = root_read(root, text_of("%s/device", directory));
     card.driver = root_link(root, text_of("%s/driver", directory));
     read_group(root, &card);
-    if (driver_beside_kernel(card.vendor.text, NULL))
+    if (card_driver_beside_kernel(card.vendor.text, NULL))
         read_shared_interface(root, arguments, &card);
     else
         read_pci_interfaces(root, &card);
