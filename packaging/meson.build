@@ -31,6 +31,7 @@ if server
   endforeach
   install_data('systemd/copy-key', install_dir: get_option('libexecdir') / 'conclave')
   install_data('systemd/vfio-pci.conf', 'systemd/af_xdp.conf', 'systemd/af_packet.conf', 'systemd/mlx5.conf',
+    'systemd/hugepages.conf', 'systemd/vfio-noiommu.conf',
     install_dir: get_option('datadir') / 'conclave/systemd')
   install_data('systemd/sysusers.conf', rename: 'conclave.conf', install_dir: 'lib/sysusers.d')
   install_data('systemd/60-conclave.rules', install_dir: 'lib/udev/rules.d')
