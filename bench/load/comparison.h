@@ -1,0 +1,71 @@
+// The figures of a comparison, and what may be concluded from them. Nothing here measures or prints.
+#ifndef CONCLAVE_LOAD_COMPARISON_H
+#define CONCLAVE_LOAD_COMPARISON_H
+
+#include "arguments.h"
+
+enum load_shape { SHAPE_ONE, SHAPE_RATE, SHAPE_MANY, SHAPES };
+
+struct round_figures {
+    double p50_us; // of the first step
+    double rate;   // whole operations per second
+    double steal_percent, own_percent;
+};
+
+struct series { // one system under one load
+    uint32_t rounds;
+    struct round_figures round[ROUNDS_MAX];
+    struct histogram first; // of all rounds
+    uint64_t errors, late;
+};
+
+struct compared {
+    const struct target *target;
+    struct driver_about about;
+    char left_out[DRIVER_TROUBLE_BYTES]; // why it was not measured, or not to the end; "": it was
+    char last_error[DRIVER_TROUBLE_BYTES];
+    bool left_behind;
+    struct series series[SHAPES];
+};
+
+struct comparison {
+    const struct arguments *arguments;
+    uint32_t count;
+    struct compared systems[SYSTEMS_MAX]; // the first is Conclave
+    bool interrupted;
+};
+
+struct spread {
+    uint32_t count; // 0: the others mean nothing
+    double median, least, most;
+};
+
+#define COMPARISON_NOTES_MAX  40u
+#define COMPARISON_TEXT_BYTES 400u
+
+struct notes {
+    uint32_t count;
+    char text[COMPARISON_NOTES_MAX][COMPARISON_TEXT_BYTES];
+};
+
+struct run_options comparison_load(const struct arguments *arguments, enum load_shape shape);
+const char *comparison_load_text(const struct arguments *arguments, enum load_shape shape,
+                                 char text[COMPARISON_TEXT_BYTES]);
+// Adds a round. It returns false, and adds only the errors, if no operation has succeeded.
+bool comparison_add(struct series *series, const struct measurement *measurement);
+
+struct spread comparison_latency(const struct series *series); // the p50 of the rounds
+struct spread comparison_rate(const struct series *series);
+// How many times as fast Conclave was in the same rounds: by rate with many clients, else by p50.
+struct spread comparison_ratio(const struct comparison *comparison, uint32_t system,
+                               enum load_shape shape);
+// Whether there are at least three rounds, and all agree on which system is faster.
+bool comparison_is_clear(struct spread ratio);
+
+const char *comparison_durability(const struct driver_about *about,
+                                  char text[COMPARISON_TEXT_BYTES]);
+// All that a reader must know before trusting the figures, in sentences.
+void comparison_notes(const struct comparison *comparison, struct notes *notes);
+bool comparison_is_complete(const struct comparison *comparison); // and without errors
+
+#endif

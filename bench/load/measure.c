@@ -1,0 +1,39 @@
+// See measure.h.
+#include "measure.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "base.h"
+#include "console.h"
+
+#define TTL_MIN_MS 60000u // longer than the run and a failover
+
+static void complete(struct run_options *run, struct driver_options *driver) {
+    if (run->leases < run->places || !run->mix->any_lease) run->leases = run->places;
+    if (run->leases < run->mix->leases) run->leases = run->mix->leases;
+    if (run->contenders == 0 || run->contenders > run->places) run->contenders = run->places;
+    run->stop = &console_stop;
+    if (driver->connections > run->places) driver->connections = run->places;
+    driver->places = run->places;
+    driver->leases = run->leases;
+    driver->ttl_ms = TTL_MIN_MS + 2 * (run->warm_ns + run->window_ns) / MS_NS;
+}
+
+bool measure(const struct target *target, const struct run_options *run, struct measurement *m) {
+    struct driver_options options = target->options;
+    memset(m, 0, sizeof *m);
+    m->run = *run;
+    complete(&m->run, &options);
+    struct driver *driver = target->kind->open(&options, m->trouble);
+    if (driver == NULL) return false;
+    bool good = run_measure(&m->run, target->kind, driver, &m->result, m->trouble);
+    if (good) driver_say(m->trouble, "%s", driver->trouble[0] ? driver->trouble : "no answer");
+    m->about = driver->about;
+    target->kind->close(driver);
+    if (m->result.left_behind)
+        console_say("%s has not confirmed the cleanup. Leases, and names with %016" PRIx64
+                    " in them, may remain. They expire when it has worked for %" PRIu64 " s",
+                    target->title, options.run, options.ttl_ms / 1000 + 60);
+    return good;
+}
