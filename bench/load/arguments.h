@@ -1,0 +1,25 @@
+// The command line and the environment of conclave-bench.
+#ifndef CONCLAVE_LOAD_ARGUMENTS_H
+#define CONCLAVE_LOAD_ARGUMENTS_H
+
+#include "measure.h"
+
+enum { EXIT_DONE, EXIT_UNFINISHED, EXIT_USAGE, EXIT_LACKS };
+
+#define SYSTEMS_MAX 4u // Conclave, etcd, ZooKeeper, Redis
+#define ROUNDS_MAX  100u
+
+struct arguments {
+    struct target targets[SYSTEMS_MAX]; // in a comparison, the first is Conclave
+    uint32_t target_count;
+    struct run_options run; // in a comparison, `places` and `rate` are for the loads that have them
+    uint32_t rounds;        // 0: one measurement, no comparison
+    const char *plot;       // a file, or NULL
+    bool html;              // the plot is a page
+    bool json;
+};
+
+// Exits after the help, a list or a mistake. The result points into argv and static memory.
+void arguments_read(struct arguments *arguments, int argc, char **argv);
+
+#endif

@@ -1,0 +1,69 @@
+// See login.h.
+#include "login.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+static void default_to(const char **field, const char *variable) {
+    const char *value = getenv(variable);
+    if (*field == NULL && value != NULL && value[0] != 0) *field = value;
+}
+
+// The first line, without a byte order mark and the end of the line.
+static bool read_password(struct login *login, char error[256]) {
+    char line[LOGIN_TEXT_MAX + 8] = "";
+    FILE *file = fopen(login->password_file, "re");
+    if (file == NULL || (fgets(line, sizeof line, file) == NULL && ferror(file))) {
+        driver_say(error, "cannot read %s: %s", login->password_file, strerror(errno));
+        if (file != NULL) fclose(file);
+        return false;
+    }
+    fclose(file);
+    const char *password = line + (strncmp(line, "\xef\xbb\xbf", 3) == 0 ? 3 : 0);
+    size_t length = strcspn(password, "\r\n");
+    if (length == 0 || length > LOGIN_TEXT_MAX || (uint8_t)line[0] >= 0xfe) {
+        driver_say(error, "the first line of %s must be a password of 1 to 255 bytes, in UTF-8",
+                   login->password_file);
+        return false;
+    }
+    memcpy(login->password, password, length);
+    login->driver.password = login->password;
+    return true;
+}
+
+static void default_to_etcdctl(struct login *login) {
+    struct driver_login *driver = &login->driver;
+    bool has_user = driver->user != NULL;
+    default_to(&driver->user, "ETCDCTL_USER");
+    if (driver->user != NULL) default_to(&driver->password, "ETCDCTL_PASSWORD");
+    const char *colon = !has_user && driver->user != NULL ? strchr(driver->user, ':') : NULL;
+    if (colon != NULL && driver->password == NULL) { // USER:PASSWORD
+        snprintf(login->user, sizeof login->user, "%.*s", (int)(colon - driver->user),
+                 driver->user);
+        driver->user = login->user;
+        driver->password = colon + 1;
+    }
+    default_to(&driver->cacert, "ETCDCTL_CACERT");
+    default_to(&driver->cert, "ETCDCTL_CERT");
+    default_to(&driver->key, "ETCDCTL_KEY");
+}
+
+bool login_complete(struct login *login, const char *system, char error[256]) {
+    struct driver_login *driver = &login->driver;
+    bool redis = strcmp(system, "redis") == 0;
+    if (login->password_file != NULL && !read_password(login, error)) return false;
+    if (strcmp(system, "etcd") == 0) default_to_etcdctl(login);
+    if (redis) default_to(&driver->password, "REDISCLI_AUTH");
+    if (!redis && (driver->user == NULL) != (driver->password == NULL))
+        driver_say(error, "a login needs both --%s-user and --%s-password-file", system, system);
+    else if (driver->key != NULL && driver->cert == NULL)
+        driver_say(error, "--%s-key needs --%s-cert", system, system);
+    else if ((driver->user != NULL && strlen(driver->user) > LOGIN_TEXT_MAX) ||
+             (driver->password != NULL && strlen(driver->password) > LOGIN_TEXT_MAX))
+        driver_say(error, "the user and the password for %s can have at most 255 bytes", system);
+    else
+        return true;
+    return false;
+}
