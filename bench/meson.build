@@ -1,10 +1,63 @@
-# Benchmarks: disk and network alone, a client with one request at a time, the load generator, and micro
-# benchmarks. scripts/bench runs them.
+# conclave-bench, which is installed, and the benchmarks that only scripts/bench runs: disk and network alone, a client
+# with one request at a time, and micro benchmarks.
+libm = cc.find_library('m')
+
+# The load generator. A driver for another system is built only if the client library of that system is
+# installed.
+load_drivers = ['conclave']
+load_sources = files('clients/wire_client.c', 'clients/client_port.c', 'load/driver_conclave.c', 'load/driver_bare.c',
+  'load/driver.c', 'load/endpoints.c', 'load/tcp.c')
+load_deps = [client_dpdk_dep, port_udp_dep, port_dpdk_dep, wire_dep, names_dep, openssl, dependency('jansson'), libm]
+
+nghttp2 = dependency('libnghttp2', required: get_option('peers'))
+protobuf = dependency('libprotobuf-c', required: get_option('peers'))
+protoc = find_program('protoc-c', required: get_option('peers'))
+if nghttp2.found() and protobuf.found() and protoc.found()
+  etcd_messages = custom_target('etcd.proto', input: 'load/etcd.proto',
+    output: ['etcd.pb-c.c', 'etcd.pb-c.h'],
+    command: [protoc, '--proto_path=@CURRENT_SOURCE_DIR@/load', '--c_out=@OUTDIR@', '@INPUT@'])
+  load_drivers += ['etcd', 'etcd_lock']
+  load_sources += [etcd_messages, files('load/driver_etcd.c', 'load/etcd_members.c', 'load/etcd_request.c', 'load/grpc.c')]
+  load_deps += [nghttp2, protobuf]
+endif
+
+zookeeper = cc.find_library('zookeeper_st', has_headers: 'zookeeper/zookeeper.h',
+  required: get_option('peers'))
+if zookeeper.found()
+  load_drivers += ['zookeeper', 'zookeeper_lock']
+  load_sources += files('load/driver_zookeeper.c', 'load/zookeeper_servers.c')
+  load_deps += zookeeper
+endif
+
+hiredis = dependency('hiredis', required: get_option('peers'))
+if hiredis.found()
+  load_drivers += 'redis'
+  load_sources += files('load/driver_redis.c', 'load/redis_server.c')
+  load_deps += hiredis
+endif
+
+configure_file(output: 'load_drivers.h',
+  configuration: {'LOAD_DRIVERS': 'X(driver_' + ') X(driver_'.join(load_drivers) + ')'})
+# The load generator without drivers and main(). The tests have a driver of their own.
+load_core = files('load/histogram.c', 'load/schedule.c', 'load/mix.c', 'load/run.c', 'load/usage.c')
+inc_load = include_directories('.', 'load')
+load_lib = static_library('load', load_core, load_sources, 'load/comparison.c', 'load/report.c', 'load/show_text.c',
+  'load/show_json.c', 'load/show_plot.c', dependencies: load_deps)
+conclave_bench = executable('conclave-bench', 'load/main.c', 'load/arguments.c', 'load/help.c', 'load/login.c',
+  'load/console.c', 'load/measure.c', 'load/rounds.c', processor_check_source, link_with: load_lib, dependencies: load_deps,
+  c_args: '-DCONCLAVE_VERSION_TEXT="' + meson.project_version() + '"', install: true)
+# Scripts know it by this name.
+load = custom_target(input: conclave_bench, output: 'load', command: ['ln', '-f', '@INPUT@', '@OUTPUT@'],
+  build_by_default: true)
+
+if not get_option('bench')
+  subdir_done()
+endif
+
 pingpong = executable('pingpong', 'floor/pingpong.c', dependencies: [port_udp_dep, port_dpdk_dep])
 floor_disk = executable('floor_disk', 'floor/floor_disk.c', dependencies: threads)
 executable('floor_tail', 'floor/floor_tail.c', 'load/histogram.c', dependencies: [wire_dep, threads])
 
-libm = cc.find_library('m')
 locker_deps = [client_dpdk_dep, port_udp_dep, wire_dep, libm]
 locker = static_library('locker', 'clients/locker.c', 'clients/locker_library.c', 'clients/locker_bare.c', 'clients/wire_client.c', 'clients/client_port.c',
   dependencies: locker_deps)
@@ -18,49 +71,9 @@ executable('snapshot', 'clients/snapshot.c', dependencies: client_dep)
 executable('kept', 'clients/kept.c', include_directories: inc_wire, dependencies: client_dep)
 executable('watch_conclave', 'watch/main.c', 'watch/conclave.c', dependencies: client_dep)
 
-# The load generator. A driver for another system is built only if the client library of that system is
-# installed.
-load_drivers = ['conclave']
-load_sources = files('clients/wire_client.c', 'clients/client_port.c', 'load/driver_conclave.c', 'load/driver_bare.c')
-load_deps = [client_dpdk_dep, port_udp_dep, port_dpdk_dep, wire_dep, libm]
-
-nghttp2 = dependency('libnghttp2', required: get_option('peers'))
-protobuf = dependency('libprotobuf-c', required: get_option('peers'))
-protoc = find_program('protoc-c', required: get_option('peers'))
-if nghttp2.found() and protobuf.found() and protoc.found()
-  etcd_messages = custom_target('etcd.proto', input: 'load/etcd.proto',
-    output: ['etcd.pb-c.c', 'etcd.pb-c.h'],
-    command: [protoc, '--proto_path=@CURRENT_SOURCE_DIR@/load', '--c_out=@OUTDIR@', '@INPUT@'])
-  load_drivers += ['etcd', 'etcd_lock']
-  load_sources += [etcd_messages, files('load/driver_etcd.c', 'load/etcd_request.c', 'load/grpc.c')]
-  load_deps += [nghttp2, protobuf]
-  executable('watch_etcd', 'watch/main.c', 'watch/etcd.c', 'load/etcd_request.c', 'load/grpc.c',
-    etcd_messages, dependencies: [nghttp2, protobuf])
+if 'etcd' in load_drivers
+  executable('watch_etcd', 'watch/main.c', 'watch/etcd.c', link_with: load_lib, dependencies: load_deps)
 endif
-
-zookeeper = cc.find_library('zookeeper_st', has_headers: 'zookeeper/zookeeper.h',
-  required: get_option('peers'))
-if zookeeper.found()
-  load_drivers += ['zookeeper', 'zookeeper_lock']
-  load_sources += files('load/driver_zookeeper.c')
-  load_deps += zookeeper
-endif
-
-hiredis = dependency('hiredis', required: get_option('peers'))
-if hiredis.found()
-  load_drivers += 'redis'
-  load_sources += files('load/driver_redis.c')
-  load_deps += hiredis
-endif
-
-configure_file(output: 'load_drivers.h',
-  configuration: {'LOAD_DRIVERS': 'X(driver_' + ') X(driver_'.join(load_drivers) + ')'})
-# The load generator without drivers and main(). The tests have a driver of their own.
-load_core = files('load/histogram.c', 'load/schedule.c', 'load/mix.c', 'load/run.c', 'load/usage.c')
-load_registry = files('load/driver.c')
-inc_load = include_directories('.', 'load')
-load = executable('load', load_core, load_sources, load_registry, 'load/main.c', 'load/report.c',
-  dependencies: load_deps)
 
 # Google Benchmark needs C++. Only harness.cc is written in it.
 add_languages('cpp', native: false)

@@ -3,7 +3,6 @@
 
 #include <arpa/inet.h>
 #include <assert.h>
-#include <sched.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -154,7 +153,7 @@ static bool read_frame(struct wire_client *c, const struct packet *packet,
 static bool receive(struct wire_client *c, const struct wire_request *request,
                     struct wire_reply *answer, void *value, bool *again) {
     uint32_t count = c->port->ops->rx_burst(c->port, wire_client_now_ns(), c->burst, PACKET_BURST);
-    if (count == 0) sched_yield();
+    if (count == 0) yielding_try_or_nap(&c->yielding);
     for (uint32_t i = 0; i < count; i++)
         if (read_frame(c, c->burst[i], request, answer, value, again)) return true;
     return false;

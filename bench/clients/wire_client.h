@@ -13,6 +13,7 @@
 
 #include "conclave_ops.h"
 #include "port/port.h"
+#include "yielding.h"
 
 #define WIRE_CLIENT_NODES_MAX 9u
 
@@ -31,6 +32,7 @@ struct wire_client {
     uint64_t sequence;       // of requests in the session
     uint64_t other_sequence; // of other requests
     uint64_t resent;
+    struct yielding yielding;
     struct packet out;
     struct packet in[PACKET_BURST];
     struct packet *burst[PACKET_BURST];

@@ -12,7 +12,6 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <getopt.h>
-#include <sched.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -23,6 +22,7 @@
 #include <time.h>
 
 #include "port/port.h"
+#include "yielding.h"
 
 #define LOST_NS     100000000ull  // 100 ms
 #define GIVE_UP_NS  5000000000ull // 5 s without any reply
@@ -186,6 +186,8 @@ static struct port *open_port(const struct arguments *arguments, char error[256]
 
 // ---------------------------------------------------------------- serving and measuring
 
+static struct yielding yielding;
+
 static int serve(struct port *port, const struct arguments *arguments) {
     uint64_t end_ns = arguments->seconds ? clock_ns() + arguments->seconds * 1000000000ull : 0;
     fprintf(stderr, "pingpong: serving\n");
@@ -196,7 +198,7 @@ static int serve(struct port *port, const struct arguments *arguments) {
         if (received != 0) {
             port->ops->tx_burst(port, now_ns, burst, received);
         } else {
-            sched_yield();
+            yielding_try_or_nap(&yielding);
         }
     }
     return 0;
@@ -223,7 +225,7 @@ static uint64_t round_trip(struct port *port, const struct arguments *arguments,
             }
         }
         if (stopped || now_ns - begin_ns > LOST_NS) return 0;
-        if (received == 0) sched_yield();
+        if (received == 0) yielding_try_or_nap(&yielding);
     }
 }
 

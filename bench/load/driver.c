@@ -2,6 +2,7 @@
 #include "driver.h"
 
 #include <inttypes.h>
+#include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
@@ -17,22 +18,47 @@ LOAD_DRIVERS
 const struct driver_kind *const driver_kinds[] = {LOAD_DRIVERS NULL};
 #undef X
 
-uint32_t driver_name(char name[DRIVER_NAME_BYTES], uint64_t run, uint32_t number) {
-    return (uint32_t)snprintf(name, DRIVER_NAME_MOST, "bench/%" PRIx64 "/%" PRIu32, run, number);
+const char *driver_base(char base[DRIVER_BASE_BYTES], const struct driver_options *options) {
+    snprintf(base, DRIVER_BASE_BYTES, "%sbench/%016" PRIx64 "/",
+             options->prefix != NULL ? options->prefix : "", options->run);
+    return base;
 }
 
-bool driver_next_endpoint(const char **list, char host[64], char port[8]) {
-    size_t length = strcspn(*list, ",");
-    const char *colon = memchr(*list, ':', length);
-    if (colon == NULL) return false;
-    size_t host_length = (size_t)(colon - *list), port_length = length - host_length - 1;
-    if (host_length == 0 || host_length > 63 || port_length == 0 || port_length > 7) return false;
-    memcpy(host, *list, host_length);
-    host[host_length] = 0;
-    memcpy(port, colon + 1, port_length);
-    port[port_length] = 0;
-    *list += length + ((*list)[length] == ',');
-    return true;
+uint32_t driver_name(char name[DRIVER_NAME_BYTES], const char *base, const char *tag,
+                     uint32_t number) {
+    return (uint32_t)snprintf(name, DRIVER_NAME_BYTES, "%s%s%" PRIu32, base, tag, number);
+}
+
+bool driver_endpoints(const struct driver_options *options, const struct endpoints_style *style,
+                      struct endpoints *endpoints, struct tcp_security *security, char error[256]) {
+    const struct driver_login *login = &options->login;
+    const char *problem = endpoints_parse(options->endpoints, style, endpoints);
+    bool has_files = login->cacert != NULL || login->cert != NULL;
+    *security = (struct tcp_security){.tls = endpoints->scheme == SCHEME_TLS ||
+                                             (endpoints->scheme == SCHEME_NONE && has_files),
+                                      .cacert = login->cacert,
+                                      .cert = login->cert,
+                                      .key = login->key};
+    if (problem != NULL) driver_say(error, "the endpoints are not valid: %s", problem);
+    return problem == NULL;
+}
+
+void driver_say(char message[DRIVER_TROUBLE_BYTES], const char *format, ...) {
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(message, DRIVER_TROUBLE_BYTES, format, arguments);
+    va_end(arguments);
+    for (char *at = message; *at != 0; at++)
+        if (*at < ' ' || *at > '~') *at = '?';
+}
+
+void driver_set_version(struct driver_about *about, const char *text, size_t length) {
+    size_t n = 0;
+    for (; n < length && n + 1 < sizeof about->version; n++) {
+        if (text[n] != '.' && (text[n] < '0' || text[n] > '9')) break;
+        about->version[n] = text[n];
+    }
+    about->version[n] = 0;
 }
 
 void driver_wait(struct pollfd *files, uint32_t count, uint64_t wait_ns) {

@@ -5,12 +5,17 @@
 // Operations run in *places*, numbered from 0. A place is like a client: it has one operation at a
 // time and its own lease, so the system sees different clients as holders. After a grant, the
 // driver stores what it needs for the release (token, key) for this place.
+//
+// The systems may hold real data. So a driver writes only names that come from driver_base(),
+// and everything that it writes ends with a lease or a session.
 #ifndef CONCLAVE_LOAD_DRIVER_H
 #define CONCLAVE_LOAD_DRIVER_H
 
 #include <poll.h>
 #include <stdbool.h>
 #include <stdint.h>
+
+#include "tcp.h"
 
 enum load_op {
     LOAD_GRANT,      // grant a lease, or the system's equivalent
@@ -22,7 +27,7 @@ enum load_op {
     LOAD_WAIT,       // acquire a name, waiting in its queue
     LOAD_RELEASE,
     LOAD_HOLDER, // read the holder of a name
-    LOAD_PUT,    // write a value of 16 bytes
+    LOAD_PUT,    // write a value of 16 bytes, which ends with the lease
     LOAD_CAMPAIGN,
     LOAD_RESIGN,
     LOAD_OPS
@@ -45,19 +50,46 @@ struct load_call {
     uint32_t name;  // number of the name
 };
 
-struct driver_options {
-    const char *endpoints; // "HOST:PORT,..."
-    uint32_t places;
-    uint32_t leases;
-    uint32_t connections; // if the system has connections
-    uint64_t ttl_ms;      // TTL of leases; longer than the run
-    uint64_t run;         // part of every name, so that runs do not share names
-    uint32_t replicas;    // redis: number of replicas that must acknowledge each burst of writes
-    const char *own, *eal, *device; // conclave: a DPDK port
-    uint32_t group;                 // conclave: with several groups, use the names of this one
+struct driver_login { // for etcd, ZooKeeper or Redis; each may be NULL
+    const char *user, *password;
+    const char *cacert, *cert, *key; // as in struct tcp_security
 };
 
-#define DRIVER_TROUBLE_BYTES 160u
+struct driver_options {
+    const char *endpoints; // "HOST:PORT,..."
+    struct driver_login login;
+    uint32_t places;
+    uint32_t leases;
+    uint32_t connections;    // if the system has connections
+    bool to_leader;          // connect only to the leader, if it is among the endpoints
+    bool describe;           // fill driver.about, even if that takes more requests
+    uint64_t ttl_ms;         // TTL of leases; longer than the run
+    const char *prefix;      // comes before every name; NULL: none
+    uint64_t run;            // part of every name, so that runs do not share names
+    uint32_t replicas;       // redis: number of replicas that must acknowledge each burst of writes
+    uint64_t quota_bytes;    // etcd: the limit of its database, if it does not tell; 0: its default
+    const char *credentials; // conclave: as in conclave_options
+    const char *own, *eal, *device, *gateway; // conclave: a DPDK port
+    uint32_t group;                           // conclave: with several groups, use this one's names
+};
+
+#define DRIVER_TROUBLE_BYTES 256u
+
+enum driver_sync { // where a change is when the system acknowledges it
+    SYNC_UNKNOWN,
+    SYNC_MEMORY,
+    SYNC_DISK,
+    SYNC_ASSUMED // on disk by default, and a client cannot ask
+};
+
+struct driver_about { // what a comparison must say about a system
+    char version[32]; // "": unknown
+    enum driver_sync sync;
+    uint32_t copies; // machines that have a change when it is acknowledged; 0: unknown
+    bool encrypted;
+    bool polls;                        // this program uses a whole CPU, however small the load is
+    char remark[DRIVER_TROUBLE_BYTES]; // whatever else affects the figures
+};
 
 struct driver {
     // Called once for each operation, from poll() or from start() itself. It may start the next
@@ -67,6 +99,8 @@ struct driver {
     uint64_t resent;                    // requests that were sent again because there was no reply
     uint64_t refused;                   // requests that were sent again because the system was busy
     char trouble[DRIVER_TROUBLE_BYTES]; // description of the last failure
+    bool lost;                          // a connection has ended, so some operations never will
+    struct driver_about about;          // set by open()
 };
 
 struct driver_kind {
@@ -79,6 +113,11 @@ struct driver_kind {
     void (*start)(struct driver *driver, const struct load_call *call);
     // Sends the started operations, waits at most this long for replies, and handles them.
     void (*poll)(struct driver *driver, uint64_t wait_ns);
+    // Optional: forgets all open operations, and connects again, so that leases can be revoked.
+    bool (*reconnect)(struct driver *driver);
+    // Optional, for a system without LOAD_REVOKE: removes all that the run has written, and
+    // returns whether that has worked. Only close() may follow.
+    bool (*sweep)(struct driver *driver);
     void (*close)(struct driver *driver);
 };
 
@@ -87,14 +126,27 @@ extern const struct driver_kind *const driver_kinds[];
 // Conclave through the library, and without it. The second one is not in the list.
 extern const struct driver_kind driver_conclave, driver_bare;
 
-#define DRIVER_NAME_BYTES 48u
-#define DRIVER_NAME_MOST  40u // the longest driver_name(). Drivers put a prefix before it
+// Stops the DPDK port of driver_conclave. It outlives close(), because it can start only once.
+void driver_conclave_end(void);
+
+#define DRIVER_PREFIX_MAX 64u
+#define DRIVER_BASE_BYTES (DRIVER_PREFIX_MAX + 24u)
+#define DRIVER_NAME_BYTES (DRIVER_BASE_BYTES + 16u)
 #define DRIVER_VALUE      "0123456789abcdef" // the value for LOAD_PUT
 
-// Writes "bench/RUN/NUMBER" and returns its length.
-uint32_t driver_name(char name[DRIVER_NAME_BYTES], uint64_t run, uint32_t number);
-// Takes the next "HOST:PORT" from *list and splits it. False: there is none, or it is not valid.
-bool driver_next_endpoint(const char **list, char host[64], char port[8]);
+// Writes "PREFIXbench/RUN/", with which all names of a run begin. Returns `base`.
+const char *driver_base(char base[DRIVER_BASE_BYTES], const struct driver_options *options);
+// Writes the base, a tag of at most 6 bytes, and the number. Returns the length.
+uint32_t driver_name(char name[DRIVER_NAME_BYTES], const char *base, const char *tag,
+                     uint32_t number);
+// Reads the endpoints of the options, and decides on TLS. False with a sentence in error.
+bool driver_endpoints(const struct driver_options *options, const struct endpoints_style *style,
+                      struct endpoints *endpoints, struct tcp_security *security, char error[256]);
+// Formats a message. A peer's text stays text: bytes other than printable ASCII become '?'.
+void driver_say(char message[DRIVER_TROUBLE_BYTES], const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+// Keeps the start of `text` that looks like the number of a version.
+void driver_set_version(struct driver_about *about, const char *text, size_t length);
 // Waits until one of them is ready, with a timeout in nanoseconds.
 void driver_wait(struct pollfd *files, uint32_t count, uint64_t wait_ns);
 uint64_t driver_now_ns(void); // CLOCK_MONOTONIC

@@ -9,7 +9,6 @@
 // An event reports the grant to a waiting place. Events can be lost, so the place also asks from
 // time to time.
 #include <assert.h>
-#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -150,10 +149,10 @@ static void issue(struct bare *c, uint32_t at) {
 
 static void name_place(struct bare *c, struct place *place, uint32_t number) {
     if (place->text[0] == 0 || place->name != number) {
-        bool several =
-            wire_group_count(c->client.group) > 1; // then the name needs a part in braces
-        if (several) snprintf(place->text, 4, "{%c}", wire_client_letter(&c->client));
-        driver_name(place->text + (several ? 3 : 0), c->options.run, number);
+        char base[DRIVER_BASE_BYTES], braces[4] = "";
+        if (wire_group_count(c->client.group) > 1) // then the name needs a part in braces
+            snprintf(braces, sizeof braces, "{%c}", wire_client_letter(&c->client));
+        driver_name(place->text, driver_base(base, &c->options), braces, number);
         place->name = number;
     }
     place->request.name_length = (uint8_t)strlen(place->text);
@@ -207,6 +206,7 @@ static void bare_start(struct driver *driver, const struct load_call *call) {
     default:
         assert(call->op == LOAD_PUT);
         request->op = WIRE_OP_PUT;
+        request->lease = c->leases[call->lease];
         request->value_length = sizeof DRIVER_VALUE - 1;
     }
     issue(c, call->place);
@@ -380,14 +380,27 @@ static void bare_poll(struct driver *driver, uint64_t wait_ns) {
         for (uint32_t i = 0; i < count; i++) on_packet(c, c->client.burst[i]);
         c->more = count == PACKET_BURST;
     } while (c->more && ++rounds < 4);
-    if (count == 0 && file.fd < 0) sched_yield();
+    if (count == 0 && file.fd < 0) yielding_try_or_nap(&c->client.yielding);
     tick(c, driver_now_ns());
 }
 
 // ---------------------------------------------------------------- opening
 
+// Like the library, it does not wait for the replies.
+static void close_sessions(struct bare *c) {
+    begin_frame(c);
+    for (uint32_t i = 0; i < c->lane_count && c->lanes[i].session != 0; i++) {
+        c->places[0].request = (struct wire_request){.op = WIRE_OP_SESSION_CLOSE,
+                                                     .session = c->lanes[i].session,
+                                                     .sequence = c->lanes[i].next};
+        emit(c, 0);
+    }
+    flush(c);
+}
+
 static void bare_close(struct driver *driver) {
     struct bare *c = (struct bare *)driver;
+    if (c->client.port != NULL) close_sessions(c);
     if (c->client.port != NULL) c->client.port->ops->close(c->client.port);
     free(c->places);
     free(c->due_ns);

@@ -25,16 +25,26 @@ struct place {
 struct library {
     struct driver driver; // must be first: the interface uses a pointer to it
     struct driver_options options;
-    conclave_dpdk_t *dpdk; // NULL: sockets
     conclave_t *handles[HANDLES_MAX];
     uint32_t handle_count;
     struct place *places;
     uint64_t *leases;
-    char braces[4]; // with several groups: the beginning of all names
+    char base[DRIVER_BASE_BYTES];
+    char braces[8]; // with several groups: the part of all names that chooses the group
     uint32_t resent_counter, busy_counter, not_leader_counter;
 };
 
+static conclave_dpdk_t *dpdk; // NULL: sockets
+
 // ---------------------------------------------------------------- operations
+
+static void say_status(char message[DRIVER_TROUBLE_BYTES], const conclave_t *handle,
+                       enum conclave_status status) {
+    const char *problem = conclave_problem(handle);
+    driver_say(message, "%s. %s",
+               status == CONCLAVE_TIMEOUT ? "no answer" : conclave_status_name(status),
+               problem != NULL ? problem : conclave_status_sentence(status));
+}
 
 static void on_result(void *context, const struct conclave_result *result) {
     struct place *place = context;
@@ -49,16 +59,16 @@ static void on_result(void *context, const struct conclave_result *result) {
     enum load_outcome outcome = status == CONCLAVE_OK            ? LOAD_DONE
                                 : status == CONCLAVE_WOULD_BLOCK ? LOAD_HELD
                                                                  : LOAD_FAILED;
+    uint32_t at = (uint32_t)(place - place->library->places);
     if (outcome == LOAD_FAILED)
-        snprintf(driver->trouble, sizeof driver->trouble, "an operation ended with %s",
-                 conclave_status_name(status));
-    driver->done(driver->context, (uint32_t)(place - place->library->places), outcome);
+        say_status(driver->trouble, place->library->handles[at / HANDLE_PLACES], status);
+    driver->done(driver->context, at, outcome);
 }
 
 static void set_name(struct place *place, uint32_t number) {
     if (place->text[0] != 0 && place->name == number) return;
     place->name = number;
-    driver_name(stpcpy(place->text, place->library->braces), place->library->options.run, number);
+    driver_name(place->text, place->library->base, place->library->braces, number);
 }
 
 static enum conclave_status start_call(conclave_t *handle, struct place *place) {
@@ -93,8 +103,9 @@ static enum conclave_status start_call(conclave_t *handle, struct place *place) 
     case LOAD_HOLDER:
         return conclave_lock_holders_start(handle, name, on_result, place);
     default:
-        return conclave_put_start(handle, name, DRIVER_VALUE, sizeof DRIVER_VALUE - 1, NULL,
-                                  on_result, place);
+        return conclave_put_start(handle, name, DRIVER_VALUE, sizeof DRIVER_VALUE - 1,
+                                  &(struct conclave_put_options){.lease = *lease}, on_result,
+                                  place);
     }
 }
 
@@ -149,10 +160,14 @@ static void library_poll(struct driver *driver, uint64_t wait_ns) {
 static void library_close(struct driver *driver) {
     struct library *library = (struct library *)driver;
     for (uint32_t i = 0; i < library->handle_count; i++) conclave_close(library->handles[i]);
-    conclave_dpdk_stop(library->dpdk);
     free(library->places);
     free(library->leases);
     free(library);
+}
+
+void driver_conclave_end(void) {
+    conclave_dpdk_stop(dpdk);
+    dpdk = NULL;
 }
 
 static uint32_t find_counter(const char *name) {
@@ -164,23 +179,27 @@ static uint32_t find_counter(const char *name) {
 static bool open_handles(struct library *library, char error[256]) {
     const struct driver_options *given = &library->options;
     struct conclave_dpdk_options port = {.address = given->own,
-                                         .handles = library->handle_count,
+                                         .gateway = given->gateway,
+                                         .handles = HANDLES_MAX,
                                          .yield = true,
                                          .eal = given->eal,
                                          .device = given->device};
-    if (given->eal != NULL && conclave_dpdk_start(&port, &library->dpdk, error) != CONCLAVE_OK)
+    if (given->eal != NULL && dpdk == NULL &&
+        conclave_dpdk_start(&port, &dpdk, error) != CONCLAVE_OK)
         return false;
     uint32_t places = given->places < HANDLE_PLACES ? given->places : HANDLE_PLACES;
     struct conclave_options options = {.endpoints = given->endpoints,
                                        .group = given->group,
+                                       .credentials = given->credentials,
                                        .timeout_ms = TIMEOUT_MS,
-                                       .operations = places,
+                                       .operations =
+                                           places + (given->describe ? CONCLAVE_ENDPOINTS_MAX : 0),
                                        .locks = places};
     for (uint32_t i = 0; i < library->handle_count; i++) {
         conclave_t **handle = &library->handles[i];
-        enum conclave_status status =
-            library->dpdk != NULL ? conclave_dpdk_open(library->dpdk, &options, handle, error)
-                                  : conclave_open(&options, handle, error);
+        enum conclave_status status = dpdk != NULL
+                                          ? conclave_dpdk_open(dpdk, &options, handle, error)
+                                          : conclave_open(&options, handle, error);
         if (status != CONCLAVE_OK) return false;
     }
     return true;
@@ -190,17 +209,45 @@ static bool open_handles(struct library *library, char error[256]) {
 // learn the number of groups.
 static bool choose_braces(struct library *library, char error[256]) {
     conclave_t *handle = library->handles[0];
-    if (conclave_lease_ttl(handle, 1, NULL, NULL) == CONCLAVE_TIMEOUT) {
-        const char *problem = conclave_problem(handle);
-        snprintf(error, 256, "no answer. %s", problem != NULL ? problem : "");
+    enum conclave_status status = conclave_lease_ttl(handle, 1, NULL, NULL);
+    uint32_t groups = conclave_groups(handle);
+    if (status == CONCLAVE_TIMEOUT || status == CONCLAVE_UNAUTHENTICATED || groups == 0) {
+        say_status(error, handle, status);
         return false;
     }
-    uint32_t groups = conclave_groups(handle);
-    if (groups == 1) return true;
-    memcpy(library->braces, "{a}", sizeof library->braces);
-    while (conclave_group_of(library->braces, groups) != conclave_group(handle))
-        library->braces[1]++;
+    if (library->options.group >= groups) {
+        driver_say(error, "--group takes a number from 0 to %u for this cluster", groups - 1);
+        return false;
+    }
+    for (uint16_t tag = 0; groups > 1; tag++) {
+        snprintf(library->braces, sizeof library->braces, "{%x}", tag);
+        if (conclave_group_of(library->braces, groups) == conclave_group(handle)) break;
+    }
     return true;
+}
+
+static void on_status(void *context, const struct conclave_result *result) {
+    struct driver_about *about = context;
+    if (result->status != CONCLAVE_OK) return;
+    about->sync = result->node->memory ? SYNC_MEMORY : SYNC_DISK;
+    about->copies = result->node->nodes / 2u + 1;
+}
+
+// Takes the status of whichever endpoint answers first. The other questions stay open.
+static void describe(struct library *library) {
+    struct driver_about *about = &library->driver.about;
+    conclave_t *handle = library->handles[0];
+    const char *credentials = library->options.credentials;
+    if (credentials == NULL) credentials = getenv("CONCLAVE_CREDENTIALS");
+    about->encrypted = credentials != NULL && credentials[0] != 0;
+    about->polls = dpdk != NULL;
+    if (conclave_groups(handle) > 1)
+        driver_say(about->remark, "only group %u of its %u groups is measured",
+                   conclave_group(handle), conclave_groups(handle));
+    for (uint32_t i = 0; i < conclave_endpoint_count(handle); i++)
+        (void)conclave_node_status_start(handle, i, on_status, about);
+    uint64_t until_ns = driver_now_ns() + SECOND_NS;
+    while (about->copies == 0 && driver_now_ns() < until_ns) conclave_pump(handle, 1);
 }
 
 static struct driver *library_open(const struct driver_options *options, char error[256]) {
@@ -214,7 +261,11 @@ static struct driver *library_open(const struct driver_options *options, char er
     library->resent_counter = find_counter("requests_resent");
     library->busy_counter = find_counter("busy");
     library->not_leader_counter = find_counter("not_leader");
-    if (open_handles(library, error) && choose_braces(library, error)) return &library->driver;
+    driver_base(library->base, options);
+    if (open_handles(library, error) && choose_braces(library, error)) {
+        if (options->describe) describe(library);
+        return &library->driver;
+    }
     library_close(&library->driver);
     return NULL;
 }

@@ -1,7 +1,6 @@
-// Driver for etcd: gRPC, with many calls at a time on a few connections. The benchmark scripts pass
-// only the leader's endpoint, which saves etcd a hop. To acquire a name, a transaction creates its
-// key under a lease, if the key does not exist. To release it, the driver deletes the key. The
-// driver etcd-lock uses etcd's own lock service, which has queues.
+// Driver for etcd: gRPC, with many calls at a time on a few connections. To acquire a name, a
+// transaction creates its key under a lease, if the key does not exist. To release it, the driver
+// deletes the key. The driver etcd-lock uses etcd's own lock service, which has queues.
 //
 // Leases are renewed as in etcd's clients: each connection has one stream, which answers in order.
 #include <assert.h>
@@ -11,6 +10,7 @@
 
 #include "driver.h"
 #include "etcd.pb-c.h"
+#include "etcd_members.h"
 #include "etcd_request.h"
 #include "grpc.h"
 
@@ -39,6 +39,7 @@ struct etcd {
     struct connection *connections;
     struct place *places;
     int64_t *leases;
+    char base[DRIVER_BASE_BYTES];
     bool own_locks; // etcd-lock
 };
 
@@ -65,7 +66,7 @@ static struct etcd_request request_for(struct etcd *e, struct place *place, int6
         return etcd_resign(&place->name, &place->key, place->revision, lease);
     default:
         assert(place->op == LOAD_PUT);
-        return etcd_put(&place->name, DRIVER_VALUE);
+        return etcd_put(&place->name, DRIVER_VALUE, lease);
     }
 }
 
@@ -87,7 +88,7 @@ static void etcd_start(struct driver *driver, const struct load_call *call) {
         start_renewal(e, c, call->place, e->leases[call->lease]);
         return;
     }
-    place->name.length = driver_name((char *)place->name.bytes, e->options.run, call->name);
+    place->name.length = driver_name((char *)place->name.bytes, e->base, "", call->name);
     struct etcd_request request = request_for(e, place, e->leases[call->lease]);
     grpc_call(c->grpc, request.path, call->place, request.bytes, request.length);
 }
@@ -184,19 +185,26 @@ static enum load_outcome judge(struct etcd *e, struct place *place, const uint8_
     }
 }
 
+static const char *advice(const char *trouble) {
+    if (strstr(trouble, "user name is empty") != NULL) return ". Log in with --etcd-user";
+    if (strstr(trouble, "permission denied") != NULL) return ". --prefix chooses other keys";
+    return "";
+}
+
 static void on_reply(void *context, uint64_t tag, uint32_t status, const uint8_t *message,
                      uint32_t length) {
     struct connection *c = context;
     struct etcd *e = c->owner;
     enum load_outcome outcome = LOAD_FAILED;
+    if (tag == RENEWALS && message == NULL) tcp_break(grpc_tcp(c->grpc), "renewals have ended");
     if (tag == RENEWALS && c->first == c->end) return;
     uint32_t at = tag == RENEWALS ? c->renewing[c->first++ % e->options.places] : (uint32_t)tag;
     if (status == GRPC_OK && message != NULL)
         outcome = tag == RENEWALS ? read_renewal(message, length)
                                   : judge(e, &e->places[at], message, length);
     if (outcome == LOAD_FAILED)
-        snprintf(e->driver.trouble, sizeof e->driver.trouble, "gRPC status %u %s", status,
-                 grpc_trouble(c->grpc));
+        driver_say(e->driver.trouble, "gRPC status %u %s%s", status, grpc_trouble(c->grpc),
+                   advice(grpc_trouble(c->grpc)));
     e->driver.done(e->driver.context, at, outcome);
 }
 
@@ -207,8 +215,10 @@ static void etcd_poll(struct driver *driver, uint64_t wait_ns) {
     for (uint32_t i = 0; i < count; i++) {
         struct connection *c = &e->connections[i];
         if (c->unsent) c->unsent = grpc_send(c->grpc);
-        files[i] = (struct pollfd){.fd = grpc_fd(c->grpc),
-                                   .events = (short)(POLLIN | (c->unsent ? POLLOUT : 0))};
+        files[i] = tcp_poll_for(grpc_tcp(c->grpc));
+        if (files[i].fd >= 0) continue;
+        driver_say(driver->trouble, "the connection was lost: %s", grpc_trouble(c->grpc));
+        driver->lost = true;
     }
     driver_wait(files, count, wait_ns);
     for (uint32_t i = 0; i < count; i++) {
@@ -223,7 +233,7 @@ static void etcd_poll(struct driver *driver, uint64_t wait_ns) {
 static void etcd_close(struct driver *driver) {
     struct etcd *e = (struct etcd *)driver;
     for (uint32_t i = 0; i < e->options.connections; i++) {
-        if (e->connections[i].grpc != NULL) grpc_close(e->connections[i].grpc);
+        grpc_close(e->connections[i].grpc);
         free(e->connections[i].renewing);
     }
     free(e->connections);
@@ -232,24 +242,28 @@ static void etcd_close(struct driver *driver) {
     free(e);
 }
 
-static bool connect_all(struct etcd *e, char error[256]) {
-    const char *list = e->options.endpoints;
-    char host[64], port[8];
-    for (uint32_t i = 0; i < e->options.connections; i++) {
+// Distributes the connections over the members.
+static bool connect_all(struct etcd *e, const struct driver_options *options, char error[256]) {
+    struct etcd_members members;
+    bool good = etcd_members_find(&members, options, &e->driver.about, error);
+    for (uint32_t i = 0; good && i < options->connections; i++) {
         struct connection *c = &e->connections[i];
-        if (*list == 0) list = e->options.endpoints; // distributes the connections over the nodes
-        if (!driver_next_endpoint(&list, host, port)) {
-            snprintf(error, 256, "endpoints are HOST:PORT,..., not '%s'", list);
-            return false;
-        }
-        c->owner = e;
-        c->renewing = calloc(e->options.places, sizeof *c->renewing);
+        grpc_close(c->grpc);
+        *c = (struct connection){.owner = e, .renewing = c->renewing, .unsent = true};
+        if (c->renewing == NULL) c->renewing = calloc(options->places, sizeof *c->renewing);
         if (c->renewing == NULL) abort();
-        c->grpc = grpc_connect(host, port, on_reply, c, error);
-        if (c->grpc == NULL) return false;
-        c->unsent = true;
+        c->grpc = etcd_members_connect(&members, i, on_reply, c, error);
+        good = c->grpc != NULL;
     }
-    return true;
+    return good;
+}
+
+static bool etcd_reconnect(struct driver *driver) {
+    struct etcd *e = (struct etcd *)driver;
+    struct driver_options options = e->options;
+    char error[256];
+    options.quota_bytes = UINT64_MAX; // cleaning up needs no room
+    return connect_all(e, &options, error);
 }
 
 static struct etcd *open_any(const struct driver_options *options, bool own_locks,
@@ -262,7 +276,8 @@ static struct etcd *open_any(const struct driver_options *options, bool own_lock
     e->places = calloc(options->places, sizeof *e->places);
     e->leases = calloc(options->leases, sizeof *e->leases);
     if (e->connections == NULL || e->places == NULL || e->leases == NULL) abort();
-    if (connect_all(e, error)) return e;
+    driver_base(e->base, options);
+    if (connect_all(e, options, error)) return e;
     etcd_close(&e->driver);
     return NULL;
 }
@@ -283,6 +298,7 @@ const struct driver_kind driver_etcd = {
     .open = open_keys,
     .start = etcd_start,
     .poll = etcd_poll,
+    .reconnect = etcd_reconnect,
     .close = etcd_close,
 };
 
@@ -294,5 +310,6 @@ const struct driver_kind driver_etcd_lock = {
     .open = open_locks,
     .start = etcd_start,
     .poll = etcd_poll,
+    .reconnect = etcd_reconnect,
     .close = etcd_close,
 };

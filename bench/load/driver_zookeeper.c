@@ -7,18 +7,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <zookeeper/zookeeper.h>
 
 #include "driver.h"
+#include "zookeeper_servers.h"
 
-#define SESSION_MS 30000
-#define OPEN_NS    10000000000u
-#define PATH_BYTES 96u
-#define READS_MAX  256u // replies from one connection before the next connection has its turn
+#define PATH_BYTES 128u
 
 struct place {
     struct zookeeper *owner;
-    struct connection *connection;
+    zhandle_t *handle;
     enum load_op op;
     bool exists;             // LOAD_PUT: its node exists
     char path[PATH_BYTES];   // of a lock, or of the parent of a queue
@@ -26,14 +23,12 @@ struct place {
     char before[PATH_BYTES]; // the node before it, which this client watches
 };
 
-struct connection {
-    zhandle_t *handle;
-};
-
 struct zookeeper {
     struct driver driver; // must be first
     struct driver_options options;
-    struct connection *connections;
+    struct zookeeper_servers servers;
+    zhandle_t **handles;                // one for each connection
+    char parent[DRIVER_BASE_BYTES + 1]; // of all nodes of the run
     struct place *places;
     bool queues; // zookeeper-lock
     bool closing;
@@ -45,8 +40,7 @@ static void end_operation(struct place *place, int rc) {
     struct zookeeper *z = place->owner;
     enum load_outcome outcome = rc == ZOK ? LOAD_DONE : rc == ZNODEEXISTS ? LOAD_HELD : LOAD_FAILED;
     if (z->closing) return; // the library reports an error for every open request
-    if (outcome == LOAD_FAILED)
-        snprintf(z->driver.trouble, sizeof z->driver.trouble, "%s", zerror(rc));
+    if (outcome == LOAD_FAILED) driver_say(z->driver.trouble, "%s", zerror(rc));
     z->driver.done(z->driver.context, (uint32_t)(place - z->places), outcome);
 }
 
@@ -80,7 +74,8 @@ static long number_of(const char *node) {
 }
 
 static void on_gone(zhandle_t *handle, int type, int state, const char *path, void *data) {
-    if (type != ZOO_SESSION_EVENT) check_queue(data);
+    struct place *place = data;
+    if (type != ZOO_SESSION_EVENT && !place->owner->closing) check_queue(place);
 }
 
 static void on_watched(int rc, const char *value, int length, const struct Stat *stat,
@@ -103,18 +98,18 @@ static void on_queue(int rc, const struct String_vector *nodes, const void *data
         long number = number_of(nodes->data[i]);
         if (number >= own || number <= before) continue;
         before = number;
-        snprintf(place->before, sizeof place->before, "%.70s/%.20s", place->path, nodes->data[i]);
+        snprintf(place->before, sizeof place->before, "%.100s/%.20s", place->path, nodes->data[i]);
     }
     if (before < 0) {
         end_operation(place, ZOK);
         return;
     }
-    rc = zoo_awget(place->connection->handle, place->before, on_gone, place, on_watched, place);
+    rc = zoo_awget(place->handle, place->before, on_gone, place, on_watched, place);
     if (rc != ZOK) end_operation(place, rc);
 }
 
 static void check_queue(struct place *place) {
-    int rc = zoo_aget_children(place->connection->handle, place->path, 0, on_queue, place);
+    int rc = zoo_aget_children(place->handle, place->path, 0, on_queue, place);
     if (rc != ZOK) end_operation(place, rc);
 }
 
@@ -136,35 +131,33 @@ static void on_joined(int rc, const char *path, const void *data) {
         return;
     }
     if (rc == ZNONODE) // the parent does not exist yet
-        rc = zoo_acreate(place->connection->handle, place->path, "", 0, &ZOO_OPEN_ACL_UNSAFE,
-                         ZOO_CONTAINER, on_directory, place);
+        rc = zoo_acreate(place->handle, place->path, "", 0, &ZOO_OPEN_ACL_UNSAFE, ZOO_CONTAINER,
+                         on_directory, place);
     if (rc != ZOK) end_operation(place, rc);
 }
 
 static void join(struct place *place) {
     char path[PATH_BYTES];
-    snprintf(path, sizeof path, "%.80s/p-", place->path);
-    int rc = zoo_acreate(place->connection->handle, path, "", 0, &ZOO_OPEN_ACL_UNSAFE,
-                         ZOO_EPHEMERAL_SEQUENTIAL, on_joined, place);
+    snprintf(path, sizeof path, "%.100s/p-", place->path);
+    int rc = zoo_acreate(place->handle, path, "", 0, &ZOO_OPEN_ACL_UNSAFE, ZOO_EPHEMERAL_SEQUENTIAL,
+                         on_joined, place);
     if (rc != ZOK) end_operation(place, rc);
 }
 
 // ---------------------------------------------------------------- asking
 
 static int create(struct place *place) {
-    return zoo_acreate(place->connection->handle, place->path, DRIVER_VALUE,
-                       sizeof DRIVER_VALUE - 1, &ZOO_OPEN_ACL_UNSAFE, ZOO_EPHEMERAL, on_created,
-                       place);
+    return zoo_acreate(place->handle, place->path, DRIVER_VALUE, sizeof DRIVER_VALUE - 1,
+                       &ZOO_OPEN_ACL_UNSAFE, ZOO_EPHEMERAL, on_created, place);
 }
 
 static void zookeeper_start(struct driver *driver, const struct load_call *call) {
     struct zookeeper *z = (struct zookeeper *)driver;
     struct place *place = &z->places[call->place];
-    zhandle_t *handle = place->connection->handle;
+    zhandle_t *handle = place->handle;
     int rc = ZOK;
     place->op = call->op;
-    snprintf(place->path, sizeof place->path, "/bench-%" PRIx64 "/%" PRIu32, z->options.run,
-             call->name);
+    snprintf(place->path, sizeof place->path, "%s/%" PRIu32, z->parent, call->name);
     switch (call->op) {
     case LOAD_TAKE:
     case LOAD_TRY:
@@ -193,75 +186,59 @@ static void zookeeper_start(struct driver *driver, const struct load_call *call)
 
 static void zookeeper_poll(struct driver *driver, uint64_t wait_ns) {
     struct zookeeper *z = (struct zookeeper *)driver;
-    struct pollfd files[64];
-    uint32_t count = z->options.connections;
-    for (uint32_t i = 0; i < count; i++) {
-        int fd = -1, interest = 0;
-        struct timeval due = {
-            0}; // the library sends pings every few seconds, and this call never waits that long
-        zookeeper_interest(z->connections[i].handle, &fd, &interest, &due);
-        files[i] = (struct pollfd){.fd = fd};
-        if (interest & ZOOKEEPER_READ) files[i].events |= POLLIN;
-        if (interest & ZOOKEEPER_WRITE) files[i].events |= POLLOUT;
-    }
-    driver_wait(files, count, wait_ns);
-    for (uint32_t i = 0; i < count; i++) {
-        int events = 0, rc = ZOK;
-        if (files[i].revents & POLLOUT) events |= ZOOKEEPER_WRITE;
-        if (files[i].revents & (POLLIN | POLLHUP | POLLERR)) events |= ZOOKEEPER_READ;
-        // Each call handles one reply.
-        for (uint32_t n = 0; events != 0 && rc == ZOK && n < READS_MAX; n++)
-            rc = zookeeper_process(z->connections[i].handle, events);
+    zookeeper_drive(z->handles, z->options.connections, wait_ns);
+    for (uint32_t i = 0; i < z->options.connections; i++) {
+        if (is_unrecoverable(z->handles[i]) == ZOK) continue;
+        driver_say(driver->trouble, "the session was lost");
+        driver->lost = true;
     }
 }
 
 // ---------------------------------------------------------------- opening
 
+// That deletes their ephemeral nodes.
+static void close_sessions(struct zookeeper *z) {
+    z->closing = true;
+    for (uint32_t i = 0; i < z->options.connections; i++) {
+        if (z->handles[i] != NULL) zookeeper_close(z->handles[i]);
+        z->handles[i] = NULL;
+    }
+}
+
+static bool zookeeper_sweep(struct driver *driver) {
+    struct zookeeper *z = (struct zookeeper *)driver;
+    close_sessions(z);
+    return zookeeper_remove_tree(&z->servers, z->parent);
+}
+
 static void zookeeper_end(struct driver *driver) {
     struct zookeeper *z = (struct zookeeper *)driver;
-    z->closing = true;
-    for (uint32_t i = 0; i < z->options.connections; i++)
-        if (z->connections[i].handle != NULL) zookeeper_close(z->connections[i].handle);
-    free(z->connections);
+    close_sessions(z);
+    free(z->handles);
     free(z->places);
     free(z);
 }
 
-static bool all_connected(const struct zookeeper *z) {
-    for (uint32_t i = 0; i < z->options.connections; i++)
-        if (zoo_state(z->connections[i].handle) != ZOO_CONNECTED_STATE) return false;
-    return true;
-}
-
-static void on_parent(void *context, uint32_t place, enum load_outcome outcome) {
-    *(bool *)context = true;
+// "bench-RUN" instead of "bench/RUN", so that runs share no node.
+static void name_parent(struct zookeeper *z) {
+    char base[DRIVER_BASE_BYTES];
+    driver_base(base, &z->options);
+    *strrchr(base, '/') = 0;
+    *strrchr(base, '/') = '-';
+    snprintf(z->parent, sizeof z->parent, "/%s", base + (base[0] == '/'));
 }
 
 static bool connect_all(struct zookeeper *z, char error[256]) {
+    if (!zookeeper_servers_find(&z->servers, &z->options, &z->driver.about, error)) return false;
     for (uint32_t i = 0; i < z->options.connections; i++) {
-        z->connections[i].handle =
-            zookeeper_init(z->options.endpoints, NULL, SESSION_MS, NULL, NULL, 0);
-        if (z->connections[i].handle == NULL) {
-            snprintf(error, 256, "endpoints are HOST:PORT,..., not '%s'", z->options.endpoints);
-            return false;
-        }
+        z->handles[i] = zookeeper_connect(&z->servers, z->options.to_leader, error);
+        if (z->handles[i] == NULL) return false;
     }
-    uint64_t end_ns = driver_now_ns() + OPEN_NS;
-    while (!all_connected(z) && driver_now_ns() < end_ns) zookeeper_poll(&z->driver, 10000000);
-    // All nodes of a run have the same parent, which the servers remove when it is empty.
-    bool made = false;
-    z->driver.done = on_parent;
-    z->driver.context = &made;
-    struct place *first = &z->places[0];
-    snprintf(first->path, sizeof first->path, "/bench-%" PRIx64, z->options.run);
-    int rc = zoo_acreate(first->connection->handle, first->path, "", 0, &ZOO_OPEN_ACL_UNSAFE,
-                         ZOO_CONTAINER, on_created, first);
-    while (rc == ZOK && !made && driver_now_ns() < end_ns) zookeeper_poll(&z->driver, 10000000);
-    first->exists = false;
-    if (made && z->driver.trouble[0] == 0) return true;
-    snprintf(error, 256, "cannot open a session or write a node: %s",
-             z->driver.trouble[0] ? z->driver.trouble : "no answer");
-    return false;
+    for (uint32_t i = 0; i < z->options.places; i++) {
+        z->places[i].owner = z;
+        z->places[i].handle = z->handles[i % z->options.connections];
+    }
+    return zookeeper_make_parent(z->handles[0], z->parent, error);
 }
 
 static struct driver *open_any(const struct driver_options *options, bool queues, char error[256]) {
@@ -269,14 +246,10 @@ static struct driver *open_any(const struct driver_options *options, bool queues
     if (z == NULL) abort();
     z->options = *options;
     z->queues = queues;
-    z->connections = calloc(options->connections, sizeof *z->connections);
+    z->handles = calloc(options->connections, sizeof(zhandle_t *));
     z->places = calloc(options->places, sizeof *z->places);
-    if (z->connections == NULL || z->places == NULL) abort();
-    for (uint32_t i = 0; i < options->places; i++) {
-        z->places[i].owner = z;
-        z->places[i].connection = &z->connections[i % options->connections];
-    }
-    zoo_set_debug_level(ZOO_LOG_LEVEL_ERROR);
+    if (z->handles == NULL || z->places == NULL) abort();
+    name_parent(z);
     if (connect_all(z, error)) return &z->driver;
     zookeeper_end(&z->driver);
     return NULL;
@@ -305,6 +278,7 @@ const struct driver_kind driver_zookeeper = {
     .open = open_nodes,
     .start = zookeeper_start,
     .poll = zookeeper_poll,
+    .sweep = zookeeper_sweep,
     .close = zookeeper_end,
 };
 
@@ -319,5 +293,6 @@ const struct driver_kind driver_zookeeper_lock = {
     .open = open_queues,
     .start = zookeeper_start,
     .poll = zookeeper_poll,
+    .sweep = zookeeper_sweep,
     .close = zookeeper_end,
 };

@@ -22,6 +22,13 @@ static struct etcd_request pack(const char *path, const ProtobufCMessage *messag
     return request;
 }
 
+struct etcd_request etcd_authenticate(const char *user, const char *password) {
+    Etcd__AuthenticateRequest m = ETCD__AUTHENTICATE_REQUEST__INIT;
+    m.name = text(user);
+    m.password = text(password);
+    return pack("/etcdserverpb.Auth/Authenticate", &m.base);
+}
+
 struct etcd_request etcd_grant(uint64_t ttl_ms) {
     Etcd__LeaseGrantRequest m = ETCD__LEASE_GRANT_REQUEST__INIT;
     m.ttl = (int64_t)(ttl_ms / 1000);
@@ -72,10 +79,11 @@ struct etcd_request etcd_get(const struct etcd_key *key) {
     return pack("/etcdserverpb.KV/Range", &m.base);
 }
 
-struct etcd_request etcd_put(const struct etcd_key *key, const char *value) {
+struct etcd_request etcd_put(const struct etcd_key *key, const char *value, int64_t lease) {
     Etcd__PutRequest m = ETCD__PUT_REQUEST__INIT;
     m.key = binary(key);
     m.value = text(value);
+    m.lease = lease;
     return pack("/etcdserverpb.KV/Put", &m.base);
 }
 

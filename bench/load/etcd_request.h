@@ -15,9 +15,11 @@ struct etcd_key {
 struct etcd_request {
     const char *path; // of the gRPC method
     uint32_t length;
-    uint8_t bytes[512];
+    uint8_t bytes[528];
 };
 
+// The user and the password have at most 255 bytes each.
+struct etcd_request etcd_authenticate(const char *user, const char *password);
 struct etcd_request etcd_grant(uint64_t ttl_ms);
 struct etcd_request etcd_renew(int64_t lease); // a message for the stream at `path`
 struct etcd_request etcd_revoke(int64_t lease);
@@ -25,7 +27,7 @@ struct etcd_request etcd_revoke(int64_t lease);
 struct etcd_request etcd_create(const struct etcd_key *key, int64_t lease);
 struct etcd_request etcd_delete(const struct etcd_key *key);
 struct etcd_request etcd_get(const struct etcd_key *key);
-struct etcd_request etcd_put(const struct etcd_key *key, const char *value);
+struct etcd_request etcd_put(const struct etcd_key *key, const char *value, int64_t lease);
 struct etcd_request etcd_watch(const struct etcd_key *key); // a message for the stream at `path`
 // etcd's own lock service, which waits. The reply contains the key for the unlock.
 struct etcd_request etcd_lock(const struct etcd_key *name, int64_t lease);

@@ -2,25 +2,13 @@
 // headers, framed messages, and trailers with grpc-status.
 #include "grpc.h"
 
-#include <errno.h>
-#include <fcntl.h>
-#include <netdb.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <nghttp2/nghttp2.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <sys/socket.h>
-#include <unistd.h>
+
+#include "driver.h"
 
 #define WINDOW_BYTES (16 << 20) // large enough never to limit the throughput
-#define READ_BYTES   65536u
-
-struct bytes { // a buffer that grows and is reused
-    uint8_t *data;
-    uint32_t length, capacity;
-};
+#define REPLY_BYTES  (1u << 20) // no reply to our calls is longer
 
 struct grpc_stream {
     struct grpc_stream *next; // in the list of idle streams
@@ -35,30 +23,15 @@ struct grpc_stream {
 
 struct grpc {
     nghttp2_session *session;
-    int fd;
-    bool broken;
+    struct tcp *tcp;
+    const char *scheme;
     grpc_reply_fn reply;
     void *context;
     struct grpc_stream *idle, *all;
-    struct bytes out; // for the socket
-    char authority[80];
+    struct bytes token;
+    char authority[ENDPOINTS_TEXT_BYTES];
     char trouble[128];
 };
-
-static void append(struct bytes *bytes, const void *data, uint32_t length) {
-    if (bytes->length + length > bytes->capacity) {
-        bytes->capacity = 2 * (bytes->length + length);
-        bytes->data = realloc(bytes->data, bytes->capacity);
-        if (bytes->data == NULL) abort();
-    }
-    if (length > 0) memcpy(bytes->data + bytes->length, data, length);
-    bytes->length += length;
-}
-
-static void drop_front(struct bytes *bytes, uint32_t length) {
-    bytes->length -= length;
-    if (bytes->length > 0) memmove(bytes->data, bytes->data + length, bytes->length);
-}
 
 // ---------------------------------------------------------------- framing
 
@@ -77,8 +50,8 @@ uint32_t grpc_frame_length(const uint8_t frame[GRPC_FRAME_BYTES]) {
 static void put_message(struct grpc_stream *stream, const void *message, uint32_t length) {
     uint8_t frame[GRPC_FRAME_BYTES];
     grpc_frame(frame, length);
-    append(&stream->out, frame, sizeof frame);
-    append(&stream->out, message, length);
+    bytes_append(&stream->out, frame, sizeof frame);
+    bytes_append(&stream->out, message, length);
 }
 
 // ---------------------------------------------------------------- callbacks of nghttp2
@@ -86,7 +59,7 @@ static void put_message(struct grpc_stream *stream, const void *message, uint32_
 static ssize_t on_send(nghttp2_session *session, const uint8_t *data, size_t length, int flags,
                        void *context) {
     struct grpc *grpc = context;
-    append(&grpc->out, data, (uint32_t)length);
+    tcp_queue(grpc->tcp, data, length);
     return (ssize_t)length;
 }
 
@@ -124,13 +97,14 @@ static int on_data(nghttp2_session *session, uint8_t flags, int32_t id, const ui
     struct grpc *grpc = context;
     struct grpc_stream *stream = nghttp2_session_get_stream_user_data(session, id);
     if (stream == NULL) return 0;
-    append(&stream->in, data, (uint32_t)length);
+    if (stream->in.length > REPLY_BYTES) return NGHTTP2_ERR_CALLBACK_FAILURE;
+    bytes_append(&stream->in, data, (uint32_t)length);
     while (stream->stays && stream->in.length >= GRPC_FRAME_BYTES) {
         uint32_t message = grpc_frame_length(stream->in.data);
         if (message > stream->in.length - GRPC_FRAME_BYTES) break;
         grpc->reply(grpc->context, stream->tag, GRPC_OK, stream->in.data + GRPC_FRAME_BYTES,
                     message);
-        drop_front(&stream->in, GRPC_FRAME_BYTES + message);
+        bytes_drop_front(&stream->in, GRPC_FRAME_BYTES + message);
     }
     return 0;
 }
@@ -181,14 +155,16 @@ static struct grpc_stream *open_stream(struct grpc *grpc, const char *path, uint
 
 static void submit(struct grpc *grpc, const char *path, struct grpc_stream *stream) {
     nghttp2_nv headers[] = {HEADER(":method", "POST", 4),
-                            HEADER(":scheme", "http", 4),
+                            HEADER(":scheme", grpc->scheme, strlen(grpc->scheme)),
                             HEADER(":path", path, strlen(path)),
                             HEADER(":authority", grpc->authority, strlen(grpc->authority)),
                             HEADER("content-type", "application/grpc", 16),
-                            HEADER("te", "trailers", 8)};
+                            HEADER("te", "trailers", 8),
+                            HEADER("token", grpc->token.data, grpc->token.length)};
+    size_t count = sizeof headers / sizeof headers[0] - (grpc->token.length == 0);
     nghttp2_data_provider body = {.source.ptr = stream, .read_callback = on_body};
-    stream->id = nghttp2_submit_request(grpc->session, NULL, headers,
-                                        sizeof headers / sizeof headers[0], &body, stream);
+    stream->id = nghttp2_submit_request(grpc->session, NULL, headers, count, &body, stream);
+    if (stream->id < 0) tcp_break(grpc->tcp, nghttp2_strerror(stream->id));
 }
 
 void grpc_call(struct grpc *grpc, const char *path, uint64_t tag, const void *message,
@@ -210,59 +186,69 @@ void grpc_stream_send(struct grpc *grpc, struct grpc_stream *stream, const void 
     nghttp2_session_resume_data(grpc->session, stream->id);
 }
 
+void grpc_set_token(struct grpc *grpc, const void *token, uint32_t length) {
+    grpc->token.length = 0;
+    bytes_append(&grpc->token, token, length);
+}
+
+struct question {
+    bool answered;
+    uint32_t status;
+    struct bytes *reply;
+};
+
+static void on_answer(void *context, uint64_t tag, uint32_t status, const uint8_t *message,
+                      uint32_t length) {
+    struct question *question = context;
+    question->answered = true;
+    question->status = status;
+    bytes_append(question->reply, message, length);
+}
+
+uint32_t grpc_ask(struct grpc *grpc, const char *path, const void *message, uint32_t length,
+                  struct bytes *reply) {
+    struct question question = {.status = GRPC_UNAVAILABLE, .reply = reply};
+    uint64_t until_ns = driver_now_ns() + TCP_PATIENCE_NS;
+    grpc_reply_fn usual = grpc->reply;
+    void *context = grpc->context;
+    grpc->reply = on_answer;
+    grpc->context = &question;
+    grpc->trouble[0] = 0;
+    reply->length = 0;
+    grpc_call(grpc, path, 0, message, length);
+    while (!question.answered && tcp_trouble(grpc->tcp) == NULL) {
+        (void)grpc_send(grpc);
+        if (!tcp_await(grpc->tcp, until_ns)) tcp_break(grpc->tcp, "no answer");
+        grpc_receive(grpc);
+    }
+    grpc->reply = usual;
+    grpc->context = context;
+    return question.status;
+}
+
 // ---------------------------------------------------------------- the socket
 
-int grpc_fd(const struct grpc *grpc) {
-    return grpc->broken ? -1 : grpc->fd;
+struct tcp *grpc_tcp(const struct grpc *grpc) {
+    return grpc->tcp;
 }
 
 const char *grpc_trouble(const struct grpc *grpc) {
-    return grpc->trouble;
-}
-
-static void break_off(struct grpc *grpc, const char *why) {
-    grpc->broken = true;
-    snprintf(grpc->trouble, sizeof grpc->trouble, "connection to %s lost: %s", grpc->authority,
-             why);
+    const char *broken = tcp_trouble(grpc->tcp);
+    return broken != NULL ? broken : grpc->trouble;
 }
 
 bool grpc_send(struct grpc *grpc) {
-    if (grpc->broken) return false;
-    if (nghttp2_session_send(grpc->session) != 0) break_off(grpc, "HTTP/2 error");
-    if (grpc->out.length == 0) return false;
-    ssize_t sent = send(grpc->fd, grpc->out.data, grpc->out.length, MSG_NOSIGNAL);
-    if (sent > 0) drop_front(&grpc->out, (uint32_t)sent);
-    if (sent < 0 && errno != EAGAIN && errno != EINTR) break_off(grpc, strerror(errno));
-    return grpc->out.length > 0;
+    if (tcp_trouble(grpc->tcp) != NULL) return false;
+    if (nghttp2_session_send(grpc->session) != 0 || !nghttp2_session_want_read(grpc->session))
+        tcp_break(grpc->tcp, "HTTP/2 has ended");
+    return tcp_send(grpc->tcp);
 }
 
 void grpc_receive(struct grpc *grpc) {
-    static uint8_t buffer[READ_BYTES];
-    ssize_t got = recv(grpc->fd, buffer, sizeof buffer, 0);
-    if (got == 0) break_off(grpc, "closed by the server");
-    if (got < 0 && errno != EAGAIN && errno != EINTR) break_off(grpc, strerror(errno));
-    if (got > 0 && nghttp2_session_mem_recv(grpc->session, buffer, (size_t)got) < 0)
-        break_off(grpc, "HTTP/2 error");
-}
-
-static int connect_to(const char *host, const char *port) {
-    struct addrinfo wanted = {.ai_socktype = SOCK_STREAM}, *found = NULL;
-    if (getaddrinfo(host, port, &wanted, &found) != 0) {
-        errno = EADDRNOTAVAIL;
-        return -1;
-    }
-    int fd = socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0), on = 1;
-    if (fd >= 0 && connect(fd, found->ai_addr, found->ai_addrlen) != 0) {
-        int error = errno;
-        close(fd);
-        errno = error;
-        fd = -1;
-    }
-    freeaddrinfo(found);
-    if (fd < 0) return -1;
-    setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-    fcntl(fd, F_SETFL, O_NONBLOCK);
-    return fd;
+    static uint8_t buffer[TCP_READ_BYTES];
+    size_t got = tcp_receive(grpc->tcp, buffer);
+    if (got > 0 && nghttp2_session_mem_recv(grpc->session, buffer, got) < 0)
+        tcp_break(grpc->tcp, "HTTP/2 error");
 }
 
 static void begin_session(struct grpc *grpc) {
@@ -280,32 +266,31 @@ static void begin_session(struct grpc *grpc) {
     nghttp2_session_set_local_window_size(grpc->session, NGHTTP2_FLAG_NONE, 0, WINDOW_BYTES);
 }
 
-struct grpc *grpc_connect(const char *host, const char *port, grpc_reply_fn reply, void *context,
-                          char error[256]) {
-    int fd = connect_to(host, port);
-    if (fd < 0) {
-        snprintf(error, 256, "%s:%s: cannot connect: %s", host, port, strerror(errno));
-        return NULL;
-    }
+struct grpc *grpc_connect(const struct host_port *at, const struct tcp_security *security,
+                          grpc_reply_fn reply, void *context, char error[256]) {
+    struct tcp *tcp = tcp_open(at, security, true, error);
+    if (tcp == NULL) return NULL;
     struct grpc *grpc = calloc(1, sizeof *grpc);
     if (grpc == NULL) abort();
-    grpc->fd = fd;
+    grpc->tcp = tcp;
+    grpc->scheme = security->tls ? "https" : "http";
     grpc->reply = reply;
     grpc->context = context;
-    snprintf(grpc->authority, sizeof grpc->authority, "%s:%s", host, port);
+    endpoints_text(at, grpc->authority);
     begin_session(grpc);
     return grpc;
 }
 
 void grpc_close(struct grpc *grpc) {
+    if (grpc == NULL) return;
     nghttp2_session_del(grpc->session); // does not call any callback
-    close(grpc->fd);
+    tcp_close(grpc->tcp);
     for (struct grpc_stream *stream = grpc->all, *next; stream != NULL; stream = next) {
         next = stream->all;
         free(stream->out.data);
         free(stream->in.data);
         free(stream);
     }
-    free(grpc->out.data);
+    free(grpc->token.data);
     free(grpc);
 }

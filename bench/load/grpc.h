@@ -1,15 +1,19 @@
-// A small gRPC client for the load generator: calls and streams on one HTTP/2 connection without
-// TLS, with nghttp2. No function waits. Calls are queued, grpc_send() writes all of them, and
-// grpc_receive() reads the replies and calls the callbacks.
+// A small gRPC client for the load generator: calls and streams on one HTTP/2 connection, with
+// nghttp2. Only grpc_connect() and grpc_ask() wait. Calls are queued, grpc_send() writes all of
+// them, and grpc_receive() reads the replies and calls the callbacks.
 #ifndef CONCLAVE_LOAD_GRPC_H
 #define CONCLAVE_LOAD_GRPC_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-#define GRPC_OK          0u
-#define GRPC_UNAVAILABLE 14u // also if the connection or the stream failed
-#define GRPC_FRAME_BYTES 5u  // precede each message: whether it is compressed, and its length
+#include "bytes.h"
+#include "tcp.h"
+
+#define GRPC_OK            0u
+#define GRPC_UNIMPLEMENTED 12u
+#define GRPC_UNAVAILABLE   14u // also if the connection or the stream failed
+#define GRPC_FRAME_BYTES   5u  // precede each message: whether it is compressed, and its length
 
 struct grpc;
 struct grpc_stream;
@@ -21,9 +25,15 @@ typedef void (*grpc_reply_fn)(void *context, uint64_t tag, uint32_t status, cons
                               uint32_t length);
 
 // Returns NULL with a sentence in error.
-struct grpc *grpc_connect(const char *host, const char *port, grpc_reply_fn reply, void *context,
-                          char error[256]);
-void grpc_close(struct grpc *grpc); // without further callbacks
+struct grpc *grpc_connect(const struct host_port *at, const struct tcp_security *security,
+                          grpc_reply_fn reply, void *context, char error[256]);
+void grpc_close(struct grpc *grpc); // without further callbacks; NULL is allowed
+// Later calls carry it in the header "token", as etcd wants it.
+void grpc_set_token(struct grpc *grpc, const void *token, uint32_t length);
+// A call that waits, without the callback. Returns its status, and puts the message into `reply`.
+// Without an answer in time, it breaks the connection.
+uint32_t grpc_ask(struct grpc *grpc, const char *path, const void *message, uint32_t length,
+                  struct bytes *reply);
 void grpc_call(struct grpc *grpc, const char *path, uint64_t tag, const void *message,
                uint32_t length);
 // A stream for many messages. It lives as long as the connection.
@@ -31,8 +41,8 @@ struct grpc_stream *grpc_open_stream(struct grpc *grpc, const char *path, uint64
 void grpc_stream_send(struct grpc *grpc, struct grpc_stream *stream, const void *message,
                       uint32_t length);
 
-int grpc_fd(const struct grpc *grpc);
-bool grpc_send(struct grpc *grpc); // true: call it again when the socket is writable
+struct tcp *grpc_tcp(const struct grpc *grpc); // to poll it, and to see whether it is broken
+bool grpc_send(struct grpc *grpc);             // true: call it again when the socket is writable
 void grpc_receive(struct grpc *grpc);
 const char *grpc_trouble(const struct grpc *grpc); // the message of the last error; may be ""
 

@@ -2,8 +2,6 @@
 // and the 7 bits after its leading one determine the bucket.
 #include "histogram.h"
 
-#include <stdbool.h>
-
 static uint32_t bucket_of(uint64_t time_ns) {
     if (time_ns >> HISTOGRAM_STEP_BITS == 0) return (uint32_t)time_ns;
     if (time_ns >> HISTOGRAM_BITS != 0) return HISTOGRAM_BUCKETS - 1;
@@ -23,6 +21,16 @@ void histogram_add(struct histogram *histogram, uint64_t time_ns) {
     histogram->count++;
     histogram->buckets[bucket_of(time_ns)]++;
     if (time_ns > histogram->max_ns) histogram->max_ns = time_ns;
+}
+
+void histogram_merge(struct histogram *histogram, const struct histogram *other) {
+    histogram->count += other->count;
+    for (uint32_t i = 0; i < HISTOGRAM_BUCKETS; i++) histogram->buckets[i] += other->buckets[i];
+    if (other->max_ns > histogram->max_ns) histogram->max_ns = other->max_ns;
+}
+
+bool histogram_resolves(const struct histogram *histogram, uint32_t per_million) {
+    return histogram->count * (1000000 - per_million) >= 1000000;
 }
 
 uint64_t histogram_at(const struct histogram *histogram, uint32_t per_million) {

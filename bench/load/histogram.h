@@ -4,6 +4,7 @@
 #ifndef CONCLAVE_LOAD_HISTOGRAM_H
 #define CONCLAVE_LOAD_HISTOGRAM_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #define HISTOGRAM_STEP_BITS 7u
@@ -17,6 +18,9 @@ struct histogram { // all zeros: an empty histogram
 };
 
 void histogram_add(struct histogram *histogram, uint64_t time_ns);
+void histogram_merge(struct histogram *histogram, const struct histogram *other);
+// Whether it has so many times that at least one is above this percentile.
+bool histogram_resolves(const struct histogram *histogram, uint32_t per_million);
 // Nearest rank: the smallest time that is not exceeded by at least `per_million` of a million,
 // rounded up to the end of its bucket, but never above the longest time. 0 if the histogram is
 // empty.

@@ -14,7 +14,9 @@ static const struct {
                {"max", "max_us", 1000000}};
 #define COLUMNS (sizeof columns / sizeof columns[0])
 
-static double achieved(const struct run_options *options, const struct run_result *result) {
+#define TAIL 999900u // p99.99
+
+double report_achieved(const struct run_options *options, const struct run_result *result) {
     return (double)result->ended / ((double)options->window_ns / 1e9);
 }
 
@@ -23,12 +25,12 @@ static double server_us(const struct run_result *result) {
     return result->ended ? (double)result->usage.servers_ns / 1e3 / (double)result->ended : 0;
 }
 
-static double steal_percent(const struct run_result *result) {
+double report_steal_percent(const struct run_result *result) {
     const struct usage *usage = &result->usage;
     return usage->all ? 100 * (double)usage->steal / (double)usage->all : 0;
 }
 
-static double own_percent(const struct run_options *options, const struct run_result *result) {
+double report_own_percent(const struct run_options *options, const struct run_result *result) {
     return 100 * (double)result->usage.own_ns / (double)options->window_ns;
 }
 
@@ -53,6 +55,21 @@ static void print_load(const struct run_options *options) {
            (double)options->warm_ns / 1e9);
 }
 
+static void print_tail(const struct mix *mix, const struct run_result *result) {
+    printf("%s: p50 %.1f us, ", mix->first, (double)histogram_at(&result->first, 500000) / 1e3);
+    if (!histogram_resolves(&result->first, TAIL)) {
+        printf("but p99.99 needs 10000 samples, not %" PRIu64 ": raise --seconds\n",
+               result->first.count);
+        return;
+    }
+    printf("p99.99 %.1f us, of %" PRIu64 " samples",
+           (double)histogram_at(&result->first, TAIL) / 1e3, result->first.count);
+    if (mix->step_count > 1 && histogram_resolves(&result->whole, TAIL))
+        printf("; whole operation: p99.99 %.1f us",
+               (double)histogram_at(&result->whole, TAIL) / 1e3);
+    printf("\n");
+}
+
 void report_table(const struct run_options *options, const struct driver_kind *kind,
                   const struct run_result *result) {
     printf("%s: %s\n", kind->name, options->mix->summary);
@@ -65,12 +82,13 @@ void report_table(const struct run_options *options, const struct driver_kind *k
     printf("\n%.0f operations/s; held by others %" PRIu64 ", failed %" PRIu64
            ", due but never begun %" PRIu64 "\nrequests refused for a moment %" PRIu64
            ", sent again without an answer %" PRIu64 "\n",
-           achieved(options, result), result->held, result->failed, result->late, result->refused,
-           result->resent);
+           report_achieved(options, result), result->held, result->failed, result->late,
+           result->refused, result->resent);
     if (options->server_count > 0)
         printf("processor time of the servers: %.1f us an operation\n", server_us(result));
-    printf("this program: %.0f %% of a core; steal: %.1f %%\n", own_percent(options, result),
-           steal_percent(result));
+    printf("this program: %.0f %% of a core; steal: %.1f %%\n", report_own_percent(options, result),
+           report_steal_percent(result));
+    print_tail(options->mix, result);
 }
 
 // ---------------------------------------------------------------- JSON
@@ -80,7 +98,10 @@ static void object(const char *key, const struct histogram *histogram) {
     for (uint32_t i = 0; i < COLUMNS; i++)
         printf(", \"%s\": %.2f", columns[i].key,
                (double)histogram_at(histogram, columns[i].per_million) / 1e3);
-    printf("}, ");
+    if (histogram_resolves(histogram, TAIL))
+        printf(", \"p9999_us\": %.2f}, ", (double)histogram_at(histogram, TAIL) / 1e3);
+    else
+        printf(", \"p9999_us\": null}, ");
 }
 
 void report_json(const struct run_options *options, const struct driver_kind *kind,
@@ -93,7 +114,7 @@ void report_json(const struct run_options *options, const struct driver_kind *ki
     if (options->rate > 0)
         printf("\"offered\": %.1f, \"arrivals\": \"%s\", ", options->rate,
                options->poisson ? "poisson" : "even");
-    printf("\"achieved\": %.1f, ", achieved(options, result));
+    printf("\"achieved\": %.1f, ", report_achieved(options, result));
     object("first", &result->first);
     object("operation", &result->whole);
     printf("\"held\": %" PRIu64 ", \"failed\": %" PRIu64 ", \"late\": %" PRIu64
@@ -101,5 +122,5 @@ void report_json(const struct run_options *options, const struct driver_kind *ki
            ", \"server_cpu_us\": %.3f, \"client_cpu_percent\": %.1f, "
            "\"steal_percent\": %.2f}\n",
            result->held, result->failed, result->late, result->refused, result->resent,
-           server_us(result), own_percent(options, result), steal_percent(result));
+           server_us(result), report_own_percent(options, result), report_steal_percent(result));
 }

@@ -4,6 +4,11 @@
 
 #include "run.h"
 
+double report_achieved(const struct run_options *options, const struct run_result *result); // per s
+double report_steal_percent(const struct run_result *result);
+// The CPU time of this program, in percent of a core.
+double report_own_percent(const struct run_options *options, const struct run_result *result);
+
 void report_table(const struct run_options *options, const struct driver_kind *kind,
                   const struct run_result *result);
 void report_json(const struct run_options *options, const struct driver_kind *kind,

@@ -8,12 +8,15 @@
 
 #include "schedule.h"
 
-#define WAIT_NS 10000000u // so that the run ends in time
+#define WAIT_NS  10000000u   // so that the run ends in time
+#define HURRY_NS 3000000000u // the patience after a stop
 
 struct place {
     uint64_t due_ns;
     uint32_t step;
     bool busy;
+    enum load_op chore; // LOAD_OPS: it runs a measured operation
+    uint32_t lease;     // of the chore
 };
 
 struct run {
@@ -27,6 +30,8 @@ struct run {
     uint32_t next_lease;
     uint64_t from_ns, until_ns; // the time in which operations count
     uint32_t chore_failures;
+    bool *granted; // for each lease: it exists
+    uint32_t granted_count;
 };
 
 static void set_free(struct run *run, uint32_t place) {
@@ -41,20 +46,53 @@ static uint32_t take_free(struct run *run) {
     return place;
 }
 
-// ---------------------------------------------------------------- before and after
-
-static void on_chore(void *context, uint32_t place, enum load_outcome outcome) {
-    struct run *run = context;
-    run->chore_failures += outcome != LOAD_DONE;
-    set_free(run, place);
+// Place 0 is used first.
+static void free_all(struct run *run) {
+    run->free_count = run->options->places;
+    for (uint32_t i = 0; i < run->free_count; i++) {
+        run->free[i] = run->free_count - 1 - i;
+        run->places[i].busy = false;
+    }
 }
 
-// Polls until every place is free. False: the patience is over.
-static bool settle(struct run *run) {
-    uint64_t end_ns = driver_now_ns() + run->options->patience_ns;
-    while (run->free_count < run->options->places && driver_now_ns() < end_ns)
+static bool is_stopped(const struct run *run) {
+    return run->options->stop != NULL && *run->options->stop != 0;
+}
+
+// ---------------------------------------------------------------- before and after
+
+// While cleaning up, it also gets the measured operations that end too late.
+static void on_chore(void *context, uint32_t at, enum load_outcome outcome) {
+    struct run *run = context;
+    const struct place *place = &run->places[at];
+    run->chore_failures += outcome != LOAD_DONE;
+    if (outcome == LOAD_DONE && (place->chore == LOAD_GRANT || place->chore == LOAD_REVOKE)) {
+        run->granted[place->lease] = place->chore == LOAD_GRANT;
+        run->granted_count += place->chore == LOAD_GRANT ? 1 : -1u;
+    }
+    set_free(run, at);
+}
+
+// Polls until this many places are free. False: the patience is over, or a connection is lost.
+static bool await_free(struct run *run, uint32_t count) {
+    uint64_t begun_ns = driver_now_ns();
+    while (run->free_count < count && !run->driver->lost) {
+        uint64_t waited_ns = driver_now_ns() - begun_ns;
+        if (waited_ns >= run->options->patience_ns || (is_stopped(run) && waited_ns >= HURRY_NS))
+            break;
         run->kind->poll(run->driver, WAIT_NS);
-    return run->free_count == run->options->places;
+    }
+    return run->free_count >= count;
+}
+
+static bool settle(struct run *run) {
+    return await_free(run, run->options->places);
+}
+
+static void start_chore(struct run *run, enum load_op op, uint32_t place, uint32_t number) {
+    struct load_call call = {.op = op, .place = place, .lease = number, .name = number};
+    run->places[place] = (struct place){.busy = true, .chore = op, .lease = number};
+    run->kind->start(run->driver, &call);
 }
 
 // Runs the same operation for leases or names 0 to count - 1, in all places at once.
@@ -63,13 +101,48 @@ static bool chore(struct run *run, enum load_op op, uint32_t count) {
     run->chore_failures = 0;
     for (uint32_t i = 0; i < count; i++) {
         uint32_t place = i % run->options->places;
-        if (place == 0 && !settle(run)) return false;
+        if (place == 0 && (!settle(run) || run->chore_failures > 0 || is_stopped(run)))
+            return false;
         run->free_count--; // settle() waits for all places, so it does not matter which one this is
-        run->places[place].busy = true;
-        struct load_call call = {.op = op, .place = place, .lease = i, .name = i};
-        run->kind->start(run->driver, &call);
+        start_chore(run, op, place, i);
     }
     return settle(run) && run->chore_failures == 0;
+}
+
+// Uses any free place, because others may wait for a name that only this makes free.
+static void revoke_all(struct run *run) {
+    run->free_count = 0; // chore() has not kept the stack in order
+    for (uint32_t i = 0; i < run->options->places; i++)
+        if (!run->places[i].busy) run->free[run->free_count++] = i;
+    run->driver->done = on_chore;
+    for (uint32_t i = 0; i < run->options->leases; i++) {
+        if (!run->granted[i]) continue;
+        if (!await_free(run, 1)) return;
+        start_chore(run, LOAD_REVOKE, take_free(run), i);
+    }
+    (void)settle(run);
+}
+
+static bool has_open_grant(const struct run *run) {
+    for (uint32_t i = 0; i < run->options->places; i++)
+        if (run->places[i].busy && run->places[i].chore == LOAD_GRANT) return true;
+    return false;
+}
+
+// Returns false if something may be left. It then ends with its TTL.
+static bool clean_up(struct run *run) {
+    const struct driver_kind *kind = run->kind;
+    if (kind->sweep != NULL) return kind->sweep(run->driver);
+    bool unknown = has_open_grant(run);
+    // A place that is still busy has had its time, so its connection is of no use.
+    bool stuck = run->driver->lost || run->free_count < run->options->places;
+    if (!stuck || kind->reconnect == NULL) revoke_all(run);
+    if (run->granted_count > 0 && kind->reconnect != NULL && kind->reconnect(run->driver)) {
+        run->driver->lost = false;
+        free_all(run);
+        revoke_all(run);
+    }
+    return run->granted_count == 0 && !unknown;
 }
 
 // ---------------------------------------------------------------- operations
@@ -93,6 +166,7 @@ static void start_operation(struct run *run, uint64_t due_ns) {
     uint32_t place = take_free(run);
     run->places[place].due_ns = due_ns;
     run->places[place].step = 0;
+    run->places[place].chore = LOAD_OPS;
     begin_step(run, place);
 }
 
@@ -127,13 +201,13 @@ static uint64_t begin_due(struct run *run, struct schedule *schedule, uint64_t n
             start_operation(run, now_ns);
         return run->free_count > 0 ? 0 : wait_ns;
     }
-    while (run->free_count > 0) {
+    for (uint32_t i = run->free_count; i > 0 && run->free_count > 0; i--) {
         uint64_t due_ns = schedule_due_ns(schedule);
         if (due_ns > now_ns) return due_ns - now_ns < wait_ns ? due_ns - now_ns : wait_ns;
         start_operation(run, due_ns);
         schedule_advance(schedule);
     }
-    return wait_ns;
+    return run->free_count > 0 ? 0 : wait_ns;
 }
 
 // Operations that were due and found no place have waited at least until the end.
@@ -156,7 +230,8 @@ static void count_lost(struct run *run) {
     }
 }
 
-static void run_window(struct run *run) {
+// False: it has ended early.
+static bool run_window(struct run *run) {
     const struct run_options *options = run->options;
     struct usage before = {0}, after;
     struct schedule schedule;
@@ -168,6 +243,10 @@ static void run_window(struct run *run) {
         schedule_begin(&schedule, options->rate, options->together, options->poisson, begun_ns,
                        begun_ns);
     for (uint64_t now_ns = begun_ns; now_ns < run->until_ns; now_ns = driver_now_ns()) {
+        if (is_stopped(run) || run->driver->lost) {
+            (void)settle(run);
+            return false;
+        }
         if (before.all == 0 && now_ns >= run->from_ns) {
             usage_read(&before, options->servers, options->server_count);
             run->result->resent = run->driver->resent;
@@ -181,6 +260,7 @@ static void run_window(struct run *run) {
     run->result->refused = run->driver->refused - run->result->refused;
     count_late(run, &schedule);
     if (!settle(run)) count_lost(run);
+    return !run->driver->lost;
 }
 
 // ---------------------------------------------------------------- the whole run
@@ -194,7 +274,7 @@ static bool prepare(struct run *run, char error[256]) {
         good = chore(run, options->mix->before, options->places);
     }
     if (!good)
-        snprintf(error, 256, "%s: %s", what,
+        snprintf(error, 256, "%s: %.220s", what,
                  run->driver->trouble[0] ? run->driver->trouble : "no answer");
     return good;
 }
@@ -204,19 +284,22 @@ bool run_measure(const struct run_options *options, const struct driver_kind *ki
     struct run run = {.options = options, .kind = kind, .driver = driver, .result = result};
     run.places = calloc(options->places, sizeof *run.places);
     run.free = calloc(options->places, sizeof *run.free);
-    assert(run.places != NULL && run.free != NULL && options->leases >= options->places);
-    run.free_count = options->places;
+    run.granted = calloc(options->leases, sizeof *run.granted);
+    assert(run.places != NULL && run.free != NULL && run.granted != NULL);
+    assert(options->leases >= options->places);
+    free_all(&run);
     driver->context = &run;
     bool good = prepare(&run, error);
     if (good) {
-        for (uint32_t i = 0; i < options->places; i++) run.free[i] = options->places - 1 - i;
-        run_window(&run);
-        // Revoke all leases. If the system does not answer now, they end with their TTL.
-        if (run.free_count == options->places && kind->lacks[LOAD_REVOKE] == NULL)
-            (void)chore(&run, LOAD_REVOKE, options->leases);
+        free_all(&run);
+        good = run_window(&run);
+        if (!good) snprintf(error, 256, "%s", driver->trouble);
     }
+    if (!good && is_stopped(&run)) snprintf(error, 256, "interrupted");
+    result->left_behind = !clean_up(&run);
     driver->context = NULL;
     free(run.places);
     free(run.free);
+    free(run.granted);
     return good;
 }

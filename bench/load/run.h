@@ -8,6 +8,8 @@
 #ifndef CONCLAVE_LOAD_RUN_H
 #define CONCLAVE_LOAD_RUN_H
 
+#include <stdatomic.h>
+
 #include "driver.h"
 #include "histogram.h"
 #include "usage.h"
@@ -17,6 +19,7 @@
 struct mix { // describes one operation
     const char *name;
     const char *summary;
+    const char *first;                 // the name of its first step
     enum load_op steps[MIX_STEPS_MAX]; // each step starts when the previous one has succeeded
     uint32_t step_count;
     enum load_op before; // runs once in each place before the measurement; LOAD_OPS: nothing
@@ -41,6 +44,7 @@ struct run_options {
     uint64_t patience_ns; // for operations that are still open at the end
     pid_t servers[USAGE_SERVERS_MAX];
     uint32_t server_count;
+    const atomic_int *stop; // the run ends early when this is not 0; may be NULL
 };
 
 struct run_result {
@@ -54,9 +58,11 @@ struct run_result {
     uint64_t resent;    // requests that were sent again because there was no reply
     uint64_t refused;   // requests that were sent again because the system was busy
     struct usage usage; // in the window
+    bool left_behind;   // the system has not confirmed that all is removed
 };
 
-// Returns false with a sentence in error if it gets no leases, or no replies.
+// Returns false with a sentence in error if it gets no leases, loses a connection or is stopped. In
+// any case it then removes what it has written, and sets result->left_behind.
 bool run_measure(const struct run_options *options, const struct driver_kind *kind,
                  struct driver *driver, struct run_result *result, char error[256]);
 

@@ -18,10 +18,11 @@ static void on_reply(void *context, uint64_t client, uint32_t status, const uint
 
 void system_open(char *const endpoints[CLIENTS]) {
     for (enum client client = 0; client < CLIENTS; client++) {
-        char error[256], *port = endpoints[client];
-        const char *host = strsep(&port, ":");
-        if (port == NULL) errx(2, "%s has no port: write HOST:PORT", host);
-        connections[client] = grpc_connect(host, port, on_reply, NULL, error);
+        char error[256];
+        struct host_port at;
+        if (host_port_parse(endpoints[client], &at) != HOST_PORT_GOOD)
+            errx(2, "%s is not valid: write HOST:PORT", endpoints[client]);
+        connections[client] = grpc_connect(&at, &(struct tcp_security){0}, on_reply, NULL, error);
         if (connections[client] == NULL) errx(1, "%s", error);
     }
     struct etcd_request watch = etcd_watch(&key);
@@ -30,13 +31,13 @@ void system_open(char *const endpoints[CLIENTS]) {
 }
 
 void system_start_put(void) {
-    struct etcd_request put = etcd_put(&key, "x");
+    struct etcd_request put = etcd_put(&key, "x", 0);
     grpc_call(connections[WRITER], put.path, WRITER, put.bytes, put.length);
     (void)grpc_send(connections[WRITER]);
 }
 
 int system_fd(enum client client) {
-    return grpc_fd(connections[client]);
+    return tcp_poll_for(grpc_tcp(connections[client])).fd;
 }
 
 void system_process(enum client client) {

@@ -18,6 +18,6 @@ subdir('scripts')
 if gateway
   subdir('mirror')
 endif
-if get_option('bench')
+if is_variable('conclave_bench')
   subdir('bench')
 endif

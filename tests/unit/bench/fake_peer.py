@@ -3,7 +3,7 @@
   fake_peer.py redis|zookeeper
 
 Prints its port, and stops when its standard input ends. A lock is held while its key or node exists. An unknown
-request ends the program with a traceback."""
+request ends its connection with a traceback. program.py imports the handlers, and looks at what they hold."""
 import os
 import socketserver
 import struct
@@ -12,7 +12,8 @@ import threading
 
 
 class Redis(socketserver.StreamRequestHandler):
-    keys = {}
+    keys: dict[bytes, bytes] = {}
+    info = b"# Server\r\nredis_version:7.0.1\r\nrole:master\r\n"
 
     def command(self):
         head = self.rfile.readline()
@@ -26,6 +27,8 @@ class Redis(socketserver.StreamRequestHandler):
         return parts
 
     def answer(self, name, *rest):
+        if name == b"INFO":
+            return b"$%d\r\n%s\r\n" % (len(self.info), self.info)
         if name == b"SCRIPT":
             return b"$4\r\nsha1\r\n"
         if name == b"COMMAND":
@@ -33,6 +36,7 @@ class Redis(socketserver.StreamRequestHandler):
         if name == b"CONFIG":
             return b"*2\r\n$10\r\nappendonly\r\n$2\r\nno\r\n"
         if name == b"SET":
+            assert b"PX" in rest, rest
             if b"NX" in rest and rest[0] in self.keys:
                 return b"$-1\r\n"
             self.keys[rest[0]] = rest[1]
@@ -49,17 +53,21 @@ class Redis(socketserver.StreamRequestHandler):
         raise ValueError(name)
 
     def handle(self):
-        while (parts := self.command()) is not None:
-            self.wfile.write(self.answer(*parts))
+        while (parts := self.command()) and (reply := self.answer(*parts)):
+            self.wfile.write(reply)
 
 
 class ZooKeeper(socketserver.StreamRequestHandler):
-    CREATE, DELETE, CREATE_CONTAINER, PING, CLOSE = 1, 2, 19, 11, -11
-    NO_NODE, NODE_EXISTS = -101, -110
-    nodes = set()
+    CREATE, DELETE, CHILDREN, CREATE_CONTAINER, PING, CLOSE = 1, 2, 8, 19, 11, -11
+    NO_NODE, NODE_EXISTS, NOT_EMPTY = -101, -110, -111
+    nodes: set[bytes] = set()  # they outlive their sessions, as after a lost connection
 
     def packet(self):
         head = self.rfile.read(4)
+        if head == b"srvr":
+            self.rfile.readline()
+            self.wfile.write(b"Zookeeper version: 3.8.1-abc, built on some day\nMode: standalone\n")
+            return None
         return self.rfile.read(struct.unpack(">i", head)[0]) if len(head) == 4 else None
 
     def send(self, data):
@@ -69,8 +77,13 @@ class ZooKeeper(socketserver.StreamRequestHandler):
         if kind in (self.PING, self.CLOSE):
             return 0, b""
         length = struct.unpack(">i", body[:4])[0]
-        path = body[4:4 + length]
+        path = body[4 : 4 + length]
+        children = [node[length + 1 :] for node in list(self.nodes) if node.startswith(path + b"/")]
+        if kind == self.CHILDREN:
+            return 0, struct.pack(">i", len(children)) + b"".join(struct.pack(">i", len(c)) + c for c in children)
         if kind == self.DELETE:
+            if children:
+                return self.NOT_EMPTY, b""
             if path not in self.nodes:
                 return self.NO_NODE, b""
             self.nodes.remove(path)
@@ -79,7 +92,7 @@ class ZooKeeper(socketserver.StreamRequestHandler):
         if path in self.nodes:
             return self.NODE_EXISTS, b""
         self.nodes.add(path)
-        return 0, body[:4 + length] + bytes(80)  # the reply for a container ends with its Stat
+        return 0, body[: 4 + length] + bytes(80)  # the reply for a container ends with its Stat
 
     def handle(self):
         if self.packet() is None:
@@ -101,4 +114,5 @@ def main():
     os._exit(0)
 
 
-main()
+if __name__ == "__main__":
+    main()

@@ -2,10 +2,11 @@
 # Tests the load generator with `conclave dev`, and with a program that pretends to be Redis or ZooKeeper
 # (fake_peer.py).
 #
-#   load.sh PATH-OF-LOAD PATH-OF-CONCLAVE
+#   load.sh PATH-OF-CONCLAVE-BENCH PATH-OF-CONCLAVE
 set -euo pipefail
 [ -n "${OWN_NETWORK:-}" ] || exec "$(dirname "$0")/../../own_network.sh" "$0" "$@"
 load=$1 conclave=$2
+unset CONCLAVE_ENDPOINTS
 work=$(mktemp -d "$(dirname "$load")/load-test.XXXXXX")
 server=''
 trap '[ -z "$server" ] || kill "$server" 2> /dev/null || true; rm -rf "$work"' EXIT
@@ -19,8 +20,8 @@ refused() { # STATUS WORDS ARGUMENT...
     grep -qe "$words" "$work/err" || fail "says '$(cat "$work/err")' and not '$words': load $*"
 }
 refused 2 usage
-refused 2 "load --drivers" -d oracle
-refused 2 "load --mixes" -d conclave -m everything
+refused 2 "bench --drivers" -d oracle
+refused 2 "bench --mixes" -d conclave -m everything
 refused 2 "clients" -d conclave -c 0
 refused 2 "process ids" -d conclave --pids 1,x
 refused 1 "nonsense" -d conclave -e nonsense

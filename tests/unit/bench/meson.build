@@ -1,3 +1,16 @@
+test('bench_load_run', executable('test_load', 'test_load.c', load_core,
+  include_directories: [inc_load, inc_wire, include_directories('../../../protocol/names')], dependencies: [cmocka, libm]), suite: 'unit')
+if 'etcd' in load_drivers
+  test('bench_load_etcd', executable('test_load_etcd', 'test_load_etcd.c',
+    link_with: load_lib, include_directories: inc_load,
+    dependencies: [cmocka, load_deps]), suite: 'unit')
+endif
+test('bench_load', find_program('load.sh'), args: [conclave_bench, conclave_cli],
+  suite: 'unit', timeout: 60)
+if not get_option('bench')
+  subdir_done()
+endif
+
 test('port_veth', find_program('../../cluster/port_veth.sh'), args: pingpong,
   suite: 'cluster', timeout: 600, priority: 8)
 test('bench_growth', find_program('../../cluster/run_isolated.sh'),
@@ -9,17 +22,8 @@ fake_node = executable('fake_node', 'fake_node.c',
   dependencies: [port_udp_dep, wire_dep])
 test('bench_floor_pairs', find_program('json.sh'),
   args: [floor_disk, pairs, fake_node], suite: 'unit', timeout: 60)
-test('bench_load_run', executable('test_load', 'test_load.c', load_core,
-  include_directories: inc_load, dependencies: [cmocka, libm]), suite: 'unit')
-if 'etcd' in load_drivers
-  test('bench_load_etcd', executable('test_load_etcd', 'test_load_etcd.c',
-    load_registry, load_sources, include_directories: inc_load,
-    dependencies: [cmocka, load_deps]), suite: 'unit')
-endif
 test('bench_compare', find_program('python3'),
   args: [files('compare.py'), meson.project_source_root() / 'bench/cluster'],
   suite: 'unit')
 test('bench_page', find_program('python3'), args: [files('page.py'), meson.project_source_root()],
   suite: 'unit')
-test('bench_load', find_program('load.sh'), args: [load, conclave_cli],
-  suite: 'unit', timeout: 60)

@@ -107,6 +107,11 @@ struct fake {
     enum load_outcome outcome; // result of a LOAD_TRY
     enum load_op op[PLACES];
     bool dead;
+    uint32_t quota;   // further grants fail; 0: no limit
+    uint64_t stop_ns; // when it sets `stop`; 0: never
+    uint64_t lose_ns; // when it loses its connection; 0: never
+    atomic_int stop;
+    uint32_t reconnects;
 };
 
 static void fake_start(struct driver *driver, const struct load_call *call) {
@@ -125,11 +130,17 @@ static void fake_poll(struct driver *driver, uint64_t wait_ns) {
     for (uint32_t i = 0; i < PLACES; i++)
         if (!f->dead && f->due_ns[i] != 0 && f->due_ns[i] < next_ns) next_ns = f->due_ns[i];
     if (next_ns > clock_ns) clock_ns = next_ns;
-    if (f->dead) return;
+    if (f->stop_ns != 0 && clock_ns >= f->stop_ns) f->stop = 1;
+    if (f->lose_ns != 0 && clock_ns >= f->lose_ns) driver->lost = true;
+    if (f->dead || driver->lost) return;
     if (clock_ns >= f->stall_ns && clock_ns < f->stalled_ns) clock_ns = f->stalled_ns;
     for (uint32_t i = 0; i < PLACES; i++) {
         if (f->due_ns[i] == 0 || f->due_ns[i] > clock_ns) continue;
         f->due_ns[i] = 0;
+        if (f->op[i] == LOAD_GRANT && f->quota > 0 && f->kept == f->quota) {
+            driver->done(driver->context, i, LOAD_FAILED);
+            continue;
+        }
         f->leases += f->op[i] == LOAD_GRANT;
         f->kept += f->op[i] == LOAD_GRANT;
         f->kept -= f->op[i] == LOAD_REVOKE;
@@ -138,8 +149,15 @@ static void fake_poll(struct driver *driver, uint64_t wait_ns) {
     }
 }
 
+static bool fake_reconnect(struct driver *driver) {
+    struct fake *f = (struct fake *)driver;
+    memset(f->due_ns, 0, sizeof f->due_ns);
+    f->lose_ns = 0;
+    return f->reconnects-- > 0;
+}
+
 static const struct driver_kind fake_kind = {
-    .name = "fake", .start = fake_start, .poll = fake_poll};
+    .name = "fake", .start = fake_start, .poll = fake_poll, .reconnect = fake_reconnect};
 
 static struct run_options usual(const char *mix) {
     return (struct run_options){.mix = mix_find(mix),
@@ -242,6 +260,34 @@ static void test_a_dead_system_is_reported(void **state) {
     assert_string_equal(error, "leases could not be granted: no answer");
 }
 
+// Returns whether it reports that something is left.
+static bool run_to_early_end(struct fake *fake) {
+    static struct run_result result;
+    struct run_options options = usual("lock");
+    char error[256] = "";
+    uint64_t begun_ns = clock_ns;
+    options.stop = &fake->stop;
+    assert_false(run_measure(&options, &fake_kind, &fake->driver, &result, error));
+    assert_in_range(clock_ns - begun_ns, 0, 310 * MS);
+    assert_true(fake->leases > 0);
+    return result.left_behind;
+}
+
+static void test_every_early_end_cleans_up(void **state) {
+    struct fake refusing = {.takes_ns = 100 * US, .quota = 10};
+    assert_false(run_to_early_end(&refusing));
+    struct fake stopped = {.takes_ns = 100 * US, .stop_ns = clock_ns + 300 * MS};
+    assert_false(run_to_early_end(&stopped));
+    struct fake lost = {.takes_ns = 100 * US, .lose_ns = clock_ns + 300 * MS, .reconnects = 1};
+    assert_false(run_to_early_end(&lost));
+    assert_int_equal(refusing.kept + stopped.kept + lost.kept, 0);
+}
+
+static void test_what_is_left_is_reported(void **state) {
+    struct fake gone = {.takes_ns = 100 * US, .lose_ns = clock_ns + 300 * MS};
+    assert_true(run_to_early_end(&gone));
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_small_times_are_exact),
@@ -256,6 +302,8 @@ int main(void) {
         cmocka_unit_test(test_tries_that_fail_are_told_apart),
         cmocka_unit_test(test_all_leases_are_renewed),
         cmocka_unit_test(test_a_dead_system_is_reported),
+        cmocka_unit_test(test_every_early_end_cleans_up),
+        cmocka_unit_test(test_what_is_left_is_reported),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
 // Compares the load generator's requests for etcd with bytes from etcd's own Go library. Also tests
-// its gRPC client with a small server on loopback, which runs in turns with the client.
+// its gRPC client with a small server on loopback, which has a thread of its own.
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -9,6 +9,7 @@
 #include <cmocka.h>
 #include <errno.h>
 #include <nghttp2/nghttp2.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -58,16 +59,23 @@ struct answer { // the reply for a path, encoded by etcd's library, and its gRPC
 };
 
 #define HEADER_HEX "0a110880808080808080808001100518092002"
-static struct answer answers[] = {
+static _Atomic(const char *) other_hex; // if it is set, it replaces the reply
+static const struct answer answers[] = {
     {"/etcdserverpb.Lease/LeaseGrant", HEADER_HEX "1084f8acd1f1a5e3a669183c", "0"},
     {"/etcdserverpb.KV/Txn", HEADER_HEX "10011a0612040a021809", "0"},
     {"/etcdserverpb.KV/DeleteRange", HEADER_HEX "1001", "0"},
     {"/etcdserverpb.Lease/LeaseKeepAlive", HEADER_HEX "1007183c", "0"},
     {"/etcdserverpb.KV/Put", "", "5"},
+    {"/etcdserverpb.Maintenance/Status", HEADER_HEX "1205332e342e31188080c0022005", "0"}, // 5 MiB
+    {"/etcdserverpb.Cluster/MemberList",
+     HEADER_HEX "12020801120208021202080312040804"
+                "2801",
+     "0"},
 };
 
 struct server {
     int listener, fd;
+    pthread_t thread;
     char port[8];
     nghttp2_session *session;
     uint8_t body[128]; // the reply to the current call
@@ -78,7 +86,8 @@ struct server {
 static ssize_t server_send(nghttp2_session *session, const uint8_t *data, size_t length, int flags,
                            void *context) {
     // Send small pieces, so that the client has to put them together.
-    ssize_t sent = send(((struct server *)context)->fd, data, length < 7 ? length : 7, 0);
+    ssize_t sent =
+        send(((struct server *)context)->fd, data, length < 7 ? length : 7, MSG_NOSIGNAL);
     return sent > 0 ? sent : NGHTTP2_ERR_CALLBACK_FAILURE;
 }
 
@@ -114,12 +123,13 @@ static ssize_t server_body(nghttp2_session *session, int32_t id, uint8_t *to, si
 static int server_data(nghttp2_session *session, uint8_t flags, int32_t id, const uint8_t *data,
                        size_t length, void *context) {
     struct server *s = context;
+    const char *hex = other_hex != NULL ? other_hex : s->answer->hex;
     s->length = 0;
-    if (s->answer->hex[0] != 0) {
-        s->length = GRPC_FRAME_BYTES + (uint32_t)strlen(s->answer->hex) / 2;
+    if (hex[0] != 0) {
+        s->length = GRPC_FRAME_BYTES + (uint32_t)strlen(hex) / 2;
         grpc_frame(s->body, s->length - GRPC_FRAME_BYTES);
         for (uint32_t i = GRPC_FRAME_BYTES; i < s->length; i++) {
-            char digits[3] = {s->answer->hex[2 * (i - 5)], s->answer->hex[2 * (i - 5) + 1], 0};
+            char digits[3] = {hex[2 * (i - 5)], hex[2 * (i - 5) + 1], 0};
             s->body[i] = (uint8_t)strtoul(digits, NULL, 16);
         }
     }
@@ -130,15 +140,8 @@ static int server_data(nghttp2_session *session, uint8_t flags, int32_t id, cons
     return 0;
 }
 
-static void server_open(struct server *s) {
-    struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    socklen_t length = sizeof at;
-    s->fd = -1;
-    s->listener = socket(AF_INET, SOCK_STREAM, 0);
-    assert_int_equal(bind(s->listener, (struct sockaddr *)&at, sizeof at), 0);
-    assert_int_equal(listen(s->listener, 1), 0);
-    getsockname(s->listener, (struct sockaddr *)&at, &length);
-    snprintf(s->port, sizeof s->port, "%u", ntohs(at.sin_port));
+static void serve_connection(struct server *s) {
+    uint8_t buffer[4096];
     nghttp2_session_callbacks *callbacks;
     nghttp2_session_callbacks_new(&callbacks);
     nghttp2_session_callbacks_set_send_callback(callbacks, server_send);
@@ -147,19 +150,34 @@ static void server_open(struct server *s) {
     nghttp2_session_server_new(&s->session, callbacks, s);
     nghttp2_session_callbacks_del(callbacks);
     nghttp2_submit_settings(s->session, NGHTTP2_FLAG_NONE, NULL, 0);
+    for (ssize_t got; (got = recv(s->fd, buffer, sizeof buffer, 0)) > 0;)
+        if (nghttp2_session_mem_recv(s->session, buffer, (size_t)got) != got ||
+            nghttp2_session_send(s->session) != 0)
+            break;
+    nghttp2_session_del(s->session);
+    close(s->fd);
 }
 
-static void server_turn(struct server *s) {
-    uint8_t buffer[4096];
-    if (s->fd < 0) s->fd = accept(s->listener, NULL, NULL);
-    ssize_t got = recv(s->fd, buffer, sizeof buffer, MSG_DONTWAIT);
-    if (got > 0) assert_int_equal(nghttp2_session_mem_recv(s->session, buffer, (size_t)got), got);
-    assert_int_equal(nghttp2_session_send(s->session), 0);
+static void *serve(void *context) {
+    struct server *s = context;
+    while ((s->fd = accept(s->listener, NULL, NULL)) >= 0) serve_connection(s);
+    return NULL;
+}
+
+static void server_open(struct server *s) {
+    struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    socklen_t length = sizeof at;
+    s->listener = socket(AF_INET, SOCK_STREAM, 0);
+    assert_int_equal(bind(s->listener, (struct sockaddr *)&at, sizeof at), 0);
+    assert_int_equal(listen(s->listener, 4), 0);
+    getsockname(s->listener, (struct sockaddr *)&at, &length);
+    snprintf(s->port, sizeof s->port, "%u", ntohs(at.sin_port));
+    assert_int_equal(pthread_create(&s->thread, NULL, serve, s), 0);
 }
 
 static void server_close(struct server *s) {
-    nghttp2_session_del(s->session);
-    close(s->fd);
+    shutdown(s->listener, SHUT_RDWR);
+    pthread_join(s->thread, NULL);
     close(s->listener);
 }
 
@@ -173,14 +191,11 @@ static void on_done(void *context, uint32_t place, enum load_outcome is) {
     outcome = (int)is;
 }
 
-static int run_operation(struct server *s, struct driver *driver, enum load_op op) {
+static int run_operation(struct driver *driver, enum load_op op) {
     struct load_call call = {.op = op};
     outcome = -1;
     driver_etcd.start(driver, &call);
-    for (uint32_t i = 0; outcome < 0 && i < 10000; i++) {
-        driver_etcd.poll(driver, 100000);
-        server_turn(s);
-    }
+    for (uint32_t i = 0; outcome < 0 && i < 1000; i++) driver_etcd.poll(driver, 10000000);
     return outcome;
 }
 
@@ -193,18 +208,24 @@ static void test_driver(void **state) {
         .endpoints = endpoint, .places = 1, .leases = 1, .connections = 1, .ttl_ms = 60000};
     struct driver *driver = driver_etcd.open(&options, error);
     assert_non_null(driver);
+    assert_string_equal(driver->about.version, "3.4.1");
+    assert_int_equal(driver->about.copies, 2); // of three voters and a learner
     driver->done = on_done;
-    assert_int_equal(run_operation(&server, driver, LOAD_GRANT), LOAD_DONE);
-    assert_int_equal(run_operation(&server, driver, LOAD_TRY), LOAD_DONE);
-    assert_int_equal(run_operation(&server, driver, LOAD_RELEASE), LOAD_DONE);
-    answers[1].hex = HEADER_HEX; // without "succeeded": another client holds the name
-    assert_int_equal(run_operation(&server, driver, LOAD_TRY), LOAD_HELD);
-    answers[2].hex = HEADER_HEX; // nothing was deleted: the client did not hold the name any more
-    assert_int_equal(run_operation(&server, driver, LOAD_RELEASE), LOAD_FAILED);
-    assert_int_equal(run_operation(&server, driver, LOAD_RENEW), LOAD_DONE);
-    assert_int_equal(run_operation(&server, driver, LOAD_PUT), LOAD_FAILED);
+    assert_int_equal(run_operation(driver, LOAD_GRANT), LOAD_DONE);
+    assert_int_equal(run_operation(driver, LOAD_TRY), LOAD_DONE);
+    assert_int_equal(run_operation(driver, LOAD_RELEASE), LOAD_DONE);
+    other_hex = HEADER_HEX; // without "succeeded": another client holds the name
+    assert_int_equal(run_operation(driver, LOAD_TRY), LOAD_HELD);
+    // Nothing was deleted: the client did not hold the name any more.
+    assert_int_equal(run_operation(driver, LOAD_RELEASE), LOAD_FAILED);
+    other_hex = NULL;
+    assert_int_equal(run_operation(driver, LOAD_RENEW), LOAD_DONE);
+    assert_int_equal(run_operation(driver, LOAD_PUT), LOAD_FAILED);
     assert_non_null(strstr(driver->trouble, "gRPC status 5"));
     driver_etcd.close(driver);
+    options.quota_bytes = 6 << 20;
+    assert_null(driver_etcd.open(&options, error));
+    assert_non_null(strstr(error, "5 MiB, over three quarters of a quota of 6 MiB"));
     server_close(&server);
 }
 
