@@ -7,6 +7,13 @@ if 'etcd' in load_drivers
 endif
 test('bench_load', find_program('load.sh'), args: [conclave_bench, conclave_cli],
   suite: 'unit', timeout: 60)
+test('bench_comparison', executable('test_comparison', 'test_comparison.c', link_with: load_lib,
+  include_directories: inc_load, dependencies: [cmocka, load_deps]), suite: 'unit')
+foreach name, suites : {'program': ['unit'], 'peers': ['clients', 'full']}
+  test('bench_' + name, find_program('../../own_network.sh'),
+    args: [find_program('python3').full_path(), '-B', files(name + '.py'), meson.project_build_root()],
+    depends: [conclave_bench, conclave_cli, conclaved, gateway ? conclave_gateway : []], suite: suites, timeout: 600)
+endforeach
 if not get_option('bench')
   subdir_done()
 endif

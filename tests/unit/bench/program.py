@@ -1,0 +1,189 @@
+"""program.py BUILD: tests conclave-bench with `conclave dev`, its gateway, and the fakes of fake_peer.py."""
+import itertools
+import json
+import os
+import pty
+import re
+import signal
+import socketserver
+import subprocess
+import threading
+import unittest
+from xml.etree import ElementTree
+
+from fake_peer import Redis, ZooKeeper
+from harness import BENCH, BRIEF, BUILD, PORTS, SHORT, Servers, needs, wait_until
+
+
+class Stranger(socketserver.StreamRequestHandler):
+    def handle(self):
+        self.request.recv(4096)
+        self.wfile.write(b"HTTP/1.1 400 Bad Request\r\n\r\n")
+
+
+class WithFakes(Servers):
+    def setUp(self):
+        Redis.keys, ZooKeeper.nodes = {b"bench/theirs": b"1"}, {b"/bench"}
+
+    def serve(self, handler):
+        server = socketserver.ThreadingTCPServer(("127.0.0.1", 0), handler)
+        server.daemon_threads = True
+        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+        self.addCleanup(server.server_close)
+        self.addCleanup(server.shutdown)
+        return f"127.0.0.1:{server.server_address[1]}"
+
+    def expect_only_their_data(self):
+        self.assertEqual((list(Redis.keys), ZooKeeper.nodes), ([b"bench/theirs"], {b"/bench"}))
+
+    def test_mistakes_are_refused(self):
+        for text, *words in [
+            ("--nonsense is not an option", "--nonsense=secret"),
+            ("--etcd needs a value", "--etcd"),
+            ("whole number", "--rounds", 1.5),
+            (".svg or .html", "--plot", "x.png"),
+            ("cannot write", "--plot", self.folder / "none/x.svg"),
+            ("--prefix takes", "--prefix", "{a}"),
+            ("for one system", "--rounds", 1, "--bare"),
+            ("--eal needs --address", "--eal", "x"),
+            ("add --eal", "--address", "127.0.0.1"),
+            ("but no --etcd", "--etcd-user", "x"),
+        ]:
+            self.assertNotIn("secret", self.refused(2, text, *words).stderr)
+        self.refused(2, "name the nodes", CONCLAVE_ENDPOINTS="")
+
+    def test_plain_mode_reports_the_tail(self):
+        for seconds in (0.01, 0.2, 2, 20):  # as long as this machine needs
+            first = json.loads(self.bench("-t", seconds, "--warm", 0, "-c", 256, "-w", "json").stdout)["first"]
+            if first["count"] >= 10000:
+                break
+            self.assertIsNone(first["p9999_us"])
+        self.assertTrue(first["p999_us"] <= first["p9999_us"] <= first["max_us"])
+        self.assertRegex(self.bench(*SHORT, "-r", 100).stdout, "acquire: p50 .* p99.99 needs 10000 samples")
+
+    def test_conclave_is_clean_after_each_end(self):
+        self.conclave("put", "bench/theirs", "1")
+        sessions = self.count("sessions")
+        self.bench(*SHORT, "-m", "put", "--bare")
+        for number, mix, sign in (signal.SIGINT, "put", "keys"), (signal.SIGTERM, "contended", "leases"):
+            self.expect_clean(keys=1)
+            process = self.begin("-m", mix, "-c", 4, "--prefix", "mine/")
+            wait_until(lambda: self.count(sign) > 1, sign)
+            self.stop(process, number)
+        self.expect_clean(keys=1)
+        wait_until(lambda: self.count("sessions") <= sessions, "the end of the sessions")
+        self.conclave("del", "bench/theirs")
+
+    def test_a_terminal_shows_progress(self):
+        ours, theirs = pty.openpty()
+        variables = os.environ | self.variables | {"TERM": "xterm"}
+        subprocess.run(list(map(str, (BENCH, *BRIEF))), env=variables, stdout=subprocess.DEVNULL, stderr=theirs)
+        self.assertIn(b"round 1 of 1: Conclave, 4 clients", os.read(ours, 4096))
+        os.close(ours)
+        os.close(theirs)
+
+    @needs("redis")
+    @needs("zookeeper")
+    def test_comparison(self):
+        order = []
+
+        class SeenRedis(Redis):
+            def answer(self, name, *rest):
+                order.append("r")
+                return super().answer(name, *rest)
+
+        class SeenZooKeeper(ZooKeeper):
+            def answer(self, kind, body):
+                order.append("z")
+                return super().answer(kind, body)
+
+        down, page = f"127.0.0.1:{next(PORTS)}", self.folder / "plot.html"
+        peers = "--redis", f"{down},{self.serve(SeenRedis)}", "--zookeeper", self.serve(SeenZooKeeper)
+        text = self.bench(*BRIEF, "--rounds", 2, *peers, "--plot", page, LC_ALL="C").stdout
+        self.assertEqual("".join(letter for letter, _ in itertools.groupby(order)), "zr" + "zrzrzr" + "zrzrz")
+        self.assertEqual(len(re.findall(r"^(Conclave|ZooKeeper|Redis) +[\d.]+ \(", text, re.M)), 9, text)
+        self.assertIn("|" + "#" * 60 + " ", text)
+        self.assertIn("The durability is not equal", text)
+        self.assertIn(
+            "ZooKeeper 3.8.1",
+            "".join(ElementTree.fromstring(re.search("<svg.*</svg>", page.read_text(), re.S)[0]).itertext()),
+        )
+        self.expect_only_their_data()
+        self.expect_clean()
+
+    @needs("redis")
+    @needs("zookeeper")
+    def test_peers_are_clean_after_a_signal(self):
+        for driver, handler, held in ("redis", Redis, Redis.keys), ("zookeeper", ZooKeeper, ZooKeeper.nodes):
+            process = self.begin("-d", driver, "-e", self.serve(handler), "-m", "lock", "-c", 4)
+            wait_until(lambda: len(held) > 1, "its names")
+            self.stop(process, signal.SIGINT)
+        self.expect_only_their_data()
+
+    @needs("redis")
+    def test_a_lost_connection_is_an_error_and_is_cleaned_up(self):
+        class Dropping(Redis):
+            def answer(self, name, *rest):
+                return None if name == b"EVALSHA" else super().answer(name, *rest)
+
+        self.refused(1, "the connection was lost", "-d", "redis", "-e", self.serve(Dropping))
+        self.expect_only_their_data()
+
+    @needs("redis")
+    @needs("zookeeper")
+    def test_a_failing_peer_is_left_out_and_its_text_stays_text(self):
+        class Failing(Redis):
+            def answer(self, name, *rest):
+                return b"-OOM <b>\x1b[2J\xff&\r\n" if b"NX" in rest else super().answer(name, *rest)
+
+        plot = self.folder / "plot.svg"
+        result = self.compare(
+            "--redis", self.serve(Failing), "--zookeeper", self.serve(ZooKeeper), "--plot", plot, status=1
+        )
+        self.assertEqual(result["redis"]["left_out"], "OOM <b>?[2J?&")
+        self.assertGreater(result["zookeeper"]["one_client"]["speedup"]["median"], 0)
+        self.assertIn("OOM <b>?[2J?&", "".join(ElementTree.parse(plot).getroot().itertext()))
+        self.expect_only_their_data()
+
+    @needs("etcd")
+    @needs("redis")
+    @needs("zookeeper")
+    def test_wrong_peers_are_named(self):
+        for system in "etcd", "zookeeper", "redis":
+            self.refused(1, "does not answer like", *BRIEF, f"--{system}", self.serve(Stranger))
+            self.refused(1, "Connection refused", *BRIEF, f"--{system}", f"127.0.0.1:{next(PORTS)}")
+        for line, text in [
+            (b"role:slave\r\nmaster_host:db1\r\nmaster_port:7", "primary, which is db1 on port 7"),
+            (b"redis_mode:sentinel", "Sentinel"),
+            (b"cluster_enabled:1", "Redis Cluster"),
+        ]:
+            self.refused(1, text, *BRIEF, "--redis", self.serve(type("Other", (Redis,), {"info": b"#\r\n" + line})))
+        self.assertNotIn("secret", self.refused(1, "password", *BRIEF, "--redis", "u:secret@127.0.0.1:1").stderr)
+        self.refused(1, "TLS is not supported", *BRIEF, "--zookeeper", "127.0.0.1:1", "--zookeeper-cacert", "x")
+        self.refused(1, "no queue", *BRIEF, "--redis", self.serve(Redis), "-m", "contended")
+        self.expect_only_their_data()
+
+
+@unittest.skipUnless((BUILD / "gateway/program/conclave-gateway").exists(), "the gateway is not built")
+class WithGateway(Servers):
+    etcd, redis = next(PORTS), next(PORTS)
+    dev_options = ("--durability", "memory", "--etcd-port", etcd, "--redis-port", redis)
+
+    @needs("etcd")
+    @needs("redis")
+    def test_the_gateway_can_be_measured(self):
+        result = self.compare("--etcd", f"http://localhost:{self.etcd}", "--redis", f"127.0.0.1:{self.redis}")
+        self.assertEqual([result[name]["many_clients"]["errors"] for name in ("etcd", "redis")], [0, 0])
+
+
+class WithGroups(Servers):
+    dev_options = (*Servers.dev_options, "--groups", 2, "--nodes", 1)
+
+    def test_one_group_is_measured(self):
+        self.assertIn("only group 1 of its 2 groups", self.compare("--group", 1)["notes"])
+        self.bench(*SHORT, "--group", 1, "--bare")
+        self.refused(1, "group", *SHORT, "--group", 2)
+        self.expect_clean()
+
+
+unittest.main()
