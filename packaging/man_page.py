@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """man_page.py PROGRAM
 
-Prints the man page of conclave, conclaved or conclave-gateway. All of its text comes from the program's help."""
+Prints the man page of one of Conclave's programs. All of its text comes from the program's help."""
 import os
 import re
 import subprocess
@@ -42,7 +42,7 @@ def main() -> None:
         for verb in re.findall(r"^  ([a-z-]+(?: [a-z-]+)?) ", text.partition("conclave VERB --help")[0], re.M):
             print(f".SS {escape(verb)}")
             print_text(output_of("help", *verb.split()))
-    others = [other for other in ("conclave", "conclaved", "conclave-gateway") if other != name]
+    others = [other for other in ("conclave", "conclaved", "conclave-gateway", "conclave-bench") if other != name]
     print('.SH "SEE ALSO"', ",\n".join(f".BR {escape(other)} (1)" for other in others), sep="\n")
 
 

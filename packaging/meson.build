@@ -9,6 +9,7 @@ endforeach
 
 programs = (is_variable('conclave_cli') ? [conclave_cli] : []) + (server ? [conclaved] : [])
 programs += gateway ? [conclave_gateway] : []
+programs += server ? [conclave_bench] : []
 installable = programs + [libconclave_shared, libconclave_static] + (server ? [libconclave_dpdk] : [])
 installable += get_option('python') ? [python_native] : []
 installable += is_variable('dissector') ? [dissector] : []

@@ -37,6 +37,8 @@ provided_by() { # PACKAGE
     zlib1g-dev) echo library:zlib ;;
     protobuf-c-compiler) echo program:protoc-c ;;
     libhttp-parser-dev) echo optional-header:http_parser.h ;;
+    libhiredis-dev) echo optional-header:hiredis/hiredis.h ;;
+    libzookeeper-st-dev) echo optional-header:zookeeper/zookeeper.h ;;
     libipsec-mb-dev) echo optional-header:intel-ipsec-mb.h ;;
     python3-*) echo "module:${1#python3-}" ;;
     esac

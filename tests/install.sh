@@ -17,7 +17,7 @@ run_example() { [[ $("$@") =~ ^token\ [0-9]+$ ]] || die "$* did not print its to
 headline "everything, installed"
 quietly meson install -C "$build" --no-rebuild --destdir "$work/all"
 prefix=$work/all$(meson introspect "$build" --buildoptions | jq -r '.[] | select(.name == "prefix").value')
-for file in bin/conclave{d,-gateway} lib/systemd/system/conclave{,-gateway}.service share/doc/conclave/{configuration.md,examples/leader.c}; do
+for file in bin/conclave{d,-gateway,-bench} lib/systemd/system/conclave{,-gateway}.service share/doc/conclave/{configuration.md,examples/leader.c}; do
     [ -e "$prefix/$file" ] || die "$file is not installed"
 done
 while IFS=: read -r page link; do

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The target `installable` builds all that `meson install` installs, and no test or benchmark.
+# The target `installable` builds all that `meson install` installs, and no test or other benchmark.
 #
 #   tests/installable.sh BUILD
 set -euo pipefail
@@ -10,5 +10,6 @@ built=$(ninja -C "$build" -t graph installable | sed -n 's/^"[^"]*" \[label="\([
 for file in $(jq -r '.[] | select(.installed) | .filename[]' "$build/meson-info/intro-targets.json"); do
     grep -qxF "${file#"$build"/}" <<< "$built" || die "$file is installed, but not built"
 done
-! grep -E '^(tests|bench|examples|fakes)/' <<< "$built" || die "these are built, but not installed"
+! grep -E '^(tests|bench|examples|fakes)/' <<< "$built" | grep -vE '^bench/(conclave-bench|libload\.a|etcd\.pb-c)' ||
+    die "these are built, but not installed"
 say "passed"
