@@ -1,0 +1,62 @@
+# ./scripts/bench idle: the latency of an acquire with each idle policy, alone and beside busy neighbours. Sourced by
+# scripts/bench.
+# shellcheck shell=bash disable=SC2034
+#
+# The cluster has one node, because each spinning thread needs a CPU. scripts/cluster.sh gives a node with one thread
+# the second CPU, and split stages the first three. The client gets the next CPU that is free, if there is one.
+
+idle_measure() { # CPU NEIGHBOURS JSON-OF-THE-SETTING
+    local result
+    result=$(in_net taskset -c "$1" "$BIN/bench/load" -e "$ENDPOINTS" --warm 0.3 -t "${OPTION[--seconds]:-1}" -w json) ||
+        result=null
+    jq -c --arg neighbours "$2" --argjson result "$result" '. + {$neighbours, $result}' <<< "$3" >> "$FIGURES"
+}
+
+# Measures a new node, and adds two lines of JSON to $FIGURES.
+idle_setting() ( # PORT DURABILITY one|split POLICY
+    local cpus client=0 used=2 cpu setting
+    mapfile -t cpus < <(allowed_cpus)
+    CLUSTER_IDLE=$4 CLUSTER_PIN=1 CLUSTER_LINKS=mesh
+    [ "$3" = one ] || CLUSTER_PIN='split' client=3 used=4
+    trap cluster_remove EXIT
+    cluster_init "$1" "$2" net_af_packet
+    cluster_start 1
+    cluster_wait_leader
+    setting=$(jq -cn --arg port "$1" --arg durability "$2" --arg stages "$3" --arg idle "$4" '$ARGS.named')
+    client=${cpus[client % ${#cpus[@]}]}
+    idle_measure "$client" none "$setting"
+    for cpu in "${cpus[@]:0:used}"; do
+        # cluster_remove ends them. If it cannot, they end with the node's directory or with this shell.
+        # shellcheck disable=SC2016 # for the inner shell
+        taskset -c "$cpu" bash -c 'while [ -d "$1" ] && [ -d "/proc/$PPID" ]; do :; done' - "$CLUSTER_DIR" &
+    done
+    idle_measure "$client" busy "$setting"
+)
+
+idle_policies() {
+    take_options "--rounds= --seconds= --only= --port= --build=" "$@"
+    check_names --port "udp dpdk"
+    local rounds=${OPTION[--rounds]:-3} ports=${OPTION[--port]:-udp,dpdk} round port durability stages policy
+    if [ "$(id -u)" != 0 ] && [[ $ports == *dpdk* ]]; then
+        [ -z "${OPTION[--port]:-}" ] || die "a DPDK port needs root"
+        say "DPDK ports need root and are left out"
+        ports=udp
+    fi
+    [ -n "${OPTION[--build]:-}" ] || release_build
+    BIN=$(realpath -e "${OPTION[--build]:-build-release}") CLUSTER_NODES=1 CLUSTER_LOG=4MiB CLUSTER_SEGMENT=4MiB
+    . scripts/cluster.sh
+    FIGURES=$BIN/idle.jsonl
+    : > "$FIGURES"
+    say "$(nproc) cores, load $(cut -d' ' -f1 /proc/loadavg); one node, and one client with a kernel socket"
+    for round in $(seq "$rounds"); do
+        for port in ${ports//,/ }; do
+            for durability in ${OPTION[--only]:-disk memory}; do
+                say "round $round of $rounds: $port, $durability"
+                for stages in one split; do
+                    for policy in auto spin yield sleep; do idle_setting "$port" "$durability" $stages $policy; done
+                done
+            done
+        done
+    done
+    python3 -B bench/cluster/idle.py "$FIGURES" "$(nproc)"
+}
