@@ -217,6 +217,14 @@ class Checks(Case):
         pasted = text[text.index("\n; ") : text.index("\n; Proposed")]
         self.assertEqual(host.tune(DPDK.replace("wal = 6", "wal = 5") + pasted)["suggestions"], [])
 
+    def test_new_cluster_needs_no_suggestion(self):
+        host = self.new_host()
+        keys = host.root / "cluster"
+        subprocess.check_output([CONCLAVE, "cluster", "new", "--nodes", "1@10.0.0.1:7100", "--dir", keys])
+        subprocess.check_output([CONCLAVE, "cluster", "extend", "2@10.0.0.2:7100", "--dir", keys])
+        for node in "node-1", "node-2":
+            self.assertEqual(host.tune((keys / node / "node.ini").read_text())["suggestions"], [])
+
     def test_stacked_devices(self):
         host = self.new_host(UNFLUSHED | {MOUNTINFO: MOUNTS.replace("259:1", "253:0")})
         host.link("sys/dev/block/253:0", "sys/devices/virtual/block/dm-0")

@@ -100,7 +100,7 @@ static char *config_text(const struct order *order, unsigned node, const char *d
     if (asprintf(&text,
                  "[cluster]\nid = %s\nnodes = %s\ngroups = %" PRIu64
                  "\n\n[node]\nid = %u\ndata_dir = \"%s\"\n\n[status]\nlisten = 127.0.0.1:%u\n\n"
-                 "[limits]\nhistory = 64MiB\n\n"
+                 "[limits]\nhistory = 64MiB\n\n[wal]\nsubmit = worker\n\n"
                  "%s[security]\n%s%sadministrators = " ADMINISTRATOR "\n",
                  order->id, order->nodes, order->groups, node, data_dir, port,
                  order->bft ? BFT_SETTINGS : "",
