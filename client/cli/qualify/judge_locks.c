@@ -61,7 +61,10 @@ void judge_locks(struct report *report) {
     while (acquire < end && acquire->kind != FIGURE_LOCK) acquire++;
     if (acquire == end) return judge_absence(report);
     const struct numbers *client = &gathered_results(report->gathered, acquire->node)->is;
-    if (client->locks.elections > 0)
+    bool complete = true; // otherwise the leader may be the host that has gone
+    for (uint32_t i = 0; i < report->gathered->count; i++)
+        complete &= report->gathered->hosts[i].results != NULL;
+    if (complete && client->locks.elections > 0)
         report_find(report, GRADE_BROKEN, "locks.elections", 0,
                     "Remove the longest pauses and the loss, or raise [raft] election.",
                     "The temporary cluster lost its leader, and held %" PRIu64

@@ -15,6 +15,13 @@
     "Use a local SSD with protection against power loss, keep other programs off it, and check "   \
     "for I/O limits."
 
+static uint64_t longest_pause_ns(const struct results *results) {
+    uint64_t longest_ns = 0;
+    for (uint32_t i = 0; i < results->is.cpu_count; i++)
+        longest_ns = max_u64(longest_ns, results->is.cpus[i].pauses.ns[POINT_MAX]);
+    return longest_ns;
+}
+
 static void judge_drive(struct report *report, uint16_t node, const struct results *results) {
     const struct disk_results *disk = &results->is.disk;
     const char *directory = results->says.directory;
@@ -37,8 +44,11 @@ static void judge_drive(struct report *report, uint16_t node, const struct resul
     else if (results->is.is_durable &&
              tail_ns >= max_u64(WRITE_GOOD_NS, WRITE_TAIL_TIMES * disk->ring.ns[POINT_P50]))
         report_find(report, GRADE_IMPROVABLE, "disk.slow", node, FASTER_DRIVE,
-                    "On node %u, one synced write in %" PRIu64 " in %s takes %s or more.", node,
-                    point_rarity(tail), directory, TIME(tail_ns));
+                    "On node %u, one synced write in %" PRIu64 " in %s takes %s or more.%s", node,
+                    point_rarity(tail), directory, TIME(tail_ns),
+                    longest_pause_ns(results) >= tail_ns
+                        ? " Its CPUs pause for as long, so remove those pauses first."
+                        : "");
 }
 
 void judge_disks_of_hosts(struct report *report) {
@@ -85,20 +95,18 @@ static const char *advice_for(const struct results *results, const struct cpu_re
 
 static void judge_cpus_of(struct report *report, uint16_t node, const struct results *results) {
     const struct cpu_results *worst = NULL;
-    uint64_t longest_ns = 0;
     uint32_t disturbed = 0;
     char name[48] = "a thread on any CPU", others[64] = "";
     for (const struct cpu_results *cpu = results->is.cpus;
          cpu < results->is.cpus + results->is.cpu_count; cpu++) {
         if (!is_disturbed(cpu)) continue;
         disturbed++;
-        longest_ns = max_u64(longest_ns, cpu->pauses.ns[POINT_MAX]);
         if (worst == NULL || cpu->paused_ns > worst->paused_ns) worst = cpu;
     }
     if (worst == NULL) return;
     if (worst->cpu < CPU_ANY) (void)snprintf(name, sizeof name, "CPU %" PRIu64, worst->cpu);
     if (disturbed > 1) (void)snprintf(others, sizeof others, " %u CPUs are disturbed.", disturbed);
-    bool deposes = longest_ns >= results->is.election_ns;
+    bool deposes = longest_pause_ns(results) >= results->is.election_ns;
     report_find(report, deposes ? GRADE_BROKEN : GRADE_IMPROVABLE, "cpu.disturbed", node,
                 advice_for(results, worst),
                 "On node %u, %s was paused for %.2f %% of the time, and for up to %s at once.%s%s",

@@ -10,7 +10,7 @@
 #define TRAIN_LOSS_MORE    5.0           // percentage points
 #define NARROW_MTU         1072u         // see path.h
 #define SEARCH_PROBES      100u          // with fewer, the MTU may not be exact
-#define WAITING_NS         (50 * US_NS)  // above twice the floor
+#define WAITING_NS         (20 * US_NS)  // above twice the floor
 #define CARD_ROUND_TRIP_NS (20 * US_NS)  // twice what cards with settings for latency need
 #define FAR_NS             (500 * US_NS) // distance explains this, and cards do not
 
@@ -127,7 +127,7 @@ static const struct check {
     {"network.distance", check_distance, false,
      "Set [raft] profile = wide-area, or raise [raft] election."},
     {"network.waiting", check_waiting, false,
-     "A thread sleeps or waits for its CPU, or a card delays its interrupts. Give the port stage "
+     "A thread sleeps or waits for its CPU, or a card holds frames back. Give the port stage "
      "its own CPU in [topology], with idle = auto, and see 'conclave tune'."},
     {"network.cards", check_cards, false,
      "Use [port] type = dpdk with the card's own driver, and its arguments for latency. 'conclave "

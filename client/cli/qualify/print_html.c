@@ -127,7 +127,8 @@ static void put_table(const struct figure *first, const struct figure *end, FILE
         put_text("<th>", point_name(print_columns[i]), "</th>", out);
     put_text("<th>samples</th><th>", lost != NULL ? lost : "", "</th>", out);
     (void)fprintf(out, "<th><svg width=\"%.0f\" height=\"16\">", BAR_WIDTH);
-    for (int i = axis.low; i <= axis.high; i++) put_label(i, bar_x(axis, i), 12, out);
+    for (int i = axis.low; i <= axis.high; i += 1 + (axis.high - axis.low) / 6)
+        put_label(i, bar_x(axis, i), 12, out);
     (void)fputs("</svg></th></tr>\n", out);
     for (const struct figure *figure = first; figure < end; figure++) {
         put_text("<tr><td>", print_subject(figure, text), "</td>", out);

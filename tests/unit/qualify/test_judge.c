@@ -158,6 +158,10 @@ static void disks_are_told_from_starved_stages(void **state) {
     disk->plain = disk->ring = flat(50, 20 * US_NS);
     disk->ring.ns[POINT_P90] = 90 * MS_NS;
     finds(GRADE_IMPROVABLE, "disk.slow", 2, "one synced write in 10 in /data takes 90.0 ms");
+    hosts[1].is.cpus[0].pauses.ns[POINT_MAX] = 90 * MS_NS;
+    report_make(&report, &gathered);
+    assert_non_null(strstr(report.findings[0].text, "remove those pauses first"));
+    hosts[1].is.cpus[0] = hosts[0].is.cpus[0];
     disk->ring = disk->plain;
     disk->in_memory = 1;
     finds(GRADE_BROKEN, "disk.in_memory", 2, "reboot");
@@ -216,6 +220,9 @@ static void locks_are_judged_honestly(void **state) {
     locks->acquires = flat(30000, 40 * US_NS);
     locks->elections = 1;
     finds(GRADE_BROKEN, "locks.elections", 0, "1 election.");
+    gathered.hosts[1].results = NULL;
+    finds(GRADE_BROKEN, "host.contact", 2, "did not reach");
+    gathered.hosts[1].results = &hosts[1];
     locks->acquires.count = 0;
     finds(GRADE_BROKEN, "locks.skipped", 0, "no lock in time");
 }
