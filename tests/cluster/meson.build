@@ -156,6 +156,10 @@ foreach how : [['qualify', 'udp', 'plain', true], ['qualify', 'udp', 'refusals',
     args: [meson.project_build_root(), how[1], how[2]], depends: [conclaved, conclave_cli],
     suite: how.length() > 3 ? 'cluster' : ['cluster', 'full'], timeout: cluster_timeout, priority: how[2] == 'late' ? 95 : 7)
 endforeach
+foreach port : ['udp', 'net_af_xdp']
+  test('qualify_bench_' + port, find_program('qualify.sh'), args: [meson.project_build_root(), port, 'bench'],
+    depends: [conclaved, conclave_cli], suite: ['cluster', 'full'], timeout: cluster_timeout, is_parallel: false)
+endforeach
 foreach fault : ['loss', 'mtu', 'disk', 'cpu', 'silent']
   foreach port : ['udp', 'net_af_xdp']
     test('qualify_@0@_@1@'.format(fault, port), find_program('qualify_faults.sh'),

@@ -11,9 +11,10 @@ stamp_of() { find "$1" -printf '%p %s %T@ %C@\n' | sort; }
 node_start() { # HOST...
     local i
     for i in "$@"; do
+        rm -f "$CLUSTER_DIR/node$i.log"
         start_on_host "$i" "$CONCLAVED" --config "$CLUSTER_DIR/node$i.ini" 2> "$CLUSTER_DIR/node$i.log"
         HELPERS="$HELPERS $!"
-        eventually "node $i to start" grep -q memory "$CLUSTER_DIR/node$i.log"
+        eventually "node $i to start" grep -qs memory "$CLUSTER_DIR/node$i.log"
     done
 }
 # shellcheck disable=SC2086 # a list
@@ -47,6 +48,10 @@ case_refusals() {
     sed 's|data1|other|; s|--file-prefix |&other|' "$config" > "$other"
     refuses 8 'another process uses this port\|is running on port 10.78.0.1:7100' --config "$other"
     node_stop
+    if [[ $PORT != udp* ]]; then
+        ip addr add 10.78.0.1/24 dev br0
+        refuses 8 'Another machine or node has the address of 10.78.0.1' --config "$config"
+    fi
     refuses 2 'config FILE is missing'
     refuses 2 'nowhere.ini' --config nowhere.ini
     refuses 1 'Give --html another file' --config "$config" --html "$CLUSTER_DIR/nowhere/report.html"
@@ -128,7 +133,30 @@ PYTHON
     expect 7 "$CONCLAVE" status -e "$(address_of 1),$(address_of 2),$(address_of 3)" --timeout 1s
     qualify_ends '0|15' 1 2 3
     [ $((SECONDS - began)) -lt 120 ] || die "it took $((SECONDS - began)) s"
+    reports 1 "the garbage was counted" 'all(.hosts[]; .drops | test("not_for_qualify"))'
     all_are_sound
+}
+
+# Alternating runs, with conclave-bench on the switch. Each run has its own leader and placement, and single
+# runs differ by a third. So the median ratio counts.
+case_bench() {
+    ELECTION=300ms OPTIONS=(--time 3s --wait 60s)
+    hosts_create "$1" "$2" 3
+    local bench=${BENCH:-$BIN/bench/conclave-bench} ours theirs ratios=() median
+    [ -x "$bench" ] || skip "conclave-bench is not built"
+    ip addr add 10.78.0.254/24 dev br0
+    for _ in $(seq "${PAIRS:-7}"); do
+        qualify_all '0|15'
+        ours=$(jq '.figures[] | select(.what == "acquire and release").p50_ns / 1000' "$CLUSTER_DIR/1.json")
+        node_start 1 2 3
+        theirs=$("$bench" -e "$(address_of 1),$(address_of 2),$(address_of 3)" -t 2 --warm 0.2 -w json | jq .operation.p50_us)
+        node_stop
+        say "acquire and release: $ours us here, $theirs us with conclave-bench"
+        ratios+=("$(jq -n "$ours / $theirs")")
+    done
+    median=$(printf '%s\n' "${ratios[@]}" | jq -s 'sort | .[length / 2 | floor]')
+    say "median ratio: $median"
+    jq -en "$median > 2 / 3 and $median < 3 / 2" > /dev/null || die "the two do not agree"
 }
 
 "case_$3" "$1" "$2"

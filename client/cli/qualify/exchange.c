@@ -191,13 +191,11 @@ static uint32_t take_loop(struct exchange *exchange, struct packet *const *packe
     return count;
 }
 
-static void drain_other_groups(struct exchange *exchange, uint64_t now_ns) {
-    struct packet *packet = &exchange->single;
-    for (uint32_t i = 1; i < exchange->group_count; i++) {
-        struct port *port = exchange->groups[i];
-        if (port->link_count > 0) // a socket gets only its own datagrams
-            COUNTER_ADD(exchange->ignored, port->ops->rx_burst(port, now_ns, &packet, 1));
-    }
+void exchange_discard(struct exchange *exchange, uint32_t group, uint64_t now_ns) {
+    struct port *port = exchange->groups[group];
+    struct packet *packets[PACKET_BURST];
+    for (uint32_t i = 0; i < PACKET_BURST; i++) packets[i] = &exchange->spare[i];
+    (void)port->ops->rx_burst(port, now_ns, packets, PACKET_BURST);
 }
 
 static uint32_t receive_for_node(struct port *port, uint64_t now_ns, struct packet *const *packets,
@@ -205,7 +203,9 @@ static uint32_t receive_for_node(struct port *port, uint64_t now_ns, struct pack
     struct exchange *exchange = (struct exchange *)port;
     struct port *real = exchange->groups[0];
     uint32_t room = min_u32(count, PACKET_BURST), filled = 0;
-    drain_other_groups(exchange, now_ns);
+    // A socket gets only its own datagrams.
+    for (uint32_t i = 1; i < exchange->group_count && real->link_count > 0; i++)
+        exchange_discard(exchange, i, now_ns);
     for (uint32_t i = 0; i < BURSTS_MAX && filled < room; i++) {
         uint32_t asked = room - filled;
         uint32_t received = real->ops->rx_burst(real, now_ns, packets + filled, asked);

@@ -41,6 +41,8 @@ struct exchange {
 void exchange_begin(struct exchange *exchange);
 // For a stage, while there is no node. Returns how much it did.
 uint32_t exchange_poll(struct exchange *exchange, uint64_t now_ns);
+// Polls the port of a group, so that it handles ARP and passes frames on, and drops its datagrams.
+void exchange_discard(struct exchange *exchange, uint32_t group, uint64_t now_ns);
 // Sends this host's state at once.
 void exchange_tick(struct exchange *exchange, uint64_t now_ns);
 // The `send` of the locker's options, with the exchange as its context.

@@ -20,7 +20,8 @@ static uint64_t route_mtu(uint64_t endpoint) {
     return (uint64_t)mtu;
 }
 
-static void note_port(const struct port *port, struct texts *says) {
+static void note_port(const struct exchange *exchange, struct texts *says) {
+    const struct port *port = exchange->groups[0];
     static const enum port_counter telling[] = {
         PORT_COUNT_TX_ERRORS,        PORT_COUNT_TX_DROP_FULL,      PORT_COUNT_TX_TRAINS_REFUSED,
         PORT_COUNT_RX_ERRORS,        PORT_COUNT_RX_DROP_OVERRUN,   PORT_COUNT_RX_DROP_OVERSIZE,
@@ -34,6 +35,9 @@ static void note_port(const struct port *port, struct texts *says) {
         used += (size_t)snprintf(says->drops + used, sizeof says->drops - used, "%s%s %" PRIu64,
                                  used > 0 ? ", " : "", port_counter_name(telling[i]), count);
     }
+    if (exchange->ignored > 0 && used < sizeof says->drops)
+        (void)snprintf(says->drops + used, sizeof says->drops - used, "%snot_for_qualify %" PRIu64,
+                       used > 0 ? ", " : "", exchange->ignored);
     for (uint32_t i = 0; i < port->link_count; i++)
         if (port->links[i].state != PORT_LINK_UP)
             (void)snprintf(says->links, sizeof says->links, "%.*s",
@@ -61,7 +65,7 @@ void measure_network(struct run *run) {
     probes_close(&exchange->probes, &run->results);
     for (uint32_t i = 0; !run->results.is.is_dpdk && i < exchange->meeting.peer_count; i++)
         run->results.is.links[i].route_bytes = route_mtu(exchange->meeting.peers[i].endpoint);
-    note_port(exchange->groups[0], &run->results.says);
+    note_port(exchange, &run->results.says);
     run_poll_exchange(run, false);
     run_finish_step(run, STEP_NETWORK); // keeps the results, in case the disk is stuck
 }

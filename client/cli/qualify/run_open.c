@@ -16,6 +16,8 @@
 #include "wire.h"
 
 #define NAMES_WAIT_NS (10 * SECOND_NS)
+#define LINK_WAIT_NS  (10 * SECOND_NS)
+#define RIVAL_WAIT_NS (300 * MS_NS)
 static_assert(HOSTS_MAX == RAFT_NODES_MAX && CPUS_MAX == STAGES * WIRE_GROUPS_MAX &&
                   CPU_ANY > CONFIG_CPU_MAX,
               "every configuration fits");
@@ -94,6 +96,30 @@ static bool open_ports(struct run *run, char error[256]) {
     return exchange->group_count == run->config.groups;
 }
 
+// A DPDK port asks whether another machine has its address. Our datagrams must wait for the answer: the
+// neighbours would learn from them to send that machine's frames here.
+static bool has_rival(struct run *run, char error[256]) {
+    struct exchange *exchange = &run->exchange;
+    struct port *first = exchange->groups[0];
+    char text[PORT_TEXT_BYTES];
+    if (run->config.port.type != CONFIG_DPDK) return false;
+    (void)port_dpdk_wait_for_links(first, (uint32_t)(min_u64(run->wait_ns, LINK_WAIT_NS) / MS_NS));
+    for (uint64_t until_ns = node_clock_ns() + RIVAL_WAIT_NS; run_pause(run, until_ns);) {
+        for (enum log_level level;
+             (level = first->ops->watch(first, node_clock_ns(), text)) != LEVEL_NONE;)
+            log_line(level, "%s", text);
+        for (uint32_t i = 0; i < exchange->group_count; i++)
+            exchange_discard(exchange, i, node_clock_ns());
+        if (first->counters[PORT_COUNT_ADDRESS_CONFLICTS] == 0) continue;
+        (void)snprintf(
+            error, 256,
+            "another machine or node has the address of %s: stop it, or correct [cluster] nodes",
+            endpoint_text(first->endpoint, text));
+        return true;
+    }
+    return false;
+}
+
 void run_close_port(struct run *run) {
     struct exchange *exchange = &run->exchange;
     while (exchange->group_count > 0) {
@@ -167,6 +193,10 @@ enum run_opening run_open(struct run *run, char error[256]) {
     if (!find_directory(run, error) || !measure_cpus_check(run, error) || !open_ports(run, error)) {
         run_close_port(run);
         return strstr(error, strerror(EADDRINUSE)) != NULL ? RUN_IN_USE : RUN_FAILED;
+    }
+    if (has_rival(run, error)) {
+        run_close_port(run);
+        return RUN_IN_USE;
     }
     describe_host(run);
     prepare_meeting(run);
