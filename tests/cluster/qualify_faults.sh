@@ -112,12 +112,15 @@ fault_settings() {
     names 3 locks.skipped null 'same settings'
 }
 
+content_of() { ls -AR "$1" && df --output=used "$1"; }
+has_content() { [ "$(content_of "$1")" = "$2" ]; } # DIRECTORY CONTENT
+
 # ends_early SIGNAL STATUS PATTERN HOST STEP: nothing stays on the disk of the host that gets the signal.
 ends_early() {
     local directory=$CLUSTER_DIR/data$4 others before
     others=$(seq 3 | grep -v "$4") OPTIONS=(--time 15s --wait 60s)
     small_disk "$4" 64
-    before=$(ls -AR "$directory" && df --output=used "$directory")
+    before=$(content_of "$directory")
     qualify_start 1 2 3 && await_step "$4" "$5"
     kill "-$1" "${QUALIFY_PID[$4]}"
     qualify_ends "$2" "$4"
@@ -125,8 +128,7 @@ ends_early() {
     qualify_ends 15 $others
     names 2 host.contact "$4" "$3"
     finds_no 2 network.loss
-    is_as_before() { [ "$before" = "$(ls -AR "$directory" && df --output=used "$directory")" ]; }
-    eventually "the disk to be as before" is_as_before
+    eventually "the disk to be as before" has_content "$directory" "$before"
     [ ! -e "$CLUSTER_DIR/$4.html" ] || die "a page was left behind"
 }
 fault_killed() { ends_early KILL 137 'stopped answering.*measuring locks' 1 'measuring locks'; }

@@ -1,5 +1,6 @@
 # Hosts for the tests of `conclave qualify`: a network namespace for each, and a switch; sourced by them.
 # shellcheck shell=bash
+# shellcheck source=tests/cluster/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 needs_root "network namespaces"
 
