@@ -17,7 +17,8 @@ hosts_clean() {
     wait 2> /dev/null
     if [ $status != 0 ] && [ $status != 77 ]; then
         tail -n 12 "$CLUSTER_DIR"/*.log >&2 || true
-        jq -r '.findings[]? | "\(input_filename): \(.grade) \(.check): \(.text)"' "$CLUSTER_DIR"/*.json >&2 || true
+        jq -r '.findings[]? | select(.grade == "broken" or (input_filename | endswith("1.json"))) |
+            "\(input_filename): \(.grade) \(.check): \(.text)"' "$CLUSTER_DIR"/*.json >&2 || true
     fi
     for directory in $MOUNTS; do unmount "$directory"; done
     [ -z "$CGROUP" ] || rmdir "$CGROUP"
