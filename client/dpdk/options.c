@@ -76,11 +76,37 @@ static bool convert_handles(uint32_t handles, struct port_dpdk_options *to, char
                   handles, UINT16_MAX - (handles - 1));
 }
 
+static bool convert_link(const struct conclave_dpdk_options *from, struct port_dpdk_options *to,
+                         char *error) {
+    uint32_t descriptors = from->rx_descriptors;
+    if (from->vlan > 4094)
+        return REFUSE(error, "VLAN %u does not exist: use 1 to 4094, or 0 for none.", from->vlan);
+    if (from->dscp > 63) return REFUSE(error, "DSCP %u does not exist: use 0 to 63.", from->dscp);
+    if (descriptors && (descriptors < 64 || descriptors > 32768 || descriptors & (descriptors - 1)))
+        return REFUSE(error, "A queue cannot have %u descriptors: use a power of two, 64 to 32768.",
+                      descriptors);
+    if (from->queue && (from->take_over || descriptors))
+        return REFUSE(error, "With a queue, the program starts the device: leave out take_over and "
+                             "rx_descriptors.");
+    to->vlan = from->vlan;
+    to->dscp = from->dscp;
+    to->take_over = from->take_over;
+    to->rx_queue_descriptors = descriptors;
+    return true;
+}
+
+const struct conclave_dpdk_options *options_grow(const void *first,
+                                                 struct conclave_dpdk_options *zeroed) {
+    memcpy(zeroed, first, offsetof(struct conclave_dpdk_options, size));
+    return zeroed;
+}
+
 bool options_convert(const struct conclave_dpdk_options *from, struct port_dpdk_options *to,
                      struct port_dpdk_queue *queue, char error[CONCLAVE_ERROR_BYTES]) {
     *to = (struct port_dpdk_options){.eal = from->eal, .device = from->device};
     if (!convert_address(from->address, to, error) || !convert_gateway(from->gateway, to, error) ||
-        !convert_handles(from->handles ? from->handles : HANDLES_DEFAULT, to, error))
+        !convert_handles(from->handles ? from->handles : HANDLES_DEFAULT, to, error) ||
+        !convert_link(from, to, error))
         return false;
     if (!from->queue)
         return from->eal ||

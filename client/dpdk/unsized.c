@@ -1,6 +1,5 @@
 // The functions that programs call if they were built before the structs had a field `size`, or grew.
-#include <conclave/dpdk.h>
-
+#include "dpdk_internal.h"
 #include "sized.h"
 
 UNSIZED(enum conclave_status, conclave_dpdk_start, const void *old, conclave_dpdk_t **dpdk,
@@ -18,6 +17,12 @@ UNSIZED(enum conclave_status, conclave_dpdk_open, conclave_dpdk_t *dpdk, const v
 UNSIZED(enum conclave_status, conclave_dpdk_handles_open, conclave_dpdk_t *dpdk, const void *old,
         conclave_handles_t **handles, char *error) {
     return conclave_dpdk_handles_open(dpdk, SIZED_COPY(conclave_options, old), handles, error);
+}
+
+SIZED_V1(enum conclave_status, conclave_dpdk_start, const struct conclave_dpdk_options *old,
+         conclave_dpdk_t **dpdk, char *error) {
+    struct conclave_dpdk_options grown = {0};
+    return conclave_dpdk_start(old->size == 0 ? options_grow(old, &grown) : old, dpdk, error);
 }
 
 SIZED_V1(enum conclave_status, conclave_dpdk_open, conclave_dpdk_t *dpdk, const void *old,

@@ -311,7 +311,8 @@ bool dpdk_device_borrow(struct dpdk_device *device, const struct port_dpdk_optio
                  queue->device, queue->tx_queue);
         return false;
     }
-    if (rte_pktmbuf_data_room_size(queue->pool) < RTE_PKTMBUF_HEADROOM + NET_FRAME_MAX) {
+    uint32_t longest = NET_FRAME_MAX + (options->vlan != 0 ? NET_VLAN_BYTES : 0);
+    if (rte_pktmbuf_data_room_size(queue->pool) < RTE_PKTMBUF_HEADROOM + longest) {
         snprintf(error, 256, "the pool's buffers are too small: use RTE_MBUF_DEFAULT_BUF_SIZE");
         return false;
     }

@@ -40,8 +40,9 @@ typedef struct conclave_dpdk conclave_dpdk_t;
 // it. It only sends on one queue, and gets its frames from you through conclave_dpdk_input().
 struct conclave_dpdk_queue {
     uint16_t port_id;
-    uint16_t tx_queue;        // you may send on it too, from the same thread
-    struct rte_mempool *pool; // for frames to send; each buffer must hold 1514 bytes
+    uint16_t tx_queue; // you may send on it too, from the same thread
+    struct rte_mempool
+        *pool; // for frames to send; each buffer must hold 1514 bytes, or 1518 with a VLAN
     // Required: one round of your receive loop, which calls conclave_dpdk_input(). The library
     // calls it whenever a handle looks for replies, so your other traffic goes on during a blocking
     // call. Like every callback, it may start operations, but must not wait or drive a handle.
@@ -66,6 +67,13 @@ struct conclave_dpdk_options {
     // ... or your program has done that.
     const struct conclave_dpdk_queue *queue;
     size_t size;
+
+    uint16_t vlan; // 1 to 4094: tag all frames, and accept only frames with this tag
+    uint8_t dscp;  // 0 to 63, for all IP packets that the port sends
+    // The other two are for devices that the library starts.
+    bool take_over; // also use a ConnectX port that the host uses, and so cut the host off
+    uint32_t
+        rx_descriptors; // length of the receive queue: a power of two, 64 to 32768; default 512
 };
 
 // Starts a port. Without `queue`, it waits up to 10 s for the links of the devices. EAL starts only
@@ -74,7 +82,7 @@ struct conclave_dpdk_options {
 // `error` contains a sentence. `error` has CONCLAVE_ERROR_BYTES bytes, or is NULL.
 enum conclave_status conclave_dpdk_start(const struct conclave_dpdk_options *options,
                                          conclave_dpdk_t **dpdk, char *error)
-    CONCLAVE_SIZED(conclave_dpdk_start);
+    CONCLAVE_SIZED_2(conclave_dpdk_start);
 // Frees the port as soon as all its handles are closed. Devices that the library has started are
 // closed then, and this process cannot start them again. NULL is allowed.
 void conclave_dpdk_stop(conclave_dpdk_t *dpdk);

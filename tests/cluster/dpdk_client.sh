@@ -19,6 +19,12 @@ say "wrong arguments for DPDK"
 same "output" "" "$(conclave get a --eal "--no-pci --wrong" --address 10.77.0.100 2> "$out")"
 grep -q "DPDK refused its arguments" "$out" || die "the error is not explained"
 
+for option in --vlan=4095 --dscp=64 --vlan=x; do expect 2 over_dpdk get a $option; done
+for option in --vlan=7 --dscp=46 --take-over; do
+    expect 2 conclave get a $option
+    grep -q "are for a DPDK port: add --eal" "$CLUSTER_DIR/said" || die "$option is not explained"
+done
+
 say "keys, and the status of all groups"
 for name in a b c d; do conclave put "key/$name" "$name" > "$out"; done
 over_dpdk --device net_af_packet0 put key/e e > "$out"
@@ -52,4 +58,23 @@ cluster_kill "$(a_leader)"
 eventually "the second event" is_told after
 kill -TERM $watcher
 wait $watcher || true
+
+say "nodes in a VLAN, and a client that marks its packets"
+cluster_kill 1 2 3
+for node in 1 2 3; do echo 'vlan = 7' >> "$CLUSTER_DIR/node$node.ini"; done
+cluster_start 1 2 3
+start_in_net python3 -uc '
+import socket
+wire = socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM, socket.htons(3))
+wire.bind(("b4", 3))
+wire.settimeout(90)
+print("listening")
+while (packet := wire.recv(2048))[12:16] != socket.inet_aton("10.77.0.100") or packet[0] != 0x45:
+    pass
+print("dscp", packet[1] >> 2)' > "$out"
+listener=$!
+eventually "the listener" grep -q listening "$out"
+over_dpdk --vlan 7 --dscp 46 put tagged 1 > /dev/null
+wait $listener
+same "the mark" "dscp 46" "$(tail -n 1 "$out")"
 cluster_test_end

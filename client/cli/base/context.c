@@ -31,6 +31,12 @@ const struct option_spec cli_options[] = {
      "with --eal: this client's own address"},
     {0, "gateway", "IP", OPTION_TEXT, AT(network.options.gateway), 0, 0,
      "with --eal: the router to nodes in other subnets"},
+    {0, "vlan", "ID", OPTION_NUMBER, AT(network.vlan), 0, 4094,
+     "with --eal: tag all frames with this VLAN (default: 0, no tags)"},
+    {0, "dscp", "N", OPTION_NUMBER, AT(network.dscp), 0, 63,
+     "with --eal: the DSCP value of all packets (default 0)"},
+    {0, "take-over", NULL, OPTION_FLAG, AT(network.options.take_over), 0, 0,
+     "with --eal: also use a ConnectX port that the host uses, and so cut the host off"},
     {'h', "help", NULL, OPTION_FLAG, AT(help), 0, 0, "show this help, or the help of a verb"},
     {0},
 };

@@ -26,6 +26,12 @@ bool network_check(const struct network *network) {
             "--device, --address and --gateway are for a DPDK port: add --eal, or leave them out.");
         return false;
     }
+    if (!options->eal && (network->vlan || network->dscp || options->take_over)) {
+        output_error("usage",
+                     "--vlan, --dscp and --take-over are for a DPDK port: add --eal. For a "
+                     "socket, set VLAN and DSCP in the kernel.");
+        return false;
+    }
     return true;
 }
 

@@ -6,7 +6,8 @@
 #include "exit_status.h"
 
 struct network {
-    struct conclave_dpdk_options options; // from --eal, --device, --address and --gateway
+    struct conclave_dpdk_options options; // from --eal, --device, --address, --gateway, --take-over
+    uint64_t vlan, dscp;
     const char *credentials; // from --credentials. NULL: the library looks at its variable
     conclave_dpdk_t *dpdk;   // started for the first handle
 };

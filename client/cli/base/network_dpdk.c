@@ -1,6 +1,7 @@
 // The DPDK port of `conclave --eal`. See network.h.
 #include <fcntl.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "network.h"
@@ -30,7 +31,11 @@ static enum conclave_status start_dpdk(struct network *network, char *error) {
     for (int fd = 0; fd < DESCRIPTORS; fd++) was_open[fd] = fcntl(fd, F_GETFD) >= 0;
     network->options.handles = HANDLES;
     network->options.yield = true;
+    network->options.vlan = (uint16_t)network->vlan;
+    network->options.dscp = (uint8_t)network->dscp;
     enum conclave_status status = start_without_output(network, error);
+    char *field = status != CONCLAVE_OK ? strstr(error, "option take_over") : NULL;
+    if (field) strcpy(field, "--take-over."); // it ends the sentence
     for (int fd = 0; fd < DESCRIPTORS; fd++) {
         if (!was_open[fd]) (void)fcntl(fd, F_SETFD, FD_CLOEXEC);
     }

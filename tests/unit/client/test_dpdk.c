@@ -18,7 +18,7 @@
 #define HANDLES    3u
 #define INBOX      512u
 
-static const struct net_host nodes = {
+static struct net_host nodes = {
     .address = INADDR_LOOPBACK, .more_ports = UINT16_MAX, .mac = {2, 0, 0, 0, 0, 1}};
 static struct rte_ether_addr client_mac;
 static int sockets[HANDLES]; // one for each UDP port of the client
@@ -29,6 +29,7 @@ static conclave_dpdk_t *dpdk;
 static char error[CONCLAVE_ERROR_BYTES];
 static uint16_t others[64]; // UDP ports of the frames that were left to the program; ARP: 0
 static uint32_t other_count;
+static uint8_t dscp; // of the client's last datagram
 
 // ---------------------------------------------------------------- the network and the program
 
@@ -37,7 +38,7 @@ static void send_to_client(uint16_t from, uint32_t address, uint32_t port, const
     uint8_t frame[2048];
     struct net_host node = nodes;
     node.port = from;
-    memcpy(frame + NET_HEADERS_BYTES, bytes, length);
+    memcpy(frame + net_headers_bytes(&node), bytes, length);
     ring_send(0, frame,
               net_build_udp(&node, client_mac.addr_bytes,
                             wire_endpoint_pack(address, (uint16_t)port), length, NET_CHECKSUM_FULL,
@@ -45,13 +46,14 @@ static void send_to_client(uint16_t from, uint32_t address, uint32_t port, const
 }
 
 static void pass_requests(void) {
-    uint8_t frame[2048], reply[NET_FRAME_MIN];
+    uint8_t frame[2048], reply[NET_FRAME_MIN + NET_VLAN_BYTES];
     struct net_parsed parsed;
     for (uint32_t length; (length = ring_receive(0, frame)) > 0;) {
         enum net_verdict verdict = net_parse(&nodes, frame, length, 0, &parsed);
         if (verdict == NET_ARP_REQUEST)
             ring_send(0, reply, net_build_arp_reply(&nodes, &parsed, reply));
         if (verdict != NET_DATAGRAM) continue;
+        dscp = frame[net_ethernet_bytes(&nodes) + 1] >> 2;
         assert_in_range(parsed.source_port, FIRST_PORT, FIRST_PORT + HANDLES - 1);
         struct sockaddr_in to = {AF_INET, htons(parsed.port_offset), {htonl(INADDR_LOOPBACK)}};
         (void)sendto(sockets[parsed.source_port - FIRST_PORT], parsed.payload,
@@ -240,6 +242,40 @@ static void test_a_stopped_port_serves_its_last_handle(void **state) {
     dpdk = NULL;
 }
 
+typedef enum conclave_status start_fn(const struct conclave_dpdk_options *options,
+                                      conclave_dpdk_t **dpdk, char *error);
+start_fn start_v1 __asm__("conclave_dpdk_start_v1");
+
+// The nodes take only frames of their VLAN. Returns the DSCP that they have seen.
+static uint8_t lease_with(start_fn *start, size_t size, uint16_t vlan) {
+    const struct conclave_dpdk_options port = {.address = "10.0.0.9",
+                                               .handles = HANDLES,
+                                               .yield = true,
+                                               .queue = &queue,
+                                               .size = size,
+                                               .vlan = 7,
+                                               .dscp = 46};
+    conclave_dpdk_stop(dpdk);
+    pass_requests();
+    nodes.vlan = vlan;
+    ok(start(&port, &dpdk, NULL));
+    conclave_t *handle = open_handle();
+    live_lease(handle, 600000);
+    conclave_close(handle);
+    nodes.vlan = 0;
+    return dscp;
+}
+
+// An older program has other bytes behind its struct.
+static void test_vlan_and_dscp_count_if_the_struct_has_them(void **state) {
+    const size_t first = offsetof(struct conclave_dpdk_options, vlan);
+    assert_int_equal(lease_with(conclave_dpdk_start, 0, 7), 46);
+    assert_int_equal(lease_with(conclave_dpdk_start, first, 0), 0);
+    assert_int_equal(lease_with(start_v1, sizeof(struct conclave_dpdk_options), 7), 46);
+    assert_int_equal(lease_with(start_v1, 0, 0), 0);
+    assert_int_equal(lease_with(start_v1, first, 0), 0);
+}
+
 static void test_wrong_options_are_explained(void **state) {
     struct conclave_dpdk_queue no_poll = {.pool = queue.pool}, no_queue = queue, small = queue;
     no_queue.tx_queue = 1;
@@ -261,6 +297,11 @@ static void test_wrong_options_are_explained(void **state) {
         {{"10.0.0.9/24", "10.0.1.1"}, "this subnet"},
         {{"10.0.0.9/24:65520", "10.0.0.1"}, "EAL arguments or a queue"},
         {{"10.0.0.9", .eal = "", .queue = &queue}, "leave out eal"},
+        {{"10.0.0.9", .vlan = 4095}, "VLAN 4095 does not exist"},
+        {{"10.0.0.9", .dscp = 64}, "DSCP 64 does not exist"},
+        {{"10.0.0.9", .rx_descriptors = 1000}, "a power of two"},
+        {{"10.0.0.9", .rx_descriptors = 65536}, "a power of two"},
+        {{"10.0.0.9", .queue = &queue, .take_over = true}, "leave out take_over"},
         {{"10.0.0.9", .queue = &no_poll}, "poll function"},
         {{"10.0.0.9", .queue = &no_queue}, "send queue 1"},
         {{"10.0.0.9", .queue = &small}, "The pool's buffers are too small"},
@@ -286,6 +327,7 @@ int main(int argc, char **argv) {
         WITH_PORT(test_the_first_datagram_waits_for_arp),
         WITH_PORT(test_a_child_process_leaves_the_port_alone),
         WITH_PORT(test_a_stopped_port_serves_its_last_handle),
+        WITH_PORT(test_vlan_and_dscp_count_if_the_struct_has_them),
         cmocka_unit_test(test_wrong_options_are_explained),
     };
     return cmocka_run_group_tests(tests, start_device, live_stop);
