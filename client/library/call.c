@@ -50,6 +50,7 @@ static bool is_offered(enum conclave_operation operation) {
     case CONCLAVE_OP_NODE_SETTINGS:
     case CONCLAVE_OP_NODE_REPORT:
     case CONCLAVE_OP_NODE_WAITS:
+    case CONCLAVE_OP_NODE_CARD:
         return true;
     }
     return false;

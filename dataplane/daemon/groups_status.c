@@ -21,6 +21,7 @@ struct status_port *groups_open_status(const struct groups *groups, const struct
                                        uint64_t endpoint, char error[256]) {
     struct status_options options = {.endpoint = endpoint,
                                      .count = groups->count,
+                                     .port = groups->hosts[0]->port,
                                      .secure = config_is_secure(&groups->hosts[0]->config),
                                      .write_counters = write_counters,
                                      .context = topology};

@@ -13,5 +13,6 @@ void metrics_write_state(FILE *out, const struct picture *picture);           //
 void metrics_write_counters(FILE *out, const struct status_options *options); // metrics_counters.c
 void metrics_write_process(FILE *out);                                        // the same
 void metrics_write_times(FILE *out, const struct status_options *options);    // metrics_times.c
+void metrics_write_cards(FILE *out, const struct port *port);                 // metrics_cards.c
 
 #endif

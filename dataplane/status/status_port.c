@@ -58,6 +58,7 @@ static struct http_answer answer_metrics(struct status_port *port,
     metrics_write_state(body, &port->picture);
     metrics_write_times(body, &port->options);
     metrics_write_counters(body, &port->options);
+    metrics_write_cards(body, port->options.port);
     port->options.write_counters(port->options.context, body);
     for (uint32_t i = 0; i < HTTP_COUNTERS; i++)
         status_write_counter(body, http_counter_name(i), NULL,

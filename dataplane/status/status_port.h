@@ -14,7 +14,8 @@ struct status_options {
     // The groups of one node, opened with options.monitored. They must outlive the port.
     const struct node *nodes[WIRE_GROUPS_MAX];
     uint32_t count;
-    bool secure; // no names of clients are shown
+    const struct port *port; // of the first group, for its cards. May be NULL
+    bool secure;             // no names of clients are shown
     // Adds the counters of the process to /metrics, with status_write_counter().
     void (*write_counters)(const void *context, FILE *out);
     const void *context;

@@ -55,6 +55,8 @@ enum conclave_operation {
     // For `conclave top`. The values of their results are structs of protocol/wire/node_report.h.
     CONCLAVE_OP_NODE_REPORT = 104, // [endpoint]
     CONCLAVE_OP_NODE_WAITS = 105, // [endpoint]
+    // For `conclave status`, with a struct of the same header. result.count is the number of cards.
+    CONCLAVE_OP_NODE_CARD = 110, // [endpoint] [skip]
 };
 // clang-format on
 

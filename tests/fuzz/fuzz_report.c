@@ -1,4 +1,4 @@
-// What monitoring takes from other nodes: reports, settings, links and waits. The input is repeated to fill those of
+// What monitoring takes from other nodes: reports, settings, links, waits and cards. The input is repeated to fill those of
 // three nodes. The judgement must end, and its document must have no control characters.
 #include "fuzz.h"
 #include "view.h"
@@ -23,6 +23,20 @@ static void take_node(struct health_node *node, struct told *told) {
     node->id = node->report.status.node;
 }
 
+static bool is_clean(const char text[WIRE_CARD_TEXT_BYTES]) {
+    size_t length = 0;
+    while (length < WIRE_CARD_TEXT_BYTES && text[length] >= ' ' && text[length] <= '~') length++;
+    return length < WIRE_CARD_TEXT_BYTES && text[length] == 0;
+}
+
+static void take_card(const uint8_t *data, size_t size) {
+    struct wire_card_page page;
+    int count = wire_card_read(&page, data, size);
+    if (count < 0) return;
+    MUST(is_clean(page.card.link) && is_clean(page.card.driver) && is_clean(page.card.firmware));
+    for (int i = 0; i < count; i++) MUST(is_clean(page.counters[i].name));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     static struct {
         struct told nodes[3];
@@ -31,6 +45,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     static struct health_group group = {.count = 3, .due = 100, .waits = &input.waits};
     if (size == 0) return 0;
     for (size_t i = 0; i < sizeof input; i++) ((uint8_t *)&input)[i] = data[i % size];
+    take_card(data, size);
     input.waits.count %= WIRE_WAITS_MAX + 1;
     for (uint32_t i = 0; i < group.count; i++) take_node(&group.nodes[i], &input.nodes[i]);
     health_take_members(&group);

@@ -3,6 +3,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cards.h"
 #include "survey.h"
 #include "verbs.h"
 #include "view.h"
@@ -39,8 +40,12 @@ static const struct column columns[] = {
     {"disk_full", NULL, COLUMN_FLAG, false},
     {"security", NULL, COLUMN_TEXT, false},
     {"links", "LINKS", COLUMN_TEXT, false, true},
-    {"group", "GROUP", COLUMN_NUMBER, false},
+    {"group", "GROUP", COLUMN_NUMBER, false, true, true},
     {"version", "VERSION", COLUMN_TEXT, false},
+    {"speed", "SPEED", COLUMN_TEXT, false, true, true},
+    {"fec", "FEC", COLUMN_TEXT, false, true, true},
+    {"pause", "PAUSE", COLUMN_TEXT, false, true, true},
+    {"firmware", "FIRMWARE", COLUMN_TEXT, false, true, true},
     {NULL, NULL, COLUMN_TEXT, false},
 };
 enum {
@@ -77,6 +82,7 @@ enum {
     LINKS,
     GROUP, // only if there are several
     VERSION,
+    CARDS, // the four of cards_summarize(). JSON has the list "cards" instead
 };
 
 static bool state_differs_from_any(const struct health_group *group, uint32_t place) {
@@ -93,12 +99,9 @@ static void cell_list(struct cell *cell, const uint16_t ids[CONCLAVE_NODES_MAX])
     cell_text(cell, text);
 }
 
-static void add_node(struct records *records, const struct fanout *fanout,
-                     const struct fanout_node *from, bool state_differs) {
+static void fill_node(struct cell *cells, const struct fanout_node *from, bool state_differs) {
     const struct conclave_node *node = &from->node;
-    struct cell *cells = records_add(records);
     cell_text(&cells[ENDPOINT], from->endpoint);
-    if (records->column_count > VERSION) cell_number(&cells[GROUP], fanout->group);
     cell_number(&cells[REACHABLE], node_answered(from));
     if (!node_answered(from)) {
         if (!from->named) cell_number(&cells[NODE], from->member);
@@ -137,28 +140,38 @@ static void add_node(struct records *records, const struct fanout *fanout,
     cell_number(&cells[DISK_FULL], from->health.disk_full);
     cell_text(&cells[SECURITY], from->health.security ? from->health.security : "open");
     if (from->links[0]) cell_text(&cells[LINKS], from->links);
-    cell_text(&cells[records->column_count - 1], from->release.version);
+    cell_text(&cells[VERSION], from->release.version);
 }
 
 struct status {
-    bool require_leader, check, strict, cluster;
+    bool require_leader, check, strict, cluster, counters;
 };
 
-static void print_nodes(const struct survey *survey, const struct status *status, json_t *object) {
+static void add_unless_empty(json_t *object, const char *key, json_t *list) {
+    if (json_array_size(list) > 0 && json_object_set(object, key, list) != 0) output_no_memory();
+    json_decref(list);
+}
+
+static void print_nodes(struct survey *survey, const struct status *status, json_t *object) {
+    static struct cards cards;
     const struct fanouts *fanouts = &survey->fanouts;
-    struct column shown[sizeof columns / sizeof *columns];
-    memcpy(shown, columns, sizeof shown);
-    if (fanouts->count == 1) memcpy(&shown[GROUP], &columns[VERSION], 2 * sizeof *shown);
     struct records records;
-    records_begin(&records, shown);
+    cards_ask(&cards, &survey->fanouts, status->counters);
+    records_begin(&records, columns);
     for (uint32_t g = 0; g < fanouts->count; g++) {
         const struct fanout *fanout = &fanouts->list[g];
-        for (uint32_t i = 0; i < fanout->count; i++)
-            if (status->cluster || fanout->nodes[i].named)
-                add_node(&records, fanout, &fanout->nodes[i],
-                         state_differs_from_any(&survey->groups[g], i));
+        for (uint32_t i = 0; i < fanout->count; i++) {
+            if (!status->cluster && !fanout->nodes[i].named) continue;
+            struct cell *cells = records_add(&records);
+            fill_node(cells, &fanout->nodes[i], state_differs_from_any(&survey->groups[g], i));
+            if (fanouts->count > 1) cell_number(&cells[GROUP], fanout->group);
+            if (g == 0 && !object) cards_summarize(&cards.nodes[i], &cells[CARDS]);
+        }
     }
+    if (object) add_unless_empty(object, "cards", cards_json(&cards, status->cluster));
     cli_print(&records, object, "nodes");
+    if (!object) cards_print_counters(&cards, status->cluster);
+    cards_end(&cards);
 }
 
 // The other formats have the field `security`. An open cluster can be healthy.
@@ -204,11 +217,6 @@ static void add_finding(void *context, const struct health_finding *finding) {
         output_no_memory();
 }
 
-static void add_unless_empty(json_t *object, const char *key, json_t *list) {
-    if (json_array_size(list) > 0 && json_object_set(object, key, list) != 0) output_no_memory();
-    json_decref(list);
-}
-
 static json_t *findings_json(const struct findings *findings, const struct status *status,
                              bool healthy) {
     json_t *object = json_pack("{s:o}", "problems", findings->lists[HEALTH_PROBLEM]);
@@ -224,7 +232,7 @@ static json_t *findings_json(const struct findings *findings, const struct statu
 
 static int show_status(struct survey *survey, const struct status *status) {
     bool json = output_manner.format == OUTPUT_JSON, table = output_manner.format == OUTPUT_TABLE;
-    bool brief = status->check && output_manner.format == OUTPUT_SIMPLE;
+    bool brief = status->check && !status->counters && output_manner.format == OUTPUT_SIMPLE;
     struct findings findings = {.strict = status->strict};
     struct health_verdict verdict = {0};
     for (uint32_t i = 0; json && i < HEALTH_SEVERITIES; i++)
@@ -275,6 +283,8 @@ static const struct option_spec options[] = {
      "[security] differs between nodes, a node has accept = both, or a link is not up"},
     {0, "cluster", NULL, OPTION_FLAG, offsetof(struct status, cluster), 0, 0,
      "show all members, not only the endpoints"},
+    {0, "cards", NULL, OPTION_FLAG, offsetof(struct status, counters), 0, 0,
+     "also show the drivers' own counters for the cards of DPDK ports"},
     {0, "require-leader", NULL, OPTION_FLAG, offsetof(struct status, require_leader), 0, 0,
      "exit with status 13 if no node that answers knows a leader"},
     {0},
@@ -292,6 +302,7 @@ const struct verb verb_status = {
         "  waits, waiting_for  why it does not vote, and for which nodes it waits\n"
         "  links               the state of each network card of a DPDK port\n"
         "  version             the release that it runs\n"
+        "  speed, fec, pause, firmware  of each card, if its driver tells (JSON: in \"cards\")\n"
         "Not in the table: sessions, leases, locks, claims, keys, watches, first and snapshot (log "
         "indices), cluster, level (feature level of the cluster), disk (id of the data "
         "directory), repairs (nodes that a leader brings up to date), disk_full, security "

@@ -96,6 +96,17 @@ static uint32_t write_counters(const struct service *service, uint64_t skip, voi
            counters_read(service->counters, first, value, max);
 }
 
+static uint32_t write_card(const struct service *service, uint64_t place,
+                           struct machine_reply *reply, void *value) {
+    const struct port *port = service->core->options.port;
+    uint32_t bytes = port_card_page(port, place, value);
+    if (bytes == 0)
+        reply->status = WIRE_NOT_FOUND;
+    else
+        reply->total = port->link_count;
+    return bytes;
+}
+
 void service_answer_locally(struct service *service, uint64_t endpoint,
                             const struct wire_request *request) {
     _Alignas(8) uint8_t value[WIRE_VALUE_MAX];
@@ -118,6 +129,8 @@ void service_answer_locally(struct service *service, uint64_t endpoint,
         bytes = sizeof(struct wire_report);
     } else if (request->op == WIRE_OP_WAITS) {
         bytes = service_write_waits(service, request->head.flags, value);
+    } else if (request->op == WIRE_OP_CARD) {
+        bytes = write_card(service, request->skip, &reply, value);
     } else if (request->op == WIRE_OP_TRACES) {
         if (!tracer_is_asked(service->tracer)) audit_action(service->audit, endpoint, request);
         reply.next_trace = request->first_trace;

@@ -58,6 +58,7 @@ static const struct ask good[] = {
     {.op = WIRE_OP_SETTINGS, .sequence = 12},
     {.op = WIRE_OP_REPORT, .sequence = 12},
     {.op = WIRE_OP_WAITS, .sequence = 12},
+    {.op = WIRE_OP_CARD, .sequence = 12, .amount = 20},
     {.op = WIRE_OP_PLACES, .sequence = 12, .name = "name"},
     {.op = WIRE_OP_LEASE_NOTE, .sequence = 12, .lease = 9},
     {.op = WIRE_OP_MEMBER_CHANGE, .sequence = 12},
