@@ -2,6 +2,7 @@
 #include "comparison.h"
 
 #include <inttypes.h>
+#include <math.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -36,8 +37,8 @@ bool comparison_add(struct series *series, const struct measurement *m) {
     // A name that nobody else uses is only held if its release has failed.
     uint64_t wrongly_held = m->run.mix->shares ? 0 : result->held;
     series->errors += result->failed + wrongly_held;
-    if (result->whole.count == result->late && (result->late == 0 || result->ended == 0))
-        return false;
+    bool none_done = result->whole.count == result->late;
+    if (none_done && (result->late == 0 || result->failed + wrongly_held > 0)) return false;
     series->late += result->late;
     series->round[series->rounds++] =
         (struct round_figures){.p50_us = (double)histogram_at(&result->first, 500000) / 1e3,
@@ -145,7 +146,7 @@ static void note_inequality(const struct compared *ours, const struct compared *
 static void note_measurements(const struct compared *system, struct notes *notes) {
     const char *title = system->target->title;
     uint64_t errors = 0;
-    double steal = 0, busy = 0;
+    double busy = 0;
     bool wide = false;
     for (enum load_shape shape = 0; shape < SHAPES; shape++) {
         const struct series *series = &system->series[shape];
@@ -153,16 +154,15 @@ static void note_measurements(const struct compared *system, struct notes *notes
             shape == SHAPE_MANY ? comparison_rate(series) : comparison_latency(series);
         wide = wide || spread.most > WIDE_SPREAD * spread.least;
         errors += series->errors;
-        for (uint32_t i = 0; i < series->rounds; i++) {
-            if (series->round[i].steal_percent > steal) steal = series->round[i].steal_percent;
-            if (series->round[i].own_percent > busy) busy = series->round[i].own_percent;
-        }
+        for (uint32_t i = 0; i < series->rounds; i++)
+            busy = fmax(busy, series->round[i].own_percent);
     }
     if (errors > 0)
         note(notes,
              "%s: %" PRIu64 " operations failed, and the latencies leave them out. The last: %s",
              title, errors, system->last_error);
-    if (system->series[SHAPE_RATE].late > 0)
+    // A few are due just before the end, while this program is not running.
+    if (system->series[SHAPE_RATE].late > system->series[SHAPE_RATE].first.count / 50)
         note(notes,
              "%s fell behind the fixed rate: %" PRIu64
              " operations were never begun, and count with the time that they waited.",
@@ -172,9 +172,16 @@ static void note_measurements(const struct compared *system, struct notes *notes
     if (busy >= BUSY_PERCENT && !system->about.polls)
         note(notes, "%s: this program used a whole CPU, so the system may be able to do more.",
              title);
-    if (steal >= STEAL_PERCENT)
-        note(notes, "%s: other virtual machines took up to %.0f %% of this machine's time.", title,
-             steal);
+}
+
+static double most_steal(const struct comparison *comparison) {
+    double percent = 0;
+    for (uint32_t i = 0; i < comparison->count * SHAPES; i++) {
+        const struct series *series = &comparison->systems[i / SHAPES].series[i % SHAPES];
+        for (uint32_t round = 0; round < series->rounds; round++)
+            percent = fmax(percent, series->round[round].steal_percent);
+    }
+    return percent;
 }
 
 void comparison_notes(const struct comparison *comparison, struct notes *notes) {
@@ -194,6 +201,9 @@ void comparison_notes(const struct comparison *comparison, struct notes *notes) 
         if (system->about.remark[0] != 0) note(notes, "%s: %s.", title, system->about.remark);
         note_measurements(system, notes);
     }
+    if (most_steal(comparison) >= STEAL_PERCENT)
+        note(notes, "Other virtual machines took up to %.0f %% of this machine's time.",
+             most_steal(comparison));
 }
 
 bool comparison_is_complete(const struct comparison *comparison) {

@@ -246,7 +246,7 @@ static void describe(struct library *library) {
                    conclave_group(handle), conclave_groups(handle));
     for (uint32_t i = 0; i < conclave_endpoint_count(handle); i++)
         (void)conclave_node_status_start(handle, i, on_status, about);
-    uint64_t until_ns = driver_now_ns() + SECOND_NS;
+    uint64_t until_ns = driver_now_ns() + TIMEOUT_MS * MS_NS;
     while (about->copies == 0 && driver_now_ns() < until_ns) conclave_pump(handle, 1);
 }
 

@@ -15,7 +15,7 @@
 #include "show.h"
 #include "standard_files.h"
 
-static int measure_one(const struct arguments *a) {
+static int measure_one(const struct arguments *a, FILE *out) {
     static struct measurement m;
     const struct driver_kind *kind = a->targets[0].kind;
     const char *lacks = mix_lacks(a->run.mix, kind);
@@ -30,7 +30,7 @@ static int measure_one(const struct arguments *a) {
         console_say("%s: %s", kind->name, m.trouble);
         return EXIT_UNFINISHED;
     }
-    (a->json ? report_json : report_table)(&m.run, kind, &m.result);
+    (a->json ? report_json : report_table)(&m.run, kind, &m.result, out);
     if (m.result.failed > 0) console_say("%s: the last failure: %s", kind->name, m.trouble);
     bool all_failed = m.result.failed > 0 && m.result.ended == 0;
     return all_failed || m.result.left_behind ? EXIT_UNFINISHED : EXIT_DONE;
@@ -65,30 +65,39 @@ static int refuse_plot(const char *path, int status) {
     return status;
 }
 
-static int compare(const struct arguments *a) {
+static int compare(const struct arguments *a, FILE *out) {
     static struct comparison comparison;
     if (a->plot != NULL && !can_write(a->plot)) return refuse_plot(a->plot, EXIT_USAGE);
     bool measured = rounds_run(a, &comparison);
-    if (a->json) show_json(&comparison, stdout);
+    if (a->json) show_json(&comparison, out);
     if (!measured) {
         console_say(comparison.interrupted ? "interrupted" : "there is nothing to compare");
         return EXIT_UNFINISHED;
     }
-    if (!a->json) show_text(&comparison, bar_character(), stdout);
+    if (!a->json) show_text(&comparison, bar_character(), out);
     if (a->plot != NULL && !write_plot(a, &comparison))
         return refuse_plot(a->plot, EXIT_UNFINISHED);
     return comparison_is_complete(&comparison) ? EXIT_DONE : EXIT_UNFINISHED;
+}
+
+// Returns the file for results. What libraries print, such as DPDK's usage, goes to standard error.
+static FILE *take_standard_output(void) {
+    FILE *out = fdopen(dup(STDOUT_FILENO), "w");
+    if (out == NULL) return stdout;
+    (void)dup2(STDERR_FILENO, STDOUT_FILENO);
+    return out;
 }
 
 int main(int argc, char **argv) {
     static struct arguments arguments;
     standard_files_reserve();
     arguments_read(&arguments, argc, argv);
+    FILE *out = take_standard_output();
     console_catch_signals();
     prctl(PR_SET_TIMERSLACK, 1); // otherwise the kernel may wake this process up to 50 us late
-    int status = arguments.rounds > 0 ? compare(&arguments) : measure_one(&arguments);
+    int status = arguments.rounds > 0 ? compare(&arguments, out) : measure_one(&arguments, out);
     driver_conclave_end();
-    if (fflush(stdout) != 0 || ferror(stdout)) {
+    if (fflush(out) != 0 || ferror(out)) {
         console_say("cannot write the result: %s", strerror(errno));
         status = EXIT_UNFINISHED;
     }

@@ -36,91 +36,95 @@ double report_own_percent(const struct run_options *options, const struct run_re
 
 // ---------------------------------------------------------------- table
 
-static void row(const char *what, const struct histogram *histogram) {
-    printf("%-18s", what);
+static void row(const char *what, const struct histogram *histogram, FILE *out) {
+    fprintf(out, "%-18s", what);
     for (uint32_t i = 0; i < COLUMNS; i++)
-        printf(" %10.1f", (double)histogram_at(histogram, columns[i].per_million) / 1e3);
-    printf("\n");
+        fprintf(out, " %10.1f", (double)histogram_at(histogram, columns[i].per_million) / 1e3);
+    fprintf(out, "\n");
 }
 
-static void print_load(const struct run_options *options) {
+static void print_load(const struct run_options *options, FILE *out) {
     if (options->rate > 0)
-        printf("open loop, %.0f/s %s, at most %u in flight", options->rate,
-               options->poisson ? "Poisson" : "evenly", options->places);
+        fprintf(out, "open loop, %.0f/s %s, at most %u in flight", options->rate,
+                options->poisson ? "Poisson" : "evenly", options->places);
     else
-        printf("closed loop, %u in flight", options->places);
-    if (options->mix->shares) printf(", %u to a name", options->contenders);
-    if (options->mix->any_lease) printf(", %u leases", options->leases);
-    printf(", %.1f s after %.1f s of warm-up\n", (double)options->window_ns / 1e9,
-           (double)options->warm_ns / 1e9);
+        fprintf(out, "closed loop, %u in flight", options->places);
+    if (options->mix->shares) fprintf(out, ", %u to a name", options->contenders);
+    if (options->mix->any_lease) fprintf(out, ", %u leases", options->leases);
+    fprintf(out, ", %.1f s after %.1f s of warm-up\n", (double)options->window_ns / 1e9,
+            (double)options->warm_ns / 1e9);
 }
 
-static void print_tail(const struct mix *mix, const struct run_result *result) {
-    printf("%s: p50 %.1f us, ", mix->first, (double)histogram_at(&result->first, 500000) / 1e3);
+static void print_tail(const struct mix *mix, const struct run_result *result, FILE *out) {
+    fprintf(out, "%s: p50 %.1f us, ", mix->first,
+            (double)histogram_at(&result->first, 500000) / 1e3);
     if (!histogram_resolves(&result->first, TAIL)) {
-        printf("but p99.99 needs 10000 samples, not %" PRIu64 ": raise --seconds\n",
-               result->first.count);
+        fprintf(out, "but p99.99 needs 10000 samples, not %" PRIu64 ": raise --seconds\n",
+                result->first.count);
         return;
     }
-    printf("p99.99 %.1f us, of %" PRIu64 " samples",
-           (double)histogram_at(&result->first, TAIL) / 1e3, result->first.count);
+    fprintf(out, "p99.99 %.1f us, of %" PRIu64 " samples",
+            (double)histogram_at(&result->first, TAIL) / 1e3, result->first.count);
     if (mix->step_count > 1 && histogram_resolves(&result->whole, TAIL))
-        printf("; whole operation: p99.99 %.1f us",
-               (double)histogram_at(&result->whole, TAIL) / 1e3);
-    printf("\n");
+        fprintf(out, "; whole operation: p99.99 %.1f us",
+                (double)histogram_at(&result->whole, TAIL) / 1e3);
+    fprintf(out, "\n");
 }
 
 void report_table(const struct run_options *options, const struct driver_kind *kind,
-                  const struct run_result *result) {
-    printf("%s: %s\n", kind->name, options->mix->summary);
-    print_load(options);
-    printf("\n%-18s", "microseconds");
-    for (uint32_t i = 0; i < COLUMNS; i++) printf(" %10s", columns[i].title);
-    printf("\n");
-    if (options->mix->step_count > 1) row("first step", &result->first);
-    row("operation", &result->whole);
-    printf("\n%.0f operations/s; held by others %" PRIu64 ", failed %" PRIu64
-           ", due but never begun %" PRIu64 "\nrequests refused for a moment %" PRIu64
-           ", sent again without an answer %" PRIu64 "\n",
-           report_achieved(options, result), result->held, result->failed, result->late,
-           result->refused, result->resent);
+                  const struct run_result *result, FILE *out) {
+    fprintf(out, "%s: %s\n", kind->name, options->mix->summary);
+    print_load(options, out);
+    fprintf(out, "\n%-18s", "microseconds");
+    for (uint32_t i = 0; i < COLUMNS; i++) fprintf(out, " %10s", columns[i].title);
+    fprintf(out, "\n");
+    if (options->mix->step_count > 1) row("first step", &result->first, out);
+    row("operation", &result->whole, out);
+    fprintf(out,
+            "\n%.0f operations/s; held by others %" PRIu64 ", failed %" PRIu64
+            ", due but never begun %" PRIu64 "\nrequests refused for a moment %" PRIu64
+            ", sent again without an answer %" PRIu64 "\n",
+            report_achieved(options, result), result->held, result->failed, result->late,
+            result->refused, result->resent);
     if (options->server_count > 0)
-        printf("processor time of the servers: %.1f us an operation\n", server_us(result));
-    printf("this program: %.0f %% of a core; steal: %.1f %%\n", report_own_percent(options, result),
-           report_steal_percent(result));
-    print_tail(options->mix, result);
+        fprintf(out, "processor time of the servers: %.1f us an operation\n", server_us(result));
+    fprintf(out, "this program: %.0f %% of a core; steal: %.1f %%\n",
+            report_own_percent(options, result), report_steal_percent(result));
+    print_tail(options->mix, result, out);
 }
 
 // ---------------------------------------------------------------- JSON
 
-static void object(const char *key, const struct histogram *histogram) {
-    printf("\"%s\": {\"count\": %" PRIu64, key, histogram->count);
+static void object(const char *key, const struct histogram *histogram, FILE *out) {
+    fprintf(out, "\"%s\": {\"count\": %" PRIu64, key, histogram->count);
     for (uint32_t i = 0; i < COLUMNS; i++)
-        printf(", \"%s\": %.2f", columns[i].key,
-               (double)histogram_at(histogram, columns[i].per_million) / 1e3);
+        fprintf(out, ", \"%s\": %.2f", columns[i].key,
+                (double)histogram_at(histogram, columns[i].per_million) / 1e3);
     if (histogram_resolves(histogram, TAIL))
-        printf(", \"p9999_us\": %.2f}, ", (double)histogram_at(histogram, TAIL) / 1e3);
+        fprintf(out, ", \"p9999_us\": %.2f}, ", (double)histogram_at(histogram, TAIL) / 1e3);
     else
-        printf(", \"p9999_us\": null}, ");
+        fprintf(out, ", \"p9999_us\": null}, ");
 }
 
 void report_json(const struct run_options *options, const struct driver_kind *kind,
-                 const struct run_result *result) {
-    printf("{\"driver\": \"%s\", \"mix\": \"%s\", \"loop\": \"%s\", \"in_flight\": %u, "
-           "\"contenders\": %u, \"leases\": %u, \"seconds\": %.3f, ",
-           kind->name, options->mix->name, options->rate > 0 ? "open" : "closed", options->places,
-           options->mix->shares ? options->contenders : 1, options->leases,
-           (double)options->window_ns / 1e9);
+                 const struct run_result *result, FILE *out) {
+    fprintf(out,
+            "{\"driver\": \"%s\", \"mix\": \"%s\", \"loop\": \"%s\", \"in_flight\": %u, "
+            "\"contenders\": %u, \"leases\": %u, \"seconds\": %.3f, ",
+            kind->name, options->mix->name, options->rate > 0 ? "open" : "closed", options->places,
+            options->mix->shares ? options->contenders : 1, options->leases,
+            (double)options->window_ns / 1e9);
     if (options->rate > 0)
-        printf("\"offered\": %.1f, \"arrivals\": \"%s\", ", options->rate,
-               options->poisson ? "poisson" : "even");
-    printf("\"achieved\": %.1f, ", report_achieved(options, result));
-    object("first", &result->first);
-    object("operation", &result->whole);
-    printf("\"held\": %" PRIu64 ", \"failed\": %" PRIu64 ", \"late\": %" PRIu64
-           ", \"refused\": %" PRIu64 ", \"resent\": %" PRIu64
-           ", \"server_cpu_us\": %.3f, \"client_cpu_percent\": %.1f, "
-           "\"steal_percent\": %.2f}\n",
-           result->held, result->failed, result->late, result->refused, result->resent,
-           server_us(result), report_own_percent(options, result), report_steal_percent(result));
+        fprintf(out, "\"offered\": %.1f, \"arrivals\": \"%s\", ", options->rate,
+                options->poisson ? "poisson" : "even");
+    fprintf(out, "\"achieved\": %.1f, ", report_achieved(options, result));
+    object("first", &result->first, out);
+    object("operation", &result->whole, out);
+    fprintf(out,
+            "\"held\": %" PRIu64 ", \"failed\": %" PRIu64 ", \"late\": %" PRIu64
+            ", \"refused\": %" PRIu64 ", \"resent\": %" PRIu64
+            ", \"server_cpu_us\": %.3f, \"client_cpu_percent\": %.1f, "
+            "\"steal_percent\": %.2f}\n",
+            result->held, result->failed, result->late, result->refused, result->resent,
+            server_us(result), report_own_percent(options, result), report_steal_percent(result));
 }

@@ -2,6 +2,8 @@
 #ifndef CONCLAVE_LOAD_REPORT_H
 #define CONCLAVE_LOAD_REPORT_H
 
+#include <stdio.h>
+
 #include "run.h"
 
 double report_achieved(const struct run_options *options, const struct run_result *result); // per s
@@ -10,8 +12,8 @@ double report_steal_percent(const struct run_result *result);
 double report_own_percent(const struct run_options *options, const struct run_result *result);
 
 void report_table(const struct run_options *options, const struct driver_kind *kind,
-                  const struct run_result *result);
+                  const struct run_result *result, FILE *out);
 void report_json(const struct run_options *options, const struct driver_kind *kind,
-                 const struct run_result *result);
+                 const struct run_result *result, FILE *out);
 
 #endif

@@ -1,5 +1,6 @@
 // See show.h: the result as a picture, and as a page. Two panels show latency by percentile, and a
-// third the rate with many clients. The notes are part of the picture, so that they travel with it.
+// third the rate with many clients, with the range of the rounds. The notes are part of the
+// picture, so that they travel with it.
 #include <math.h>
 #include <stdlib.h>
 
@@ -45,9 +46,9 @@ static void put_titles(const struct comparison *comparison, enum load_shape shap
     double x = (int)shape * PANEL + LEFT;
     put_text(x, TOP - 34, "font-weight='bold'",
              comparison_load_text(comparison->arguments, shape, text), file);
-    snprintf(text, sizeof text, "%s in microseconds", comparison->arguments->run.mix->first);
-    put_text(x, TOP - 17, "fill='#555'",
-             shape == SHAPE_MANY ? "operations per second, with the rounds' range" : text, file);
+    snprintf(text, sizeof text, "time of one %s", comparison->arguments->run.mix->first);
+    put_text(x, TOP - 17, "fill='#555'", shape == SHAPE_MANY ? "operations per second" : text,
+             file);
     fprintf(file, "<path d='M%.1f %d h%d' stroke='#555'/>\n", x, BOTTOM, AREA_WIDTH);
 }
 
@@ -101,12 +102,14 @@ static void put_curve(const struct comparison *comparison, uint32_t system, enum
 }
 
 static void put_latencies(const struct comparison *comparison, enum load_shape shape, FILE *file) {
+    static const char *const units[] = {"us", "ms", "s"};
     struct decades axis = choose_axis(comparison);
     double x = (int)shape * PANEL + LEFT;
     for (int power = axis.low; power <= axis.high; power++) {
         char label[24];
         double y = height_of(pow(10, power), axis);
-        snprintf(label, sizeof label, "%.0f", pow(10, power));
+        int unit = power >= 6 ? 2 : power / 3;
+        snprintf(label, sizeof label, "%.0f %s", pow(10, power - 3 * unit), units[unit]);
         fprintf(file, "<path d='M%.1f %.1f h%d' stroke='#ddd'/>\n", x, y, AREA_WIDTH);
         put_text(x - 6, y + 4, "text-anchor='end' fill='#555'", label, file);
     }

@@ -23,7 +23,7 @@ static const struct endpoints_style style = {.port = 2181, .has_path = true};
 static bool ask_srvr(const struct host_port *at, char answer[1024], char error[256]) {
     static uint8_t buffer[TCP_READ_BYTES];
     struct tcp *tcp = tcp_open(at, &(struct tcp_security){0}, false, error);
-    uint64_t until_ns = driver_now_ns() + SECOND_NS;
+    uint64_t until_ns = driver_now_ns() + TCP_PATIENCE_NS;
     size_t length = 0;
     if (tcp == NULL) return false;
     tcp_queue(tcp, "srvr\n", 5);

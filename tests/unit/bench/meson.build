@@ -15,7 +15,7 @@ foreach name, suites : {'program': ['unit'], 'peers': ['clients', 'full']}
     depends: [conclave_bench, conclave_cli, conclaved, gateway ? conclave_gateway : []], suite: suites, timeout: 600)
 endforeach
 test('bench_idle', find_program('idle.sh'), args: meson.project_build_root(), depends: [load, conclave_cli, conclaved],
-  suite: ['cluster', 'full'], timeout: 600)
+  suite: ['cluster', 'full'], timeout: 600, is_parallel: false)
 if not get_option('bench')
   subdir_done()
 endif

@@ -50,6 +50,7 @@ class WithFakes(Servers):
             ("but no --etcd", "--etcd-user", "x"),
         ]:
             self.assertNotIn("secret", self.refused(2, text, *words).stderr)
+        self.assertEqual(self.bench("--eal=--nonsense", "--address", "127.0.0.1", status=1).stdout, "")
         self.refused(2, "name the nodes", CONCLAVE_ENDPOINTS="")
 
     def test_plain_mode_reports_the_tail(self):
@@ -94,7 +95,7 @@ class WithFakes(Servers):
 
         class SeenZooKeeper(ZooKeeper):
             def answer(self, kind, body):
-                order.append("z")
+                order.extend("z" if kind not in (self.PING, self.CLOSE) else "")
                 return super().answer(kind, body)
 
         down, page = f"127.0.0.1:{next(PORTS)}", self.folder / "plot.html"

@@ -98,9 +98,12 @@ static void test_doubts_are_named(void **state) {
     add(ours, SHAPE_ONE, 250, 1);
     expect_note("Conclave: the rounds differ");
     set_up(state);
-    measurement.result.late = 7;
+    measurement.result.late = 1;
     add(theirs, SHAPE_RATE, 100, 200);
-    expect_note("Redis fell behind the fixed rate: 7 operations");
+    expect_note(NULL);
+    measurement.result.late = 69;
+    add(theirs, SHAPE_RATE, 100, 200);
+    expect_note("Redis fell behind the fixed rate: 70 operations");
     set_up(state);
     measurement.result.usage.own_ns = 950000000;
     add(theirs, SHAPE_MANY, 100, 200);
