@@ -41,9 +41,10 @@ static conclave_dpdk_t *dpdk; // NULL: sockets
 static void say_status(char message[DRIVER_TROUBLE_BYTES], const conclave_t *handle,
                        enum conclave_status status) {
     const char *problem = conclave_problem(handle);
-    driver_say(message, "%s. %s",
+    driver_say(message, "%s. %s%s",
                status == CONCLAVE_TIMEOUT ? "no answer" : conclave_status_name(status),
-               problem != NULL ? problem : conclave_status_sentence(status));
+               problem != NULL ? problem : conclave_status_sentence(status),
+               status == CONCLAVE_DENIED ? " Or choose other names with --prefix." : "");
 }
 
 static void on_result(void *context, const struct conclave_result *result) {
@@ -176,6 +177,43 @@ static uint32_t find_counter(const char *name) {
     return counter;
 }
 
+static conclave_t *open_handle(const struct driver_options *given, uint32_t group,
+                               char error[256]) {
+    uint32_t places = given->places < HANDLE_PLACES ? given->places : HANDLE_PLACES;
+    struct conclave_options options = {.endpoints = given->endpoints,
+                                       .group = group,
+                                       .credentials = given->credentials,
+                                       .timeout_ms = TIMEOUT_MS,
+                                       .operations =
+                                           places + (given->describe ? CONCLAVE_ENDPOINTS_MAX : 0),
+                                       .locks = places};
+    conclave_t *handle = NULL;
+    if (dpdk != NULL)
+        (void)conclave_dpdk_open(dpdk, &options, &handle, error);
+    else
+        (void)conclave_open(&options, &handle, error);
+    return handle;
+}
+
+// Any read makes the handle learn the number of groups.
+static bool answers(conclave_t *handle, char error[256]) {
+    enum conclave_status status = conclave_lease_ttl(handle, 1, NULL, NULL);
+    bool good = status != CONCLAVE_TIMEOUT && status != CONCLAVE_UNAUTHENTICATED &&
+                conclave_groups(handle) > 0;
+    if (!good) say_status(error, handle, status);
+    return good;
+}
+
+// Asks group 0, because a handle would wait in vain for a group that does not exist.
+static bool has_group(const struct driver_options *given, char error[256]) {
+    conclave_t *handle = open_handle(given, 0, error);
+    uint32_t groups = handle != NULL && answers(handle, error) ? conclave_groups(handle) : 0;
+    conclave_close(handle);
+    if (groups > 0 && given->group >= groups)
+        driver_say(error, "--group takes a number from 0 to %u for this cluster", groups - 1);
+    return given->group < groups;
+}
+
 static bool open_handles(struct library *library, char error[256]) {
     const struct driver_options *given = &library->options;
     struct conclave_dpdk_options port = {.address = given->own,
@@ -187,43 +225,21 @@ static bool open_handles(struct library *library, char error[256]) {
     if (given->eal != NULL && dpdk == NULL &&
         conclave_dpdk_start(&port, &dpdk, error) != CONCLAVE_OK)
         return false;
-    uint32_t places = given->places < HANDLE_PLACES ? given->places : HANDLE_PLACES;
-    struct conclave_options options = {.endpoints = given->endpoints,
-                                       .group = given->group,
-                                       .credentials = given->credentials,
-                                       .timeout_ms = TIMEOUT_MS,
-                                       .operations =
-                                           places + (given->describe ? CONCLAVE_ENDPOINTS_MAX : 0),
-                                       .locks = places};
+    if (given->group > 0 && !has_group(given, error)) return false;
     for (uint32_t i = 0; i < library->handle_count; i++) {
-        conclave_t **handle = &library->handles[i];
-        enum conclave_status status = dpdk != NULL
-                                          ? conclave_dpdk_open(dpdk, &options, handle, error)
-                                          : conclave_open(&options, handle, error);
-        if (status != CONCLAVE_OK) return false;
+        library->handles[i] = open_handle(given, given->group, error);
+        if (library->handles[i] == NULL) return false;
     }
-    return true;
+    return answers(library->handles[0], error);
 }
 
-// With several groups, names need a part in braces that belongs to ours. Any read makes the handle
-// learn the number of groups.
-static bool choose_braces(struct library *library, char error[256]) {
-    conclave_t *handle = library->handles[0];
-    enum conclave_status status = conclave_lease_ttl(handle, 1, NULL, NULL);
-    uint32_t groups = conclave_groups(handle);
-    if (status == CONCLAVE_TIMEOUT || status == CONCLAVE_UNAUTHENTICATED || groups == 0) {
-        say_status(error, handle, status);
-        return false;
-    }
-    if (library->options.group >= groups) {
-        driver_say(error, "--group takes a number from 0 to %u for this cluster", groups - 1);
-        return false;
-    }
+// With several groups, names need a part in braces that belongs to ours.
+static void choose_braces(struct library *library) {
+    uint32_t groups = conclave_groups(library->handles[0]);
     for (uint16_t tag = 0; groups > 1; tag++) {
         snprintf(library->braces, sizeof library->braces, "{%x}", tag);
-        if (conclave_group_of(library->braces, groups) == conclave_group(handle)) break;
+        if (conclave_group_of(library->braces, groups) == library->options.group) break;
     }
-    return true;
 }
 
 static void on_status(void *context, const struct conclave_result *result) {
@@ -262,7 +278,8 @@ static struct driver *library_open(const struct driver_options *options, char er
     library->busy_counter = find_counter("busy");
     library->not_leader_counter = find_counter("not_leader");
     driver_base(library->base, options);
-    if (open_handles(library, error) && choose_braces(library, error)) {
+    if (open_handles(library, error)) {
+        choose_braces(library);
         if (options->describe) describe(library);
         return &library->driver;
     }

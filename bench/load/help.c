@@ -79,7 +79,8 @@ static const char *const paragraphs[] = {
 
     "Examples\n"
     "  conclave-bench -e host1:7100,host2:7100,host3:7100 -t 30\n"
-    "  conclave-bench -e host1:7100 --etcd etcd1,etcd2,etcd3 --plot report.html\n"};
+    "  conclave-bench -e host1:7100 --etcd etcd1,etcd2,etcd3 --plot report.html\n",
+};
 
 void help_print(void) {
     for (size_t i = 0; i < sizeof paragraphs / sizeof paragraphs[0]; i++)

@@ -9,6 +9,7 @@ import socketserver
 import struct
 import sys
 import threading
+from contextlib import suppress
 
 
 class Redis(socketserver.StreamRequestHandler):
@@ -95,6 +96,10 @@ class ZooKeeper(socketserver.StreamRequestHandler):
         return 0, body[: 4 + length] + bytes(80)  # the reply for a container ends with its Stat
 
     def handle(self):
+        with suppress(ConnectionError):  # the client does not read the reply to CLOSE
+            self.converse()
+
+    def converse(self):
         if self.packet() is None:
             return
         self.send(struct.pack(">iiqi16sb", 0, 30000, 4711, 16, b"", 0))

@@ -31,8 +31,9 @@ def needs(driver):
     return unittest.skipUnless(found, f"this build has no driver for {driver}")
 
 
-def wait_until(condition, what):
-    deadline = time.monotonic() + 90
+def wait_until(condition, what, seconds=45):
+    """The patience is shorter than any TTL, so that only a cleanup can remove names."""
+    deadline = time.monotonic() + seconds
     while not (result := condition()):
         assert time.monotonic() < deadline, f"waited in vain for {what}"
         time.sleep(0.02)

@@ -38,12 +38,12 @@ class Peers(Servers):
         before = content()
         for mix in mixes:
             self.compare(f"--{driver}", endpoints, "-m", mix, "-t", 0.2, "-r", 100)
-            self.assertEqual(content(), before, mix)
+            wait_until(lambda: content() == before, f"the cleanup after {mix}", 5)
         for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
             process = self.begin("-d", driver, "-e", endpoints, "-m", "put", "-c", 8)
             wait_until(lambda: content() != before, "its names")
             self.stop(process, number)
-            self.assertEqual(content(), before)
+            wait_until(lambda: content() == before, f"the cleanup after {number}", 5)
 
 
 class Etcd:

@@ -70,6 +70,8 @@ class WithFakes(Servers):
             self.expect_clean(keys=1)
             process = self.begin("-m", mix, "-c", 4, "--prefix", "mine/")
             wait_until(lambda: self.count(sign) > 1, sign)
+            if mix == "put":
+                self.assertRegex(self.conclave("get", "--prefix", "mine/"), "mine/bench/[0-9a-f]{16}/0")
             self.stop(process, number)
         self.expect_clean(keys=1)
         wait_until(lambda: self.count("sessions") <= sessions, "the end of the sessions")
@@ -183,7 +185,7 @@ class WithGroups(Servers):
     def test_one_group_is_measured(self):
         self.assertIn("only group 1 of its 2 groups", self.compare("--group", 1)["notes"])
         self.bench(*SHORT, "--group", 1, "--bare")
-        self.refused(1, "group", *SHORT, "--group", 2)
+        self.refused(1, "from 0 to 1", *SHORT, "--group", 2)
         self.expect_clean()
 
 
