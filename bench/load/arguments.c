@@ -103,6 +103,7 @@ enum field { ENDPOINTS, USER, PASSWORD_FILE, CACERT, CERT, KEY, FIELDS };
 enum {
     EVEN = 256, TOGETHER, WARM, CONTENDERS, LEASES, CONNECTIONS, REPLICAS, PIDS, OWN, ADDRESS, EAL,
     DEVICE, GATEWAY, BARE, GROUP, CREDENTIALS, PREFIX, ROUNDS, PLOT, QUOTA, DRIVERS, MIXES, VERSION,
+    VLAN, DSCP, TAKE_OVER,
     OF_PEERS // + FIELDS * peer + field
 };
 
@@ -125,6 +126,7 @@ static const struct option options[] = {
     VALUE("eal", EAL), VALUE("device", DEVICE), VALUE("gateway", GATEWAY), VALUE("group", GROUP),
     FLAG("bare", BARE), VALUE("credentials", CREDENTIALS), VALUE("prefix", PREFIX),
     VALUE("rounds", ROUNDS), VALUE("plot", PLOT), VALUE("etcd-quota", QUOTA),
+    VALUE("vlan", VLAN), VALUE("dscp", DSCP), FLAG("take-over", TAKE_OVER),
     PEER("etcd", ETCD), PEER("zookeeper", ZOOKEEPER), PEER("redis", REDIS),
     FLAG("drivers", DRIVERS), FLAG("mixes", MIXES), FLAG("version", VERSION), FLAG("help", 'h'),
     {0}};
@@ -168,6 +170,12 @@ static bool take_driver_option(int option, const char *value) {
         driver->device = value;
     else if (option == GATEWAY)
         driver->gateway = value;
+    else if (option == VLAN)
+        driver->vlan = parse_whole(value, 0, 4094, "--vlan");
+    else if (option == DSCP)
+        driver->dscp = parse_whole(value, 0, 63, "--dscp");
+    else if (option == TAKE_OVER)
+        driver->take_over = true;
     else if (option == BARE)
         given.bare = true;
     else if (option == PREFIX)
@@ -270,13 +278,15 @@ static void add_conclave(struct arguments *a) {
     const struct driver_options *driver = &given.driver;
     bool binds_socket = driver->own != NULL && driver->eal == NULL; // the library does not
     bool bare = given.bare || binds_socket;
+    bool sets_port =
+        driver->gateway != NULL || driver->vlan > 0 || driver->dscp > 0 || driver->take_over;
     if (driver->eal != NULL && driver->own == NULL)
         REFUSE("--eal needs --address, because a DPDK port has an IPv4 address of its own");
-    if (driver->eal == NULL &&
-        (given.has_address || driver->gateway != NULL || (binds_socket && a->rounds > 0)))
-        REFUSE("--address and --gateway are for a DPDK port: add --eal, or leave them out");
-    if (bare && (driver->credentials != NULL || driver->gateway != NULL))
-        REFUSE("the bare client has neither --credentials nor --gateway");
+    if (driver->eal == NULL && (given.has_address || sets_port || (binds_socket && a->rounds > 0)))
+        REFUSE(
+            "--address, --gateway, --vlan, --dscp and --take-over are for a DPDK port: add --eal");
+    if (bare && (driver->credentials != NULL || sets_port))
+        REFUSE("the bare client has no --credentials, --gateway, --vlan, --dscp or --take-over");
     *target = (struct target){.name = "conclave",
                               .title = "Conclave",
                               .kind = bare ? &driver_bare : &driver_conclave,

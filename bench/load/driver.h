@@ -70,6 +70,8 @@ struct driver_options {
     uint64_t quota_bytes;    // etcd: the limit of its database, if it does not tell; 0: its default
     const char *credentials; // conclave: as in conclave_options
     const char *own, *eal, *device, *gateway; // conclave: a DPDK port
+    uint32_t vlan, dscp;                      // of that port
+    bool take_over;                           // as in conclave_dpdk_options
     uint32_t group;                           // conclave: with several groups, use this one's names
 };
 

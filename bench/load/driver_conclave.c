@@ -218,6 +218,9 @@ static bool open_handles(struct library *library, char error[256]) {
     const struct driver_options *given = &library->options;
     struct conclave_dpdk_options port = {.address = given->own,
                                          .gateway = given->gateway,
+                                         .vlan = (uint16_t)given->vlan,
+                                         .dscp = (uint8_t)given->dscp,
+                                         .take_over = given->take_over,
                                          .handles = HANDLES_MAX,
                                          .yield = true,
                                          .eal = given->eal,

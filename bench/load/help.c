@@ -28,6 +28,8 @@ static const char *const paragraphs[] = {
     "      --eal ARGS          use a DPDK port with these EAL arguments\n"
     "      --address IP[/BITS][:PORT], --device NAME,..., --gateway IP\n"
     "                          with --eal: its own address, devices and router\n"
+    "      --vlan ID, --dscp N, --take-over\n"
+    "                          with --eal: as for the command conclave\n"
     "      --prefix TEXT       put this before all names, to suit your permissions\n",
 
     "The comparison\n"

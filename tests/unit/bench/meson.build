@@ -14,6 +14,8 @@ foreach name, suites : {'program': ['unit'], 'peers': ['clients', 'full']}
     args: [find_program('python3').full_path(), '-B', files(name + '.py'), meson.project_build_root()],
     depends: [conclave_bench, conclave_cli, conclaved, gateway ? conclave_gateway : []], suite: suites, timeout: 600)
 endforeach
+test('bench_dpdk', find_program('dpdk.sh'), args: meson.project_build_root(), depends: [load, conclave_cli, conclaved],
+  suite: ['cluster', 'full'], timeout: 300)
 test('bench_idle', find_program('idle.sh'), args: meson.project_build_root(), depends: [load, conclave_cli, conclaved],
   suite: ['cluster', 'full'], timeout: 600, is_parallel: false)
 if not get_option('bench')

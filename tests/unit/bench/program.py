@@ -47,6 +47,7 @@ class WithFakes(Servers):
             ("for one system", "--rounds", 1, "--bare"),
             ("--eal needs --address", "--eal", "x"),
             ("add --eal", "--address", "127.0.0.1"),
+            ("add --eal", "--vlan", 7),
             ("but no --etcd", "--etcd-user", "x"),
         ]:
             self.assertNotIn("secret", self.refused(2, text, *words).stderr)
