@@ -9,7 +9,8 @@ cluster_test_prepare "$1" dpdk
 in_net ip address add 10.77.0.3/24 dev br0
 sed -i '/^\[port\]/,$d' "$CLUSTER_DIR/node3.ini"
 printf '[status]\nlisten = %s\n' "$(status_address 1)" >> "$CLUSTER_DIR/node1.ini"
-ASAN_OPTIONS=${ASAN_OPTIONS:-}:verify_asan_link_order=0 LD_PRELOAD=$BIN/tests/monitor/libtalkative_driver.so cluster_start 1
+with_driver() { ASAN_OPTIONS=${ASAN_OPTIONS:-}:verify_asan_link_order=0 LD_PRELOAD=$BIN/tests/monitor/libtalkative_driver.so "$@"; }
+with_driver cluster_start 1
 cluster_start 2 3
 cluster_wait_leader
 
@@ -47,4 +48,15 @@ conclave identity set guest reader > /dev/null
 export CONCLAVE_CREDENTIALS=$CLUSTER_DIR/guest.pem
 eventually "the refusal" shows '10.77.0.1:7100 does not tell about its cards: that needs the permission monitor' --cards
 eventually "a status without cards" json_is '(has("cards") | not) and all(.nodes[]; .reachable)'
+
+say "a card that the host uses needs take_over, and a longer queue than the default"
+eal="--no-huge -m 96 --no-shconf --no-pci --no-telemetry --vdev net_ring0"
+with_driver ends_with 1 "the host uses net_ring0 .* turn on --take-over.$" conclave get a --eal "$eal" --address 10.77.0.9
+cluster_kill 1 2 3
+! grep "default receive queue" "$CLUSTER_DIR/node2.log" || die "a virtual device has no queue to lengthen"
+sed -i "/^device = /d; s/^eal = .*/eal = $eal/" "$CLUSTER_DIR/node2.ini"
+with_driver ends_with 1 'the host uses net_ring0 .*\[port\] take_over' in_net "$BIN/dataplane/conclaved" --config "$CLUSTER_DIR/node2.ini"
+echo 'take_over = on' >> "$CLUSTER_DIR/node2.ini"
+with_driver cluster_start 2
+eventually "the warning" grep -q "warning .* Set .port. rx_descriptors = 2048" "$CLUSTER_DIR/node2.log"
 cluster_test_end
