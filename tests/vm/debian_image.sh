@@ -16,7 +16,7 @@ DEBIAN_FRONTEND=noninteractive chroot "$root" sh -c 'apt-get update && apt-get s
   > "$dir/apt.log" 2>&1 || { tail "$dir/apt.log"; exit 1; }
 rm -rf "$root"/var/lib/apt/lists/* "$root"/var/cache/apt/archives/*.deb
 mkdir -p "$root/usr/lib/modules"
-cp -a "$(printf '%s\n' /lib/modules/*-cloud-amd64 | tail -1)" "$("$here/full_kernel.sh")"/lib/modules/* "$root/usr/lib/modules/"
+cp -a "$(printf '%s\n' /lib/modules/*-cloud-amd64 | tail -1)" "$root/usr/lib/modules/"
 
 units=$root/etc/systemd/system
 mkdir -p "$units"/{sysinit.target.wants,service.d} "$root/etc/systemd/system.conf.d"

@@ -199,10 +199,13 @@ step_used_host() {
 }
 # A new host 3 has no IOMMU. Without its drop-in, the node cannot start, and `conclave tune` must know that.
 step_no_iommu() {
-  local drop_in=/etc/systemd/system/conclave.service.d/vfio-noiommu.conf
+  local drop_in=/etc/systemd/system/conclave.service.d/vfio-noiommu.conf module
+  module=$("$here/unsafe_vfio.sh") || return
   "$here/stop.sh" "$dir" 3
   rm "$dir"/{root,data}3.img
-  NO_IOMMU=yes boot 3 && follow 3 Install "Mount the disk" "Without an IOMMU" vfio-pci Start && back || return
+  IOMMU=off boot 3 && scp "$module" host3:/run/ || return
+  on 3 'old=$(modinfo -n vfio) && rm $old && cp /run/vfio.ko ${old%/*} && { [ -e $old ] || depmod; }' || return
+  follow 3 Install "Mount the disk" "Without an IOMMU" vfio-pci Start && back || return
   on 3 'ls /dev/vfio/noiommu-* > /dev/null' || why "guest 3 has an IOMMU" || return
   on 3 "systemctl stop conclave && mv $drop_in /run/ && systemctl daemon-reload" || return
   ! on 3 'systemctl start conclave' > /dev/null || why "the drop-in is not needed" || return

@@ -4,7 +4,7 @@
 # DIR holds root.img (image.sh). The guest's data disk is DIR/dataN.img, made if it is missing.
 # QEMU: another qemu. CPUS, MEMORY, HUGEPAGES (2 MiB each): of the guest. QUEUES: of the tap, for virtio with several.
 # ROOT: a root disk of this guest alone, which keeps its writes. INIT: its first process. BOOT_SECONDS: how long to wait.
-# NO_IOMMU: the guest gets the kernel of full_kernel.sh, and leaves its IOMMU off.
+# IOMMU=off: the guest's kernel uses none.
 set -euo pipefail
 dir=$1 n=$2 card=$3
 shift 3
@@ -28,20 +28,14 @@ if [ ! -e "$dir/data$n.img" ]; then
   mke2fs -q -t ext4 "$dir/data$n.img"
 fi
 
-kernel=(-kernel "$(printf '%s\n' /boot/vmlinuz-*-cloud-amd64 | tail -1)") iommu=on
-if [ -n "${NO_IOMMU:-}" ]; then
-  full=$("$here/full_kernel.sh")
-  kernel=(-kernel "$full/vmlinuz" -initrd "$full/initrd") iommu=off
-fi
-
 # intremap=on needs kernel-irqchip=split. The root disk is shared: snapshot=on keeps each guest's writes to itself.
 # On a busy machine, the kernel's check of its timer can fail and end the boot.
 # The card is the first device after the disks, so its address in the guest is always 0000:00:03.0.
 in_net "${QEMU:-qemu-system-x86_64}" -nodefaults -display none -no-reboot -daemonize -pidfile "$dir/pid$n" \
   -machine q35,kernel-irqchip=split -accel tcg -cpu max -smp "${CPUS:-1}" -m "${MEMORY:-1024}" \
   -device intel-iommu,intremap=on \
-  "${kernel[@]}" \
-  -append "root=/dev/nvme0n1 rw init=${INIT:-/init} console=ttyS0 quiet no_timer_check mitigations=off panic=-1 intel_iommu=$iommu iomem=relaxed hugepages=${HUGEPAGES:-96} node=$n" \
+  -kernel "$(printf '%s\n' /boot/vmlinuz-*-cloud-amd64 | tail -1)" \
+  -append "root=/dev/nvme0n1 rw init=${INIT:-/init} console=ttyS0 quiet no_timer_check mitigations=off panic=-1 intel_iommu=${IOMMU:-on} iomem=relaxed hugepages=${HUGEPAGES:-96} node=$n" \
   -drive "file=${ROOT:-$dir/root.img,snapshot=on},if=none,id=root,format=raw" -device nvme,drive=root,serial=root,addr=1 \
   -drive "file=$dir/data$n.img,if=none,id=data,format=raw" -device nvme,drive=data,serial=data,addr=2 \
   -netdev "tap,id=net0,ifname=t$n,script=no,downscript=no${QUEUES:+,queues=$QUEUES}" \
