@@ -73,7 +73,7 @@ case_alone() {
 }
 
 case_nine() {
-    MORE='[topology]\nidle = sleep' OPTIONS=(--time 6s --wait 60s)
+    MORE='[topology]\nidle = sleep\n[limits]\nsessions = 64\nwatches = 64' OPTIONS=(--time 15s --wait 60s)
     hosts_create "$1" "$2" 9
     qualify_all '0|15' && all_are_sound
 }

@@ -138,7 +138,9 @@ void measure_locks(struct run *run) {
     char error[256];
     if (!run_allows_cluster(run)) return;
     trial.run = run;
-    (void)run_begin_step(run, STEP_CLUSTER, 0);
+    run->step = STEP_CLUSTER;
+    run->due_ns =
+        run->end_ns - SECOND_NS; // large tables or a busy host may take the time of the locks
     bool works = open_node(&trial, error);
     if (!works) run_fail(run, error);
     run_finish_step(run, STEP_CLUSTER);
