@@ -55,7 +55,8 @@ void measure_network(struct run *run) {
     run_poll_exchange(run, true);
     run_finish_step(run, STEP_MEET);
 
-    uint64_t until_ns = exchange->probes_until_ns = node_clock_ns() + duration_ns;
+    uint64_t until_ns = node_clock_ns() + duration_ns;
+    exchange->probes_until_ns = until_ns;
     // Answers may take as long as a round trip that the configuration allows.
     uint64_t linger_ns = min_u64(run->config.node.election_ns, min_u64(duration_ns, SECOND_NS));
     while (run_pause(run, min_u64(until_ns + linger_ns, run->end_ns))) continue;
