@@ -19,6 +19,8 @@ fuzz_targets = {
   'backup': salvage_dep,
   'tune': tune_dep,
   'qualify': qualify_pure_dep,
+  'peer_endpoints': declare_dependency(sources: '../../bench/load/endpoints.c', include_directories: inc_load,
+    dependencies: names_dep),
   'report': view_dep,
   'wal': [fakes_dep, storage_dep],
 }
