@@ -59,6 +59,8 @@ foreach how : ['open', 'secure']
 endforeach
 test('small_buffer', find_program('small_buffer.sh'), args: meson.project_build_root(),
   depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: 1)
+test('trains', find_program('trains.sh'), args: [meson.project_build_root(), 'udp'],
+  depends: [cluster_programs, accelerator_imitations], suite: 'cluster', timeout: cluster_timeout, priority: 3)
 test('silent_names', find_program('silent_names.sh'), args: meson.project_build_root(),
   depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: 12)
 test('revocation', find_program('revocation.sh'), args: [meson.project_build_root(), 'udp'],
@@ -158,7 +160,8 @@ foreach how : [['qualify', 'udp', 'plain', true], ['qualify', 'udp', 'refusals',
 endforeach
 foreach port : ['udp', 'net_af_xdp']
   test('qualify_bench_' + port, find_program('qualify.sh'), args: [meson.project_build_root(), port, 'bench'],
-    depends: [conclaved, conclave_cli], suite: ['cluster', 'full'], timeout: cluster_timeout, is_parallel: false)
+    depends: [conclaved, conclave_cli, conclave_bench], suite: ['cluster', 'full'], timeout: cluster_timeout,
+    is_parallel: false)
 endforeach
 foreach fault : ['loss', 'mtu', 'disk', 'cpu', 'silent']
   foreach port : ['udp', 'net_af_xdp']

@@ -143,7 +143,6 @@ case_bench() {
     ELECTION=300ms OPTIONS=(--time 3s --wait 60s)
     hosts_create "$1" "$2" 3
     local bench=${BENCH:-$BIN/bench/conclave-bench} ours theirs ratios=() median
-    [ -x "$bench" ] || skip "conclave-bench is not built"
     ip addr add 10.78.0.254/24 dev br0
     for _ in $(seq "${PAIRS:-7}"); do
         qualify_all '0|15'
