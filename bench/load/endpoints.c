@@ -45,6 +45,8 @@ static const char *take_item(char *item, const struct endpoints_style *style,
     char whole[2 * ENDPOINTS_TEXT_BYTES + 8];
     item += strspn(item, BLANKS);
     for (size_t n = strlen(item); n > 0 && strchr(BLANKS, item[n - 1]) != NULL;) item[--n] = 0;
+    for (const char *at = item; *at != 0; at++)
+        if (*at <= ' ' || *at > '~') return "one has a space, or a character outside ASCII; " FORM;
     const char *problem = take_scheme(&item, style, endpoints);
     if (problem == NULL) problem = take_path(item, style, endpoints);
     if (problem != NULL) return problem;
