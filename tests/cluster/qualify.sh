@@ -140,7 +140,9 @@ PYTHON
 # Alternating runs, with conclave-bench on the switch. Each run has its own leader and placement, and single
 # runs differ by a third. So the median ratio counts.
 case_bench() {
-    ELECTION=300ms OPTIONS=(--time 3s --wait 60s)
+    ELECTION=300ms OPTIONS=(--time 3s --wait 60s) MORE='[topology]\nidle = sleep'
+    # conclave-bench is one more process, so it would suffer more from other programs. Nothing spins for long.
+    chrt --rr --pid 1 $$ || skip "needs a real-time priority"
     hosts_create "$1" "$2" 3
     local bench=${BENCH:-$BIN/bench/conclave-bench} ours theirs ratios=() median
     ip addr add 10.78.0.254/24 dev br0

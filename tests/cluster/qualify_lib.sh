@@ -33,6 +33,8 @@ hosts_create() {
     CONCLAVE=${CONCLAVE:-$BIN/client/conclave} CONCLAVED=${CONCLAVED:-$BIN/dataplane/conclaved}
     CLUSTER_DIR=$(mktemp -d "$BIN/qualify.XXXXXX")
     export LIBXDP_SKIP_DISPATCHER=1
+    # That driver of DPDK does not free all of its memory.
+    [ "$PORT" != net_af_xdp ] || export ASAN_OPTIONS=${ASAN_OPTIONS:+$ASAN_OPTIONS:}detect_leaks=0
     trap hosts_clean EXIT
     ip link add br0 type bridge stp_state 0 forward_delay 0 mcast_snooping 0
     ip link set br0 up
