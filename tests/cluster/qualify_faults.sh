@@ -20,19 +20,20 @@ fault_loss() {
 }
 
 fault_mtu() {
-    OPTIONS=(--time 8s --wait 60s)
+    OPTIONS=(--time 15s --wait 60s)
     switch_drops 'oifname b3 ip length > 1400'
     qualify_all '0|15'
-    names 1 network.mtu 3 'MTU of 1(39.|400), so it drops'
+    names 1 network.mtu 3 'MTU of (1400|1[0-4].. or more), so it drops' # a busy machine sends few probes
     finds_no 1 'network.trains|host'
     has_locks 1
 }
 
 # The kernel knows this one, and hides it with fragments.
 fault_own_mtu() {
+    OPTIONS=(--time 8s --wait 60s)
     ip -n h2 link set eth mtu 1300
     qualify_all '0|15'
-    names 1 network.mtu 2 'MTU of 13'
+    names 1 network.mtu 2 'MTU of 1300,'
 }
 
 limit_writes() { # PROCESS DIRECTORY PER-SECOND

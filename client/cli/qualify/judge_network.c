@@ -52,14 +52,14 @@ static void check_mtu(const struct path *path, struct verdict *verdict) {
     uint64_t mtu = drops ? link->longest_bytes : link->route_bytes;
     if (link->route_bytes != 0) mtu = min_u64(mtu, link->route_bytes);
     if (mtu == 0 || mtu >= link->full_bytes) return;
-    verdict->badness = (double)(link->full_bytes - mtu);
     bool rough = mtu != link->route_bytes && link->sent[PROBE_SIZED] < SEARCH_PROBES;
+    verdict->badness =
+        (double)(rough ? link->full_bytes - mtu : 2 * link->full_bytes - mtu); // exact ones first
     bool too_small = drops && !rough && link->longest_bytes < NARROW_MTU;
     verdict->grade = too_small ? GRADE_BROKEN : GRADE_IMPROVABLE;
     (void)snprintf(verdict->text, sizeof verdict->text,
                    "has an MTU of %" PRIu64 "%s, so it %s full frames of %" PRIu64 " bytes", mtu,
-                   rough ? " or a little more" : "", drops ? "drops" : "fragments",
-                   link->full_bytes);
+                   rough ? " or more" : "", drops ? "drops" : "fragments", link->full_bytes);
 }
 
 // A kernel may send a train as one packet, so a lossy path loses eight datagrams at a time.

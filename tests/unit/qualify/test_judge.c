@@ -120,6 +120,10 @@ static void small_mtu_is_no_loss(void **state) {
     finds(GRADE_IMPROVABLE, "network.mtu", 0, "MTU of 1072, so it drops");
     link_of(1, 3)->longest_bytes = 1071;
     finds(GRADE_BROKEN, "network.mtu", 0, "MTU of 1071");
+    link_of(1, 3)->sent[PROBE_SIZED] = 20;
+    finds(GRADE_IMPROVABLE, "network.mtu", 0, "MTU of 1071 or more");
+    link_of(3, 1)->route_bytes = 1300;
+    finds(GRADE_IMPROVABLE, "network.mtu", 0, "MTU of 1300,");
 }
 
 static void lost_trains_name_their_sender(void **state) {
