@@ -101,8 +101,8 @@ struct driver {
     uint64_t resent;                    // requests that were sent again because there was no reply
     uint64_t refused;                   // requests that were sent again because the system was busy
     char trouble[DRIVER_TROUBLE_BYTES]; // description of the last failure
-    bool lost;                          // a connection has ended, so some operations never will
-    struct driver_about about;          // set by open()
+    bool lost;                 // the run must end, and some operations may never be answered
+    struct driver_about about; // set by open()
 };
 
 struct driver_kind {

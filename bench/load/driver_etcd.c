@@ -14,7 +14,10 @@
 #include "etcd_request.h"
 #include "grpc.h"
 
-#define RENEWALS UINT64_MAX // tag of the streams that renew leases
+#define RENEWALS UINT64_MAX       // tag of the streams that renew leases
+#define STATUS   (UINT64_MAX - 1) // tag of the calls that watch the size of the database
+// So many operations add a few MiB to it. The calls are too rare to affect p99.99.
+#define STATUS_EVERY 16384u
 
 struct place {
     enum load_op op;
@@ -41,6 +44,8 @@ struct etcd {
     int64_t *leases;
     char base[DRIVER_BASE_BYTES];
     bool own_locks; // etcd-lock
+    bool tells_status;
+    uint32_t started; // operations
 };
 
 // ---------------------------------------------------------------- asking
@@ -84,6 +89,8 @@ static void etcd_start(struct driver *driver, const struct load_call *call) {
     place->op = call->op;
     place->lease = call->lease;
     c->unsent = true;
+    if (e->tells_status && call->op != LOAD_REVOKE && ++e->started % STATUS_EVERY == 0)
+        grpc_call(c->grpc, ETCD_STATUS_PATH, STATUS, "", 0);
     if (call->op == LOAD_RENEW) {
         start_renewal(e, c, call->place, e->leases[call->lease]);
         return;
@@ -196,6 +203,12 @@ static void on_reply(void *context, uint64_t tag, uint32_t status, const uint8_t
     struct connection *c = context;
     struct etcd *e = c->owner;
     enum load_outcome outcome = LOAD_FAILED;
+    if (tag == STATUS) {
+        if (message != NULL &&
+            !etcd_members_have_room(message, length, e->options.quota_bytes, e->driver.trouble))
+            e->driver.lost = true;
+        return;
+    }
     if (tag == RENEWALS && message == NULL) tcp_break(grpc_tcp(c->grpc), "renewals have ended");
     if (tag == RENEWALS && c->first == c->end) return;
     uint32_t at = tag == RENEWALS ? c->renewing[c->first++ % e->options.places] : (uint32_t)tag;
@@ -246,6 +259,7 @@ static void etcd_close(struct driver *driver) {
 static bool connect_all(struct etcd *e, const struct driver_options *options, char error[256]) {
     struct etcd_members members;
     bool good = etcd_members_find(&members, options, &e->driver.about, error);
+    e->tells_status = members.tell_status;
     for (uint32_t i = 0; good && i < options->connections; i++) {
         struct connection *c = &e->connections[i];
         grpc_close(c->grpc);

@@ -100,7 +100,7 @@ static bool read_status(const Etcd__StatusResponse *m, struct member *member,
 // False with a sentence in error: it cannot be measured.
 static bool examine(const struct etcd_members *members, uint32_t index, struct member *member,
                     struct driver_about *about, char error[256]) {
-    static const struct etcd_request request = {.path = "/etcdserverpb.Maintenance/Status"};
+    static const struct etcd_request request = {.path = ETCD_STATUS_PATH};
     const struct host_port *at = &members->usable.list[index];
     char text[ENDPOINTS_TEXT_BYTES];
     uint32_t status;
@@ -132,11 +132,21 @@ static bool has_room(const struct member *member, uint64_t given_bytes, char err
     return false;
 }
 
+bool etcd_members_have_room(const uint8_t *message, uint32_t length, uint64_t quota_bytes,
+                            char error[256]) {
+    Etcd__StatusResponse *m = etcd__status_response__unpack(NULL, length, message);
+    struct member member;
+    if (m == NULL) return true;
+    (void)read_status(m, &member, &(struct driver_about){0});
+    protobuf_c_message_free_unpacked(&m->base, NULL);
+    return has_room(&member, quota_bytes, error);
+}
+
 bool etcd_members_find(struct etcd_members *members, const struct driver_options *options,
                        struct driver_about *about, char error[256]) {
     struct endpoints *usable = &members->usable;
     uint32_t count = 0, leader = UINT32_MAX;
-    bool known = false;
+    members->tell_status = false;
     members->login = options->login;
     if (!driver_endpoints(options, &style, usable, &members->security, error)) return false;
     *about = (struct driver_about){.sync = SYNC_ASSUMED, .encrypted = members->security.tls};
@@ -144,11 +154,11 @@ bool etcd_members_find(struct etcd_members *members, const struct driver_options
         struct member member = {0};
         if (!examine(members, i, &member, about, error)) continue;
         if (!has_room(&member, options->quota_bytes, error)) return false;
-        known = known || member.known;
+        members->tell_status |= member.known;
         if (member.leads) leader = count;
         usable->list[count++] = usable->list[i];
     }
-    if (!known)
+    if (!members->tell_status)
         driver_say(about->remark,
                    "this user may not read its status, so the leader and the room in "
                    "its database are unknown");

@@ -31,6 +31,7 @@ static int measure_one(const struct arguments *a, FILE *out) {
         return EXIT_UNFINISHED;
     }
     (a->json ? report_json : report_table)(&m.run, kind, &m.result, out);
+    if (m.about.remark[0] != 0) console_say("%s: %s", kind->name, m.about.remark);
     if (m.result.failed > 0) console_say("%s: the last failure: %s", kind->name, m.trouble);
     bool all_failed = m.result.failed > 0 && m.result.ended == 0;
     return all_failed || m.result.left_behind ? EXIT_UNFINISHED : EXIT_DONE;

@@ -85,6 +85,17 @@ class Etcd:
         self.assertEqual(content(), before)
         self.assertIn("1 of its endpoints cannot be used", self.compare("--etcd", every)["notes"])
 
+    def test_a_run_ends_before_the_database_is_full(self):
+        port = next(PORTS)
+        self.member(port, "--initial-cluster", f"{port}=http://127.0.0.1:{port + 1}", "--quota-backend-bytes", 16 << 20)
+        at, quota = f"127.0.0.1:{port}", ("--etcd-quota", 4)
+        wait_until(lambda: "OK" in run("etcdctl", "--endpoints", at, "put", "theirs", 1).stdout, "etcd")
+        done = self.refused(1, "three quarters", "-d", "etcd", "-e", at, "-m", "put", "-c", 256, "-t", 600, *quota)
+        self.assertNotIn("cleanup", done.stderr)
+        self.assertIn("found 0 leases", run("etcdctl", "--endpoints", at, "lease", "list").stdout)
+        self.assertIn("OK", run("etcdctl", "--endpoints", at, "put", "theirs", 2).stdout)
+        self.refused(1, "three quarters", *BRIEF, "--etcd", at, *quota)
+
     def test_tls_and_users(self):
         port, (cert, key), (own, own_key) = next(PORTS), self.certificate("etcd"), self.certificate("nobody")
         files = "--cert-file", cert, "--key-file", key, "--trusted-ca-file", own, "--client-cert-auth"
