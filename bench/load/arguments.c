@@ -103,7 +103,7 @@ enum field { ENDPOINTS, USER, PASSWORD_FILE, CACERT, CERT, KEY, FIELDS };
 enum {
     EVEN = 256, TOGETHER, WARM, CONTENDERS, LEASES, CONNECTIONS, REPLICAS, PIDS, OWN, ADDRESS, EAL,
     DEVICE, GATEWAY, BARE, GROUP, CREDENTIALS, PREFIX, ROUNDS, PLOT, QUOTA, DRIVERS, MIXES, VERSION,
-    VLAN, DSCP, TAKE_OVER,
+    VLAN, DSCP, TAKE_OVER, PASSWORD,
     OF_PEERS // + FIELDS * peer + field
 };
 
@@ -112,6 +112,7 @@ enum {
 #define PEER(name, peer)                                                \
     VALUE(name, OF_PEERS + FIELDS * (peer) + ENDPOINTS),                \
     VALUE(name "-user", OF_PEERS + FIELDS * (peer) + USER),             \
+    VALUE(name "-password", PASSWORD),                                  \
     VALUE(name "-password-file", OF_PEERS + FIELDS * (peer) + PASSWORD_FILE), \
     VALUE(name "-cacert", OF_PEERS + FIELDS * (peer) + CACERT),         \
     VALUE(name "-cert", OF_PEERS + FIELDS * (peer) + CERT),             \
@@ -241,6 +242,9 @@ static bool take_other_option(struct arguments *a, int option, const char *value
     case PLOT:
         parse_plot(a, value);
         return true;
+    case PASSWORD: // getopt would take it for the start of -password-file, and errors name that file
+        REFUSE("other users of this machine can see a password in an argument. Put it in a file, "
+               "and add -file to the option");
     case DRIVERS:
         help_list_drivers();
         exit(EXIT_DONE);

@@ -66,6 +66,8 @@ static bool succeeds(struct redis_client *client, const struct redis_server *ser
                        : "If it uses TLS, write rediss:// before it");
     else if (!good && strncmp(reply->str, "NOAUTH", 6) == 0)
         driver_say(error, "%s wants a password. Give it with --redis-password-file", at);
+    else if (!good && strstr(reply->str, "unknown command") != NULL) // it repeats the arguments
+        driver_say(error, "%s refuses %s: unknown command", at, what);
     else if (!good)
         driver_say(error, "%s refuses %s: %s", at, what, reply->str);
     freeReplyObject(reply);

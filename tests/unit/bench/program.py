@@ -39,6 +39,7 @@ class WithFakes(Servers):
     def test_mistakes_are_refused(self):
         for text, *words in [
             ("--nonsense is not an option", "--nonsense=secret"),
+            ("Put it in a file", "--etcd", "127.0.0.1:1", "--etcd-user", "x", "--etcd-password", "secret"),
             ("--etcd needs a value", "--etcd"),
             ("whole number", "--rounds", 1.5),
             (".svg or .html", "--plot", "x.png"),
@@ -148,6 +149,17 @@ class WithFakes(Servers):
         self.assertGreater(result["zookeeper"]["one_client"]["speedup"]["median"], 0)
         self.assertIn("OOM <b>?[2J?&", "".join(ElementTree.parse(plot).getroot().itertext()))
         self.expect_only_their_data()
+
+    @needs("redis")
+    def test_a_password_that_the_server_repeats_is_not_shown(self):
+        class Repeating(Redis):
+            def answer(self, name, *rest):
+                return b"-ERR unknown command '%s', with args beginning with: '%s'\r\n" % (name, rest[0])
+
+        done = self.refused(
+            1, "unknown command", *BRIEF, "-w", "json", "--redis", self.serve(Repeating), REDISCLI_AUTH="secret"
+        )
+        self.assertNotIn("secret", done.stdout + done.stderr)
 
     @needs("etcd")
     @needs("redis")
