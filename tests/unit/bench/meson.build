@@ -12,7 +12,7 @@ test('bench_comparison', executable('test_comparison', 'test_comparison.c', link
 foreach name, suites : {'program': ['unit'], 'peers': ['clients', 'full']}
   test('bench_' + name, find_program('../../own_network.sh'),
     args: [find_program('python3').full_path(), '-B', files(name + '.py'), meson.project_build_root()],
-    depends: [conclave_bench, conclave_cli, conclaved, gateway ? conclave_gateway : []], suite: suites, timeout: 600)
+    depends: [conclave_bench, load, conclave_cli, conclaved, gateway ? conclave_gateway : []], suite: suites, timeout: 600)
 endforeach
 test('bench_dpdk', find_program('dpdk.sh'), args: meson.project_build_root(), depends: [load, conclave_cli, conclaved],
   suite: ['cluster', 'full'], timeout: 300)

@@ -12,7 +12,7 @@ import unittest
 from xml.etree import ElementTree
 
 from fake_peer import Redis, ZooKeeper
-from harness import BENCH, BRIEF, BUILD, PORTS, SHORT, Servers, needs, wait_until
+from harness import BENCH, BRIEF, BUILD, PORTS, SHORT, Servers, needs, run, wait_until
 
 
 class Stranger(socketserver.StreamRequestHandler):
@@ -149,6 +149,17 @@ class WithFakes(Servers):
         self.assertGreater(result["zookeeper"]["one_client"]["speedup"]["median"], 0)
         self.assertIn("OOM <b>?[2J?&", "".join(ElementTree.parse(plot).getroot().itertext()))
         self.expect_only_their_data()
+
+    @needs("redis")
+    def test_failed_operations_fail_the_program_but_not_load(self):
+        class Full(Redis):
+            def answer(self, name, *rest):
+                return b"-OOM\r\n" if b"NX" in rest else super().answer(name, *rest)
+
+        words = *SHORT, "-d", "redis", "-e", self.serve(Full), "-w", "json"
+        self.refused(1, "OOM", *words)
+        done = run(BUILD / "bench/load", *words)
+        self.assertEqual((done.returncode, json.loads(done.stdout)["achieved"]), (0, 0))
 
     @needs("redis")
     def test_a_password_that_the_server_repeats_is_not_shown(self):
