@@ -64,6 +64,13 @@ void judge_disks_of_hosts(struct report *report) {
                         "Move [node] data_dir to ext4 or XFS on a local drive.",
                         "On node %u, %s is in memory, so a reboot erases the node's data.", node,
                         results->says.directory);
+        if (disk->skips_syncs)
+            report_find(report, GRADE_IMPROVABLE, "disk.unsynced", node,
+                        "Move [node] data_dir to ext4 or XFS. Or start the cluster, and measure it "
+                        "with conclave-bench.",
+                        "On node %u, %s is on Btrfs or ZFS, which may skip the syncs of temporary "
+                        "files. So real writes and locks can be much slower than these figures.",
+                        node, results->says.directory);
         if (spread_has(&disk->ring, POINT_P90) &&
             disk->ring.ns[POINT_P50] > 2 * disk->plain.ns[POINT_P50] + RING_SPARE_NS)
             report_find(report, GRADE_IMPROVABLE, "disk.ring", node,

@@ -121,7 +121,11 @@ void measure_disk(struct run *run) {
     char error[256] = "not enough memory to measure the disk";
     uint64_t duration_ns = run_begin_step(run, STEP_DISK, 3);
     memset(writer.block, 0xc1, sizeof writer.block);
-    run->results.is.disk.in_memory = disk_examine(run->directory).weakness == DISK_IN_MEMORY;
+    struct disk_findings findings = disk_examine(run->directory);
+    run->results.is.disk.in_memory = findings.weakness == DISK_IN_MEMORY;
+    // Such a file cannot outlive a crash, so these two keep it out of their logs.
+    run->results.is.disk.skips_syncs =
+        strcmp(findings.file_system, "Btrfs") == 0 || strcmp(findings.file_system, "ZFS") == 0;
     if (samples_open(&writer.times, WRITES_MAX))
         writer.disk = disk_uring_open_nameless(run->directory, error);
     if (writer.disk == NULL) {

@@ -49,9 +49,10 @@ struct link_results {               // between this host and another one
 };
 
 struct disk_results {
-    struct spread plain; // blocking writes on a CPU without a stage
-    struct spread ring;  // as the wal stage makes them
-    uint64_t in_memory;  // the file system does not survive a restart
+    struct spread plain;  // blocking writes on a CPU without a stage
+    struct spread ring;   // as the wal stage makes them
+    uint64_t in_memory;   // the file system does not survive a restart
+    uint64_t skips_syncs; // of files without a name
 };
 
 struct cpu_results {

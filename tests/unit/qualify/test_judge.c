@@ -169,6 +169,9 @@ static void disks_are_told_from_starved_stages(void **state) {
     disk->ring = disk->plain;
     disk->in_memory = 1;
     finds(GRADE_BROKEN, "disk.in_memory", 2, "reboot");
+    disk->in_memory = 0;
+    disk->skips_syncs = 1;
+    finds(GRADE_IMPROVABLE, "disk.unsynced", 2, "much slower than these figures");
 }
 
 static void pauses_name_what_took_the_cpu(void **state) {
