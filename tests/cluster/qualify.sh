@@ -31,7 +31,9 @@ case_plain() {
     sed -i 's|data3|missing/data3|' "$CLUSTER_DIR/node3.ini"
     local before
     before=$(stamp_of "$CLUSTER_DIR/data1" && stamp_of "$CLUSTER_DIR/data2")
-    qualify_all '0|15'
+    qualify_start 1 2
+    OPTIONS=(--time 10m) # the shortest counts
+    qualify_start 3 && qualify_ends '0|15' 1 2 3
     all_are_sound
     [ "$before" = "$(stamp_of "$CLUSTER_DIR/data1" && stamp_of "$CLUSTER_DIR/data2")" ] || die "a data directory has changed"
     [ ! -e "$CLUSTER_DIR/missing" ] || die "a data directory was created"

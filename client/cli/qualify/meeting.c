@@ -34,8 +34,12 @@ static struct message_head head_for(const struct meeting *meeting, const struct 
 
 static void send_to(const struct meeting *meeting, const struct meeting_peer *peer,
                     meeting_send_fn send, void *context) {
-    struct message_state state = {head_for(meeting, peer, MESSAGE_STATE), meeting->settings,
-                                  peer->pieces, meeting->done, meeting->flags};
+    struct message_state state = {head_for(meeting, peer, MESSAGE_STATE),
+                                  meeting->settings,
+                                  peer->pieces,
+                                  meeting->done,
+                                  meeting->flags,
+                                  meeting->measure_ns};
     message_finish(&state.head, sizeof state);
     send(context, peer->endpoint, &state, sizeof state);
     for (uint32_t i = 0; meeting->done == STEPS && is_partner(peer) && i < PIECES; i++) {
@@ -135,6 +139,14 @@ void meeting_note_node(struct meeting *meeting, uint64_t from) {
 }
 
 // ---------------------------------------------------------------- steps
+
+uint64_t meeting_measure_ns(const struct meeting *meeting) {
+    uint64_t shortest_ns = meeting->measure_ns;
+    for (uint32_t i = 0; i < meeting->peer_count; i++)
+        if (is_partner(&meeting->peers[i]))
+            shortest_ns = min_u64(shortest_ns, meeting->peers[i].state.measure_ns);
+    return shortest_ns;
+}
 
 void meeting_finish_step(struct meeting *meeting, enum step step, const struct results *results) {
     if (meeting->done == STEPS) return;

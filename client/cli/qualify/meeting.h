@@ -29,8 +29,8 @@ struct meeting_peer {
 struct meeting {
     // The caller sets these, and node and endpoint of each peer. The rest starts with zeros.
     uint16_t node;
-    uint64_t run, settings; // as in the messages
-    uint64_t begin_ns;      // at the latest
+    uint64_t run, settings, measure_ns; // as in the messages
+    uint64_t begin_ns;                  // at the latest
     uint32_t peer_count;
     struct meeting_peer peers[HOSTS_MAX - 1];
 
@@ -45,6 +45,9 @@ bool meeting_receive(struct meeting *meeting, uint64_t now_ns, uint64_t from,
                      const struct message_head *head);
 void meeting_note_node(struct meeting *meeting, uint64_t from); // it has sent a frame of a cluster
 
+// The shortest time for measuring of this host and its partners. Otherwise one would end early, and the
+// others would take that for loss.
+uint64_t meeting_measure_ns(const struct meeting *meeting);
 // This host has done the step, and has these results so far. After the last step, they are final: the
 // partners get them, and further calls change nothing.
 void meeting_finish_step(struct meeting *meeting, enum step step, const struct results *results);

@@ -36,8 +36,9 @@ struct message_state { // sent to each host again and again
     uint64_t pieces;   // a bit for each one that the sender has of the receiver's results
     uint32_t done;     // number of steps
     uint32_t flags;
+    uint64_t measure_ns; // the sender's --time
 };
-static_assert(sizeof(struct message_state) == 56, "no padding");
+static_assert(sizeof(struct message_state) == 64, "no padding");
 
 #define PIECE_BYTES 472u
 #define PIECES      ((sizeof(struct results) + PIECE_BYTES - 1) / PIECE_BYTES)

@@ -31,7 +31,7 @@ static const struct option_spec options[] = {
     {0, "wait", "DURATION", OPTION_MS, AT(wait_ms), 1000, 3600000,
      "how long to wait for the other hosts (default 65s)"},
     {0, "time", "DURATION", OPTION_MS, AT(time_ms), 1000, 600000,
-     "how long to measure, 1s to 10m; the same on all hosts (default 30s)"},
+     "how long to measure, 1s to 10m; the shortest of all hosts counts (default 30s)"},
     {0, "strict", NULL, OPTION_FLAG, AT(strict), 0, 0, "also fail if something could be better"},
     {0},
 };

@@ -23,12 +23,23 @@ static bool has_begun(struct exchange *exchange) {
     return begun;
 }
 
+static void agree_on_time(struct run *run) {
+    pthread_mutex_lock(&run->exchange.lock);
+    uint64_t shortest_ns = meeting_measure_ns(&run->exchange.meeting);
+    pthread_mutex_unlock(&run->exchange.lock);
+    if (shortest_ns < run->measure_ns)
+        log_line(LEVEL_WARNING, "Another host has a shorter --time, so all measure for %g s.",
+                 (double)shortest_ns / SECOND_NS);
+    run->measure_ns = shortest_ns;
+    run->end_ns = node_clock_ns() + shortest_ns + RUN_SPARE_NS - RESULTS_NS - SECOND_NS;
+}
+
 static void *do_steps(void *context) {
     struct run *run = context;
     run_poll_exchange(run, false);
     while (run->poller != NULL && !has_begun(&run->exchange) && run_pause(run, UINT64_MAX))
         continue;
-    run->end_ns = node_clock_ns() + run->measure_ns + RUN_SPARE_NS - RESULTS_NS - SECOND_NS;
+    agree_on_time(run);
     if (!run->stops) measure_network(run);
     if (!run->stops) measure_disk(run);
     if (!run->stops) measure_cpus(run);

@@ -169,6 +169,7 @@ static void prepare_meeting(struct run *run) {
     meeting->run |= 1;
     meeting->node = node->id;
     meeting->settings = wire_name_hash(settings, (uint32_t)strlen(settings));
+    meeting->measure_ns = run->measure_ns;
     meeting->begin_ns = run->started_ns + run->wait_ns;
     meeting->own.results = run->results;
     for (uint32_t i = 0; i < node->node_count; i++) {

@@ -169,6 +169,17 @@ static void one_host_can_prevent_the_cluster(void **state) {
     assert_false(meeting_allows_cluster(&world.hosts[1]));
 }
 
+static void the_shortest_time_counts(void **state) {
+    begin_world(4);
+    for (uint16_t node = 1; node <= 3; node++) {
+        start(node);
+        world.hosts[node].measure_ns = (node == 2 ? 30 : 600) * SECOND_NS;
+    }
+    pass(70);
+    for (uint16_t node = 1; node <= 3; node++)
+        assert_int_equal(meeting_measure_ns(&world.hosts[node]), 30 * SECOND_NS);
+}
+
 static void strangers_are_told_apart(void **state) {
     begin_world(4);
     start(1);
@@ -189,6 +200,7 @@ SUITE(qualify_meeting) {
         cmocka_unit_test(a_step_waits_for_partners_but_not_for_the_dead),
         cmocka_unit_test(both_ends_give_up_a_path_that_breaks_one_way),
         cmocka_unit_test(one_host_can_prevent_the_cluster),
+        cmocka_unit_test(the_shortest_time_counts),
         cmocka_unit_test(strangers_are_told_apart),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
