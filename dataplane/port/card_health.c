@@ -17,13 +17,15 @@ static bool is_mute(struct card_health *card, const struct card_reading *now) {
     return card->mute >= MUTE_READINGS;
 }
 
-// A queue that nobody polls also overflows, so such a reading proves nothing.
+// A queue that nobody polls also overflows, so such a reading proves nothing. Nor does one from a switch
+// that has a carrier again, but does not forward yet.
 static bool is_deaf(struct card_health *card, const struct card_reading *now) {
     bool missed = now->counted && card->last.counted && now->missed > card->last.missed;
     card->calm = missed && now->polled ? 0 : card->calm + 1;
     card->deaf += card->calm == 0;
-    if (now->down || now->arrived != card->last.arrived || card->calm >= DEAF_READINGS)
-        card->deaf = 0;
+    bool hears = now->arrived != card->last.arrived;
+    card->has_heard = !now->down && (card->has_heard || hears);
+    if (!card->has_heard || hears || card->calm >= DEAF_READINGS) card->deaf = 0;
     return card->deaf >= DEAF_READINGS;
 }
 

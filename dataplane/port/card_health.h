@@ -13,7 +13,7 @@ struct card_reading {
     bool down;                // it has no carrier, or the driver cannot tell
     bool link_known, counted; // the driver's questions for the link and the counters were answered
     bool polled;              // each receive queue was polled since the last reading
-    uint64_t sent, missed;    // totals of the card: opackets and imissed. Only if `counted`
+    uint64_t sent, missed;    // totals of the card; missed: for lack of room. Only if `counted`
     uint64_t offered;         // total of the port: bursts that it has tried to send
     uint64_t accepted;        // frames that the send queues have taken
     uint64_t arrived;         // frames that the receive queues have delivered
@@ -22,6 +22,7 @@ struct card_reading {
 struct card_health { // zero at first, and after a repair
     struct card_reading last;
     bool knew_link, has_counted, has_sent; // ever. A driver may lack each of them
+    bool has_heard;                        // a frame, since it last had no carrier
     uint32_t idle, stuck; // readings in a row with nothing to send, and with nothing sent
     uint32_t refusals;    // of the `stuck` readings, those with new frames to send
     uint32_t mute;        // readings in a row with a failed question and no frame

@@ -99,6 +99,17 @@ static bool read_stats(struct port_dpdk *dpdk, uint32_t link) {
     return true;
 }
 
+// Other drivers, such as sfc and qede, also count frames that no filter has wanted. A switch sends those
+// to all nodes, even while it forwards nothing.
+static bool misses_only_overflows(const char *driver) {
+    static const char *const prefixes[] = {"net_ice", "net_i40e",    "net_iavf", "net_ixgbe",
+                                           "net_igc", "net_e1000",   "net_bnxt", "net_ena",
+                                           "net_gve", "net_vmxnet3", "mlx5_"};
+    for (size_t i = 0; i < RTE_DIM(prefixes); i++)
+        if (strncmp(driver, prefixes[i], strlen(prefixes[i])) == 0) return true;
+    return false;
+}
+
 static void add_groups(struct port_dpdk *dpdk, uint32_t link, struct card_reading *reading) {
     uint64_t *polls = dpdk->common->cards[link].polls;
     reading->polled = true;
@@ -123,7 +134,7 @@ static void read_card(struct port_dpdk *dpdk, uint32_t link) {
                                    .link_known = card->carrier != DPDK_NO_ANSWER,
                                    .counted = read_stats(dpdk, link)};
     reading.sent = card->stats.opackets;
-    reading.missed = card->stats.imissed;
+    reading.missed = misses_only_overflows(device->driver) ? card->stats.imissed : 0;
     if (reading.link_known && (reading.counted || !card->health.has_counted))
         dpdk_facts_update(device, &dpdk->common->links[link].card, !reading.down);
     if (device->is_virtual) return;

@@ -171,6 +171,30 @@ static void a_card_that_only_misses_frames_fails(void **state) {
     assert_true(port_has_failed(port));
 }
 
+// A switch sends frames for its own protocols every few seconds, also while it forwards nothing.
+static void filtered_frames_prove_nothing(void **state) {
+    static const char *const drivers[] = {"net_sfc_efx", "net_qede", "net_of_tomorrow"};
+    for (size_t i = 0; i < RTE_DIM(drivers); i++) {
+        start(drivers[i]);
+        run(60, POLLS | SENDS | MISSES);
+        assert_false(port_has_failed(port));
+    }
+}
+
+static void no_driver_fails_while_a_switch_starts(void **state) {
+    EACH_MODEL(model) {
+        start(model->driver);
+        fake.no_carrier = true;
+        run(3, POLLS | SENDS);
+        fake.no_carrier = false;
+        run(60, POLLS | SENDS | MISSES);
+        assert_false(port_has_failed(port));
+    }
+    run(2, POLLS | SENDS | HEARS);
+    run(7, POLLS | SENDS | MISSES);
+    assert_true(port_has_failed(port));
+}
+
 // ---------------------------------------------------------------- checksums
 
 static void assert_burst_arrives(void) {
@@ -333,6 +357,8 @@ int main(void) {
         TEST(a_card_that_delivers_frames_need_not_answer),
         TEST(a_question_that_never_worked_proves_nothing),
         TEST(a_card_that_only_misses_frames_fails),
+        TEST(filtered_frames_prove_nothing),
+        TEST(no_driver_fails_while_a_switch_starts),
         TEST(ena_sends_ipv6),
         TEST(a_refusal_within_a_burst_loses_no_frame),
         TEST(a_port_that_the_host_uses_is_refused),
