@@ -13,6 +13,7 @@ install -m 644 "$1/protocol/dissector/conclave.lua" "$home" && install -m 644 "$
 # Newer versions load no script of the user if that is root.
 as_nobody=(setpriv --reuid 65534 --regid 65534 --clear-groups)
 "${as_nobody[@]}" test -r "$home/capture" 2> /dev/null || as_nobody=()
+cd "$home" || exit 1 # it looks for IOR.txt in its directory, and complains if it may not
 # A client may get a port that Wireshark knows from another protocol, so the magic number must count first.
 HOME=$home XDG_CONFIG_HOME=$home "${as_nobody[@]}" tshark -n -o udp.try_heuristic_first:TRUE \
     -X "lua_script:$home/conclave.lua" -r "$home/capture" "${@:3}" 2> "$home/said"
