@@ -52,7 +52,8 @@ eventually "a status without cards" json_is '(has("cards") | not) and all(.nodes
 say "a card that the host uses needs take_over, and a longer queue than the default"
 eal="--no-huge -m 96 --no-shconf --no-pci --no-telemetry --vdev net_ring0"
 with_driver ends_with 1 "The host uses net_ring0 .* turn on --take-over.$" conclave get a --eal "$eal" --address 10.77.0.9
-cluster_kill 1 2 3
+cluster_stop 1 2 3
+! grep "was denied" "$CLUSTER_DIR"/node?.log || die "status has filled the audit trail"
 ! grep "default receive queue" "$CLUSTER_DIR/node2.log" || die "a virtual device has no queue to lengthen"
 sed -i "/^device = /d; s/^eal = .*/eal = $eal/" "$CLUSTER_DIR/node2.ini"
 with_driver ends_with 1 'the host uses net_ring0 .*\[port\] take_over' in_net "$BIN/dataplane/conclaved" --config "$CLUSTER_DIR/node2.ini"

@@ -162,7 +162,10 @@ static void deny(struct service *service, uint64_t endpoint, const struct wire_r
                                         .op = request->op,
                                         .status = WIRE_DENIED,
                                         .detail = denial};
-    audit_denial(service->audit, endpoint, request, denial, caller->sender);
+    if (request->op == WIRE_OP_CARD) // `conclave status` asks by itself, and everybody may run that
+        core_count(service->core, CONSENSUS_COUNT_DENIED, 1);
+    else
+        audit_denial(service->audit, endpoint, request, denial, caller->sender);
     comms_send_reply(service->comms, endpoint, &reply, 0, NULL, 0);
 }
 
