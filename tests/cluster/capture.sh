@@ -68,8 +68,10 @@ fi
 say "limits of time and size"
 while [ ! -e enough ]; do put_values 500 > /dev/null 2>&1 || true; done &
 writer=$!
+install -m 644 /dev/null timed.pcapng
 conclave capture data1 timed.pcapng --duration 200ms -w json > timed.pcapng.json 2> timed.pcapng.log
 has_ended_by timed.pcapng time
+[ "$(stat -c %a timed.pcapng)" = 600 ] || die "others can read a capture that has replaced a file"
 begin_capture 1 sized.pcapng --size 1
 wait $capture
 has_ended_by sized.pcapng size

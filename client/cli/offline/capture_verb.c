@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "capture.h"
@@ -84,12 +85,19 @@ static enum exit_status output_failed(const struct capturing *c, const char *rea
                          "cannot be written: ", SALVAGE_FAILED, reason);
 }
 
+// A file that existed keeps its mode when it is opened. Some file systems have no modes.
+static void make_private(int fd) {
+    struct stat info;
+    if (fstat(fd, &info) == 0 && S_ISREG(info.st_mode)) (void)fchmod(fd, 0600);
+}
+
 // Only when the node has begun, so that a mistake leaves an older file as it is.
 static enum exit_status open_output(struct capturing *c) {
     c->out = goes_to_standard_output(c)
                  ? STDOUT_FILENO
                  : open(c->path, O_WRONLY | O_CREAT | O_TRUNC | O_NONBLOCK | O_CLOEXEC, 0600);
     if (c->out < 0) return output_failed(c, errno == ENXIO ? "it has no reader" : strerror(errno));
+    if (!goes_to_standard_output(c)) make_private(c->out);
     c->shown_ms = loop_now_ms();
     c->until_ms = c->shown_ms + c->duration_ms;
     return EXIT_DONE;
