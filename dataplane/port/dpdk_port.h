@@ -18,8 +18,7 @@ struct dpdk_signals {
     _Atomic bool announce;  // from any thread: announce the address once
     _Atomic bool silent;    // from the polling thread
     _Atomic uint64_t rival; // from the polling thread: the MAC in a conflict. 0: there is none
-    _Atomic bool
-        refused_offload; // from any polling thread: the driver refused to compute checksums
+    _Atomic bool refused_offload; // from any polling thread: the driver computes no checksums
 };
 
 struct dpdk_card {                 // what the slow task knows

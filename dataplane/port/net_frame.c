@@ -276,12 +276,12 @@ uint8_t *net_build_ethernet(const struct net_host *host, const uint8_t *destinat
     return payload;
 }
 
-// With the don't-fragment flag, the identification may be constant (RFC 6864, 4.1).
 static void set_ipv4_checksum(uint8_t *ip) {
     put16(ip + IPV4_CHECKSUM, 0);
     put16(ip + IPV4_CHECKSUM, net_checksum_finish(net_checksum_add(0, ip, NET_IPV4_BYTES)));
 }
 
+// With the don't-fragment flag, the identification may be constant (RFC 6864, 4.1).
 static void build_ipv4(const struct net_host *host, uint64_t destination, uint8_t protocol,
                        uint32_t payload_length, enum net_checksums checksums, uint8_t *out) {
     memset(out, 0, NET_IPV4_BYTES);

@@ -42,6 +42,8 @@ enum port_counter {
     PORT_COUNT_NEIGHBOUR_MOVES,   // dpdk: to another link
     PORT_COUNT_ADDRESS_CONFLICTS, // dpdk: ARP packets of other machines with this node's address
     PORT_COUNT_CAPTURE_DROPS,     // frames that a capture lacks, because its reader was too slow
+    // dpdk: datagrams whose checksums the port computed after the driver had refused to
+    PORT_COUNT_TX_OFFLOAD_REFUSED,
     // dpdk: the thread that calls watch() writes these, in the first group's port.
     PORT_COUNT_LINK_LOSSES,
     PORT_COUNT_CARD_RX_MISSED,    // dropped by the card, because a receive queue was full
@@ -49,8 +51,6 @@ enum port_counter {
     PORT_COUNT_CARD_RX_ERRORS,    // damaged frames
     PORT_COUNT_CARD_TX_ERRORS,
     PORT_COUNT_CARD_RECOVERIES, // times that the driver has repaired the card by itself
-    // dpdk: datagrams whose checksums the port computed after the driver had refused to
-    PORT_COUNT_TX_OFFLOAD_REFUSED,
     PORT_COUNTERS
 };
 
@@ -67,8 +67,8 @@ enum port_link_state {
     PORT_LINK_FAILED, // the card was reset, removed, or hangs. Only a new process can use it again
 };
 
-struct
-    port_card { // what a card tells about itself. watch() updates the atomic fields once a second
+// What a card tells about itself. watch() updates the atomic fields once a second.
+struct port_card {
     char driver[WIRE_CARD_TEXT_BYTES], firmware[WIRE_CARD_TEXT_BYTES]; // see struct wire_card
     _Atomic uint32_t speed_mbps;
     _Atomic uint8_t fec, pause;

@@ -40,9 +40,8 @@ typedef struct conclave_dpdk conclave_dpdk_t;
 // it. It only sends on one queue, and gets its frames from you through conclave_dpdk_input().
 struct conclave_dpdk_queue {
     uint16_t port_id;
-    uint16_t tx_queue; // you may send on it too, from the same thread
-    struct rte_mempool
-        *pool; // for frames to send; each buffer must hold 1514 bytes, or 1518 with a VLAN
+    uint16_t tx_queue;        // you may send on it too, from the same thread
+    struct rte_mempool *pool; // for frames to send; a buffer needs 1514 bytes, 1518 with a VLAN
     // Required: one round of your receive loop, which calls conclave_dpdk_input(). The library
     // calls it whenever a handle looks for replies, so your other traffic goes on during a blocking
     // call. Like every callback, it may start operations, but must not wait or drive a handle.
@@ -72,8 +71,8 @@ struct conclave_dpdk_options {
     uint8_t dscp;  // 0 to 63, for all IP packets that the port sends
     // The other two are for devices that the library starts.
     bool take_over; // also use a ConnectX port that the host uses, and so cut the host off
-    uint32_t
-        rx_descriptors; // length of the receive queue: a power of two, 64 to 32768; default 512
+    // The length of the receive queue: a power of two, 64 to 32768; default 512.
+    uint32_t rx_descriptors;
 };
 
 // Starts a port. Without `queue`, it waits up to 10 s for the links of the devices. EAL starts only

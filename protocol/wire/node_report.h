@@ -115,8 +115,8 @@ enum wire_pause {
 #define WIRE_CARD_COUNTERS_MAX 1024u // of one card
 #define WIRE_CARD_PAGE         11u   // counters in one answer
 
-struct
-    wire_card { // a link of a DPDK port. Texts end with a zero, and are empty if they are not known
+// A link of a DPDK port. Texts end with a zero, and are empty if they are not known.
+struct wire_card {
     char link[WIRE_CARD_TEXT_BYTES], driver[WIRE_CARD_TEXT_BYTES], firmware[WIRE_CARD_TEXT_BYTES];
     uint32_t speed_mbps; // 0: not known, or the link is down
     uint8_t fec, pause;
