@@ -20,8 +20,10 @@
 // too, because the scheduler does not always choose it.
 #define YIELDING_SHORT_IN_A_ROW 256u
 #define YIELDING_PAUSE_MIN_NS   (16 * MS_NS)
-// Each pause ends with one long yield. That then delays less than one request in a thousand.
-#define YIELDING_PAUSE_MAX_NS (8 * SECOND_NS)
+// Each pause ends with one long yield, so these take under 1 % of the time. Longer pauses would cost
+// more than they save: after a burst of a program on the same CPU, requests take a quarter longer
+// until the pause is over.
+#define YIELDING_PAUSE_MAX_NS SECOND_NS
 
 struct yielding { // of one thread; starts zeroed
     uint64_t paused_until_ns;
@@ -45,7 +47,7 @@ static inline enum yielding_result yielding_note(struct yielding *yielding, uint
     uint64_t pause_ns = yielding->next_pause_ns;
     *yielding =
         (struct yielding){.paused_until_ns = after_ns + pause_ns,
-                          .next_pause_ns = min_u64(max_u64(4 * pause_ns, YIELDING_PAUSE_MIN_NS),
+                          .next_pause_ns = min_u64(max_u64(2 * pause_ns, YIELDING_PAUSE_MIN_NS),
                                                    YIELDING_PAUSE_MAX_NS)};
     return YIELDING_LONG;
 }

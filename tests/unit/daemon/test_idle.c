@@ -53,7 +53,7 @@ static void single_long_yields_cause_no_pause(void **state) {
 }
 
 static void pauses_grow_while_the_neighbour_stays(void **state) {
-    static const uint64_t pauses_ms[] = {0, 16, 64, 256, 1024, 4096, 8000, 8000};
+    static const uint64_t pauses_ms[] = {0, 16, 32, 64, 128, 256, 512, 1000, 1000};
     struct yielding yielding = {0};
     uint64_t now_ns = SECOND_NS;
     for (size_t i = 0; i < sizeof pauses_ms / sizeof *pauses_ms; i++) {
@@ -158,13 +158,19 @@ static void a_real_time_thread_sleeps_for_the_disk(void **state) {
     stop(topology);
 }
 
+// One begins each of the seven pauses that are shorter than a second, and each later one.
+static uint64_t most_long_yields(uint64_t since_ns) {
+    return 8 + (node_clock_ns() - since_ns) / SECOND_NS;
+}
+
 static void no_policy_keeps_yielding_to_a_busy_neighbour(void **state) {
     for (enum topology_idle idle = TOPOLOGY_SPIN; idle <= TOPOLOGY_SLEEP; idle++) {
         disk_is_busy = neighbour_is_busy = true;
+        uint64_t began_ns = node_clock_ns();
         struct topology *topology = start(idle, poll_sometimes_busy);
         await_more(topology, 0, TOPOLOGY_COUNT_AVOIDED_YIELDS, 100);
-        // The pauses after 14 long yields add up to more than await_more() waits.
-        assert_in_range(topology_counter(topology, 0, TOPOLOGY_COUNT_LONG_YIELDS), 2, 14);
+        uint64_t long_yields = topology_counter(topology, 0, TOPOLOGY_COUNT_LONG_YIELDS);
+        assert_in_range(long_yields, 2, most_long_yields(began_ns));
         neighbour_is_busy = false;
         uint64_t wanted = yields + YIELDING_SHORT_IN_A_ROW;
         for (uint32_t i = 0; i < 60000 && yields < wanted; i++) usleep(1000);
@@ -177,9 +183,10 @@ static void a_client_naps_beside_a_busy_neighbour(void **state) {
     struct yielding yielding = {0};
     neighbour_is_busy = true;
     yields = 0;
+    uint64_t began_ns = node_clock_ns();
     for (uint32_t i = 0; i < 100; i++) yielding_try_or_nap(&yielding);
     neighbour_is_busy = false;
-    assert_in_range(yields, 2, 14);
+    assert_in_range(yields, 2, most_long_yields(began_ns));
 }
 
 int main(void) {
