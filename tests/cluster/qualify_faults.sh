@@ -23,7 +23,7 @@ fault_mtu() {
     OPTIONS=(--time 15s --wait 60s)
     switch_drops 'oifname b3 ip length > 1400'
     qualify_all '0|15'
-    names 1 network.mtu 3 'MTU of (1400|1[0-4].. or more), so it drops' # a busy machine sends few probes
+    names 1 network.mtu 3 'MTU of (1400|only about 1[0-4]..), so it drops' # a busy machine sends few probes
     finds_no 1 'network.trains|host'
     has_locks 1
 }

@@ -1,8 +1,10 @@
 // Judges the paths. One bad cable spoils many of them, so each check makes one finding: it describes the
 // worst path, and names the host that all bad paths have in common.
 #include <inttypes.h>
+#include <math.h>
 #include <stdio.h>
 
+#include "probes.h"
 #include "report.h"
 
 #define EVIDENCE_MIN       3u            // lost datagrams. Fewer can be an accident
@@ -27,9 +29,15 @@ struct verdict {
     char text[256];
 };
 
+static double measured_loss(const struct path *path, enum probe_kind kind) {
+    return report_percent(figures_lost(path->gathered, path->node, path->link, kind),
+                          path->link->sent[kind]);
+}
+
+// 0 if it can be an accident.
 static double loss_of(const struct path *path, enum probe_kind kind) {
     uint64_t lost = figures_lost(path->gathered, path->node, path->link, kind);
-    return lost >= EVIDENCE_MIN ? report_percent(lost, path->link->sent[kind]) : 0;
+    return lost >= EVIDENCE_MIN ? measured_loss(path, kind) : 0;
 }
 
 static bool loses_long_frames(const struct path *path) {
@@ -58,14 +66,18 @@ static void check_mtu(const struct path *path, struct verdict *verdict) {
     bool too_small = drops && !rough && link->longest_bytes < NARROW_MTU;
     verdict->grade = too_small ? GRADE_BROKEN : GRADE_IMPROVABLE;
     (void)snprintf(verdict->text, sizeof verdict->text,
-                   "has an MTU of %" PRIu64 "%s, so it %s full frames of %" PRIu64 " bytes", mtu,
-                   rough ? " or more" : "", drops ? "drops" : "fragments", link->full_bytes);
+                   "has an MTU of %s%" PRIu64 ", so it %s full frames of %" PRIu64 " bytes",
+                   rough ? "only about " : "", mtu, drops ? "drops" : "fragments",
+                   link->full_bytes);
 }
 
-// A kernel may send a train as one packet, so a lossy path loses eight datagrams at a time.
+// A kernel may send a train as one packet, so a lossy path loses eight datagrams at a time. The
+// evidence therefore counts in whole trains, beyond those that the loss of single frames explains.
 static void check_trains(const struct path *path, struct verdict *verdict) {
-    double trains = loss_of(path, PROBE_TRAIN), single = loss_of(path, PROBE_FULL);
-    if (trains < 3 * single + TRAIN_LOSS_MORE) return;
+    double trains = measured_loss(path, PROBE_TRAIN);
+    double single = fmax(measured_loss(path, PROBE_SHORT), measured_loss(path, PROBE_FULL));
+    double evidence = report_percent(EVIDENCE_MIN * PROBES_TRAIN, path->link->sent[PROBE_TRAIN]);
+    if (trains < 3 * single + fmax(TRAIN_LOSS_MORE, evidence)) return;
     verdict->badness = trains;
     verdict->grade = GRADE_BROKEN;
     (void)snprintf(verdict->text, sizeof verdict->text,

@@ -113,7 +113,9 @@ enum probes_reaction probes_receive(struct probes *probes, uint64_t now_ns, stru
     }
     if (probe->sent_ns > now_ns || probe->bytes > path->full_bytes) return PROBES_IGNORED;
     path->counted.answered[probe->kind]++;
-    path->longest_bytes = max_u32(path->longest_bytes, probe->bytes);
+    // A train may travel as one packet, which virtual links pass whatever their MTU is.
+    if (probe->kind != PROBE_TRAIN)
+        path->longest_bytes = max_u32(path->longest_bytes, probe->bytes);
     if (probe->kind < PROBE_TIMED && probe->is_last)
         (void)samples_add(&path->round_trips[probe->kind], now_ns - probe->sent_ns);
     return PROBES_COUNTED;

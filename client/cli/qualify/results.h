@@ -42,7 +42,7 @@ struct link_results {               // between this host and another one
     uint64_t sent[PROBE_KINDS];     // datagrams to it
     uint64_t answered[PROBE_KINDS]; // of those
     uint64_t received[PROBE_KINDS]; // probes from it
-    // Lengths of IP packets: of a full frame, of the longest answered probe, and the MTU of the
+    // Lengths of IP packets: of a full frame, of the longest answered single probe, and the MTU of the
     // kernel's route. The last one is 0 if it is not known.
     uint64_t full_bytes, longest_bytes, route_bytes;
     struct spread round_trips[PROBE_TIMED];

@@ -121,7 +121,7 @@ static void small_mtu_is_no_loss(void **state) {
     link_of(1, 3)->longest_bytes = 1071;
     finds(GRADE_BROKEN, "network.mtu", 0, "MTU of 1071");
     link_of(1, 3)->sent[PROBE_SIZED] = 20;
-    finds(GRADE_IMPROVABLE, "network.mtu", 0, "MTU of 1071 or more");
+    finds(GRADE_IMPROVABLE, "network.mtu", 0, "MTU of only about 1071,");
     link_of(3, 1)->route_bytes = 1300;
     finds(GRADE_IMPROVABLE, "network.mtu", 0, "MTU of 1300,");
 }
@@ -130,6 +130,21 @@ static void lost_trains_name_their_sender(void **state) {
     lose(2, 1, PROBE_TRAIN, PROBES);
     lose(2, 3, PROBE_TRAIN, PROBES);
     finds(GRADE_BROKEN, "network.trains", 2, "trains = off");
+}
+
+static void a_few_lost_trains_prove_nothing(void **state) {
+    struct link_results *link = link_of(1, 2), *back = link_of(2, 1);
+    static const uint64_t sent[PROBE_TIMED] = {66, 26, 6 * 8};
+    for (enum probe_kind kind = 0; kind < PROBE_TIMED; kind++)
+        link->sent[kind] = link->answered[kind] = back->received[kind] = sent[kind];
+    lose(1, 2, PROBE_TRAIN, 2 * 8);
+    finds_nothing();
+    lose(1, 2, PROBE_FULL, 2);
+    lose(1, 2, PROBE_TRAIN, 4 * 8);
+    finds(GRADE_BROKEN, "network.trains", 0, "100.0 % of the frames in trains, but only 7.7 %");
+    link->answered[PROBE_TRAIN] = 3 * 8;
+    lose(1, 2, PROBE_SHORT, 4);
+    finds(GRADE_BROKEN, "network.loss", 0, "6.06 %");
 }
 
 static void slow_round_trips_have_three_causes(void **state) {
@@ -255,6 +270,7 @@ SUITE(qualify_judge) {
         TEST(loss_has_a_direction_and_a_host),
         TEST(small_mtu_is_no_loss),
         TEST(lost_trains_name_their_sender),
+        TEST(a_few_lost_trains_prove_nothing),
         TEST(slow_round_trips_have_three_causes),
         TEST(disks_are_told_from_starved_stages),
         TEST(pauses_name_what_took_the_cpu),
