@@ -17,7 +17,8 @@ static const struct {
                       "Only one direction works. Check the firewall of that host, the routes, and "
                       "that its [cluster] nodes has the right address for this node."},
     [CONTACT_BUSY] = {"had already begun without",
-                      "Start this command again on all hosts, within the time of --wait."},
+                      "Start this command again on all hosts, within the time of --wait. If you "
+                      "did, check the firewall of that host."},
     [CONTACT_NODE] = {"is a running node, and did not answer",
                       "Stop that node, and run this command there. To measure a running cluster, "
                       "use conclave-bench."},

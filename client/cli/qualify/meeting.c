@@ -69,8 +69,14 @@ void meeting_tick(struct meeting *meeting, uint64_t now_ns, meeting_send_fn send
 static void meet(struct meeting *meeting, struct meeting_peer *peer, uint64_t now_ns,
                  const struct message_state *state) {
     bool begun = (state->flags & STATE_BEGUN) != 0, counted = state->head.your_run == meeting->run;
-    if (state->head.run != peer->state.head.run) peer->pieces = 0;
-    peer->contact = counted ? CONTACT_GOOD : begun ? CONTACT_BUSY : CONTACT_DEAF;
+    if (state->head.run != peer->state.head.run) {
+        peer->pieces = 0;
+        peer->met_ns = now_ns;
+    }
+    // A deaf host also begins without this one, but not because this one was late.
+    bool is_deaf =
+        peer->contact == CONTACT_DEAF && peer->heard_ns >= peer->met_ns + MEETING_DEAF_NS;
+    peer->contact = counted ? CONTACT_GOOD : begun && !is_deaf ? CONTACT_BUSY : CONTACT_DEAF;
     peer->state = *state;
     if (counted && begun)
         meeting->begin_ns = min_u64(meeting->begin_ns, now_ns + MEETING_FOLLOW_NS);

@@ -10,6 +10,7 @@
 #include "message.h"
 
 #define MEETING_TICK_NS    (100 * MS_NS)
+#define MEETING_DEAF_NS    (500 * MS_NS)   // a host that waits so long without hearing us is deaf
 #define MEETING_FOLLOW_NS  (2 * SECOND_NS) // for hosts that the partner has heard first
 #define MEETING_SILENCE_NS (5 * SECOND_NS) // then a partner is lost
 
@@ -17,7 +18,7 @@ struct meeting_peer {
     uint16_t node;
     uint64_t endpoint;
     enum contact contact;
-    uint64_t heard_ns;
+    uint64_t met_ns, heard_ns;  // the first and the last state of its run
     struct message_state state; // its last one
     uint64_t pieces;            // that have arrived of its results
     union meeting_results {

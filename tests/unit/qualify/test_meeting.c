@@ -154,6 +154,20 @@ static void both_ends_give_up_a_path_that_breaks_one_way(void **state) {
     assert_int_equal(peer_of(1, 2)->contact, CONTACT_DEAF);
 }
 
+static void a_firewall_is_no_late_start(void **state) {
+    begin_world(3);
+    world.cut[1][2] = world.cut[3][2] = true;
+    start(2);
+    pass(10);
+    start(1);
+    pass(56);
+    assert_true(has_begun(2) && !has_begun(1));
+    start(3);
+    pass(1);
+    assert_int_equal(peer_of(1, 2)->contact, CONTACT_DEAF);
+    assert_int_equal(peer_of(3, 2)->contact, CONTACT_BUSY);
+}
+
 static void one_host_can_prevent_the_cluster(void **state) {
     start_three();
     finish(2, STEP_DISK, "no space");
@@ -199,6 +213,7 @@ SUITE(qualify_meeting) {
         cmocka_unit_test(a_late_host_follows_and_a_later_one_stays_out),
         cmocka_unit_test(a_step_waits_for_partners_but_not_for_the_dead),
         cmocka_unit_test(both_ends_give_up_a_path_that_breaks_one_way),
+        cmocka_unit_test(a_firewall_is_no_late_start),
         cmocka_unit_test(one_host_can_prevent_the_cluster),
         cmocka_unit_test(the_shortest_time_counts),
         cmocka_unit_test(strangers_are_told_apart),
