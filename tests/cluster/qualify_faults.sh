@@ -108,7 +108,10 @@ fault_node() {
 
 fault_settings() {
     configure_host 1 '[node]\ndurability = memory'
+    small_disk 2 64
+    sed -i 's/segment_size = 4MiB/segment_size = 64MiB/' "$CLUSTER_DIR/node2.ini"
     qualify_all 15
+    names 3 disk.space 2 'needs 256 MiB for its log'
     names 3 host.settings 1 "durability = memory', but node 2 has .*durability = disk"
     names 3 locks.skipped null 'same settings'
 }

@@ -8,6 +8,7 @@
 #define WRITE_GOOD_NS    (2 * MS_NS)
 #define RING_SPARE_NS    (100 * US_NS) // above twice the floor
 #define WRITE_TAIL_TIMES 10u
+#define SNAPSHOTS_BYTES  (14 * MIB) // of a group with a small state: see docs/operating/disks.md
 #define PAUSE_GOOD_NS    MS_NS
 #define PAUSED_PERCENT   1.0
 
@@ -51,12 +52,30 @@ static void judge_drive(struct report *report, uint16_t node, const struct resul
                         : "");
 }
 
+static void judge_space(struct report *report, uint16_t node, const struct results *results) {
+    const struct disk_results *disk = &results->is.disk;
+    uint64_t snapshots_bytes = results->is.groups * SNAPSHOTS_BYTES;
+    if (!results->is.is_durable || !disk->knows_space ||
+        disk->free_bytes >= disk->log_bytes + snapshots_bytes)
+        return;
+    report_find(report, disk->free_bytes <= disk->log_bytes ? GRADE_BROKEN : GRADE_IMPROVABLE,
+                "disk.space", node,
+                "Check that the drive for [node] data_dir is mounted. Free some space, or lower "
+                "[wal] segment_size.",
+                "On node %u, %s has %.0f MiB free. The node needs %.0f MiB for its log, and up to "
+                "%.0f MiB for its first snapshots.",
+                node, results->says.directory, (double)disk->free_bytes / MIB,
+                (double)disk->log_bytes / MIB, (double)snapshots_bytes / MIB);
+}
+
 void judge_disks_of_hosts(struct report *report) {
     for (uint32_t i = 0; i < report->gathered->count; i++) {
         const struct results *results = report->gathered->hosts[i].results;
         uint16_t node = report->gathered->hosts[i].node;
-        if (results == NULL || results->is.disk.ring.count == 0) continue;
+        if (results == NULL) continue;
         const struct disk_results *disk = &results->is.disk;
+        judge_space(report, node, results);
+        if (disk->ring.count == 0) continue;
         judge_drive(report, node, results);
         if (!results->is.is_durable) continue;
         if (disk->in_memory)

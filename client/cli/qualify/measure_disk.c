@@ -1,6 +1,7 @@
 // Overwrites blocks of a file without a name, each with a sync, as the log does. First with blocking
 // calls, which are the floor. Then through the ring, on the CPU of the wal stage and with its idle policy.
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 
 #include "clocks.h"
@@ -92,12 +93,34 @@ static struct spread write_as_stage(struct run *run, struct writer *writer) {
     return samples_spread(&writer->times);
 }
 
-// The temporary node must start soon, and must not fill a disk that others use.
-static uint64_t log_room_bytes(const char *directory, uint64_t file_ns) {
+static uint64_t missing_log_bytes(const struct config *config) {
+    static struct config group;
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < config->groups; i++) {
+        config_of_group(config, i, &group);
+        for (uint32_t k = 0; k < group.node.segment_count; k++) {
+            char path[CONFIG_DATA_DIR_BYTES + 32];
+            struct stat file;
+            (void)snprintf(path, sizeof path, "%s/wal-%02u.seg", group.data_dir, k);
+            uint64_t has_bytes = stat(path, &file) == 0 ? (uint64_t)file.st_size : 0;
+            bytes += group.node.segment_bytes - min_u64(has_bytes, group.node.segment_bytes);
+        }
+    }
+    return bytes;
+}
+
+static void note_space(const struct run *run, struct disk_results *results) {
     struct statvfs space;
+    if (statvfs(run->directory, &space) != 0 || space.f_blocks == 0) return;
+    results->knows_space = true;
+    results->free_bytes = (uint64_t)space.f_bavail * space.f_frsize;
+    results->log_bytes = missing_log_bytes(&run->config);
+}
+
+// The temporary node must start soon, and must not fill a disk that others use.
+static uint64_t log_room_bytes(const struct disk_results *results, uint64_t file_ns) {
     uint64_t bytes = PREPARE_NS * FILE_BYTES / max_u64(file_ns, 1);
-    if (statvfs(directory, &space) != 0 || space.f_blocks == 0) return bytes;
-    return min_u64(bytes, (uint64_t)space.f_bavail * space.f_frsize / 2);
+    return results->knows_space ? min_u64(bytes, results->free_bytes / 2) : bytes;
 }
 
 static void write_both_ways(struct run *run, struct writer *writer, uint64_t duration_ns) {
@@ -106,7 +129,7 @@ static void write_both_ways(struct run *run, struct writer *writer, uint64_t dur
     bool created;
     uint64_t began_ns = node_clock_ns();
     writer->result = writer->disk->ops->open(writer->disk, 0, "probe", FILE_BYTES, &created);
-    run->log_room_bytes = log_room_bytes(run->directory, node_clock_ns() - began_ns);
+    run->log_room_bytes = log_room_bytes(results, node_clock_ns() - began_ns);
     writer->duration_ns = duration_ns / 2;
     if (writer->result == 0) results->plain = write_plainly(run, writer);
     if (writer->result == BLOCK_BYTES && !run->stops) results->ring = write_as_stage(run, writer);
@@ -126,6 +149,7 @@ void measure_disk(struct run *run) {
     // Such a file cannot outlive a crash, so these two keep it out of their logs.
     run->results.is.disk.skips_syncs =
         strcmp(findings.file_system, "Btrfs") == 0 || strcmp(findings.file_system, "ZFS") == 0;
+    note_space(run, &run->results.is.disk);
     if (samples_open(&writer.times, WRITES_MAX))
         writer.disk = disk_uring_open_nameless(run->directory, error);
     if (writer.disk == NULL) {

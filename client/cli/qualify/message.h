@@ -7,7 +7,7 @@
 #include "results.h"
 
 #define MESSAGE_MAGIC   0x51434e43u // "CNCQ" in memory
-#define MESSAGE_VERSION 1u
+#define MESSAGE_VERSION 2u
 // The client of the temporary cluster shares an endpoint with a node. So these numbers replace the
 // magic number of its frames on their way.
 #define MESSAGE_MAGIC_REQUEST 0x3e434e43u

@@ -53,6 +53,8 @@ struct disk_results {
     struct spread ring;   // as the wal stage makes them
     uint64_t in_memory;   // the file system does not survive a restart
     uint64_t skips_syncs; // of files without a name
+    uint64_t knows_space, free_bytes;
+    uint64_t log_bytes; // that the node has yet to create
 };
 
 struct cpu_results {

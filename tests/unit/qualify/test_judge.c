@@ -189,6 +189,21 @@ static void disks_are_told_from_starved_stages(void **state) {
     finds(GRADE_IMPROVABLE, "disk.unsynced", 2, "much slower than these figures");
 }
 
+static void the_log_must_fit_on_the_disk(void **state) {
+    struct disk_results *disk = &hosts[1].is.disk;
+    disk->log_bytes = 256 * MIB;
+    finds_nothing();
+    disk->knows_space = 1;
+    disk->free_bytes = 270 * MIB;
+    finds_nothing();
+    disk->free_bytes = 260 * MIB;
+    finds(GRADE_IMPROVABLE, "disk.space", 2, "14 MiB for its first snapshots");
+    disk->free_bytes = 51 * MIB;
+    finds(GRADE_BROKEN, "disk.space", 2, "/data has 51 MiB free. The node needs 256 MiB");
+    hosts[1].is.is_durable = 0;
+    finds_nothing();
+}
+
 static void pauses_name_what_took_the_cpu(void **state) {
     struct cpu_results *cpu = &hosts[0].is.cpus[0];
     cpu->paused_ns = 60 * MS_NS;
@@ -273,6 +288,7 @@ SUITE(qualify_judge) {
         TEST(a_few_lost_trains_prove_nothing),
         TEST(slow_round_trips_have_three_causes),
         TEST(disks_are_told_from_starved_stages),
+        TEST(the_log_must_fit_on_the_disk),
         TEST(pauses_name_what_took_the_cpu),
         TEST(absent_hosts_are_named_once),
         TEST(the_odd_settings_are_named),
