@@ -38,8 +38,9 @@ static void add_round_trips(struct report *report, uint16_t node, const struct r
 
 static void add_writes(struct report *report, uint16_t node, const struct results *results) {
     const struct disk_results *disk = &results->is.disk;
-    if (disk->ring.count > 0)
-        (void)add(report, FIGURE_WRITE, node, "4 KiB", &disk->ring, disk->plain.ns[POINT_P50]);
+    // The two ways are measured one after the other, so on a busy host the ring can be faster.
+    uint64_t floor_ns = min_u64(disk->plain.ns[POINT_P50], disk->ring.ns[POINT_P50]);
+    if (disk->ring.count > 0) (void)add(report, FIGURE_WRITE, node, "4 KiB", &disk->ring, floor_ns);
 }
 
 static void add_pauses(struct report *report, uint16_t node, const struct results *results) {

@@ -44,12 +44,13 @@ static void judge_drive(struct report *report, uint16_t node, const struct resul
                     node, directory, TIME(median_ns));
     else if (results->is.is_durable &&
              tail_ns >= max_u64(WRITE_GOOD_NS, WRITE_TAIL_TIMES * disk->ring.ns[POINT_P50]))
-        report_find(report, GRADE_IMPROVABLE, "disk.slow", node, FASTER_DRIVE,
-                    "On node %u, one synced write in %" PRIu64 " in %s takes %s or more.%s", node,
-                    point_rarity(tail), directory, TIME(tail_ns),
+        report_find(report, GRADE_IMPROVABLE, "disk.slow", node,
                     longest_pause_ns(results) >= tail_ns
-                        ? " Its CPUs pause for as long, so remove those pauses first."
-                        : "");
+                        ? "Its CPUs pause for as long, so the drive may be good. Remove those "
+                          "pauses, and measure again."
+                        : FASTER_DRIVE,
+                    "On node %u, one synced write in %" PRIu64 " in %s takes %s or more.", node,
+                    point_rarity(tail), directory, TIME(tail_ns));
 }
 
 static void judge_space(struct report *report, uint16_t node, const struct results *results) {

@@ -53,6 +53,12 @@ static void print_figure(const struct figure *figure, FILE *out) {
     (void)fputc('\n', out);
 }
 
+static bool repeats_advice(const struct report *report, const struct finding *finding) {
+    for (const struct finding *earlier = report->findings; earlier < finding; earlier++)
+        if (strcmp(earlier->advice, finding->advice) == 0) return true;
+    return false;
+}
+
 void print_text(const struct report *report, FILE *out) {
     const struct figure *end = report->figures + report->figure_count;
     char text[PRINT_BYTES];
@@ -69,7 +75,9 @@ void print_text(const struct report *report, FILE *out) {
         const struct finding *finding = &report->findings[i];
         (void)fprintf(out, "\n%s: %s\n", print_grades[finding->grade], finding->check);
         print_wrapped(finding->text, out);
-        print_wrapped(finding->advice, out);
+        print_wrapped(repeats_advice(report, finding) ? "The advice is the same as above."
+                                                      : finding->advice,
+                      out);
     }
     (void)fprintf(out, "\n%s\n", print_summary(report, text));
 }

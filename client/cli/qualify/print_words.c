@@ -4,13 +4,16 @@
 const struct section print_sections[FIGURE_KINDS] = {
     {"round_trip", "Round trips",
      "The floor is the fastest one. A train is 8 full frames, and all answers are short.", "lost"},
-    {"write", "Synced writes", "The floor is the median of a blocking call on the same file.",
+    {"write", "Synced writes",
+     "The floor is the median of a blocking call on the same file, or of the ring if that is "
+     "lower.",
      NULL},
     {"pause", "Pauses of CPUs",
      "The floor is one round of the loop that watches. Each gap from 2 us on is a sample.",
      "paused"},
     {"lock", "Locks",
-     "The floor is a round trip to the leader, and the round trips and writes of a majority.",
+     "The floor is a round trip to the leader, and the round trips and writes of a majority, as "
+     "above.",
      NULL},
 };
 

@@ -179,7 +179,8 @@ static void disks_are_told_from_starved_stages(void **state) {
     finds(GRADE_IMPROVABLE, "disk.slow", 2, "one synced write in 10 in /data takes 90.0 ms");
     hosts[1].is.cpus[0].pauses.ns[POINT_MAX] = 90 * MS_NS;
     report_make(&report, &gathered);
-    assert_non_null(strstr(report.findings[0].text, "remove those pauses first"));
+    assert_non_null(strstr(report.findings[0].advice, "Remove those pauses"));
+    assert_null(strstr(report.findings[0].advice, "SSD"));
     hosts[1].is.cpus[0] = hosts[0].is.cpus[0];
     disk->ring = disk->plain;
     disk->in_memory = 1;
@@ -215,6 +216,28 @@ static void pauses_name_what_took_the_cpu(void **state) {
     finds(GRADE_IMPROVABLE, "cpu.disturbed", 1, "quota");
     cpu->pauses.ns[POINT_MAX] = 150 * MS_NS;
     finds(GRADE_BROKEN, "cpu.disturbed", 1, "would cause an election");
+}
+
+static void no_write_is_below_its_floor(void **state) {
+    hosts[0].is.disk.plain = flat(100, MS_NS);
+    finds_nothing();
+    for (uint32_t i = 0; i < report.figure_count; i++)
+        if (report.figures[i].kind == FIGURE_WRITE)
+            assert_int_equal(report.figures[i].floor_ns, 20 * US_NS);
+}
+
+static void advice_is_printed_once(void **state) {
+    char *text;
+    size_t bytes;
+    for (uint32_t i = 0; i < 3; i++) hosts[i].is.cpus[0].paused_ns = 60 * MS_NS;
+    report_make(&report, &gathered);
+    FILE *out = open_memstream(&text, &bytes);
+    print_text(&report, out);
+    fclose(out);
+    const char *advice = strstr(text, "Interrupts");
+    assert_true(advice != NULL && strstr(advice, "On node 3") != NULL);
+    assert_null(strstr(advice + 1, "Interrupts"));
+    free(text);
 }
 
 static void absent_hosts_are_named_once(void **state) {
@@ -290,6 +313,8 @@ SUITE(qualify_judge) {
         TEST(disks_are_told_from_starved_stages),
         TEST(the_log_must_fit_on_the_disk),
         TEST(pauses_name_what_took_the_cpu),
+        TEST(no_write_is_below_its_floor),
+        TEST(advice_is_printed_once),
         TEST(absent_hosts_are_named_once),
         TEST(the_odd_settings_are_named),
         TEST(locks_are_judged_honestly),
