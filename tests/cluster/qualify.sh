@@ -58,6 +58,7 @@ case_refusals() {
     refuses 2 'nowhere.ini' --config nowhere.ini
     refuses 1 'Give --html another file' --config "$config" --html "$CLUSTER_DIR/nowhere/report.html"
     refuses 1 'Give --html another file' --config "$config" --html "$CLUSTER_DIR"
+    refuses 1 'Give --html another file' --config "$config" --html "$CLUSTER_DIR/nowhere/"
     sed 's|data1|node1.ini/data|' "$config" > "$other"
     refuses 1 'not a directory that this user can write to' --config "$other"
     sed 's|7100|&,2@no-such-host.invalid:7100|' "$config" > "$other"

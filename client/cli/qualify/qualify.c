@@ -60,7 +60,7 @@ static bool can_write_page(const char *path) {
     struct stat file;
     (void)snprintf(copy, sizeof copy, "%s", path);
     bool exists = stat(path, &file) == 0;
-    if (exists && S_ISDIR(file.st_mode))
+    if (exists ? S_ISDIR(file.st_mode) : path[0] != 0 && path[strlen(path) - 1] == '/')
         errno = EISDIR;
     else if (exists ? access(path, W_OK) == 0
                     : errno == ENOENT && path[0] != 0 && access(dirname(copy), W_OK | X_OK) == 0)
