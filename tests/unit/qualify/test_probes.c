@@ -16,6 +16,7 @@
 #define DURATION_NS (2000 * PROBES_GAP_NS)
 
 static struct results results[2];
+static bool passes_trains; // as one packet of any length, like a virtual link
 
 static void open_end(struct probes *probes, uint64_t own, uint64_t other, uint64_t endpoint) {
     static struct meeting meeting = {.peer_count = 1};
@@ -36,8 +37,8 @@ static const struct link_results *probe(uint64_t endpoint, uint32_t longest,
     for (uint64_t now_ns = 0; now_ns < DURATION_NS; now_ns += PROBES_GAP_NS / 2)
         for (uint32_t i = 0, count = probes_next(&here, now_ns, packets); i < count; i++) {
             assert_int_equal(message_check(packets[i].data, packets[i].length), MESSAGE_VALID);
-            if (packets[i].length > longest || (uint32_t)rand_r(&seed) % 100 < loss_percent)
-                continue;
+            bool fits = packets[i].length <= longest || (passes_trains && count > 1);
+            if (!fits || (uint32_t)rand_r(&seed) % 100 < loss_percent) continue;
             assert_int_equal(probes_receive(&here, now_ns, &packets[i]), PROBES_IGNORED);
             assert_int_equal(probes_receive(&there, now_ns, &packets[i]), PROBES_ANSWER);
             assert_int_equal(message_check(packets[i].data, packets[i].length), MESSAGE_VALID);
@@ -64,10 +65,12 @@ static void a_good_path_answers_all(void **state) {
 
 static void the_mtu_is_found_despite_loss(void **state) {
     for (uint32_t mtu = 576; mtu < 1500; mtu += 13) {
+        passes_trains = mtu % 2 == 0;
         const struct link_results *link = probe(1, mtu - 28, 10);
         assert_int_equal(link->answered[PROBE_FULL], 0);
         assert_int_equal(link->longest_bytes, mtu);
     }
+    passes_trains = false;
 }
 
 static void percentiles_are_nearest_ranks(void **state) {
