@@ -9,6 +9,7 @@
 #define CONCLAVE_YIELDING_H
 
 #include <sched.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base.h"
@@ -52,9 +53,13 @@ static inline enum yielding_result yielding_note(struct yielding *yielding, uint
     return YIELDING_LONG;
 }
 
+static inline bool yielding_is_paused(const struct yielding *yielding, uint64_t now_ns) {
+    return now_ns < yielding->paused_until_ns;
+}
+
 static inline enum yielding_result yielding_try(struct yielding *yielding) {
     uint64_t before_ns = node_clock_ns();
-    if (before_ns < yielding->paused_until_ns) return YIELDING_PAUSED;
+    if (yielding_is_paused(yielding, before_ns)) return YIELDING_PAUSED;
     (void)sched_yield();
     return yielding_note(yielding, before_ns, node_clock_ns());
 }

@@ -98,7 +98,11 @@ static void remove_failed_stages(struct lcore *lcore) {
 }
 
 static_assert(TOPOLOGY_SLEEP_MIN_NS << 4 <= TOPOLOGY_SLEEP_MAX_NS, "the sleep doubles four times");
-#define SHORTEST_NAP_NS US_NS // and the timer slack
+
+// TOPOLOGY_SLEEP_MIN_NS in effect. A real-time thread has no timer slack, and would hardly sleep.
+static uint64_t shortest_nap_ns(const struct lcore *lcore) {
+    return lcore->real_time ? TOPOLOGY_SLEEP_MIN_NS : US_NS;
+}
 
 struct descriptors {
     struct pollfd fds[TOPOLOGY_STAGES_MAX];
@@ -133,20 +137,20 @@ static void lcore_sleep(struct lcore *lcore, enum topology_counter reason, uint6
     wait_for(lcore, reason, &descriptors, wakes ? TOPOLOGY_SLEEP_MAX_NS : nap_ns);
 }
 
-// False: it has not yielded, because of a busy neighbour.
-static bool try_yield(struct lcore *lcore) {
+static void let_others_run(struct lcore *lcore) {
     enum yielding_result result = yielding_try(&lcore->yielding);
     if (result == YIELDING_LONG) COUNTER_ADD(lcore->counters[TOPOLOGY_COUNT_LONG_YIELDS], 1);
-    return result != YIELDING_PAUSED;
+    if (result == YIELDING_PAUSED)
+        lcore_sleep(lcore, TOPOLOGY_COUNT_AVOIDED_YIELDS, shortest_nap_ns(lcore));
 }
 
-static bool any_waits_for_disk(const struct topology *topology) {
-    return atomic_load_explicit(&topology->disk_waiters, memory_order_relaxed) > 0;
-}
-
-static void let_others_run(struct lcore *lcore) {
-    if ((lcore->real_time && any_waits_for_disk(lcore->topology)) || !try_yield(lcore))
-        lcore_sleep(lcore, TOPOLOGY_COUNT_AVOIDED_YIELDS, SHORTEST_NAP_NS);
+// For a thread that cannot yield to the kernel's worker that finishes a write. That worker does not
+// preempt a busy neighbour, but gets its turn whenever this thread wakes up. So the nap is short,
+// although the disk could wake the thread: a write then takes 0.3 ms instead of 1.2.
+static void nap_for_disk(struct lcore *lcore) {
+    struct descriptors descriptors;
+    (void)collect_descriptors(lcore, &descriptors);
+    wait_for(lcore, TOPOLOGY_COUNT_AVOIDED_YIELDS, &descriptors, shortest_nap_ns(lcore));
 }
 
 // For how long all stages permit the thread to sleep.
@@ -171,12 +175,10 @@ static void lcore_yield(struct lcore *lcore, uint64_t now_ns) {
         let_others_run(lcore);
 }
 
-static void lcore_spin(struct lcore *lcore, uint64_t now_ns) {
-    if (any_waits_for_disk(lcore->topology)) {
-        let_others_run(lcore);
-    } else if (now_ns - lcore->yielded_ns >= TOPOLOGY_SPIN_MAX_NS) {
+static void lcore_spin(struct lcore *lcore, uint64_t now_ns, bool kernel_has_work) {
+    if (kernel_has_work || now_ns - lcore->yielded_ns >= TOPOLOGY_SPIN_MAX_NS) {
         lcore->yielded_ns = now_ns;
-        try_yield(lcore);
+        let_others_run(lcore);
     } else {
 #if defined(__x86_64__)
         __builtin_ia32_pause();
@@ -186,10 +188,14 @@ static void lcore_spin(struct lcore *lcore, uint64_t now_ns) {
 
 static void lcore_idle(struct lcore *lcore, uint64_t now_ns) {
     uint32_t empty = lcore->empty_rounds++;
+    bool crowded = yielding_is_paused(&lcore->yielding, now_ns);
+    bool writes = atomic_load_explicit(&lcore->topology->disk_waiters, memory_order_relaxed) > 0;
     lcore->last_ns = 0;
-    if (lcore->idle == TOPOLOGY_SPIN) {
-        lcore_spin(lcore, now_ns);
-    } else if (lcore->idle == TOPOLOGY_YIELD) {
+    if (writes && (crowded || lcore->real_time)) {
+        nap_for_disk(lcore);
+    } else if (lcore->idle == TOPOLOGY_SPIN && !crowded) {
+        lcore_spin(lcore, now_ns, writes);
+    } else if (lcore->idle != TOPOLOGY_SLEEP) {
         lcore_yield(lcore, now_ns);
     } else if (empty < TOPOLOGY_YIELDS_FIRST) {
         let_others_run(lcore);

@@ -15,8 +15,8 @@
 //          a descriptor: from a stage on another thread, or on a port that must be polled. Then the
 //          first wait is short, and each further one is twice as long
 //
-// No policy yields to a busy neighbour (yielding.h). The thread waits for its descriptors instead,
-// or takes the shortest nap if work can arrive without one.
+// No policy yields to a busy neighbour (yielding.h), or spins beside one. The thread waits for its
+// descriptors instead, or takes the shortest nap if work can arrive without one.
 //
 // If a stage reports a failure, all stages of its owner are no longer polled. A thread without
 // stages ends.

@@ -141,6 +141,8 @@ foreach policy : ['auto', 'spin', 'yield', 'sleep']
   test('idle_three_' + policy, find_program('idle.sh'), args: [meson.project_build_root(), policy],
     env: {'CLUSTER_NODES': '3'}, depends: cluster_programs, suite: ['cluster', 'full'], timeout: cluster_timeout, priority: 8)
 endforeach
+test('idle_real_time', find_program('idle.sh'), args: [meson.project_build_root(), 'sleep', 'real-time'],
+  depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: 2)
 foreach name, suites : {'dpdk_open': [], 'dpdk_secure': ['full'], 'udp_open': ['full', 'split'], 'udp_secure': ['full']}
   test('capture_' + name, find_program('capture.sh'), args: [meson.project_build_root(), name.split('_')],
     depends: [cluster_programs, dissector], suite: ['cluster'] + suites, timeout: cluster_timeout, priority: 8)

@@ -1,13 +1,16 @@
 // Tests the idle policies beside other threads. Above all: a thread that spins must let the kernel's
 // workers run, and no thread may keep yielding to a busy neighbour.
 //
-// The scheduler of a test machine cannot be relied on, so this program has its own sched_yield().
+// The scheduler of a test machine cannot be relied on, so this program has its own calls to it.
+#undef _FORTIFY_SOURCE // it would define ppoll()
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
 #include <cmocka.h>
+#include <poll.h>
+#include <signal.h>
 #include <stdatomic.h>
 #include <unistd.h>
 
@@ -22,6 +25,21 @@ int sched_yield(void) {
     yields++;
     if (neighbour_is_busy) usleep(2 * YIELDING_LONG_NS / US_NS);
     return 0;
+}
+
+static _Atomic uint64_t short_naps;
+
+int ppoll(struct pollfd *fds, nfds_t count, const struct timespec *wait, const sigset_t *mask) {
+    if (wait->tv_nsec < (long)TOPOLOGY_SLEEP_MIN_NS) short_naps++;
+    return nanosleep(wait, NULL);
+}
+
+// What _FORTIFY_SOURCE makes of a call of ppoll().
+int __ppoll_chk(struct pollfd *fds, nfds_t count, const struct timespec *wait, const sigset_t *mask,
+                size_t bytes);
+int __ppoll_chk(struct pollfd *fds, nfds_t count, const struct timespec *wait, const sigset_t *mask,
+                size_t bytes) {
+    return ppoll(fds, count, wait, mask);
 }
 
 int sched_getscheduler(pid_t thread) {
@@ -114,7 +132,7 @@ static void await_more(const struct topology *topology, uint32_t lcore,
 
 static void set_disk(const struct topology *topology, bool busy) {
     disk_is_busy = busy;
-    await_more(topology, 1, TOPOLOGY_COUNT_SLEEPS, 2);
+    await_more(topology, 1, TOPOLOGY_COUNT_ROUNDS, TOPOLOGY_YIELDS_FIRST + 2);
     await_more(topology, 0, TOPOLOGY_COUNT_ROUNDS, 2);
 }
 
@@ -144,17 +162,18 @@ static void spinning_gives_way_now_and_then_without_the_disk(void **state) {
     for (uint32_t i = 0; i < 60000 && yields < wanted; i++) usleep(1000);
     assert_true(yields >= wanted);
     assert_int_equal(topology_counter(topology, 0, TOPOLOGY_COUNT_SLEEPS), 0);
-    assert_int_equal(topology_counter(topology, 0, TOPOLOGY_COUNT_AVOIDED_YIELDS), 0);
     stop(topology);
 }
 
 static void a_real_time_thread_sleeps_for_the_disk(void **state) {
     policy = SCHED_FIFO;
+    short_naps = 0;
     struct topology *topology = start(TOPOLOGY_SPIN, poll_nothing);
     set_disk(topology, true);
     uint64_t before = yields;
     await_more(topology, 0, TOPOLOGY_COUNT_AVOIDED_YIELDS, 20);
     assert_int_equal(yields, before);
+    assert_int_equal(short_naps, 0);
     stop(topology);
 }
 
@@ -164,16 +183,20 @@ static uint64_t most_long_yields(uint64_t since_ns) {
 }
 
 static void no_policy_keeps_yielding_to_a_busy_neighbour(void **state) {
-    for (enum topology_idle idle = TOPOLOGY_SPIN; idle <= TOPOLOGY_SLEEP; idle++) {
-        disk_is_busy = neighbour_is_busy = true;
+    for (uint32_t i = 0; i < 6; i++) {
+        enum topology_idle idle = i % 3;
+        disk_is_busy = i < 3;
+        short_naps = 0;
+        neighbour_is_busy = true;
         uint64_t began_ns = node_clock_ns();
         struct topology *topology = start(idle, poll_sometimes_busy);
         await_more(topology, 0, TOPOLOGY_COUNT_AVOIDED_YIELDS, 100);
         uint64_t long_yields = topology_counter(topology, 0, TOPOLOGY_COUNT_LONG_YIELDS);
         assert_in_range(long_yields, 2, most_long_yields(began_ns));
+        if (disk_is_busy) assert_true(short_naps > 0);
         neighbour_is_busy = false;
         uint64_t wanted = yields + YIELDING_SHORT_IN_A_ROW;
-        for (uint32_t i = 0; i < 60000 && yields < wanted; i++) usleep(1000);
+        for (uint32_t k = 0; k < 60000 && yields < wanted; k++) usleep(1000);
         assert_true(yields >= wanted);
         stop(topology);
     }
