@@ -39,8 +39,16 @@ bool driver_endpoints(const struct driver_options *options, const struct endpoin
                                       .cacert = login->cacert,
                                       .cert = login->cert,
                                       .key = login->key};
-    if (problem != NULL) driver_say(error, "the endpoints are not valid: %s", problem);
-    return problem == NULL;
+    if (problem != NULL)
+        driver_say(error, "the endpoints are not valid: %s", problem);
+    else if (endpoints->scheme == SCHEME_PLAIN && login->needs_tls)
+        driver_say(error,
+                   "%s is not encrypted, but an option names a certificate. Write %s, or leave out "
+                   "that option",
+                   style->plain, style->tls);
+    else
+        return true;
+    return false;
 }
 
 void driver_say(char message[DRIVER_TROUBLE_BYTES], const char *format, ...) {

@@ -53,6 +53,7 @@ struct load_call {
 struct driver_login { // for etcd, ZooKeeper or Redis; each may be NULL
     const char *user, *password;
     const char *cacert, *cert, *key; // as in struct tcp_security
+    bool needs_tls; // an option has named one of these files, and not only a variable
 };
 
 struct driver_options {

@@ -53,6 +53,7 @@ static void default_to_etcdctl(struct login *login) {
 bool login_complete(struct login *login, const char *system, char error[256]) {
     struct driver_login *driver = &login->driver;
     bool redis = strcmp(system, "redis") == 0;
+    driver->needs_tls = driver->cacert != NULL || driver->cert != NULL;
     if (login->password_file != NULL && !read_password(login, error)) return false;
     if (strcmp(system, "etcd") == 0) default_to_etcdctl(login);
     if (redis) default_to(&driver->password, "REDISCLI_AUTH");

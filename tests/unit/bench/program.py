@@ -187,6 +187,11 @@ class WithFakes(Servers):
             self.refused(1, text, *BRIEF, "--redis", self.serve(type("Other", (Redis,), {"info": b"#\r\n" + line})))
         self.assertNotIn("secret", self.refused(1, "password", *BRIEF, "--redis", "u:secret@127.0.0.1:1").stderr)
         self.refused(1, "TLS is not supported", *BRIEF, "--zookeeper", "127.0.0.1:1", "--zookeeper-cacert", "x")
+        for system, scheme in ("etcd", "http"), ("redis", "redis"):
+            plain = *BRIEF, f"--{system}", f"{scheme}://{self.serve(Stranger)}"
+            for option in "cacert", "cert":
+                self.refused(1, f"Write {scheme}s://", *plain, f"--{system}-{option}", "x")
+            self.refused(1, "does not answer like", *plain, ETCDCTL_CACERT="x")
         self.refused(1, "no queue", *BRIEF, "--redis", self.serve(Redis), "-m", "contended")
         self.expect_only_their_data()
 
