@@ -21,7 +21,7 @@ enum load_op {
     LOAD_GRANT,      // grant a lease, or the system's equivalent
     LOAD_RENEW,      // renew the lease
     LOAD_RENEW_MANY, // renew DRIVER_MANY leases, starting with this one, in one request
-    LOAD_REVOKE,     // revoke the lease, with everything held under it
+    LOAD_REVOKE,     // revoke the lease, with everything held under it. Also done if it is gone
     LOAD_TAKE,       // acquire a name that nobody else wants
     LOAD_TRY,        // acquire a name if it is free
     LOAD_WAIT,       // acquire a name, waiting in its queue

@@ -214,6 +214,7 @@ static void bare_start(struct driver *driver, const struct load_call *call) {
 
 static void end_operation(struct bare *c, uint32_t at, uint16_t status, uint64_t token) {
     struct place *place = &c->places[at];
+    if (place->request.op == WIRE_OP_LEASE_REVOKE && status == WIRE_NO_LEASE) status = WIRE_OK;
     enum load_outcome outcome = status == WIRE_OK            ? LOAD_DONE
                                 : status == WIRE_WOULD_BLOCK ? LOAD_HELD
                                                              : LOAD_FAILED;

@@ -56,6 +56,7 @@ static void on_result(void *context, const struct conclave_result *result) {
     if (place->op == LOAD_RENEW_MANY && status == CONCLAVE_OK &&
         (result->renewed[0] & result->renewed[1]) != UINT64_MAX)
         status = CONCLAVE_NO_LEASE;
+    if (place->op == LOAD_REVOKE && status == CONCLAVE_NO_LEASE) status = CONCLAVE_OK;
     place->token = result->token;
     enum load_outcome outcome = status == CONCLAVE_OK            ? LOAD_DONE
                                 : status == CONCLAVE_WOULD_BLOCK ? LOAD_HELD

@@ -215,6 +215,7 @@ static void on_reply(void *context, uint64_t tag, uint32_t status, const uint8_t
     if (status == GRPC_OK && message != NULL)
         outcome = tag == RENEWALS ? read_renewal(message, length)
                                   : judge(e, &e->places[at], message, length);
+    if (status == GRPC_NOT_FOUND && e->places[at].op == LOAD_REVOKE) outcome = LOAD_DONE;
     if (outcome == LOAD_FAILED)
         driver_say(e->driver.trouble, "gRPC status %u %s%s", status, grpc_trouble(c->grpc),
                    advice(grpc_trouble(c->grpc)));

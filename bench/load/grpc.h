@@ -11,6 +11,7 @@
 #include "tcp.h"
 
 #define GRPC_OK            0u
+#define GRPC_NOT_FOUND     5u
 #define GRPC_UNIMPLEMENTED 12u
 #define GRPC_UNAVAILABLE   14u // also if the connection or the stream failed
 #define GRPC_FRAME_BYTES   5u  // precede each message: whether it is compressed, and its length

@@ -79,6 +79,14 @@ class WithFakes(Servers):
         wait_until(lambda: self.count("sessions") <= sessions, "the end of the sessions")
         self.conclave("del", "bench/theirs")
 
+    def test_a_lease_that_is_gone_is_cleaned_up(self):
+        for client in (), ("--bare",):
+            process = self.begin("-m", "put", *client)
+            wait_until(lambda: self.count("keys") > 0, "a key")
+            self.conclave("lease", "revoke", re.search(r"\b[0-9a-f]{16}\b", self.conclave("lease", "list"))[0])
+            self.stop(process, signal.SIGINT)
+            self.expect_clean()
+
     def test_a_terminal_shows_progress(self):
         ours, theirs = pty.openpty()
         variables = os.environ | self.variables | {"TERM": "xterm"}

@@ -66,6 +66,7 @@ static const struct answer answers[] = {
     {"/etcdserverpb.KV/DeleteRange", HEADER_HEX "1001", "0"},
     {"/etcdserverpb.Lease/LeaseKeepAlive", HEADER_HEX "1007183c", "0"},
     {"/etcdserverpb.KV/Put", "", "5"},
+    {"/etcdserverpb.Lease/LeaseRevoke", "", "5"},
     {"/etcdserverpb.Maintenance/Status", HEADER_HEX "1205332e342e31188080c0022005", "0"}, // 5 MiB
     {"/etcdserverpb.Cluster/MemberList",
      HEADER_HEX "12020801120208021202080312040804"
@@ -222,6 +223,7 @@ static void test_driver(void **state) {
     assert_int_equal(run_operation(driver, LOAD_RENEW), LOAD_DONE);
     assert_int_equal(run_operation(driver, LOAD_PUT), LOAD_FAILED);
     assert_non_null(strstr(driver->trouble, "gRPC status 5"));
+    assert_int_equal(run_operation(driver, LOAD_REVOKE), LOAD_DONE); // the lease is not found
     driver_etcd.close(driver);
     options.quota_bytes = 6 << 20;
     assert_null(driver_etcd.open(&options, error));
