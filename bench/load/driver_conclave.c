@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base.h"
+#include "byzantine.h"
 #include "driver.h"
 
 #define HANDLE_PLACES 4096u // the limit of conclave_options.operations
@@ -30,7 +31,8 @@ struct library {
     struct place *places;
     uint64_t *leases;
     char base[DRIVER_BASE_BYTES];
-    char braces[8]; // with several groups: the part of all names that chooses the group
+    char braces[8];    // with several groups: the part of all names that chooses the group
+    bool is_byzantine; // known only for describe()
     uint32_t resent_counter, busy_counter, not_leader_counter;
 };
 
@@ -247,10 +249,18 @@ static void choose_braces(struct library *library) {
 }
 
 static void on_status(void *context, const struct conclave_result *result) {
-    struct driver_about *about = context;
+    struct library *library = context;
+    struct driver_about *about = &library->driver.about;
     if (result->status != CONCLAVE_OK) return;
     about->sync = result->node->memory ? SYNC_MEMORY : SYNC_DISK;
-    about->copies = result->node->nodes / 2u + 1;
+    uint32_t nodes = result->node->nodes;
+    about->copies = library->is_byzantine ? bft_quorum_of(nodes) : nodes / 2 + 1;
+}
+
+// The status does not tell. But for a cluster that runs Raft, the library refuses to ask for a proof.
+static bool gives_proofs(conclave_t *handle, const char *name) {
+    struct conclave_proof proof;
+    return conclave_proof_of_lock(handle, name, 1, &proof) != CONCLAVE_BAD_REQUEST;
 }
 
 // Takes the status of whichever endpoint answers first. The other questions stay open.
@@ -261,11 +271,12 @@ static void describe(struct library *library) {
     if (credentials == NULL) credentials = getenv("CONCLAVE_CREDENTIALS");
     about->encrypted = credentials != NULL && credentials[0] != 0;
     about->polls = dpdk != NULL;
+    library->is_byzantine = gives_proofs(handle, library->base);
     if (conclave_groups(handle) > 1)
         driver_say(about->remark, "only group %u of its %u groups is measured",
                    conclave_group(handle), conclave_groups(handle));
     for (uint32_t i = 0; i < conclave_endpoint_count(handle); i++)
-        (void)conclave_node_status_start(handle, i, on_status, about);
+        (void)conclave_node_status_start(handle, i, on_status, library);
     uint64_t until_ns = driver_now_ns() + TIMEOUT_MS * MS_NS;
     while (about->copies == 0 && driver_now_ns() < until_ns) conclave_pump(handle, 1);
 }

@@ -204,6 +204,13 @@ class WithFakes(Servers):
         self.expect_only_their_data()
 
 
+class Byzantine(Servers):
+    dev_options = ("--protocol", "bft", "--nodes", 5, "--etcd-port", 0)
+
+    def test_a_quorum_has_the_copies(self):
+        self.assertEqual(self.compare()["conclave"]["copies"], 4)
+
+
 @unittest.skipUnless((BUILD / "gateway/program/conclave-gateway").exists(), "the gateway is not built")
 class WithGateway(Servers):
     etcd, redis = next(PORTS), next(PORTS)
