@@ -31,10 +31,12 @@ static int measure_one(const struct arguments *a, FILE *out) {
         return EXIT_UNFINISHED;
     }
     (a->json ? report_json : report_table)(&m.run, kind, &m.result, out);
+    // Scripts that call it `load` expect no further line, and 0 whenever there is a result.
+    bool is_load = strcmp(program_invocation_short_name, "load") == 0;
+    if (!a->json && !is_load) report_tail(a->run.mix, &m.result, out);
     if (m.about.remark[0] != 0) console_say("%s: %s", kind->name, m.about.remark);
     if (m.result.failed > 0) console_say("%s: the last failure: %s", kind->name, m.trouble);
-    // Scripts that call it `load` expect 0 whenever there is a result.
-    if (strcmp(program_invocation_short_name, "load") == 0) return EXIT_DONE;
+    if (is_load) return EXIT_DONE;
     bool all_failed = m.result.failed > 0 && m.result.ended == 0;
     return all_failed || m.result.left_behind ? EXIT_UNFINISHED : EXIT_DONE;
 }

@@ -55,7 +55,7 @@ static void print_load(const struct run_options *options, FILE *out) {
             (double)options->warm_ns / 1e9);
 }
 
-static void print_tail(const struct mix *mix, const struct run_result *result, FILE *out) {
+void report_tail(const struct mix *mix, const struct run_result *result, FILE *out) {
     fprintf(out, "%s: p50 %.1f us, ", mix->first,
             (double)histogram_at(&result->first, 500000) / 1e3);
     if (!histogram_resolves(&result->first, TAIL)) {
@@ -90,7 +90,6 @@ void report_table(const struct run_options *options, const struct driver_kind *k
         fprintf(out, "processor time of the servers: %.1f us an operation\n", server_us(result));
     fprintf(out, "this program: %.0f %% of a core; steal: %.1f %%\n",
             report_own_percent(options, result), report_steal_percent(result));
-    print_tail(options->mix, result, out);
 }
 
 // ---------------------------------------------------------------- JSON

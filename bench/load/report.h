@@ -13,6 +13,8 @@ double report_own_percent(const struct run_options *options, const struct run_re
 
 void report_table(const struct run_options *options, const struct driver_kind *kind,
                   const struct run_result *result, FILE *out);
+// The line with p99.99 that may follow the table.
+void report_tail(const struct mix *mix, const struct run_result *result, FILE *out);
 void report_json(const struct run_options *options, const struct driver_kind *kind,
                  const struct run_result *result, FILE *out);
 

@@ -63,6 +63,7 @@ class WithFakes(Servers):
             self.assertIsNone(first["p9999_us"])
         self.assertTrue(first["p999_us"] <= first["p9999_us"] <= first["max_us"])
         self.assertRegex(self.bench(*SHORT, "-r", 100).stdout, "acquire: p50 .* p99.99 needs 10000 samples")
+        self.assertRegex(run(BUILD / "bench/load", *SHORT, **self.variables).stdout, r"\nthis program: .*\n\Z")
 
     def test_conclave_is_clean_after_each_end(self):
         self.conclave("put", "bench/theirs", "1")
