@@ -6,7 +6,7 @@ libm = cc.find_library('m')
 # installed.
 load_drivers = ['conclave']
 load_sources = files('clients/wire_client.c', 'clients/client_port.c', 'load/driver_conclave.c', 'load/driver_bare.c',
-  'load/driver.c', 'load/endpoints.c', 'load/tcp.c')
+  'load/driver.c', 'load/endpoints.c', 'load/parse.c', 'load/tcp.c')
 load_deps = [client_dpdk_dep, port_udp_dep, port_dpdk_dep, wire_dep, names_dep, openssl, dependency('jansson'), libm]
 
 nghttp2 = dependency('libnghttp2', required: get_option('peers'))

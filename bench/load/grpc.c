@@ -40,13 +40,6 @@ void grpc_frame(uint8_t frame[GRPC_FRAME_BYTES], uint32_t length) {
     for (uint32_t i = 0; i < 4; i++) frame[1 + i] = (uint8_t)(length >> (24 - 8 * i));
 }
 
-uint32_t grpc_frame_length(const uint8_t frame[GRPC_FRAME_BYTES]) {
-    if (frame[0] != 0) return UINT32_MAX;
-    uint32_t length = 0;
-    for (uint32_t i = 0; i < 4; i++) length = length << 8 | frame[1 + i];
-    return length;
-}
-
 static void put_message(struct grpc_stream *stream, const void *message, uint32_t length) {
     uint8_t frame[GRPC_FRAME_BYTES];
     grpc_frame(frame, length);
@@ -99,9 +92,8 @@ static int on_data(nghttp2_session *session, uint8_t flags, int32_t id, const ui
     if (stream == NULL) return 0;
     if (stream->in.length > REPLY_BYTES) return NGHTTP2_ERR_CALLBACK_FAILURE;
     bytes_append(&stream->in, data, (uint32_t)length);
-    while (stream->stays && stream->in.length >= GRPC_FRAME_BYTES) {
-        uint32_t message = grpc_frame_length(stream->in.data);
-        if (message > stream->in.length - GRPC_FRAME_BYTES) break;
+    uint32_t message;
+    while (stream->stays && parse_grpc_frame(stream->in.data, stream->in.length, &message)) {
         grpc->reply(grpc->context, stream->tag, GRPC_OK, stream->in.data + GRPC_FRAME_BYTES,
                     message);
         bytes_drop_front(&stream->in, GRPC_FRAME_BYTES + message);
@@ -114,12 +106,12 @@ static int on_close(nghttp2_session *session, int32_t id, uint32_t error, void *
     struct grpc_stream *stream = nghttp2_session_get_stream_user_data(session, id);
     if (stream == NULL) return 0;
     const struct bytes *in = &stream->in;
-    bool whole = in->length >= GRPC_FRAME_BYTES &&
-                 grpc_frame_length(in->data) == in->length - GRPC_FRAME_BYTES;
+    uint32_t message;
+    bool whole = parse_grpc_frame(in->data, in->length, &message) &&
+                 message == in->length - GRPC_FRAME_BYTES;
     uint32_t status = error == 0 ? stream->status : GRPC_UNAVAILABLE;
     if (whole && status == GRPC_OK)
-        grpc->reply(grpc->context, stream->tag, status, in->data + GRPC_FRAME_BYTES,
-                    in->length - GRPC_FRAME_BYTES);
+        grpc->reply(grpc->context, stream->tag, status, in->data + GRPC_FRAME_BYTES, message);
     else
         grpc->reply(grpc->context, stream->tag, status, NULL, 0);
     stream->next = grpc->idle;

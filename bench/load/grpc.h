@@ -8,13 +8,13 @@
 #include <stdint.h>
 
 #include "bytes.h"
+#include "parse.h"
 #include "tcp.h"
 
 #define GRPC_OK            0u
 #define GRPC_NOT_FOUND     5u
 #define GRPC_UNIMPLEMENTED 12u
 #define GRPC_UNAVAILABLE   14u // also if the connection or the stream failed
-#define GRPC_FRAME_BYTES   5u  // precede each message: whether it is compressed, and its length
 
 struct grpc;
 struct grpc_stream;
@@ -47,9 +47,7 @@ bool grpc_send(struct grpc *grpc);             // true: call it again when the s
 void grpc_receive(struct grpc *grpc);
 const char *grpc_trouble(const struct grpc *grpc); // the message of the last error; may be ""
 
-// The framing alone: writes GRPC_FRAME_BYTES, or reads them and returns the length of the message;
-// UINT32_MAX: it is compressed.
+// Writes what precedes a message. parse_grpc_frame() reads it.
 void grpc_frame(uint8_t frame[GRPC_FRAME_BYTES], uint32_t length);
-uint32_t grpc_frame_length(const uint8_t frame[GRPC_FRAME_BYTES]);
 
 #endif

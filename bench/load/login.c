@@ -11,24 +11,24 @@ static void default_to(const char **field, const char *variable) {
     if (*field == NULL && value != NULL && value[0] != 0) *field = value;
 }
 
-// The first line, without a byte order mark and the end of the line.
+// It reads only one line, because the file may be a pipe or a terminal that stays open.
 static bool read_password(struct login *login, char error[256]) {
-    char line[LOGIN_TEXT_MAX + 8] = "";
+    char line[LOGIN_TEXT_MAX + 8];
+    size_t length = 0;
     FILE *file = fopen(login->password_file, "re");
-    if (file == NULL || (fgets(line, sizeof line, file) == NULL && ferror(file))) {
+    for (int c; file != NULL && length < sizeof line && (c = getc(file)) != EOF && c != '\n';)
+        line[length++] = (char)c;
+    if (file == NULL || ferror(file)) {
         driver_say(error, "cannot read %s: %s", login->password_file, strerror(errno));
         if (file != NULL) fclose(file);
         return false;
     }
     fclose(file);
-    const char *password = line + (strncmp(line, "\xef\xbb\xbf", 3) == 0 ? 3 : 0);
-    size_t length = strcspn(password, "\r\n");
-    if (length == 0 || length > LOGIN_TEXT_MAX || (uint8_t)line[0] >= 0xfe) {
+    if (!parse_password(line, length, login->password)) {
         driver_say(error, "the first line of %s must be a password of 1 to 255 bytes, in UTF-8",
                    login->password_file);
         return false;
     }
-    memcpy(login->password, password, length);
     login->driver.password = login->password;
     return true;
 }

@@ -4,8 +4,9 @@
 #define CONCLAVE_LOAD_LOGIN_H
 
 #include "driver.h"
+#include "parse.h"
 
-#define LOGIN_TEXT_MAX 255u // of a user, and of a password
+#define LOGIN_TEXT_MAX PARSE_PASSWORD_MAX // of a user, and of a password
 
 struct login { // as the options give it
     struct driver_login driver;

@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "parse.h"
+
 static const struct endpoints_style style = {
     .plain = "redis://", .tls = "rediss://", .port = 6379, .has_path = true};
 static const char release_script[] =
@@ -128,30 +130,23 @@ static void read_durability(struct redis_client *client, struct redis_server *se
     freeReplyObject(settings);
 }
 
-// The text after "\nNAME:"; "" if there is none.
-static const char *field(const char *info, const char *name) {
-    const char *found = strstr(info, name);
-    return found != NULL ? found + strlen(name) : "";
-}
-
-static bool judge_info(const char *info, const struct redis_server *server, uint32_t replicas,
+static bool judge_info(const char *text, const struct redis_server *server, uint32_t replicas,
                        struct driver_about *about, char error[256]) {
     char at[ENDPOINTS_TEXT_BYTES];
-    const char *version = field(info, "\nredis_version:"), *host = field(info, "\nmaster_host:");
-    const char *connected = field(info, "\nconnected_slaves:");
-    driver_set_version(about, version, strlen(version));
+    struct redis_info info = parse_redis_info(text);
+    driver_set_version(about, info.version.at, info.version.length);
     endpoints_text(&server->at, at);
-    if (strstr(info, "_mode:sentinel") != NULL)
+    if (info.role == ROLE_SENTINEL)
         driver_say(error, "%s is a Sentinel. Name the servers that it watches", at);
-    else if (strstr(info, "\ncluster_enabled:1") != NULL)
+    else if (info.role == ROLE_IN_CLUSTER)
         driver_say(error, "%s is part of a Redis Cluster, which is not supported", at);
-    else if (strstr(info, "\nrole:slave") != NULL)
-        driver_say(error, "%s is a replica. Name its primary, which is %.*s on port %ld", at,
-                   (int)strcspn(host, "\r\n"), host,
-                   strtol(field(info, "\nmaster_port:"), NULL, 10));
-    else if (connected[0] != 0 && strtoul(connected, NULL, 10) < replicas)
-        driver_say(error, "%s has %lu replicas, but --replicas is %u", at,
-                   strtoul(connected, NULL, 10), replicas);
+    else if (info.role == ROLE_REPLICA)
+        driver_say(error, "%s is a replica. Name its primary, which is %.*s on port %.*s", at,
+                   (int)info.primary_host.length, info.primary_host.at,
+                   (int)info.primary_port.length, info.primary_port.at);
+    else if (info.replicas < replicas)
+        driver_say(error, "%s has %u replicas, but --replicas is %u", at, (uint32_t)info.replicas,
+                   replicas);
     else
         return true;
     return false;

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base.h"
+#include "parse.h"
 
 #define SESSION_MS  30000
 #define PATIENCE_NS (5 * SECOND_NS)
@@ -39,23 +40,23 @@ static bool ask_srvr(const struct host_port *at, char answer[1024], char error[2
 
 static bool examine(const struct host_port *at, bool *leads, struct driver_about *about,
                     char error[256]) {
-    static const char title[] = "Zookeeper version: ";
     char answer[1024], text[ENDPOINTS_TEXT_BYTES];
     if (!ask_srvr(at, answer, error)) return false;
-    if (answer[0] == 0 || strstr(answer, "whitelist") != NULL) return true;
-    if (strstr(answer, "not currently serving") != NULL || strstr(answer, "Mode: read-only")) {
+    struct srvr srvr = parse_srvr(answer);
+    if (srvr.state == SRVR_UNTOLD) return true;
+    if (srvr.state == SRVR_LEADERLESS) {
         driver_say(error, "%s has no leader. Start a majority of the servers",
                    endpoints_text(at, text));
         return false;
     }
-    if (strncmp(answer, title, sizeof title - 1) != 0) {
+    if (srvr.state == SRVR_STRANGER) {
         driver_say(error, "%s does not answer like ZooKeeper without TLS. Check the port",
                    endpoints_text(at, text));
         return false;
     }
-    driver_set_version(about, answer + sizeof title - 1, strlen(answer + sizeof title - 1));
-    if (strstr(answer, "Mode: standalone") != NULL) about->copies = 1;
-    *leads = about->copies == 1 || strstr(answer, "Mode: leader") != NULL;
+    driver_set_version(about, srvr.version.at, srvr.version.length);
+    if (srvr.state == SRVR_ALONE) about->copies = 1;
+    *leads = srvr.state == SRVR_ALONE || srvr.state == SRVR_LEADER;
     return true;
 }
 

@@ -21,6 +21,7 @@ fuzz_targets = {
   'qualify': qualify_pure_dep,
   'peer_endpoints': declare_dependency(sources: '../../bench/load/endpoints.c', include_directories: inc_load,
     dependencies: names_dep),
+  'peer_texts': declare_dependency(sources: '../../bench/load/parse.c', include_directories: inc_load),
   'report': view_dep,
   'wal': [fakes_dep, storage_dep],
 }

@@ -47,9 +47,13 @@ static void test_frames(void **state) {
     uint8_t frame[GRPC_FRAME_BYTES];
     grpc_frame(frame, 0x01020304);
     assert_memory_equal(frame, "\0\1\2\3\4", 5);
-    assert_int_equal(grpc_frame_length(frame), 0x01020304);
+    uint32_t length;
+    assert_false(parse_grpc_frame(frame, sizeof frame, &length)); // the message is missing
+    assert_int_equal(length, 0x01020304);
+    grpc_frame(frame, 0);
+    assert_true(parse_grpc_frame(frame, sizeof frame, &length));
     frame[0] = 1; // compressed
-    assert_int_equal(grpc_frame_length(frame), UINT32_MAX);
+    assert_false(parse_grpc_frame(frame, sizeof frame, &length));
 }
 
 // ---------------------------------------------------------------- a server that is not etcd

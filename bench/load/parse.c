@@ -1,0 +1,62 @@
+// See parse.h.
+#include "parse.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+bool parse_password(const char *file, size_t length, char password[PARSE_PASSWORD_MAX + 1]) {
+    size_t begin = length >= 3 && memcmp(file, "\xef\xbb\xbf", 3) == 0 ? 3 : 0, end = begin;
+    while (end < length && file[end] != '\r' && file[end] != '\n') end++;
+    if (end == begin || end - begin > PARSE_PASSWORD_MAX) return false;
+    if ((uint8_t)file[0] >= 0xfe || memchr(file, 0, end) != NULL) return false;
+    memcpy(password, file + begin, end - begin);
+    password[end - begin] = 0;
+    return true;
+}
+
+static bool has(const char *text, const char *words) {
+    return strstr(text, words) != NULL;
+}
+
+// The rest of the line after `name`.
+static struct span field(const char *text, const char *name) {
+    const char *found = strstr(text, name), *at = found != NULL ? found + strlen(name) : "";
+    return (struct span){at, strcspn(at, "\r\n")};
+}
+
+struct redis_info parse_redis_info(const char *text) {
+    struct span replicas = field(text, "\nconnected_slaves:");
+    return (struct redis_info){.role = has(text, "_mode:sentinel")        ? ROLE_SENTINEL
+                                       : has(text, "\ncluster_enabled:1") ? ROLE_IN_CLUSTER
+                                       : has(text, "\nrole:slave")        ? ROLE_REPLICA
+                                                                          : ROLE_PRIMARY,
+                               .version = field(text, "\nredis_version:"),
+                               .primary_host = field(text, "\nmaster_host:"),
+                               .primary_port = field(text, "\nmaster_port:"),
+                               .replicas = replicas.length > 0 ? strtoull(replicas.at, NULL, 10)
+                                                               : UINT64_MAX};
+}
+
+struct srvr parse_srvr(const char *text) {
+    static const char title[] = "Zookeeper version: ";
+    struct srvr srvr = {.version = field(text, title)};
+    if (text[0] == 0 || has(text, "whitelist"))
+        srvr.state = SRVR_UNTOLD;
+    else if (has(text, "not currently serving") || has(text, "Mode: read-only"))
+        srvr.state = SRVR_LEADERLESS;
+    else if (strncmp(text, title, sizeof title - 1) != 0)
+        srvr.state = SRVR_STRANGER;
+    else if (has(text, "Mode: standalone"))
+        srvr.state = SRVR_ALONE;
+    else
+        srvr.state = has(text, "Mode: leader") ? SRVR_LEADER : SRVR_FOLLOWER;
+    return srvr;
+}
+
+bool parse_grpc_frame(const uint8_t *data, size_t length, uint32_t *message_length) {
+    *message_length = 0;
+    if (length < GRPC_FRAME_BYTES || data[0] != 0) return false;
+    for (uint32_t i = 1; i < GRPC_FRAME_BYTES; i++)
+        *message_length = *message_length << 8 | data[i];
+    return *message_length <= length - GRPC_FRAME_BYTES;
+}
