@@ -252,6 +252,7 @@ static void on_status(void *context, const struct conclave_result *result) {
     struct library *library = context;
     struct driver_about *about = &library->driver.about;
     if (result->status != CONCLAVE_OK) return;
+    driver_set_version(about, result->release->version, strlen(result->release->version));
     about->sync = result->node->memory ? SYNC_MEMORY : SYNC_DISK;
     uint32_t nodes = result->node->nodes;
     about->copies = library->is_byzantine ? bft_quorum_of(nodes) : nodes / 2 + 1;

@@ -113,7 +113,8 @@ static void flush(struct redis *r, struct connection *c) {
 
 static enum load_outcome judge(struct redis *r, uint8_t op, const redisReply *reply) {
     if (reply->type == REDIS_REPLY_ERROR) {
-        driver_say(r->driver.trouble, "%s", reply->str);
+        driver_say(r->driver.trouble, "%s%s", reply->str,
+                   strncmp(reply->str, "NOPERM", 6) == 0 ? ". --prefix chooses other keys" : "");
         return LOAD_FAILED;
     }
     if (reply->type == REDIS_REPLY_NIL && (op == LOAD_TAKE || op == LOAD_TRY)) return LOAD_HELD;

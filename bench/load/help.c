@@ -15,7 +15,8 @@ static const char *const paragraphs[] = {
     "The first form measures one load. By default, that is one client which acquires\n"
     "and releases a free lock. The second form measures each system in alternating\n"
     "rounds: with one client, at a fixed rate, and with many clients. The last of\n"
-    "these loads takes all the capacity it can get, so other clients will notice it.\n",
+    "these loads takes all the capacity it can get, so other clients will notice it.\n"
+    "--rounds and --plot also choose the second form, even without another system.\n",
 
     "It writes only below bench/RUN/, where RUN is a random number, and removes all of\n"
     "that at the end, also after Ctrl-C. After kill -9, it expires within a minute plus\n"
@@ -77,7 +78,7 @@ static const char *const paragraphs[] = {
     "  -h, --help, --version\n",
 
     "Exit status: 0 done; 1 a system could not be measured or cleaned up, or operations\n"
-    "of a comparison failed; 2 wrong usage; 3 the system does not have the operation.\n",
+    "failed; 2 wrong usage; 3 the system does not have the operation.\n",
 
     "Examples\n"
     "  conclave-bench -e host1:7100,host2:7100,host3:7100 -t 30\n"

@@ -30,15 +30,16 @@ static int measure_one(const struct arguments *a, FILE *out) {
         console_say("%s: %s", kind->name, m.trouble);
         return EXIT_UNFINISHED;
     }
-    (a->json ? report_json : report_table)(&m.run, kind, &m.result, out);
-    // Scripts that call it `load` expect no further line, and 0 whenever there is a result.
+    // Scripts that call it `load` expect their table, and 0 whenever there is a result.
     bool is_load = strcmp(program_invocation_short_name, "load") == 0;
-    if (!a->json && !is_load) report_tail(a->run.mix, &m.result, out);
+    if (a->json)
+        report_json(&m.run, kind, &m.result, out);
+    else
+        report_table(&m.run, kind, &m.result, is_load, out);
     if (m.about.remark[0] != 0) console_say("%s: %s", kind->name, m.about.remark);
     if (m.result.failed > 0) console_say("%s: the last failure: %s", kind->name, m.trouble);
     if (is_load) return EXIT_DONE;
-    bool all_failed = m.result.failed > 0 && m.result.ended == 0;
-    return all_failed || m.result.left_behind ? EXIT_UNFINISHED : EXIT_DONE;
+    return m.result.failed > 0 || m.result.left_behind ? EXIT_UNFINISHED : EXIT_DONE;
 }
 
 // ---------------------------------------------------------------- a comparison

@@ -36,10 +36,16 @@ double report_own_percent(const struct run_options *options, const struct run_re
 
 // ---------------------------------------------------------------- table
 
-static void row(const char *what, const struct histogram *histogram, FILE *out) {
+static void row(const char *what, const struct histogram *histogram, bool is_load, FILE *out) {
     fprintf(out, "%-18s", what);
-    for (uint32_t i = 0; i < COLUMNS; i++)
-        fprintf(out, " %10.1f", (double)histogram_at(histogram, columns[i].per_million) / 1e3);
+    for (uint32_t i = 0; i < COLUMNS; i++) {
+        uint32_t point = columns[i].per_million;
+        if (is_load ||
+            (i + 1 < COLUMNS ? histogram_resolves(histogram, point) : histogram->count > 0))
+            fprintf(out, " %10.1f", (double)histogram_at(histogram, point) / 1e3);
+        else
+            fprintf(out, " %10s", "-");
+    }
     fprintf(out, "\n");
 }
 
@@ -55,7 +61,8 @@ static void print_load(const struct run_options *options, FILE *out) {
             (double)options->warm_ns / 1e9);
 }
 
-void report_tail(const struct mix *mix, const struct run_result *result, FILE *out) {
+static void print_tail(const struct mix *mix, const struct run_result *result, FILE *out) {
+    if (result->first.count == 0) return;
     fprintf(out, "%s: p50 %.1f us, ", mix->first,
             (double)histogram_at(&result->first, 500000) / 1e3);
     if (!histogram_resolves(&result->first, TAIL)) {
@@ -72,14 +79,14 @@ void report_tail(const struct mix *mix, const struct run_result *result, FILE *o
 }
 
 void report_table(const struct run_options *options, const struct driver_kind *kind,
-                  const struct run_result *result, FILE *out) {
+                  const struct run_result *result, bool is_load, FILE *out) {
     fprintf(out, "%s: %s\n", kind->name, options->mix->summary);
     print_load(options, out);
     fprintf(out, "\n%-18s", "microseconds");
     for (uint32_t i = 0; i < COLUMNS; i++) fprintf(out, " %10s", columns[i].title);
     fprintf(out, "\n");
-    if (options->mix->step_count > 1) row("first step", &result->first, out);
-    row("operation", &result->whole, out);
+    if (options->mix->step_count > 1) row("first step", &result->first, is_load, out);
+    row("operation", &result->whole, is_load, out);
     fprintf(out,
             "\n%.0f operations/s; held by others %" PRIu64 ", failed %" PRIu64
             ", due but never begun %" PRIu64 "\nrequests refused for a moment %" PRIu64
@@ -90,6 +97,7 @@ void report_table(const struct run_options *options, const struct driver_kind *k
         fprintf(out, "processor time of the servers: %.1f us an operation\n", server_us(result));
     fprintf(out, "this program: %.0f %% of a core; steal: %.1f %%\n",
             report_own_percent(options, result), report_steal_percent(result));
+    if (!is_load) print_tail(options->mix, result, out);
 }
 
 // ---------------------------------------------------------------- JSON

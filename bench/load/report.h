@@ -11,10 +11,9 @@ double report_steal_percent(const struct run_result *result);
 // The CPU time of this program, in percent of a core.
 double report_own_percent(const struct run_options *options, const struct run_result *result);
 
+// is_load: for scripts, with a number in each cell, and without the line for p99.99.
 void report_table(const struct run_options *options, const struct driver_kind *kind,
-                  const struct run_result *result, FILE *out);
-// The line with p99.99 that may follow the table.
-void report_tail(const struct mix *mix, const struct run_result *result, FILE *out);
+                  const struct run_result *result, bool is_load, FILE *out);
 void report_json(const struct run_options *options, const struct driver_kind *kind,
                  const struct run_result *result, FILE *out);
 

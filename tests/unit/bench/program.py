@@ -84,7 +84,7 @@ class WithFakes(Servers):
         for client in (), ("--bare",):
             process = self.begin("-m", "put", *client)
             wait_until(lambda: self.count("keys") > 0, "a key")
-            self.conclave("lease", "revoke", re.search(r"\b[0-9a-f]{16}\b", self.conclave("lease", "list"))[0])
+            self.conclave("lease", "revoke", self.conclave("lease", "list").split()[0])
             self.stop(process, signal.SIGINT)
             self.expect_clean()
 
@@ -169,6 +169,16 @@ class WithFakes(Servers):
         self.refused(1, "OOM", *words)
         done = run(BUILD / "bench/load", *words)
         self.assertEqual((done.returncode, json.loads(done.stdout)["achieved"]), (0, 0))
+        table = self.refused(1, "OOM", *words[:-2]).stdout
+        self.assertRegex(table, r"\noperation( +-){5}\n")
+        self.assertNotIn("raise --seconds", table)
+
+        class Picky(Redis):
+            def answer(self, name, *rest):
+                denies = b"NX" in rest and rest[0].endswith(b"/0")
+                return b"-NOPERM\r\n" if denies else super().answer(name, *rest)
+
+        self.refused(1, "NOPERM. --prefix", *SHORT, "-d", "redis", "-e", self.serve(Picky))
 
     @needs("redis")
     def test_a_password_that_the_server_repeats_is_not_shown(self):
@@ -208,8 +218,10 @@ class WithFakes(Servers):
 class Byzantine(Servers):
     dev_options = ("--protocol", "bft", "--nodes", 5, "--etcd-port", 0)
 
-    def test_a_quorum_has_the_copies(self):
-        self.assertEqual(self.compare()["conclave"]["copies"], 4)
+    def test_it_is_described_with_its_quorum(self):
+        conclave = self.compare()["conclave"]
+        self.assertEqual(conclave["copies"], 4)
+        self.assertRegex(conclave["version"], r"^\d+\.\d+\.\d+$")
 
 
 @unittest.skipUnless((BUILD / "gateway/program/conclave-gateway").exists(), "the gateway is not built")
