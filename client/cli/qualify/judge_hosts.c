@@ -4,6 +4,10 @@
 
 #include "report.h"
 
+#define CHECK_LINKS                                                                                \
+    "If a link is down or silent, check its cable and switch. After a conflict, find the other "   \
+    "machine or node that has this address."
+
 static const struct {
     const char *text, *advice;
 } contacts[CONTACTS] = {
@@ -58,6 +62,23 @@ static uint16_t find_partner(const struct gathered *gathered, uint16_t node) {
     return 0;
 }
 
+// No firewall of the host is in the way of a DPDK port. `results` are those of one of the two ends.
+static const char *contact_advice(enum contact contact, const struct results *results) {
+    if (!results->is.is_dpdk || (contact != CONTACT_NONE && contact != CONTACT_DEAF))
+        return contacts[contact].advice;
+    if (strstr(results->says.setup, "net_af_") != NULL)
+        return "Start this command on all hosts within the time of --wait. If you did, run "
+               "'conclave tune' on both hosts. "
+               "The port's interface must be up ('ip link set NAME up'). With af_xdp, it must have "
+               "one queue for each group "
+               "('ethtool -L NAME combined N'), or frames are lost in the others. Also check the "
+               "cable, the VLAN and [cluster] nodes.";
+    return "Start this command on all hosts within the time of --wait. If you did, run 'conclave "
+           "tune' on both hosts, "
+           "and check the cable, the VLAN, the gateway, the filters of the switch and [cluster] "
+           "nodes.";
+}
+
 static void judge_contact(struct report *report, const struct gathered_host *host) {
     const struct gathered *gathered = report->gathered;
     const struct link_results *link;
@@ -65,7 +86,8 @@ static void judge_contact(struct report *report, const struct gathered_host *hos
     uint16_t partner = find_partner(gathered, host->node);
     char more[384] = "";
     if (witness == 0) return;
-    const char *drops = gathered_results(gathered, witness)->says.drops;
+    const struct results *seen = gathered_results(gathered, witness);
+    const char *drops = seen->says.drops;
     if (link->contact == CONTACT_LOST || link->contact == CONTACT_LEFT)
         (void)snprintf(more, sizeof more, " It was %s.", step_name(link->step));
     else if (link->contact != CONTACT_GOOD && partner != 0)
@@ -73,9 +95,11 @@ static void judge_contact(struct report *report, const struct gathered_host *hos
                        " Node %u does reach it, so look between these two hosts.", partner);
     else if (drops[0] != 0)
         (void)snprintf(more, sizeof more, " The port of node %u counted: %s.", witness, drops);
-    report_find(report, GRADE_BROKEN, "host.contact", host->node, contacts[link->contact].advice,
-                "Node %u at %s %s node %u.%s", host->node, host->address,
-                contacts[link->contact].text, witness, more);
+    report_find(
+        report, GRADE_BROKEN, "host.contact", host->node,
+        contact_advice((enum contact)link->contact, host->results != NULL ? host->results : seen),
+        "Node %u at %s %s node %u.%s", host->node, host->address, contacts[link->contact].text,
+        witness, more);
 }
 
 static void judge_settings(struct report *report, const struct gathered_host *model,
@@ -107,6 +131,12 @@ static const struct gathered_host *find_model(const struct gathered *gathered) {
     return model;
 }
 
+static const char *links_advice(const struct texts *says) {
+    return strstr(says->links, "net_af_") != NULL
+               ? "The interface that iface= names must be up: 'ip link set NAME up'. " CHECK_LINKS
+               : CHECK_LINKS;
+}
+
 void judge_hosts(struct report *report) {
     const struct gathered *gathered = report->gathered;
     const struct gathered_host *model = find_model(gathered);
@@ -117,11 +147,8 @@ void judge_hosts(struct report *report) {
         const struct texts *says = &host->results->says;
         judge_settings(report, model, host);
         if (says->links[0] != 0)
-            report_find(
-                report, GRADE_BROKEN, "host.links", host->node,
-                "If a link is down or silent, check its cable and switch. After a conflict, "
-                "find the other machine or node that has this address.",
-                "Not all links of node %u are up: %s.", host->node, says->links);
+            report_find(report, GRADE_BROKEN, "host.links", host->node, links_advice(says),
+                        "Not all links of node %u are up: %s.", host->node, says->links);
         if (says->failure[0] != 0)
             report_find(report, GRADE_BROKEN, "host.failure", host->node,
                         "Remove the cause, and run this command again. If a disk hangs, the "

@@ -256,6 +256,18 @@ static void absent_hosts_are_named_once(void **state) {
           "stopped answering node 2. It was measuring the network");
 }
 
+static void advice_about_silence_suits_the_port(void **state) {
+    link_of(1, 3)->contact = CONTACT_DEAF;
+    finds(GRADE_BROKEN, "host.contact", 3, "the filters of the switch");
+    strcpy(hosts[2].says.setup, "dpdk net_af_xdp0");
+    finds(GRADE_BROKEN, "host.contact", 3, "ethtool -L");
+    hosts[2].is.is_dpdk = 0;
+    finds(GRADE_BROKEN, "host.contact", 3, "firewall");
+    make_link(1, 3);
+    strcpy(hosts[1].says.links, "net_af_xdp0=down");
+    finds(GRADE_BROKEN, "host.links", 2, "ip link set NAME up");
+}
+
 static void the_odd_settings_are_named(void **state) {
     strcpy(hosts[0].says.settings, "[a] b = 1\n[c] d = 25");
     finds(GRADE_BROKEN, "host.settings", 1, "Node 1 has '[c] d = 25', but node 2 has '[c] d = 2'");
@@ -316,6 +328,7 @@ SUITE(qualify_judge) {
         TEST(no_write_is_below_its_floor),
         TEST(advice_is_printed_once),
         TEST(absent_hosts_are_named_once),
+        TEST(advice_about_silence_suits_the_port),
         TEST(the_odd_settings_are_named),
         TEST(locks_are_judged_honestly),
         TEST(text_of_peers_stays_text),
