@@ -164,7 +164,7 @@ static const struct config_key keys[] = {
     {"wal", "scrub", CONFIG_KIND_DURATION, false, FIELD(node.scrub_ns), .fallback = "3600s",
      .min = 0, .max = SCRUB_MAX},
     {"wal", "submit", CONFIG_KIND_CHOICE, false, FIELD(submit), .fallback = "direct",
-     .choices = {"direct", "worker"}},
+     .choices = {"direct", "worker"}, .replaceable = true},
 
     {"snapshot", "at", CONFIG_KIND_PERCENT, false, FIELD(node.snapshot_percent), .fallback = "50",
      .min = 1, .max = SNAPSHOT_MAX},

@@ -194,7 +194,7 @@ static int on_key(void *context, const char *section, const char *name, const ch
         return 1;
     }
     uint32_t *line = &reader->lines[key - reader->table.keys];
-    if (*line != 0) {
+    if (*line != 0 && !key->replaceable) {
         config_error(reader, reader->line, section, name,
                      "already set in line %u; delete one of the two lines", *line);
         return 1;

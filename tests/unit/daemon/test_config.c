@@ -204,6 +204,8 @@ static void names_that_are_none(void **state) {
                "log_size, window, lease_reads");
     must_refuse(MINIMUM "[raft]\nwindow = 3\nwindow = 3\n",
                 "f:9: [raft] window: already set in line 8; delete one of the two lines");
+    accept_text(MINIMUM "[wal]\nsubmit = worker\n[wal]\nsubmit = direct\n");
+    assert_int_equal(config.submit, CONFIG_SUBMIT_DIRECT);
 }
 
 static void files_that_are_none(void **state) {
