@@ -99,6 +99,14 @@ static void poll_port(conclave_dpdk_t *dpdk, uint64_t now_ns) {
     if (dpdk->held_count > 0) send_held(dpdk, now_ns);
 }
 
+// Once for each pass over the handles, so that many handles do not nap many times. One of the users
+// is the program.
+static void let_others_run(conclave_dpdk_t *dpdk) {
+    if (++dpdk->empty_polls + 1 < dpdk->users) return;
+    dpdk->empty_polls = 0;
+    yielding_try_or_nap(&dpdk->yielding);
+}
+
 static uint32_t channel_receive(struct transport *transport, uint64_t now_ns,
                                 struct engine_datagram datagrams[TRANSPORT_BURST]) {
     struct channel *channel = (struct channel *)transport;
@@ -106,8 +114,7 @@ static uint32_t channel_receive(struct transport *transport, uint64_t now_ns,
     // An empty ring starts again at its first packet, which is still in the CPU's cache.
     channel->first = channel->count ? (channel->first + channel->lent) % INBOX_PACKETS : 0;
     // Yielding before the poll, instead of after the last one, lets a reply be handled at once.
-    if (channel->dpdk->yield && channel->lent + channel->count == 0)
-        yielding_try_or_nap(&channel->dpdk->yielding);
+    if (channel->dpdk->yield && channel->lent + channel->count == 0) let_others_run(channel->dpdk);
     if (channel->count < TRANSPORT_BURST) poll_port(channel->dpdk, now_ns);
     channel->lent = channel->count < TRANSPORT_BURST ? channel->count : TRANSPORT_BURST;
     for (uint32_t i = 0; i < channel->lent; i++) {

@@ -22,8 +22,9 @@ struct conclave_dpdk {
     struct conclave_dpdk_queue queue; // poll is NULL if the library polls the devices itself
     bool yield;
     struct yielding yielding;
-    pid_t process;  // that started the port
-    uint32_t users; // the open channels, and the program until it stops the port
+    uint32_t empty_polls; // since it has yielded
+    pid_t process;        // that started the port
+    uint32_t users;       // the open channels, and the program until it stops the port
 
     struct packet received[PACKET_BURST], *receiving[PACKET_BURST];
     struct packet staged[PACKET_BURST], *sending[PACKET_BURST];

@@ -1,6 +1,7 @@
 // libconclave-dpdk on a queue of the program. The device is made of rings. At their other end, this
 // test plays the network: it passes datagrams to and from a real cluster through sockets.
 #include <arpa/inet.h>
+#include <sched.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -314,6 +315,24 @@ static void test_wrong_options_are_explained(void **state) {
     }
 }
 
+static uint32_t yields;
+
+int sched_yield(void) {
+    yields++;
+    return 0;
+}
+
+static void test_idle_handles_yield_once_for_all(void **state) {
+    conclave_t *handles[HANDLES];
+    for (uint32_t i = 0; i < HANDLES; i++) handles[i] = open_handle();
+    connected = false;
+    yields = 0;
+    for (uint32_t i = 0; i < 100 * HANDLES; i++) conclave_process(handles[i % HANDLES]);
+    assert_in_range(yields, 1, 101);
+    connected = true;
+    for (uint32_t i = 0; i < HANDLES; i++) conclave_close(handles[i]);
+}
+
 #define WITH_PORT(test) cmocka_unit_test_setup_teardown(test, start_port, stop_port)
 
 int main(int argc, char **argv) {
@@ -322,6 +341,7 @@ int main(int argc, char **argv) {
     const struct CMUnitTest tests[] = {
         WITH_PORT(test_other_traffic_stays_with_the_program),
         WITH_PORT(test_handles_share_a_port),
+        WITH_PORT(test_idle_handles_yield_once_for_all),
         WITH_PORT(test_each_group_gets_a_handle),
         WITH_PORT(test_an_idle_handle_fills_only_its_own_inbox),
         WITH_PORT(test_the_first_datagram_waits_for_arp),
