@@ -75,6 +75,7 @@ print("dscp", packet[1] >> 2)' > "$out"
 listener=$!
 eventually "the listener" grep -q listening "$out"
 over_dpdk --vlan 7 --dscp 46 put tagged 1 > /dev/null
+ends_with 7 "ARP.*--vlan" over_dpdk --vlan 8 --timeout 200ms get tagged || die "a wrong VLAN: $(cat "$CLUSTER_DIR/said")"
 wait $listener
 same "the mark" "dscp 46" "$(tail -n 1 "$out")"
 cluster_test_end

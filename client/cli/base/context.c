@@ -195,7 +195,7 @@ bool cli_next_group(struct cli *cli) {
 }
 
 const char *cli_endpoints_hint(const struct cli *cli) {
-    if (cli->endpoints) return "";
+    if (cli->endpoints) return network_hint(&cli->network);
     return " Neither -e nor CONCLAVE_ENDPOINTS is set, so the default endpoints were "
            "used: " CLI_ENDPOINTS_DEFAULT ". To start a cluster there, run conclave dev.";
 }

@@ -30,6 +30,8 @@ void network_await_names(const char *endpoints, uint64_t until_ms);
 enum conclave_status network_open_dpdk(struct network *network,
                                        const struct conclave_options *options, conclave_t **handle,
                                        char *error);
+// What to add to an error about silence, with a blank before it. "": nothing.
+const char *network_hint(const struct network *network);
 void network_end(struct network *network);
 
 #endif

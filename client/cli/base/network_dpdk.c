@@ -50,6 +50,15 @@ enum conclave_status network_open_dpdk(struct network *network,
                                  : status;
 }
 
+const char *network_hint(const struct network *network) {
+    const char *name;
+    for (uint32_t i = 0; network->dpdk && (name = conclave_dpdk_counter_name(i)) != NULL; i++)
+        if (strcmp(name, "tx_packets") == 0 && conclave_dpdk_counter(network->dpdk, i) == 0)
+            return " The DPDK port has sent no request, because nobody has answered its ARP "
+                   "requests: check the cable, --address, --vlan and --gateway.";
+    return "";
+}
+
 void network_end(struct network *network) {
     conclave_dpdk_stop(network->dpdk);
     network->dpdk = NULL;

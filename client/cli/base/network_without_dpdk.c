@@ -10,4 +10,8 @@ enum conclave_status network_open_dpdk(struct network *network,
     return CONCLAVE_BAD_REQUEST;
 }
 
+const char *network_hint(const struct network *network) {
+    return "";
+}
+
 void network_end(struct network *network) {}
