@@ -64,7 +64,8 @@ static uint16_t find_partner(const struct gathered *gathered, uint16_t node) {
 
 // No firewall of the host is in the way of a DPDK port. `results` are those of one of the two ends.
 static const char *contact_advice(enum contact contact, const struct results *results) {
-    if (!results->is.is_dpdk || (contact != CONTACT_NONE && contact != CONTACT_DEAF))
+    if (!results->is.is_dpdk ||
+        (contact != CONTACT_NONE && contact != CONTACT_DEAF && contact != CONTACT_BUSY))
         return contacts[contact].advice;
     if (strstr(results->says.setup, "net_af_") != NULL)
         return "Start this command on all hosts within the time of --wait. If you did, run "

@@ -261,6 +261,8 @@ static void advice_about_silence_suits_the_port(void **state) {
     finds(GRADE_BROKEN, "host.contact", 3, "the filters of the switch");
     strcpy(hosts[2].says.setup, "dpdk net_af_xdp0");
     finds(GRADE_BROKEN, "host.contact", 3, "ethtool -L");
+    link_of(1, 3)->contact = CONTACT_BUSY;
+    finds(GRADE_BROKEN, "host.contact", 3, "ethtool -L");
     hosts[2].is.is_dpdk = 0;
     finds(GRADE_BROKEN, "host.contact", 3, "firewall");
     make_link(1, 3);
