@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base.h"
 #include "driver.h"
 #include "etcd.pb-c.h"
 #include "etcd_members.h"
@@ -18,6 +19,7 @@
 #define STATUS   (UINT64_MAX - 1) // tag of the calls that watch the size of the database
 // So many operations add a few MiB to it. The calls are too rare to affect p99.99.
 #define STATUS_EVERY 16384u
+#define STATUS_SHARE 8192u // bytes of a small quota for each operation between two such calls
 
 struct place {
     enum load_op op;
@@ -43,9 +45,9 @@ struct etcd {
     struct place *places;
     int64_t *leases;
     char base[DRIVER_BASE_BYTES];
-    bool own_locks; // etcd-lock
-    bool tells_status;
-    uint32_t started; // operations
+    bool own_locks;        // etcd-lock
+    uint32_t status_every; // operations. 0: it does not tell its status
+    uint32_t started;      // operations
 };
 
 // ---------------------------------------------------------------- asking
@@ -89,7 +91,7 @@ static void etcd_start(struct driver *driver, const struct load_call *call) {
     place->op = call->op;
     place->lease = call->lease;
     c->unsent = true;
-    if (e->tells_status && call->op != LOAD_REVOKE && ++e->started % STATUS_EVERY == 0)
+    if (e->status_every > 0 && call->op != LOAD_REVOKE && ++e->started % e->status_every == 0)
         grpc_call(c->grpc, ETCD_STATUS_PATH, STATUS, "", 0);
     if (call->op == LOAD_RENEW) {
         start_renewal(e, c, call->place, e->leases[call->lease]);
@@ -198,13 +200,27 @@ static const char *advice(const char *trouble) {
     return "";
 }
 
+// A full database ends the run. The reason for that stays, whatever fails afterwards.
+static void note_failure(struct driver *driver, enum load_op op, uint32_t status,
+                         const char *trouble) {
+    if (driver->lost) return;
+    bool is_full = strstr(trouble, "database space exceeded") != NULL;
+    driver->lost = is_full && op != LOAD_GRANT; // the cleanup needs the answers to all grants
+    if (is_full)
+        driver_say(driver->trouble,
+                   "its database is full, and it now refuses the writes of all clients. "
+                   "Run 'etcdctl compact REVISION', 'etcdctl defrag' and 'etcdctl alarm disarm'");
+    else
+        driver_say(driver->trouble, "gRPC status %u %s%s", status, trouble, advice(trouble));
+}
+
 static void on_reply(void *context, uint64_t tag, uint32_t status, const uint8_t *message,
                      uint32_t length) {
     struct connection *c = context;
     struct etcd *e = c->owner;
     enum load_outcome outcome = LOAD_FAILED;
     if (tag == STATUS) {
-        if (message != NULL &&
+        if (message != NULL && !e->driver.lost &&
             !etcd_members_have_room(message, length, e->options.quota_bytes, e->driver.trouble))
             e->driver.lost = true;
         return;
@@ -217,8 +233,7 @@ static void on_reply(void *context, uint64_t tag, uint32_t status, const uint8_t
                                   : judge(e, &e->places[at], message, length);
     if (status == GRPC_NOT_FOUND && e->places[at].op == LOAD_REVOKE) outcome = LOAD_DONE;
     if (outcome == LOAD_FAILED)
-        driver_say(e->driver.trouble, "gRPC status %u %s%s", status, grpc_trouble(c->grpc),
-                   advice(grpc_trouble(c->grpc)));
+        note_failure(&e->driver, e->places[at].op, status, grpc_trouble(c->grpc));
     e->driver.done(e->driver.context, at, outcome);
 }
 
@@ -260,7 +275,9 @@ static void etcd_close(struct driver *driver) {
 static bool connect_all(struct etcd *e, const struct driver_options *options, char error[256]) {
     struct etcd_members members;
     bool good = etcd_members_find(&members, options, &e->driver.about, error);
-    e->tells_status = members.tell_status;
+    e->status_every = members.quota_bytes == 0
+                          ? 0
+                          : (uint32_t)min_u64(members.quota_bytes / STATUS_SHARE + 1, STATUS_EVERY);
     for (uint32_t i = 0; good && i < options->connections; i++) {
         struct connection *c = &e->connections[i];
         grpc_close(c->grpc);

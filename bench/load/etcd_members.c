@@ -118,11 +118,14 @@ static bool examine(const struct etcd_members *members, uint32_t index, struct m
     return good;
 }
 
+static uint64_t quota_of(const struct member *member, uint64_t given_bytes) {
+    if (given_bytes > 0) return given_bytes;
+    return member->quota_bytes > 0 ? member->quota_bytes : DEFAULT_QUOTA_BYTES;
+}
+
 // etcd keeps each change until it is compacted, and refuses all writes once its quota is reached.
 static bool has_room(const struct member *member, uint64_t given_bytes, char error[256]) {
-    uint64_t quota_bytes = given_bytes > 0           ? given_bytes
-                           : member->quota_bytes > 0 ? member->quota_bytes
-                                                     : DEFAULT_QUOTA_BYTES;
+    uint64_t quota_bytes = quota_of(member, given_bytes);
     if (member->size_bytes <= quota_bytes / 4 * 3) return true;
     driver_say(error,
                "its database has %" PRIu64 " MiB, over three quarters of a quota of %" PRIu64
@@ -146,7 +149,7 @@ bool etcd_members_find(struct etcd_members *members, const struct driver_options
                        struct driver_about *about, char error[256]) {
     struct endpoints *usable = &members->usable;
     uint32_t count = 0, leader = UINT32_MAX;
-    members->tell_status = false;
+    members->quota_bytes = 0;
     members->login = options->login;
     if (!driver_endpoints(options, &style, usable, &members->security, error)) return false;
     *about = (struct driver_about){.sync = SYNC_ASSUMED, .encrypted = members->security.tls};
@@ -154,11 +157,13 @@ bool etcd_members_find(struct etcd_members *members, const struct driver_options
         struct member member = {0};
         if (!examine(members, i, &member, about, error)) continue;
         if (!has_room(&member, options->quota_bytes, error)) return false;
-        members->tell_status |= member.known;
+        uint64_t quota_bytes = quota_of(&member, options->quota_bytes);
+        if (member.known && (members->quota_bytes == 0 || quota_bytes < members->quota_bytes))
+            members->quota_bytes = quota_bytes;
         if (member.leads) leader = count;
         usable->list[count++] = usable->list[i];
     }
-    if (!members->tell_status)
+    if (members->quota_bytes == 0)
         driver_say(about->remark,
                    "this user may not read its status, so the leader and the room in "
                    "its database are unknown");

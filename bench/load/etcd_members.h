@@ -10,7 +10,7 @@ struct etcd_members {
     struct endpoints usable;
     struct tcp_security security;
     struct driver_login login;
-    bool tell_status; // to this user
+    uint64_t quota_bytes; // the smallest one. 0: none tells its status to this user
 };
 
 #define ETCD_STATUS_PATH "/etcdserverpb.Maintenance/Status"

@@ -96,6 +96,15 @@ class Etcd:
         self.assertIn("OK", run("etcdctl", "--endpoints", at, "put", "theirs", 2).stdout)
         self.refused(1, "three quarters", *BRIEF, "--etcd", at, *quota)
 
+    def test_a_full_database_ends_the_run(self):
+        port = next(PORTS)
+        self.member(port, "--initial-cluster", f"{port}=http://127.0.0.1:{port + 1}", "--quota-backend-bytes", 1 << 20)
+        at, wrong = f"127.0.0.1:{port}", ("--etcd-quota", 2048)
+        wait_until(lambda: "OK" in run("etcdctl", "--endpoints", at, "put", "theirs", 1).stdout, "etcd")
+        for _ in "while it fills", "when it is full":
+            done = self.refused(1, "alarm disarm", "-d", "etcd", "-e", at, "-m", "put", "-c", 64, "-t", 600, *wrong)
+            self.assertNotIn("cleanup", done.stderr)
+
     def test_tls_and_users(self):
         port, (cert, key), (own, own_key) = next(PORTS), self.certificate("etcd"), self.certificate("nobody")
         files = "--cert-file", cert, "--key-file", key, "--trusted-ca-file", own, "--client-cert-auth"
