@@ -65,6 +65,7 @@ static struct port *open_dpdk(const struct config *config, host_dpdk_fn dpdk, st
         snprintf(error, 256, "[port] type = dpdk works only in conclaved; set type = udp");
         return NULL;
     }
+    // cppcheck-suppress returnDanglingLifetime ; it takes the call for an initializer
     return dpdk(&options, error);
 }
 

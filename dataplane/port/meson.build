@@ -23,3 +23,10 @@ conclave_port_dpdk = static_library('conclave_port_dpdk', 'port_dpdk.c', 'dpdk_d
     dependency('libbpf', include_type: 'system')])
 port_dpdk_dep = declare_dependency(link_with: [conclave_port_dpdk, conclave_net, conclave_port],
   dependencies: [dpdk_dep, names_dep], include_directories: inc_port)
+
+# What `conclave tune` must know about this DPDK.
+dpdk_build = {'prefix': '#include <rte_build_config.h>', 'dependencies': dependency('libdpdk')}
+dpdk_plugins = cc.get_define('RTE_EAL_PMD_PATH', kwargs: dpdk_build).strip('"')
+dpdk_unpacks = cc.get_define('RTE_HAS_LIBARCHIVE', kwargs: dpdk_build) != ''
+dpdk_version = dependency('libdpdk').version().split('.') # the number of its libraries rises each November
+dpdk_abi_number = dpdk_version[0].to_int() + (dpdk_version[1] == '11').to_int()

@@ -5,12 +5,9 @@ tune_sources = tune_pure_sources + files('root.c', 'read_cpus.c', 'read_net.c', 
   'read_system.c', 'print.c', 'changes.c', 'tune.c')
 
 if server # what tune must know about the DPDK that the server is built with
-  dpdk_build = {'prefix': '#include <rte_build_config.h>', 'dependencies': dependency('libdpdk')}
-  dpdk_plugins = cc.get_define('RTE_EAL_PMD_PATH', kwargs: dpdk_build).strip('"')
-  dpdk_version = dependency('libdpdk').version().split('.') # the number of its libraries rises each November
-  tune_build = configuration_data({'DPDK_ABI_NUMBER': dpdk_version[0].to_int() + (dpdk_version[1] == '11').to_int()})
+  tune_build = configuration_data({'DPDK_ABI_NUMBER': dpdk_abi_number})
   tune_build.set_quoted('DPDK_PLUGINS', dpdk_plugins)
-  tune_build.set10('DPDK_UNPACKS', cc.get_define('RTE_HAS_LIBARCHIVE', kwargs: dpdk_build) != '')
+  tune_build.set10('DPDK_UNPACKS', dpdk_unpacks)
   tune_build.set_quoted('CONCLAVE_DROP_INS', get_option('prefix') / get_option('datadir') / 'conclave/systemd')
   configure_file(output: 'tune_build.h', configuration: tune_build)
 endif
