@@ -78,13 +78,17 @@ nft flush chain ip path in
 say "node 1 is reached at an address that it does not bind"
 cluster_stop 1
 sed -i '/^data_dir/a listen = 10.9.1.1:7200' "$CLUSTER_DIR/node1.ini"
-# In one transaction. Otherwise a heartbeat can begin a connection before the rules exist, which is then never translated.
+# A heartbeat could begin a connection before the rules exist, which is then never translated. Even one transaction
+# turns on the tracking of connections first. So until then, a chain before the tracking drops the heartbeats.
+nft add chain ip path early '{ type filter hook output priority -300; }'
+nft add rule ip path early ip daddr 10.9.0.1 udp dport 7100 drop
 nft -f - << RULES
 add chain ip path out { type nat hook output priority -100; }
 add chain ip path back { type nat hook postrouting priority 100; }
 add rule ip path out ip daddr 10.9.0.1 udp dport 7100 dnat to 10.9.1.1:7200
 add rule ip path back ip saddr 10.9.1.1 udp sport 7200 snat to 10.9.0.1:7100
 RULES
+nft flush chain ip path early
 cluster_start 1
 eventually "node 1 to lead" eval 'conclave member lead 1 > /dev/null 2>&1'
 works published
