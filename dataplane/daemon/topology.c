@@ -31,6 +31,7 @@ struct lcore {
     bool waits_for_disk;   // one of its stages does
     uint32_t empty_rounds; // in a row
     struct yielding yielding;
+    uint64_t busy_since_ns;    // start of the first round after it has idled
     uint64_t yielded_ns;       // only if it spins
     uint64_t last_ns;          // start of the previous round; 0: the thread has idled since then
     const uint64_t *allocated; // bytes, counted by jemalloc for this thread; NULL: unknown
@@ -191,6 +192,7 @@ static void lcore_idle(struct lcore *lcore, uint64_t now_ns) {
     bool crowded = yielding_is_paused(&lcore->yielding, now_ns);
     bool writes = atomic_load_explicit(&lcore->topology->disk_waiters, memory_order_relaxed) > 0;
     lcore->last_ns = 0;
+    if (empty == 0) yielding_note_work(&lcore->yielding, now_ns - lcore->busy_since_ns);
     if (writes && (crowded || lcore->real_time)) {
         nap_for_disk(lcore);
     } else if (lcore->idle == TOPOLOGY_SPIN && !crowded) {
@@ -221,6 +223,7 @@ static void publish_disk_wait(struct lcore *lcore) {
 
 static void record_round_time(struct lcore *lcore, uint64_t now_ns) {
     uint64_t us = lcore->last_ns != 0 ? (now_ns - lcore->last_ns) / 1000 : 0;
+    if (lcore->last_ns == 0) lcore->busy_since_ns = now_ns;
     lcore->last_ns = now_ns;
     if (us >
         atomic_load_explicit(&lcore->counters[TOPOLOGY_COUNT_LONGEST_US], memory_order_relaxed))

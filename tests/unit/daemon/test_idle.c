@@ -83,6 +83,17 @@ static void pauses_grow_while_the_neighbour_stays(void **state) {
     assert_int_equal(pause_after_long_yield(&yielding, &now_ns), 0);
 }
 
+static void only_large_batches_excuse_long_yields(void **state) {
+    struct yielding yielding = {0};
+    for (uint32_t i = 0; i < 1000; i++) yielding_note_work(&yielding, YIELDING_BATCH_NS - 1);
+    assert_int_equal(yielding_note(&yielding, 0, YIELDING_LONG_NS), YIELDING_LONG);
+    yielding_note_work(&yielding, MS_NS / 2);
+    assert_int_equal(yielding_note(&yielding, 0, 4 * MS_NS), YIELDING_SHORT);
+    assert_int_equal(yielding_note(&yielding, 0, 4 * MS_NS), YIELDING_LONG);
+    yielding_note_work(&yielding, SECOND_NS); // a long burst does not excuse all that follows
+    assert_int_equal(yielding_note(&yielding, 0, 2 * YIELDING_CREDIT_MAX_NS), YIELDING_LONG);
+}
+
 // ---------------------------------------------------------------- threads
 
 static _Atomic bool disk_is_busy;
@@ -216,6 +227,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(single_long_yields_cause_no_pause),
         cmocka_unit_test(pauses_grow_while_the_neighbour_stays),
+        cmocka_unit_test(only_large_batches_excuse_long_yields),
         cmocka_unit_test(spinning_gives_way_while_another_thread_waits_for_the_disk),
         cmocka_unit_test(spinning_gives_way_now_and_then_without_the_disk),
         cmocka_unit_test(a_real_time_thread_sleeps_for_the_disk),
