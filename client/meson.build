@@ -2,14 +2,20 @@
 # wire format.
 inc_engine = include_directories('engine')
 conclave_engine = static_library('conclave_engine',
-  'engine/engine.c', 'engine/request.c', 'engine/send.c', 'engine/reply.c', 'engine/receive.c',
-  'engine/session.c', 'engine/route.c', 'engine/seek.c', 'engine/round_trip.c', 'engine/lease.c',
-  'engine/claim.c', 'engine/orphan.c', 'engine/acquire_all.c', 'engine/grant.c', 'engine/watch.c', 'engine/call.c',
-  'engine/admit.c', 'engine/agree.c', 'engine/agree_watch.c', 'engine/retry.c', 'engine/timers.c', 'engine/train.c', 'engine/members.c', 'engine/paths.c',
-  'engine/feed.c', 'engine/mirror.c', 'engine/keep.c', 'engine/wanted.c', 'engine/local.c', 'engine/convert.c',
-  'engine/revoked.c', 'engine/retired.c',
-  'engine/transfer.c', 'engine/commit.c', 'engine/steps.c', 'engine/fetch.c',
-  include_directories: [inc_public, inc_wire])
+  'engine/engine.c', 'engine/operations.c', 'engine/cluster.c',
+  'engine/common/counters.c', 'engine/common/timers.c',
+  'engine/requests/admit.c', 'engine/requests/agree.c', 'engine/requests/agree_watch.c', 'engine/requests/call.c',
+  'engine/requests/members.c', 'engine/requests/paths.c', 'engine/requests/problem.c', 'engine/requests/question.c',
+  'engine/requests/receive.c', 'engine/requests/reply.c', 'engine/requests/request.c', 'engine/requests/requests.c',
+  'engine/requests/retired.c', 'engine/requests/retry.c', 'engine/requests/revoked.c', 'engine/requests/round_trip.c',
+  'engine/requests/route.c', 'engine/requests/seek.c', 'engine/requests/send.c', 'engine/requests/session.c',
+  'engine/requests/train.c',
+  'engine/locks/acquire_all.c', 'engine/locks/claim.c', 'engine/locks/convert.c', 'engine/locks/grant.c',
+  'engine/locks/keep.c', 'engine/locks/lease.c', 'engine/locks/local.c', 'engine/locks/locks.c',
+  'engine/locks/orphan.c', 'engine/locks/wanted.c',
+  'engine/watches/feed.c', 'engine/watches/mirror.c', 'engine/watches/watch.c',
+  'engine/transfers/commit.c', 'engine/transfers/fetch.c', 'engine/transfers/steps.c', 'engine/transfers/transfer.c',
+  include_directories: [inc_public, inc_wire, inc_engine])
 # For the simulator and the tests: the engine without the library.
 engine_dep = declare_dependency(link_with: conclave_engine, dependencies: wire_dep,
   include_directories: [inc_public, inc_engine])

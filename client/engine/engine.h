@@ -16,141 +16,15 @@
 // come. Callbacks run inside engine_receive(), engine_tick() and engine_close(). They may start
 // operations. A function that starts an operation calls no callback. The state is consistent during a
 // callback, and none of it is on the stack: engine_forked() works even if the callback never returns.
+//
+// The engine has four parts, and each has its own state. requests/ talks to the cluster. locks/,
+// watches/ and transfers/ use it, and know nothing of each other. engine.c connects them.
 #ifndef CONCLAVE_CLIENT_ENGINE_H
 #define CONCLAVE_CLIENT_ENGINE_H
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include "commit.h"
-#include "conclave.h"
-#include "conclave/commit.h"
-#include "conclave_ops.h"
-
-#define ENGINE_ENDPOINTS_MAX  9u // as many as a group has voters
-#define ENGINE_ADDRESSES_MAX  4u // of one name, for questions to its node
-#define ENGINE_NODES_MAX      (ENGINE_ENDPOINTS_MAX + WIRE_MEMBERS_MAX + 9u) // with learned ones
-#define ENGINE_OPERATIONS_MAX 4096u // these limits keep sums far from overflow
-#define ENGINE_LEASES_MAX     4096u
-#define ENGINE_LOCKS_MAX      65536u
-#define ENGINE_WATCHES_MAX    4096u
-
-// Status codes beside enum wire_status_code. conclave.h repeats the numbers.
-#define ENGINE_TIMEOUT 64u
-#define ENGINE_CLOSED  65u
-#define ENGINE_LIMIT   66u
-
-enum engine_notice {
-    ENGINE_NOTICE_SESSION_OPENED = 1,
-    ENGINE_NOTICE_SESSION_LOST,
-    ENGINE_NOTICE_LEADER
-};
-typedef void (*engine_notice_fn)(void *context, enum engine_notice notice, uint64_t value);
-// The cluster has taken a grant away although its lease is alive. reason: WIRE_FORCED or
-// WIRE_PREEMPTED. The name is not zero-terminated.
-typedef void (*engine_taken_fn)(void *context, uint8_t space, const char *name,
-                                uint32_t name_length, uint64_t token, uint16_t reason);
-
-struct engine_wishes { // of a lock's holder. Zeros: none
-    uint8_t bits;      // enum wire_wish
-    uint64_t keep_ns;  // UINT64_MAX: for ever
-    conclave_wanted_fn on_wanted;
-    void *context;
-};
-static inline struct engine_wishes engine_wish(uint64_t keep_ns, conclave_wanted_fn on_wanted,
-                                               void *context) {
-    uint8_t bits = keep_ns ? WIRE_WISH_LISTEN | WIRE_WISH_KEEP : on_wanted ? WIRE_WISH_LISTEN : 0;
-    return (struct engine_wishes){bits, keep_ns, on_wanted, context};
-}
-
-struct engine_options {
-    uint64_t endpoints[ENGINE_ENDPOINTS_MAX]; // wire_endpoint_pack()
-    uint32_t endpoint_count;                  // 1 to ENGINE_ENDPOINTS_MAX
-    // If either is 0, the engine takes both from the first answer to WIRE_OP_STATUS.
-    uint64_t cluster;
-    uint32_t groups;    // number of groups in the cluster
-    uint32_t group;     // the group that this engine talks to ...
-    uint64_t name_hash; // ... or, if not 0, the group of the names with this wire_name_hash()
-    uint64_t seed;      // for jitter
-    uint64_t nonce;     // identifies a session when it is opened; must be truly random
-    // Returns a truly random number. The engine needs it for the nonce of each further session, as
-    // copies of this process would otherwise open the same one. NULL: the engine derives nonces
-    // from `nonce`.
-    uint64_t (*draw_random)(void *context);
-    uint64_t timeout_ns;    // of an operation
-    uint32_t operations;    // limit: open operations of the caller
-    uint32_t leases;        // limit: leases that the engine renews
-    uint32_t locks;         // limit: locks and leaderships that the caller holds or waits for
-    uint32_t watches;       // limit: open watches
-    uint32_t more_sessions; // limit: sessions beside the first one
-    uint32_t window;        // limit: open sequence numbers of a session; 0: WIRE_SESSION_WINDOW
-    bool sealed;            // the caller seals all datagrams
-    // The ids of all nodes of a cluster in the Byzantine mode (agree.h), which also needs `cluster`. 0: it runs Raft.
-    uint32_t voter_count;
-    uint16_t voters[WIRE_VOTERS_MAX];
-    engine_notice_fn notice;
-    engine_taken_fn taken;
-    // Calls the `lost` of a lease. NULL: the engine calls it directly.
-    void (*tell_lost)(void *context, conclave_lost_fn lost, void *lost_context, uint64_t lease,
-                      uint16_t reason);
-    // The same for `on_wanted`.
-    void (*tell_wanted)(void *context, struct engine_wishes wishes, const char *name,
-                        uint64_t token);
-    void *context; // for these five functions
-};
-
-struct engine_result {
-    uint16_t op;
-    uint16_t status; // enum wire_status_code, or ENGINE_*
-    uint16_t detail;
-    uint16_t value_length;
-    uint8_t mode; // of the request
-    uint8_t name_length;
-    uint64_t session;
-    uint64_t sequence; // only with WIRE_UNKNOWN
-    uint64_t lease;    // for operations on leases and locks
-    WIRE_REPLY_NUMBERS;
-    uint64_t index;
-    uint64_t first_sent_ns; // 0: never sent
-    uint64_t round_trip_ns; // 0: sent more than once, or never
-    uint32_t attempts;
-    const char *name;  // of the request, not zero-terminated; valid until the callback starts
-                       // another operation
-    const void *value; // valid during the callback
-};
-typedef void (*engine_done_fn)(void *context, const struct engine_result *result);
-
-// An operation that is one request and one reply. Its fields are those of struct wire_request.
-// Locks that wait, leases that are renewed, and watches have their own functions below.
-struct engine_call {
-    uint16_t op;
-    uint8_t mode;
-    uint8_t name_length;
-    uint16_t count;
-    uint16_t value_length; // at most WIRE_VALUE_MAX
-    bool urgent;           // takes precedence when the session's window is full
-    bool value_stays;      // only inside the engine: don't copy the value, it outlives the request
-    uint32_t endpoint;     // the node to ask, for WIRE_OP_STATUS, _COUNTERS, _TRACES and _WATCH
-    const char *name;
-    const void *value;
-    WIRE_REQUEST_NUMBERS;
-    uint64_t timeout_ns; // 0: engine_options.timeout_ns
-};
+#include "common/types.h"
 
 struct engine; // opaque
-
-struct engine_datagram {
-    uint64_t endpoint;
-    uint32_t length;
-    const void *bytes; // valid until the next call into the engine
-    bool joins;        // it may be sent in one train with the previous datagram (train.c)
-    bool opened;       // received: it was sealed, so it has no checksum
-    bool outdated;     // if opened: its channel may be from credentials that have been replaced
-    // If opened with length 0, the node has lost its channel. 0: it gets the first frame again on a new
-    // one. Otherwise it has named this leader, without proof.
-    uint64_t leader;
-};
 
 size_t engine_bytes(const struct engine_options *options);
 size_t engine_bytes_to_zero(const struct engine_options *options); // the rest may have any content
@@ -200,20 +74,6 @@ void engine_give_up_transfer(struct engine *engine, const void *context);
 
 // ---------------------------------------------------------------- locks and elections
 
-// conclave.h describes waiting, re-entry and cancelling.
-struct engine_acquire_options {
-    uint8_t space;         // WIRE_SPACE_LOCK, WIRE_SPACE_ELECTION
-    uint8_t mode;          // enum wire_mode; in an election enum wire_policy
-    uint16_t permits;      // WIRE_MODE_PERMIT
-    uint16_t value_length; // only in an election
-    uint32_t priority;     // only in an election
-    uint32_t name_length;
-    const char *name;
-    const void *value;
-    uint64_t lease;
-    uint64_t wait_ms;            // as `amount` of WIRE_OP_LOCK_ACQUIRE
-    struct engine_wishes wishes; // only for a lock
-};
 uint16_t engine_acquire(struct engine *engine, uint64_t now_ns,
                         const struct engine_acquire_options *options, engine_done_fn done,
                         void *context);
@@ -223,13 +83,6 @@ uint16_t engine_acquire(struct engine *engine, uint64_t now_ns,
 uint16_t engine_acquire_all(struct engine *engine, uint64_t now_ns, const void *list,
                             uint32_t length, uint64_t lease, uint64_t wait_ms, engine_done_fn done,
                             void *context);
-struct engine_release_options {
-    uint8_t space;
-    uint32_t name_length;
-    const char *name;
-    uint64_t token;
-    uint64_t lease; // 0: the engine adds it if it knows which lease holds the token
-};
 uint16_t engine_release(struct engine *engine, uint64_t now_ns,
                         const struct engine_release_options *options, engine_done_fn done,
                         void *context);
@@ -247,12 +100,6 @@ void engine_give_up_claim(struct engine *engine, uint64_t now_ns, const void *co
 uint64_t engine_held_token(const struct engine *engine, uint64_t now_ns, uint8_t space,
                            const char *name, uint32_t name_length);
 
-// conclave/kept.h describes these. The lengths of their names must be valid.
-struct engine_convert_options {
-    struct engine_release_options grant; // of a lock, with its lease
-    uint8_t mode;                        // WIRE_MODE_EXCLUSIVE or _SHARED
-    uint64_t wait_ms;
-};
 uint16_t engine_convert(struct engine *engine, uint64_t now_ns,
                         const struct engine_convert_options *options, engine_done_fn done,
                         void *context);
@@ -287,50 +134,12 @@ static inline uint64_t engine_lock_held(const struct engine *engine, uint64_t no
 
 // ---------------------------------------------------------------- watches
 
-// Name and value follow the event. All are valid during the callback.
-typedef void (*engine_event_fn)(void *context, const struct wire_happened *event);
-typedef void (*engine_watch_end_fn)(void *context, uint16_t status, uint64_t revision);
-struct engine_progress {
-    uint64_t complete; // all events up to and including this revision have been reported
-    uint64_t changed;  // see feed.h. As of `complete`, or 0 if the node has later entries
-    uint64_t access;   // as of the node's newest entry
-    uint64_t time_ns;  // cluster time of that entry
-    bool has_hidden;   // a mirror has missed events so far, because it may not read their keys
-};
-typedef void (*engine_progress_fn)(void *context, const struct engine_progress *progress);
-struct engine_watch_options { // conclave/watch.h describes watches
-    uint8_t space;
-    bool prefix; // all names that begin with `name`
-    uint32_t name_length;
-    const char *name;
-    uint64_t from; // first revision; 0: from now on
-    engine_event_fn on_event;
-    engine_watch_end_fn on_end;
-    void *context;
-    bool parts; // it also reports WIRE_WHAT_PART and WIRE_WHAT_DROPPED
-    // Only for WIRE_SPACE_KEY. It reports parts, and all readable internal keys, whatever its
-    // prefix. It asks the leader if it can, and waits until the cluster has FEATURE_COMMITS.
-    bool mirrors;
-    // May be NULL. Called after each burst of events, and whenever a node answers without events. A
-    // mirror gets such an answer at its start, and whenever `touched` has advanced.
-    engine_progress_fn on_progress;
-};
 uint16_t engine_watch_open(struct engine *engine, uint64_t now_ns,
                            const struct engine_watch_options *options, uint64_t *id);
 bool engine_watch_close(struct engine *engine, uint64_t id); // false: there is no such watch
 
 // ---------------------------------------------------------------- leases that the engine renews
 
-struct engine_lease_options {
-    uint64_t lease;     // an existing lease; 0: grant a new one
-    uint64_t ttl_ms;    // of a new lease
-    uint64_t margin_ms; // 0: 1 ms + TTL/20, at most 1 s
-    uint64_t delay_ms;  // lock-delay of a new lease
-    const char *note;   // of a new lease; it is left out if the cluster is too old for notes
-    uint16_t note_length;
-    conclave_lost_fn lost;
-    void *lost_context;
-};
 uint16_t engine_lease_keep(struct engine *engine, uint64_t now_ns,
                            const struct engine_lease_options *options, engine_done_fn done,
                            void *context);
@@ -403,88 +212,7 @@ const char *engine_problem(const struct engine *engine);
 // Is the problem that the credentials are dated before their name's limit? Then it tells both.
 bool engine_is_outdated(const struct engine *engine, uint64_t *issued_s, uint64_t *before_s);
 
-// Programs know these numbers from conclave_client_counter(), so add new counters at the end.
-enum engine_counter {
-    ENGINE_COUNT_DATAGRAMS_SENT,
-    ENGINE_COUNT_DATAGRAMS_RECEIVED,
-    ENGINE_COUNT_REQUESTS_SENT, // including retries
-    ENGINE_COUNT_REQUESTS_RESENT,
-    ENGINE_COUNT_REPLIES, // to open requests
-    ENGINE_COUNT_DROP_FRAME,
-    ENGINE_COUNT_DROP_SOURCE, // from an address that is not a known endpoint
-    ENGINE_COUNT_DROP_CLUSTER,
-    ENGINE_COUNT_DROP_GROUP,
-    ENGINE_COUNT_DROP_TYPE,
-    ENGINE_COUNT_DROP_STALE,  // no open request matches: late, duplicate or foreign
-    ENGINE_COUNT_DROP_STATUS, // a status that this library does not know
-    ENGINE_COUNT_NOT_LEADER,
-    ENGINE_COUNT_HINTS_FOLLOWED,
-    ENGINE_COUNT_HINTS_IGNORED,
-    ENGINE_COUNT_ENDPOINTS_ADDED,
-    ENGINE_COUNT_ROTATIONS,
-    ENGINE_COUNT_LEADER_QUESTIONS, // to other nodes, while the leader was silent
-    ENGINE_COUNT_LEADER_CHANGES,
-    ENGINE_COUNT_BUSY,
-    ENGINE_COUNT_WINDOW_FULL, // operations that waited for the session's window
-    ENGINE_COUNT_LIMIT,
-    ENGINE_COUNT_TIMEOUTS,
-    ENGINE_COUNT_UNKNOWN,
-    ENGINE_COUNT_SESSIONS_OPENED,
-    ENGINE_COUNT_SESSIONS_LOST,
-    ENGINE_COUNT_STALE_SEQUENCE,
-    ENGINE_COUNT_EVENTS,
-    ENGINE_COUNT_EVENTS_STALE,
-    ENGINE_COUNT_POLLS,
-    ENGINE_COUNT_GRANTS_BY_POLL,
-    ENGINE_COUNT_REENTRIES,
-    ENGINE_COUNT_TAKEN,       // grants that were taken away although their leases were alive
-    ENGINE_COUNT_RETRIES_ALL, // of acquiring several locks at once
-    ENGINE_COUNT_WATCH_QUESTIONS,
-    ENGINE_COUNT_WATCH_EVENTS,
-    ENGINE_COUNT_WATCH_REPEATED, // events that arrived again and were not reported
-    ENGINE_COUNT_KEEPALIVES,
-    ENGINE_COUNT_KEEPALIVES_FAILED,
-    ENGINE_COUNT_LEASES_LOST,
-    ENGINE_COUNT_SENDS_FAILED,     // always 0 here: the transport counts them
-    ENGINE_COUNT_SESSIONS_SHARED,  // abandoned because another process used them too
-    ENGINE_COUNT_SESSIONS_REFUSED, // further sessions that could not be opened
-    ENGINE_COUNT_RETRIES_HELD,     // held back, because enough other requests are being repeated
-    ENGINE_COUNT_TRAINS_LOST,
-    ENGINE_COUNT_POLLS_HELD,      // had to wait for their turn
-    ENGINE_COUNT_MEMBERS_LEARNED, // tables of members
-    ENGINE_COUNT_RELAYS, // times that a follower was asked to pass requests on, for a second
-    ENGINE_COUNT_PROBES,
-    ENGINE_COUNT_PATHS_NARROW,
-    ENGINE_COUNT_NOTES_REFUSED, // by a cluster that is too old for them
-    // In conclave_client_counter(), the counters of sealing come before these.
-    ENGINE_COUNT_ORPHANS,           // acquires that ended without a final answer (orphan.c)
-    ENGINE_COUNT_ORPHANS_GRANTED,   // ... and had been granted, so the engine released them
-    ENGINE_COUNT_ORPHANS_REFUSED,   // ... that the engine was not allowed to settle
-    ENGINE_COUNT_DENIALS_POSTPONED, // of revoked credentials (revoked.c)
-    ENGINE_COUNT_CREDENTIALS_REPLACED,
-    ENGINE_COUNT_RETIRED_REFUSED,   // handshakes, channels and frames of removed nodes (retired.c)
-    ENGINE_COUNT_RETIRED_FORGOTTEN, // times that the cluster seemed to be restored
-    // The caller that seals counts these with engine_note().
-    ENGINE_COUNT_HANDSHAKES,
-    ENGINE_COUNT_HANDSHAKES_FAILED,
-    ENGINE_COUNT_HANDSHAKES_REPEATED, // steps that got no answer
-    ENGINE_COUNT_TRAINS_REFUSED,      // always 0 here: the transport counts them
-    ENGINE_COUNT_FEED_GAPS,           // frames of a watch that were lost, or came out of order
-    ENGINE_COUNT_FEEDS_REFUSED,       // by a node that is too old for them
-    ENGINE_COUNT_COMMITS_REPEATED,    // because they had overtaken a part
-    ENGINE_COUNT_UPLOADS_REPEATED,    // commits that began again, because a part was missing
-    ENGINE_COUNT_UPLOADS_DROPPED,     // after a refusal
-    ENGINE_COUNT_WANTED,              // grants that another client has wanted
-    ENGINE_COUNT_WANTED_SEARCHES,     // renewals that showed other recalled grants than the events
-    ENGINE_COUNT_KEPT_REUSED,         // acquires that needed no packet
-    ENGINE_COUNT_KEPT_RETURNS,
-    ENGINE_COUNT_KEPT_RETURNS_REFUSED,
-    ENGINE_COUNT_KEPT_EVICTED,  // to make room for another lock
-    ENGINE_COUNT_DISAGREEMENTS, // the first f + 1 replies from the log were not equal
-    ENGINE_COUNTERS
-};
 void engine_note(struct engine *engine, enum engine_counter counter);
 uint64_t engine_counter(const struct engine *engine, enum engine_counter counter);
-const char *engine_counter_name(uint32_t counter); // NULL: there is no such counter
 
 #endif

@@ -170,7 +170,7 @@ enum conclave_status handle_start_background(conclave_t *handle, char *error);
 
 // ---- drive.c
 // Every function that drives or changes a handle calls this first. In a child process after fork(),
-// the first call makes the handle the child's own: see client/engine/session.c.
+// the first call makes the handle the child's own: see client/engine/requests/session.c.
 void handle_enter(conclave_t *handle);
 void handle_flush(conclave_t *handle); // sends packets, unless in a callback or a batch
 void handle_send(conclave_t *handle);  // also in a batch, but never in a callback

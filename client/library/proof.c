@@ -1,4 +1,4 @@
-// Asks for proofs. See conclave/proof.h. client/engine/agree.c collects the signatures.
+// Asks for proofs. See conclave/proof.h. client/engine/requests/agree.c collects the signatures.
 #include "blocking.h"
 #include "byzantine.h"
 

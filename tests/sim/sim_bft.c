@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "agree.h"
+#include "requests/agree.h"
 #include "sim_internal.h"
 
 static struct sim *current;
@@ -183,9 +183,9 @@ void sim_bft_describe(const struct sim_machine *machine) {
 // NOLINTBEGIN(bugprone-reserved-identifier)
 __typeof__(agree_take) __real_agree_take, __wrap_agree_take;
 
-const struct wire_head *__wrap_agree_take(struct engine *engine, uint32_t *endpoint,
+const struct wire_head *__wrap_agree_take(struct engine_requests *requests, uint32_t *endpoint,
                                           const struct wire_head *head) {
-    head = __real_agree_take(engine, endpoint, head);
+    head = __real_agree_take(requests, endpoint, head);
     if (head != NULL) recorder_agreed(&current->recorder, current->now_ns, head);
     return head;
 }

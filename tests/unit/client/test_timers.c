@@ -7,7 +7,7 @@
 
 #include "conclave_random.h"
 #include "suite.h"
-#include "timers.h"
+#include "common/timers.h"
 
 #define TIMERS 100u
 

@@ -1,8 +1,0 @@
-// Which operations a program may start with engine_start().
-#include "engine_internal.h"
-
-bool call_is_possible(const struct engine *engine, const struct engine_call *call) {
-    return wire_operation_exists(call->op) && wire_operation(call->op)->call == WIRE_PLAIN_CALL &&
-           call->value_length <= WIRE_VALUE_MAX &&
-           (!wire_op_is_local(call->op) || call->endpoint < engine->options.endpoint_count);
-}

@@ -1,0 +1,28 @@
+// Divides one piece of memory into arrays. Without memory, it only counts their bytes.
+#ifndef CONCLAVE_CLIENT_COMMON_LAYOUT_H
+#define CONCLAVE_CLIENT_COMMON_LAYOUT_H
+
+#include "base.h"
+#include "list.h"
+#include "timers.h"
+
+struct layout {
+    uint8_t *memory; // NULL: only count the bytes
+    size_t bytes;
+};
+
+static inline void *layout_array(struct layout *layout, size_t count, size_t size) {
+    void *array = layout->memory ? layout->memory + layout->bytes : NULL;
+    layout->bytes += ROUND_UP(count * size, CACHE_LINE_BYTES);
+    return array;
+}
+
+static inline struct hash_table layout_hash_table(struct layout *layout, uint32_t objects) {
+    return (struct hash_table){layout_array(layout, objects + 1, sizeof(struct list)), objects + 1};
+}
+
+static inline struct timers layout_timers(struct layout *layout, uint32_t objects) {
+    return (struct timers){.heap = layout_array(layout, objects + 1, sizeof(struct timer_entry))};
+}
+
+#endif

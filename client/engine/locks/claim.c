@@ -1,0 +1,584 @@
+// Claims: locks, permits and leaderships, from the request to the grant.
+//
+//   LOCAL (local.c) --> granted from a kept lock
+//     |
+//   REQUESTED --OK--> granted
+//     |
+//     +--QUEUED--> QUEUED <--> POLLING
+//                    |  |         |
+//                    |  +--event--+--> granted, or the wait is over
+//                    |
+//                    +--cancelled by the caller--> CANCELLING --> over; or granted before that
+//
+// The cluster sends an event when it grants a queued claim, or ends the wait. Events may be lost,
+// and go only to the address that asked last. So the engine also polls: soon at first, then less
+// often, and at once when another node leads.
+//
+// Thousands of waiters would flood the leader with polls. So if there are many claims, they take
+// turns at a fixed rate. A poll does not wait for its turn if an event is likely to be missing:
+// after a change of leader, after a repeated request, and at the end of the wait.
+//
+// Only the cluster can end a claim. Until it has confirmed a cancellation, it may grant the claim,
+// and a grant that the caller does not know of would be held until its lease ends. So a claim
+// that ends without the cluster's word becomes an orphan (orphan.c).
+#include "private.h"
+
+static uint16_t claim_op(const struct engine_claim *claim) {
+    if (claim->lock_count) return WIRE_OP_ACQUIRE_ALL;
+    if (claim->converts) return WIRE_OP_CONVERT_UP;
+    return claim->name.space == WIRE_SPACE_ELECTION ? WIRE_OP_CAMPAIGN : WIRE_OP_LOCK_ACQUIRE;
+}
+
+void claim_finish(struct engine_locks *locks, struct engine_claim *claim,
+                  const struct engine_result *answer) {
+    struct engine_result result = *answer;
+    result.op = claim_op(claim);
+    result.lease = claim->lease;
+    engine_done_fn done = claim->done;
+    void *context = claim->context;
+    if (claim->request) request_cancel(locks->requests, claim->request);
+    claim->request = NULL;
+    claim->state = CLAIM_FREE;
+    if (claim->wanted) requests_free_block(locks->requests, claim->wanted);
+    claim->wanted = NULL;
+    locks->requests->owned--;
+    locks->claimed -= claim->reserved_grants;
+    locks->claims_of_several -= claim->lock_count != 0;
+    if (claim->timer.position) timer_stop(&locks->claim_timers, &claim->timer);
+    list_remove(&claim->held_poll);
+    list_remove(&claim->by_id);
+    list_remove(&claim->by_lease);
+    list_append(&locks->free_claims, &claim->by_name);
+    locks->kept.local_claims -= claim->was_local;
+    if (claim->converts) convert_ended(locks, claim, &result);
+    local_wake_next(locks, &claim->name, claim->lease);
+    if (done) done(context, &result);
+}
+
+void claim_fail(struct engine_locks *locks, struct engine_claim *claim, uint16_t status) {
+    struct engine_result result = {.status = status, .blocking = claim->blocking};
+    if (status == WIRE_UNKNOWN) requests_count(locks->requests, ENGINE_COUNT_UNKNOWN);
+    claim_finish(locks, claim, &result);
+}
+
+static void add_all_grants(struct engine_locks *locks, struct engine_claim *claim, uint64_t token) {
+    struct wanted_lock lock;
+    for (uint32_t at = 0; wanted_next(claim->wanted, claim->wanted_length, &at, &lock);) {
+        claim->name = lock.name;
+        claim->mode = lock.head.mode;
+        grant_add(locks, claim, token);
+    }
+}
+
+void claim_granted(struct engine_locks *locks, struct engine_claim *claim,
+                   const struct engine_result *answer) {
+    // The caller already knows that the lease is lost, or is closing it.
+    if (claim->lease_closing || lease_is_lost(locks, claim->lease)) {
+        claim_fail(locks, claim, WIRE_LEASE_EXPIRED);
+        return;
+    }
+    bool kept = lease_remaining_ns(locks, locks->requests->now_ns, claim->lease) > 0;
+    if (kept && claim->lock_count) add_all_grants(locks, claim, answer->token);
+    if (kept && !claim->lock_count) grant_add(locks, claim, answer->token);
+    claim_finish(locks, claim, answer);
+}
+
+// Can the cluster still have the claim, or get it, after this answer?
+static bool may_remain(const struct engine_claim *claim, uint16_t status) {
+    bool not_executed =
+        status == WIRE_DENIED || status == WIRE_UNAUTHENTICATED || status == WIRE_FULL;
+    return status == WIRE_UNKNOWN || (claim->id != 0 && not_executed);
+}
+
+// For a queued claim about which the cluster has been silent for too long.
+static void give_up(struct engine_locks *locks, struct engine_claim *claim) {
+    orphan_create(locks, claim, &(struct engine_result){.status = WIRE_UNKNOWN});
+    claim_fail(locks, claim, WIRE_UNKNOWN);
+}
+
+void claim_refused(struct engine_locks *locks, struct engine_claim *claim,
+                   const struct engine_result *answer) {
+    // If the lease has ended, the caller must hear of that first.
+    bool ended = answer->status == WIRE_NO_LEASE || answer->status == WIRE_LEASE_EXPIRED;
+    if (ended && lease_ended(locks, claim->lease, answer->status)) return;
+    if (may_remain(claim, answer->status)) orphan_create(locks, claim, answer);
+    claim_finish(locks, claim, answer);
+}
+
+// ---------------------------------------------------------------- waiting in the queue
+
+// The engine polls once more just after the wait should have ended.
+static uint64_t last_poll_ns(const struct engine_claim *claim) {
+    return time_add(claim->wait_ends_ns, 10 * MS_NS);
+}
+
+static void poll_urgently_at(struct engine_claim *claim, uint64_t time_ns) {
+    claim->poll_is_urgent = true;
+    claim->poll_ns = time_ns;
+    claim_wake_at(claim, time_ns);
+}
+
+static void wait_for_event(struct engine_locks *locks, struct engine_claim *claim) {
+    claim->state = CLAIM_QUEUED;
+    claim->poll_is_urgent = false;
+    claim->poll_ns =
+        locks->requests->now_ns + requests_jitter(locks->requests, claim->poll_interval_ns);
+    claim->poll_ns -= claim->poll_ns % POLL_NS_STEP;
+    claim->poll_interval_ns *= 2;
+    if (claim->poll_interval_ns > POLL_NS_MAX) claim->poll_interval_ns = POLL_NS_MAX;
+    uint64_t after_ns = last_poll_ns(claim);
+    if (locks->requests->now_ns < after_ns && claim->poll_ns > after_ns) claim->poll_ns = after_ns;
+    claim_wake_at(claim, claim->poll_ns);
+}
+
+// Sends WIRE_OP_CLAIM or WIRE_OP_CANCEL for this claim.
+static void send_about_claim(struct engine_locks *locks, struct engine_claim *claim, uint16_t op,
+                             engine_done_fn done) {
+    struct engine_call call = {
+        .op = op,
+        .mode = claim->name.space,
+        .name = claim->name.text,
+        .name_length = claim->name.length,
+        .lease = claim->lease,
+        .claim = claim->id,
+    };
+    list_remove(&claim->held_poll);
+    if (claim->request) request_cancel(locks->requests, claim->request);
+    claim->request = request_create(locks->requests, &call, false, done, claim);
+}
+
+static void on_polled(void *context, const struct engine_result *result) {
+    struct engine_claim *claim = context;
+    struct engine_locks *locks = claim->locks;
+    claim->request = NULL;
+    if (result->status == WIRE_QUEUED || result->status == ENGINE_TIMEOUT) {
+        wait_for_event(locks, claim);
+    } else if (result->status == WIRE_OK) {
+        requests_count(locks->requests, ENGINE_COUNT_GRANTS_BY_POLL);
+        locks->poll_round_ns = locks->requests->now_ns; // events are often lost together
+        requests_wake_at(locks->requests, locks->requests->now_ns);
+        claim_granted(locks, claim, result);
+    } else {
+        struct engine_result end = *result;
+        end.blocking = claim->blocking;
+        // The wait should still go on. So the claim was granted and then taken away, and both
+        // events were lost.
+        if (end.status == WIRE_WAIT_TIMEOUT && locks->requests->now_ns < claim->wait_ends_ns)
+            end.status = grant_taken_reason(&claim->name, claim->mode);
+        claim_refused(locks, claim, &end);
+    }
+}
+
+static void poll_claim(struct engine_locks *locks, struct engine_claim *claim) {
+    send_about_claim(locks, claim, WIRE_OP_CLAIM, on_polled);
+    claim->state = CLAIM_POLLING;
+    requests_count(locks->requests, ENGINE_COUNT_POLLS);
+}
+
+static void poll_or_hold(struct engine_locks *locks, struct engine_claim *claim) {
+    bool few = locks->requests->options.operations - locks->free_claims.count <= POLL_FEW;
+    if (few || claim->poll_is_urgent || locks->requests->now_ns >= claim->wait_ends_ns) {
+        poll_claim(locks, claim);
+        return;
+    }
+    list_append(&locks->held_polls, &claim->held_poll);
+    requests_count(locks->requests, ENGINE_COUNT_POLLS_HELD);
+    poll_urgently_at(claim, last_poll_ns(claim));
+}
+
+void claim_poll_held(struct engine_locks *locks) {
+    if (!requests_is_due(locks->requests, locks->poll_round_ns)) return;
+    for (uint32_t i = 0; i < POLL_ROUND && locks->held_polls.first; i++)
+        poll_claim(locks, OBJECT_OF(locks->held_polls.first, engine_claim, held_poll));
+    locks->poll_round_ns = locks->requests->now_ns + POLL_ROUND_NS;
+    requests_wake_at(locks->requests, locks->poll_round_ns);
+}
+
+static void on_cancelled(void *context, const struct engine_result *result) {
+    struct engine_claim *claim = context;
+    struct engine_locks *locks = claim->locks;
+    claim->request = NULL;
+    if (result->status == WIRE_OK && result->token != 0) {
+        claim_granted(locks, claim, result);
+    } else if (result->status == WIRE_OK) {
+        claim_fail(locks, claim, WIRE_CANCELLED);
+    } else if (result->status == ENGINE_TIMEOUT) { // it may still be in the queue
+        give_up(locks, claim);
+    } else {
+        claim_refused(locks, claim, result);
+    }
+}
+
+void claim_queued(struct engine_locks *locks, struct engine_claim *claim,
+                  const struct engine_result *answer) {
+    claim->session = answer->session;
+    claim->id = answer->queued_claim;
+    list_append(hash_bucket(&locks->claims_by_id, claim->id), &claim->by_id);
+    claim->poll_interval_ns = POLL_NS_FIRST;
+    wait_for_event(locks, claim);
+    // The first copy of a repeated request may have been queued, and even granted, some time ago.
+    if (answer->attempts > 1) poll_urgently_at(claim, locks->requests->now_ns);
+    claim_wake_at(claim, locks->requests->now_ns); // it may have been cancelled meanwhile
+}
+
+static void on_answered(void *context, const struct engine_result *result) {
+    struct engine_claim *claim = context;
+    struct engine_locks *locks = claim->locks;
+    claim->request = NULL;
+    if (result->status == WIRE_OK) {
+        claim_granted(locks, claim, result);
+    } else if (result->status == WIRE_QUEUED) {
+        claim_queued(locks, claim, result);
+    } else if (keep_relieve_cluster(locks, result) && claim->name.space == WIRE_SPACE_LOCK) {
+        claim_request_late(locks, claim);
+    } else {
+        claim_refused(locks, claim, result);
+    }
+}
+
+// ---------------------------------------------------------------- starting
+
+bool claim_wants(const struct engine_claim *claim, const struct engine_name *name) {
+    if (!claim->lock_count) return name_equal(&claim->name, name);
+    struct wanted_lock lock;
+    for (uint32_t at = 0; wanted_next(claim->wanted, claim->wanted_length, &at, &lock);) {
+        if (name_equal(&lock.name, name)) return true;
+    }
+    return false;
+}
+
+// name NULL: for claims of several locks.
+static struct list *name_bucket(const struct engine_locks *locks, const struct engine_name *name,
+                                uint64_t lease) {
+    return hash_bucket(&locks->claims_by_name,
+                       lease + (name ? text_hash(name->text, name->length) : 0));
+}
+
+static struct engine_claim *find_in(const struct list *bucket, const struct engine_name *name,
+                                    uint64_t lease) {
+    EACH(engine_claim, claim, bucket, by_name) {
+        if (claim->lease == lease && claim_wants(claim, name)) return claim;
+    }
+    return NULL;
+}
+
+struct engine_claim *claim_for(const struct engine_locks *locks, const struct engine_name *name,
+                               uint64_t lease) {
+    struct engine_claim *claim = find_in(name_bucket(locks, name, lease), name, lease);
+    if (claim || locks->claims_of_several == 0) return claim;
+    return find_in(name_bucket(locks, NULL, lease), name, lease);
+}
+
+struct engine_claim *claim_new(struct engine_locks *locks, const struct engine_name *name,
+                               uint32_t count, uint64_t lease) {
+    // There must be slots for all grants if all claims are granted.
+    bool room = locks->claimed + count <= locks->free_grants.count || keep_make_room(locks, count);
+    if (!room || locks->requests->owned >= locks->requests->options.operations) {
+        requests_count(locks->requests, ENGINE_COUNT_LIMIT);
+        return NULL;
+    }
+    struct engine_claim *claim = OBJECT_OF(list_pop(&locks->free_claims), engine_claim, by_name);
+    assert(claim); // there is one for each operation of the caller
+    memset(claim, 0, offsetof(struct engine_claim, name));
+    claim->state = CLAIM_REQUESTED;
+    claim->lock_count = name ? 0 : (uint8_t)count;
+    claim->lease = lease;
+    claim->known_revision = locks->requests->newest;
+    claim->locks = locks;
+    if (name) name_set(&claim->name, name->space, name->text, name->length);
+    list_append(name_bucket(locks, name, lease), &claim->by_name);
+    list_append(&locks->new_claims, &claim->by_lease);
+    locks->requests->owned++;
+    claim->reserved_grants = (uint8_t)count;
+    locks->claimed += count;
+    locks->claims_of_several += name == NULL;
+    return claim;
+}
+
+static bool options_are_sound(const struct engine_acquire_options *options) {
+    bool elects = options->space == WIRE_SPACE_ELECTION;
+    bool permit = !elects && options->mode == WIRE_MODE_PERMIT;
+    if (!elects &&
+        (options->space != WIRE_SPACE_LOCK || options->value_length || options->priority)) {
+        return false;
+    }
+    return options->name_length >= 1 && options->name_length <= WIRE_NAME_MAX &&
+           options->lease != 0 && options->mode < (elects ? (int)WIRE_POLICIES : (int)WIRE_MODES) &&
+           permit == (options->permits != 0) && options->value_length <= WIRE_VALUE_MAX &&
+           (options->wait_ms == WIRE_WAIT_FOREVER || options->wait_ms <= WIRE_WAIT_MS_MAX);
+}
+
+// The caller already holds it under this lease. The cluster is not asked.
+static uint16_t acquire_again(struct engine_locks *locks,
+                              const struct engine_acquire_options *options,
+                              struct engine_grant *grant, engine_done_fn done, void *context) {
+    // An exclusive lock may be acquired again as shared. No other change of mode is possible.
+    bool fits = grant->mode == options->mode ||
+                (options->space == WIRE_SPACE_LOCK && grant->mode == WIRE_MODE_EXCLUSIVE &&
+                 options->mode == WIRE_MODE_SHARED);
+    struct engine_result result = {
+        .op = options->space == WIRE_SPACE_ELECTION ? WIRE_OP_CAMPAIGN : WIRE_OP_LOCK_ACQUIRE,
+        .status = fits ? WIRE_OK : WIRE_MISMATCH,
+        .lease = options->lease,
+        .token = grant->token,
+    };
+    uint16_t status = request_finish_later(locks->requests, &result, done, context);
+    if (status != WIRE_OK || !fits) return status;
+    grant->depth++;
+    requests_count(locks->requests, ENGINE_COUNT_REENTRIES);
+    return WIRE_OK;
+}
+
+static void request_claim(struct engine_locks *locks, struct engine_claim *claim,
+                          const struct engine_acquire_options *options) {
+    struct engine_call call = {
+        .op = claim_op(claim),
+        .mode = options->mode,
+        .count = options->permits,
+        .name = options->name,
+        .name_length = (uint8_t)options->name_length,
+        .value = options->value,
+        .value_length = options->value_length,
+        .lease = options->lease,
+        .priority = options->priority,
+        .wait_ms = options->wait_ms,
+    };
+    if (claim->wishes.bits != 0) call.wishes = claim->wishes.bits;
+    if (claim->converts) call.token = claim->converts;
+    claim->request = request_create(locks->requests, &call, false, on_answered, claim);
+}
+
+uint64_t claim_wait_left_ms(const struct engine_locks *locks, const struct engine_claim *claim) {
+    if (claim->wait_ends_ns == NEVER) return WIRE_WAIT_FOREVER;
+    if (claim->wait_ends_ns <= locks->requests->now_ns) return 0;
+    return (claim->wait_ends_ns - locks->requests->now_ns + MS_NS - 1) / MS_NS;
+}
+
+void claim_request_late(struct engine_locks *locks, struct engine_claim *claim) {
+    struct engine_acquire_options options = {
+        .mode = claim->mode,
+        .permits = claim->permits,
+        .name = claim->name.text,
+        .name_length = claim->name.length,
+        .lease = claim->lease,
+        .wait_ms = claim->tries_once ? 0 : max_u64(claim_wait_left_ms(locks, claim), 1),
+    };
+    if (!keep_make_room(locks, 1u - claim->reserved_grants)) {
+        requests_count(locks->requests, ENGINE_COUNT_LIMIT);
+        claim_fail(locks, claim, ENGINE_LIMIT);
+        return;
+    }
+    locks->claimed += 1u - claim->reserved_grants;
+    claim->reserved_grants = 1;
+    claim->state = CLAIM_REQUESTED;
+    claim->known_revision = locks->requests->newest;
+    request_claim(locks, claim, &options);
+}
+
+// Does a new acquire queue behind the lease's grant and its other claim? Both may be NULL.
+static bool takes_turns(const struct engine_wishes *wishes, const struct engine_grant *grant,
+                        const struct engine_claim *other) {
+    if (other)
+        return other->lock_count == 0 &&
+               (wishes->bits != 0 || other->wishes.bits != 0 || other->was_local);
+    return grant && (wishes->bits != 0 || grant->wishes.bits != 0 || grant->depth == 0);
+}
+
+uint16_t claim_start(struct engine_locks *locks, const struct engine_acquire_options *options,
+                     engine_done_fn done, void *context) {
+    if (!options_are_sound(options)) return WIRE_BAD_REQUEST;
+    if (lease_is_lost(locks, options->lease)) {
+        struct engine_result lost = {
+            .op = WIRE_OP_LOCK_ACQUIRE, .status = WIRE_LEASE_EXPIRED, .lease = options->lease};
+        return request_finish_later(locks->requests, &lost, done, context);
+    }
+    struct engine_name name;
+    name_set(&name, options->space, options->name, options->name_length);
+    bool kept = lease_remaining_ns(locks, locks->requests->now_ns, options->lease) > 0;
+    if (!kept && options->wishes.bits != 0) return lease_status(locks, options->lease);
+    struct engine_grant *grant =
+        grant_table_is_empty(locks) ? NULL : grant_find(locks, &name, options->lease);
+    const struct engine_claim *other = claim_for(locks, &name, options->lease);
+    bool local = takes_turns(&options->wishes, grant, other);
+    if (!local && grant && kept) return acquire_again(locks, options, grant, done, context);
+    if (!local && other) return WIRE_BUSY;
+    struct engine_claim *claim = claim_new(locks, &name, local ? 0 : 1, options->lease);
+    if (!claim) return ENGINE_LIMIT;
+    claim->mode = options->mode;
+    claim->permits = options->permits;
+    claim->wishes = options->wishes;
+    claim_set_caller(locks, claim, options->wait_ms, done, context);
+    if (local)
+        local_begin(locks, claim);
+    else
+        request_claim(locks, claim, options);
+    return WIRE_OK;
+}
+
+static uint16_t cancel_soon(struct engine_locks *locks, struct engine_claim *claim) {
+    if (!claim) return WIRE_NOT_FOUND;
+    claim->cancelled = true;
+    claim_wake_at(claim, locks->requests->now_ns);
+    return WIRE_OK;
+}
+
+uint16_t claim_cancel_with(struct engine_locks *locks, const void *context) {
+    for (uint32_t i = 0; i < locks->requests->options.operations; i++) {
+        struct engine_claim *claim = &locks->claims[i];
+        if (claim->state != CLAIM_FREE && claim->context == context)
+            return cancel_soon(locks, claim);
+    }
+    return WIRE_NOT_FOUND;
+}
+
+uint16_t claim_cancel(struct engine_locks *locks, uint8_t space, const char *name,
+                      uint32_t name_length, uint64_t lease) {
+    if (name_length > WIRE_NAME_MAX) return WIRE_BAD_REQUEST;
+    struct engine_name key;
+    name_set(&key, space, name, name_length);
+    return cancel_soon(locks, claim_for(locks, &key, lease));
+}
+
+static bool claim_is_queued(const struct engine_claim *claim) {
+    return claim->state == CLAIM_QUEUED || claim->state == CLAIM_POLLING ||
+           claim->state == CLAIM_CANCELLING;
+}
+
+void claim_give_up(struct engine_locks *locks, const void *context) {
+    for (uint32_t i = 0; i < locks->requests->options.operations; i++) {
+        struct engine_claim *claim = &locks->claims[i];
+        if (claim->state == CLAIM_FREE || claim->context != context) continue;
+        struct engine_result end = {0};
+        if (claim->state == CLAIM_REQUESTED && claim->request->attempts > 0) {
+            end.session = claim->request->wire.session;
+            end.sequence = claim->request->wire.sequence;
+        }
+        if (end.session != 0 || claim_is_queued(claim)) orphan_create(locks, claim, &end);
+        claim_fail(locks, claim, WIRE_CANCELLED);
+    }
+}
+
+// ---------------------------------------------------------------- events
+
+bool claim_event(struct engine_locks *locks, const struct wire_event *event) {
+    EACH(engine_claim, claim, hash_bucket(&locks->claims_by_id, event->claim), by_id) {
+        if (!claim_is_queued(claim) || claim->id != event->claim) continue;
+        if (claim->lease != event->lease || claim->session != event->session) continue;
+        if (event->index > locks->requests->newest) locks->requests->newest = event->index;
+        struct engine_result result = {
+            .status = event->status,
+            .session = event->session,
+            .token = event->token,
+            .blocking = event->status == WIRE_OK ? 0 : claim->blocking,
+            .index = event->index,
+        };
+        if (result.status == WIRE_NOT_HOLDER) result.status = WIRE_FORCED; // as in grant_event()
+        switch (result.status) {
+        case WIRE_OK:
+            claim_granted(locks, claim, &result);
+            break;
+        case WIRE_WAIT_TIMEOUT:
+        case WIRE_CANCELLED:
+        case WIRE_FORCED:
+        case WIRE_PREEMPTED: // granted and then taken away; the first event was lost
+        case WIRE_LEASE_EXPIRED:
+        case WIRE_NO_LEASE:
+            claim_refused(locks, claim, &result);
+            break;
+        default:
+            requests_count(locks->requests, ENGINE_COUNT_DROP_STATUS);
+        }
+        return true;
+    }
+    return false;
+}
+
+void claim_leader_changed(struct engine_locks *locks) {
+    for (uint32_t i = 0; i < locks->requests->options.operations; i++) {
+        struct engine_claim *claim = &locks->claims[i];
+        if (claim->state != CLAIM_QUEUED) continue;
+        claim->poll_interval_ns = POLL_NS_FIRST;
+        poll_urgently_at(claim, locks->requests->now_ns);
+    }
+}
+
+// Most claims end before anybody asks for those of a lease, so they are sorted into the table only then.
+static const struct list *lease_bucket(struct engine_locks *locks, uint64_t lease) {
+    EACH(engine_claim, claim, &locks->new_claims, by_lease) {
+        list_append(hash_bucket(&locks->claims_by_lease, claim->lease), &claim->by_lease);
+    }
+    return hash_bucket(&locks->claims_by_lease, lease);
+}
+
+void claim_lease_closing(struct engine_locks *locks, uint64_t lease) {
+    const struct list *bucket = lease_bucket(locks, lease);
+    EACH(engine_claim, claim, bucket, by_lease) {
+        if (claim->lease == lease) claim->lease_closing = true;
+    }
+}
+
+void claim_fail_lease(struct engine_locks *locks, uint64_t lease, uint16_t status) {
+    const struct list *bucket = lease_bucket(locks, lease);
+    struct list *failing = &locks->failing_claims; // the callbacks may change the bucket
+    EACH(engine_claim, claim, bucket, by_lease) {
+        if (claim->lease == lease) list_append(failing, &claim->by_lease);
+    }
+    while (failing->first)
+        claim_fail(locks, OBJECT_OF(failing->first, engine_claim, by_lease), status);
+}
+
+void claim_close_all(struct engine_locks *locks) {
+    for (uint32_t i = 0; i < locks->requests->options.operations; i++) {
+        if (locks->claims[i].state != CLAIM_FREE)
+            claim_fail(locks, &locks->claims[i], ENGINE_CLOSED);
+    }
+}
+
+void claim_abandon_all(struct engine_locks *locks) {
+    for (uint32_t i = 0; i < locks->requests->options.operations; i++) {
+        struct engine_claim *claim = &locks->claims[i];
+        if (claim->state == CLAIM_FREE) continue;
+        if (claim->request) request_cancel(locks->requests, claim->request);
+        claim->request = NULL;
+        claim->state = CLAIM_ABANDONED;
+        list_remove(&claim->held_poll);
+        list_append(&locks->new_claims, &claim->by_lease); // it may have been failing
+        claim_wake_at(claim, locks->requests->now_ns);
+    }
+}
+
+// ---------------------------------------------------------------- time
+
+// Can the cancellation begin? While a request is unanswered, the cluster's id of the claim is not
+// known.
+static bool can_cancel(const struct engine_claim *claim) {
+    if (!claim->cancelled || claim->state == CLAIM_CANCELLING) return false;
+    return claim->state != CLAIM_REQUESTED || claim->request->attempts == 0;
+}
+
+static void cancel_claim(struct engine_locks *locks, struct engine_claim *claim) {
+    if (!claim_is_queued(claim)) {
+        claim_fail(locks, claim, WIRE_CANCELLED);
+        return;
+    }
+    send_about_claim(locks, claim, WIRE_OP_CANCEL, on_cancelled);
+    claim->state = CLAIM_CANCELLING;
+    claim_wake_at(claim, claim->deadline_ns);
+}
+
+void claim_tick(struct engine_locks *locks, struct timer *timer) {
+    struct engine_claim *claim = OBJECT_OF(timer, engine_claim, timer);
+    if (claim->state == CLAIM_ABANDONED) {
+        claim_fail(locks, claim, WIRE_UNKNOWN);
+    } else if (can_cancel(claim)) {
+        cancel_claim(locks, claim);
+    } else if (claim->state == CLAIM_LOCAL) {
+        local_tick(locks, claim);
+    } else if (claim->state == CLAIM_WATCHING) {
+        acquire_all_tick(locks, claim);
+    } else if (claim_is_queued(claim) && claim_is_due(claim, claim->deadline_ns)) {
+        give_up(locks, claim);
+    } else if (claim->state == CLAIM_QUEUED && claim_is_due(claim, claim->poll_ns)) {
+        poll_or_hold(locks, claim);
+    }
+}

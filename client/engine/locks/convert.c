@@ -1,0 +1,73 @@
+// Conversions between shared and exclusive.
+//
+// A conversion down counts at once, because it only takes rights away. A conversion up is a claim. It waits
+// for the grant's other users in this engine, ahead of the local queue, and then for those at the cluster.
+#include "private.h"
+
+uint16_t convert_down(struct engine_locks *locks, struct engine_grant *grant, engine_done_fn done,
+                      void *context) {
+    if (!grant->was_exclusive) {
+        struct engine_result result = {.op = WIRE_OP_CONVERT_DOWN, .token = grant->token};
+        return request_finish_later(locks->requests, &result, done, context);
+    }
+    struct engine_call call = grant_call(grant, WIRE_OP_CONVERT_DOWN);
+    if (!request_create(locks->requests, &call, true, done, context)) return ENGINE_LIMIT;
+    if (grant->mode == WIRE_MODE_EXCLUSIVE) list_remove(&grant->recalled); // as at the cluster
+    if (grant->used_mode == WIRE_MODE_EXCLUSIVE) grant->told = grant->told_locally = false;
+    grant->mode = grant->used_mode = WIRE_MODE_SHARED;
+    local_wake_next(locks, &grant->name, grant->lease);
+    return WIRE_OK;
+}
+
+void convert_for_readers(struct engine_locks *locks, struct engine_grant *grant) {
+    if (grant->told && grant->depth > 0 && grant->used_mode != grant->mode && !grant->converting)
+        (void)convert_down(locks, grant, NULL, NULL);
+}
+
+static uint16_t convert_up(struct engine_locks *locks, struct engine_grant *grant, uint64_t wait_ms,
+                           engine_done_fn done, void *context) {
+    if (wait_ms != WIRE_WAIT_FOREVER && wait_ms > WIRE_WAIT_MS_MAX) return WIRE_BAD_REQUEST;
+    struct engine_claim *claim = claim_new(locks, &grant->name, 0, grant->lease);
+    if (!claim) return ENGINE_LIMIT;
+    claim_set_caller(locks, claim, wait_ms, done, context);
+    claim->converts = grant->token;
+    claim->wishes = grant->wishes;
+    grant->converting = true;
+    struct list *queue = claim->by_name.list;
+    list_remove(&claim->by_name);
+    list_insert(queue, &claim->by_name, queue->first);
+    local_begin(locks, claim);
+    return WIRE_OK;
+}
+
+uint16_t convert_start(struct engine_locks *locks, const struct engine_convert_options *options,
+                       engine_done_fn done, void *context) {
+    uint16_t status = lease_status(locks, options->grant.lease);
+    if (status != WIRE_OK) return status;
+    struct engine_grant *grant = grant_find_released(locks, &options->grant);
+    if (!grant || grant->depth == 0) return WIRE_NOT_HOLDER;
+    bool reentered = grant->depth > 1 && grant->wishes.bits == 0;
+    if (reentered || grant->mode == WIRE_MODE_PERMIT) return WIRE_MISMATCH;
+    if (options->mode == WIRE_MODE_SHARED)
+        return grant->converting ? WIRE_BUSY : convert_down(locks, grant, done, context);
+    return grant->converting ? WIRE_CONFLICT
+                             : convert_up(locks, grant, options->wait_ms, done, context);
+}
+
+// The orphan will release the exclusive grant, if there is one. Then no shared grant is left either.
+void convert_ended(struct engine_locks *locks, const struct engine_claim *claim,
+                   struct engine_result *result) {
+    struct engine_grant *grant = grant_find(locks, &claim->name, claim->lease);
+    if (claim->orphaned) result->status = WIRE_UNKNOWN;
+    if (!grant || grant->token != claim->converts) return;
+    grant->converting = false;
+    if (claim->orphaned) {
+        grant->wishes.on_wanted = NULL;
+        keep_give_back(locks, grant);
+        keep_end_use(locks, grant);
+    } else { // checks have meant nothing while it was being converted
+        grant_suspect(locks, grant);
+        if (result->status != WIRE_OK) convert_for_readers(locks, grant);
+        requests_wake_at(locks->requests, locks->requests->now_ns);
+    }
+}

@@ -1,0 +1,252 @@
+// Locks, permits and leaderships that the caller holds. The engine needs them for re-entry and for
+// engine_held_token(). It lists only grants under leases that it renews, because only of these it
+// knows how long they live. The cluster has the final say: a protected resource decides by token.
+//
+// The cluster can take away a grant whose lease is alive: an operator releases it by force, another
+// client releases it with its token, or a candidate with a higher priority takes over. An event
+// reports this at once, but it may be lost.
+// So the replies to keepalives contain a count of such losses. When it has risen, all grants of the
+// lease are suspect, and the engine asks the cluster for each of them.
+#include "private.h"
+
+static struct list *name_bucket(const struct engine_locks *locks, const char *name,
+                                uint32_t length) {
+    return hash_bucket(&locks->grants_by_name, text_hash(name, length));
+}
+
+static struct list *lease_bucket(const struct engine_locks *locks, uint64_t lease) {
+    return hash_bucket(&locks->grants_by_lease, lease);
+}
+
+struct engine_grant *grant_find_text(const struct engine_locks *locks, uint8_t space,
+                                     const char *name, uint32_t length, uint64_t lease) {
+    EACH(engine_grant, grant, name_bucket(locks, name, length), by_name) {
+        if (grant->lease == lease && name_is(&grant->name, space, name, length)) return grant;
+    }
+    return NULL;
+}
+
+void grant_suspect(struct engine_locks *locks, struct engine_grant *grant) {
+    if (!grant->check && !grant->suspect.list) list_append(&locks->suspects, &grant->suspect);
+}
+
+void grant_drop(struct engine_locks *locks, struct engine_grant *grant) {
+    list_remove(&grant->suspect);
+    list_remove(&grant->by_lease);
+    list_append(&locks->free_grants, &grant->by_name);
+    if (grant->wishes.bits != 0 || grant->leaving) keep_forget(locks, grant);
+    local_wake_next(locks, &grant->name, grant->lease);
+    if (!grant->check) return;
+    request_cancel(locks->requests, grant->check);
+    grant->check = NULL;
+    locks->checks--;
+}
+
+// Can these two not be held at the same time? Then the older one was taken away, or the engine
+// hears of it late.
+static bool grants_conflict(const struct engine_grant *a, const struct engine_grant *b) {
+    if (!name_equal(&a->name, &b->name)) return false;
+    return a->name.space == WIRE_SPACE_ELECTION || a->mode != b->mode ||
+           a->mode == WIRE_MODE_EXCLUSIVE;
+}
+
+void grant_add(struct engine_locks *locks, const struct engine_claim *claim, uint64_t token) {
+    struct engine_grant *slot = grant_find(locks, &claim->name, claim->lease);
+    bool converted = slot && claim->converts, leaving = converted && slot->leaving;
+    struct engine_wishes wishes = converted ? slot->wishes : claim->wishes;
+    if (slot) grant_drop(locks, slot);
+    slot = OBJECT_OF(list_pop(&locks->free_grants), engine_grant, by_name);
+    assert(slot); // claim_new() has counted the slots
+    struct list *bucket = name_bucket(locks, claim->name.text, claim->name.length);
+    slot->depth = 1; // a free slot is in no list and has no check
+    slot->mode = slot->used_mode = claim->mode;
+    slot->was_exclusive = claim->mode == WIRE_MODE_EXCLUSIVE;
+    slot->told = slot->told_locally = slot->converting = false;
+    slot->leaving = leaving;
+    slot->wishes = wishes;
+    slot->one_of_several = claim->lock_count > 0;
+    slot->lease = claim->lease;
+    slot->claim = claim->id ? claim->id : token; // it was granted without waiting
+    slot->token = token;
+    slot->locks = locks;
+    name_set(&slot->name, claim->name.space, claim->name.text, claim->name.length);
+    if (lease_grant_is_suspect(locks, claim->lease, token)) grant_suspect(locks, slot);
+    EACH(engine_grant, grant, bucket, by_name) {
+        if (grants_conflict(grant, slot)) grant_suspect(locks, grant->token < token ? grant : slot);
+    }
+    list_append(bucket, &slot->by_name);
+    list_append(lease_bucket(locks, slot->lease), &slot->by_lease);
+    if (wishes.bits == 0) return;
+    wanted_listen(locks, slot);
+    // The event that it is wanted may have come before the grant was known.
+    if (claim->state == CLAIM_POLLING || converted) grant_suspect(locks, slot);
+}
+
+// ---------------------------------------------------------------- grants that are taken away
+
+static void report_taken(struct engine_locks *locks, struct engine_grant *grant, uint16_t reason) {
+    struct engine_grant copy = *grant;
+    grant_drop(locks, grant);
+    requests_count(locks->requests, ENGINE_COUNT_TAKEN);
+    if (locks->requests->options.taken && copy.depth > 0) {
+        locks->requests->options.taken(locks->requests->options.context, copy.name.space,
+                                       copy.name.text, copy.name.length, copy.token, reason);
+    }
+}
+
+bool grant_event(struct engine_locks *locks, const struct wire_event *event) {
+    uint16_t reason = event->status == WIRE_NOT_HOLDER ? WIRE_FORCED : event->status;
+    if (reason != WIRE_PREEMPTED && reason != WIRE_FORCED) return false;
+    // The reply that reports this grant may still be on its way.
+    lease_note_taken(locks, event->lease, event->index);
+    bool found = false;
+    EACH(engine_grant, grant, lease_bucket(locks, event->lease), by_lease) {
+        if (grant->lease != event->lease || grant->claim != event->claim) continue;
+        found = true;
+        grant_suspect(locks, grant);
+        if (grant->one_of_several) continue; // the event does not say which lock it means
+        report_taken(locks, grant, reason);
+        return true;
+    }
+    return found;
+}
+
+void grant_suspect_lease(struct engine_locks *locks, uint64_t lease) {
+    EACH(engine_grant, grant, lease_bucket(locks, lease), by_lease) {
+        if (grant->lease == lease) grant_suspect(locks, grant);
+    }
+}
+
+uint16_t grant_taken_reason(const struct engine_name *name, uint8_t mode) {
+    bool preempts = name->space == WIRE_SPACE_ELECTION && mode == WIRE_POLICY_PREEMPT;
+    return preempts ? WIRE_PREEMPTED : WIRE_FORCED;
+}
+
+static void on_checked(void *context, const struct engine_result *result) {
+    struct engine_grant *grant = context;
+    struct engine_locks *locks = grant->locks;
+    grant->check = NULL;
+    locks->checks--;
+    // This says nothing about the grant. Renewals are refused too, so the lease ends unless it passes.
+    if (reply_refuses_client(result->status, result->detail)) {
+        lease_check_grants_later(locks, grant->lease);
+        return;
+    }
+    switch (result->status) {
+    case WIRE_OK:
+        list_remove(&grant->recalled);
+        if (result->detail != 0 && grant->wishes.bits != 0) wanted_note(locks, grant);
+        return;
+    case ENGINE_CLOSED:
+        return;
+    case ENGINE_TIMEOUT: // ask again
+        grant_suspect(locks, grant);
+        requests_wake_at(locks->requests, locks->requests->now_ns);
+        return;
+    case WIRE_NO_LEASE:
+    case WIRE_LEASE_EXPIRED:
+        (void)lease_ended(locks, grant->lease, result->status);
+        return;
+    case WIRE_FORCED:
+    case WIRE_PREEMPTED:
+        report_taken(locks, grant, result->status);
+        return;
+    default: // the cluster no longer knows the claim
+        if (grant->converting) return;
+        report_taken(locks, grant, grant_taken_reason(&grant->name, grant->mode));
+    }
+}
+
+void grant_tick(struct engine_locks *locks) {
+    EACH(engine_grant, grant, &locks->suspects, suspect) {
+        if (locks->checks == GRANT_CHECKS_MAX) return; // the others follow when replies arrive
+        list_remove(&grant->suspect);
+        struct engine_call call = grant_call(grant, WIRE_OP_CLAIM);
+        call.claim = grant->claim;
+        grant->check = request_create(locks->requests, &call, false, on_checked, grant);
+        locks->checks++;
+    }
+}
+
+void grant_drop_lease(struct engine_locks *locks, uint64_t lease) {
+    EACH(engine_grant, grant, lease_bucket(locks, lease), by_lease) {
+        if (grant->lease == lease) grant_drop(locks, grant);
+    }
+}
+
+void grant_leave_lease(struct engine_locks *locks, uint64_t lease) {
+    EACH(engine_grant, grant, lease_bucket(locks, lease), by_lease) {
+        if (grant->lease != lease) continue;
+        grant->wishes.on_wanted = NULL;
+        if (grant->depth > 0)
+            grant_drop(locks, grant);
+        else
+            keep_give_back(locks, grant);
+    }
+}
+
+bool grant_any_has_wishes(const struct engine_locks *locks, uint64_t lease) {
+    EACH(engine_grant, grant, lease_bucket(locks, lease), by_lease) {
+        if (grant->lease == lease && grant->wishes.bits != 0) return true;
+    }
+    return false;
+}
+
+// ---------------------------------------------------------------- releasing
+
+struct engine_grant *grant_find_released(const struct engine_locks *locks,
+                                         const struct engine_release_options *options) {
+    struct engine_grant *found = NULL;
+    if (grant_table_is_empty(locks)) return NULL;
+    EACH(engine_grant, grant, name_bucket(locks, options->name, options->name_length), by_name) {
+        if (grant->token != options->token) continue;
+        if (!name_is(&grant->name, options->space, options->name, options->name_length)) continue;
+        if (options->lease && grant->lease != options->lease) continue;
+        if (found && found->depth > 0 && grant->depth > 0) return NULL;
+        if (!found || grant->depth > 0) found = grant;
+    }
+    return found;
+}
+
+// The grant has other users, or is kept.
+static uint16_t release_locally(struct engine_locks *locks, struct engine_grant *grant,
+                                engine_done_fn done, void *context) {
+    struct engine_result result = {.op = WIRE_OP_RELEASE,
+                                   .status = grant->depth > 0 ? WIRE_OK : WIRE_NOT_HOLDER,
+                                   .lease = grant->lease,
+                                   .token = grant->token};
+    uint16_t status = request_finish_later(locks->requests, &result, done, context);
+    if (status == WIRE_OK && grant->depth > 0) keep_end_use(locks, grant);
+    return status;
+}
+
+uint16_t grant_release(struct engine_locks *locks, const struct engine_release_options *options,
+                       engine_done_fn done, void *context) {
+    if (options->name_length > WIRE_NAME_MAX) return WIRE_BAD_REQUEST;
+    struct engine_grant *grant = grant_find_released(locks, options);
+    if (grant && grant->converting && grant->depth == 1) return WIRE_BUSY;
+    if (grant && (grant->depth != 1 || grant_is_kept(grant)))
+        return release_locally(locks, grant, done, context);
+    struct engine_call call = {
+        .op = WIRE_OP_RELEASE,
+        .mode = options->space,
+        .name = options->name,
+        .name_length = (uint8_t)options->name_length,
+        .lease = grant ? grant->lease : options->lease,
+        .token = options->token,
+    };
+    uint16_t status = request_start(locks->requests, &call, done, context);
+    if (status == WIRE_OK && grant) grant_drop(locks, grant);
+    return status;
+}
+
+uint64_t grant_held_token(const struct engine_locks *locks, uint64_t now_ns, uint8_t space,
+                          const char *name, uint32_t name_length) {
+    uint64_t token = 0;
+    EACH(engine_grant, grant, name_bucket(locks, name, name_length), by_name) {
+        if (grant->depth == 0 || grant->token <= token) continue;
+        if (!name_is(&grant->name, space, name, name_length)) continue;
+        if (lease_remaining_ns(locks, now_ns, grant->lease) > 0) token = grant->token;
+    }
+    return token;
+}

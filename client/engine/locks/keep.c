@@ -1,0 +1,170 @@
+// Kept locks: grants that outlive their release.
+//
+//   in use (depth > 0) <--> unused --wanted, or kept long enough--> returning --confirmed--> dropped
+//
+// A grant that is `leaving` gets no new users. It stays in the table until the cluster has confirmed its
+// return, so that a refused return is repeated, and a new acquire can't overtake it.
+//
+// Returns start only in a tick, after the leases. A child process has lost its leases by then, and does not
+// give back what its parent still keeps.
+#include "private.h"
+
+static bool lease_is_alive(const struct engine_locks *locks, const struct engine_grant *grant) {
+    return lease_remaining_ns(locks, locks->requests->now_ns, grant->lease) > 0;
+}
+
+bool keep_admits(const struct engine_grant *grant, uint8_t mode) {
+    if (grant->wishes.bits == 0 || grant->leaving || grant->told) return false;
+    if (mode == WIRE_MODE_SHARED) return grant->depth == 0 || grant->used_mode == mode;
+    return grant->depth == 0 && grant->mode == mode;
+}
+
+void keep_use(struct engine_locks *locks, struct engine_grant *grant, uint8_t mode,
+              const struct engine_wishes *wishes) {
+    grant->depth++;
+    grant->used_mode = mode;
+    grant->told_locally = false;
+    list_remove(&grant->unused);
+    if (wishes->bits & WIRE_WISH_KEEP) grant->wishes.keep_ns = wishes->keep_ns;
+    if (wishes->on_wanted) {
+        grant->wishes.on_wanted = wishes->on_wanted;
+        grant->wishes.context = wishes->context;
+    }
+    requests_count(locks->requests, ENGINE_COUNT_KEPT_REUSED);
+}
+
+static void return_at(struct engine_locks *locks, struct engine_grant *grant, uint64_t time_ns) {
+    grant->return_ns = time_ns;
+    timer_wake_at(&locks->kept.timers, &grant->timer, time_ns);
+}
+
+// A release does not read the clock, which would be a fifth of the cost of a use. So the time to keep begins
+// at a tick soon after it.
+void keep_end_use(struct engine_locks *locks, struct engine_grant *grant) {
+    local_wake_next(locks, &grant->name, grant->lease);
+    if (--grant->depth > 0) return;
+    list_append(&locks->kept.unused, &grant->unused);
+    uint64_t keep_ns = grant->leaving ? 0 : grant->wishes.keep_ns;
+    grant->return_ns = NEVER;
+    if (keep_ns != NEVER)
+        timer_wake_at(&locks->kept.timers, &grant->timer,
+                      locks->requests->now_ns + min_u64(keep_ns / 8, SECOND_NS));
+}
+
+uint64_t keep_reuse(struct engine_locks *locks, const struct engine_acquire_options *options) {
+    struct engine_grant *grant =
+        grant_find_text(locks, options->space, options->name, options->name_length, options->lease);
+    if (!grant || !keep_admits(grant, options->mode) || !lease_is_alive(locks, grant)) return 0;
+    if (locks->kept.local_claims > 0 && claim_for(locks, &grant->name, grant->lease)) return 0;
+    keep_use(locks, grant, options->mode, &options->wishes);
+    return grant->token;
+}
+
+bool keep_release(struct engine_locks *locks, const struct engine_release_options *options,
+                  bool *goes_back) {
+    struct engine_grant *grant = grant_find_released(locks, options);
+    if (!grant || !grant_is_kept(grant) || grant->depth == 0 ||
+        (grant->converting && grant->depth == 1))
+        return false;
+    keep_end_use(locks, grant);
+    *goes_back = grant->leaving;
+    return true;
+}
+
+// ---------------------------------------------------------------- giving back
+
+void keep_give_back(struct engine_locks *locks, struct engine_grant *grant) {
+    if (!grant->leaving && grant->depth == 0) return_at(locks, grant, locks->requests->now_ns);
+    grant->leaving = true;
+}
+
+uint16_t keep_no_longer(struct engine_locks *locks, const char *name, uint32_t name_length,
+                        uint64_t lease) {
+    struct engine_grant *grant = grant_find_text(locks, WIRE_SPACE_LOCK, name, name_length, lease);
+    if (!grant) return WIRE_NOT_FOUND;
+    grant->wishes.on_wanted = NULL;
+    keep_give_back(locks, grant);
+    return WIRE_OK;
+}
+
+static void on_returned(void *context, const struct engine_result *result) {
+    struct engine_grant *grant = context;
+    struct engine_locks *locks = grant->locks;
+    grant->returning = NULL;
+    locks->kept.returning--;
+    requests_wake_at(locks->requests, locks->requests->now_ns);
+    if (result->status == WIRE_OK || result->status == WIRE_NOT_HOLDER ||
+        !lease_is_alive(locks, grant)) {
+        grant_drop(locks, grant);
+        return;
+    }
+    requests_count(locks->requests, ENGINE_COUNT_KEPT_RETURNS_REFUSED);
+    return_at(locks, grant,
+              locks->requests->now_ns + requests_jitter(locks->requests, RETRY_NS_MAX));
+}
+
+void keep_start_returns(struct engine_locks *locks) {
+    EACH(engine_grant, grant, &locks->kept.due, unused) {
+        if (locks->kept.returning == KEPT_RETURNS_MAX || locks->requests->closed) return;
+        struct engine_call call = grant_call(grant, WIRE_OP_RELEASE);
+        call.timeout_ns = NEVER;
+        list_remove(&grant->unused);
+        grant->returning = request_create(locks->requests, &call, false, on_returned, grant);
+        grant->returning->settles = true;
+        locks->kept.returning++;
+        requests_count(locks->requests, ENGINE_COUNT_KEPT_RETURNS);
+    }
+}
+
+void keep_tick(struct engine_locks *locks, struct timer *timer) {
+    struct engine_grant *grant = OBJECT_OF(timer, engine_grant, timer);
+    if (grant->depth > 0) return;
+    if (grant->return_ns == NEVER)
+        grant->return_ns =
+            time_add(locks->requests->now_ns, grant->leaving ? 0 : grant->wishes.keep_ns);
+    if (!timer_is_due(&locks->kept.timers, timer, grant->return_ns, locks->requests->now_ns))
+        return;
+    grant->leaving = true;
+    list_append(&locks->kept.due, &grant->unused);
+}
+
+bool keep_evict(struct engine_locks *locks, struct engine_grant *grant) {
+    struct engine_call call = grant_call(grant, WIRE_OP_RELEASE);
+    call.timeout_ns = NEVER;
+    bool releases = !lease_is_overdue(locks, grant->lease);
+    if (releases && !request_create(locks->requests, &call, true, NULL, NULL)) return false;
+    grant_drop(locks, grant);
+    requests_count(locks->requests, ENGINE_COUNT_KEPT_EVICTED);
+    return true;
+}
+
+static bool evict_oldest(struct engine_locks *locks) {
+    const struct list *from = locks->kept.due.first ? &locks->kept.due : &locks->kept.unused;
+    struct engine_grant *oldest = OBJECT_OF(from->first, engine_grant, unused);
+    return oldest && keep_evict(locks, oldest);
+}
+
+bool keep_relieve_cluster(struct engine_locks *locks, const struct engine_result *answer) {
+    uint16_t table = answer->status == WIRE_FULL ? answer->detail : 0;
+    return (table == WIRE_TABLE_LOCK || table == WIRE_TABLE_CLAIM ||
+            table == WIRE_TABLE_QUOTA + WIRE_QUOTA_CLAIMS) &&
+           evict_oldest(locks);
+}
+
+bool keep_make_room(struct engine_locks *locks, uint32_t count) {
+    while (locks->claimed + count > locks->free_grants.count)
+        if (!evict_oldest(locks)) return false;
+    return true;
+}
+
+void keep_forget(struct engine_locks *locks, struct engine_grant *grant) {
+    list_remove(&grant->unused);
+    list_remove(&grant->by_token);
+    list_remove(&grant->recalled);
+    timer_stop(&locks->kept.timers, &grant->timer);
+    if (!grant->returning) return;
+    request_cancel(locks->requests, grant->returning);
+    grant->returning = NULL;
+    locks->kept.returning--;
+    requests_wake_at(locks->requests, locks->requests->now_ns);
+}

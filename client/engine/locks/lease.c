@@ -1,0 +1,373 @@
+// Leases that the engine renews, at a third of the TTL. It considers a lease lost before the
+// cluster can end it.
+//
+// The cluster counts the TTL from the time when it accepted a renewal. This is never earlier than
+// the time when the engine first sent that renewal. So the engine counts from its own time, allows
+// for clocks that differ by 1 part in 1000, and subtracts a margin in which the caller can still
+// stop its work:
+//
+//     deadline = first send of the last confirmed renewal + TTL * (1 - 1/1000) - margin
+//
+// If a renewal gets no reply within a sixth of the TTL, the engine sends a new one instead: its
+// reply moves the deadline further than a late reply to the old one would.
+//
+// A lost lease frees its slot at once, but the engine remembers its id. The cluster may still know
+// the lease for a moment, and nothing may be acquired under it then. The caller can close or forget
+// such a lease as if the engine still renewed it. The engine drops the oldest ids first. By then
+// the cluster has ended these leases, too.
+#include "private.h"
+
+#define DRIFT_DIVISOR 1000u // MACHINE_DRIFT_DIVISOR, the bound e of docs/semantics.md
+
+static struct engine_lease *find_lease(const struct engine_locks *locks, uint64_t id) {
+    if (id == 0) return NULL;
+    EACH(engine_lease, lease, hash_bucket(&locks->leases_by_id, id), by_id) {
+        if (lease->id == id) return lease;
+    }
+    return NULL;
+}
+
+static void set_id(struct engine_locks *locks, struct engine_lease *lease, uint64_t id) {
+    lease->id = id;
+    if (id != 0) list_append(hash_bucket(&locks->leases_by_id, id), &lease->by_id);
+}
+
+static void wake_at(struct engine_lease *lease, uint64_t time_ns) {
+    timer_wake_at(&lease->locks->lease_timers, &lease->timer, time_ns);
+}
+
+// The slot of this id among the lost ones; LEASE_LOST_MAX(engine): it is not there.
+static uint32_t find_lost(const struct engine_locks *locks, uint64_t id) {
+    uint32_t i = 0;
+    while (i < locks->lost_used && locks->lost[i] != id) i++;
+    return id != 0 && i < locks->lost_used ? i : LEASE_LOST_MAX(locks);
+}
+
+static void remember_lost(struct engine_locks *locks, uint64_t id) {
+    locks->lost[locks->lost_next] = id;
+    locks->lost_next = (locks->lost_next + 1) % LEASE_LOST_MAX(locks);
+    if (locks->lost_used < LEASE_LOST_MAX(locks)) locks->lost_used++;
+}
+
+// False: it was not remembered.
+static bool forget_lost(struct engine_locks *locks, uint64_t id) {
+    uint32_t slot = find_lost(locks, id);
+    if (slot == LEASE_LOST_MAX(locks)) return false;
+    locks->lost[slot] = 0;
+    return true;
+}
+
+static uint64_t margin_ns(const struct engine_lease *lease) {
+    if (lease->margin_ms) return lease->margin_ms * MS_NS;
+    uint64_t ns = MS_NS + lease->ttl_ms * MS_NS / 20;
+    return ns < 1000 * MS_NS ? ns : 1000 * MS_NS;
+}
+
+static bool margin_is_sound(uint64_t ttl_ms, uint64_t margin_ms) {
+    return margin_ms <= ttl_ms / 2;
+}
+
+static void extend_deadline(struct engine_lease *lease, uint64_t first_sent_ns) {
+    uint64_t ttl_ns = lease->ttl_ms * MS_NS;
+    uint64_t deadline_ns = first_sent_ns + ttl_ns - ttl_ns / DRIFT_DIVISOR - margin_ns(lease);
+    if (deadline_ns > lease->deadline_ns) {
+        lease->deadline_ns = deadline_ns;
+        lease->renew_ns = first_sent_ns + min_u64(ttl_ns / 3, lease->listens ? LISTEN_NS : NEVER);
+    }
+    wake_at(lease, lease->renew_ns); // the margin is so small that this is before the deadline
+}
+
+static void free_lease(struct engine_locks *locks, struct engine_lease *lease) {
+    if (lease->renewal) request_cancel(locks->requests, lease->renewal);
+    lease->state = LEASE_FREE;
+    timer_stop(&locks->lease_timers, &lease->timer);
+    list_append(&locks->free_leases, &lease->by_id);
+}
+
+static void lose_lease(struct engine_locks *locks, struct engine_lease *lease, uint16_t reason) {
+    struct engine_lease lost = *lease;
+    free_lease(locks, lease);
+    remember_lost(locks, lost.id);
+    requests_count(locks->requests, ENGINE_COUNT_LEASES_LOST);
+    grant_drop_lease(locks, lost.id);
+    if (lost.lost && locks->requests->options.tell_lost)
+        locks->requests->options.tell_lost(locks->requests->options.context, lost.lost,
+                                           lost.lost_context, lost.id, reason);
+    else if (lost.lost)
+        lost.lost(lost.lost_context, lost.id, (enum conclave_status)reason);
+    claim_fail_lease(locks, lost.id, WIRE_LEASE_EXPIRED);
+}
+
+bool lease_ended(struct engine_locks *locks, uint64_t id, uint16_t reason) {
+    struct engine_lease *lease = find_lease(locks, id);
+    if (!lease || lease->state != LEASE_KEPT) return false;
+    lose_lease(locks, lease, reason);
+    return true;
+}
+
+bool lease_is_lost(const struct engine_locks *locks, uint64_t id) {
+    return !find_lease(locks, id) && find_lost(locks, id) != LEASE_LOST_MAX(locks);
+}
+
+bool lease_is_overdue(const struct engine_locks *locks, uint64_t id) {
+    const struct engine_lease *lease = find_lease(locks, id);
+    return lease && lease->state == LEASE_KEPT && lease->deadline_ns <= locks->requests->now_ns;
+}
+
+uint16_t lease_status(const struct engine_locks *locks, uint64_t id) {
+    if (lease_remaining_ns(locks, locks->requests->now_ns, id) > 0) return WIRE_OK;
+    return lease_is_overdue(locks, id) || lease_is_lost(locks, id) ? WIRE_LEASE_EXPIRED
+                                                                   : WIRE_BAD_REQUEST;
+}
+
+static void renew_by(struct engine_lease *lease, uint64_t time_ns) {
+    lease->renew_ns = min_u64(lease->renew_ns, time_ns);
+    wake_at(lease, lease->renew_ns);
+}
+
+void lease_listen(struct engine_locks *locks, uint64_t id) {
+    struct engine_lease *lease = find_lease(locks, id);
+    if (!lease || lease->listens) return;
+    lease->listens = true;
+    renew_by(lease, locks->requests->now_ns + LISTEN_NS);
+}
+
+void lease_leader_changed(struct engine_locks *locks) {
+    for (uint32_t i = 0; i < locks->requests->options.leases; i++) {
+        struct engine_lease *lease = &locks->leases[i];
+        if (lease->state == LEASE_KEPT && lease->listens) renew_by(lease, locks->requests->now_ns);
+    }
+}
+
+void lease_check_grants_later(struct engine_locks *locks, uint64_t id) {
+    struct engine_lease *lease = find_lease(locks, id);
+    if (lease) lease->unchecked = true;
+}
+
+void lease_note_taken(struct engine_locks *locks, uint64_t id, uint64_t index) {
+    struct engine_lease *lease = find_lease(locks, id);
+    if (lease && index > lease->taken_index) lease->taken_index = index;
+}
+
+bool lease_grant_is_suspect(const struct engine_locks *locks, uint64_t id, uint64_t token) {
+    const struct engine_lease *lease = find_lease(locks, id);
+    return lease && token < lease->taken_index;
+}
+
+// ---------------------------------------------------------------- renewing
+
+// The reply to a keepalive contains the cluster's count of grants that it took from this lease, and
+// of those that another session released. That may also be a session of this engine.
+static void compare_taken(struct engine_locks *locks, struct engine_lease *lease,
+                          const struct engine_result *keepalive) {
+    if (lease->unchecked) grant_suspect_lease(locks, lease->id);
+    lease->unchecked = false;
+    if (lease->listens) wanted_compare(locks, lease->id, (uint32_t)(keepalive->taken >> 32));
+    uint32_t taken = (uint32_t)keepalive->taken;
+    if (taken <= lease->taken && keepalive->detail == lease->released) return;
+    if (taken > lease->taken) lease->taken = taken; // else: a late reply
+    lease->released = keepalive->detail;
+    lease_note_taken(locks, lease->id, keepalive->index);
+    grant_suspect_lease(locks, lease->id);
+}
+
+static void on_renewed(void *context, const struct engine_result *result) {
+    struct engine_lease *lease = context;
+    struct engine_locks *locks = lease->locks;
+    lease->renewal = NULL;
+    if (result->status == WIRE_OK) {
+        extend_deadline(lease, result->first_sent_ns);
+        compare_taken(locks, lease, result);
+        return;
+    }
+    if (result->status == ENGINE_CLOSED) return;
+    requests_count(locks->requests, ENGINE_COUNT_KEEPALIVES_FAILED);
+    if (result->status == WIRE_NO_LEASE || result->status == WIRE_LEASE_EXPIRED) {
+        lose_lease(locks, lease, result->status);
+        return;
+    }
+    // A hundredth of the TTL would flood the cluster, a tenth would waste time.
+    uint64_t pause_ns = lease->ttl_ms * MS_NS / 20;
+    lease->renew_ns =
+        locks->requests->now_ns +
+        requests_jitter(locks->requests, pause_ns < 500 * MS_NS ? pause_ns : 500 * MS_NS);
+    wake_at(lease, lease->renew_ns);
+}
+
+static void renew_lease(struct engine_locks *locks, struct engine_lease *lease) {
+    uint64_t patience_ns = lease->ttl_ms * MS_NS / 6;
+    if (patience_ns > locks->requests->options.timeout_ns)
+        patience_ns = locks->requests->options.timeout_ns;
+    lease->listens = lease->listens && grant_any_has_wishes(locks, lease->id);
+    struct engine_call call = {
+        .op = WIRE_OP_LEASE_KEEPALIVE,
+        .wishes = lease->listens ? WIRE_WISH_LISTEN : 0,
+        .urgent = true,
+        .lease = lease->id,
+        .timeout_ns = patience_ns,
+    };
+    lease->renewal = request_create(locks->requests, &call, false, on_renewed, lease);
+    requests_count(locks->requests, ENGINE_COUNT_KEEPALIVES);
+}
+
+void lease_tick(struct engine_locks *locks, struct timer *timer) {
+    struct engine_lease *lease = OBJECT_OF(timer, engine_lease, timer);
+    struct timers *timers = &locks->lease_timers;
+    if (timer_is_due(timers, timer, lease->deadline_ns, locks->requests->now_ns)) {
+        lose_lease(locks, lease, WIRE_UNKNOWN);
+    } else if (!lease->renewal &&
+               timer_is_due(timers, timer, lease->renew_ns, locks->requests->now_ns)) {
+        renew_lease(locks, lease);
+    }
+}
+
+// ---------------------------------------------------------------- opening and closing
+
+static void on_opened(void *context, const struct engine_result *answer);
+
+// A cluster below feature level 5 refuses notes. The refused request has just freed its slot.
+static void grant_without_note(struct engine_lease *lease) {
+    struct engine_call call = {.op = WIRE_OP_LEASE_GRANT,
+                               .urgent = true,
+                               .delay_ms = lease->delay_ms,
+                               .ttl_ms = lease->ttl_ms};
+    lease->noted = false;
+    lease->renewal = request_create(lease->locks->requests, &call, true, on_opened, lease);
+    requests_count(lease->locks->requests, ENGINE_COUNT_NOTES_REFUSED);
+}
+
+static void on_opened(void *context, const struct engine_result *answer) {
+    struct engine_lease *lease = context;
+    struct engine_locks *locks = lease->locks;
+    if (answer->status == WIRE_BAD_REQUEST && lease->noted) {
+        grant_without_note(lease);
+        return;
+    }
+    struct engine_result result = *answer;
+    engine_done_fn done = lease->done;
+    void *done_context = lease->context;
+    lease->renewal = NULL;
+    if (result.status == WIRE_OK) {
+        if (result.op == WIRE_OP_LEASE_GRANT) set_id(locks, lease, result.new_lease);
+        lease->ttl_ms = result.ttl_ms;
+        result.lease = lease->id;
+        if (lease->id == 0 || !margin_is_sound(lease->ttl_ms, lease->margin_ms)) {
+            result.status = WIRE_BAD_REQUEST;
+        }
+    }
+    if (result.status != WIRE_OK) {
+        free_lease(locks, lease);
+    } else {
+        lease->state = LEASE_KEPT;
+        extend_deadline(lease, result.first_sent_ns);
+        if (result.op == WIRE_OP_LEASE_KEEPALIVE) compare_taken(locks, lease, &result);
+        if (lease->deadline_ns <=
+            locks->requests->now_ns) { // the reply took as long as the lease lives
+            result.status = WIRE_LEASE_EXPIRED;
+            free_lease(locks, lease);
+        }
+    }
+    if (done) done(done_context, &result);
+}
+
+static bool options_are_sound(const struct engine_locks *locks,
+                              const struct engine_lease_options *options) {
+    if (options->lease == 0 &&
+        (options->ttl_ms < WIRE_TTL_MS_MIN || options->ttl_ms > WIRE_TTL_MS_MAX ||
+         !margin_is_sound(options->ttl_ms, options->margin_ms)))
+        return false;
+    return options->margin_ms <= WIRE_TTL_MS_MAX && options->delay_ms <= WIRE_DELAY_MS_MAX &&
+           !find_lease(locks, options->lease) && !lease_is_lost(locks, options->lease);
+}
+
+uint16_t lease_keep(struct engine_locks *locks, const struct engine_lease_options *options,
+                    engine_done_fn done, void *context) {
+    if (!options_are_sound(locks, options)) return WIRE_BAD_REQUEST;
+    struct engine_lease *lease = OBJECT_OF(locks->free_leases.last, engine_lease, by_id);
+    bool grant = options->lease == 0;
+    struct engine_call call = {
+        .op = grant ? WIRE_OP_LEASE_GRANT : WIRE_OP_LEASE_KEEPALIVE,
+        .urgent = true,
+        .lease = options->lease,
+        .delay_ms = grant ? options->delay_ms : 0,
+        .ttl_ms = grant ? options->ttl_ms : 0,
+        .value = options->note,
+        .value_length = options->note_length,
+    };
+    struct engine_request *request =
+        lease ? request_create(locks->requests, &call, true, on_opened, lease) : NULL;
+    if (!request) return ENGINE_LIMIT;
+    list_remove(&lease->by_id);
+    *lease = (struct engine_lease){
+        .state = LEASE_OPENING,
+        .ttl_ms = options->ttl_ms,
+        .margin_ms = options->margin_ms,
+        .delay_ms = (uint32_t)options->delay_ms,
+        .noted = options->note_length > 0,
+        .renewal = request,
+        .lost = options->lost,
+        .lost_context = options->lost_context,
+        .done = done,
+        .context = context,
+        .locks = locks,
+    };
+    set_id(locks, lease, options->lease);
+    return WIRE_OK;
+}
+
+void lease_give_up(struct engine_locks *locks, const void *context) {
+    for (uint32_t i = 0; i < locks->requests->options.leases; i++) {
+        struct engine_lease *lease = &locks->leases[i];
+        if (lease->state == LEASE_OPENING && lease->context == context)
+            request_fail(locks->requests, lease->renewal, WIRE_CANCELLED);
+    }
+}
+
+bool lease_forget(struct engine_locks *locks, uint64_t id) {
+    if (forget_lost(locks, id)) return true;
+    struct engine_lease *lease = find_lease(locks, id);
+    if (!lease || lease->state == LEASE_OPENING) return false;
+    if (lease_is_overdue(locks, id)) grant_drop_lease(locks, id);
+    free_lease(locks, lease);
+    grant_leave_lease(locks, id);
+    return true;
+}
+
+uint16_t lease_close(struct engine_locks *locks, uint64_t id, engine_done_fn done, void *context) {
+    struct engine_call call = {.op = WIRE_OP_LEASE_REVOKE, .urgent = true, .lease = id};
+    const struct engine_lease *lease = find_lease(locks, id);
+    bool kept = lease && lease->state == LEASE_KEPT;
+    if (!kept && !lease_is_lost(locks, id)) return WIRE_BAD_REQUEST;
+    uint16_t status = request_start(locks->requests, &call, done, context);
+    if (status == WIRE_OK) {
+        claim_lease_closing(locks, id);
+        grant_drop_lease(locks, id);
+        (void)lease_forget(locks, id);
+    }
+    return status;
+}
+
+uint64_t lease_remaining_ns(const struct engine_locks *locks, uint64_t now_ns, uint64_t id) {
+    const struct engine_lease *lease = find_lease(locks, id);
+    if (!lease || lease->state != LEASE_KEPT || lease->deadline_ns <= now_ns) return 0;
+    return lease->deadline_ns - now_ns;
+}
+
+void lease_close_all(struct engine_locks *locks) {
+    for (uint32_t i = 0; i < locks->requests->options.leases; i++) {
+        struct engine_lease *lease = &locks->leases[i];
+        if (lease->state == LEASE_KEPT) free_lease(locks, lease);
+    }
+}
+
+void lease_expire_all(struct engine_locks *locks) {
+    for (uint32_t i = 0; i < locks->requests->options.leases; i++) {
+        struct engine_lease *lease = &locks->leases[i];
+        if (lease->state != LEASE_KEPT) continue;
+        if (lease->renewal)
+            request_cancel(locks->requests, lease->renewal); // its reply must not revive it
+        lease->renewal = NULL;
+        lease->deadline_ns = 0;
+        wake_at(lease, locks->requests->now_ns);
+    }
+}

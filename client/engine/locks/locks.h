@@ -1,0 +1,72 @@
+// Leases that the engine renews, and the locks and leaderships under them.
+//
+//   locks.c        creates and ticks the part
+//   lease.c        leases that the engine renews
+//   claim.c        locks and leaderships that the caller waits for
+//   acquire_all.c  the same for several locks at once
+//   orphan.c       the same after the caller has given up without an answer
+//   grant.c        locks and leaderships that the caller holds
+//   keep.c         locks that stay after their release
+//   wanted.c       how a holder learns that its lock is wanted
+//   local.c        acquires that take turns inside the engine
+//   convert.c      from shared to exclusive, and back
+//
+// engine.h describes the functions without a comment.
+#ifndef CONCLAVE_CLIENT_LOCKS_LOCKS_H
+#define CONCLAVE_CLIENT_LOCKS_LOCKS_H
+
+#include "state.h"
+
+struct requests_room locks_room(const struct engine_options *options);
+void locks_place(struct engine_locks *locks, struct layout *layout,
+                 struct engine_requests *requests);
+void locks_begin(struct engine_locks *locks);
+void locks_tick(struct engine_locks *locks);
+static inline uint64_t locks_next_ns(const struct engine_locks *locks) {
+    return min_u64(
+        min_u64(timers_next_ns(&locks->lease_timers), timers_next_ns(&locks->claim_timers)),
+        timers_next_ns(&locks->kept.timers));
+}
+static inline bool locks_renew_leases(const struct engine_locks *locks) {
+    return locks->lease_timers.count > 0;
+}
+void locks_close(struct engine_locks *locks);
+
+// For struct requests_hooks.
+void locks_leader_changed(struct engine_locks *locks);
+void locks_copied(struct engine_locks *locks);
+bool locks_event(struct engine_locks *locks, const struct wire_event *event);
+// True: the request has to wait for an orphan, and is in its queue now.
+bool orphan_blocks(struct engine_locks *locks, struct engine_request *acquire);
+void orphan_start_steps(struct engine_locks *locks);
+void claim_abandon_all(struct engine_locks *locks); // they belong to the parent process
+
+uint16_t lease_keep(struct engine_locks *locks, const struct engine_lease_options *options,
+                    engine_done_fn done, void *context);
+void lease_give_up(struct engine_locks *locks, const void *context);
+uint16_t lease_close(struct engine_locks *locks, uint64_t id, engine_done_fn done, void *context);
+bool lease_forget(struct engine_locks *locks, uint64_t id);
+uint64_t lease_remaining_ns(const struct engine_locks *locks, uint64_t now_ns, uint64_t id);
+
+uint16_t claim_start(struct engine_locks *locks, const struct engine_acquire_options *options,
+                     engine_done_fn done, void *context);
+uint16_t acquire_all_start(struct engine_locks *locks, const void *list, uint32_t length,
+                           uint64_t lease, uint64_t wait_ms, engine_done_fn done, void *context);
+uint16_t claim_cancel(struct engine_locks *locks, uint8_t space, const char *name,
+                      uint32_t name_length, uint64_t lease);
+uint16_t claim_cancel_with(struct engine_locks *locks, const void *context);
+void claim_give_up(struct engine_locks *locks, const void *context);
+
+uint16_t grant_release(struct engine_locks *locks, const struct engine_release_options *options,
+                       engine_done_fn done, void *context);
+uint64_t grant_held_token(const struct engine_locks *locks, uint64_t now_ns, uint8_t space,
+                          const char *name, uint32_t name_length);
+uint16_t convert_start(struct engine_locks *locks, const struct engine_convert_options *options,
+                       engine_done_fn done, void *context);
+uint64_t keep_reuse(struct engine_locks *locks, const struct engine_acquire_options *options);
+bool keep_release(struct engine_locks *locks, const struct engine_release_options *options,
+                  bool *goes_back);
+uint16_t keep_no_longer(struct engine_locks *locks, const char *name, uint32_t name_length,
+                        uint64_t lease);
+
+#endif

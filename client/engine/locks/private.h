@@ -1,0 +1,163 @@
+// What only the files of the part "locks" share.
+#ifndef CONCLAVE_CLIENT_LOCKS_PRIVATE_H
+#define CONCLAVE_CLIENT_LOCKS_PRIVATE_H
+
+#include "locks.h"
+#include "requests/question.h"
+
+// ---- lease.c
+void lease_tick(struct engine_locks *locks, struct timer *timer);
+void lease_close_all(struct engine_locks *locks);
+void lease_expire_all(struct engine_locks *locks); // lost from now on; the next tick reports it
+// Did the engine renew this lease, and lose it? Then nothing may be acquired under it.
+bool lease_is_lost(const struct engine_locks *locks, uint64_t lease);
+// The cluster says that the lease has ended. True: the engine renewed it, and has ended all claims
+// under it.
+bool lease_ended(struct engine_locks *locks, uint64_t lease, uint16_t reason);
+// The cluster has taken a grant from this lease at this log index, so older grants are suspect.
+void lease_note_taken(struct engine_locks *locks, uint64_t lease, uint64_t index);
+void lease_check_grants_later(struct engine_locks *locks, uint64_t lease); // after its next renewal
+bool lease_grant_is_suspect(const struct engine_locks *locks, uint64_t lease, uint64_t token);
+// WIRE_OK: the engine renews it, and it is alive. Otherwise WIRE_LEASE_EXPIRED, or WIRE_BAD_REQUEST.
+uint16_t lease_status(const struct engine_locks *locks, uint64_t lease);
+bool lease_is_overdue(const struct engine_locks *locks, uint64_t lease); // the next tick loses it
+void lease_listen(struct engine_locks *locks, uint64_t lease); // it has a new grant with wishes
+void lease_leader_changed(struct engine_locks *locks);
+
+// ---- claim.c
+void claim_finish(struct engine_locks *locks, struct engine_claim *claim,
+                  const struct engine_result *answer);
+static inline void claim_set_caller(const struct engine_locks *locks, struct engine_claim *claim,
+                                    uint64_t wait_ms, engine_done_fn done, void *context) {
+    claim->wait_ends_ns =
+        wait_ms == WIRE_WAIT_FOREVER ? NEVER : locks->requests->now_ns + wait_ms * MS_NS;
+    claim->deadline_ns = time_add(claim->wait_ends_ns, locks->requests->options.timeout_ns);
+    claim->tries_once = wait_ms == 0;
+    claim->done = done;
+    claim->context = context;
+}
+uint64_t claim_wait_left_ms(const struct engine_locks *locks, const struct engine_claim *claim);
+void claim_request_late(struct engine_locks *locks, struct engine_claim *claim); // not a campaign
+void claim_granted(struct engine_locks *locks, struct engine_claim *claim,
+                   const struct engine_result *answer);
+void claim_queued(struct engine_locks *locks, struct engine_claim *claim,
+                  const struct engine_result *answer);
+// It was refused, or the wait is over.
+void claim_refused(struct engine_locks *locks, struct engine_claim *claim,
+                   const struct engine_result *answer);
+void claim_fail(struct engine_locks *locks, struct engine_claim *claim, uint16_t status);
+// A new claim for one name, or for several locks if name is NULL. Returns NULL if the caller has
+// reached a limit.
+struct engine_claim *claim_new(struct engine_locks *locks, const struct engine_name *name,
+                               uint32_t count, uint64_t lease);
+static inline void claim_wake_at(struct engine_claim *claim, uint64_t time_ns) {
+    timer_wake_at(&claim->locks->claim_timers, &claim->timer, time_ns);
+}
+static inline bool claim_is_due(struct engine_claim *claim, uint64_t time_ns) {
+    return timer_is_due(&claim->locks->claim_timers, &claim->timer, time_ns,
+                        claim->locks->requests->now_ns);
+}
+bool claim_wants(const struct engine_claim *claim, const struct engine_name *name);
+struct engine_claim *claim_for(const struct engine_locks *locks, const struct engine_name *name,
+                               uint64_t lease);
+void claim_tick(struct engine_locks *locks, struct timer *timer);
+bool claim_event(struct engine_locks *locks,
+                 const struct wire_event *event); // false: no such claim
+void claim_poll_held(struct engine_locks *locks);
+void claim_leader_changed(struct engine_locks *locks);
+void claim_fail_lease(struct engine_locks *locks, uint64_t lease, uint16_t status);
+void claim_lease_closing(struct engine_locks *locks, uint64_t lease);
+void claim_close_all(struct engine_locks *locks);
+
+// ---- acquire_all.c
+void acquire_all_tick(struct engine_locks *locks, struct engine_claim *claim);
+
+// ---- orphan.c
+// The claim is about to end with this result, but not at the cluster. Takes its list of locks.
+void orphan_create(struct engine_locks *locks, struct engine_claim *claim,
+                   const struct engine_result *end);
+void orphan_drop_all(struct engine_locks *locks);
+
+// ---- grant.c
+struct engine_grant *grant_find_text(const struct engine_locks *locks, uint8_t space,
+                                     const char *name, uint32_t length, uint64_t lease);
+static inline struct engine_grant *grant_find(const struct engine_locks *locks,
+                                              const struct engine_name *name, uint64_t lease) {
+    return grant_find_text(locks, name->space, name->text, name->length, lease);
+}
+void grant_add(struct engine_locks *locks, const struct engine_claim *claim, uint64_t token);
+bool grant_event(struct engine_locks *locks,
+                 const struct wire_event *event); // false: no such grant
+// Why the cluster took away a grant whose lease is alive, if it no longer knows the reason.
+uint16_t grant_taken_reason(const struct engine_name *name, uint8_t mode);
+void grant_suspect_lease(struct engine_locks *locks, uint64_t lease); // all its grants
+void grant_drop_lease(struct engine_locks *locks, uint64_t lease); // all its grants; no callbacks
+void grant_tick(struct engine_locks *locks);
+void grant_suspect(struct engine_locks *locks, struct engine_grant *grant);
+void grant_drop(struct engine_locks *locks, struct engine_grant *grant);
+// Like grant_drop_lease() for a lease that may live on: its unused grants go back.
+void grant_leave_lease(struct engine_locks *locks, uint64_t lease);
+bool grant_any_has_wishes(const struct engine_locks *locks, uint64_t lease);
+// The grant with this token, preferably one that is in use. NULL also if several of those have it.
+struct engine_grant *grant_find_released(const struct engine_locks *locks,
+                                         const struct engine_release_options *options);
+static inline bool grant_table_is_empty(const struct engine_locks *locks) {
+    return locks->free_grants.count == locks->requests->options.locks;
+}
+static inline bool grant_is_kept(const struct engine_grant *grant) {
+    return (grant->wishes.bits & WIRE_WISH_KEEP) != 0;
+}
+static inline struct engine_call grant_call(const struct engine_grant *grant, uint16_t op) {
+    return (struct engine_call){.op = op,
+                                .mode = grant->name.space,
+                                .name = grant->name.text,
+                                .name_length = grant->name.length,
+                                .lease = grant->lease,
+                                .token = grant->token};
+}
+
+// ---- keep.c
+bool keep_admits(const struct engine_grant *grant, uint8_t mode); // one more user
+void keep_use(struct engine_locks *locks, struct engine_grant *grant, uint8_t mode,
+              const struct engine_wishes *wishes);
+void keep_end_use(struct engine_locks *locks, struct engine_grant *grant);
+void keep_give_back(struct engine_locks *locks,
+                    struct engine_grant *grant); // as soon as it is unused
+// Drops an unused grant now. Its release counts as an operation of the caller. False: there are too many.
+bool keep_evict(struct engine_locks *locks, struct engine_grant *grant);
+bool keep_make_room(struct engine_locks *locks, uint32_t count); // for so many more claimed locks
+// True: the cluster has had no room for a claim, and an unused lock is on its way back.
+bool keep_relieve_cluster(struct engine_locks *locks, const struct engine_result *answer);
+void keep_forget(struct engine_locks *locks, struct engine_grant *grant); // it is being dropped
+void keep_tick(struct engine_locks *locks, struct timer *timer);
+void keep_start_returns(struct engine_locks *locks);
+
+// ---- wanted.c
+void wanted_listen(struct engine_locks *locks, struct engine_grant *grant); // a new one with wishes
+void wanted_note(struct engine_locks *locks, struct engine_grant *grant);   // may call back
+void wanted_locally(struct engine_locks *locks,
+                    struct engine_grant *grant); // the same; it stays kept
+bool wanted_event(struct engine_locks *locks,
+                  const struct wire_event *event); // false: no such grant
+void wanted_compare(struct engine_locks *locks, uint64_t lease, uint32_t sum); // from a renewal
+
+// ---- local.c
+void local_begin(struct engine_locks *locks, struct engine_claim *claim);
+void local_tick(struct engine_locks *locks, struct engine_claim *claim);
+void local_wake_first(struct engine_locks *locks, const struct engine_name *name, uint64_t lease);
+// The grant or the queue of this name has changed.
+static inline void local_wake_next(struct engine_locks *locks, const struct engine_name *name,
+                                   uint64_t lease) {
+    if (locks->kept.local_claims > 0) local_wake_first(locks, name, lease);
+}
+
+// ---- convert.c
+uint16_t convert_down(struct engine_locks *locks, struct engine_grant *grant, engine_done_fn done,
+                      void *context);
+// Converts a wanted grant down if its users only read, so that other readers need not wait for them.
+void convert_for_readers(struct engine_locks *locks, struct engine_grant *grant);
+// A conversion up is about to end with this result, which it may change.
+void convert_ended(struct engine_locks *locks, const struct engine_claim *claim,
+                   struct engine_result *result);
+
+#endif

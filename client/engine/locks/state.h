@@ -1,0 +1,223 @@
+// The state of the part "locks", and its constants.
+#ifndef CONCLAVE_CLIENT_LOCKS_STATE_H
+#define CONCLAVE_CLIENT_LOCKS_STATE_H
+
+#include "requests/requests.h"
+
+// ---------------------------------------------------------------- claims and grants
+
+// The engine polls a queued claim at these intervals, because the event that grants it may be lost.
+#define POLL_NS_FIRST (100 * MS_NS)
+#define POLL_NS_MAX   SECOND_NS
+// Polls are due at multiples of this time, so that those of many claims share datagrams.
+#define POLL_NS_STEP (20 * MS_NS)
+// With more claims than POLL_FEW, polls take turns: POLL_ROUND of them in each POLL_ROUND_NS.
+#define POLL_FEW      64u
+#define POLL_ROUND    32u
+#define POLL_ROUND_NS (250 * MS_NS)
+
+enum claim_state {
+    CLAIM_FREE = 0,
+    CLAIM_LOCAL, // waits for its turn in this engine
+    CLAIM_REQUESTED,
+    CLAIM_QUEUED,
+    CLAIM_POLLING,
+    CLAIM_CANCELLING,
+    CLAIM_WATCHING,  // several locks, old cluster: watches the lock that another client holds
+    CLAIM_ABANDONED, // belongs to the parent process; the next tick reports this
+};
+
+// A lock or leadership that the caller waits for. It becomes a grant, or ends.
+struct engine_claim {
+    uint8_t state;       // enum claim_state
+    uint8_t mode;        // enum wire_mode; in an election enum wire_policy
+    bool lease_closing;  // its lease is being revoked, so a grant that still arrives is void
+    bool cancelled;      // by the caller; the cluster has not confirmed it yet
+    bool poll_is_urgent; // the next poll does not wait for its turn
+    bool tries_once;     // the caller does not want to wait
+    bool was_local;
+    bool orphaned;
+    bool tries_repeatedly;   // several locks: the cluster is too old to queue for them
+    uint8_t lock_count;      // several locks: how many, in `wanted`. 0: one, in `name`
+    uint8_t reserved_grants; // none while it is CLAIM_LOCAL
+    uint8_t blocking;        // several locks: position of the last one that another client held
+    uint16_t wanted_length;
+    uint16_t permits;
+    void *wanted;                   // struct wire_wanted[], in a block
+    struct engine_request *request; // NULL while CLAIM_QUEUED
+    uint64_t lease;
+    uint64_t session;        // of the request
+    uint64_t id;             // as the cluster calls this claim
+    uint64_t known_revision; // the newest one that the engine knew before the request
+    uint64_t wait_ends_ns;   // when the cluster should have ended the wait; may be NEVER
+    uint64_t deadline_ns;    // when the engine no longer expects an answer; may be NEVER
+    uint64_t converts;       // the token of the grant that it replaces; 0: none
+    struct engine_wishes wishes;
+    uint64_t poll_ns;
+    uint64_t poll_interval_ns;
+    struct timer timer;
+    struct link by_name; // or in locks.free_claims
+    struct link by_lease;
+    struct link by_id;     // once it is queued
+    struct link held_poll; // in locks.held_polls
+    engine_done_fn done;
+    void *context;
+    struct engine_locks *locks;
+    struct engine_name name;
+};
+
+// So many orphans don't count as operations of the caller: all that the first session can leave
+// behind while the cluster is silent.
+#define ORPHANS_SPARE WIRE_SESSION_WINDOW
+
+enum orphan_step { // orphan.c
+    ORPHAN_FENCE,
+    ORPHAN_QUEUE,
+    ORPHAN_HOLDERS,
+    ORPHAN_TRY, // from here on a refusal means that the lease has no such claim
+    ORPHAN_CANCEL,
+    ORPHAN_RELEASE,
+};
+
+struct engine_orphan { // a claim that the cluster may have, although its acquire has ended
+    uint8_t step;      // enum orphan_step
+    uint8_t mode;      // these four as in engine_claim
+    uint16_t permits;
+    uint16_t wanted_length;
+    void *wanted;
+    bool keeps;              // the request had WIRE_WISH_KEEP
+    bool unlisted;           // the cluster has not listed all waiters or holders
+    uint32_t released_bytes; // of `wanted`
+    uint64_t lease;
+    uint64_t session, sequence;     // of the request
+    uint64_t before;                // a grant with a token up to this one is older than the request
+    uint64_t claim;                 // its id; 0: not known
+    uint64_t token;                 // ORPHAN_RELEASE
+    uint64_t next_ns;               // the step does not start before this time
+    struct engine_request *request; // NULL while it is in locks.due_orphans
+    struct list blocked;            // the requests that acquire one of its names again
+    struct link link;               // in locks.orphans or locks.free_orphans
+    struct link due;
+    struct engine_locks *locks;
+    struct engine_name name; // several locks: one of them
+};
+
+// When the engine suspects that grants were taken away, it asks the cluster for this many at once.
+#define GRANT_CHECKS_MAX 8u
+
+struct engine_grant {    // a lock or leadership that the caller holds
+    uint32_t depth;      // how often the caller has acquired it; 0: it is only kept
+    uint8_t mode;        // as in engine_claim
+    bool one_of_several; // acquired with others, so an event does not say which of them it means
+    uint8_t used_mode;   // readers can use a kept exclusive lock
+    bool told;           // the caller knows that it is wanted
+    bool told_locally;   // its present users know that an acquire of this engine waits
+    bool was_exclusive;  // when it was granted
+    bool leaving;        // it goes back as soon as it is unused
+    bool converting;
+    struct engine_request *check; // asks the cluster; or NULL
+    uint64_t lease;
+    uint64_t claim;
+    uint64_t token;
+    struct link by_name; // or in locks.free_grants
+    struct link by_lease;
+    struct link suspect; // in locks.suspects
+    struct engine_locks *locks;
+    struct engine_wishes wishes;
+    struct engine_name name;
+    // Only for grants that have wishes, or are leaving.
+    uint64_t return_ns;               // if it is unused; NEVER: not set yet
+    struct engine_request *returning; // or NULL
+    struct timer timer;
+    struct link unused; // in engine_kept.unused or .due
+    struct link by_token;
+    struct link recalled;
+};
+
+#define KEPT_RETURNS_MAX 16u // open at once. The rest of a session's window is for the caller
+// A lease whose grants have wishes is renewed at least this often.
+#define LISTEN_NS SECOND_NS
+
+struct engine_kept {            // keep.c, wanted.c and local.c
+    struct list unused;         // by the time of their last release
+    struct list due;            // their return has not started
+    struct list recalled;       // as far as the engine knows
+    struct hash_table by_token; // all grants with wishes
+    struct timers timers;
+    uint32_t returning;
+    uint32_t local_claims; // that have begun as CLAIM_LOCAL
+};
+
+// ---------------------------------------------------------------- leases
+
+enum lease_state { LEASE_FREE = 0, LEASE_OPENING, LEASE_KEPT };
+// The engine remembers the ids of this many lost leases.
+#define LOST_PER_LEASE        8u
+#define LEASE_LOST_MAX(locks) (LOST_PER_LEASE * (locks)->requests->options.leases)
+
+struct engine_lease {
+    uint8_t state; // enum lease_state
+    uint64_t id;   // 0 until it is granted
+    uint64_t ttl_ms;
+    uint64_t margin_ms; // 0: default
+    uint32_t delay_ms;
+    bool noted;        // the open LEASE_GRANT has a note
+    bool listens;      // some of its grants may have wishes
+    bool unchecked;    // the check of one of its grants was refused
+    uint16_t released; // the cluster's count of its grants that other sessions have released
+    uint64_t deadline_ns;
+    uint64_t renew_ns;
+    uint64_t taken;                 // the cluster's count of grants taken from this lease
+    uint64_t taken_index;           // log index at which that count is last known to have risen
+    struct engine_request *renewal; // the open keepalive, or NULL
+    struct timer timer;
+    struct link by_id; // or in locks.free_leases
+    conclave_lost_fn lost;
+    void *lost_context;
+    engine_done_fn done; // while LEASE_OPENING
+    void *context;
+    struct engine_locks *locks;
+};
+
+// ---------------------------------------------------------------- the part
+
+struct engine_locks {
+    struct engine_requests *requests;
+
+    struct engine_claim *claims;
+    struct list free_claims;
+    struct hash_table claims_by_name; // and lease; with several locks, only by lease
+    struct hash_table claims_by_lease;
+    struct list new_claims;     // not yet in claims_by_lease
+    struct list failing_claims; // taken from there, because their lease has ended
+    struct hash_table claims_by_id;
+    struct timers claim_timers;
+    uint32_t claimed; // locks that all claims want
+    uint32_t claims_of_several;
+    struct list held_polls; // QUEUED claims that wait for their turn to poll
+    uint64_t poll_round_ns; // when the next ones get it
+
+    struct engine_orphan *orphan_slots;
+    struct list free_orphans;
+    struct list orphans;
+    struct list due_orphans; // their next step has not started
+
+    struct engine_grant *grants;
+    struct list free_grants;
+    struct hash_table grants_by_name;
+    struct hash_table grants_by_lease;
+    struct list suspects; // grants that may have been taken away; the cluster was not asked yet
+    uint32_t checks;      // grants that the cluster is being asked for
+
+    struct engine_kept kept;
+
+    struct engine_lease *leases;
+    struct list free_leases;
+    struct hash_table leases_by_id;
+    struct timers lease_timers;
+    uint64_t *lost; // ids of lost leases; 0: forgotten since
+    uint32_t lost_used;
+    uint32_t lost_next; // the slot for the next one
+};
+
+#endif

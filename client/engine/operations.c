@@ -1,0 +1,142 @@
+// The operations of engine.h. Each goes to the part that has it.
+#include "parts.h"
+
+static bool may_start(struct engine *engine, uint64_t now_ns) {
+    requests_advance(&engine->requests, now_ns);
+    return !engine->requests.closed;
+}
+
+// ---------------------------------------------------------------- requests
+
+uint16_t engine_start(struct engine *engine, uint64_t now_ns, const struct engine_call *call,
+                      engine_done_fn done, void *context) {
+    if (!may_start(engine, now_ns)) return ENGINE_CLOSED;
+    return request_start(&engine->requests, call, done, context);
+}
+
+// ---------------------------------------------------------------- transfers
+
+uint16_t engine_commit(struct engine *engine, uint64_t now_ns, const struct conclave_step *steps,
+                       uint32_t count, engine_done_fn done, void *context) {
+    if (!may_start(engine, now_ns)) return ENGINE_CLOSED;
+    return commit_start(&engine->transfers, steps, count, done, context);
+}
+
+uint16_t engine_fetch(struct engine *engine, uint64_t now_ns, const char *name,
+                      uint32_t name_length, struct wire_large large, void *buffer,
+                      engine_done_fn done, void *context) {
+    if (!may_start(engine, now_ns)) return ENGINE_CLOSED;
+    return fetch_start(&engine->transfers, name, name_length, large, buffer, done, context);
+}
+
+void engine_give_up_transfer(struct engine *engine, const void *context) {
+    transfer_give_up(&engine->transfers, context);
+}
+
+// ---------------------------------------------------------------- leases
+
+uint16_t engine_lease_keep(struct engine *engine, uint64_t now_ns,
+                           const struct engine_lease_options *options, engine_done_fn done,
+                           void *context) {
+    if (!may_start(engine, now_ns)) return ENGINE_CLOSED;
+    return lease_keep(&engine->locks, options, done, context);
+}
+
+void engine_give_up_lease(struct engine *engine, const void *context) {
+    lease_give_up(&engine->locks, context);
+}
+
+uint16_t engine_lease_close(struct engine *engine, uint64_t now_ns, uint64_t lease,
+                            engine_done_fn done, void *context) {
+    if (!may_start(engine, now_ns)) return ENGINE_CLOSED;
+    return lease_close(&engine->locks, lease, done, context);
+}
+
+bool engine_lease_forget(struct engine *engine, uint64_t now_ns, uint64_t lease) {
+    requests_advance(&engine->requests, now_ns);
+    return lease_forget(&engine->locks, lease);
+}
+
+uint64_t engine_lease_remaining_ns(const struct engine *engine, uint64_t now_ns, uint64_t lease) {
+    return lease_remaining_ns(&engine->locks, now_ns, lease);
+}
+
+// ---------------------------------------------------------------- locks and elections
+
+uint16_t engine_acquire(struct engine *engine, uint64_t now_ns,
+                        const struct engine_acquire_options *options, engine_done_fn done,
+                        void *context) {
+    if (!may_start(engine, now_ns)) return ENGINE_CLOSED;
+    return claim_start(&engine->locks, options, done, context);
+}
+
+uint16_t engine_acquire_all(struct engine *engine, uint64_t now_ns, const void *list,
+                            uint32_t length, uint64_t lease, uint64_t wait_ms, engine_done_fn done,
+                            void *context) {
+    if (!may_start(engine, now_ns)) return ENGINE_CLOSED;
+    return acquire_all_start(&engine->locks, list, length, lease, wait_ms, done, context);
+}
+
+uint16_t engine_release(struct engine *engine, uint64_t now_ns,
+                        const struct engine_release_options *options, engine_done_fn done,
+                        void *context) {
+    if (!may_start(engine, now_ns)) return ENGINE_CLOSED;
+    return grant_release(&engine->locks, options, done, context);
+}
+
+uint16_t engine_cancel(struct engine *engine, uint64_t now_ns, uint8_t space, const char *name,
+                       uint32_t name_length, uint64_t lease) {
+    requests_advance(&engine->requests, now_ns);
+    return claim_cancel(&engine->locks, space, name, name_length, lease);
+}
+
+uint16_t engine_cancel_with(struct engine *engine, uint64_t now_ns, const void *context) {
+    requests_advance(&engine->requests, now_ns);
+    return claim_cancel_with(&engine->locks, context);
+}
+
+void engine_give_up_claim(struct engine *engine, uint64_t now_ns, const void *context) {
+    requests_advance(&engine->requests, now_ns);
+    claim_give_up(&engine->locks, context);
+}
+
+uint64_t engine_held_token(const struct engine *engine, uint64_t now_ns, uint8_t space,
+                           const char *name, uint32_t name_length) {
+    return grant_held_token(&engine->locks, now_ns, space, name, name_length);
+}
+
+uint16_t engine_convert(struct engine *engine, uint64_t now_ns,
+                        const struct engine_convert_options *options, engine_done_fn done,
+                        void *context) {
+    if (!may_start(engine, now_ns)) return ENGINE_CLOSED;
+    return convert_start(&engine->locks, options, done, context);
+}
+
+uint16_t engine_give_back(struct engine *engine, uint64_t now_ns, const char *name,
+                          uint32_t name_length, uint64_t lease) {
+    requests_advance(&engine->requests, now_ns);
+    return keep_no_longer(&engine->locks, name, name_length, lease);
+}
+
+uint64_t engine_reuse_kept(struct engine *engine, uint64_t now_ns,
+                           const struct engine_acquire_options *options) {
+    requests_advance(&engine->requests, now_ns);
+    return keep_reuse(&engine->locks, options);
+}
+
+bool engine_release_kept(struct engine *engine, const struct engine_release_options *options,
+                         bool *goes_back) {
+    return keep_release(&engine->locks, options, goes_back);
+}
+
+// ---------------------------------------------------------------- watches
+
+uint16_t engine_watch_open(struct engine *engine, uint64_t now_ns,
+                           const struct engine_watch_options *options, uint64_t *id) {
+    if (!may_start(engine, now_ns)) return ENGINE_CLOSED;
+    return watch_open(&engine->watches, options, id);
+}
+
+bool engine_watch_close(struct engine *engine, uint64_t id) {
+    return watch_close(&engine->watches, id);
+}

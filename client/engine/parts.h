@@ -1,0 +1,17 @@
+// The four parts of an engine.
+#ifndef CONCLAVE_CLIENT_PARTS_H
+#define CONCLAVE_CLIENT_PARTS_H
+
+#include "engine.h"
+#include "locks/locks.h"
+#include "transfers/transfers.h"
+#include "watches/watches.h"
+
+struct engine {
+    struct engine_requests requests; // first, so that both have the same address
+    struct engine_locks locks;
+    struct engine_watches watches;
+    struct engine_transfers transfers;
+};
+
+#endif

@@ -1,0 +1,141 @@
+// From WAITING to OPEN: which requests may be sent for the first time.
+//
+// A request waits in the queue for the thing that it lacks, and the engine looks only at the first
+// request of each queue. Changes get their sequence numbers in the order in which they were
+// started, whichever session they use. Urgent ones go first.
+#include "private.h"
+
+static struct list *queue_for(struct engine_requests *requests,
+                              const struct engine_request *request) {
+    if (!request_needs_session(request)) return &requests->waiting.reads;
+    if (!request->urgent) return &requests->waiting.changes;
+    return wire_operation(request->wire.op)->urgency == WIRE_RENEWAL ? &requests->waiting.renewals
+                                                                     : &requests->waiting.urgent;
+}
+
+void admit_enqueue(struct engine_requests *requests, struct engine_request *request) {
+    request_enqueue(queue_for(requests, request), request);
+}
+
+// ---------------------------------------------------------------- the cluster's id
+
+// Is the cluster's id known, if this request needs it?
+static bool cluster_is_known_for(const struct engine_requests *requests,
+                                 const struct engine_request *request) {
+    if (requests->cluster != 0 || request == requests->seek_request) return true;
+    bool first_group = requests->options.group == 0 && requests->options.name_hash == 0;
+    return first_group && request->wire.op == WIRE_OP_STATUS;
+}
+
+void admit_take_cluster(void *context, const struct engine_result *result) {
+    struct engine_requests *requests = context;
+    requests->learn_request = NULL;
+    if (result->status != WIRE_OK || result->value_length < sizeof(struct wire_status)) return;
+    const struct wire_status *status = result->value;
+    members_note_status(requests, status, result->value_length);
+    if (wire_group_number(requests->group) != 0) return; // it named the leader of the first group
+    if (requests->leader_confirmed == ROUTE_MAX)
+        (void)route_follow(requests, ROUTE_MAX, status->leader_endpoint);
+}
+
+// Asks for the cluster's id for exactly as long as it is needed.
+static void learn_cluster(struct engine_requests *requests) {
+    bool needed = requests->cluster == 0
+                      ? requests->learn_requested || requests->waiting.for_cluster.first
+                      : seek_cluster_is_missing(requests);
+    if (!needed && requests->learn_request) request_give_up(requests, &requests->learn_request);
+    if (!needed || requests->learn_request) return;
+    struct engine_call call = {.op = WIRE_OP_STATUS, .endpoint = ROUTE_MAX, .timeout_ns = NEVER};
+    requests->learn_request = request_create(requests, &call, false, admit_take_cluster, requests);
+    request_open(requests, requests->learn_request, 0, requests->read_sequence++);
+}
+
+// ---------------------------------------------------------------- admitting
+
+static void admit_reads(struct engine_requests *requests, const struct list *queue) {
+    EACH(engine_request, request, queue, queue) {
+        if (!cluster_is_known_for(requests, request)) {
+            list_append(&requests->waiting.for_cluster, &request->queue);
+        } else if (request->owned && requests->starting_watches > 0 &&
+                   !wire_op_is_local(request->wire.op)) {
+            list_append(&requests->waiting.for_watch, &request->queue);
+        } else {
+            bool further =
+                request->wire.op == WIRE_OP_SESSION_OPEN && request != requests->sessions->opening;
+            request_open(requests, request, 0,
+                         requests->read_sequence++ | (further ? WIRE_SESSION_OPTIONAL : 0));
+        }
+    }
+}
+
+static struct engine_request *find_release_of(const struct engine_requests *requests,
+                                              const struct engine_request *request,
+                                              const char *name, uint32_t length) {
+    uint8_t space = request->wire.op == WIRE_OP_CAMPAIGN ? WIRE_SPACE_ELECTION : WIRE_SPACE_LOCK;
+    EACH(engine_request, release, release_bucket(requests, name, length), by_name) {
+        if (release->order > request->order || release->wire.mode != space) continue;
+        if (release->wire.lease != 0 && release->wire.lease != request->wire.lease) continue;
+        if (text_equal(release->name, release->wire.name_length, name, length)) return release;
+    }
+    return NULL;
+}
+
+// If the new request overtook the release, the cluster would answer it with the old grant, which
+// the release then ends.
+static struct engine_request *find_earlier_release(const struct engine_requests *requests,
+                                                   const struct engine_request *request) {
+    if (request->wire.op != WIRE_OP_ACQUIRE_ALL)
+        return find_release_of(requests, request, request->name, request->wire.name_length);
+    struct engine_request *release = NULL;
+    struct wanted_lock lock;
+    uint32_t at = 0;
+    while (!release && wanted_next(request->value, request->wire.value_length, &at, &lock))
+        release = find_release_of(requests, request, lock.name.text, lock.name.length);
+    return release;
+}
+
+// Returns the number of changes that found no room in a session.
+static inline uint32_t admit_changes(struct engine_requests *requests, const struct list *queue) {
+    EACH(engine_request, request, queue, queue) {
+        bool acquires = request_acquires(request);
+        if (acquires && requests->unsettled > 0 && requests->hooks->holds_back(requests, request))
+            continue;
+        struct engine_request *release = acquires ? find_earlier_release(requests, request) : NULL;
+        if (release) {
+            list_append(&release->blocked, &request->queue);
+        } else if (!session_admit(requests, request, queue == &requests->waiting.renewals)) {
+            if (!request->window_full) requests_count(requests, ENGINE_COUNT_WINDOW_FULL);
+            request->window_full = true;
+            break;
+        }
+    }
+    return queue->count;
+}
+
+void admit_requests(struct engine_requests *requests) {
+    struct engine_waiting *waiting = &requests->waiting;
+    if (requests->sessions->id == 0) {
+        session_open_first(requests, waiting->renewals.first || waiting->urgent.first ||
+                                         waiting->changes.first);
+    } else {
+        (void)admit_changes(requests, &waiting->renewals); // more sessions don't help them
+        uint32_t left = admit_changes(requests, &waiting->urgent);
+        if (requests->starting_watches == 0) left += admit_changes(requests, &waiting->changes);
+        if (left > 0) session_open_more(requests, left);
+    }
+    if (waiting->for_cluster.first && requests->cluster)
+        admit_reads(requests, &waiting->for_cluster);
+    if (waiting->for_watch.first && requests->starting_watches == 0)
+        admit_reads(requests, &waiting->for_watch);
+    if (waiting->reads.first) admit_reads(requests, &waiting->reads);
+    learn_cluster(requests);
+}
+
+bool admit_postpones(struct engine_requests *requests) {
+    const struct engine_waiting *waiting = &requests->waiting;
+    if (requests->open_changes < WIRE_SESSION_WINDOW || waiting->changes.count >= GATHER_MAX)
+        return false;
+    if (waiting->reads.first || waiting->urgent.first || waiting->renewals.first) return false;
+    requests_wake_at(requests, requests->now_ns);
+    return true;
+}

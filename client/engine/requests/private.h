@@ -1,0 +1,174 @@
+// What only the files of the part "requests" share.
+#ifndef CONCLAVE_CLIENT_REQUESTS_PRIVATE_H
+#define CONCLAVE_CLIENT_REQUESTS_PRIVATE_H
+
+#include "question.h"
+#include "requests.h"
+
+static inline bool request_is_active(const struct engine_request *request) {
+    return request->state == REQUEST_OPEN || request->state == REQUEST_WAITING;
+}
+
+// ---- call.c
+bool call_is_possible(const struct engine_requests *requests, const struct engine_call *call);
+
+// ---- request.c
+// From WAITING to OPEN, with these numbers.
+void request_open(struct engine_requests *requests, struct engine_request *request,
+                  uint64_t session, uint64_t sequence);
+// From OPEN back to WAITING, as if it had never been sent. It is admitted after the pause.
+void request_start_again(struct engine_requests *requests, struct engine_request *request,
+                         uint64_t pause_ns);
+// Takes the request out of its queue until this time.
+void request_sleep(struct engine_requests *requests, struct engine_request *request,
+                   uint64_t until_ns);
+// To FINISHED: the next tick reports this result.
+void request_set_result(struct engine_requests *requests, struct engine_request *request,
+                        const struct engine_result *result);
+// For a release without a reply. It may still happen, so this reports WIRE_UNKNOWN to the caller
+// and keeps sending until the cluster confirms it. False: another request already does so.
+bool request_release_in_background(struct engine_requests *requests,
+                                   struct engine_request *request);
+static inline bool request_acquires(const struct engine_request *request) {
+    return wire_operation(request->wire.op)->call == WIRE_ACQUIRING_CALL;
+}
+static inline bool request_needs_session(const struct engine_request *request) {
+    return (wire_operation(request->wire.op)->must & WIRE_FIELD_SESSION) != 0;
+}
+static inline struct engine_request *request_in_queue(struct link *link) {
+    return OBJECT_OF(link, engine_request, queue);
+}
+// Moves the request to this queue, before the requests that were started after it.
+static inline void request_enqueue(struct list *queue, struct engine_request *request) {
+    struct link *next = NULL;
+    if (queue->last && request_in_queue(queue->last)->order > request->order) {
+        next = queue->first;
+        while (request_in_queue(next)->order < request->order) next = next->next;
+    }
+    list_insert(queue, &request->queue, next);
+}
+// Requests that follow each other get neighbouring buckets, which avoids cache misses.
+static inline struct list *request_bucket(const struct engine_requests *requests, uint64_t session,
+                                          uint64_t sequence) {
+    uint64_t row = session ? session : sequence / WIRE_SESSION_WINDOW;
+    return hash_bucket(&requests->open_requests, row) + sequence % WIRE_SESSION_WINDOW;
+}
+void request_start_timer(
+    struct engine_requests *requests); // of the oldest young one, at request_young_ns()
+static inline struct list *release_bucket(const struct engine_requests *requests, const char *name,
+                                          uint32_t length) {
+    return hash_bucket(&requests->releases, text_hash(name, length));
+}
+void request_tick(struct engine_requests *requests, struct timer *timer);
+void request_report_finished(struct engine_requests *requests);
+
+// ---- admit.c
+void admit_take_cluster(void *requests, const struct engine_result *status); // ends learn_request
+void admit_requests(struct engine_requests *requests); // opens all that can be sent
+
+// ---- retry.c
+// A request has become OPEN. It is sent now, unless refused ones are still held back.
+void retry_first_attempt(struct engine_requests *requests, struct engine_request *request);
+void retry_now(struct engine_requests *requests, struct engine_request *request);
+// A node has refused the request. It is sent again after the pause, unless it is held back.
+void retry_refused(struct engine_requests *requests, struct engine_request *request,
+                   uint64_t pause_ns);
+void retry_answered(struct engine_requests *requests,
+                    struct engine_request *request); // by the leader
+// Another node leads: sends it all requests that went elsewhere, without waiting for their time.
+void retry_all_at(struct engine_requests *requests, uint32_t leader);
+void retry_after_reset(struct engine_requests *requests, uint32_t endpoint, uint64_t leader);
+
+// ---- send.c
+static inline void send_enqueue(struct engine_requests *requests, struct engine_request *request) {
+    list_append(&requests->to_send[request->endpoint], &request->queue);
+}
+void send_finish_datagram(struct engine_requests *requests, struct engine_datagram *datagram,
+                          struct wire_writer *writer, uint32_t target);
+
+// ---- train.c
+// For each datagram: its first request, its length, and whether more follow at once. Returns
+// engine_datagram.joins.
+bool train_add(struct engine_requests *requests, struct engine_request *first, uint32_t length,
+               bool more);
+void train_test_answered(struct engine_requests *requests, const struct engine_request *test);
+void train_test_unanswered(struct engine_requests *requests, const struct engine_request *test);
+
+// ---- reply.c
+struct engine_request *request_find_open(struct engine_requests *requests,
+                                         const struct wire_reply *reply);
+void request_reply(struct engine_requests *requests, uint32_t from, const struct wire_reply *reply);
+
+// ---- revoked.c
+// For a denial of revoked credentials. False: the caller reports it.
+bool revoked_postpone(struct engine_requests *requests, struct engine_request *request);
+
+// ---- round_trip.c
+void round_trip_measure(struct engine_requests *requests, const struct engine_request *answered);
+
+// ---- route.c
+// Sets the cluster's id and number of groups, and switches to the ports of our group. False: our
+// group does not exist.
+bool route_set_cluster(struct engine_requests *requests, uint64_t cluster, uint32_t groups);
+void route_heard(struct engine_requests *requests, uint32_t endpoint);
+// Where to ask the node of a configured endpoint, after so many attempts.
+uint32_t route_to_node(struct engine_requests *requests, uint32_t configured, uint32_t attempts);
+// Returns the longest time that the request should wait before its next attempt.
+uint64_t route_not_leader(struct engine_requests *requests, uint32_t endpoint, uint64_t hint);
+void route_leader_answered(struct engine_requests *requests, uint32_t endpoint);
+
+// ---- members.c
+void members_begin(struct engine_requests *requests);
+void members_note_status(struct engine_requests *requests, const struct wire_status *status,
+                         uint32_t bytes);
+void members_suspect(struct engine_requests *requests);                // they may have changed
+void members_ask(struct engine_requests *requests, uint32_t endpoint); // when it is due
+void members_tick(struct engine_requests *requests);
+
+// ---- retired.c
+void retired_note_table(struct engine_requests *requests, const struct wire_members *table);
+
+// ---- paths.c
+// Asks a follower to pass requests on, if the leader that it names has been silent for long.
+bool paths_relay(struct engine_requests *requests, uint32_t follower, uint64_t hint);
+// The time until a relay to this leader can begin. 0: it has just begun. Otherwise very long.
+uint64_t paths_until_relay_ns(const struct engine_requests *requests, uint64_t hint);
+bool paths_send(struct engine_requests *requests,
+                struct engine_datagram *datagram); // a probe or a second half
+static inline bool paths_have_work(const struct engine_requests *requests) {
+    return (requests->paths.cut_for | requests->paths.probes) != 0;
+}
+static inline bool paths_relay_at(const struct engine_requests *requests, uint32_t target) {
+    return requests->now_ns < requests->paths.relay_until_ns && target == requests->paths.relay;
+}
+// Replaces a datagram for a narrow path by its first half, if it is too long.
+void paths_cut(struct engine_requests *requests, struct engine_datagram *datagram, uint32_t target);
+// For a checked frame that begins with a half. Returns the whole frame, or NULL.
+const void *paths_join(struct engine_requests *requests, uint64_t from, const void *bytes,
+                       uint32_t *length);
+
+// ---- session.c
+// While there is no first session: requests it for exactly as long as it is needed.
+void session_open_first(struct engine_requests *requests, bool needed);
+void session_open_more(struct engine_requests *requests,
+                       uint32_t changes); // enough for so many, if possible
+// Opens the request in a session. False: no window has room.
+bool session_admit(struct engine_requests *requests, struct engine_request *request,
+                   bool only_first);
+void session_leave(struct engine_requests *requests,
+                   struct engine_request *request); // it has a session
+// The cluster no longer knows the session of this request.
+void session_lost(struct engine_requests *requests, struct engine_request *refused);
+// The cluster knows a sequence number that this engine has not used.
+void session_is_shared(struct engine_requests *requests);
+
+// ---- seek.c
+void seek_tick(struct engine_requests *requests);
+uint64_t
+seek_due_ns(const struct engine_requests *requests); // when seek_tick() has something to do
+// Has the cluster been silent for so long that the engine must ask for its id again?
+bool seek_cluster_is_missing(struct engine_requests *requests);
+// This endpoint has answered with the id of another cluster.
+void seek_foreign(struct engine_requests *requests, uint32_t endpoint);
+
+#endif

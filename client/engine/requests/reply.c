@@ -1,0 +1,171 @@
+// Replies to open requests.
+#include "private.h"
+
+inline struct engine_request *request_find_open(struct engine_requests *requests,
+                                                const struct wire_reply *reply) {
+    // The reply that opens a session may name the new session.
+    uint64_t session = reply->op == WIRE_OP_SESSION_OPEN ? 0 : reply->session;
+    EACH(engine_request, request, request_bucket(requests, session, reply->sequence), by_sequence) {
+        if (request->wire.session != session || request->wire.sequence != reply->sequence) continue;
+        if (request->wire.op == reply->op && request->attempts != 0) return request;
+    }
+    return NULL;
+}
+
+static struct engine_request *find_open(struct engine_requests *requests, uint32_t from,
+                                        const struct wire_reply *reply) {
+    struct engine_request *request = request_find_open(requests, reply);
+    // The node answers only for itself, so the reply must come from the node that was asked.
+    bool own = wire_op_is_for_any_node(reply->op) || reply->status == WIRE_NOT_LEADER ||
+               reply->status == WIRE_BUSY;
+    return request != NULL && own && request->target != from ? NULL : request;
+}
+
+static void on_not_leader(struct engine_requests *requests, struct engine_request *request,
+                          uint32_t from, uint64_t hint) {
+    uint64_t longest_ns = route_not_leader(requests, from, hint);
+    request->redirected_at = request->attempts;
+    uint32_t times = request->redirects++;
+    uint64_t pause_ns = 0;
+    if (times >= REDIRECTS_AT_ONCE)
+        pause_ns =
+            requests_backoff(requests, REDIRECT_NS, REDIRECT_NS_MAX, times - REDIRECTS_AT_ONCE);
+    retry_refused(requests, request, pause_ns < longest_ns ? pause_ns : longest_ns);
+}
+
+static void on_busy(struct engine_requests *requests, struct engine_request *request) {
+    requests_count(requests, ENGINE_COUNT_BUSY);
+    requests->trouble = TROUBLE_BUSY;
+    uint64_t wait_ns = (requests->now_ns - request->first_sent_ns) / 4;
+    if (wait_ns < BUSY_NS) wait_ns = BUSY_NS;
+    if (wait_ns > BUSY_NS_MAX) wait_ns = BUSY_NS_MAX;
+    retry_refused(requests, request, requests_jitter(requests, wait_ns));
+}
+
+static void finish_with_reply(struct engine_requests *requests, struct engine_request *request,
+                              const struct wire_reply *reply) {
+    struct engine_result result;
+    request_describe(request, &result);
+    result.status = reply->status;
+    result.detail = reply->detail;
+    result.token = reply->token;
+    result.amount = reply->amount;
+    result.index = reply->index;
+    result.value = wire_reply_value(reply);
+    result.value_length = reply->value_length;
+    if (request->attempts == 1) result.round_trip_ns = requests->now_ns - request->first_sent_ns;
+    request_finish(requests, request, &result);
+}
+
+// True: the reply is such a refusal.
+static bool note_refusal(struct engine_requests *requests, const struct wire_reply *reply) {
+    if (reply->status != WIRE_FULL && reply->status != WIRE_DENIED &&
+        reply->status != WIRE_UNAUTHENTICATED)
+        return false;
+    requests->trouble = reply->status == WIRE_FULL     ? TROUBLE_FULL
+                        : reply->status == WIRE_DENIED ? TROUBLE_DENIED
+                                                       : TROUBLE_NONE;
+    if (requests->trouble == TROUBLE_DENIED && reply->op == WIRE_OP_BACKUP &&
+        reply->detail == WIRE_MAY_ADMIN)
+        requests->trouble = TROUBLE_NO_BACKUP;
+    requests->detail = reply->detail;
+    requests->dates = reply->dates;
+    return true;
+}
+
+// The engine sends only valid requests. So if a node refuses one before the log, it lacks the feature.
+static bool is_too_new(const struct engine_request *request, const struct wire_reply *reply) {
+    const struct wire_request *wire = &request->wire;
+    if (reply->status != WIRE_BAD_REQUEST || reply->index != 0) return false;
+    return wire_request_level(wire) >= FEATURE_COMMITS ||
+           (wire->op == WIRE_OP_LEASE_GRANT && wire->ttl_ms > WIRE_TTL_MS_MAX);
+}
+
+// A refusal of the client itself does not come from its session, so an earlier copy may have been executed.
+static bool may_have_happened(const struct engine_request *request,
+                              const struct wire_reply *reply) {
+    return reply_refuses_client(reply->status, reply->detail) && request->wire.session != 0 &&
+           request->attempts > request->redirects + 1;
+}
+
+// The engine repeats a release whose result the caller does not learn. New credentials may let it through.
+static bool release_goes_on(const struct engine_request *request, const struct wire_reply *reply) {
+    return request->wire.op == WIRE_OP_RELEASE && !request->settles &&
+           reply_refuses_client(reply->status, reply->detail) &&
+           (request->done == NULL || may_have_happened(request, reply));
+}
+
+static void repeat_release(struct engine_requests *requests, struct engine_request *request,
+                           const struct wire_reply *reply) {
+    note_refusal(requests, reply);
+    retry_refused(requests, request, 1 + requests_jitter(requests, RETRY_NS_MAX));
+    if (request->done != NULL && !request_release_in_background(requests, request))
+        request_fail(requests, request, WIRE_UNKNOWN);
+}
+
+void request_reply(struct engine_requests *requests, uint32_t from,
+                   const struct wire_reply *reply) {
+    struct engine_request *request = find_open(requests, from, reply);
+    if (!request) {
+        requests_count(requests, ENGINE_COUNT_DROP_STALE);
+        return;
+    }
+    bool no_session =
+        reply->op == WIRE_OP_SESSION_OPEN && reply->status == WIRE_OK && reply->new_session == 0;
+    if (reply->status >= WIRE_STATUS_COUNT || no_session) {
+        requests_count(requests, ENGINE_COUNT_DROP_STATUS);
+        return;
+    }
+    requests_count(requests, ENGINE_COUNT_REPLIES);
+    if (request->tests_train) train_test_answered(requests, request);
+    if (reply->index > requests->newest) {
+        requests->newest = reply->index;
+        requests->credentials.revoked_ns = 0; // a restore can undo a revocation
+    }
+    if (reply->status == WIRE_DENIED && reply->detail == WIRE_DENIED_REVOKED) {
+        if (!requests->frame_is_outdated) note_refusal(requests, reply);
+        if (revoked_postpone(requests, request)) return;
+    }
+    if (wire_op_watches(reply->op)) { // shows neither who leads nor how long a packet takes
+        if (requests->trouble == TROUBLE_SILENT || requests->trouble == TROUBLE_NO_AGREEMENT)
+            requests->trouble = TROUBLE_NONE;
+        note_refusal(requests, reply);
+        if (reply->op == WIRE_OP_FEED && reply->status == WIRE_OK)
+            requests->hooks->feed_frame(requests, request, reply);
+        else
+            finish_with_reply(requests, request, reply);
+        return;
+    }
+    if (reply->status == WIRE_NOT_LEADER) {
+        on_not_leader(requests, request, from, reply->leader_endpoint);
+        return;
+    }
+    round_trip_measure(requests, request);
+    if (reply->status == WIRE_BUSY) {
+        on_busy(requests, request);
+        return;
+    }
+    uint64_t order = request->order;
+    if (!wire_op_is_local(reply->op)) {
+        retry_answered(requests, request);
+        route_leader_answered(requests, from);
+    }
+    // A callback may have ended this request.
+    if (request->state != REQUEST_OPEN || request->order != order) return;
+    if (reply->status == WIRE_NO_SESSION && request->wire.session != 0) {
+        session_lost(requests, request);
+    } else if (reply->status == WIRE_STALE_SEQUENCE) {
+        bool noticed = !request->session; // and the session was given up
+        requests_count(requests, ENGINE_COUNT_STALE_SEQUENCE);
+        request_fail(requests, request, WIRE_UNKNOWN);
+        if (!noticed) session_is_shared(requests);
+    } else if (release_goes_on(request, reply)) {
+        repeat_release(requests, request, reply);
+    } else if (reply->status >= WIRE_FULL && note_refusal(requests, reply) &&
+               may_have_happened(request, reply)) {
+        request_fail(requests, request, WIRE_UNKNOWN);
+    } else {
+        if (is_too_new(request, reply)) requests->trouble = TROUBLE_TOO_OLD;
+        finish_with_reply(requests, request, reply);
+    }
+}

@@ -1,0 +1,313 @@
+// Requests: one slot for each, from its start to the one call of `done`.
+//
+//   WAITING   for the cluster's id, a session, and room in its window
+//     |  ^
+//     |  +--no_session, and certainly not executed--+
+//     v                                             |
+//   OPEN      sent. After silence, busy or not_leader the engine sends the same bytes again
+//     |
+//     +--reply--> the result is reported
+//
+//   FINISHED  for results that are known without asking the cluster. The next tick reports them
+//
+// A request is either in the queue for its next step, or it sleeps until its next_ns.
+//
+// Almost all requests end long before any of their times has come. So a *young* request usually has
+// no timer, only a place in a list, which costs much less.
+#include "private.h"
+
+#define YOUNG_NS (RETRY_NS_MIN * 3 / 4) // the earliest retry, with jitter
+
+static void wake_at(struct engine_requests *requests, struct engine_request *request,
+                    uint64_t time_ns) {
+    if (request->young.list && time_ns >= request->young_ns) return;
+    timer_wake_at(&requests->request_timers, &request->timer, time_ns);
+}
+
+// ---------------------------------------------------------------- states
+
+void request_open(struct engine_requests *requests, struct engine_request *request,
+                  uint64_t session, uint64_t sequence) {
+    request->state = REQUEST_OPEN;
+    request->replied = 0;
+    request->wire.session = session;
+    request->wire.sequence = sequence;
+    list_append(request_bucket(requests, session, sequence), &request->by_sequence);
+    if (request->endpoint == ROUTE_MAX) list_append(&requests->for_leader, &request->for_leader);
+    retry_first_attempt(requests, request);
+}
+
+// Takes the request out of the lists of OPEN requests.
+static void withdraw(struct engine_requests *requests, struct engine_request *request) {
+    list_remove(&request->by_sequence);
+    list_remove(&request->for_leader);
+    list_remove(&request->silence);
+    list_remove(&request->probe);
+    if (request->session) session_leave(requests, request);
+}
+
+// The request will not be sent any more.
+static void deactivate(struct engine_requests *requests, struct engine_request *request) {
+    withdraw(requests, request);
+    list_remove(&request->young);
+    if (request->timer.position) timer_stop(&requests->request_timers, &request->timer);
+    list_remove(&request->by_name);
+    EACH(engine_request, blocked, &request->blocked, queue) admit_enqueue(requests, blocked);
+}
+
+void request_sleep(struct engine_requests *requests, struct engine_request *request,
+                   uint64_t until_ns) {
+    list_remove(&request->queue);
+    request->next_ns = until_ns;
+    wake_at(requests, request, until_ns);
+}
+
+void request_set_deadline(struct engine_requests *requests, struct engine_request *request,
+                          uint64_t time_ns) {
+    request->deadline_ns = time_ns;
+    wake_at(requests, request, time_ns);
+}
+
+void request_start_again(struct engine_requests *requests, struct engine_request *request,
+                         uint64_t pause_ns) {
+    withdraw(requests, request);
+    request->state = REQUEST_WAITING;
+    request->wire.session = 0;
+    request->awaiting = false;
+    request->attempts = request->redirected_at = 0;
+    request_sleep(requests, request, requests->now_ns + pause_ns);
+}
+
+void request_set_result(struct engine_requests *requests, struct engine_request *request,
+                        const struct engine_result *result) {
+    deactivate(requests, request);
+    request->state = REQUEST_FINISHED;
+    request->result = *result;
+    list_append(&requests->finished, &request->queue);
+    requests_wake_at(requests, requests->now_ns);
+}
+
+// ---------------------------------------------------------------- ending
+
+void request_cancel(struct engine_requests *requests, struct engine_request *request) {
+    assert(request->state != REQUEST_FREE);
+    deactivate(requests, request);
+    request->state = REQUEST_FREE;
+    if (request->block) requests_free_block(requests, request->block);
+    if (request->owned) requests->owned--;
+    list_append(&requests->free_requests, &request->queue);
+}
+
+// If it has no reply yet, the next one goes to another node. Otherwise a caller with short timeouts
+// would ask a dead node for ever.
+void request_give_up(struct engine_requests *requests, struct engine_request **own) {
+    struct engine_request *request = *own;
+    if (request->awaiting) route_silence(requests, request->target, request->last_sent_ns);
+    request_cancel(requests, request);
+    *own = NULL;
+}
+
+void request_finish(struct engine_requests *requests, struct engine_request *request,
+                    const struct engine_result *result) {
+    engine_done_fn done = request->done;
+    void *context = request->context;
+    request_cancel(requests, request);
+    if (done) done(context, result);
+}
+
+void request_fail(struct engine_requests *requests, struct engine_request *request,
+                  uint16_t status) {
+    struct engine_result result;
+    request_describe(request, &result);
+    result.status = status;
+    result.sequence = request->wire.sequence;
+    if (status == WIRE_UNKNOWN) requests_count(requests, ENGINE_COUNT_UNKNOWN);
+    if (status == ENGINE_TIMEOUT) requests_count(requests, ENGINE_COUNT_TIMEOUTS);
+    request_finish(requests, request, &result);
+}
+
+static bool requests_equal(const struct engine_request *a, const struct engine_request *b) {
+    return a->wire.op == b->wire.op && a->wire.mode == b->wire.mode &&
+           a->wire.token == b->wire.token && a->wire.lease == b->wire.lease &&
+           text_equal(a->name, a->wire.name_length, b->name, b->wire.name_length);
+}
+
+bool request_release_in_background(struct engine_requests *requests,
+                                   struct engine_request *request) {
+    EACH(engine_request, other, request->by_name.list, by_name) {
+        if (other != request && other->deadline_ns == NEVER && requests_equal(other, request))
+            return false;
+    }
+    struct engine_result result;
+    request_describe(request, &result);
+    result.status = WIRE_UNKNOWN;
+    requests_count(requests, ENGINE_COUNT_UNKNOWN);
+    engine_done_fn done = request->done;
+    request->done = NULL;
+    request->awaiting = false;
+    request->deadline_ns = NEVER;
+    wake_at(requests, request, request->next_ns);
+    if (done) done(request->context, &result);
+    return true;
+}
+
+static void time_out_request(struct engine_requests *requests, struct engine_request *request) {
+    bool sent = request->state == REQUEST_OPEN && request->attempts > 0;
+    if (request->awaiting) route_silence(requests, request->target, request->last_sent_ns);
+    // The engine no longer lists what it releases. So nobody would release it again, even if this
+    // request was never sent.
+    bool releases = request->wire.op == WIRE_OP_RELEASE;
+    if (releases && request_release_in_background(requests, request)) return;
+    // Only a logged request that was sent can have changed anything.
+    bool may_have_happened = releases || (sent && wire_op_is_logged(request->wire.op));
+    request_fail(requests, request, may_have_happened ? WIRE_UNKNOWN : ENGINE_TIMEOUT);
+}
+
+// ---------------------------------------------------------------- starting
+
+static void choose_node(struct engine_requests *requests, struct engine_request *request,
+                        uint32_t endpoint) {
+    request->configured = (uint8_t)endpoint;
+    request->endpoint = request->owned ? route_to_node(requests, endpoint, 0) : endpoint;
+}
+
+static void request_init(struct engine_requests *requests, struct engine_request *request,
+                         const struct engine_call *call, bool owned) {
+    uint64_t timeout_ns = call->timeout_ns ? call->timeout_ns : requests->options.timeout_ns;
+    memset(request, 0, offsetof(struct engine_request, queue)); // its links are in no list
+    request->wire = (struct wire_request){0};
+    request->state = REQUEST_WAITING;
+    request->owned = owned;
+    request->urgent = call->urgent;
+    request->endpoint = ROUTE_MAX;
+    if (wire_op_is_for_any_node(call->op)) choose_node(requests, request, call->endpoint);
+    request->order = ++requests->order;
+    request->deadline_ns = time_add(requests->now_ns, timeout_ns);
+    request->wire.op = call->op;
+    request->wire.mode = call->mode;
+    request->wire.count = call->count;
+    request->wire.name_length = call->name_length;
+    request->wire.value_length = call->value_length;
+    request->wire.lease = call->lease;
+    request->wire.token = call->token;
+    request->wire.amount = call->amount;
+    if (call->name_length) memcpy(request->name, call->name, call->name_length);
+    request->value = call->value;
+    if (call->value_length == 0 || call->value_stays) return;
+    uint32_t offset = PADDED(call->name_length);
+    if (offset + call->value_length > sizeof request->name)
+        request->block = requests_take_block(requests);
+    void *copy = request->block ? request->block : request->name + offset;
+    request->value = memcpy(copy, call->value, call->value_length);
+}
+
+struct engine_request *request_create(struct engine_requests *requests,
+                                      const struct engine_call *call, bool owned,
+                                      engine_done_fn done, void *context) {
+    if (owned && requests->owned >= requests->options.operations) {
+        requests_count(requests, ENGINE_COUNT_LIMIT);
+        return NULL;
+    }
+    struct engine_request *request = request_in_queue(list_pop(&requests->free_requests));
+    assert(request);
+    if (owned) requests->owned++;
+    request_init(requests, request, call, owned);
+    request->done = done;
+    request->context = context;
+    if (call->op == WIRE_OP_RELEASE)
+        list_append(release_bucket(requests, request->name, call->name_length), &request->by_name);
+    request->young_ns = requests->now_ns + YOUNG_NS;
+    list_append(&requests->young_requests, &request->young);
+    wake_at(requests, request, request->deadline_ns);
+    admit_enqueue(requests, request);
+    return request;
+}
+
+uint16_t request_finish_later(struct engine_requests *requests, const struct engine_result *result,
+                              engine_done_fn done, void *context) {
+    struct engine_call call = {.op = result->op, .endpoint = ROUTE_MAX};
+    struct engine_request *request = request_create(requests, &call, true, done, context);
+    if (!request) return ENGINE_LIMIT;
+    request_set_result(requests, request, result);
+    return WIRE_OK;
+}
+
+uint16_t request_start(struct engine_requests *requests, const struct engine_call *call,
+                       engine_done_fn done, void *context) {
+    if (!call_is_possible(requests, call)) return WIRE_BAD_REQUEST;
+    struct engine_request *request = request_create(requests, call, true, done, context);
+    if (!request) return ENGINE_LIMIT;
+    // The cluster checks the same, but here the caller learns of a mistake at once.
+    if (wire_request_fits(&request->wire, request->value)) return WIRE_OK;
+    request_cancel(requests, request);
+    return WIRE_BAD_REQUEST;
+}
+
+// ---------------------------------------------------------------- time
+
+static void report_finished(struct engine_requests *requests, struct engine_request *request) {
+    struct engine_result result = request->result;
+    bool acquires = result.op == WIRE_OP_LOCK_ACQUIRE || result.op == WIRE_OP_CAMPAIGN;
+    // The caller acquired it again, and has lost or closed the lease since.
+    if (acquires && result.status == WIRE_OK && !requests->hooks->renews(requests, result.lease)) {
+        result.status = WIRE_LEASE_EXPIRED;
+    }
+    request_finish(requests, request, &result);
+}
+
+// Results that the callbacks add wait for the next tick.
+void request_report_finished(struct engine_requests *requests) {
+    for (uint32_t left = requests->finished.count; left > 0 && requests->finished.first; left--)
+        report_finished(requests, request_in_queue(requests->finished.first));
+}
+
+void request_start_timer(struct engine_requests *requests) {
+    struct engine_request *request =
+        OBJECT_OF(requests->young_requests.first, engine_request, young);
+    list_remove(&request->young);
+    if (!request->queue.list) wake_at(requests, request, request->next_ns);
+    wake_at(requests, request, request->deadline_ns);
+}
+
+void request_tick(struct engine_requests *requests, struct timer *timer) {
+    struct engine_request *request = OBJECT_OF(timer, engine_request, timer);
+    struct timers *timers = &requests->request_timers;
+    if (timer_is_due(timers, timer, request->deadline_ns, requests->now_ns)) {
+        time_out_request(requests, request);
+        return;
+    }
+    if (request->queue.list || !timer_is_due(timers, timer, request->next_ns, requests->now_ns))
+        return;
+    if (request->state == REQUEST_WAITING) {
+        admit_enqueue(requests, request);
+    } else { // engine_send() decides, because the reply may be received before
+        list_append(&requests->retry.due, &request->queue);
+    }
+}
+
+void request_close_all(struct engine_requests *requests) {
+    for (uint32_t i = 0; i < requests->request_count; i++) {
+        struct engine_request *request = &requests->slots[i];
+        if (request->state != REQUEST_FREE) request_fail(requests, request, ENGINE_CLOSED);
+    }
+}
+
+// New credentials may come while the lease of a release lasts.
+static void refuse(struct engine_requests *requests, struct engine_request *request,
+                   uint64_t since_ns) {
+    if (since_ns != 0 && request->wire.op == WIRE_OP_RELEASE &&
+        (request->deadline_ns == NEVER || request_release_in_background(requests, request)))
+        return;
+    bool may_have_happened = request->attempts > 0 && request->first_sent_ns < since_ns &&
+                             wire_op_is_logged(request->wire.op);
+    request_fail(requests, request, may_have_happened ? WIRE_UNKNOWN : WIRE_UNAUTHENTICATED);
+}
+
+void request_refuse_all(struct engine_requests *requests, uint64_t since_ns) {
+    uint64_t newest = requests->order; // callbacks may start more
+    for (uint32_t i = 0; i < requests->request_count; i++) {
+        struct engine_request *request = &requests->slots[i];
+        if (request_is_active(request) && request->order <= newest)
+            refuse(requests, request, since_ns);
+    }
+}

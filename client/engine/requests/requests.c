@@ -1,0 +1,98 @@
+// Creates and ticks the part. Also: random numbers and blocks.
+#include "conclave_random.h"
+#include "private.h"
+
+static void place_agreement(struct engine_requests *requests, struct layout *layout) {
+    struct agreement *agreement = &requests->agreement;
+    uint32_t nodes = requests->options.voter_count;
+    agreement->agreed = layout_array(layout, 1, sizeof *agreement->agreed);
+    agreement->replies =
+        layout_array(layout, requests->request_count, nodes * sizeof *agreement->replies);
+
+    agreement->events = layout_array(layout, AGREE_EVENTS, nodes * sizeof *agreement->events);
+}
+
+size_t requests_place(struct engine_requests *requests, struct layout *layout,
+                      struct requests_room room) {
+    const struct engine_options *options = &requests->options;
+    uint32_t sessions = 1 + options->more_sessions, blocks = options->operations + room.blocks;
+    // Three more ask for the leader, the members and the cluster's id.
+    uint32_t count = requests->request_count = options->operations + sessions + room.requests + 3;
+    requests->sessions = layout_array(layout, sessions, sizeof *requests->sessions);
+    requests->slots = layout_array(layout, count, sizeof *requests->slots);
+    requests->open_requests = layout_hash_table(layout, count + WIRE_SESSION_WINDOW);
+    requests->open_requests.size -= WIRE_SESSION_WINDOW; // see request_bucket()
+    requests->releases = layout_hash_table(layout, options->operations);
+    requests->request_timers = layout_timers(layout, count);
+    if (options->voter_count != 0) place_agreement(requests, layout);
+    uint8_t *first_block = layout_array(layout, blocks, WIRE_VALUE_MAX);
+    while (first_block && blocks-- > 0)
+        requests_free_block(requests, first_block + (size_t)blocks * WIRE_VALUE_MAX);
+    size_t zeroed = layout->bytes;
+    requests->agreement.values =
+        layout_array(layout, count, options->voter_count * sizeof(struct agree_value));
+    return zeroed;
+}
+
+void requests_begin(struct engine_requests *requests, const struct requests_hooks *hooks,
+                    uint64_t now_ns) {
+    const struct engine_options *options = &requests->options;
+    for (uint32_t i = requests->request_count; i-- > 0;)
+        list_append(&requests->free_requests, &requests->slots[i].queue);
+    for (uint32_t i = options->more_sessions; i > 0; i--)
+        list_append(&requests->more_sessions.unused, &requests->sessions[i].link);
+    requests->hooks = hooks;
+    requests->now_ns = now_ns;
+    members_begin(requests);
+    requests->members.supported = requests_agree(requests); // and so are probes
+    requests->random = options->seed;
+    requests->sessions->nonce = options->nonce;
+    // Replies to an earlier client with the same address must not match these requests.
+    requests->read_sequence = requests_random(requests) >> 1;
+    for (uint32_t i = 0; i < options->endpoint_count; i++) {
+        requests->endpoints[i].address = options->endpoints[i];
+    }
+    requests->endpoint_count = options->endpoint_count;
+    if (options->cluster != 0 && options->groups != 0)
+        (void)route_set_cluster(requests, options->cluster, options->groups);
+    // Clients with the same list of endpoints should not all ask the same node first.
+    requests->leader = (uint32_t)(requests_random(requests) % options->endpoint_count);
+    requests->leader_confirmed = ROUTE_MAX;
+    if (!route_is_worth_trying(requests, requests->leader))
+        requests->leader = route_after(requests, requests->leader);
+}
+
+void requests_tick(struct engine_requests *requests, bool renews_leases) {
+    seek_tick(requests);
+    if (requests->open_watches > 0 || renews_leases) members_tick(requests);
+    while (request_young_ns(requests) <= requests->now_ns) request_start_timer(requests);
+    TIMERS_FIRE(&requests->request_timers, requests->now_ns, request_tick, requests);
+    if (requests->finished.first) request_report_finished(requests);
+}
+
+uint64_t requests_random(struct engine_requests *requests) {
+    return random_next(&requests->random);
+}
+
+uint64_t requests_jitter(struct engine_requests *requests, uint64_t ns) {
+    return ns - ns / 4 + requests_random(requests) % (ns / 2 + 1);
+}
+
+uint64_t requests_backoff(struct engine_requests *requests, uint64_t first_ns, uint64_t max_ns,
+                          uint32_t times) {
+    uint64_t ns = first_ns;
+    for (uint32_t i = 0; i < times && ns < max_ns; i++) ns *= 2;
+    return requests_jitter(requests, ns < max_ns ? ns : max_ns);
+}
+
+void *requests_take_block(struct engine_requests *requests) {
+    void *block = requests->block;
+    assert(block); // there is one for each operation of the caller, orphan and slot
+    memcpy(&requests->block, block, sizeof requests->block);
+    return block;
+}
+
+void requests_free_block(struct engine_requests *requests, void *block) {
+    memcpy(block, &requests->block, sizeof requests->block);
+    requests->block = block;
+}

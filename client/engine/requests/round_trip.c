@@ -1,0 +1,29 @@
+// How long replies take, and so how long the engine waits before it sends a request again. The time
+// is smoothed as in TCP (RFC 6298). Requests that were sent more than once are not measured,
+// because the reply may belong to any copy (Karn's algorithm).
+#include "private.h"
+
+void round_trip_measure(struct engine_requests *requests, const struct engine_request *answered) {
+    if (answered->attempts != 1) return;
+    uint64_t ns = requests->now_ns - answered->first_sent_ns;
+    if (!requests->measured || ns < requests->shortest_ns) requests->shortest_ns = ns;
+    if (!requests->measured) {
+        requests->measured = true;
+        requests->round_trip_ns = ns;
+        requests->variation_ns = ns / 2;
+        return;
+    }
+    uint64_t difference_ns =
+        ns > requests->round_trip_ns ? ns - requests->round_trip_ns : requests->round_trip_ns - ns;
+    requests->variation_ns = (3 * requests->variation_ns + difference_ns) / 4;
+    requests->round_trip_ns = (7 * requests->round_trip_ns + ns) / 8;
+}
+
+uint64_t round_trip_patience_ns(const struct engine_requests *requests) {
+    if (!requests->measured) return RETRY_NS_FIRST;
+    uint64_t ns = requests->round_trip_ns + 4 * requests->variation_ns;
+    // Replies that arrive together have taken equally long, which hides the variation.
+    if (ns < 2 * requests->round_trip_ns) ns = 2 * requests->round_trip_ns;
+    if (ns < RETRY_NS_MIN) return RETRY_NS_MIN;
+    return ns < RETRY_NS_MAX ? ns : RETRY_NS_MAX;
+}

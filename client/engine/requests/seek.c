@@ -1,0 +1,152 @@
+// What to do when the leader is silent.
+//
+// A slow disk and a dead machine look the same to a client, but the other nodes know more. So long
+// before it sends a request again, the engine asks another node to reply as soon as it knows
+// another leader. Then all requests go to that leader. The engine asks in the same way when a node
+// names no leader, or the silent one. That node may be down, too. So each time the silence has lasted
+// twice as long, the engine asks the next one.
+#include "private.h"
+
+// A silence of this length is worth a question. It is ten times as long as a synced write, so that
+// questions are rare while all is well, and a third of the fastest election.
+#define SEEK_NS_MIN   (3 * MS_NS)
+#define SEEK_NS_FIRST (10 * MS_NS) // before a round trip was measured
+
+// When the leader began to owe us an answer without saying anything. NEVER: it does not owe one.
+static uint64_t silent_since_ns(const struct engine_requests *requests) {
+    const struct engine_request *oldest =
+        OBJECT_OF(requests->silences[requests->leader].first, engine_request, silence);
+    if (!oldest) return NEVER;
+    uint64_t heard_ns = requests->endpoints[requests->leader].heard_ns;
+    return heard_ns > oldest->silent_ns ? heard_ns : oldest->silent_ns;
+}
+
+// The requests go to a node only because it is next in turn. There may be many such addresses, each
+// worth a whole timeout.
+static bool is_a_poor_guess(const struct engine_requests *requests) {
+    return requests->trouble == TROUBLE_SILENT && requests->leader != requests->leader_confirmed;
+}
+
+// When to ask the next node. NEVER: there is no reason to ask.
+static uint64_t question_due_ns(const struct engine_requests *requests) {
+    uint64_t since_ns = NEVER, first_ns;
+    if (requests_agree(requests)) return NEVER; // it sends to all nodes
+    // A sealed engine is still waiting for its handshake, which tries the other nodes by itself.
+    if (requests->cluster == 0 && (requests->options.sealed || requests->learn_request == NULL))
+        return NEVER;
+    if (requests->leaderless_ns != 0) {
+        if (requests->for_leader.first) since_ns = requests->leaderless_ns;
+        first_ns = since_ns;
+    } else {
+        uint64_t trip_ns = requests->measured ? requests->round_trip_ns + 4 * requests->variation_ns
+                                              : SEEK_NS_FIRST;
+        if (is_a_poor_guess(requests)) trip_ns = 0;
+        if (requests->endpoint_count > 1) since_ns = silent_since_ns(requests);
+        first_ns = time_add(since_ns, trip_ns > SEEK_NS_MIN ? trip_ns : SEEK_NS_MIN);
+    }
+    if (since_ns == NEVER || requests->seek_asked_ns < first_ns) return first_ns;
+    uint64_t so_far_ns = requests->seek_asked_ns - since_ns;
+    return requests->seek_asked_ns + (so_far_ns > SEEK_NS_MIN ? so_far_ns : SEEK_NS_MIN);
+}
+
+static void on_leader_named(void *context, const struct engine_result *result) {
+    struct engine_requests *requests = context;
+    requests->seek_request = NULL;
+    if (result->status != WIRE_OK || result->value_length < sizeof(struct wire_status)) return;
+    const struct wire_status *status = result->value;
+    bool leaderless = requests->leaderless_ns != 0;
+    uint64_t silent = requests->endpoints[requests->leader].address;
+    if (!leaderless && (status->leader_endpoint == silent || silent_since_ns(requests) == NEVER))
+        return;
+    if (!route_follow(requests, leaderless ? ROUTE_MAX : requests->leader, status->leader_endpoint))
+        return;
+    requests->leaderless_ns = 0;
+    retry_all_at(requests, requests->leader);
+}
+
+// The first endpoint is silent, and another one has told the cluster's id.
+static void on_first_answer(void *context, const struct engine_result *result) {
+    struct engine_requests *requests = context;
+    requests->seek_request = NULL;
+    if (result->status != WIRE_OK || requests->learn_request == NULL) return;
+    request_cancel(requests, requests->learn_request);
+    requests->leader = requests->seek_endpoint;
+    admit_take_cluster(requests, result);
+}
+
+// The node replies when it knows another leader than this one. If there was none, any leader is
+// news: no endpoint has the address 1.
+static uint64_t leader_that_is_no_news(const struct engine_requests *requests) {
+    return requests->leaderless_ns != 0 ? max_u64(requests->named_leader, 1)
+                                        : requests->endpoints[requests->leader].address;
+}
+
+uint64_t seek_due_ns(const struct engine_requests *requests) {
+    uint64_t due_ns = question_due_ns(requests);
+    bool obsolete = due_ns == NEVER && requests->seek_request != NULL; // to be cancelled
+    return obsolete ? requests->now_ns : due_ns;
+}
+
+void seek_tick(struct engine_requests *requests) {
+    uint64_t due_ns = question_due_ns(requests);
+    if (due_ns != NEVER && requests->now_ns < due_ns) return; // engine_send() sets the timer
+    if (requests->seek_request)
+        request_cancel(requests, requests->seek_request); // silent, or obsolete
+    requests->seek_request = NULL;
+    if (due_ns == NEVER) return;
+    requests->seek_endpoint = route_after(requests, requests->seek_endpoint);
+    if (requests->seek_endpoint == requests->leader)
+        requests->seek_endpoint = route_after(requests, requests->leader);
+    if (requests->endpoints[requests->seek_endpoint].address == leader_that_is_no_news(requests))
+        requests->seek_endpoint = route_after(requests, requests->seek_endpoint);
+    requests->seek_asked_ns = requests->now_ns;
+    requests_count(requests, ENGINE_COUNT_LEADER_QUESTIONS);
+    struct engine_call call = {.op = WIRE_OP_STATUS,
+                               .endpoint = requests->seek_endpoint,
+                               .lost_leader =
+                                   requests->cluster != 0 ? leader_that_is_no_news(requests) : 0};
+    requests->seek_request =
+        request_create(requests, &call, false,
+                       requests->cluster != 0 ? on_leader_named : on_first_answer, requests);
+}
+
+// ---------------------------------------------------------------- another cluster
+
+// Nodes don't answer frames with the id of another cluster. So a cluster that was set up again with
+// a new id is silent for clients that know the old one. After this time the engine asks for the id
+// again, unless the caller has given it.
+#define MISSING_NS (3 * SECOND_NS)
+
+// When the cluster counts as missing if no node is heard before.
+static uint64_t missing_at_ns(const struct engine_requests *requests) {
+    if (requests->cluster == 0 || requests->options.cluster != 0) return NEVER;
+    if (wire_group_number(requests->group) != 0)
+        return NEVER; // its ports are not the configured ones
+    uint32_t used = requests->request_count - requests->free_requests.count;
+    if (used == (requests->learn_request ? 1 : 0)) return NEVER; // nobody needs the cluster
+    uint64_t heard_ns = 0, silence_ns = 0;
+    for (uint32_t i = 0; i < requests->endpoint_count; i++) {
+        if (requests->endpoints[i].heard_ns > heard_ns) heard_ns = requests->endpoints[i].heard_ns;
+        if (requests->endpoints[i].silence_ns > silence_ns)
+            silence_ns = requests->endpoints[i].silence_ns;
+    }
+    return silence_ns > heard_ns ? heard_ns + MISSING_NS : NEVER; // else the client was only idle
+}
+
+bool seek_cluster_is_missing(struct engine_requests *requests) {
+    return requests_is_due(requests, missing_at_ns(requests));
+}
+
+// The engine keeps the id that it learned first. Otherwise a client would write to any cluster that
+// later gets these addresses. But if most nodes belong to another cluster, no watch can get events
+// any more, so the watches end.
+void seek_foreign(struct engine_requests *requests, uint32_t endpoint) {
+    uint32_t count = 0;
+    if (endpoint >= requests->options.endpoint_count) return;
+    requests->foreign |= 1u << endpoint;
+    for (uint32_t i = 0; i < requests->options.endpoint_count; i++)
+        count += requests->foreign >> i & 1;
+    if (count <= requests->options.endpoint_count / 2) return;
+    requests->foreign = 0;
+    requests->hooks->cluster_replaced(requests);
+}

@@ -1,0 +1,157 @@
+// The datagrams that carry requests.
+//
+// All requests for the same node go together into one datagram, as many as fit.
+#include "private.h"
+
+// Only datagrams of equal length can form a train. So a frame is padded if more requests follow and
+// at most this many bytes are left.
+#define PADDING_MAX 256u
+
+// Attempts that were redirected say nothing about the next node, and reply.c spaces them.
+static uint32_t vain_attempts(const struct engine_request *request) {
+    return request->attempts - request->redirected_at;
+}
+
+// When a request that is sent now, after so many attempts in vain, is sent again.
+static uint64_t retry_time_ns(struct engine_requests *requests, uint32_t attempts) {
+    return requests->now_ns +
+           requests_backoff(requests, round_trip_patience_ns(requests), RETRY_NS_MAX, attempts);
+}
+
+// False: the frame is full. Inline, because almost every call is the one in write_queue().
+__attribute__((always_inline)) static inline bool
+write_request(struct engine_requests *requests, struct wire_writer *writer,
+              struct engine_request *request, uint32_t target, uint64_t retry_ns) {
+    uint32_t name_length = request->wire.name_length;
+    uint32_t length = (uint32_t)sizeof request->wire + name_length + request->wire.value_length;
+    struct wire_request *message = wire_add(writer, WIRE_REQUEST, 0, length);
+    if (!message) return false;
+    const size_t head = sizeof message->head;
+    memcpy((uint8_t *)message + head, (uint8_t *)&request->wire + head, sizeof *message - head);
+    memcpy(message + 1, request->name, name_length);
+    if (request->wire.value_length) {
+        memcpy((uint8_t *)(message + 1) + name_length, request->value, request->wire.value_length);
+    }
+
+    requests_count(requests, ENGINE_COUNT_REQUESTS_SENT);
+    if (request->attempts > 0) requests_count(requests, ENGINE_COUNT_REQUESTS_RESENT);
+    if (request->attempts == 0) request->first_sent_ns = requests->now_ns;
+    request->last_sent_ns = requests->now_ns;
+    if (request->endpoint == ROUTE_MAX && request->silence.list != &requests->silences[target]) {
+        request->silent_ns = requests->now_ns;
+        list_append(&requests->silences[target], &request->silence);
+    }
+    request->target = target;
+    request->awaiting = true;
+    request->tests_train = false;
+    // These are never sent again. The reply to a watch may take long. If a node does not say who
+    // leads, seek.c asks the next one.
+    bool once = wire_op_watches(request->wire.op) || request == requests->seek_request;
+    request_sleep(requests, request, once ? NEVER : retry_ns);
+    request->attempts++;
+    return true;
+}
+
+void send_finish_datagram(struct engine_requests *requests, struct engine_datagram *datagram,
+                          struct wire_writer *writer, uint32_t target) {
+    datagram->endpoint = requests->endpoints[target].address;
+    datagram->joins = false;
+    datagram->bytes = requests->frame;
+    bool sealed = requests->options.sealed && !paths_are_narrow(requests, target);
+    datagram->length = sealed ? wire_finish_for_seal(writer) : wire_finish(writer);
+    requests_count(requests, ENGINE_COUNT_DATAGRAMS_SENT);
+}
+
+// The engine knows a cluster id and asks for it again. So the frame must not contain the old one.
+static void ask_for_cluster_again(struct engine_requests *requests,
+                                  struct engine_datagram *datagram) {
+    struct wire_writer writer;
+    wire_begin(&writer, requests->frame, sizeof requests->frame, 0, 0, 0);
+    (void)write_request(requests, &writer, requests->learn_request, requests->leader,
+                        retry_time_ns(requests, requests->learn_request->attempts));
+    send_finish_datagram(requests, datagram, &writer, requests->leader);
+}
+
+// Requests that are sent together are also repeated together.
+static void write_queue(struct engine_requests *requests, struct wire_writer *writer,
+                        const struct list *queue, uint32_t target) {
+    uint32_t attempts = UINT32_MAX;
+    uint64_t retry_ns = NEVER;
+    EACH(engine_request, request, queue, queue) {
+        if (vain_attempts(request) != attempts) {
+            attempts = vain_attempts(request);
+            retry_ns = retry_time_ns(requests, attempts);
+        }
+        if (write_request(requests, writer, request, target, retry_ns)) continue;
+        if (wire_room(writer) <= PADDING_MAX) wire_fill(writer);
+        return;
+    }
+}
+
+// A node for which there are requests. ROUTE_MAX: there is none.
+static uint32_t next_target(const struct engine_requests *requests) {
+    if (requests->to_send[ROUTE_MAX].first) return requests->leader;
+    for (uint32_t i = 0; i < requests->endpoint_count; i++) {
+        if (requests->to_send[i].first) return i;
+    }
+    return ROUTE_MAX;
+}
+
+static void send_requests(struct engine_requests *requests, struct engine_datagram *datagram,
+                          uint32_t target) {
+    const struct list *to_leader = &requests->to_send[ROUTE_MAX],
+                      *to_node = &requests->to_send[target];
+    struct engine_request *first = request_in_queue(to_leader->first);
+    bool relayed = first && paths_relay_at(requests, target),
+         narrow = paths_are_narrow(requests, target);
+    struct wire_writer writer;
+    wire_begin(&writer, requests->frame, sizeof requests->frame, requests->cluster, requests->group,
+               0);
+    ((struct wire_frame *)requests->frame)->flags =
+        (relayed ? WIRE_FRAME_RELAY : 0) | (narrow ? WIRE_FRAME_NARROW : 0);
+    if (first) write_queue(requests, &writer, to_leader, target);
+    if (to_node->first && !to_leader->first && !relayed)
+        write_queue(requests, &writer, to_node, target);
+    send_finish_datagram(requests, datagram, &writer, target);
+    if (narrow)
+        paths_cut(requests, datagram, target);
+    else if (first)
+        datagram->joins = train_add(requests, first, datagram->length, to_leader->first != NULL);
+}
+
+static bool send_to_all(struct engine_requests *requests, struct engine_datagram *datagram) {
+    bool narrow = agree_path_is_narrow(requests);
+    struct wire_writer writer;
+    wire_begin(&writer, requests->frame, sizeof requests->frame, requests->cluster, requests->group,
+               0);
+    ((struct wire_frame *)requests->frame)->flags =
+        WIRE_FRAME_TO_ALL | (narrow ? WIRE_FRAME_NARROW : 0);
+    write_queue(requests, &writer, &requests->to_send[ROUTE_MAX], requests->leader);
+    requests->agreement.length =
+        requests->options.sealed && !narrow ? wire_finish_for_seal(&writer) : wire_finish(&writer);
+    return agree_send(requests, datagram);
+}
+
+bool send_rest(struct engine_requests *requests, struct engine_datagram *datagram) {
+    if (requests->agreement.length != 0 && agree_send(requests, datagram)) return true;
+    return paths_have_work(requests) && paths_send(requests, datagram);
+}
+
+bool send_next(struct engine_requests *requests, struct engine_datagram *datagram) {
+    admit_requests(requests);
+    const struct list *to_leader = &requests->to_send[ROUTE_MAX];
+    if (requests->learn_request && requests->cluster &&
+        requests->learn_request->queue.list == to_leader) {
+        ask_for_cluster_again(requests, datagram);
+        return true;
+    }
+    uint32_t target = next_target(requests);
+    if (target == ROUTE_MAX) {
+        requests_wake_at(requests,
+                         seek_due_ns(requests)); // what was sent may have started this timer
+        return false;
+    }
+    if (requests_agree(requests) && to_leader->first) return send_to_all(requests, datagram);
+    send_requests(requests, datagram, target);
+    return true;
+}

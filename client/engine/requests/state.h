@@ -1,0 +1,286 @@
+// The state of the part "requests", and its constants.
+#ifndef CONCLAVE_CLIENT_REQUESTS_STATE_H
+#define CONCLAVE_CLIENT_REQUESTS_STATE_H
+
+#include "agree.h"
+#include "base.h"
+#include "common/list.h"
+#include "common/timers.h"
+#include "common/types.h"
+#include "path.h"
+#include "wire.h"
+
+// ---------------------------------------------------------------- nodes
+
+// Nodes beside the configured ones: members, hints of other nodes, and more addresses of names.
+#define ROUTE_MAX        ENGINE_NODES_MAX
+#define ROUTE_HINTED_MAX (ROUTE_MAX - ENGINE_ENDPOINTS_MAX)
+// After this many unanswered datagrams to the known leader, the engine tries another node. One may
+// just be a lost packet. If no leader is known yet, one is enough.
+#define ROUTE_SILENT 2u
+
+struct engine_endpoint {
+    uint64_t address;
+    uint64_t heard_ns;
+    uint64_t silence_ns; // when `silent` was last raised
+    uint32_t silent;     // unanswered datagrams in a row
+    bool trains_work;
+    uint64_t trains_from_ns; // it gets no trains before this time
+    bool member;             // in the newest table that the engine has seen
+    struct path path;
+    uint64_t probed_ns;
+    uint64_t proof;        // see struct wire_feed_question
+    uint64_t feed_from_ns; // it has refused FEED, and gets WATCH until then
+};
+
+struct engine_addresses { // of a configured endpoint's name, with the ports of the first group
+    uint32_t count;
+    uint64_t list[ENGINE_ADDRESSES_MAX];
+};
+
+#define PATH_HALVES 4u
+
+struct engine_paths {        // paths.c
+    uint32_t endpoint;       // the one that is being probed
+    uint32_t probes;         // still to send
+    uint64_t due_ns;         // of the next one
+    uint32_t relay;          // the follower that passes requests on ...
+    uint64_t relay_until_ns; // ... until then
+    uint64_t cut_for;        // the second half of requests.frame has to go to this address. 0: no
+    struct path_half halves[PATH_HALVES];
+    _Alignas(8) uint8_t sent[WIRE_FRAME_MAX];   // a half
+    _Alignas(8) uint8_t joined[WIRE_FRAME_MAX]; // a frame that has arrived in halves
+};
+
+struct engine_members { // members.c
+    bool supported;     // the cluster has a table of members, and its nodes know probes and relays
+    uint64_t version;   // of the table that the endpoints are marked by. 0: none
+    uint64_t asked_ns, ask_ns;      // last and next
+    uint32_t endpoint;              // that was asked last
+    struct engine_request *request; // or NULL
+};
+
+struct engine_retired {        // retired.c
+    struct wire_members table; // the newest one. Zeros: none
+    // The first and the last sign that it is wrong, since a member has last confirmed it. 0: none.
+    uint64_t doubted_ns, last_doubt_ns;
+};
+
+struct engine_credentials { // revoked.c
+    uint64_t revoked_ns;    // when they were first denied. 0: they are not revoked
+    bool renewing;          // new ones wait for their handshake
+};
+
+struct engine_train { // train.c: the datagrams that the next one may join
+    uint32_t count;
+    uint32_t target;
+    uint32_t length; // of each
+};
+
+// ---------------------------------------------------------------- requests
+
+// The engine sends a request again after the measured round trip, and then doubles the time.
+#define RETRY_NS_FIRST (100 * MS_NS) // before anything was measured
+#define RETRY_NS_MIN   (20 * MS_NS)
+#define RETRY_NS_MAX   SECOND_NS
+// The engine follows this many redirections at once. Later ones wait, because two nodes may name
+// each other as the leader.
+#define REDIRECTS_AT_ONCE 2u
+#define REDIRECT_NS       (10 * MS_NS)
+#define REDIRECT_NS_MAX   (250 * MS_NS)
+// After WIRE_BUSY the engine waits for a quarter of the time since the first attempt, within these
+// limits. So a short overload does not cause a long pause.
+#define BUSY_NS     (2 * MS_NS)
+#define BUSY_NS_MAX (500 * MS_NS)
+// engine_postpone_send() gathers at most this many changes.
+#define GATHER_MAX 64u
+// The cluster keeps a session for at least a minute after its last request (machine.h). So a
+// request that was sent once, less than half a minute ago, and got WIRE_NO_SESSION was never
+// executed.
+#define SESSION_SURE_NS (30 * SECOND_NS)
+
+enum request_state {
+    REQUEST_FREE = 0,
+    REQUEST_FINISHED, // the result is known; the next tick reports it
+    REQUEST_WAITING,  // for the cluster's id, a session, or room in its window; not sent yet
+    REQUEST_OPEN,     // sent, or to be sent now; has its sequence number
+};
+
+struct engine_request {
+    uint8_t state; // enum request_state
+    bool urgent;
+    bool owned;       // belongs to the caller: counts towards engine_options.operations
+    bool awaiting;    // nothing has come back since it was last sent
+    bool window_full; // has waited for the session's window, and was counted
+    bool tests_train;
+    bool settles;       // belongs to an orphan, or returns a kept lock
+    bool postponed;     // was denied, and waits for new credentials
+    uint8_t configured; // the caller's question for one node: the endpoint that it has named
+    uint16_t replied;   // seats, see agree.h
+    uint32_t attempts;
+    uint32_t redirects;
+    uint32_t redirected_at; // its attempts at the last redirection
+    uint32_t endpoint;      // the node that must answer; ROUTE_MAX: the leader
+    uint32_t target;        // the node to which it was last sent
+    struct timer timer;
+    uint64_t order;    // rises with each request that is started
+    uint64_t young_ns; // it is in requests.young_requests until this time
+    uint64_t deadline_ns;
+    uint64_t next_ns; // while it is in no queue: when it is sent, or sent again
+    uint64_t first_sent_ns;
+    uint64_t last_sent_ns;
+    uint64_t silent_ns; // when it was first sent to `target` without any reply since
+    engine_done_fn done;
+    void *context;
+    const void *value;              // wire.value_length bytes
+    void *block;                    // contains the value; NULL: no value, or not the request's own
+    struct engine_session *session; // NULL: it has none, or that session was given up
+    struct link queue;              // in the queue for its next step, or in requests.free_requests
+    struct link young;              // in requests.young_requests
+    struct link by_sequence;        // in requests.open_requests
+    struct link for_leader;         // in requests.for_leader
+    struct link in_session;         // in engine_session.open
+    struct link silence;            // in requests.silences
+    struct link probe;              // in engine_retry.probes
+    struct link by_name;            // in requests.releases
+    struct list blocked;            // of a release: the requests that acquire its name again
+    struct wire_request wire;       // without its `head`
+    char name[WIRE_NAME_MAX];       // followed by the value, if that fits
+    struct engine_result result;    // REQUEST_FINISHED
+};
+
+struct engine_waiting {   // admit.c: the queues of WAITING requests
+    struct list renewals; // of leases that the engine renews
+    struct list urgent;   // other urgent changes
+    struct list changes;
+    struct list reads;       // and all others that need no session
+    struct list for_cluster; // reads that need the cluster's id
+    struct list for_watch;   // reads that wait for starting_watches
+};
+
+struct engine_retry { // retry.c
+    struct list due;  // their next_ns has come
+    struct list unanswered;
+    struct list refused_changes;
+    struct list refused_reads;
+    uint32_t completed; // requests, while others were held back as refused
+    struct list probes;
+    uint64_t resumed_ns; // when the leader began to answer again; 0: it has not
+    uint64_t lost_ns;    // after that: when the unanswered requests count as lost
+};
+
+struct engine_session {
+    uint64_t id;       // 0: none
+    uint64_t nonce;    // 0: not drawn yet
+    uint64_t sequence; // the last one that was used
+    uint64_t used_ns;
+    struct engine_request *opening; // or NULL
+    struct list open;               // the open ones, by rising sequence number
+    struct link link; // in a list of requests.more_sessions, unless its window is full
+    struct engine_requests *requests;
+};
+
+struct engine_more_sessions { // session.c: all but the first one
+    struct list unused;
+    struct list opening;
+    struct list usable;
+    uint64_t open_ns; // none is opened before this time
+};
+
+// ---------------------------------------------------------------- the part
+
+enum engine_trouble {
+    TROUBLE_NONE = 0,
+    TROUBLE_SILENT,
+    TROUBLE_NO_LEADER,
+    TROUBLE_NO_AGREEMENT,
+    TROUBLE_BUSY,
+    TROUBLE_CLUSTER,
+    TROUBLE_GROUP,
+    TROUBLE_FULL,
+    TROUBLE_DENIED,
+    TROUBLE_TOO_OLD,   // for commits
+    TROUBLE_NO_BACKUP, // that denial names `admin`, which older clients know
+};
+
+struct engine_requests {
+    struct engine_options options;
+    const struct requests_hooks *hooks;
+    uint64_t now_ns;
+    uint64_t wake_ns; // the engine's own timer
+    uint64_t random;
+    uint64_t order; // of the last request or watch that was started
+    bool closed;
+    enum engine_trouble trouble;
+    uint16_t detail; // of the reply, with TROUBLE_FULL and TROUBLE_DENIED
+    uint64_t dates;  // of that reply too, see engine_is_outdated()
+
+    // 0: not known yet. Until then the configured endpoints are those of the first group.
+    uint64_t cluster;
+    uint32_t group;                       // wire_group_pack(); known together with the cluster
+    bool learn_requested;                 // engine_learn_cluster()
+    struct engine_request *learn_request; // asks for the cluster's id; or NULL
+    struct engine_session *sessions;      // the first one, and engine_options.more_sessions
+    struct engine_more_sessions more_sessions;
+    uint64_t nonces;        // drawn so far
+    uint64_t read_sequence; // of the next request without a session
+    uint64_t newest;        // the newest revision that any reply or event has named
+
+    struct engine_endpoint endpoints[ROUTE_MAX];
+    uint32_t endpoint_count;
+    uint32_t hinted_next;      // the slot that the next new hint takes when all are in use
+    uint32_t leader;           // the node that gets the requests
+    uint32_t leader_confirmed; // the last one that answered as leader; ROUTE_MAX: none
+
+    struct engine_request *seek_request; // asks a node who leads; or NULL
+    uint32_t seek_endpoint;              // the node asked last
+    uint64_t seek_asked_ns;
+    uint64_t leaderless_ns; // when a node first named no leader, or a silent one; 0: there is one
+    uint64_t named_leader;  // in the last refusal. 0: none
+    uint32_t foreign; // a bit for each configured endpoint that now belongs to another cluster
+    struct engine_members members;
+
+    bool measured;
+    uint64_t round_trip_ns; // smoothed, RFC 6298
+    uint64_t variation_ns;
+    uint64_t shortest_ns; // round trip
+
+    uint32_t request_count;
+    uint32_t owned;        // requests and claims of the caller
+    uint32_t open_changes; // OPEN requests in sessions
+    struct engine_request *slots;
+    struct list free_requests;
+    struct list finished;
+    struct engine_waiting waiting;
+    struct engine_retry retry;
+    struct engine_train train;
+    struct list to_send[ROUTE_MAX + 1]; // by engine_request.endpoint
+    struct list for_leader;             // OPEN requests that the leader must answer
+    struct list silences[ROUTE_MAX];    // those that each node has not answered, by silent_ns
+    struct hash_table open_requests;    // by session and sequence number
+    struct hash_table releases;         // WAITING or OPEN, by name
+    struct list young_requests;         // by age; request.c explains them
+    struct timers request_timers;
+    // The first free block of WIRE_VALUE_MAX bytes. It begins with the address of the next one.
+    void *block;
+
+    // The parts above keep these up to date.
+    uint32_t open_watches;
+    // They do not know their first revision yet. Until then no new request of the caller may be sent,
+    // so that they report what the request changes.
+    uint32_t starting_watches;
+    uint32_t unsettled; // acquires that have ended without an answer, see hooks.holds_back
+
+    uint64_t counters[ENGINE_COUNTERS];
+    _Alignas(8) uint8_t frame[WIRE_FRAME_MAX];
+    struct agreement agreement;
+    struct engine_paths paths;
+    struct engine_addresses addresses[ENGINE_ENDPOINTS_MAX];
+    struct engine_credentials credentials;
+    struct engine_retired retired;
+    // Of the frame that is being received.
+    bool frame_is_outdated; // see engine_datagram.outdated
+    uint16_t frame_source;
+};
+
+#endif

@@ -1,0 +1,34 @@
+// Which datagrams may be sent together, as a train.
+//
+// The kernel passes a train of datagrams on as one large packet, at a fraction of the cost, and the
+// network card splits it. But some virtual devices never split it, and a node with a DPDK port then
+// gets only its beginning. Nothing reports this. So a request in the second datagram of each train
+// is a test. Once a node has answered one, trains work. If a test gets no reply before that, the
+// engine sends single datagrams for a while.
+#include "private.h"
+
+#define PAUSE_NS (2 * SECOND_NS)
+
+bool train_add(struct engine_requests *requests, struct engine_request *first, uint32_t length,
+               bool more) {
+    struct engine_train *train = &requests->train;
+    bool joins = train->count > 0 && first->target == train->target && length <= train->length &&
+                 requests->now_ns >= requests->endpoints[first->target].trains_from_ns;
+    if (!joins) *train = (struct engine_train){.target = first->target, .length = length};
+    first->tests_train = ++train->count == 2;
+    if (!more || length < train->length) train->count = 0; // only the last one may be shorter
+    return joins;
+}
+
+void train_test_answered(struct engine_requests *requests, const struct engine_request *test) {
+    if (test->attempts > 1) return; // the reply may belong to another copy
+    requests->endpoints[test->target].trains_work = true;
+    requests->endpoints[test->target].trains_from_ns = 0;
+}
+
+void train_test_unanswered(struct engine_requests *requests, const struct engine_request *test) {
+    struct engine_endpoint *endpoint = &requests->endpoints[test->target];
+    if (endpoint->trains_work) return;
+    endpoint->trains_from_ns = requests->now_ns + PAUSE_NS;
+    requests_count(requests, ENGINE_COUNT_TRAINS_LOST);
+}

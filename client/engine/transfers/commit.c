@@ -1,0 +1,221 @@
+// Commits. One that fits into a request is only that request. Any other one is a transfer:
+//
+//   1. the parts of each value that does not fit into its step
+//   2. the steps in *packs* of one part each, apart from the last pack
+//   3. the commit, with the last pack. It does not wait for the answers to the parts
+//   4. after a refusal: drops the uploads, so that they don't take the cluster's space for a minute
+//
+// If the commit has overtaken a part, the cluster refuses it. It is then sent again when all parts have been
+// answered. If a part is still missing, everything begins again with new uploads. A commit is repeated only
+// after such a refusal, so it never runs twice.
+#include "steps.h"
+#include "transfer.h"
+
+#define TRIES_MAX 4u
+
+struct commit {
+    struct transfer transfer;
+    struct steps steps;
+    uint32_t packs;      // that are uploaded
+    uint32_t last_pack;  // its first step
+    uint32_t step, part; // of the next part of a value
+    uint32_t pack;       // the next one ...
+    uint32_t pack_step;  // ... and its first step
+    uint32_t tries;      // of the commit itself
+    bool committing;     // it is open ...
+    bool followed_all;   // ... and was started after all parts had been answered
+    bool stored;         // the cluster has taken a part
+    bool dropping;       // the uploads from `step` on remain to be dropped
+};
+static_assert(sizeof(struct commit) <= WIRE_VALUE_MAX, "it is stored in a block");
+
+// The ids must differ from those of a copy of this process.
+static void begin_uploads(struct commit *commit) {
+    struct engine_transfers *transfers = commit->transfer.transfers;
+    const struct engine_options *options = &transfers->requests->options;
+    uint64_t drawn = options->draw_random ? options->draw_random(options->context) : options->nonce;
+    commit->steps.first_upload = ((drawn ^ requests_random(transfers->requests)) >> 1) + 1;
+    commit->step = commit->part = commit->pack = commit->pack_step = 0;
+    commit->stored = false;
+}
+
+// Moves `step` to the next one whose value is uploaded. False: there is none.
+static bool find_value(struct commit *commit) {
+    const struct steps *steps = &commit->steps;
+    while (commit->step < steps->count && !step_needs_upload(&steps->list[commit->step]))
+        commit->step++;
+    return commit->step < steps->count;
+}
+
+static bool has_upload_to_drop(struct commit *commit) {
+    // After a guard has failed, the cluster has freed the steps.
+    bool has_steps = commit->packs > 0 && commit->transfer.result.status != WIRE_CONFLICT;
+    return find_value(commit) || (commit->step == commit->steps.count && has_steps);
+}
+
+// ---------------------------------------------------------------- requests
+
+static struct engine_call upload_value_part(struct commit *commit) {
+    const struct conclave_step *step = &commit->steps.list[commit->step];
+    uint32_t offset = commit->part * WIRE_VALUE_MAX, length = (uint32_t)step->value_length;
+    struct engine_call call = {
+        .op = WIRE_OP_UPLOAD,
+        .mode = WIRE_UPLOAD_VALUE,
+        .upload = commit->steps.first_upload + commit->step,
+        .count = (uint16_t)commit->part,
+        .total = length,
+        .name = step->name,
+        .name_length = (uint8_t)step->name_length,
+        .value = (const uint8_t *)step->value + offset,
+        .value_length = (uint16_t)min_u32(WIRE_VALUE_MAX, length - offset),
+        .value_stays = true,
+    };
+    if (++commit->part == wire_large_parts(length)) {
+        commit->part = 0;
+        commit->step++;
+    }
+    return call;
+}
+
+static struct engine_call upload_pack(struct commit *commit, void *room) {
+    return (struct engine_call){
+        .op = WIRE_OP_UPLOAD,
+        .mode = WIRE_UPLOAD_STEPS,
+        .upload = commit->steps.first_upload + commit->steps.count,
+        .count = (uint16_t)commit->pack++,
+        .total = commit->packs,
+        .value = room,
+        .value_length = steps_pack(&commit->steps, &commit->pack_step, room),
+    };
+}
+
+static struct engine_call try_commit(struct commit *commit, void *room) {
+    uint32_t first = commit->last_pack;
+    commit->tries++;
+    commit->committing = true;
+    commit->followed_all = commit->transfer.slots.count == 0;
+    return (struct engine_call){
+        .op = WIRE_OP_COMMIT,
+        .upload = commit->packs ? commit->steps.first_upload + commit->steps.count : 0,
+        .value = room,
+        .value_length = steps_pack(&commit->steps, &first, room),
+    };
+}
+
+static struct engine_call drop_upload(struct commit *commit) {
+    requests_count(commit->transfer.transfers->requests, ENGINE_COUNT_UPLOADS_DROPPED);
+    return (struct engine_call){.op = WIRE_OP_UPLOAD,
+                                .mode = WIRE_UPLOAD_DROP,
+                                .upload = commit->steps.first_upload + commit->step++};
+}
+
+// The label of a value's part is its step.
+static bool next_request(struct transfer *transfer, struct engine_call *call, uint32_t *label,
+                         void *room) {
+    struct commit *commit = OBJECT_OF(transfer, commit, transfer);
+    *label = 0;
+    if (transfer->decided) {
+        if (!commit->dropping || !has_upload_to_drop(commit)) return false;
+        *call = drop_upload(commit);
+    } else if (find_value(commit)) {
+        *label = commit->step;
+        *call = upload_value_part(commit);
+    } else if (commit->pack < commit->packs) {
+        *call = upload_pack(commit, room);
+    } else {
+        if (commit->committing || (commit->tries > 0 && transfer->slots.count > 0)) return false;
+        *call = try_commit(commit, room);
+    }
+    return true;
+}
+
+// ---------------------------------------------------------------- answers
+
+static void refuse_as_busy(struct commit *commit) {
+    transfer_decide(&commit->transfer, &(struct engine_result){.status = WIRE_BUSY});
+}
+
+// If it is unknown whether the part has arrived, the commit finds that out.
+static void take_part_answer(struct commit *commit, uint32_t step,
+                             const struct engine_result *answer) {
+    if (answer->status == WIRE_OK || answer->status == WIRE_UNKNOWN) {
+        commit->stored = true;
+    } else if (commit->transfer.decided) {
+        return;
+    } else if (answer->status == WIRE_CONFLICT) { // it would look like a guard that has failed
+        refuse_as_busy(commit);
+    } else {
+        transfer_decide(&commit->transfer, answer);
+        commit->transfer.result.blocking = step;
+    }
+}
+
+static void take_missing_part(struct commit *commit) {
+    struct engine_transfers *transfers = commit->transfer.transfers;
+    if (commit->transfer.decided) return; // the part was refused, and that is the reason
+    if (commit->tries == TRIES_MAX) {
+        refuse_as_busy(commit);
+    } else if (commit->followed_all) {
+        requests_count(transfers->requests, ENGINE_COUNT_UPLOADS_REPEATED);
+        begin_uploads(commit);
+    } else {
+        requests_count(transfers->requests, ENGINE_COUNT_COMMITS_REPEATED);
+    }
+}
+
+// A drop must not overtake a part, which would begin the upload again. True: nothing remains to be done.
+static bool clean_up(struct commit *commit) {
+    if (commit->transfer.slots.count > 0) return false;
+    if (!commit->dropping) commit->step = 0;
+    commit->dropping = true;
+    return !commit->stored || !has_upload_to_drop(commit);
+}
+
+static bool take_answer(struct transfer *transfer, uint32_t label,
+                        const struct engine_result *answer) {
+    struct commit *commit = OBJECT_OF(transfer, commit, transfer);
+    if (answer->op == WIRE_OP_UPLOAD) {
+        take_part_answer(commit, label, answer);
+    } else if (answer->status == WIRE_NOT_FOUND && answer->detail == WIRE_DETAIL_UPLOAD) {
+        commit->committing = false;
+        take_missing_part(commit);
+    } else {
+        transfer_decide(transfer, answer);
+        if (answer->status == WIRE_OK || answer->status == WIRE_UNKNOWN) return true;
+    }
+    return transfer->decided && clean_up(commit);
+}
+
+// ---------------------------------------------------------------- starting
+
+static uint16_t start_transfer(struct engine_transfers *transfers, const struct commit *plan,
+                               engine_done_fn done, void *context) {
+    static const struct transfer_kind kind = {next_request, take_answer, WIRE_OP_COMMIT};
+    struct commit *commit = transfer_create(transfers, &kind, sizeof *commit, done, context);
+    if (!commit) return ENGINE_LIMIT;
+    commit->steps = plan->steps;
+    commit->packs = plan->packs;
+    commit->last_pack = plan->last_pack;
+    begin_uploads(commit);
+    return WIRE_OK;
+}
+
+uint16_t commit_start(struct engine_transfers *transfers, const struct conclave_step *steps,
+                      uint32_t count, engine_done_fn done, void *context) {
+    struct commit plan; // only what find_value() and start_transfer() read
+    plan.steps = (struct steps){.list = steps, .count = count, .first_upload = 1};
+    plan.step = plan.packs = 0;
+    uint16_t status = steps_check(&plan.steps);
+    if (status != WIRE_OK) return status;
+
+    _Alignas(8) uint8_t pack[WIRE_VALUE_MAX];
+    struct engine_call call = {.op = WIRE_OP_COMMIT, .value = pack};
+    for (uint32_t next = 0;; plan.packs++) {
+        plan.last_pack = next;
+        call.value_length = steps_pack(&plan.steps, &next, pack);
+        if (!wire_steps_fit(pack, call.value_length)) return WIRE_BAD_REQUEST;
+        if (next == count) break;
+    }
+    if (plan.packs > 0 || find_value(&plan)) return start_transfer(transfers, &plan, done, context);
+    return request_create(transfers->requests, &call, true, done, context) ? WIRE_OK : ENGINE_LIMIT;
+}

@@ -1,0 +1,175 @@
+// Transfers share a fixed number of *slots*, each for one open request. So large values can neither
+// fill the windows of the sessions nor flood the leader. The oldest transfer gets a free slot first, but it
+// never gets all of them.
+//
+// A transfer counts as one operation of the caller, and has one deadline. Its requests have none.
+#include "transfer.h"
+
+#define SLOTS_OF_ONE_MAX 64u
+
+void transfers_place(struct engine_transfers *transfers, struct layout *layout,
+                     struct engine_requests *requests) {
+    uint32_t count = transfer_slots(&requests->options);
+    transfers->requests = requests;
+    transfers->slots = layout_array(layout, count, sizeof *transfers->slots);
+    while (transfers->slots && count-- > 0)
+        list_append(&transfers->free_slots, &transfers->slots[count].link);
+}
+
+void *transfer_create(struct engine_transfers *transfers, const struct transfer_kind *kind,
+                      size_t bytes, engine_done_fn done, void *context) {
+    if (transfers->requests->owned >= transfers->requests->options.operations) {
+        requests_count(transfers->requests, ENGINE_COUNT_LIMIT);
+        return NULL;
+    }
+    transfers->requests->owned++;
+    struct transfer *transfer = memset(requests_take_block(transfers->requests), 0, bytes);
+    transfer->kind = kind;
+    transfer->transfers = transfers;
+    transfer->order = ++transfers->requests->order;
+    transfer->deadline_ns =
+        time_add(transfers->requests->now_ns, transfers->requests->options.timeout_ns);
+    transfer->done = done;
+    transfer->context = context;
+    list_append(&transfers->all, &transfer->by_age);
+    list_append(&transfers->ready, &transfer->ready);
+    requests_wake_at(transfers->requests, transfer->deadline_ns);
+    return transfer;
+}
+
+// ---------------------------------------------------------------- ending
+
+void transfer_decide(struct transfer *transfer, const struct engine_result *answer) {
+    transfer->decided = true;
+    transfer->result = (struct engine_result){.op = transfer->kind->op,
+                                              .status = answer->status,
+                                              .detail = answer->detail,
+                                              .token = answer->token,
+                                              .amount = answer->amount,
+                                              .index = answer->index};
+    transfer->trouble = transfer->transfers->requests->trouble;
+    transfer->dates = transfer->transfers->requests->dates;
+}
+
+static void set_status(struct transfer *transfer, uint16_t status) {
+    transfer_decide(transfer, &(struct engine_result){.status = status});
+}
+
+static void cancel_requests(struct engine_transfers *transfers, struct transfer *transfer) {
+    EACH(engine_slot, slot, &transfer->slots, link) {
+        request_cancel(transfers->requests, slot->request);
+        list_append(&transfers->free_slots, &slot->link);
+    }
+    list_remove(&transfer->ready);
+}
+
+static void end_transfer(struct engine_transfers *transfers, struct transfer *transfer) {
+    const struct transfer ended = *transfer;
+    cancel_requests(transfers, transfer);
+    list_remove(&transfer->by_age);
+    requests_free_block(transfers->requests, transfer);
+    transfers->requests->owned--;
+    if (ended.trouble != TROUBLE_NONE) { // later answers have cleared it
+        transfers->requests->trouble = ended.trouble;
+        transfers->requests->detail = ended.result.detail;
+        transfers->requests->dates = ended.dates;
+    }
+    if (ended.done) ended.done(ended.context, &ended.result);
+}
+
+// Ends it without waiting for answers. `status` is for a transfer that has certainly changed nothing.
+static void stop_transfer(struct engine_transfers *transfers, struct transfer *transfer,
+                          uint16_t status) {
+    bool may_have_happened = false;
+    EACH(engine_slot, slot, &transfer->slots, link) {
+        const struct engine_request *request = slot->request;
+        if (request->wire.op == WIRE_OP_COMMIT && request->attempts > 0) may_have_happened = true;
+        if (request->awaiting && status == ENGINE_TIMEOUT)
+            route_silence(transfers->requests, request->target, request->last_sent_ns);
+    }
+    if (may_have_happened) {
+        set_status(transfer, status == ENGINE_CLOSED ? ENGINE_CLOSED : WIRE_UNKNOWN);
+        requests_count(transfers->requests, ENGINE_COUNT_UNKNOWN);
+    } else if (!transfer->decided) {
+        set_status(transfer, status);
+        if (status == ENGINE_TIMEOUT) requests_count(transfers->requests, ENGINE_COUNT_TIMEOUTS);
+    }
+    end_transfer(transfers, transfer);
+}
+
+static struct transfer *oldest(const struct engine_transfers *transfers) {
+    return OBJECT_OF(transfers->all.first, transfer, by_age);
+}
+
+void transfer_tick(struct engine_transfers *transfers) {
+    while (oldest(transfers) &&
+           requests_is_due(transfers->requests, oldest(transfers)->deadline_ns))
+        stop_transfer(transfers, oldest(transfers), ENGINE_TIMEOUT);
+}
+
+void transfer_close_all(struct engine_transfers *transfers) {
+    while (oldest(transfers)) stop_transfer(transfers, oldest(transfers), ENGINE_CLOSED);
+}
+
+void transfer_give_up(struct engine_transfers *transfers, const void *context) {
+    EACH(transfer, transfer, &transfers->all, by_age) {
+        if (transfer->context != context) continue;
+        stop_transfer(transfers, transfer, WIRE_CANCELLED);
+        return;
+    }
+}
+
+void transfer_abandon_changes(struct engine_transfers *transfers) {
+    struct list *all = &transfers->all;
+    EACH(transfer, transfer, all, by_age) {
+        if (!wire_op_is_logged(transfer->kind->op)) continue;
+        cancel_requests(transfers, transfer);
+        set_status(transfer, WIRE_UNKNOWN);
+        transfer->deadline_ns = 0;
+        if (all->first != &transfer->by_age) list_insert(all, &transfer->by_age, all->first);
+    }
+}
+
+// ---------------------------------------------------------------- requests
+
+// Few transfers are older than one that has had a slot, so the search is short.
+static void make_ready(struct engine_transfers *transfers, struct transfer *transfer) {
+    if (transfer->ready.list) return;
+    struct link *next = transfers->ready.first;
+    while (next && OBJECT_OF(next, transfer, ready)->order < transfer->order) next = next->next;
+    list_insert(&transfers->ready, &transfer->ready, next);
+}
+
+static void on_answer(void *context, const struct engine_result *answer) {
+    struct engine_slot *slot = context;
+    struct transfer *transfer = OBJECT_OF(slot->link.list, transfer, slots);
+    struct engine_transfers *transfers = transfer->transfers;
+    list_append(&transfers->free_slots, &slot->link);
+    if (transfer->kind->answered(transfer, slot->label, answer)) {
+        end_transfer(transfers, transfer);
+    } else {
+        make_ready(transfers, transfer);
+    }
+}
+
+// False: it has to wait for an answer.
+static bool start_request(struct engine_transfers *transfers, struct transfer *transfer) {
+    uint32_t most =
+        min_u32(SLOTS_OF_ONE_MAX, transfer_slots(&transfers->requests->options) * 3 / 4);
+    if (transfer->slots.count >= most) return false;
+    _Alignas(8) uint8_t room[WIRE_VALUE_MAX];
+    struct engine_slot *slot = OBJECT_OF(transfers->free_slots.last, engine_slot, link);
+    struct engine_call call;
+    if (!transfer->kind->next(transfer, &call, &slot->label, room)) return false;
+    call.timeout_ns = NEVER;
+    list_append(&transfer->slots, &slot->link);
+    slot->request = request_create(transfers->requests, &call, false, on_answer, slot);
+    return true;
+}
+
+void transfer_start_requests(struct engine_transfers *transfers) {
+    while (transfers->ready.first && transfers->free_slots.first) {
+        struct transfer *transfer = OBJECT_OF(transfers->ready.first, transfer, ready);
+        if (!start_request(transfers, transfer)) list_remove(&transfer->ready);
+    }
+}

@@ -1,0 +1,50 @@
+// Operations that consist of many requests.
+//
+//   transfer.c  shares the slots among them, and keeps their deadlines
+//   commit.c    commits and their uploads
+//   steps.c     the steps of a commit
+//   fetch.c     reading a large value
+#ifndef CONCLAVE_CLIENT_TRANSFERS_TRANSFERS_H
+#define CONCLAVE_CLIENT_TRANSFERS_TRANSFERS_H
+
+#include "requests/requests.h"
+
+#define TRANSFER_SLOTS_MIN 8u
+#define TRANSFER_SLOTS_MAX 512u
+
+struct engine_slot {  // for one request of a transfer
+    struct link link; // in its transfer, or in engine_transfers.free_slots
+    struct engine_request *request;
+    uint32_t label;
+};
+
+struct engine_transfers {
+    struct engine_requests *requests;
+    struct list all;   // by deadline
+    struct list ready; // may have a request to start; by age
+    struct list free_slots;
+    struct engine_slot *slots;
+};
+
+static inline uint32_t transfer_slots(const struct engine_options *options) {
+    return min_u32(max_u32(options->operations / 2, TRANSFER_SLOTS_MIN), TRANSFER_SLOTS_MAX);
+}
+static inline struct requests_room transfers_room(const struct engine_options *options) {
+    return (struct requests_room){transfer_slots(options), transfer_slots(options)};
+}
+void transfers_place(struct engine_transfers *transfers, struct layout *layout,
+                     struct engine_requests *requests);
+void transfer_start_requests(struct engine_transfers *transfers);
+void transfer_tick(struct engine_transfers *transfers);
+void transfer_close_all(struct engine_transfers *transfers);
+// The parent process completes them. The next tick reports WIRE_UNKNOWN.
+void transfer_abandon_changes(struct engine_transfers *transfers);
+
+// engine.h describes these.
+uint16_t commit_start(struct engine_transfers *transfers, const struct conclave_step *steps,
+                      uint32_t count, engine_done_fn done, void *context);
+uint16_t fetch_start(struct engine_transfers *transfers, const char *name, uint32_t name_length,
+                     struct wire_large large, void *buffer, engine_done_fn done, void *context);
+void transfer_give_up(struct engine_transfers *transfers, const void *context);
+
+#endif
