@@ -8,6 +8,10 @@
 // An upload belongs to the identity that began it. The cluster frees it when its key has changed, when its
 // steps have run or failed, when its client drops it, or after WIRE_UPLOAD_IDLE_MS without use. The values
 // of a refused commit stay, so that another commit can use them.
+//
+// What is marked (13) needs that feature level. Below it, and on older nodes, each request that
+// contains such a thing gets BAD_REQUEST with the index 0: it is not in the log. That request can
+// be a part of the steps, or the commit. BAD_REQUEST with another index means malformed steps.
 #ifndef CONCLAVE_WIRE_COMMIT_H
 #define CONCLAVE_WIRE_COMMIT_H
 
@@ -39,6 +43,19 @@ static inline uint32_t wire_large_parts(uint32_t length) {
     return (length + WIRE_VALUE_MAX - 1) / WIRE_VALUE_MAX;
 }
 
+// (13) A large value is *retired* when its key changes or is deleted. READ_PART still reads it,
+// with the key's name, for wire_retired_ms(). It also stays for WIRE_UPLOAD_IDLE_MS after a GET of
+// a commit has named it. The cluster frees retired values earlier, those that end soonest first,
+// in three cases. READ_PART then answers NOT_FOUND.
+//   - A command may need their room in a table or on the disks.
+//   - There are more than WIRE_RETIRED_MAX of them.
+//   - They take more than WIRE_RETIRED_BYTES. This spares a value for 30 s after a GET.
+#define WIRE_RETIRED_MAX   4096u
+#define WIRE_RETIRED_BYTES (32u << 20)
+static inline uint32_t wire_retired_ms(uint32_t length) { // 5 s, and 1 s for each 64 KiB
+    return 5000 + length / 65536 * 1000;
+}
+
 // Internal keys (WIRE_SPACE_INTERNAL) are for gateways. Only COMMIT, SCAN and FEED reach them, and they
 // can belong to any group. Their values are never large. They need the same permissions as keys of the
 // same name, unless the name begins with this byte: every identity may read such a key, and may create it
@@ -52,6 +69,9 @@ enum wire_upload { // the `mode` of UPLOAD
     WIRE_UPLOAD_VALUE = 0,
     WIRE_UPLOAD_STEPS = 1, // total: the number of parts. Each part is a list of whole steps
     WIRE_UPLOAD_DROP = 2,  // frees an upload that no key has. It needs only the id
+    // (13) Like WIRE_UPLOAD_VALUE, but for WIRE_GUARD_VALUE. It needs `read` instead of `write`,
+    // and the feed does not report it.
+    WIRE_UPLOAD_OPERAND = 3,
     WIRE_UPLOADS
 };
 
@@ -75,6 +95,11 @@ enum wire_step_kind {
     WIRE_ACTION_PUT,          // with the lease `number`, or the TTL `amount` in ms, or neither
     WIRE_ACTION_DELETE,       // a missing key is no error
     WIRE_ACTION_DELETE_RANGE, // leaves out the keys that other actions of the commit name
+    // (13) The kinds from here on. Use wire_step_is_guard(): the order of kinds tells nothing.
+    WIRE_GUARD_EXCLUSIVE, // the token `number` holds this lock in WIRE_MODE_EXCLUSIVE
+    WIRE_GUARD_VALUE,     // the key has this value. A missing key fails with every relation
+    WIRE_ACTION_GET,      // only with WIRE_COMMIT_RESULTS. A missing key is no error
+    WIRE_ACTION_ADD,      // like WIRE_OP_ADD, with the addend `amount`. It can refuse: MISMATCH
     WIRE_STEP_KINDS
 };
 
@@ -82,17 +107,32 @@ enum wire_step_kind {
 #define WIRE_STEP_KEEP_VALUE 2u // PUT: keeps value and tag, and has neither. NOT_FOUND: no key
 #define WIRE_STEP_KEEP_LEASE 4u // PUT: a lease or deadline of the key stays, whatever it names
 #define WIRE_STEP_ANEW       8u // PUT: this revision creates the key, even if it exists
+// (13) The action belongs to the `else` branch. Only with WIRE_COMMIT_RESULTS.
+#define WIRE_STEP_ELSE 16u
 
-// Guards come before actions. Actions run in their order, and no two of them have the same name. A step
-// takes at most WIRE_VALUE_MAX bytes. A put with a longer value names an upload with WIRE_FORM_LARGE. If that
-// has only one part, the key gets an ordinary value, which every client can read.
+// The guards come first, then the actions without WIRE_STEP_ELSE, and then those with it. Each of
+// the three lists may be empty. Actions run in their order. No two PUT, DELETE or ADD of a branch
+// have the same name, and its ranges leave out these names. GET can have any name, and sees what
+// earlier actions of its branch have done.
+//
+// A step takes at most WIRE_VALUE_MAX bytes. A PUT or a GUARD_VALUE with a longer value names an
+// upload for the same name, with WIRE_FORM_LARGE: a WIRE_UPLOAD_VALUE for a PUT, and a
+// WIRE_UPLOAD_OPERAND for a guard. No two steps of a commit name the same upload. If the upload of
+// a put has only one part, the key gets an ordinary value, which every client can read. All
+// uploads must be complete, whichever branch runs. A commit that answers OK frees those that no key
+// has got.
 struct wire_step { // followed by name, then value, then zero padding to 8
     uint8_t kind;  // enum wire_step_kind
     uint8_t flags;
     uint8_t name_length;
-    uint8_t form; // PUT: the tag, and WIRE_FORM_LARGE
+    uint8_t form; // PUT: the tag, and WIRE_FORM_LARGE. GUARD_VALUE: WIRE_FORM_LARGE
     uint16_t value_length;
-    uint16_t reserved;
+    // (13) unless 0. As in wire_compare: MODIFIED, VERSION and VALUE take all four relations, and
+    // the guards with a token also WIRE_NOT_EQUAL.
+    uint8_t relation; // enum wire_relation
+    // (13) unless 0. PUT: WIRE_PUT_CREATE refuses the commit with CONFLICT if the key exists, and
+    // WIRE_PUT_REPLACE with NOT_FOUND if it is missing.
+    uint8_t mode; // enum wire_put
     uint64_t number;
     uint64_t amount;
 };
@@ -102,17 +142,76 @@ static inline uint32_t wire_step_length(const struct wire_step *step) { // with 
     return PADDED((uint32_t)sizeof *step + step->name_length + step->value_length);
 }
 static inline int wire_step_is_guard(const struct wire_step *step) {
-    return step->kind < WIRE_ACTION_PUT;
+    return step->kind < WIRE_ACTION_PUT || step->kind == WIRE_GUARD_EXCLUSIVE ||
+           step->kind == WIRE_GUARD_VALUE;
+}
+static inline int wire_step_only_reads(const struct wire_step *step) {
+    return wire_step_is_guard(step) || step->kind == WIRE_ACTION_GET;
+}
+enum wire_list_of_steps { WIRE_GUARDS, WIRE_THENS, WIRE_ELSES }; // in their order
+static inline enum wire_list_of_steps wire_step_list(const struct wire_step *step) {
+    if (wire_step_is_guard(step)) return WIRE_GUARDS;
+    return step->flags & WIRE_STEP_ELSE ? WIRE_ELSES : WIRE_THENS;
 }
 static inline int wire_step_is_range(const struct wire_step *step) {
     return step->kind == WIRE_GUARD_RANGE || step->kind == WIRE_ACTION_DELETE_RANGE;
 }
 static inline uint8_t wire_step_space(const struct wire_step *step) {
-    if (step->kind == WIRE_GUARD_LOCK) return WIRE_SPACE_LOCK;
+    if (step->kind == WIRE_GUARD_LOCK || step->kind == WIRE_GUARD_EXCLUSIVE) return WIRE_SPACE_LOCK;
     if (step->kind == WIRE_GUARD_LEADER) return WIRE_SPACE_ELECTION;
     return step->flags & WIRE_STEP_INTERNAL ? WIRE_SPACE_INTERNAL : WIRE_SPACE_KEY;
 }
 
 #define WIRE_DETAIL_UPLOAD 1u // of NOT_FOUND from COMMIT: an upload lacks a part, or is gone
+
+// ---------------------------------------------------------------- branches and results (13)
+
+enum wire_commit { // the `mode` of COMMIT
+    // A guard that fails refuses the commit with CONFLICT. The answer has no value. This needs no
+    // room for results, so it can delete keys even if the tables are completely full.
+    WIRE_COMMIT_PLAIN = 0,
+    // (13) A guard that fails chooses the `else` branch, and the answer is OK. Its value is a
+    // wire_outcome. Its two numbers, and all other refusals, are those of a plain commit: nothing
+    // has changed, and `blocking` is the step, counted over all three lists. If there is no room
+    // for the results, the answer is FULL, and `blocking` is the number of steps.
+    WIRE_COMMIT_RESULTS = 1,
+    WIRE_COMMITS
+};
+
+// A retry gets the same outcome. The results are a wire_result for each action of the branch that
+// has run, in their order:
+//
+//                  status         revision                    number
+//   PUT            OK             that of the commit          the new version
+//   ADD            OK             that of the commit          the sum
+//   DELETE         OK             that of the commit          the last version
+//   DELETE_RANGE   OK             the same, or 0 if no keys   the keys that it has deleted
+//   GET            OK             of the key's last change    its version
+//   DELETE, GET    NOT_FOUND      0                           0
+//
+// The revision of the commit is the `index` of its reply. Only a GET with OK has a value, padded to
+// 8: a wire_key as SCAN gives it but with name_length 0, followed by the key's value. With
+// WIRE_FORM_LARGE that is a wire_large, which READ_PART reads. See "retired" above.
+//
+// If the results are longer than WIRE_RESULTS_INLINE_MAX, the cluster stores them as an upload of
+// the commit's identity. The client reads its wire_large_parts(length) parts with READ_RESULTS,
+// joins them, and then frees the upload with WIRE_UPLOAD_DROP. Otherwise it is freed
+// WIRE_UPLOAD_IDLE_MS after the commit, and never earlier.
+struct wire_outcome { // followed by the results if `upload` is 0
+    uint32_t failed;  // the first guard that has failed, so `else` has run; or WIRE_NONE_FAILED
+    uint32_t length;  // of the results, at most WIRE_RESULTS_MAX
+    uint64_t upload;  // the cluster chooses it
+};
+static_assert(sizeof(struct wire_outcome) == 16, "no padding");
+#define WIRE_NONE_FAILED        UINT32_MAX
+#define WIRE_RESULTS_INLINE_MAX (WIRE_VALUE_MAX - 16u)
+#define WIRE_RESULTS_MAX        (WIRE_STEPS_MAX * (24u + 40u + WIRE_VALUE_MAX))
+static_assert(WIRE_RESULTS_MAX <= WIRE_LARGE_MAX, "they fit into an upload");
+
+// Operands, stored results, and the steps of an identity that may write nothing are *private*
+// uploads. Each counts as one key with its length. An identity has its quotas a second time for
+// them, but at least these amounts. One that may write nothing and has no quota has these amounts.
+#define WIRE_PRIVATE_KEYS  256u
+#define WIRE_PRIVATE_BYTES (4u << 20)
 
 #endif

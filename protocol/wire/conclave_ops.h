@@ -276,6 +276,17 @@ enum wire_table {
 // or WIRE_NO_LEASE (revoked). A holder gets WIRE_PREEMPTED, WIRE_FORCED, or WIRE_NOT_HOLDER (another
 // client has released the grant with its token). With WIRE_WISH_LISTEN it also gets WIRE_WANTED, perhaps
 // several times, and its events go to the address of the lease's last request with that wish.
+//
+// From FEATURE_END_NOTICES on, a holder also gets the following. Older clients ignore them.
+//   WIRE_NO_LEASE       Another session than the grant's has revoked the lease.
+//   WIRE_LEASE_EXPIRED  Only with WIRE_WISH_LISTEN: the lease has expired.
+//   WIRE_STALE_TOKEN    Only with WIRE_WISH_LISTEN: another session than the grant's has released
+//                       it or converted it up, and has named its lease. That session can belong
+//                       to the holder itself.
+// The first two end all grants of the lease. An address may get the event for only one of them.
+//
+// If the node has no address for a holder's claim, it uses the one from which the lease was last
+// granted or renewed with LEASE_KEEPALIVE.
 #define WIRE_WANTED 63u // only in events
 struct wire_event {
     struct wire_head head;
@@ -379,6 +390,9 @@ enum wire_compare_what {
     WIRE_COMPARE_VALUE = 2,    // bytes of the values; false if the key is missing
     WIRE_COMPARE_LOCK = 3,     // `number` is a fencing token. EQUAL: it holds the lock
     WIRE_COMPARE_LEADER = 4,   // the same for an election
+    // Like LOCK, but the token must hold the lock in WIRE_MODE_EXCLUSIVE. So it fails after a
+    // conversion down, and for a permit. From FEATURE_EXCLUSIVE_GUARD on.
+    WIRE_COMPARE_EXCLUSIVE = 5,
     WIRE_COMPARES
 };
 enum wire_relation {

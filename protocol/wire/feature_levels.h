@@ -51,6 +51,11 @@ enum feature {
     FEATURE_PUT_ANEW = 11, // WIRE_STEP_ANEW
 
     FEATURE_KEPT_LOCKS = 12, // enum wire_wish, and conversions
+
+    FEATURE_EXCLUSIVE_GUARD = 13, // WIRE_COMPARE_EXCLUSIVE and WIRE_GUARD_EXCLUSIVE
+    FEATURE_COMMIT_RESULTS = 13,  // commits have all that transactions have, see commit.h
+    FEATURE_RETIRED_VALUES = 13,  // a large value stays readable after its key has changed
+    FEATURE_END_NOTICES = 13,     // a holder learns that its lease or its grant has ended
 };
 
 #define FEATURE_LEVEL_NEWEST 12u // the highest level that this release supports

@@ -20,7 +20,9 @@ static bool put_fits(const struct wire_step *step, const uint8_t *value) {
 }
 
 static bool step_fits(const struct wire_step *step, const uint8_t *value) {
-    if (step->reserved != 0 || (step->name_length == 0 && !wire_step_is_range(step))) return false;
+    if (step->relation != 0 || step->mode != 0 ||
+        (step->name_length == 0 && !wire_step_is_range(step)))
+        return false;
     if (step->kind == WIRE_ACTION_PUT) return put_fits(step, value);
     if (step->form != 0 || step->value_length > (wire_step_is_range(step) ? WIRE_NAME_MAX : 0) ||
         (step->amount != 0 && step->kind != WIRE_GUARD_RANGE))
@@ -71,6 +73,6 @@ bool wire_upload_fits(const struct wire_request *r, const uint8_t *value) {
         return r->name_length == 0 && r->total <= WIRE_STEPS_MAX && r->count < r->total &&
                r->value_length > 0 && wire_steps_fit(value, r->value_length);
     default:
-        return wire_request_fields(r) == WIRE_FIELD_TOKEN;
+        return r->mode == WIRE_UPLOAD_DROP && wire_request_fields(r) == WIRE_FIELD_TOKEN;
     }
 }
