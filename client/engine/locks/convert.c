@@ -6,21 +6,22 @@
 
 uint16_t convert_down(struct engine_locks *locks, struct engine_grant *grant, engine_done_fn done,
                       void *context) {
-    if (!grant->was_exclusive) {
+    if (grant->granted_mode != WIRE_MODE_EXCLUSIVE) {
         struct engine_result result = {.op = WIRE_OP_CONVERT_DOWN, .token = grant->token};
         return request_finish_later(locks->requests, &result, done, context);
     }
     struct engine_call call = grant_call(grant, WIRE_OP_CONVERT_DOWN);
     if (!request_create(locks->requests, &call, true, done, context)) return ENGINE_LIMIT;
     if (grant->mode == WIRE_MODE_EXCLUSIVE) list_remove(&grant->recalled); // as at the cluster
-    if (grant->used_mode == WIRE_MODE_EXCLUSIVE) grant->told = grant->told_locally = false;
+    if (grant->used_mode == WIRE_MODE_EXCLUSIVE) grant->told = TOLD_NOTHING;
     grant->mode = grant->used_mode = WIRE_MODE_SHARED;
     local_wake_next(locks, &grant->name, grant->lease);
     return WIRE_OK;
 }
 
 void convert_for_readers(struct engine_locks *locks, struct engine_grant *grant) {
-    if (grant->told && grant->depth > 0 && grant->used_mode != grant->mode && !grant->converting)
+    if (grant->told == TOLD_WANTED && grant->depth > 0 && grant->used_mode != grant->mode &&
+        !grant->upgrade)
         (void)convert_down(locks, grant, NULL, NULL);
 }
 
@@ -32,7 +33,7 @@ static uint16_t convert_up(struct engine_locks *locks, struct engine_grant *gran
     claim_set_caller(locks, claim, wait_ms, done, context);
     claim->converts = grant->token;
     claim->wishes = grant->wishes;
-    grant->converting = true;
+    grant->upgrade = claim;
     struct list *queue = claim->by_name.list;
     list_remove(&claim->by_name);
     list_insert(queue, &claim->by_name, queue->first);
@@ -49,9 +50,9 @@ uint16_t convert_start(struct engine_locks *locks, const struct engine_convert_o
     bool reentered = grant->depth > 1 && grant->wishes.bits == 0;
     if (reentered || grant->mode == WIRE_MODE_PERMIT) return WIRE_MISMATCH;
     if (options->mode == WIRE_MODE_SHARED)
-        return grant->converting ? WIRE_BUSY : convert_down(locks, grant, done, context);
-    return grant->converting ? WIRE_CONFLICT
-                             : convert_up(locks, grant, options->wait_ms, done, context);
+        return grant->upgrade ? WIRE_BUSY : convert_down(locks, grant, done, context);
+    return grant->upgrade ? WIRE_CONFLICT
+                          : convert_up(locks, grant, options->wait_ms, done, context);
 }
 
 // The orphan will release the exclusive grant, if there is one. Then no shared grant is left either.
@@ -60,7 +61,7 @@ void convert_ended(struct engine_locks *locks, const struct engine_claim *claim,
     struct engine_grant *grant = grant_find(locks, &claim->name, claim->lease);
     if (claim->orphaned) result->status = WIRE_UNKNOWN;
     if (!grant || grant->token != claim->converts) return;
-    grant->converting = false;
+    grant->upgrade = NULL;
     if (claim->orphaned) {
         grant->wishes.on_wanted = NULL;
         keep_give_back(locks, grant);

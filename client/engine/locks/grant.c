@@ -34,7 +34,8 @@ void grant_drop(struct engine_locks *locks, struct engine_grant *grant) {
     list_remove(&grant->suspect);
     list_remove(&grant->by_lease);
     list_append(&locks->free_grants, &grant->by_name);
-    if (grant->wishes.bits != 0 || grant->leaving) keep_forget(locks, grant);
+    if (grant->wishes.bits != 0 || grant->state == GRANT_CLOSED) keep_forget(locks, grant);
+    grant->state = GRANT_FREE;
     local_wake_next(locks, &grant->name, grant->lease);
     if (!grant->check) return;
     request_cancel(locks->requests, grant->check);
@@ -52,19 +53,21 @@ static bool grants_conflict(const struct engine_grant *a, const struct engine_gr
 
 void grant_add(struct engine_locks *locks, const struct engine_claim *claim, uint64_t token) {
     struct engine_grant *slot = grant_find(locks, &claim->name, claim->lease);
-    bool converted = slot && claim->converts, leaving = converted && slot->leaving;
+    bool converted = slot && claim->converts;
+    uint8_t state = converted ? slot->state : GRANT_OPEN;
     struct engine_wishes wishes = converted ? slot->wishes : claim->wishes;
     if (slot) grant_drop(locks, slot);
     slot = OBJECT_OF(list_pop(&locks->free_grants), engine_grant, by_name);
     assert(slot); // claim_new() has counted the slots
     struct list *bucket = name_bucket(locks, claim->name.text, claim->name.length);
     slot->depth = 1; // a free slot is in no list and has no check
-    slot->mode = slot->used_mode = claim->mode;
-    slot->was_exclusive = claim->mode == WIRE_MODE_EXCLUSIVE;
-    slot->told = slot->told_locally = slot->converting = false;
-    slot->leaving = leaving;
+    slot->generation++;
+    slot->state = state;
+    slot->told = TOLD_NOTHING;
+    slot->mode = slot->granted_mode = slot->used_mode = claim->mode;
+    slot->upgrade = NULL;
     slot->wishes = wishes;
-    slot->one_of_several = claim->lock_count > 0;
+    slot->lock_count = claim->lock_count;
     slot->lease = claim->lease;
     slot->claim = claim->id ? claim->id : token; // it was granted without waiting
     slot->token = token;
@@ -104,7 +107,7 @@ bool grant_event(struct engine_locks *locks, const struct wire_event *event) {
         if (grant->lease != event->lease || grant->claim != event->claim) continue;
         found = true;
         grant_suspect(locks, grant);
-        if (grant->one_of_several) continue; // the event does not say which lock it means
+        if (grant->lock_count > 0) continue; // the event does not say which lock it means
         report_taken(locks, grant, reason);
         return true;
     }
@@ -152,7 +155,7 @@ static void on_checked(void *context, const struct engine_result *result) {
         report_taken(locks, grant, result->status);
         return;
     default: // the cluster no longer knows the claim
-        if (grant->converting) return;
+        if (grant->upgrade) return;
         report_taken(locks, grant, grant_taken_reason(&grant->name, grant->mode));
     }
 }
@@ -224,7 +227,7 @@ uint16_t grant_release(struct engine_locks *locks, const struct engine_release_o
                        engine_done_fn done, void *context) {
     if (options->name_length > WIRE_NAME_MAX) return WIRE_BAD_REQUEST;
     struct engine_grant *grant = grant_find_released(locks, options);
-    if (grant && grant->converting && grant->depth == 1) return WIRE_BUSY;
+    if (grant && grant->upgrade && grant->depth == 1) return WIRE_BUSY;
     if (grant && (grant->depth != 1 || grant_is_kept(grant)))
         return release_locally(locks, grant, done, context);
     struct engine_call call = {

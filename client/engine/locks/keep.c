@@ -2,7 +2,7 @@
 //
 //   in use (depth > 0) <--> unused --wanted, or kept long enough--> returning --confirmed--> dropped
 //
-// A grant that is `leaving` gets no new users. It stays in the table until the cluster has confirmed its
+// A grant that is closed gets no new users. It stays in the table until the cluster has confirmed its
 // return, so that a refused return is repeated, and a new acquire can't overtake it.
 //
 // Returns start only in a tick, after the leases. A child process has lost its leases by then, and does not
@@ -14,7 +14,8 @@ static bool lease_is_alive(const struct engine_locks *locks, const struct engine
 }
 
 bool keep_admits(const struct engine_grant *grant, uint8_t mode) {
-    if (grant->wishes.bits == 0 || grant->leaving || grant->told) return false;
+    if (grant->wishes.bits == 0 || grant->state == GRANT_CLOSED || grant->told == TOLD_WANTED)
+        return false;
     if (mode == WIRE_MODE_SHARED) return grant->depth == 0 || grant->used_mode == mode;
     return grant->depth == 0 && grant->mode == mode;
 }
@@ -23,7 +24,7 @@ void keep_use(struct engine_locks *locks, struct engine_grant *grant, uint8_t mo
               const struct engine_wishes *wishes) {
     grant->depth++;
     grant->used_mode = mode;
-    grant->told_locally = false;
+    grant->told = TOLD_NOTHING;
     list_remove(&grant->unused);
     if (wishes->bits & WIRE_WISH_KEEP) grant->wishes.keep_ns = wishes->keep_ns;
     if (wishes->on_wanted) {
@@ -44,7 +45,7 @@ void keep_end_use(struct engine_locks *locks, struct engine_grant *grant) {
     local_wake_next(locks, &grant->name, grant->lease);
     if (--grant->depth > 0) return;
     list_append(&locks->kept.unused, &grant->unused);
-    uint64_t keep_ns = grant->leaving ? 0 : grant->wishes.keep_ns;
+    uint64_t keep_ns = grant->state == GRANT_CLOSED ? 0 : grant->wishes.keep_ns;
     grant->return_ns = NEVER;
     if (keep_ns != NEVER)
         timer_wake_at(&locks->kept.timers, &grant->timer,
@@ -64,18 +65,19 @@ bool keep_release(struct engine_locks *locks, const struct engine_release_option
                   bool *goes_back) {
     struct engine_grant *grant = grant_find_released(locks, options);
     if (!grant || !grant_is_kept(grant) || grant->depth == 0 ||
-        (grant->converting && grant->depth == 1))
+        (grant->upgrade && grant->depth == 1))
         return false;
     keep_end_use(locks, grant);
-    *goes_back = grant->leaving;
+    *goes_back = grant->state == GRANT_CLOSED;
     return true;
 }
 
 // ---------------------------------------------------------------- giving back
 
 void keep_give_back(struct engine_locks *locks, struct engine_grant *grant) {
-    if (!grant->leaving && grant->depth == 0) return_at(locks, grant, locks->requests->now_ns);
-    grant->leaving = true;
+    if (grant->state == GRANT_OPEN && grant->depth == 0)
+        return_at(locks, grant, locks->requests->now_ns);
+    grant->state = GRANT_CLOSED;
 }
 
 uint16_t keep_no_longer(struct engine_locks *locks, const char *name, uint32_t name_length,
@@ -120,11 +122,11 @@ void keep_tick(struct engine_locks *locks, struct timer *timer) {
     struct engine_grant *grant = OBJECT_OF(timer, engine_grant, timer);
     if (grant->depth > 0) return;
     if (grant->return_ns == NEVER)
-        grant->return_ns =
-            time_add(locks->requests->now_ns, grant->leaving ? 0 : grant->wishes.keep_ns);
+        grant->return_ns = time_add(locks->requests->now_ns,
+                                    grant->state == GRANT_CLOSED ? 0 : grant->wishes.keep_ns);
     if (!timer_is_due(&locks->kept.timers, timer, grant->return_ns, locks->requests->now_ns))
         return;
-    grant->leaving = true;
+    grant->state = GRANT_CLOSED;
     list_append(&locks->kept.due, &grant->unused);
 }
 

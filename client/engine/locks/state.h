@@ -105,16 +105,28 @@ struct engine_orphan { // a claim that the cluster may have, although its acquir
 // When the engine suspects that grants were taken away, it asks the cluster for this many at once.
 #define GRANT_CHECKS_MAX 8u
 
-struct engine_grant {    // a lock or leadership that the caller holds
-    uint32_t depth;      // how often the caller has acquired it; 0: it is only kept
-    uint8_t mode;        // as in engine_claim
-    bool one_of_several; // acquired with others, so an event does not say which of them it means
-    uint8_t used_mode;   // readers can use a kept exclusive lock
-    bool told;           // the caller knows that it is wanted
-    bool told_locally;   // its present users know that an acquire of this engine waits
-    bool was_exclusive;  // when it was granted
-    bool leaving;        // it goes back as soon as it is unused
-    bool converting;
+enum grant_state {
+    GRANT_FREE = 0,
+    GRANT_OPEN,   // in use or kept. It may get more users
+    GRANT_CLOSED, // gets no more users, and goes back as soon as it is unused
+};
+
+enum grant_told { // what its users know about others who want it
+    TOLD_NOTHING = 0,
+    TOLD_LOCALLY, // an acquire of this engine waits
+    TOLD_WANTED,  // the cluster has recalled it
+};
+
+struct engine_grant {             // a lock or leadership that the caller holds
+    uint32_t depth;               // how often the caller has acquired it; 0: it is only kept
+    uint32_t generation;          // rises with each grant in this slot
+    uint8_t state;                // enum grant_state
+    uint8_t told;                 // enum grant_told
+    uint8_t mode;                 // as in engine_claim
+    uint8_t granted_mode;         // before a conversion down
+    uint8_t used_mode;            // readers can use a kept exclusive lock
+    uint8_t lock_count;           // of its claim. An event does not say which of several it means
+    struct engine_claim *upgrade; // converts it up; or NULL
     struct engine_request *check; // asks the cluster; or NULL
     uint64_t lease;
     uint64_t claim;
@@ -125,7 +137,7 @@ struct engine_grant {    // a lock or leadership that the caller holds
     struct engine_locks *locks;
     struct engine_wishes wishes;
     struct engine_name name;
-    // Only for grants that have wishes, or are leaving.
+    // Only for grants that have wishes, or are closed.
     uint64_t return_ns;               // if it is unused; NEVER: not set yet
     struct engine_request *returning; // or NULL
     struct timer timer;

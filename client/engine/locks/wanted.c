@@ -24,8 +24,8 @@ static void call_back(struct engine_locks *locks, const struct engine_grant *gra
 
 void wanted_note(struct engine_locks *locks, struct engine_grant *grant) {
     list_append(&locks->kept.recalled, &grant->recalled);
-    if (grant->told) return;
-    grant->told = true;
+    if (grant->told == TOLD_WANTED) return;
+    grant->told = TOLD_WANTED;
     requests_count(locks->requests, ENGINE_COUNT_WANTED);
     if (grant_is_kept(grant)) keep_give_back(locks, grant);
     convert_for_readers(locks, grant);
@@ -33,8 +33,8 @@ void wanted_note(struct engine_locks *locks, struct engine_grant *grant) {
 }
 
 void wanted_locally(struct engine_locks *locks, struct engine_grant *grant) {
-    if (grant->told || grant->told_locally) return;
-    grant->told_locally = true;
+    if (grant->told != TOLD_NOTHING) return;
+    grant->told = TOLD_LOCALLY;
     call_back(locks, grant);
 }
 
