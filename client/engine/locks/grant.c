@@ -34,7 +34,7 @@ void grant_drop(struct engine_locks *locks, struct engine_grant *grant) {
     list_remove(&grant->suspect);
     list_remove(&grant->by_lease);
     list_append(&locks->free_grants, &grant->by_name);
-    if (grant->wishes.bits != 0 || grant->state == GRANT_CLOSED) keep_forget(locks, grant);
+    if (grant->wishes.bits != 0 || grant->state != GRANT_OPEN) keep_forget(locks, grant);
     grant->state = GRANT_FREE;
     local_wake_next(locks, &grant->name, grant->lease);
     if (!grant->check) return;
@@ -177,6 +177,16 @@ void grant_drop_lease(struct engine_locks *locks, uint64_t lease) {
     }
 }
 
+void grant_inherit_lease(struct engine_locks *locks, uint64_t lease) {
+    EACH(engine_grant, grant, lease_bucket(locks, lease), by_lease) {
+        if (grant->lease != lease) continue;
+        grant_drop(locks, grant);
+        grant->state = GRANT_INHERITED;
+        list_append(&locks->inherited, &grant->by_name);
+        list_append(hash_bucket(&locks->kept.by_token, grant->token), &grant->by_token);
+    }
+}
+
 void grant_leave_lease(struct engine_locks *locks, uint64_t lease) {
     EACH(engine_grant, grant, lease_bucket(locks, lease), by_lease) {
         if (grant->lease != lease) continue;
@@ -197,18 +207,34 @@ bool grant_any_has_wishes(const struct engine_locks *locks, uint64_t lease) {
 
 // ---------------------------------------------------------------- releasing
 
+static bool is_released_by(const struct engine_grant *grant,
+                           const struct engine_release_options *options) {
+    return grant->token == options->token &&
+           (options->lease == 0 || grant->lease == options->lease) &&
+           name_is(&grant->name, options->space, options->name, options->name_length);
+}
+
 struct engine_grant *grant_find_released(const struct engine_locks *locks,
                                          const struct engine_release_options *options) {
     struct engine_grant *found = NULL;
     if (grant_table_is_empty(locks)) return NULL;
     EACH(engine_grant, grant, name_bucket(locks, options->name, options->name_length), by_name) {
-        if (grant->token != options->token) continue;
-        if (!name_is(&grant->name, options->space, options->name, options->name_length)) continue;
-        if (options->lease && grant->lease != options->lease) continue;
+        if (!is_released_by(grant, options)) continue;
         if (found && found->depth > 0 && grant->depth > 0) return NULL;
         if (!found || grant->depth > 0) found = grant;
     }
     return found;
+}
+
+// Does a copy of this process hold it? `grant` is what grant_find_released() has found.
+static bool is_inherited(const struct engine_locks *locks, const struct engine_grant *grant,
+                         const struct engine_release_options *options) {
+    if (grant) return lease_is_overdue(locks, grant->lease) && lease_is_copied(locks, grant->lease);
+    if (!locks->inherited.first) return false;
+    EACH(engine_grant, other, hash_bucket(&locks->kept.by_token, options->token), by_token) {
+        if (other->state == GRANT_INHERITED && is_released_by(other, options)) return true;
+    }
+    return false;
 }
 
 // The grant has other users, or is kept.
@@ -227,6 +253,10 @@ uint16_t grant_release(struct engine_locks *locks, const struct engine_release_o
                        engine_done_fn done, void *context) {
     if (options->name_length > WIRE_NAME_MAX) return WIRE_BAD_REQUEST;
     struct engine_grant *grant = grant_find_released(locks, options);
+    if (is_inherited(locks, grant, options)) {
+        struct engine_result refusal = {.op = WIRE_OP_RELEASE, .status = WIRE_NOT_HOLDER};
+        return request_finish_later(locks->requests, &refusal, done, context);
+    }
     if (grant && grant->upgrade && grant->depth == 1) return WIRE_BUSY;
     if (grant && (grant->depth != 1 || grant_is_kept(grant)))
         return release_locally(locks, grant, done, context);

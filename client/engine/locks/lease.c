@@ -15,6 +15,9 @@
 // the lease for a moment, and nothing may be acquired under it then. The caller can close or forget
 // such a lease as if the engine still renewed it. The engine drops the oldest ids first. By then
 // the cluster has ended these leases, too.
+//
+// A lease that was lost because a copy of this process has it too still belongs to that copy. So
+// closing it revokes nothing, and releasing its grants sends nothing.
 #include "private.h"
 
 #define DRIFT_DIVISOR 1000u // MACHINE_DRIFT_DIVISOR, the bound e of docs/semantics.md
@@ -39,12 +42,12 @@ static void wake_at(struct engine_lease *lease, uint64_t time_ns) {
 // The slot of this id among the lost ones; LEASE_LOST_MAX(engine): it is not there.
 static uint32_t find_lost(const struct engine_locks *locks, uint64_t id) {
     uint32_t i = 0;
-    while (i < locks->lost_used && locks->lost[i] != id) i++;
+    while (i < locks->lost_used && locks->lost[i].id != id) i++;
     return id != 0 && i < locks->lost_used ? i : LEASE_LOST_MAX(locks);
 }
 
-static void remember_lost(struct engine_locks *locks, uint64_t id) {
-    locks->lost[locks->lost_next] = id;
+static void remember_lost(struct engine_locks *locks, const struct engine_lease *lease) {
+    locks->lost[locks->lost_next] = (struct lost_lease){lease->id, lease->copied};
     locks->lost_next = (locks->lost_next + 1) % LEASE_LOST_MAX(locks);
     if (locks->lost_used < LEASE_LOST_MAX(locks)) locks->lost_used++;
 }
@@ -53,7 +56,7 @@ static void remember_lost(struct engine_locks *locks, uint64_t id) {
 static bool forget_lost(struct engine_locks *locks, uint64_t id) {
     uint32_t slot = find_lost(locks, id);
     if (slot == LEASE_LOST_MAX(locks)) return false;
-    locks->lost[slot] = 0;
+    locks->lost[slot].id = 0;
     return true;
 }
 
@@ -84,12 +87,19 @@ static void free_lease(struct engine_locks *locks, struct engine_lease *lease) {
     list_append(&locks->free_leases, &lease->by_id);
 }
 
+static void drop_grants(struct engine_locks *locks, const struct engine_lease *lease) {
+    if (lease->copied)
+        grant_inherit_lease(locks, lease->id);
+    else
+        grant_drop_lease(locks, lease->id);
+}
+
 static void lose_lease(struct engine_locks *locks, struct engine_lease *lease, uint16_t reason) {
     struct engine_lease lost = *lease;
     free_lease(locks, lease);
-    remember_lost(locks, lost.id);
+    remember_lost(locks, &lost);
     requests_count(locks->requests, ENGINE_COUNT_LEASES_LOST);
-    grant_drop_lease(locks, lost.id);
+    drop_grants(locks, &lost);
     if (lost.lost && locks->requests->options.tell_lost)
         locks->requests->options.tell_lost(locks->requests->options.context, lost.lost,
                                            lost.lost_context, lost.id, reason);
@@ -112,6 +122,13 @@ bool lease_is_lost(const struct engine_locks *locks, uint64_t id) {
 bool lease_is_overdue(const struct engine_locks *locks, uint64_t id) {
     const struct engine_lease *lease = find_lease(locks, id);
     return lease && lease->state == LEASE_KEPT && lease->deadline_ns <= locks->requests->now_ns;
+}
+
+bool lease_is_copied(const struct engine_locks *locks, uint64_t id) {
+    const struct engine_lease *lease = find_lease(locks, id);
+    if (lease) return lease->copied;
+    uint32_t slot = find_lost(locks, id);
+    return slot != LEASE_LOST_MAX(locks) && locks->lost[slot].copied;
 }
 
 uint16_t lease_status(const struct engine_locks *locks, uint64_t id) {
@@ -327,7 +344,7 @@ bool lease_forget(struct engine_locks *locks, uint64_t id) {
     if (forget_lost(locks, id)) return true;
     struct engine_lease *lease = find_lease(locks, id);
     if (!lease || lease->state == LEASE_OPENING) return false;
-    if (lease_is_overdue(locks, id)) grant_drop_lease(locks, id);
+    if (lease_is_overdue(locks, id)) drop_grants(locks, lease);
     free_lease(locks, lease);
     grant_leave_lease(locks, id);
     return true;
@@ -338,13 +355,15 @@ uint16_t lease_close(struct engine_locks *locks, uint64_t id, engine_done_fn don
     const struct engine_lease *lease = find_lease(locks, id);
     bool kept = lease && lease->state == LEASE_KEPT;
     if (!kept && !lease_is_lost(locks, id)) return WIRE_BAD_REQUEST;
-    uint16_t status = request_start(locks->requests, &call, done, context);
-    if (status == WIRE_OK) {
-        claim_lease_closing(locks, id);
-        grant_drop_lease(locks, id);
-        (void)lease_forget(locks, id);
-    }
-    return status;
+    bool copied = lease_is_copied(locks, id);
+    struct engine_result unsent = {.op = call.op, .lease = id};
+    uint16_t status = copied ? request_finish_later(locks->requests, &unsent, done, context)
+                             : request_start(locks->requests, &call, done, context);
+    if (status != WIRE_OK) return status;
+    claim_lease_closing(locks, id);
+    if (!copied) grant_drop_lease(locks, id);
+    (void)lease_forget(locks, id);
+    return WIRE_OK;
 }
 
 uint64_t lease_remaining_ns(const struct engine_locks *locks, uint64_t now_ns, uint64_t id) {
@@ -367,6 +386,7 @@ void lease_expire_all(struct engine_locks *locks) {
         if (lease->renewal)
             request_cancel(locks->requests, lease->renewal); // its reply must not revive it
         lease->renewal = NULL;
+        lease->copied = true;
         lease->deadline_ns = 0;
         wake_at(lease, locks->requests->now_ns);
     }

@@ -21,6 +21,7 @@ bool lease_grant_is_suspect(const struct engine_locks *locks, uint64_t lease, ui
 // WIRE_OK: the engine renews it, and it is alive. Otherwise WIRE_LEASE_EXPIRED, or WIRE_BAD_REQUEST.
 uint16_t lease_status(const struct engine_locks *locks, uint64_t lease);
 bool lease_is_overdue(const struct engine_locks *locks, uint64_t lease); // the next tick loses it
+bool lease_is_copied(const struct engine_locks *locks, uint64_t lease);  // see lease_expire_all()
 void lease_listen(struct engine_locks *locks, uint64_t lease); // it has a new grant with wishes
 void lease_leader_changed(struct engine_locks *locks);
 
@@ -92,6 +93,8 @@ bool grant_event(struct engine_locks *locks,
 uint16_t grant_taken_reason(const struct engine_name *name, uint8_t mode);
 void grant_suspect_lease(struct engine_locks *locks, uint64_t lease); // all its grants
 void grant_drop_lease(struct engine_locks *locks, uint64_t lease); // all its grants; no callbacks
+// Like grant_drop_lease(), but remembers them for as long as their slots are not needed.
+void grant_inherit_lease(struct engine_locks *locks, uint64_t lease);
 void grant_tick(struct engine_locks *locks);
 void grant_suspect(struct engine_locks *locks, struct engine_grant *grant);
 void grant_drop(struct engine_locks *locks, struct engine_grant *grant);

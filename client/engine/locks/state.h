@@ -109,6 +109,7 @@ enum grant_state {
     GRANT_FREE = 0,
     GRANT_OPEN,   // in use or kept. It may get more users
     GRANT_CLOSED, // gets no more users, and goes back as soon as it is unused
+    GRANT_INHERITED, // a copy of this process holds it. It is only in locks.inherited and kept.by_token
 };
 
 enum grant_told { // what its users know about others who want it
@@ -167,12 +168,18 @@ enum lease_state { LEASE_FREE = 0, LEASE_OPENING, LEASE_KEPT };
 #define LOST_PER_LEASE        8u
 #define LEASE_LOST_MAX(locks) (LOST_PER_LEASE * (locks)->requests->options.leases)
 
+struct lost_lease {
+    uint64_t id; // 0: forgotten since
+    bool copied;
+};
+
 struct engine_lease {
     uint8_t state; // enum lease_state
     uint64_t id;   // 0 until it is granted
     uint64_t ttl_ms;
     uint64_t margin_ms; // 0: default
     uint32_t delay_ms;
+    bool copied;       // a copy of this process has it too, and may go on
     bool noted;        // the open LEASE_GRANT has a note
     bool listens;      // some of its grants may have wishes
     bool unchecked;    // the check of one of its grants was refused
@@ -218,6 +225,7 @@ struct engine_locks {
     struct list free_grants;
     struct hash_table grants_by_name;
     struct hash_table grants_by_lease;
+    struct list inherited;
     struct list suspects; // grants that may have been taken away; the cluster was not asked yet
     uint32_t checks;      // grants that the cluster is being asked for
 
@@ -227,7 +235,7 @@ struct engine_locks {
     struct list free_leases;
     struct hash_table leases_by_id;
     struct timers lease_timers;
-    uint64_t *lost; // ids of lost leases; 0: forgotten since
+    struct lost_lease *lost;
     uint32_t lost_used;
     uint32_t lost_next; // the slot for the next one
 };

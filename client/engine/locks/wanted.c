@@ -40,7 +40,9 @@ void wanted_locally(struct engine_locks *locks, struct engine_grant *grant) {
 
 bool wanted_event(struct engine_locks *locks, const struct wire_event *event) {
     EACH(engine_grant, grant, hash_bucket(&locks->kept.by_token, event->token), by_token) {
-        if (grant->token != event->token || grant->lease != event->lease) continue;
+        if (grant->token != event->token || grant->lease != event->lease ||
+            grant->state == GRANT_INHERITED)
+            continue;
         if (grant->claim != event->claim) {
             // It was acquired twice, so its id is not known. One entry can grant several locks.
             if (grant->claim == grant->token) grant_suspect(locks, grant);
