@@ -79,8 +79,13 @@ void claim_granted(struct engine_locks *locks, struct engine_claim *claim,
     }
     bool kept = lease_remaining_ns(locks, locks->requests->now_ns, claim->lease) > 0;
     if (kept && claim->lock_count) add_all_grants(locks, claim, answer->token);
-    if (kept && !claim->lock_count) grant_add(locks, claim, answer->token);
-    claim_finish(locks, claim, answer);
+    struct engine_grant *grant =
+        kept && !claim->lock_count ? grant_add(locks, claim, answer->token) : NULL;
+    if (grant && locks->kept.local_claims > claim->was_local &&
+        keep_admits(grant, WIRE_MODE_SHARED))
+        local_finish_with_readers(locks, claim, grant, answer);
+    else
+        claim_finish(locks, claim, answer);
 }
 
 // Can the cluster still have the claim, or get it, after this answer?

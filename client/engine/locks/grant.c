@@ -36,6 +36,7 @@ void grant_drop(struct engine_locks *locks, struct engine_grant *grant) {
     list_append(&locks->free_grants, &grant->by_name);
     if (grant->wishes.bits != 0 || grant->state != GRANT_OPEN) keep_forget(locks, grant);
     grant->state = GRANT_FREE;
+    grant->generation++;
     local_wake_next(locks, &grant->name, grant->lease);
     if (!grant->check) return;
     request_cancel(locks->requests, grant->check);
@@ -51,7 +52,8 @@ static bool grants_conflict(const struct engine_grant *a, const struct engine_gr
            a->mode == WIRE_MODE_EXCLUSIVE;
 }
 
-void grant_add(struct engine_locks *locks, const struct engine_claim *claim, uint64_t token) {
+struct engine_grant *grant_add(struct engine_locks *locks, const struct engine_claim *claim,
+                               uint64_t token) {
     struct engine_grant *slot = grant_find(locks, &claim->name, claim->lease);
     bool converted = slot && claim->converts;
     uint8_t state = converted ? slot->state : GRANT_OPEN;
@@ -61,7 +63,7 @@ void grant_add(struct engine_locks *locks, const struct engine_claim *claim, uin
     assert(slot); // claim_new() has counted the slots
     struct list *bucket = name_bucket(locks, claim->name.text, claim->name.length);
     slot->depth = 1; // a free slot is in no list and has no check
-    slot->generation++;
+
     slot->state = state;
     slot->told = TOLD_NOTHING;
     slot->mode = slot->granted_mode = slot->used_mode = claim->mode;
@@ -79,10 +81,11 @@ void grant_add(struct engine_locks *locks, const struct engine_claim *claim, uin
     }
     list_append(bucket, &slot->by_name);
     list_append(lease_bucket(locks, slot->lease), &slot->by_lease);
-    if (wishes.bits == 0) return;
+    if (wishes.bits == 0) return slot;
     wanted_listen(locks, slot);
     // The event that it is wanted may have come before the grant was known.
     if (claim->state == CLAIM_POLLING || converted) grant_suspect(locks, slot);
+    return slot;
 }
 
 // ---------------------------------------------------------------- grants that are taken away

@@ -52,6 +52,11 @@ void keep_end_use(struct engine_locks *locks, struct engine_grant *grant) {
                       locks->requests->now_ns + min_u64(keep_ns / 8, SECOND_NS));
 }
 
+void keep_leave(struct engine_locks *locks, struct engine_grant *grant) {
+    if (grant->depth == 1 && !grant_is_kept(grant)) keep_give_back(locks, grant);
+    keep_end_use(locks, grant);
+}
+
 uint64_t keep_reuse(struct engine_locks *locks, const struct engine_acquire_options *options) {
     struct engine_grant *grant =
         grant_find_text(locks, options->space, options->name, options->name_length, options->lease);

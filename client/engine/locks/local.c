@@ -34,6 +34,25 @@ static bool take_turn(struct engine_locks *locks, struct engine_claim *claim,
     return true;
 }
 
+static bool is_waiting_reader(const struct engine_claim *claim) {
+    return claim && claim->state == CLAIM_LOCAL && claim->mode == WIRE_MODE_SHARED &&
+           !claim->cancelled && !claim->lease_closing;
+}
+
+// With leases of their own, these readers would have been granted together. The next message may say
+// that the grant is wanted, so they can't wait for a tick. One more use keeps the grant meanwhile.
+void local_finish_with_readers(struct engine_locks *locks, struct engine_claim *claim,
+                               struct engine_grant *grant, const struct engine_result *answer) {
+    const struct grant_reference same = grant_refer(grant);
+    grant->depth++;
+    claim_finish(locks, claim, answer);
+    for (uint32_t left = locks->kept.local_claims; left > 0 && grant_is_there(same); left--) {
+        struct engine_claim *next = claim_for(locks, &grant->name, grant->lease);
+        if (!is_waiting_reader(next) || !take_turn(locks, next, grant)) break;
+    }
+    if (grant_is_there(same)) keep_leave(locks, grant);
+}
+
 void local_tick(struct engine_locks *locks, struct engine_claim *claim) {
     struct engine_grant *grant = grant_find(locks, &claim->name, claim->lease);
     const struct engine_claim *first = claim_for(locks, &claim->name, claim->lease);

@@ -86,7 +86,8 @@ static inline struct engine_grant *grant_find(const struct engine_locks *locks,
                                               const struct engine_name *name, uint64_t lease) {
     return grant_find_text(locks, name->space, name->text, name->length, lease);
 }
-void grant_add(struct engine_locks *locks, const struct engine_claim *claim, uint64_t token);
+struct engine_grant *grant_add(struct engine_locks *locks, const struct engine_claim *claim,
+                               uint64_t token);
 bool grant_event(struct engine_locks *locks,
                  const struct wire_event *event); // false: no such grant
 // Why the cluster took away a grant whose lease is alive, if it no longer knows the reason.
@@ -107,6 +108,16 @@ struct engine_grant *grant_find_released(const struct engine_locks *locks,
 static inline bool grant_table_is_empty(const struct engine_locks *locks) {
     return locks->free_grants.count == locks->requests->options.locks;
 }
+struct grant_reference { // stays valid when the grant is dropped
+    struct engine_grant *grant;
+    uint32_t generation;
+};
+static inline struct grant_reference grant_refer(struct engine_grant *grant) {
+    return (struct grant_reference){grant, grant->generation};
+}
+static inline bool grant_is_there(struct grant_reference reference) {
+    return reference.grant && reference.grant->generation == reference.generation;
+}
 static inline bool grant_is_kept(const struct engine_grant *grant) {
     return (grant->wishes.bits & WIRE_WISH_KEEP) != 0;
 }
@@ -124,6 +135,8 @@ bool keep_admits(const struct engine_grant *grant, uint8_t mode); // one more us
 void keep_use(struct engine_locks *locks, struct engine_grant *grant, uint8_t mode,
               const struct engine_wishes *wishes);
 void keep_end_use(struct engine_locks *locks, struct engine_grant *grant);
+// Ends one use without a result. If that was the last one of a grant that is not kept, it goes back.
+void keep_leave(struct engine_locks *locks, struct engine_grant *grant);
 void keep_give_back(struct engine_locks *locks,
                     struct engine_grant *grant); // as soon as it is unused
 // Drops an unused grant now. Its release counts as an operation of the caller. False: there are too many.
@@ -147,6 +160,9 @@ void wanted_compare(struct engine_locks *locks, uint64_t lease, uint32_t sum); /
 // ---- local.c
 void local_begin(struct engine_locks *locks, struct engine_claim *claim);
 void local_tick(struct engine_locks *locks, struct engine_claim *claim);
+// The cluster has granted this shared claim. Reports that, and admits the readers that wait behind it.
+void local_finish_with_readers(struct engine_locks *locks, struct engine_claim *claim,
+                               struct engine_grant *grant, const struct engine_result *answer);
 void local_wake_first(struct engine_locks *locks, const struct engine_name *name, uint64_t lease);
 // The grant or the queue of this name has changed.
 static inline void local_wake_next(struct engine_locks *locks, const struct engine_name *name,

@@ -120,7 +120,7 @@ enum grant_told { // what its users know about others who want it
 
 struct engine_grant {             // a lock or leadership that the caller holds
     uint32_t depth;               // how often the caller has acquired it; 0: it is only kept
-    uint32_t generation;          // rises with each grant in this slot
+    uint32_t generation;          // rises whenever the slot is freed
     uint8_t state;                // enum grant_state
     uint8_t told;                 // enum grant_told
     uint8_t mode;                 // as in engine_claim
