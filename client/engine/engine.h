@@ -109,7 +109,8 @@ uint16_t engine_give_back(struct engine *engine, uint64_t now_ns, const char *na
 // call engine_acquire() and engine_release().
 uint64_t engine_reuse_kept(struct engine *engine, uint64_t now_ns,
                            const struct engine_acquire_options *options);
-bool engine_release_kept(struct engine *engine, const struct engine_release_options *options,
+bool engine_release_kept(struct engine *engine, uint64_t now_ns,
+                         const struct engine_release_options *options,
                          bool *goes_back); // with the next tick
 
 // Short forms for exclusive locks.

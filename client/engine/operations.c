@@ -124,8 +124,9 @@ uint64_t engine_reuse_kept(struct engine *engine, uint64_t now_ns,
     return keep_reuse(&engine->locks, options);
 }
 
-bool engine_release_kept(struct engine *engine, const struct engine_release_options *options,
-                         bool *goes_back) {
+bool engine_release_kept(struct engine *engine, uint64_t now_ns,
+                         const struct engine_release_options *options, bool *goes_back) {
+    requests_advance(&engine->requests, now_ns);
     return keep_release(&engine->locks, options, goes_back);
 }
 

@@ -44,15 +44,18 @@ static bool is_undisturbed(const conclave_t *handle) {
            !atomic_load(&handle->interrupted);
 }
 
+// Returns the time, after it has let the handle hear the news.
+static uint64_t catch_up(conclave_t *handle) {
+    uint64_t now_ns = handle_now_ns();
+    if (handle->background || now_ns - handle->processed_ns <= PROCESS_NS) return now_ns;
+    handle_process_ring(handle);
+    return handle_now_ns();
+}
+
 static uint64_t reuse_kept(conclave_t *handle, const struct engine_acquire_options *acquire) {
     HANDLE_USE(handle, 0);
-    if (!is_undisturbed(handle)) return 0;
-    uint64_t now_ns = handle_now_ns();
-    if (!handle->background && now_ns - handle->processed_ns > PROCESS_NS) {
-        handle_process_ring(handle);
-        now_ns = handle_now_ns();
-    }
-    return engine_reuse_kept(handle->engine, now_ns, acquire);
+    return is_undisturbed(handle) ? engine_reuse_kept(handle->engine, catch_up(handle), acquire)
+                                  : 0;
 }
 
 bool handle_release_kept(conclave_t *handle, const char *name, uint64_t token, uint64_t lease) {
@@ -61,7 +64,7 @@ bool handle_release_kept(conclave_t *handle, const char *name, uint64_t token, u
     struct engine_release_options release = {.name = name, .token = token, .lease = lease};
     if (!is_undisturbed(handle) || !handle_take_name(name, &release.name_length)) return false;
     bool goes_back;
-    if (!engine_release_kept(handle->engine, &release, &goes_back)) return false;
+    if (!engine_release_kept(handle->engine, catch_up(handle), &release, &goes_back)) return false;
     if (goes_back && !handle->background) handle_process_ring(handle);
     return true;
 }

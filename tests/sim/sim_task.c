@@ -399,7 +399,7 @@ void task_give(struct task *task) {
     task->stage = STAGE_RELEASING;
     struct call *call = task_begin_call(task);
     if (task->wishes && sim_draw(sim, 2) &&
-        engine_release_kept(client->engine, &grant, &(bool){false})) {
+        engine_release_kept(client->engine, client_clock(client), &grant, &(bool){false})) {
         given_back(task);
         return;
     }

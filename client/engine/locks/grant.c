@@ -261,7 +261,9 @@ uint16_t grant_release(struct engine_locks *locks, const struct engine_release_o
         return request_finish_later(locks->requests, &refusal, done, context);
     }
     if (grant && grant->upgrade && grant->depth == 1) return WIRE_BUSY;
-    if (grant && (grant->depth != 1 || grant_is_kept(grant)))
+    // Once the lease is overdue, only the cluster knows whether the work was protected.
+    if (grant && (grant->depth != 1 || grant_is_kept(grant)) &&
+        !lease_is_overdue(locks, grant->lease))
         return release_locally(locks, grant, done, context);
     struct engine_call call = {
         .op = WIRE_OP_RELEASE,

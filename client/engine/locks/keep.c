@@ -39,8 +39,8 @@ static void return_at(struct engine_locks *locks, struct engine_grant *grant, ui
     timer_wake_at(&locks->kept.timers, &grant->timer, time_ns);
 }
 
-// A release does not read the clock, which would be a fifth of the cost of a use. So the time to keep begins
-// at a tick soon after it.
+// The timer is usually running already, so that a release costs little. The time to keep begins at a
+// tick soon after it.
 void keep_end_use(struct engine_locks *locks, struct engine_grant *grant) {
     local_wake_next(locks, &grant->name, grant->lease);
     if (--grant->depth > 0) return;
@@ -70,7 +70,7 @@ bool keep_release(struct engine_locks *locks, const struct engine_release_option
                   bool *goes_back) {
     struct engine_grant *grant = grant_find_released(locks, options);
     if (!grant || !grant_is_kept(grant) || grant->depth == 0 ||
-        (grant->upgrade && grant->depth == 1))
+        (grant->upgrade && grant->depth == 1) || !lease_is_alive(locks, grant))
         return false;
     keep_end_use(locks, grant);
     *goes_back = grant->state == GRANT_CLOSED;

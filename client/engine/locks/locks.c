@@ -73,5 +73,7 @@ void locks_copied(struct engine_locks *locks) {
 
 bool locks_event(struct engine_locks *locks, const struct wire_event *event) {
     if (event->status == WIRE_WANTED) return wanted_event(locks, event);
-    return claim_event(locks, event) || grant_event(locks, event);
+    if (claim_event(locks, event) || grant_event(locks, event)) return true;
+    bool has_ended = event->status == WIRE_NO_LEASE || event->status == WIRE_LEASE_EXPIRED;
+    return has_ended && lease_ended(locks, event->lease, event->status);
 }
