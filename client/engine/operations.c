@@ -118,6 +118,12 @@ uint16_t engine_give_back(struct engine *engine, uint64_t now_ns, const char *na
     return keep_no_longer(&engine->locks, name, name_length, lease);
 }
 
+uint32_t engine_give_back_all(struct engine *engine, uint64_t now_ns) {
+    requests_advance(&engine->requests, now_ns);
+    keep_nothing(&engine->locks);
+    return keep_returns_left(&engine->locks);
+}
+
 uint64_t engine_reuse_kept(struct engine *engine, uint64_t now_ns,
                            const struct engine_acquire_options *options) {
     requests_advance(&engine->requests, now_ns);

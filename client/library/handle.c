@@ -344,6 +344,8 @@ void conclave_close(conclave_t *handle) {
     conclave_t *before = handle;
     while (before->next != handle) before = before->next;
     before->next = handle->next;
+    handle->next = handle;
+    if (handle->engine && !handle->closed) handle_give_back_all(handle);
     handle_end_work(handle);
     if (handle->sealing) sealing_close(handle->sealing, atomic_load(&handle_openssl_is_gone));
     if (handle->transport) handle->transport->ops->close(handle->transport);

@@ -232,6 +232,8 @@ enum conclave_status handle_release(conclave_t *handle, uint8_t space, const cha
                                     void *context);
 
 // ---- kept.c
+// Before the handle is closed: gives back the locks that it only keeps, and waits for a moment.
+void handle_give_back_all(conclave_t *handle);
 // The whole of a blocking release, if the lock is kept. False: nothing has happened.
 bool handle_release_kept(conclave_t *handle, const char *name, uint64_t token, uint64_t lease);
 

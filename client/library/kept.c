@@ -4,6 +4,8 @@
 // A program without a background thread may do nothing but acquire and release kept locks. Its handle must
 // still renew leases, and hear that a lock is wanted.
 #define PROCESS_NS 100000u
+// A handle that is being closed waits so long for the next of its locks to be back.
+#define RETURN_NS (250 * MS_NS)
 
 static bool read_options(const char *name, uint64_t lease, const struct conclave_lock_options *from,
                          struct engine_acquire_options *to) {
@@ -105,6 +107,20 @@ enum conclave_status conclave_lock_give_back(conclave_t *handle, const char *nam
     handle_enter(handle);
     return (enum conclave_status)engine_give_back(handle->engine, handle_now_ns(), name, length,
                                                   lease);
+}
+
+// The program has released them. Otherwise they would stay held for a TTL, or for as long as a
+// successor renews their lease.
+void handle_give_back_all(conclave_t *handle) {
+    if (!owner_is_here(&handle->owner) || !atomic_load(&handle->has_kept)) return;
+    uint64_t now_ns = handle_now_ns(), end_ns = 0;
+    for (uint32_t fewest = UINT32_MAX, left;
+         (left = engine_give_back_all(handle->engine, now_ns)) > 0; now_ns = handle_now_ns()) {
+        if (left < fewest) end_ns = now_ns + RETURN_NS;
+        if (now_ns >= end_ns) return;
+        fewest = min_u32(fewest, left);
+        (void)handle_round(handle, end_ns - now_ns);
+    }
 }
 
 // ---------------------------------------------------------------- conversions

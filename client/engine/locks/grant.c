@@ -201,6 +201,17 @@ void grant_leave_lease(struct engine_locks *locks, uint64_t lease) {
     }
 }
 
+struct engine_request *grant_evict_unused(struct engine_locks *locks, uint64_t lease) {
+    struct engine_request *last = NULL;
+    EACH(engine_grant, grant, lease_bucket(locks, lease), by_lease) {
+        if (grant->lease != lease || grant->depth > 0) continue;
+        struct engine_request *release = keep_release_now(locks, grant);
+        if (!release) break;
+        last = release;
+    }
+    return last;
+}
+
 bool grant_any_has_wishes(const struct engine_locks *locks, uint64_t lease) {
     EACH(engine_grant, grant, lease_bucket(locks, lease), by_lease) {
         if (grant->lease == lease && grant->wishes.bits != 0) return true;

@@ -94,6 +94,13 @@ uint16_t keep_no_longer(struct engine_locks *locks, const char *name, uint32_t n
     return WIRE_OK;
 }
 
+void keep_nothing(struct engine_locks *locks) {
+    EACH(engine_grant, grant, &locks->kept.unused, unused) {
+        grant->wishes.on_wanted = NULL;
+        keep_give_back(locks, grant);
+    }
+}
+
 static void on_returned(void *context, const struct engine_result *result) {
     struct engine_grant *grant = context;
     struct engine_locks *locks = grant->locks;
@@ -135,12 +142,19 @@ void keep_tick(struct engine_locks *locks, struct timer *timer) {
     list_append(&locks->kept.due, &grant->unused);
 }
 
-bool keep_evict(struct engine_locks *locks, struct engine_grant *grant) {
+struct engine_request *keep_release_now(struct engine_locks *locks, struct engine_grant *grant) {
     struct engine_call call = grant_call(grant, WIRE_OP_RELEASE);
     call.timeout_ns = NEVER;
-    bool releases = !lease_is_overdue(locks, grant->lease);
-    if (releases && !request_create(locks->requests, &call, true, NULL, NULL)) return false;
-    grant_drop(locks, grant);
+    struct engine_request *release = request_create(locks->requests, &call, true, NULL, NULL);
+    if (release) grant_drop(locks, grant);
+    return release;
+}
+
+bool keep_evict(struct engine_locks *locks, struct engine_grant *grant) {
+    if (lease_is_overdue(locks, grant->lease))
+        grant_drop(locks, grant);
+    else if (!keep_release_now(locks, grant))
+        return false;
     requests_count(locks->requests, ENGINE_COUNT_KEPT_EVICTED);
     return true;
 }

@@ -350,15 +350,26 @@ bool lease_forget(struct engine_locks *locks, uint64_t id) {
     return true;
 }
 
-uint16_t lease_close(struct engine_locks *locks, uint64_t id, engine_done_fn done, void *context) {
+// A lock that was released is not closed for the lock-delay. So those that are only kept go back first.
+static uint16_t revoke_lease(struct engine_locks *locks, uint64_t id, bool delays,
+                             engine_done_fn done, void *context) {
     struct engine_call call = {.op = WIRE_OP_LEASE_REVOKE, .urgent = true, .lease = id};
+    struct engine_request *request = request_create(locks->requests, &call, true, done, context);
+    if (!request) return ENGINE_LIMIT;
+    struct engine_request *last_release = delays ? grant_evict_unused(locks, id) : NULL;
+    if (last_release) request_follow(request, last_release);
+    return WIRE_OK;
+}
+
+uint16_t lease_close(struct engine_locks *locks, uint64_t id, engine_done_fn done, void *context) {
+
     const struct engine_lease *lease = find_lease(locks, id);
     bool kept = lease && lease->state == LEASE_KEPT;
     if (!kept && !lease_is_lost(locks, id)) return WIRE_BAD_REQUEST;
     bool copied = lease_is_copied(locks, id);
-    struct engine_result unsent = {.op = call.op, .lease = id};
+    struct engine_result unsent = {.op = WIRE_OP_LEASE_REVOKE, .lease = id};
     uint16_t status = copied ? request_finish_later(locks->requests, &unsent, done, context)
-                             : request_start(locks->requests, &call, done, context);
+                             : revoke_lease(locks, id, kept && lease->delay_ms > 0, done, context);
     if (status != WIRE_OK) return status;
     claim_lease_closing(locks, id);
     if (!copied) grant_drop_lease(locks, id);

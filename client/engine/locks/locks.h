@@ -66,6 +66,10 @@ uint16_t convert_start(struct engine_locks *locks, const struct engine_convert_o
 uint64_t keep_reuse(struct engine_locks *locks, const struct engine_acquire_options *options);
 bool keep_release(struct engine_locks *locks, const struct engine_release_options *options,
                   bool *goes_back);
+void keep_nothing(struct engine_locks *locks);
+static inline uint32_t keep_returns_left(const struct engine_locks *locks) {
+    return locks->kept.unused.count + locks->kept.due.count + locks->kept.returning;
+}
 uint16_t keep_no_longer(struct engine_locks *locks, const char *name, uint32_t name_length,
                         uint64_t lease);
 

@@ -101,6 +101,8 @@ void grant_suspect(struct engine_locks *locks, struct engine_grant *grant);
 void grant_drop(struct engine_locks *locks, struct engine_grant *grant);
 // Like grant_drop_lease() for a lease that may live on: its unused grants go back.
 void grant_leave_lease(struct engine_locks *locks, uint64_t lease);
+// Evicts as many unused grants of the lease as it can. Returns the last release, or NULL.
+struct engine_request *grant_evict_unused(struct engine_locks *locks, uint64_t lease);
 bool grant_any_has_wishes(const struct engine_locks *locks, uint64_t lease);
 // The grant with this token, preferably one that is in use. NULL also if several of those have it.
 struct engine_grant *grant_find_released(const struct engine_locks *locks,
@@ -141,6 +143,8 @@ void keep_give_back(struct engine_locks *locks,
                     struct engine_grant *grant); // as soon as it is unused
 // Drops an unused grant now. Its release counts as an operation of the caller. False: there are too many.
 bool keep_evict(struct engine_locks *locks, struct engine_grant *grant);
+struct engine_request *keep_release_now(struct engine_locks *locks,
+                                        struct engine_grant *grant); // the same, or NULL
 bool keep_make_room(struct engine_locks *locks, uint32_t count); // for so many more claimed locks
 // True: the cluster has had no room for a claim, and an unused lock is on its way back.
 bool keep_relieve_cluster(struct engine_locks *locks, const struct engine_result *answer);

@@ -102,7 +102,7 @@ static inline uint32_t admit_changes(struct engine_requests *requests, const str
             continue;
         struct engine_request *release = acquires ? find_earlier_release(requests, request) : NULL;
         if (release) {
-            list_append(&release->blocked, &request->queue);
+            request_follow(request, release);
         } else if (!session_admit(requests, request, queue == &requests->waiting.renewals)) {
             if (!request->window_full) requests_count(requests, ENGINE_COUNT_WINDOW_FULL);
             request->window_full = true;

@@ -96,6 +96,10 @@ void requests_free_block(struct engine_requests *requests, void *block);
 struct engine_request *request_create(struct engine_requests *requests,
                                       const struct engine_call *call, bool owned,
                                       engine_done_fn done, void *context);
+// A new request is not sent before the other one has ended.
+static inline void request_follow(struct engine_request *request, struct engine_request *other) {
+    list_append(&other->blocked, &request->queue);
+}
 void request_set_deadline(struct engine_requests *requests, struct engine_request *request,
                           uint64_t time_ns);
 // For a result that is already known: the next tick reports it.

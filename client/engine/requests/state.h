@@ -143,7 +143,7 @@ struct engine_request {
     struct link silence;            // in requests.silences
     struct link probe;              // in engine_retry.probes
     struct link by_name;            // in requests.releases
-    struct list blocked;            // of a release: the requests that acquire its name again
+    struct list blocked;            // of a release: the requests that follow it
     struct wire_request wire;       // without its `head`
     char name[WIRE_NAME_MAX];       // followed by the value, if that fits
     struct engine_result result;    // REQUEST_FINISHED
