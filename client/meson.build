@@ -2,7 +2,7 @@
 # wire format.
 inc_engine = include_directories('engine')
 conclave_engine = static_library('conclave_engine',
-  'engine/engine.c', 'engine/operations.c', 'engine/cluster.c',
+  'engine/engine.c', 'engine/operations.c', 'engine/cluster.c', 'engine/writes.c',
   'engine/common/counters.c', 'engine/common/timers.c',
   'engine/requests/admit.c', 'engine/requests/agree.c', 'engine/requests/agree_watch.c', 'engine/requests/call.c',
   'engine/requests/members.c', 'engine/requests/paths.c', 'engine/requests/problem.c', 'engine/requests/question.c',
@@ -12,7 +12,7 @@ conclave_engine = static_library('conclave_engine',
   'engine/requests/train.c',
   'engine/locks/acquire_all.c', 'engine/locks/claim.c', 'engine/locks/convert.c', 'engine/locks/grant.c',
   'engine/locks/keep.c', 'engine/locks/lease.c', 'engine/locks/local.c', 'engine/locks/locks.c',
-  'engine/locks/orphan.c', 'engine/locks/wanted.c',
+  'engine/locks/orphan.c', 'engine/locks/wanted.c', 'engine/locks/fence.c',
   'engine/watches/feed.c', 'engine/watches/mirror.c', 'engine/watches/watch.c',
   'engine/transfers/commit.c', 'engine/transfers/fetch.c', 'engine/transfers/steps.c', 'engine/transfers/transfer.c',
   include_directories: [inc_public, inc_wire, inc_engine])

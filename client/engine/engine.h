@@ -116,6 +116,14 @@ bool engine_release_kept(struct engine *engine, uint64_t now_ns,
                          const struct engine_release_options *options,
                          bool *goes_back); // with the next tick
 
+// Around a write that a lock's token fences, until its status is final. engine_start() and engine_commit()
+// do this by themselves. An operation that consists of several of those must do it too, and must use
+// ENGINE_TOKEN_VOID instead of a token that is ENGINE_STANDING_RELEASED.
+enum engine_standing engine_fence_begin(struct engine *engine, const char *name,
+                                        uint32_t name_length, uint64_t token,
+                                        struct grant_reference *fence);
+void engine_fence_end(struct engine *engine, struct grant_reference fence, uint16_t status);
+
 // Short forms for exclusive locks.
 static inline uint16_t engine_lock_acquire(struct engine *engine, uint64_t now_ns, const char *name,
                                            uint32_t name_length, uint64_t lease, uint64_t wait_ms,

@@ -11,6 +11,7 @@ static bool may_start(struct engine *engine, uint64_t now_ns) {
 uint16_t engine_start(struct engine *engine, uint64_t now_ns, const struct engine_call *call,
                       engine_done_fn done, void *context) {
     if (!may_start(engine, now_ns)) return ENGINE_CLOSED;
+    if (call->op == WIRE_OP_TXN) return writes_start_txn(&engine->writes, call, done, context);
     return request_start(&engine->requests, call, done, context);
 }
 
@@ -19,7 +20,7 @@ uint16_t engine_start(struct engine *engine, uint64_t now_ns, const struct engin
 uint16_t engine_commit(struct engine *engine, uint64_t now_ns, const struct conclave_step *steps,
                        uint32_t count, engine_done_fn done, void *context) {
     if (!may_start(engine, now_ns)) return ENGINE_CLOSED;
-    return commit_start(&engine->transfers, steps, count, done, context);
+    return writes_start_commit(&engine->writes, steps, count, done, context);
 }
 
 uint16_t engine_fetch(struct engine *engine, uint64_t now_ns, const char *name,
@@ -30,7 +31,7 @@ uint16_t engine_fetch(struct engine *engine, uint64_t now_ns, const char *name,
 }
 
 void engine_give_up_transfer(struct engine *engine, const void *context) {
-    transfer_give_up(&engine->transfers, context);
+    writes_give_up(&engine->writes, context);
 }
 
 // ---------------------------------------------------------------- leases
@@ -116,6 +117,16 @@ uint16_t engine_give_back(struct engine *engine, uint64_t now_ns, const char *na
                           uint32_t name_length, uint64_t lease) {
     requests_advance(&engine->requests, now_ns);
     return keep_no_longer(&engine->locks, name, name_length, lease);
+}
+
+enum engine_standing engine_fence_begin(struct engine *engine, const char *name,
+                                        uint32_t name_length, uint64_t token,
+                                        struct grant_reference *fence) {
+    return fence_begin(&engine->locks, name, name_length, token, fence);
+}
+
+void engine_fence_end(struct engine *engine, struct grant_reference fence, uint16_t status) {
+    fence_end(&engine->locks, fence, status);
 }
 
 uint32_t engine_give_back_all(struct engine *engine, uint64_t now_ns) {

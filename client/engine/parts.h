@@ -6,12 +6,14 @@
 #include "locks/locks.h"
 #include "transfers/transfers.h"
 #include "watches/watches.h"
+#include "writes.h"
 
 struct engine {
     struct engine_requests requests; // first, so that both have the same address
     struct engine_locks locks;
     struct engine_watches watches;
     struct engine_transfers transfers;
+    struct engine_writes writes; // connects transfers and locks
 };
 
 #endif

@@ -78,6 +78,8 @@ static const char *const counter_names[] = {
     [ENGINE_COUNT_KEPT_RETURNS_REFUSED] = "kept_returns_refused",
     [ENGINE_COUNT_KEPT_EVICTED] = "kept_evicted",
     [ENGINE_COUNT_DISAGREEMENTS] = "disagreements",
+    [ENGINE_COUNT_KEPT_CLOSED] = "kept_closed",
+    [ENGINE_COUNT_FENCES_VOIDED] = "fences_voided",
 };
 static_assert(sizeof counter_names / sizeof *counter_names == ENGINE_COUNTERS,
               "every counter has a name");

@@ -159,6 +159,20 @@ struct engine_release_options {
 };
 
 // conclave/kept.h describes these. The lengths of their names must be valid.
+// No grant has this token, because its session and its lease have earlier numbers.
+#define ENGINE_TOKEN_VOID 1u
+
+enum engine_standing {         // of a lock's token, when a write that it fences begins
+    ENGINE_STANDING_OTHER = 0, // the caller reads under it, has a permit, or has it from elsewhere
+    ENGINE_STANDING_EXCLUSIVE,
+    ENGINE_STANDING_RELEASED, // the cluster would accept it only because the lock is kept
+};
+
+struct grant_reference { // stays valid when the grant is dropped. Zeros: none
+    struct engine_grant *grant;
+    uint32_t generation;
+};
+
 struct engine_convert_options {
     struct engine_release_options grant; // of a lock, with its lease
     uint8_t mode;                        // WIRE_MODE_EXCLUSIVE or _SHARED
@@ -287,6 +301,8 @@ enum engine_counter {
     ENGINE_COUNT_KEPT_RETURNS_REFUSED,
     ENGINE_COUNT_KEPT_EVICTED,  // to make room for another lock
     ENGINE_COUNT_DISAGREEMENTS, // the first f + 1 replies from the log were not equal
+    ENGINE_COUNT_KEPT_CLOSED,   // because a write that they fence had no answer
+    ENGINE_COUNT_FENCES_VOIDED, // writes with the token of a use that had ended
     ENGINE_COUNTERS
 };
 const char *engine_counter_name(uint32_t counter); // NULL: there is no such counter

@@ -18,6 +18,11 @@ static struct list *lease_bucket(const struct engine_locks *locks, uint64_t leas
     return hash_bucket(&locks->grants_by_lease, lease);
 }
 
+const struct list *grant_bucket(const struct engine_locks *locks, const char *name,
+                                uint32_t length) {
+    return name_bucket(locks, name, length);
+}
+
 struct engine_grant *grant_find_text(const struct engine_locks *locks, uint8_t space,
                                      const char *name, uint32_t length, uint64_t lease) {
     EACH(engine_grant, grant, name_bucket(locks, name, length), by_name) {
@@ -68,6 +73,7 @@ struct engine_grant *grant_add(struct engine_locks *locks, const struct engine_c
     slot->told = TOLD_NOTHING;
     slot->mode = slot->granted_mode = slot->used_mode = claim->mode;
     slot->upgrade = NULL;
+    slot->open_writes = 0;
     slot->wishes = wishes;
     slot->lock_count = claim->lock_count;
     slot->lease = claim->lease;

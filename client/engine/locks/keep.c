@@ -43,6 +43,7 @@ static void return_at(struct engine_locks *locks, struct engine_grant *grant, ui
 // tick soon after it.
 void keep_end_use(struct engine_locks *locks, struct engine_grant *grant) {
     local_wake_next(locks, &grant->name, grant->lease);
+    if (grant->open_writes > 0) fence_close(locks, grant);
     if (--grant->depth > 0) return;
     list_append(&locks->kept.unused, &grant->unused);
     uint64_t keep_ns = grant->state == GRANT_CLOSED ? 0 : grant->wishes.keep_ns;
@@ -184,6 +185,7 @@ bool keep_make_room(struct engine_locks *locks, uint32_t count) {
 
 void keep_forget(struct engine_locks *locks, struct engine_grant *grant) {
     list_remove(&grant->unused);
+    locks->kept.listening -= grant->wishes.bits != 0 && grant->state != GRANT_INHERITED;
     list_remove(&grant->by_token);
     list_remove(&grant->recalled);
     timer_stop(&locks->kept.timers, &grant->timer);

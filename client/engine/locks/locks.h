@@ -10,6 +10,7 @@
 //   wanted.c       how a holder learns that its lock is wanted
 //   local.c        acquires that take turns inside the engine
 //   convert.c      from shared to exclusive, and back
+//   fence.c        writes that must not outlast their use of a kept lock
 //
 // engine.h describes the functions without a comment.
 #ifndef CONCLAVE_CLIENT_LOCKS_LOCKS_H
@@ -66,6 +67,12 @@ uint16_t convert_start(struct engine_locks *locks, const struct engine_convert_o
 uint64_t keep_reuse(struct engine_locks *locks, const struct engine_acquire_options *options);
 bool keep_release(struct engine_locks *locks, const struct engine_release_options *options,
                   bool *goes_back);
+enum engine_standing fence_begin(struct engine_locks *locks, const char *name, uint32_t length,
+                                 uint64_t token, struct grant_reference *fence);
+void fence_end(struct engine_locks *locks, struct grant_reference fence, uint16_t status);
+static inline bool fence_is_needed(const struct engine_locks *locks) { // by any write
+    return locks->kept.listening > 0;
+}
 void keep_nothing(struct engine_locks *locks);
 static inline uint32_t keep_returns_left(const struct engine_locks *locks) {
     return locks->kept.unused.count + locks->kept.due.count + locks->kept.returning;

@@ -80,6 +80,8 @@ void orphan_create(struct engine_locks *locks, struct engine_claim *claim,
 void orphan_drop_all(struct engine_locks *locks);
 
 // ---- grant.c
+const struct list *grant_bucket(const struct engine_locks *locks, const char *name,
+                                uint32_t length); // also other names
 struct engine_grant *grant_find_text(const struct engine_locks *locks, uint8_t space,
                                      const char *name, uint32_t length, uint64_t lease);
 static inline struct engine_grant *grant_find(const struct engine_locks *locks,
@@ -110,10 +112,6 @@ struct engine_grant *grant_find_released(const struct engine_locks *locks,
 static inline bool grant_table_is_empty(const struct engine_locks *locks) {
     return locks->free_grants.count == locks->requests->options.locks;
 }
-struct grant_reference { // stays valid when the grant is dropped
-    struct engine_grant *grant;
-    uint32_t generation;
-};
 static inline struct grant_reference grant_refer(struct engine_grant *grant) {
     return (struct grant_reference){grant, grant->generation};
 }
@@ -151,6 +149,9 @@ bool keep_relieve_cluster(struct engine_locks *locks, const struct engine_result
 void keep_forget(struct engine_locks *locks, struct engine_grant *grant); // it is being dropped
 void keep_tick(struct engine_locks *locks, struct timer *timer);
 void keep_start_returns(struct engine_locks *locks);
+
+// ---- fence.c
+void fence_close(struct engine_locks *locks, struct engine_grant *grant); // a write may come late
 
 // ---- wanted.c
 void wanted_listen(struct engine_locks *locks, struct engine_grant *grant); // a new one with wishes

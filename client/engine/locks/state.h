@@ -127,6 +127,7 @@ struct engine_grant {             // a lock or leadership that the caller holds
     uint8_t granted_mode;         // before a conversion down
     uint8_t used_mode;            // readers can use a kept exclusive lock
     uint8_t lock_count;           // of its claim. An event does not say which of several it means
+    uint32_t open_writes;         // that it fences (fence.c)
     struct engine_claim *upgrade; // converts it up; or NULL
     struct engine_request *check; // asks the cluster; or NULL
     uint64_t lease;
@@ -158,6 +159,7 @@ struct engine_kept {            // keep.c, wanted.c and local.c
     struct hash_table by_token; // all grants with wishes
     struct timers timers;
     uint32_t returning;
+    uint32_t listening;    // grants with wishes
     uint32_t local_claims; // that have begun as CLAIM_LOCAL
 };
 

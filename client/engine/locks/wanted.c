@@ -8,6 +8,7 @@
 
 void wanted_listen(struct engine_locks *locks, struct engine_grant *grant) {
     list_append(hash_bucket(&locks->kept.by_token, grant->token), &grant->by_token);
+    locks->kept.listening++;
     lease_listen(locks, grant->lease);
 }
 
