@@ -12,6 +12,8 @@ uint16_t convert_down(struct engine_locks *locks, struct engine_grant *grant, en
     }
     struct engine_call call = grant_call(grant, WIRE_OP_CONVERT_DOWN);
     if (!request_create(locks->requests, &call, true, done, context)) return ENGINE_LIMIT;
+    if (grant->open_writes > 0)
+        fence_close(locks, grant); // its readers would not wait for the cluster
     if (grant->mode == WIRE_MODE_EXCLUSIVE) list_remove(&grant->recalled); // as at the cluster
     if (grant->used_mode == WIRE_MODE_EXCLUSIVE) grant->told = TOLD_NOTHING;
     grant->mode = grant->used_mode = WIRE_MODE_SHARED;
