@@ -120,7 +120,7 @@ enum conclave_status conclave_read_start(conclave_t *handle, const void *name, s
                                          void *context);
 
 struct conclave_scan { // start with zeros
-    size_t size;       // see "Structs" in conclave.h
+    size_t size;       // see docs/c.md
     const void *from;  // the range, as in a step
     size_t from_length;
     const void *to;

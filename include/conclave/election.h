@@ -1,13 +1,14 @@
 // Leader elections: one candidate leads at a time, and every client can find out which one.
 //
-// A candidate campaigns under a lease. The leader has a fencing token, like the holder of a lock,
+// A candidate calls conclave_grant_acquire() with CONCLAVE_LEADERSHIP. The leader has a fencing token,
+// like the holder of a lock,
 // and a value that all clients can read, for example its address. A leader stops leading when it
 // resigns, when its lease ends, when an operator forces it out, or, with CONCLAVE_PREEMPT, when a
 // candidate with higher priority campaigns.
 //
-// A leader may rely on its leadership while conclave_leading() returns true: no other candidate
+// A leader may rely on its leadership while conclave_grant_held() returns true: no other candidate
 // leads at that time. CONCLAVE_PREEMPT is the exception. There the new leader leads at once, and
-// the old one may learn of it a little later (conclave_options.on_taken). Until then only the
+// the old one may learn of it a little later (on_lost). Until then only the
 // tokens distinguish them: the old leader's token is stale.
 #ifndef CONCLAVE_ELECTION_H
 #define CONCLAVE_ELECTION_H
@@ -18,36 +19,12 @@
 extern "C" {
 #endif
 
-enum conclave_policy {     // selects the next leader; all candidates must use the same policy
-    CONCLAVE_FIFO = 0,     // the candidate that has waited longest
-    CONCLAVE_PRIORITY = 1, // the highest priority; among equals, the one that has waited longest
-    CONCLAVE_PREEMPT = 2,  // like PRIORITY, and a higher priority replaces the leader at once
-};
-
-struct conclave_campaign_options { // zeros: CONCLAVE_FIFO, don't wait, no value
-    enum conclave_policy policy;
-    uint32_t priority;     // a higher number wins; not used by CONCLAVE_FIFO
-    uint64_t wait_ms;      // 0: don't wait; CONCLAVE_WAIT_FOREVER: wait while the lease lives
-    const void *value;     // what other clients read while this candidate leads
-    uint32_t value_length; // at most CONCLAVE_VALUE_MAX
-    size_t size;
-};
-
-// Campaigns for the leadership. CONCLAVE_OK: this candidate leads now, and result.token is its
-// token. Other statuses and re-entry are as for conclave_lock_acquire_start(). Re-entry does not
-// change the value: use conclave_proclaim_start() for that.
-enum conclave_status conclave_campaign_start(conclave_t *handle, const char *name, uint64_t lease,
-                                             const struct conclave_campaign_options *options,
-                                             conclave_done_fn done, void *context)
-    CONCLAVE_SIZED(conclave_campaign_start);
-// Cancels an open campaign, as conclave_lock_cancel() cancels an acquire.
-enum conclave_status conclave_campaign_cancel(conclave_t *handle, const char *name, uint64_t lease);
 // Changes the leader's value. CONCLAVE_OK, _NOT_HOLDER (this token no longer leads), _LEASE_EXPIRED
 // (the lease is past its deadline, so the leadership is about to end), _FULL, _UNKNOWN, _TIMEOUT.
 enum conclave_status conclave_proclaim_start(conclave_t *handle, const char *name, uint64_t token,
                                              const void *value, uint32_t value_length,
                                              conclave_done_fn done, void *context);
-// Gives up the leadership; the next candidate then leads. Statuses as for
+// Ends a leadership by its token; the next candidate then leads. Statuses as for
 // conclave_lock_release_start().
 enum conclave_status conclave_resign_start(conclave_t *handle, const char *name, uint64_t token,
                                            conclave_done_fn done, void *context);
@@ -55,9 +32,6 @@ enum conclave_status conclave_resign_start(conclave_t *handle, const char *name,
 // leader), _TIMEOUT.
 enum conclave_status conclave_leader_start(conclave_t *handle, const char *name,
                                            conclave_done_fn done, void *context);
-// True if this handle leads under a lease that is certainly alive. *token receives the token;
-// `token` may be NULL.
-bool conclave_leading(const conclave_t *handle, const char *name, uint64_t *token);
 
 // These work like the calls of the same names for locks. check: does this token still lead?
 // force_release: an operator ends the leadership. holders: the leader. queue: the candidates, in
@@ -78,10 +52,6 @@ enum conclave_status conclave_election_queue_start(conclave_t *handle, const cha
 //
 // The rules for blocking calls in conclave.h apply.
 
-// With CONCLAVE_WOULD_BLOCK, *token is the leader's token.
-enum conclave_status conclave_campaign(conclave_t *handle, const char *name, uint64_t lease,
-                                       const struct conclave_campaign_options *options,
-                                       uint64_t *token) CONCLAVE_SIZED(conclave_campaign);
 enum conclave_status conclave_proclaim(conclave_t *handle, const char *name, uint64_t token,
                                        const void *value, uint32_t value_length);
 enum conclave_status conclave_resign(conclave_t *handle, const char *name, uint64_t token);

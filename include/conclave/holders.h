@@ -9,6 +9,7 @@
 #define CONCLAVE_HOLDERS_H
 
 #include "../conclave.h"
+#include "locks.h"
 
 #ifdef __cplusplus
 extern "C" {
