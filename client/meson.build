@@ -13,6 +13,7 @@ conclave_engine = static_library('conclave_engine',
   'engine/locks/acquire_all.c', 'engine/locks/claim.c', 'engine/locks/convert.c', 'engine/locks/grant.c',
   'engine/locks/keep.c', 'engine/locks/lease.c', 'engine/locks/local.c', 'engine/locks/locks.c',
   'engine/locks/orphan.c', 'engine/locks/wanted.c', 'engine/locks/fence.c',
+  'engine/locks/use.c',
   'engine/watches/feed.c', 'engine/watches/mirror.c', 'engine/watches/watch.c',
   'engine/transfers/commit.c', 'engine/transfers/fetch.c', 'engine/transfers/steps.c', 'engine/transfers/transfer.c',
   include_directories: [inc_public, inc_wire, inc_engine])
@@ -33,6 +34,7 @@ conclave_whole = static_library('conclave_whole',
   'library/members.c', 'library/backup.c', 'library/drive.c', 'library/background.c', 'library/holders.c',
   'library/access.c', 'library/revocation.c', 'library/call.c', 'library/unsized.c', crc_plain_source,
   'library/upgrade.c', 'library/proof.c', 'library/commit.c', 'library/entry.c', 'library/read.c', 'library/key_watch.c', 'library/kept.c',
+  'library/grants.c', 'library/queue.c', 'library/result_copy.c', 'library/compat_locks.c',
   openssl.found() ? ['library/sealing.c', 'library/search.c', 'library/turns.c', 'library/tickets.c', 'library/credentials.c',
     'library/passes.c', 'library/verifier.c'] : 'library/without_openssl.c',
   'recipes/wait.c', 'recipes/guard.c', 'recipes/count.c', 'recipes/barrier.c', 'recipes/group.c',
@@ -41,7 +43,8 @@ conclave_whole = static_library('conclave_whole',
     include_directories('library', 'recipes', '../protocol/names')],
   link_whole: [conclave_engine, conclave_announce, conclave_names, conclave_wire, conclave_operations]
     + (openssl.found() ? [conclave_security] : []), dependencies: threads,
-  c_args: '-fno-exceptions') # or a cancelled thread would end its turn twice
+  # With exceptions, a cancelled thread would end its turn twice.
+  c_args: ['-fno-exceptions', '-DCONCLAVE_VERSION="' + meson.project_version() + '"'])
 libconclave_shared = shared_library('conclave', link_whole: conclave_whole,
   dependencies: [threads, openssl_linked], version: meson.project_version(), soversion: '0',
   # A thread that waits for the name server can outlive its handle, so dlclose() must not unload the code.
@@ -66,7 +69,9 @@ install_headers('../include/conclave.h')
 install_headers('../include/conclave/election.h', '../include/conclave/groups.h', '../include/conclave/keys.h',
   '../include/conclave/watch.h', '../include/conclave/recipes.h', '../include/conclave/access.h',
   '../include/conclave/trace.h', '../include/conclave/admin.h', '../include/conclave/holders.h',
-  '../include/conclave/kept.h', '../include/conclave/proof.h', '../include/conclave/call.h', '../include/conclave/commit.h', subdir: 'conclave')
+  '../include/conclave/kept.h', '../include/conclave/proof.h', '../include/conclave/call.h', '../include/conclave/commit.h',
+  '../include/conclave/compat.h', '../include/conclave/leases.h', '../include/conclave/locks.h',
+  '../include/conclave/nodes.h', '../include/conclave/queue.h', subdir: 'conclave')
 import('pkgconfig').generate(libconclave_shared, name: 'conclave', filebase: 'conclave',
   description: 'Locks, elections, agreed values and watches of a Conclave cluster')
 

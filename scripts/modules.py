@@ -95,7 +95,7 @@ MODULES: dict[str, tuple[str, str]] = {
                                   "client/engine/transfers"),
     "client/announce": ("announce.h", ""),
     "client/library": ("entry.h handle.h sized.h transport.h", f"{PUBLIC} protocol/wire protocol/names client/engine "
-                                                               "client/announce security"),
+                                                               "client/engine/common client/announce security"),
     "client/dpdk": ("", f"{PUBLIC} protocol/wire dataplane/port client/library"),
     "client/recipes": ("", f"{PUBLIC} client/library"),
     "client/cli/base": ("cli.h", PUBLIC),

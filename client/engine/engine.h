@@ -81,8 +81,8 @@ uint16_t engine_acquire(struct engine *engine, uint64_t now_ns,
 // followed by its name, as in WIRE_OP_ACQUIRE_ALL. The engine copies it. In the result `amount` is
 // the position of the name that another client holds.
 uint16_t engine_acquire_all(struct engine *engine, uint64_t now_ns, const void *list,
-                            uint32_t length, uint64_t lease, uint64_t wait_ms, engine_done_fn done,
-                            void *context);
+                            uint32_t length, uint64_t lease, uint64_t wait_ms,
+                            const struct engine_user *user, engine_done_fn done, void *context);
 uint16_t engine_release(struct engine *engine, uint64_t now_ns,
                         const struct engine_release_options *options, engine_done_fn done,
                         void *context);
@@ -94,7 +94,10 @@ uint16_t engine_cancel_with(struct engine *engine, uint64_t now_ns,
                             const void *context); // the same
 // Ends the acquire with this context at once, if there is one, and calls its `done` with WIRE_CANCELLED.
 // The engine then settles it like one that has ended as WIRE_UNKNOWN.
-void engine_give_up_claim(struct engine *engine, uint64_t now_ns, const void *context);
+// A conversion of a use goes on instead, until the cluster has cancelled or granted it. False: there is none.
+bool engine_give_up_claim(struct engine *engine, uint64_t now_ns, const void *context);
+// Is the operation with this context an acquire that has re-entered? Only its result is still to come.
+bool engine_has_reentered(const struct engine *engine, const void *context);
 // The newest token with which the caller holds the name, under a lease that is certainly alive at
 // now_ns. 0: not held.
 uint64_t engine_held_token(const struct engine *engine, uint64_t now_ns, uint8_t space,
@@ -111,10 +114,22 @@ uint32_t engine_give_back_all(struct engine *engine, uint64_t now_ns);
 // Shortcuts for a kept lock, which are complete when they return. After token 0 and false, nothing has happened:
 // call engine_acquire() and engine_release().
 uint64_t engine_reuse_kept(struct engine *engine, uint64_t now_ns,
-                           const struct engine_acquire_options *options);
+                           const struct engine_acquire_options *options,
+                           uint64_t *use); // *use: only with options.user
 bool engine_release_kept(struct engine *engine, uint64_t now_ns,
                          const struct engine_release_options *options,
                          bool *goes_back); // with the next tick
+
+// Uses: conclave.h describes them as struct conclave_grant. A release also returns WIRE_NOT_HOLDER.
+uint16_t engine_use_release(struct engine *engine, uint64_t now_ns, uint64_t use,
+                            engine_done_fn done, void *context);
+bool engine_use_release_kept(struct engine *engine, uint64_t now_ns, uint64_t use,
+                             bool *goes_back); // as above
+bool engine_use_is_held(const struct engine *engine, uint64_t now_ns, uint64_t use);
+// One of its locks, with the present token. The name is valid until the next call into the engine. False: it has
+// no more, or it was lost or released.
+bool engine_use_describe(const struct engine *engine, uint64_t use, uint32_t index,
+                         struct engine_release_options *grant);
 
 // Around a write that a lock's token fences, until its status is final. engine_start() and engine_commit()
 // do this by themselves. An operation that consists of several of those must do it too, and must use

@@ -72,10 +72,10 @@ uint16_t engine_acquire(struct engine *engine, uint64_t now_ns,
 }
 
 uint16_t engine_acquire_all(struct engine *engine, uint64_t now_ns, const void *list,
-                            uint32_t length, uint64_t lease, uint64_t wait_ms, engine_done_fn done,
-                            void *context) {
+                            uint32_t length, uint64_t lease, uint64_t wait_ms,
+                            const struct engine_user *user, engine_done_fn done, void *context) {
     if (!may_start(engine, now_ns)) return ENGINE_CLOSED;
-    return acquire_all_start(&engine->locks, list, length, lease, wait_ms, done, context);
+    return acquire_all_start(&engine->locks, list, length, lease, wait_ms, user, done, context);
 }
 
 uint16_t engine_release(struct engine *engine, uint64_t now_ns,
@@ -96,9 +96,18 @@ uint16_t engine_cancel_with(struct engine *engine, uint64_t now_ns, const void *
     return claim_cancel_with(&engine->locks, context);
 }
 
-void engine_give_up_claim(struct engine *engine, uint64_t now_ns, const void *context) {
+bool engine_give_up_claim(struct engine *engine, uint64_t now_ns, const void *context) {
     requests_advance(&engine->requests, now_ns);
-    claim_give_up(&engine->locks, context);
+    return claim_give_up(&engine->locks, context);
+}
+
+bool engine_has_reentered(const struct engine *engine, const void *context) {
+    EACH(engine_request, request, &engine->requests.finished, queue) {
+        if (request->context == context)
+            return wire_operation(request->result.op)->call == WIRE_ACQUIRING_CALL &&
+                   request->result.status == WIRE_OK;
+    }
+    return false;
 }
 
 uint64_t engine_held_token(const struct engine *engine, uint64_t now_ns, uint8_t space,
@@ -119,6 +128,26 @@ uint16_t engine_give_back(struct engine *engine, uint64_t now_ns, const char *na
     return keep_no_longer(&engine->locks, name, name_length, lease);
 }
 
+uint16_t engine_use_release(struct engine *engine, uint64_t now_ns, uint64_t use,
+                            engine_done_fn done, void *context) {
+    if (!may_start(engine, now_ns)) return ENGINE_CLOSED;
+    return use_release(&engine->locks, use, done, context);
+}
+
+bool engine_use_release_kept(struct engine *engine, uint64_t now_ns, uint64_t use,
+                             bool *goes_back) {
+    return may_start(engine, now_ns) && use_release_kept(&engine->locks, use, goes_back);
+}
+
+bool engine_use_is_held(const struct engine *engine, uint64_t now_ns, uint64_t use) {
+    return use_is_held(&engine->locks, now_ns, use);
+}
+
+bool engine_use_describe(const struct engine *engine, uint64_t use, uint32_t index,
+                         struct engine_release_options *grant) {
+    return use_describe(&engine->locks, use, index, grant);
+}
+
 enum engine_standing engine_fence_begin(struct engine *engine, const char *name,
                                         uint32_t name_length, uint64_t token,
                                         struct grant_reference *fence) {
@@ -136,9 +165,9 @@ uint32_t engine_give_back_all(struct engine *engine, uint64_t now_ns) {
 }
 
 uint64_t engine_reuse_kept(struct engine *engine, uint64_t now_ns,
-                           const struct engine_acquire_options *options) {
+                           const struct engine_acquire_options *options, uint64_t *use) {
     requests_advance(&engine->requests, now_ns);
-    return keep_reuse(&engine->locks, options);
+    return keep_reuse(&engine->locks, options, use);
 }
 
 bool engine_release_kept(struct engine *engine, uint64_t now_ns,

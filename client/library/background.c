@@ -13,6 +13,7 @@
 
 #include "base.h"
 #include "clocks.h"
+#include "common/list.h"
 #include "handle.h"
 
 // fork() waits this long for a moment without callbacks, so that the child does not inherit a mutex that
@@ -24,6 +25,14 @@
 
 #define STACK_MIN_BYTES (1u << 20)
 
+#define SLEEPER_BUCKETS 256u
+
+struct sleeper {      // a thread in background_await()
+    struct link link; // in background.sleepers or .woken
+    pthread_t thread;
+    pthread_cond_t woken;
+};
+
 struct background {
     pthread_mutex_t mutex;
     pthread_cond_t processed;
@@ -33,7 +42,9 @@ struct background {
     struct background *awaited; // that callback waits for this ring. Guarded by awaited_mutex
     atomic_bool in_fork;        // that callback waits in fork()
     uint32_t waiters; // threads that wait for `processed`, or have left in the middle of a call
-    bool forking;     // before_fork() has taken the mutex
+    struct list sleepers[SLEEPER_BUCKETS]; // by thread
+    struct list woken;
+    bool forking; // before_fork() has taken the mutex
     conclave_t *ring;
     pthread_t thread;
     bool running, stopping;
@@ -75,13 +86,13 @@ static bool closes_circle(const struct background *background) {
 }
 
 // With the mutex, as is the next function.
-static void wait_for_round(struct background *background, uint64_t wait_ns) {
+static void wait_on(struct background *background, pthread_cond_t *condition, uint64_t wait_ns) {
     POSTPONE_CANCEL();
     uint64_t end_ns = clock_read_ns(CLOCK_MONOTONIC) + (wait_ns < SECOND_NS ? wait_ns : SECOND_NS);
     struct timespec end = {(time_t)(end_ns / SECOND_NS), (long)(end_ns % SECOND_NS)};
     note_awaited(background);
     background->waiters++;
-    (void)pthread_cond_timedwait(&background->processed, &background->mutex, &end);
+    (void)pthread_cond_timedwait(condition, &background->mutex, &end);
     background->waiters--;
     note_awaited(NULL);
 }
@@ -89,13 +100,22 @@ static void wait_for_round(struct background *background, uint64_t wait_ns) {
 // Nobody tells a callback when a circle closes, so it looks again and again.
 static void wait_for_callback(struct background *background) {
     while (is_reserved(background) && !closes_circle(background))
-        wait_for_round(background, pthread_getspecific(driven) ? CIRCLE_PAUSE_NS : SECOND_NS);
+        wait_on(background, &background->processed,
+                pthread_getspecific(driven) ? CIRCLE_PAUSE_NS : SECOND_NS);
 }
 
 void background_lock(struct background *background) {
     if (atomic_load(&background->user) != pthread_self()) {
         (void)pthread_mutex_lock(&background->mutex);
         if (is_reserved(background)) wait_for_callback(background);
+        atomic_store_explicit(&background->user, pthread_self(), memory_order_relaxed);
+    }
+    background->depth++;
+}
+
+void background_lock_to_read(struct background *background) {
+    if (atomic_load(&background->user) != pthread_self()) {
+        (void)pthread_mutex_lock(&background->mutex);
         atomic_store_explicit(&background->user, pthread_self(), memory_order_relaxed);
     }
     background->depth++;
@@ -138,12 +158,51 @@ static void step_in(struct background *background, uint32_t depth) {
     background->depth = depth;
 }
 
-void background_wait(struct background *background, uint64_t wait_ns) {
+static void init_condition(pthread_cond_t *condition) {
+    pthread_condattr_t monotonic;
+    (void)pthread_condattr_init(&monotonic);
+    (void)pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
+    (void)pthread_cond_init(condition, &monotonic);
+    (void)pthread_condattr_destroy(&monotonic);
+}
+
+static void step_out_until(struct background *background, pthread_cond_t *condition,
+                           uint64_t wait_ns) {
     wake_if_needed(background);
     uint32_t depth = step_out(background);
-    wait_for_round(background, wait_ns);
+    wait_on(background, condition, wait_ns);
     if (is_reserved(background)) wait_for_callback(background);
     step_in(background, depth);
+}
+
+void background_wait(struct background *background, uint64_t wait_ns) {
+    step_out_until(background, &background->processed, wait_ns);
+}
+
+static struct list *sleepers_like(struct background *background, pthread_t thread) {
+    return hash_bucket(&(struct hash_table){background->sleepers, SLEEPER_BUCKETS},
+                       hash_mix((uintptr_t)thread));
+}
+
+void background_await(struct background *background, uint64_t wait_ns) {
+    struct sleeper sleeper = {.thread = pthread_self()};
+    init_condition(&sleeper.woken);
+    list_append(sleepers_like(background, sleeper.thread), &sleeper.link);
+    step_out_until(background, &sleeper.woken, wait_ns);
+    list_remove(&sleeper.link);
+    (void)pthread_cond_destroy(&sleeper.woken);
+}
+
+void background_wake(struct background *background, pthread_t thread) {
+    EACH(sleeper, sleeper, sleepers_like(background, thread), link) {
+        if (sleeper->thread == thread) list_append(&background->woken, &sleeper->link);
+    }
+}
+
+static void announce_progress(struct background *background) {
+    for (struct link *link; (link = list_pop(&background->woken)) != NULL;)
+        (void)pthread_cond_signal(&OBJECT_OF(link, sleeper, link)->woken);
+    (void)pthread_cond_broadcast(&background->processed);
 }
 
 uint32_t background_leave(struct background *background) {
@@ -171,7 +230,7 @@ void background_end_callback(struct background *background, uint32_t depth) {
     background->caller = 0;
     step_in(background, depth);
     // The ring's own thread does this at the end of its round.
-    if (background->thread != pthread_self()) (void)pthread_cond_broadcast(&background->processed);
+    if (background->thread != pthread_self()) announce_progress(background);
 }
 
 // Takes the mutex, whoever the lock is reserved for. False: this thread has it already, because a signal
@@ -190,11 +249,7 @@ void background_pass_all(void) {
 }
 
 static void init_lock(struct background *background) {
-    pthread_condattr_t monotonic;
-    (void)pthread_condattr_init(&monotonic);
-    (void)pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
-    (void)pthread_cond_init(&background->processed, &monotonic);
-    (void)pthread_condattr_destroy(&monotonic);
+    init_condition(&background->processed);
     (void)pthread_mutex_init(&background->mutex, NULL);
 }
 
@@ -209,7 +264,7 @@ static void *drive(void *context) {
     while (!background->stopping) {
         background->sleeps_until_ns = 0;
         handle_process_ring(background->ring);
-        (void)pthread_cond_broadcast(&background->processed);
+        announce_progress(background);
         polls[0] = (struct pollfd){.fd = background->wake_fd, .events = POLLIN};
         nfds_t count = 1 + handle_ring_polls(background->ring, polls + 1);
         uint64_t due_ns = background->sleeps_until_ns = handle_ring_due_ns(background->ring);
@@ -292,6 +347,8 @@ static void forget_other_threads(struct background *background) {
     background->running &= background->thread == pthread_self();
     background->sleeps_until_ns = 0;
     background->waiters = 0;
+    memset(background->sleepers, 0, sizeof background->sleepers);
+    background->woken = (struct list){0};
     background->awaited = NULL;
     atomic_store(&background->in_fork, false);
     conclave_t *handle = background->ring;

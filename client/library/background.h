@@ -2,7 +2,7 @@
 // threads use them.
 //
 // The thread holds the lock while it processes, and sleeps without it. Other threads hold it for each
-// call. Blocking calls give it up while they wait for the next round.
+// call. Blocking calls give it up while they wait, and each is woken only for its own result.
 //
 // The program's callbacks can do anything: use other handles, wait for a mutex, call fork() or exit(). So
 // the lock has two levels. Its mutex is held only while code of the library runs, and nobody waits for
@@ -14,6 +14,8 @@
 //   - fork() takes all mutexes, but waits only a moment for callbacks. The child does without their ends.
 #ifndef CONCLAVE_CLIENT_BACKGROUND_H
 #define CONCLAVE_CLIENT_BACKGROUND_H
+
+#include <pthread.h>
 
 #include "conclave.h"
 
@@ -27,6 +29,8 @@ bool background_stop(struct background *background);
 
 // A thread that has the lock can take it again.
 void background_lock(struct background *background);
+// The same for a call that changes nothing. It need not wait for the end of a callback.
+void background_lock_to_read(struct background *background);
 // Also wakes the thread if a handle now needs it earlier.
 void background_unlock(struct background *background);
 void background_unlock_all(struct background *background); // however often this thread has taken it
@@ -34,6 +38,9 @@ void background_unlock_all(struct background *background); // however often this
 bool background_revive(struct background *background);
 // With the lock: waits until the thread has processed once more, at most wait_ns.
 void background_wait(struct background *background, uint64_t wait_ns);
+// The same, but it waits for background_wake(). That takes effect when the present round or callback has ended.
+void background_await(struct background *background, uint64_t wait_ns);
+void background_wake(struct background *background, pthread_t thread); // if it waits
 // With the lock, around code of the program that is no callback: others use the handles meanwhile. The second
 // takes the result of the first.
 uint32_t background_leave(struct background *background);

@@ -2,6 +2,7 @@
 // transactions are in blocking_keys.c.
 #include "blocking.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base.h"
@@ -43,10 +44,25 @@ static void move_value(struct waiter *waiter, const struct conclave_result *resu
     if (bytes) memcpy(waiter->room, result->value, bytes);
 }
 
+#define REASON_BYTES 512u
+
+static _Thread_local char reason[REASON_BYTES];
+
+const char *conclave_reason(void) {
+    return reason[0] ? reason : NULL;
+}
+
+enum conclave_status blocking_refuse(enum conclave_status status) {
+    reason[0] = 0;
+    return status;
+}
+
 void waiter_done(void *context, const struct conclave_result *result) {
     struct waiter *waiter = context;
     waiter->done = true;
     waiter->result = *result;
+    if (result->reason && waiter->reason)
+        (void)snprintf(waiter->reason, REASON_BYTES, "%s", result->reason);
     if (result->node) waiter->node = *result->node;
     if (result->entries && waiter->entry) *waiter->entry = *result->entries;
     if (result->name && waiter->name) strcpy(waiter->name, result->name);
@@ -93,7 +109,7 @@ static uint64_t patience_ns(const conclave_t *handle) {
 static bool wait_interrupted(conclave_t *handle, const struct waiter *waiter) {
     handle_give_up(handle, false);
     for (uint64_t wait_ns; !waiter->done && (wait_ns = patience_ns(handle)) != 0;)
-        (void)handle_round(handle, wait_ns);
+        handle_await(handle, wait_ns);
     if (waiter->done) return true;
     handle_drop_blocking(handle, pthread_self());
     handle_give_up(handle, true);
@@ -103,9 +119,11 @@ static bool wait_interrupted(conclave_t *handle, const struct waiter *waiter) {
 enum conclave_status waiter_wait(conclave_t *handle, struct waiter *waiter,
                                  enum conclave_status status) {
     handle->starts_blocking = false;
+    waiter->reason = reason;
+    reason[0] = 0;
     if (status != CONCLAVE_OK) return status;
     while (!waiter->done && !atomic_load(&handle->interrupted))
-        (void)handle_round(handle, HANDLE_ROUND_NS);
+        handle_await(handle, HANDLE_ROUND_NS);
     if (!waiter->done && !wait_interrupted(handle, waiter)) return CONCLAVE_CANCELLED;
     return waiter->too_small ? CONCLAVE_TOO_LARGE : waiter->result.status;
 }
@@ -119,14 +137,11 @@ struct plain_waiter {
 
 // Takes the place of handle_tell().
 static void tell_plain(void *context, const struct engine_result *result) {
-    struct handle_call call = *(struct handle_call *)context;
-    handle_free_call(context);
-    struct plain_waiter *plain = call.context;
-    if (!plain) return; // see handle_drop_blocking()
-    plain->result = *result;
-    call.done(plain, &(struct conclave_result){.status = (enum conclave_status)result->status,
-                                               .value = result->value,
-                                               .value_length = result->value_length});
+    struct plain_waiter *plain = ((struct handle_call *)context)->context;
+    if (plain) plain->result = *result; // see handle_drop_blocking()
+    handle_report(context, &(struct conclave_result){.status = (enum conclave_status)result->status,
+                                                     .value = result->value,
+                                                     .value_length = result->value_length});
 }
 
 static enum conclave_status start_plain(conclave_t *handle, const struct engine_call *call,

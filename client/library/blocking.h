@@ -15,6 +15,7 @@ struct waiter {
     struct conclave_entry *entries; // instead of `list`, for a scan
     struct conclave_entry *entry;   // for a read, whose texts stay where they are
 
+    char *reason; // that of the waiting thread, for conclave_reason()
     bool done;
     bool too_small; // `room` was too small
     struct conclave_result result;
@@ -45,6 +46,9 @@ enum conclave_status waiter_wait(conclave_t *handle, struct waiter *waiter,
 // engine's result. Copies at most `room` bytes of its value.
 struct engine_result blocking_request(conclave_t *handle, const struct engine_call *call,
                                       void *value, size_t room);
+
+// For a blocking call that fails before it waits: forgets the last reason, and returns the status.
+enum conclave_status blocking_refuse(enum conclave_status status);
 
 // Stores the value if the caller wants it.
 static inline void store(uint64_t *to, uint64_t value) {

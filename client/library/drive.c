@@ -214,10 +214,11 @@ static bool sleep_or_cancel(conclave_t *handle, uint64_t until_ns) {
 }
 
 // A thread is cancelled only while its result is not known yet. Otherwise it might leave a lock behind.
-bool handle_round(conclave_t *handle, uint64_t wait_ns) {
+static bool run_round(conclave_t *handle, uint64_t wait_ns,
+                      void (*wait)(struct background *, uint64_t)) {
     if (handle->background && background_revive(handle->background)) {
         if (!engine_has_results(handle->engine)) (void)sleep_or_cancel(handle, 0);
-        background_wait(handle->background, wait_ns);
+        wait(handle->background, wait_ns);
         return true;
     }
     bool uninterrupted = true;
@@ -227,6 +228,14 @@ bool handle_round(conclave_t *handle, uint64_t wait_ns) {
             sleep_or_cancel(handle, until_ns - now_ns > wait_ns ? now_ns + wait_ns : until_ns);
     handle_process_ring(handle);
     return uninterrupted;
+}
+
+bool handle_round(conclave_t *handle, uint64_t wait_ns) {
+    return run_round(handle, wait_ns, background_wait);
+}
+
+void handle_await(conclave_t *handle, uint64_t wait_ns) {
+    (void)run_round(handle, wait_ns, background_await);
 }
 
 void conclave_pump(conclave_t *handle, uint32_t wait_ms) {

@@ -56,6 +56,16 @@ static void tell_wanted(void *context, struct engine_wishes wishes, const char *
     wishes.on_wanted(wishes.context, name, token);
 }
 
+static void tell_user(void *context, const struct engine_user *user, uint64_t use, uint64_t token,
+                      uint16_t reason) {
+    const struct conclave_grant grant = {context, use, token};
+    HANDLE_CALLBACK(grant.handle);
+    if (reason == WIRE_WANTED)
+        user->on_wanted(user->context, &grant);
+    else if (user->on_lost)
+        user->on_lost(user->context, &grant, (enum conclave_status)reason);
+}
+
 uint64_t handle_draw_random(void *context) {
     uint64_t number = 0;
     (void)context;
@@ -109,6 +119,7 @@ static bool convert_options(conclave_t *handle, const struct opening *opening,
         .taken = tell_taken,
         .tell_lost = tell_lost,
         .tell_wanted = tell_wanted,
+        .tell_user = tell_user,
         .context = handle,
     };
     // Twice as many as fit, because one late reply keeps the whole window of its session closed.
@@ -374,15 +385,23 @@ const char *conclave_endpoint_name(const conclave_t *handle, uint32_t endpoint) 
     return endpoint < handle->endpoints.count ? handle->endpoints.name[endpoint] : NULL;
 }
 
-const char *conclave_problem(const conclave_t *handle) {
-    if (atomic_load(&handle->contested)) return conclave_status_sentence(CONCLAVE_OTHER_THREAD);
-    HANDLE_READ(handle);
+const char *handle_problem(const conclave_t *handle) {
     if (handle->transport->problem) return handle->transport->problem;
     const char *problem = handle->sealing ? sealing_problem(handle->sealing) : NULL;
     uint64_t issued_s, before_s;
     if (!problem && engine_is_outdated(handle->engine, &issued_s, &before_s))
         return revocation_sentence(issued_s, before_s);
     return problem ? problem : engine_problem(handle->engine);
+}
+
+const char *conclave_problem(const conclave_t *handle) {
+    if (atomic_load(&handle->contested)) return conclave_status_sentence(CONCLAVE_OTHER_THREAD);
+    HANDLE_READ(handle);
+    return handle_problem(handle);
+}
+
+const char *conclave_version(void) {
+    return CONCLAVE_VERSION;
 }
 
 // The indices never change: first the older counters of the engine, then those of sealing, then the rest.

@@ -12,6 +12,7 @@
 #include "engine.h"
 #include "key_watch.h"
 #include "owner.h"
+#include "queue.h"
 #include "sealing.h"
 #include "sized.h"
 #include "transport.h"
@@ -28,6 +29,8 @@ struct handle_call { // an operation of the caller, until its callback
     conclave_done_fn done;
     void *context;
     pthread_t waiter; // the thread whose blocking call waits for it; 0: none
+    bool abandoned;
+    uint8_t gain; // enum queue_gain: what its result gives the program
 };
 
 struct handle_read { // read.c: what a call needs beside its handle_call
@@ -51,6 +54,7 @@ struct handle_watch {
     void (*on_event)(void *context, const struct conclave_event *event);
     void (*on_end)(void *context, enum conclave_status status, uint64_t revision);
     void *context;
+    bool queued;  // its events go to the queue
     bool of_keys; // key_watch.c has opened it, and has chosen its id
 };
 
@@ -59,6 +63,7 @@ struct conclave {
     conclave_t *next; // ring of the handles that are driven together; alone: itself
     void *memory;
     struct transport *transport;
+    conclave_queue_t *queue;       // or NULL
     struct voter_list voters;      // count 0: the cluster runs Raft
     struct sealing *sealing;       // NULL: the handle has no credentials
     struct background *background; // NULL: the program drives the handle
@@ -128,19 +133,22 @@ static inline void handle_end_turn(const struct handle_turn *turn) {
 #define HANDLE_READ(handle)                                                                        \
     __attribute__((cleanup(handle_end_turn))) struct handle_turn turn = {                          \
         .background = (handle)->background};                                                       \
-    if (turn.background) background_lock(turn.background)
+    if (turn.background) background_lock_to_read(turn.background)
 
 // ---- callbacks: the library calls them only in a block with HANDLE_CALLBACK()
 struct handle_callback {
     struct background *background;
     uint32_t depth;
+    struct queue_filler filler;
 };
-static inline void handle_end_callback(const struct handle_callback *callback) {
+static inline void handle_end_callback(struct handle_callback *callback) {
+    if (callback->filler.queue) queue_end_filling(&callback->filler);
     if (callback->background) background_end_callback(callback->background, callback->depth);
 }
 #define HANDLE_CALLBACK(handle)                                                                    \
     __attribute__((cleanup(handle_end_callback))) struct handle_callback callback = {              \
-        .background = (handle)->background};                                                       \
+        .background = (handle)->background, .filler = {(handle)->queue, (handle)}};                \
+    if (callback.filler.queue) queue_begin_filling(&callback.filler);                              \
     if (callback.background) callback.depth = background_begin_callback(callback.background)
 
 // The program exits, and OpenSSL has cleaned up. Handles with credentials are silent from then on.
@@ -153,6 +161,7 @@ enum conclave_status handle_open_for(const conclave_t *own, const struct handsha
                                      char *error);
 
 uint64_t handle_now_ns(void);
+const char *handle_problem(const conclave_t *handle); // as conclave_problem(), during a turn
 // The caller flushes the transport.
 static inline void handle_transmit(conclave_t *handle, uint64_t now_ns,
                                    const struct engine_datagram *datagram) {
@@ -182,6 +191,12 @@ bool handle_calls_back(const conclave_t *handle);
 // them. False: a signal interrupted the wait. It does not return if the thread is cancelled: then it drops
 // the thread's blocking calls, and ends its turn.
 bool handle_round(conclave_t *handle, uint64_t wait_ns);
+// The same for a thread that waits only for its own blocking call or watch. With a background thread, it sleeps
+// until handle_wake() or for wait_ns.
+void handle_await(conclave_t *handle, uint64_t wait_ns);
+static inline void handle_wake(const conclave_t *handle, pthread_t waiter) {
+    if (handle->background && waiter != 0) background_wake(handle->background, waiter);
+}
 // Blocking calls notice conclave_interrupt() and pthread_cancel() after this time at the latest.
 #define HANDLE_ROUND_NS (100 * MS_NS)
 // The steps of such a round. A time of 0 means at once, and UINT64_MAX never.
@@ -200,6 +215,9 @@ bool handle_take_call(conclave_t *handle, conclave_done_fn done, void *context,
                       struct handle_target *target);
 static inline void handle_free_call(struct handle_call *call) {
     call->waiter = 0;
+    call->done = NULL;
+    call->abandoned = false;
+    call->gain = QUEUE_GAIN_NOTHING;
     call->next_free = call->handle->free_calls;
     call->handle->free_calls = call;
 }
@@ -211,7 +229,7 @@ enum conclave_status handle_started(conclave_t *handle, const struct handle_targ
 enum conclave_status handle_start(conclave_t *handle, const struct engine_call *engine_call,
                                   conclave_done_fn done, void *context);
 static inline bool handle_call_is_dropped(const struct handle_call *call) {
-    return call->waiter != 0 && call->context == NULL;
+    return call->abandoned || (call->waiter != 0 && call->context == NULL);
 }
 // The thread does not return to its blocking call, and its stack gets reused. 0: all threads.
 void handle_drop_blocking(conclave_t *handle, pthread_t thread);
@@ -227,6 +245,10 @@ static inline bool handle_bytes_fit(const void *name, size_t length) { // it may
 enum conclave_status handle_acquire(conclave_t *handle,
                                     const struct engine_acquire_options *acquire,
                                     conclave_done_fn done, void *context);
+enum conclave_status handle_acquire_all(conclave_t *handle, const char *const *names,
+                                        uint32_t count, uint64_t lease, uint64_t wait_ms,
+                                        const struct engine_user *user, conclave_done_fn done,
+                                        void *context);
 enum conclave_status handle_release(conclave_t *handle, uint8_t space, const char *name,
                                     uint64_t token, uint64_t lease, conclave_done_fn done,
                                     void *context);
@@ -234,7 +256,20 @@ enum conclave_status handle_release(conclave_t *handle, uint8_t space, const cha
 // ---- kept.c
 // Before the handle is closed: gives back the locks that it only keeps, and waits for a moment.
 void handle_give_back_all(conclave_t *handle);
-// The whole of a blocking release, if the lock is kept. False: nothing has happened.
+static inline bool handle_times_fit(uint64_t wait_ms, uint64_t keep_ms) {
+    return (wait_ms == CONCLAVE_WAIT_FOREVER || wait_ms <= CONCLAVE_TTL_MS_MAX) &&
+           (keep_ms == CONCLAVE_KEEP_FOREVER || keep_ms <= CONCLAVE_TTL_MS_MAX);
+}
+static inline uint64_t handle_keep_ns(uint64_t keep_ms) {
+    return keep_ms == CONCLAVE_KEEP_FOREVER ? UINT64_MAX : keep_ms * MS_NS;
+}
+enum conclave_status handle_convert(conclave_t *handle,
+                                    const struct engine_convert_options *convert,
+                                    conclave_done_fn done, void *context);
+// The whole of a blocking acquire or release, if the lock is kept. 0 and false: nothing has happened.
+uint64_t handle_reuse_kept(conclave_t *handle, const struct engine_acquire_options *acquire,
+                           uint64_t *use);
+bool handle_release_kept_use(conclave_t *handle, uint64_t use);
 bool handle_release_kept(conclave_t *handle, const char *name, uint64_t token, uint64_t lease);
 
 // ---- blocking.c
@@ -263,13 +298,14 @@ struct conclave_holder holder_read(const char *note, uint32_t length);
 // Reports the result of an operation to the caller. context: its struct handle_call.
 void handle_tell(void *context, const struct engine_result *from);
 void handle_report(struct handle_call *call,
-                   const struct conclave_result *result); // frees the call
+                   struct conclave_result *result); // adds the reason, and frees the call
 
 // ---- watch.c
 struct handle_watch *handle_find_watch(const conclave_t *handle, uint64_t id); // 0: a free slot
 void handle_close_watch(struct handle_watch *watch);                           // without a callback
 // The texts of the event need no zero after them, unless the value is large.
-void handle_tell_event(const struct handle_watch *watch, struct conclave_event event);
+void handle_tell_event(struct handle_watch *watch, struct conclave_event event);
+bool handle_watch_is_paused(const struct handle_watch *watch);
 void handle_end_watch(struct handle_watch *watch, uint16_t status,
                       uint64_t revision); // frees the slot
 

@@ -7,39 +7,6 @@
 // A handle that is being closed waits so long for the next of its locks to be back.
 #define RETURN_NS (250 * MS_NS)
 
-static bool read_options(const char *name, uint64_t lease, const struct conclave_lock_options *from,
-                         struct engine_acquire_options *to) {
-    if (!from || !SIZED_FITS(from) || from->reserved != 0) return false;
-    bool forever = from->keep_ms == CONCLAVE_KEEP_FOREVER;
-    if (!forever && from->keep_ms > CONCLAVE_TTL_MS_MAX) return false;
-    if (from->wait_ms != CONCLAVE_WAIT_FOREVER && from->wait_ms > CONCLAVE_TTL_MS_MAX) return false;
-    *to = (struct engine_acquire_options){
-        .mode = from->shared ? WIRE_MODE_SHARED : WIRE_MODE_EXCLUSIVE,
-        .name = name,
-        .lease = lease,
-        .wait_ms = from->wait_ms,
-        .wishes = engine_wish(forever ? UINT64_MAX : from->keep_ms * MS_NS, from->on_wanted,
-                              from->context),
-    };
-    return handle_take_name(name, &to->name_length);
-}
-
-static enum conclave_status start_acquire(conclave_t *handle,
-                                          const struct engine_acquire_options *acquire,
-                                          conclave_done_fn done, void *context) {
-    if (acquire->wishes.bits & WIRE_WISH_KEEP) atomic_store(&handle->has_kept, true);
-    return handle_acquire(handle, acquire, done, context);
-}
-
-enum conclave_status conclave_lock_acquire_with_start(conclave_t *handle, const char *name,
-                                                      uint64_t lease,
-                                                      const struct conclave_lock_options *options,
-                                                      conclave_done_fn done, void *context) {
-    struct engine_acquire_options acquire;
-    if (!read_options(name, lease, options, &acquire)) return CONCLAVE_BAD_REQUEST;
-    return start_acquire(handle, &acquire, done, context);
-}
-
 // In all other cases, the ordinary blocking call knows what to do.
 static bool is_undisturbed(const conclave_t *handle) {
     return owner_is_here(&handle->owner) && !handle_calls_back(handle) && !handle->batching &&
@@ -54,10 +21,13 @@ static uint64_t catch_up(conclave_t *handle) {
     return handle_now_ns();
 }
 
-static uint64_t reuse_kept(conclave_t *handle, const struct engine_acquire_options *acquire) {
+uint64_t handle_reuse_kept(conclave_t *handle, const struct engine_acquire_options *acquire,
+                           uint64_t *use) {
+    if (!atomic_load(&handle->has_kept)) return 0;
     HANDLE_USE(handle, 0);
-    return is_undisturbed(handle) ? engine_reuse_kept(handle->engine, catch_up(handle), acquire)
-                                  : 0;
+    return is_undisturbed(handle)
+               ? engine_reuse_kept(handle->engine, catch_up(handle), acquire, use)
+               : 0;
 }
 
 bool handle_release_kept(conclave_t *handle, const char *name, uint64_t token, uint64_t lease) {
@@ -71,33 +41,15 @@ bool handle_release_kept(conclave_t *handle, const char *name, uint64_t token, u
     return true;
 }
 
-enum conclave_status conclave_lock_acquire_with(conclave_t *handle, const char *name,
-                                                uint64_t lease,
-                                                const struct conclave_lock_options *options,
-                                                uint64_t *token) {
-    struct engine_acquire_options acquire;
-    if (!read_options(name, lease, options, &acquire)) return CONCLAVE_BAD_REQUEST;
-    pthread_testcancel(); // it is postponed in callbacks
-    uint64_t kept = reuse_kept(handle, &acquire);
-    if (kept != 0) {
-        store(token, kept);
-        return CONCLAVE_OK;
-    }
-    struct waiter waiter = {0};
-    enum conclave_status status = WAIT_FOR(&waiter, start_acquire, handle, &acquire);
-    return store_token(&waiter, status, token);
-}
-
-enum conclave_status conclave_lock_cancel_with(conclave_t *handle, const void *context) {
-    HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
-    handle_enter(handle);
-    for (struct handle_call *call = handle->calls; call < handle->calls + handle->call_count;
-         call++) {
-        if (call->context == context &&
-            engine_cancel_with(handle->engine, handle_now_ns(), call) == WIRE_OK)
-            return CONCLAVE_OK;
-    }
-    return CONCLAVE_NOT_FOUND;
+bool handle_release_kept_use(conclave_t *handle, uint64_t use) {
+    if (!atomic_load(&handle->has_kept)) return false;
+    HANDLE_USE(handle, false);
+    bool goes_back;
+    if (!is_undisturbed(handle) ||
+        !engine_use_release_kept(handle->engine, catch_up(handle), use, &goes_back))
+        return false;
+    if (goes_back && !handle->background) handle_process_ring(handle);
+    return true;
 }
 
 enum conclave_status conclave_lock_give_back(conclave_t *handle, const char *name, uint64_t lease) {
@@ -123,48 +75,59 @@ void handle_give_back_all(conclave_t *handle) {
     }
 }
 
+uint64_t conclave_lock_kept(conclave_t *handle, const char *name, uint64_t lease) {
+    HANDLE_USE(handle, 0);
+    struct engine_acquire_options acquire = {
+        .mode = WIRE_MODE_SHARED, .name = name, .lease = lease, .user = &(struct engine_user){0}};
+    if (!is_undisturbed(handle) || !handle_take_name(name, &acquire.name_length)) return 0;
+    uint64_t now_ns = catch_up(handle), use = 0,
+             token = engine_reuse_kept(handle->engine, now_ns, &acquire, &use);
+    if (token != 0) (void)engine_use_release(handle->engine, now_ns, use, NULL, NULL);
+    return token;
+}
+
 // ---------------------------------------------------------------- conversions
 
-static enum conclave_status start_conversion(conclave_t *handle,
-                                             struct engine_convert_options *convert,
-                                             conclave_done_fn done, void *context) {
+enum conclave_status handle_convert(conclave_t *handle,
+                                    const struct engine_convert_options *convert,
+                                    conclave_done_fn done, void *context) {
     HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     struct handle_target target;
-    if (!handle_take_name(convert->grant.name, &convert->grant.name_length))
-        return CONCLAVE_BAD_REQUEST;
     if (!handle_take_call(handle, done, context, &target)) return CONCLAVE_LIMIT;
     return handle_started(
         handle, &target,
         engine_convert(handle->engine, handle_now_ns(), convert, target.done, target.call));
 }
 
-enum conclave_status conclave_lock_downgrade_start(conclave_t *handle, const char *name,
-                                                   uint64_t lease, uint64_t token,
-                                                   conclave_done_fn done, void *context) {
-    struct engine_convert_options convert = {
-        .grant = {.name = name, .lease = lease, .token = token}, .mode = WIRE_MODE_SHARED};
-    return start_conversion(handle, &convert, done, context);
+static enum conclave_status start_conversion(conclave_t *handle, uint64_t use, uint8_t mode,
+                                             uint64_t wait_ms, conclave_done_fn done,
+                                             void *context) {
+    const struct engine_convert_options convert = {.use = use, .mode = mode, .wait_ms = wait_ms};
+    return use ? handle_convert(handle, &convert, done, context) : CONCLAVE_NOT_HOLDER;
 }
 
-enum conclave_status conclave_lock_downgrade(conclave_t *handle, const char *name, uint64_t lease,
-                                             uint64_t token) {
+enum conclave_status conclave_grant_downgrade_start(const struct conclave_grant *grant,
+                                                    conclave_done_fn done, void *context) {
+    return start_conversion(grant->handle, grant->id, WIRE_MODE_SHARED, 0, done, context);
+}
+
+enum conclave_status conclave_grant_downgrade(const struct conclave_grant *grant) {
     struct waiter waiter = {0};
-    return WAIT_FOR(&waiter, conclave_lock_downgrade_start, handle, name, lease, token);
+    if (!grant->id) return CONCLAVE_NOT_HOLDER;
+    return WAIT_FOR(&waiter, start_conversion, grant->handle, grant->id, WIRE_MODE_SHARED, 0);
 }
 
-enum conclave_status conclave_lock_upgrade_start(conclave_t *handle, const char *name,
-                                                 uint64_t lease, uint64_t token, uint64_t wait_ms,
-                                                 conclave_done_fn done, void *context) {
-    struct engine_convert_options convert = {
-        .grant = {.name = name, .lease = lease, .token = token}, .wait_ms = wait_ms};
-    return start_conversion(handle, &convert, done, context);
+enum conclave_status conclave_grant_upgrade_start(const struct conclave_grant *grant,
+                                                  uint64_t wait_ms, conclave_done_fn done,
+                                                  void *context) {
+    return start_conversion(grant->handle, grant->id, WIRE_MODE_EXCLUSIVE, wait_ms, done, context);
 }
 
-enum conclave_status conclave_lock_upgrade(conclave_t *handle, const char *name, uint64_t lease,
-                                           uint64_t token, uint64_t wait_ms, uint64_t *new_token) {
+enum conclave_status conclave_grant_upgrade(struct conclave_grant *grant, uint64_t wait_ms) {
     struct waiter waiter = {0};
+    if (!grant->id) return CONCLAVE_NOT_HOLDER;
     enum conclave_status status =
-        WAIT_FOR(&waiter, conclave_lock_upgrade_start, handle, name, lease, token, wait_ms);
-    if (status == CONCLAVE_OK) store(new_token, waiter.result.token);
+        WAIT_FOR(&waiter, start_conversion, grant->handle, grant->id, WIRE_MODE_EXCLUSIVE, wait_ms);
+    if (status == CONCLAVE_OK) *grant = waiter.result.grant;
     return status;
 }

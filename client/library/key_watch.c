@@ -143,6 +143,10 @@ static void on_end(void *context, uint16_t status, uint64_t revision) {
     handle_end_watch(((struct key_watch *)context)->slot, status, revision);
 }
 
+static bool is_paused(void *context) {
+    return handle_watch_is_paused(((struct key_watch *)context)->slot);
+}
+
 static uint16_t start_watching(struct key_watch *watch) {
     const struct engine_watch_options options = {
         .space = WIRE_SPACE_KEY,
@@ -153,6 +157,7 @@ static uint16_t start_watching(struct key_watch *watch) {
         .parts = watch->buffer_bytes > 0,
         .on_event = on_event,
         .on_end = on_end,
+        .is_paused = is_paused,
         .context = watch,
     };
     return engine_watch_open(engine_of(watch), handle_now_ns(), &options, &watch->watching);

@@ -13,6 +13,7 @@ enum conclave_status handle_acquire(conclave_t *handle,
                                     const struct engine_acquire_options *acquire,
                                     conclave_done_fn done, void *context) {
     HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
+    if (acquire->wishes.bits & WIRE_WISH_KEEP) atomic_store(&handle->has_kept, true);
     struct handle_target target;
     if (!handle_take_call(handle, done, context, &target)) return CONCLAVE_LIMIT;
     return handle_started(
@@ -100,10 +101,10 @@ enum conclave_status conclave_semaphore_acquire_start(conclave_t *handle, const 
     return start_acquire(handle, &acquire, name, done, context);
 }
 
-enum conclave_status conclave_lock_acquire_all_start(conclave_t *handle, const char *const *names,
-                                                     uint32_t count, uint64_t lease,
-                                                     uint64_t wait_ms, conclave_done_fn done,
-                                                     void *context) {
+enum conclave_status handle_acquire_all(conclave_t *handle, const char *const *names,
+                                        uint32_t count, uint64_t lease, uint64_t wait_ms,
+                                        const struct engine_user *user, conclave_done_fn done,
+                                        void *context) {
     HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     uint8_t list[WIRE_VALUE_MAX];
     uint32_t bytes = 0;
@@ -122,7 +123,14 @@ enum conclave_status conclave_lock_acquire_all_start(conclave_t *handle, const c
     if (!handle_take_call(handle, done, context, &target)) return CONCLAVE_LIMIT;
     return handle_started(handle, &target,
                           engine_acquire_all(handle->engine, handle_now_ns(), list, bytes, lease,
-                                             wait_ms, target.done, target.call));
+                                             wait_ms, user, target.done, target.call));
+}
+
+enum conclave_status conclave_lock_acquire_all_start(conclave_t *handle, const char *const *names,
+                                                     uint32_t count, uint64_t lease,
+                                                     uint64_t wait_ms, conclave_done_fn done,
+                                                     void *context) {
+    return handle_acquire_all(handle, names, count, lease, wait_ms, NULL, done, context);
 }
 
 enum conclave_status conclave_lock_cancel(conclave_t *handle, const char *name, uint64_t lease) {

@@ -508,15 +508,33 @@ static void take_refusal(struct conclave_result *to, const struct engine_result 
     }
 }
 
-void handle_report(struct handle_call *slot, const struct conclave_result *result) {
+static bool can_have_reason(enum conclave_status status) {
+    return status == CONCLAVE_TIMEOUT || status == CONCLAVE_UNKNOWN || status == CONCLAVE_BUSY ||
+           status == CONCLAVE_FULL || status == CONCLAVE_DENIED ||
+           status == CONCLAVE_UNAUTHENTICATED || status == CONCLAVE_BAD_REQUEST;
+}
+
+void handle_report(struct handle_call *slot, struct conclave_result *result) {
     struct handle_call call = *slot;
     handle_free_call(slot);
+    if (call.abandoned) return;
+    if (result->status != CONCLAVE_OK && !result->reason && can_have_reason(result->status))
+        result->reason = handle_problem(call.handle);
     if (call.waiter) { // the library's own function
         call.done(call.context, result);
+        handle_wake(call.handle, call.waiter);
         return;
     }
     HANDLE_CALLBACK(call.handle);
+    callback.filler.gain = call.gain;
     call.done(call.context, result);
+}
+
+static void note_gain(struct handle_call *call, struct conclave_result *to,
+                      const struct engine_result *from) {
+    if (from->use) to->grant = (struct conclave_grant){call->handle, from->use, from->token};
+    if (wire_operation(from->op)->call == WIRE_ACQUIRING_CALL && from->op != WIRE_OP_CONVERT_UP)
+        call->gain = from->use ? QUEUE_GAIN_USE : QUEUE_GAIN_TOKEN;
 }
 
 void handle_tell(void *context, const struct engine_result *from) {
@@ -530,6 +548,7 @@ void handle_tell(void *context, const struct engine_result *from) {
     };
     if (from->status == WIRE_OK) {
         take_answer(&result, from, &room);
+        note_gain(context, &result, from);
     } else {
         take_refusal(&result, from);
     }

@@ -65,10 +65,47 @@ void handle_give_up(conclave_t *handle, bool leases_too) {
     for (struct handle_call *call = handle->calls; call < handle->calls + handle->call_count;
          call++) {
         if (call->waiter != pthread_self()) continue;
-        engine_give_up_claim(handle->engine, handle_now_ns(), call);
+        (void)engine_give_up_claim(handle->engine, handle_now_ns(), call);
         if (leases_too) engine_give_up_lease(handle->engine, call);
     }
     handle_flush(handle);
+}
+
+// Each of these calls may free the slot. A re-entry is counted when it starts, so its result must arrive.
+static bool abandon_call(conclave_t *handle, struct handle_call *call) {
+    if (engine_has_reentered(handle->engine, call)) return false;
+    call->abandoned = true;
+    (void)engine_give_up_claim(handle->engine, handle_now_ns(), call);
+    if (call->done) engine_give_up_lease(handle->engine, call);
+    if (call->done) engine_give_up_transfer(handle->engine, call);
+    return true;
+}
+
+static bool abandon_open(conclave_t *handle, const void *context) {
+    for (struct handle_call *call = handle->calls; call < handle->calls + handle->call_count;
+         call++) {
+        if (call->done && call->context == context && !call->abandoned && !call->waiter)
+            return abandon_call(handle, call);
+    }
+    return false;
+}
+
+static bool abandon_queued(conclave_t *handle, const void *context) {
+    struct queue_gains gains;
+    if (!handle->queue || !queue_withdraw(handle->queue, handle, context, &gains)) return false;
+    if (gains.use) (void)engine_use_release(handle->engine, handle_now_ns(), gains.use, NULL, NULL);
+    if (gains.lease) (void)engine_lease_forget(handle->engine, handle_now_ns(), gains.lease);
+    return true;
+}
+
+enum conclave_status conclave_abandon(conclave_t *handle, const void *context) {
+    HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
+    handle_enter(handle);
+    if (!abandon_open(handle, context) && !abandon_queued(handle, context))
+        return CONCLAVE_NOT_FOUND;
+    engine_note(handle->engine, ENGINE_COUNT_ABANDONED);
+    handle_flush(handle);
+    return CONCLAVE_OK;
 }
 
 void conclave_interrupt(conclave_t *handle) {

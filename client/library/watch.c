@@ -38,7 +38,14 @@ const char *conclave_what_name(enum conclave_what what) {
     return known ? names[what] : "unknown";
 }
 
-void handle_tell_event(const struct handle_watch *watch, struct conclave_event event) {
+// True: the callback has added to the queue.
+static bool call_back(const struct handle_watch *watch, const struct conclave_event *event) {
+    HANDLE_CALLBACK(watch->handle);
+    watch->on_event(watch->context, event);
+    return callback.filler.has_added;
+}
+
+void handle_tell_event(struct handle_watch *watch, struct conclave_event event) {
     char name[WIRE_NAME_MAX + 1];
     char value[WIRE_VALUE_MAX + 1];
     event.name = memcpy(name, event.name, event.name_length);
@@ -48,13 +55,19 @@ void handle_tell_event(const struct handle_watch *watch, struct conclave_event e
         value[event.value_length] = 0;
     }
     struct handle_watch copy = *watch;
-    HANDLE_CALLBACK(copy.handle);
-    copy.on_event(copy.context, &event);
+    handle_wake(copy.handle, copy.waiter);
+    bool queued = call_back(&copy, &event);
+    if (queued && watch->id == copy.id) watch->queued = true;
+}
+
+bool handle_watch_is_paused(const struct handle_watch *watch) {
+    return watch->queued && queue_is_full(watch->handle->queue);
 }
 
 void handle_end_watch(struct handle_watch *slot, uint16_t status, uint64_t revision) {
     struct handle_watch watch = *slot;
     slot->id = 0;
+    handle_wake(watch.handle, watch.waiter);
     HANDLE_CALLBACK(watch.handle);
     if (watch.on_end) watch.on_end(watch.context, (enum conclave_status)status, revision);
 }
@@ -86,6 +99,10 @@ static void on_end(void *context, uint16_t status, uint64_t revision) {
     handle_end_watch(context, status, revision);
 }
 
+static bool is_paused(void *context) {
+    return handle_watch_is_paused(context);
+}
+
 struct handle_watch *handle_find_watch(const conclave_t *handle, uint64_t id) {
     for (uint32_t i = 0; i < handle->watch_count; i++) {
         if (handle->watches[i].id == id) return &handle->watches[i];
@@ -110,6 +127,7 @@ enum conclave_status conclave_watch_open(conclave_t *handle, const struct concla
         .from = watch->from,
         .on_event = on_event,
         .on_end = on_end,
+        .is_paused = is_paused,
         .context = slot,
     };
     uint64_t opened = 0;

@@ -1,37 +1,52 @@
 // A cache that is never stale. A value is valid for the token under which it was read: each write needs the
 // exclusive lock, so the next reader gets a new token.
+#include <pthread.h>
 #include <string.h>
 
 #include "conclave.h"
 
-static enum conclave_status acquire(const struct conclave_cache *cache, bool shared,
-                                    uint64_t wait_ms, uint64_t *token) {
-    struct conclave_lock_options options = {
-        .shared = shared, .wait_ms = wait_ms, .keep_ms = CONCLAVE_KEEP_FOREVER};
-    return conclave_lock_acquire_with(cache->handle, cache->name, cache->lease, &options, token);
+static enum conclave_status acquire(const struct conclave_cache *cache,
+                                    enum conclave_grant_kind kind, uint64_t wait_ms,
+                                    struct conclave_grant *grant) {
+    struct conclave_grant_options options = {
+        .lease = cache->lease, .kind = kind, .wait_ms = wait_ms, .keep_ms = CONCLAVE_KEEP_FOREVER};
+    return conclave_grant_acquire(cache->handle, cache->name, &options, grant);
 }
 
-static enum conclave_status load(struct conclave_cache *cache, uint64_t token) {
+static void release_at_once(void *grant) {
+    (void)conclave_grant_release_start(grant, NULL, NULL);
+}
+
+static enum conclave_status load(struct conclave_cache *cache, const struct conclave_grant *grant) {
     struct conclave_key key = {.value = ""};
     char room[CONCLAVE_ROOM_BYTES];
     enum conclave_status status = conclave_get(cache->handle, cache->name, &key, room, sizeof room);
     if (status != CONCLAVE_OK && status != CONCLAVE_NOT_FOUND) return status;
     // The program may have kept this lock exclusively. Its next write must not get the same token.
-    status =
-        conclave_lock_downgrade_start(cache->handle, cache->name, cache->lease, token, NULL, NULL);
-    cache->token = status == CONCLAVE_OK ? token : 0;
+    status = conclave_grant_downgrade_start(grant, NULL, NULL);
+    cache->token = status == CONCLAVE_OK ? grant->token : 0;
     cache->revision = key.modified;
     cache->value_length = key.value_length;
     memcpy(cache->value, key.value, key.value_length + 1u);
     return CONCLAVE_OK;
 }
 
-enum conclave_status conclave_cache_get(struct conclave_cache *cache, uint64_t wait_ms) {
-    uint64_t token;
-    enum conclave_status status = acquire(cache, true, wait_ms, &token);
+static enum conclave_status refresh(struct conclave_cache *cache, uint64_t wait_ms) {
+    struct conclave_grant grant;
+    volatile enum conclave_status status = acquire(cache, CONCLAVE_SHARED, wait_ms, &grant);
     if (status != CONCLAVE_OK) return status;
-    if (token != cache->token) status = load(cache, token);
-    (void)conclave_lock_release_under(cache->handle, cache->name, token, cache->lease);
+    pthread_cleanup_push(release_at_once, &grant); // this is a setjmp()
+    if (grant.token != cache->token) status = load(cache, &grant);
+    (void)conclave_grant_release(&grant);
+    pthread_cleanup_pop(0);
+    return status;
+}
+
+enum conclave_status conclave_cache_get(struct conclave_cache *cache, uint64_t wait_ms) {
+    pthread_testcancel();
+    bool hit = cache->token != 0 &&
+               conclave_lock_kept(cache->handle, cache->name, cache->lease) == cache->token;
+    enum conclave_status status = hit ? CONCLAVE_OK : refresh(cache, wait_ms);
     return status == CONCLAVE_OK && cache->revision == 0 ? CONCLAVE_NOT_FOUND : status;
 }
 
@@ -53,13 +68,15 @@ static enum conclave_status store(const struct conclave_cache *cache, uint64_t t
 
 enum conclave_status conclave_cache_put(struct conclave_cache *cache, const void *value,
                                         uint32_t value_length, uint64_t wait_ms) {
-    uint64_t token;
+    struct conclave_grant grant;
     if (value_length > CONCLAVE_VALUE_MAX) return CONCLAVE_TOO_LARGE;
-    enum conclave_status status = acquire(cache, false, wait_ms, &token);
+    volatile enum conclave_status status = acquire(cache, CONCLAVE_EXCLUSIVE, wait_ms, &grant);
     if (status != CONCLAVE_OK) return status;
     // No reader of this handle may get the writer's token.
     (void)conclave_lock_give_back(cache->handle, cache->name, cache->lease);
-    status = store(cache, token, value, value_length);
-    (void)conclave_lock_release_under(cache->handle, cache->name, token, cache->lease);
+    pthread_cleanup_push(release_at_once, &grant);
+    status = store(cache, grant.token, value, value_length);
+    (void)conclave_grant_release(&grant);
+    pthread_cleanup_pop(0);
     return status;
 }

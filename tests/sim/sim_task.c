@@ -326,7 +326,7 @@ static uint16_t take_several(struct task *task, uint64_t wait_ms, struct call *c
         if (i > 0) task->more[task->more_count++] = name;
     }
     return engine_acquire_all(client->engine, client_clock(client), wanted, length, task->lease->id,
-                              wait_ms, on_acquired, call);
+                              wait_ms, NULL, on_acquired, call);
 }
 
 void task_take(struct task *task) {
@@ -350,7 +350,7 @@ void task_take(struct task *task) {
     bool several =
         task->name < SIM_NAMES && !task->again && !task->wishes && sim_strikes(sim, SIM_SEVERAL);
     uint64_t kept = task->wishes && sim_draw(sim, 2)
-                        ? engine_reuse_kept(client->engine, client_clock(client), &want)
+                        ? engine_reuse_kept(client->engine, client_clock(client), &want, NULL)
                         : 0;
     if (kept != 0) {
         task->again = false;

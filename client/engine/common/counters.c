@@ -80,6 +80,8 @@ static const char *const counter_names[] = {
     [ENGINE_COUNT_DISAGREEMENTS] = "disagreements",
     [ENGINE_COUNT_KEPT_CLOSED] = "kept_closed",
     [ENGINE_COUNT_FENCES_VOIDED] = "fences_voided",
+    [ENGINE_COUNT_WATCH_PAUSES] = "watch_pauses",
+    [ENGINE_COUNT_ABANDONED] = "abandoned",
 };
 static_assert(sizeof counter_names / sizeof *counter_names == ENGINE_COUNTERS,
               "every counter has a name");

@@ -47,6 +47,13 @@ static inline struct engine_wishes engine_wish(uint64_t keep_ns, conclave_wanted
     return (struct engine_wishes){bits, keep_ns, on_wanted, context};
 }
 
+// The callbacks of a *use*: one acquire that has an id of its own. It is a struct conclave_grant.
+struct engine_user {
+    conclave_grant_lost_fn on_lost;
+    conclave_grant_wanted_fn on_wanted;
+    void *context;
+};
+
 struct engine_options {
     uint64_t endpoints[ENGINE_ENDPOINTS_MAX]; // wire_endpoint_pack()
     uint32_t endpoint_count;                  // 1 to ENGINE_ENDPOINTS_MAX
@@ -80,7 +87,10 @@ struct engine_options {
     // The same for `on_wanted`.
     void (*tell_wanted)(void *context, struct engine_wishes wishes, const char *name,
                         uint64_t token);
-    void *context; // for these five functions
+    // A use is lost for this reason, or WIRE_WANTED. Required for uses.
+    void (*tell_user)(void *context, const struct engine_user *user, uint64_t use, uint64_t token,
+                      uint16_t reason);
+    void *context; // for these six functions
 };
 
 struct engine_result {
@@ -95,6 +105,7 @@ struct engine_result {
     uint64_t lease;    // for operations on leases and locks
     WIRE_REPLY_NUMBERS;
     uint64_t index;
+    uint64_t use;           // of an acquire or conversion up with WIRE_OK, if it has one
     uint64_t first_sent_ns; // 0: never sent
     uint64_t round_trip_ns; // 0: sent more than once, or never
     uint32_t attempts;
@@ -148,6 +159,8 @@ struct engine_acquire_options {
     uint64_t lease;
     uint64_t wait_ms;            // as `amount` of WIRE_OP_LOCK_ACQUIRE
     struct engine_wishes wishes; // only for a lock
+    // Not NULL: the result has a use. That needs a lease that the engine renews. `wishes` has no callback then.
+    const struct engine_user *user;
 };
 
 struct engine_release_options {
@@ -175,6 +188,7 @@ struct grant_reference { // stays valid when the grant is dropped. Zeros: none
 
 struct engine_convert_options {
     struct engine_release_options grant; // of a lock, with its lease
+    uint64_t use;                        // instead of `grant`
     uint8_t mode;                        // WIRE_MODE_EXCLUSIVE or _SHARED
     uint64_t wait_ms;
 };
@@ -219,6 +233,8 @@ struct engine_watch_options { // conclave/watch.h describes watches
     // May be NULL. Called after each burst of events, and whenever a node answers without events. A
     // mirror gets such an answer at its start, and whenever `touched` has advanced.
     engine_progress_fn on_progress;
+    // May be NULL. While it returns true, the watch asks for no more events.
+    bool (*is_paused)(void *context);
 };
 
 // ---------------------------------------------------------------- counters
@@ -303,6 +319,8 @@ enum engine_counter {
     ENGINE_COUNT_DISAGREEMENTS, // the first f + 1 replies from the log were not equal
     ENGINE_COUNT_KEPT_CLOSED,   // because a write that they fence had no answer
     ENGINE_COUNT_FENCES_VOIDED, // writes with the token of a use that had ended
+    ENGINE_COUNT_WATCH_PAUSES,  // questions that had to wait for the caller
+    ENGINE_COUNT_ABANDONED,     // the caller counts them with engine_note()
     ENGINE_COUNTERS
 };
 const char *engine_counter_name(uint32_t counter); // NULL: there is no such counter

@@ -167,7 +167,8 @@ static uint16_t clear_names(struct engine_locks *locks, const void *list, uint32
 }
 
 uint16_t acquire_all_start(struct engine_locks *locks, const void *list, uint32_t length,
-                           uint64_t lease, uint64_t wait_ms, engine_done_fn done, void *context) {
+                           uint64_t lease, uint64_t wait_ms, const struct engine_user *user,
+                           engine_done_fn done, void *context) {
     bool bounded = wait_ms != WIRE_WAIT_FOREVER;
     uint32_t count = length <= WIRE_VALUE_MAX ? count_locks(list, length) : 0;
     if (count == 0 || lease == 0 || (bounded && wait_ms > WIRE_WAIT_MS_MAX)) {
@@ -178,9 +179,10 @@ uint16_t acquire_all_start(struct engine_locks *locks, const void *list, uint32_
             .op = WIRE_OP_ACQUIRE_ALL, .status = WIRE_LEASE_EXPIRED, .lease = lease};
         return request_finish_later(locks->requests, &lost, done, context);
     }
-    uint16_t status = clear_names(locks, list, length, lease);
+    uint16_t status = user ? lease_status(locks, lease) : WIRE_OK;
+    if (status == WIRE_OK) status = clear_names(locks, list, length, lease);
     if (status != WIRE_OK) return status;
-    struct engine_claim *claim = claim_new(locks, NULL, count, lease);
+    struct engine_claim *claim = claim_new(locks, NULL, count, lease, user);
     if (!claim) return ENGINE_LIMIT;
     claim->wanted = requests_take_block(locks->requests);
     claim->wanted_length = (uint16_t)length;

@@ -50,7 +50,11 @@ void claim_finish(struct engine_locks *locks, struct engine_claim *claim,
     list_remove(&claim->by_lease);
     list_append(&locks->free_claims, &claim->by_name);
     locks->kept.local_claims -= claim->was_local;
-    if (claim->converts) convert_ended(locks, claim, &result);
+    if (claim->use && result.status == WIRE_OK) result.use = claim->use;
+    if (claim->converts)
+        convert_ended(locks, claim, &result);
+    else if (claim->use && result.status != WIRE_OK)
+        use_free(use_find(locks, claim->use));
     local_wake_next(locks, &claim->name, claim->lease);
     if (done) done(context, &result);
 }
@@ -78,6 +82,11 @@ void claim_granted(struct engine_locks *locks, struct engine_claim *claim,
         return;
     }
     bool kept = lease_remaining_ns(locks, locks->requests->now_ns, claim->lease) > 0;
+    if (!kept && claim->use) { // the lease was handed over, and nobody would release the grant
+        orphan_create(locks, claim, answer);
+        claim_fail(locks, claim, WIRE_LEASE_EXPIRED);
+        return;
+    }
     if (kept && claim->lock_count) add_all_grants(locks, claim, answer->token);
     struct engine_grant *grant =
         kept && !claim->lock_count ? grant_add(locks, claim, answer->token) : NULL;
@@ -226,6 +235,15 @@ void claim_queued(struct engine_locks *locks, struct engine_claim *claim,
     claim_wake_at(claim, locks->requests->now_ns); // it may have been cancelled meanwhile
 }
 
+// A shared use listens only so that later readers don't join it while a writer waits. A cluster below
+// FEATURE_KEPT_LOCKS refuses that.
+static bool can_do_without_wishes(const struct engine_locks *locks,
+                                  const struct engine_claim *claim,
+                                  const struct engine_result *answer) {
+    return answer->status == WIRE_BAD_REQUEST && claim->use && !claim->converts &&
+           claim->wishes.bits == WIRE_WISH_LISTEN && !use_find(locks, claim->use)->user.on_wanted;
+}
+
 static void on_answered(void *context, const struct engine_result *result) {
     struct engine_claim *claim = context;
     struct engine_locks *locks = claim->locks;
@@ -234,6 +252,9 @@ static void on_answered(void *context, const struct engine_result *result) {
         claim_granted(locks, claim, result);
     } else if (result->status == WIRE_QUEUED) {
         claim_queued(locks, claim, result);
+    } else if (can_do_without_wishes(locks, claim, result)) {
+        claim->wishes.bits = 0;
+        claim_request_late(locks, claim);
     } else if (keep_relieve_cluster(locks, result) && claim->name.space == WIRE_SPACE_LOCK) {
         claim_request_late(locks, claim);
     } else {
@@ -275,10 +296,12 @@ struct engine_claim *claim_for(const struct engine_locks *locks, const struct en
 }
 
 struct engine_claim *claim_new(struct engine_locks *locks, const struct engine_name *name,
-                               uint32_t count, uint64_t lease) {
+                               uint32_t count, uint64_t lease, const struct engine_user *user) {
     // There must be slots for all grants if all claims are granted.
     bool room = locks->claimed + count <= locks->free_grants.count || keep_make_room(locks, count);
-    if (!room || locks->requests->owned >= locks->requests->options.operations) {
+    uint32_t parts = user ? max_u32(count, 1) : 0;
+    if (!room || parts > locks->free_uses.count ||
+        locks->requests->owned >= locks->requests->options.operations) {
         requests_count(locks->requests, ENGINE_COUNT_LIMIT);
         return NULL;
     }
@@ -290,6 +313,7 @@ struct engine_claim *claim_new(struct engine_locks *locks, const struct engine_n
     claim->lease = lease;
     claim->known_revision = locks->requests->newest;
     claim->locks = locks;
+    if (user) claim->use = use_reserve(locks, parts, user);
     if (name) name_set(&claim->name, name->space, name->text, name->length);
     list_append(name_bucket(locks, name, lease), &claim->by_name);
     list_append(&locks->new_claims, &claim->by_lease);
@@ -381,12 +405,13 @@ void claim_request_late(struct engine_locks *locks, struct engine_claim *claim) 
 }
 
 // Does a new acquire queue behind the lease's grant and its other claim? Both may be NULL.
-static bool takes_turns(const struct engine_wishes *wishes, const struct engine_grant *grant,
-                        const struct engine_claim *other) {
+static bool takes_turns(const struct engine_acquire_options *options,
+                        const struct engine_grant *grant, const struct engine_claim *other) {
+    bool excludes = options->wishes.bits != 0 || options->user;
     if (other)
         return other->lock_count == 0 &&
-               (wishes->bits != 0 || other->wishes.bits != 0 || other->was_local);
-    return grant && (wishes->bits != 0 || grant->wishes.bits != 0 || grant->depth == 0);
+               (excludes || other->wishes.bits != 0 || other->use || other->was_local);
+    return grant && (excludes || grant->wishes.bits != 0 || grant->uses.first || grant->depth == 0);
 }
 
 uint16_t claim_start(struct engine_locks *locks, const struct engine_acquire_options *options,
@@ -400,18 +425,28 @@ uint16_t claim_start(struct engine_locks *locks, const struct engine_acquire_opt
     struct engine_name name;
     name_set(&name, options->space, options->name, options->name_length);
     bool kept = lease_remaining_ns(locks, locks->requests->now_ns, options->lease) > 0;
-    if (!kept && options->wishes.bits != 0) return lease_status(locks, options->lease);
+    if (!kept && (options->wishes.bits != 0 || options->user))
+        return lease_status(locks, options->lease);
     struct engine_grant *grant =
         grant_table_is_empty(locks) ? NULL : grant_find(locks, &name, options->lease);
+    if (grant && grant->depth == 0 && options->space == WIRE_SPACE_ELECTION) { // it is going back
+        if (!keep_evict(locks, grant)) return ENGINE_LIMIT;
+        grant = NULL;
+    }
     const struct engine_claim *other = claim_for(locks, &name, options->lease);
-    bool local = takes_turns(&options->wishes, grant, other);
+    bool local = takes_turns(options, grant, other);
+    if (local && options->space == WIRE_SPACE_ELECTION) return WIRE_BUSY;
     if (!local && grant && kept) return acquire_again(locks, options, grant, done, context);
     if (!local && other) return WIRE_BUSY;
-    struct engine_claim *claim = claim_new(locks, &name, local ? 0 : 1, options->lease);
+    struct engine_claim *claim =
+        claim_new(locks, &name, local ? 0 : 1, options->lease, options->user);
     if (!claim) return ENGINE_LIMIT;
     claim->mode = options->mode;
     claim->permits = options->permits;
     claim->wishes = options->wishes;
+    if (options->user && options->space == WIRE_SPACE_LOCK &&
+        (options->user->on_wanted || options->mode == WIRE_MODE_SHARED))
+        claim->wishes.bits |= WIRE_WISH_LISTEN;
     claim_set_caller(locks, claim, options->wait_ms, done, context);
     if (local)
         local_begin(locks, claim);
@@ -449,18 +484,38 @@ static bool claim_is_queued(const struct engine_claim *claim) {
            claim->state == CLAIM_CANCELLING;
 }
 
-void claim_give_up(struct engine_locks *locks, const void *context) {
+void claim_cut_short(struct engine_locks *locks, struct engine_claim *claim) {
+    struct engine_result end = {0};
+    if (claim->state == CLAIM_REQUESTED && claim->request->attempts > 0) {
+        end.session = claim->request->wire.session;
+        end.sequence = claim->request->wire.sequence;
+    }
+    if (end.session != 0 || claim_is_queued(claim)) orphan_create(locks, claim, &end);
+    claim_fail(locks, claim, WIRE_CANCELLED);
+}
+
+// An orphan would cost the use its shared lock. So the conversion goes on without its caller.
+static void leave_conversion(struct engine_locks *locks, struct engine_claim *claim) {
+    engine_done_fn done = claim->done;
+    void *context = claim->context;
+    claim->done = NULL;
+    claim->context = NULL;
+    (void)cancel_soon(locks, claim);
+    if (done)
+        done(context, &(struct engine_result){.op = claim_op(claim), .status = WIRE_CANCELLED});
+}
+
+bool claim_give_up(struct engine_locks *locks, const void *context) {
     for (uint32_t i = 0; i < locks->requests->options.operations; i++) {
         struct engine_claim *claim = &locks->claims[i];
         if (claim->state == CLAIM_FREE || claim->context != context) continue;
-        struct engine_result end = {0};
-        if (claim->state == CLAIM_REQUESTED && claim->request->attempts > 0) {
-            end.session = claim->request->wire.session;
-            end.sequence = claim->request->wire.sequence;
-        }
-        if (end.session != 0 || claim_is_queued(claim)) orphan_create(locks, claim, &end);
-        claim_fail(locks, claim, WIRE_CANCELLED);
+        if (claim->converts && claim->use)
+            leave_conversion(locks, claim);
+        else
+            claim_cut_short(locks, claim);
+        return true;
     }
+    return false;
 }
 
 // ---------------------------------------------------------------- events
@@ -575,6 +630,8 @@ void claim_tick(struct engine_locks *locks, struct timer *timer) {
     struct engine_claim *claim = OBJECT_OF(timer, engine_claim, timer);
     if (claim->state == CLAIM_ABANDONED) {
         claim_fail(locks, claim, WIRE_UNKNOWN);
+    } else if (claim->ends_use) {
+        claim_cut_short(locks, claim);
     } else if (can_cancel(claim)) {
         cancel_claim(locks, claim);
     } else if (claim->state == CLAIM_LOCAL) {

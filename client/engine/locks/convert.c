@@ -15,7 +15,10 @@ uint16_t convert_down(struct engine_locks *locks, struct engine_grant *grant, en
     if (grant->open_writes > 0)
         fence_close(locks, grant); // its readers would not wait for the cluster
     if (grant->mode == WIRE_MODE_EXCLUSIVE) list_remove(&grant->recalled); // as at the cluster
-    if (grant->used_mode == WIRE_MODE_EXCLUSIVE) grant->told = TOLD_NOTHING;
+    if (grant->used_mode == WIRE_MODE_EXCLUSIVE) {
+        grant->told = TOLD_NOTHING;
+        EACH(engine_use, use, &grant->uses, link) use->told_wanted = false;
+    }
     grant->mode = grant->used_mode = WIRE_MODE_SHARED;
     local_wake_next(locks, &grant->name, grant->lease);
     return WIRE_OK;
@@ -27,13 +30,16 @@ void convert_for_readers(struct engine_locks *locks, struct engine_grant *grant)
         (void)convert_down(locks, grant, NULL, NULL);
 }
 
-static uint16_t convert_up(struct engine_locks *locks, struct engine_grant *grant, uint64_t wait_ms,
-                           engine_done_fn done, void *context) {
+static uint16_t convert_up(struct engine_locks *locks, struct engine_grant *grant,
+                           const struct engine_convert_options *options, engine_done_fn done,
+                           void *context) {
+    uint64_t wait_ms = options->wait_ms;
     if (wait_ms != WIRE_WAIT_FOREVER && wait_ms > WIRE_WAIT_MS_MAX) return WIRE_BAD_REQUEST;
-    struct engine_claim *claim = claim_new(locks, &grant->name, 0, grant->lease);
+    struct engine_claim *claim = claim_new(locks, &grant->name, 0, grant->lease, NULL);
     if (!claim) return ENGINE_LIMIT;
     claim_set_caller(locks, claim, wait_ms, done, context);
     claim->converts = grant->token;
+    claim->use = options->use;
     claim->wishes = grant->wishes;
     grant->upgrade = claim;
     struct list *queue = claim->by_name.list;
@@ -43,18 +49,35 @@ static uint16_t convert_up(struct engine_locks *locks, struct engine_grant *gran
     return WIRE_OK;
 }
 
-uint16_t convert_start(struct engine_locks *locks, const struct engine_convert_options *options,
-                       engine_done_fn done, void *context) {
-    uint16_t status = lease_status(locks, options->grant.lease);
+static uint16_t find_by_token(const struct engine_locks *locks,
+                              const struct engine_release_options *options,
+                              struct engine_grant **found) {
+    uint16_t status = lease_status(locks, options->lease);
     if (status != WIRE_OK) return status;
-    struct engine_grant *grant = grant_find_released(locks, &options->grant);
+    const struct engine_grant *grant = *found = grant_find_released(locks, options);
     if (!grant || grant->depth == 0) return WIRE_NOT_HOLDER;
     bool reentered = grant->depth > 1 && grant->wishes.bits == 0;
-    if (reentered || grant->mode == WIRE_MODE_PERMIT) return WIRE_MISMATCH;
+    return reentered || grant_has_only_uses(grant) ? WIRE_MISMATCH : WIRE_OK;
+}
+
+static uint16_t find_by_use(const struct engine_locks *locks, uint64_t id,
+                            struct engine_grant **found) {
+    if (!use_is_held(locks, locks->requests->now_ns, id)) return WIRE_NOT_HOLDER;
+    const struct engine_use *use = use_find(locks, id);
+    *found = use->grant;
+    return use->next || use->grant->name.space != WIRE_SPACE_LOCK ? WIRE_MISMATCH : WIRE_OK;
+}
+
+uint16_t convert_start(struct engine_locks *locks, const struct engine_convert_options *options,
+                       engine_done_fn done, void *context) {
+    struct engine_grant *grant = NULL;
+    uint16_t status = options->use ? find_by_use(locks, options->use, &grant)
+                                   : find_by_token(locks, &options->grant, &grant);
+    if (status != WIRE_OK) return status;
+    if (grant->mode == WIRE_MODE_PERMIT) return WIRE_MISMATCH;
     if (options->mode == WIRE_MODE_SHARED)
         return grant->upgrade ? WIRE_BUSY : convert_down(locks, grant, done, context);
-    return grant->upgrade ? WIRE_CONFLICT
-                          : convert_up(locks, grant, options->wait_ms, done, context);
+    return grant->upgrade ? WIRE_CONFLICT : convert_up(locks, grant, options, done, context);
 }
 
 // The orphan will release the exclusive grant, if there is one. Then no shared grant is left either.
@@ -62,12 +85,20 @@ void convert_ended(struct engine_locks *locks, const struct engine_claim *claim,
                    struct engine_result *result) {
     struct engine_grant *grant = grant_find(locks, &claim->name, claim->lease);
     if (claim->orphaned) result->status = WIRE_UNKNOWN;
+    if (result->use && !use_find(locks, result->use)) { // it was released or lost a moment ago
+        if (grant) keep_leave(locks, grant);
+        *result = (struct engine_result){.op = result->op, .status = WIRE_CANCELLED};
+        return;
+    }
     if (!grant || grant->token != claim->converts) return;
     grant->upgrade = NULL;
     if (claim->orphaned) {
+        use_lose_all(grant, WIRE_UNKNOWN);
         grant->wishes.on_wanted = NULL;
         keep_give_back(locks, grant);
         keep_end_use(locks, grant);
+    } else if (claim->ends_use) {
+        keep_leave(locks, grant);
     } else { // checks have meant nothing while it was being converted
         grant_suspect(locks, grant);
         if (result->status != WIRE_OK) convert_for_readers(locks, grant);

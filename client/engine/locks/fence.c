@@ -17,7 +17,7 @@ enum engine_standing fence_begin(struct engine_locks *locks, const char *name, u
         if (grant->token != token || !name_is(&grant->name, WIRE_SPACE_LOCK, name, length))
             continue;
         *(grant->depth > 0 ? &used : &unused) = grant;
-        if (grant->depth == 0 || grant->wishes.bits == 0) continue;
+        if (grant->depth == 0 || (grant->wishes.bits == 0 && !grant->uses.first)) continue;
         if (fence->grant) {
             fence_close(locks, grant);
         } else {

@@ -36,6 +36,8 @@ void grant_suspect(struct engine_locks *locks, struct engine_grant *grant) {
 }
 
 void grant_drop(struct engine_locks *locks, struct engine_grant *grant) {
+    if (grant->uses.first)
+        use_lose_all(grant, WIRE_NO_LEASE); // unless the caller knew a better reason
     list_remove(&grant->suspect);
     list_remove(&grant->by_lease);
     list_append(&locks->free_grants, &grant->by_name);
@@ -63,6 +65,8 @@ struct engine_grant *grant_add(struct engine_locks *locks, const struct engine_c
     bool converted = slot && claim->converts;
     uint8_t state = converted ? slot->state : GRANT_OPEN;
     struct engine_wishes wishes = converted ? slot->wishes : claim->wishes;
+    struct engine_use *upgraded = converted ? OBJECT_OF(slot->uses.first, engine_use, link) : NULL;
+    if (upgraded) list_remove(&upgraded->link);
     if (slot) grant_drop(locks, slot);
     slot = OBJECT_OF(list_pop(&locks->free_grants), engine_grant, by_name);
     assert(slot); // claim_new() has counted the slots
@@ -87,6 +91,13 @@ struct engine_grant *grant_add(struct engine_locks *locks, const struct engine_c
     }
     list_append(bucket, &slot->by_name);
     list_append(lease_bucket(locks, slot->lease), &slot->by_lease);
+    if (upgraded) {
+        upgraded->grant = NULL;
+        upgraded->told_wanted = false;
+        use_attach(upgraded, slot);
+    } else if (claim->use && !claim->converts) {
+        use_attach(use_find(locks, claim->use), slot);
+    }
     if (wishes.bits == 0) return slot;
     wanted_listen(locks, slot);
     // The event that it is wanted may have come before the grant was known.
@@ -98,17 +109,21 @@ struct engine_grant *grant_add(struct engine_locks *locks, const struct engine_c
 
 static void report_taken(struct engine_locks *locks, struct engine_grant *grant, uint16_t reason) {
     struct engine_grant copy = *grant;
+    use_lose_all(grant, reason);
     grant_drop(locks, grant);
     requests_count(locks->requests, ENGINE_COUNT_TAKEN);
     if (locks->requests->options.taken && copy.depth > 0) {
         locks->requests->options.taken(locks->requests->options.context, copy.name.space,
                                        copy.name.text, copy.name.length, copy.token, reason);
     }
+    use_tell(locks);
 }
 
 bool grant_event(struct engine_locks *locks, const struct wire_event *event) {
     uint16_t reason = event->status == WIRE_NOT_HOLDER ? WIRE_FORCED : event->status;
-    if (reason != WIRE_PREEMPTED && reason != WIRE_FORCED) return false;
+    // Another session has released or converted it. Only a check tells whether that was one of ours.
+    bool is_stale = reason == WIRE_STALE_TOKEN;
+    if (reason != WIRE_PREEMPTED && reason != WIRE_FORCED && !is_stale) return false;
     // The reply that reports this grant may still be on its way.
     lease_note_taken(locks, event->lease, event->index);
     bool found = false;
@@ -116,6 +131,7 @@ bool grant_event(struct engine_locks *locks, const struct wire_event *event) {
         if (grant->lease != event->lease || grant->claim != event->claim) continue;
         found = true;
         grant_suspect(locks, grant);
+        if (is_stale) continue;
         if (grant->lock_count > 0) continue; // the event does not say which lock it means
         report_taken(locks, grant, reason);
         return true;
@@ -180,15 +196,18 @@ void grant_tick(struct engine_locks *locks) {
     }
 }
 
-void grant_drop_lease(struct engine_locks *locks, uint64_t lease) {
+void grant_drop_lease(struct engine_locks *locks, uint64_t lease, uint16_t reason) {
     EACH(engine_grant, grant, lease_bucket(locks, lease), by_lease) {
-        if (grant->lease == lease) grant_drop(locks, grant);
+        if (grant->lease != lease) continue;
+        use_lose_all(grant, reason);
+        grant_drop(locks, grant);
     }
 }
 
 void grant_inherit_lease(struct engine_locks *locks, uint64_t lease) {
     EACH(engine_grant, grant, lease_bucket(locks, lease), by_lease) {
         if (grant->lease != lease) continue;
+        use_lose_all(grant, WIRE_UNKNOWN);
         grant_drop(locks, grant);
         grant->state = GRANT_INHERITED;
         list_append(&locks->inherited, &grant->by_name);
@@ -257,7 +276,13 @@ static bool is_inherited(const struct engine_locks *locks, const struct engine_g
     return false;
 }
 
-// The grant has other users, or is kept.
+// For a release by token. Such a release can't mean one use that has an id, so it ends them all. Once the
+// lease is overdue, only the cluster knows whether the work was protected.
+static bool outlives_release(const struct engine_locks *locks, const struct engine_grant *grant) {
+    if (grant->depth == 1 && !grant_is_kept(grant)) return false;
+    return !grant_has_only_uses(grant) && !lease_is_overdue(locks, grant->lease);
+}
+
 static uint16_t release_locally(struct engine_locks *locks, struct engine_grant *grant,
                                 engine_done_fn done, void *context) {
     struct engine_result result = {.op = WIRE_OP_RELEASE,
@@ -278,9 +303,7 @@ uint16_t grant_release(struct engine_locks *locks, const struct engine_release_o
         return request_finish_later(locks->requests, &refusal, done, context);
     }
     if (grant && grant->upgrade && grant->depth == 1) return WIRE_BUSY;
-    // Once the lease is overdue, only the cluster knows whether the work was protected.
-    if (grant && (grant->depth != 1 || grant_is_kept(grant)) &&
-        !lease_is_overdue(locks, grant->lease))
+    if (grant && outlives_release(locks, grant))
         return release_locally(locks, grant, done, context);
     struct engine_call call = {
         .op = WIRE_OP_RELEASE,
@@ -291,8 +314,10 @@ uint16_t grant_release(struct engine_locks *locks, const struct engine_release_o
         .token = options->token,
     };
     uint16_t status = request_start(locks->requests, &call, done, context);
-    if (status == WIRE_OK && grant) grant_drop(locks, grant);
-    return status;
+    if (status != WIRE_OK || !grant) return status;
+    if (grant->uses.first) use_lose_all(grant, WIRE_FORCED);
+    grant_drop(locks, grant);
+    return WIRE_OK;
 }
 
 uint64_t grant_held_token(const struct engine_locks *locks, uint64_t now_ns, uint8_t space,

@@ -14,7 +14,8 @@ static bool lease_is_alive(const struct engine_locks *locks, const struct engine
 }
 
 bool keep_admits(const struct engine_grant *grant, uint8_t mode) {
-    if (grant->wishes.bits == 0 || grant->state == GRANT_CLOSED || grant->told == TOLD_WANTED)
+    if (grant->state != GRANT_OPEN || grant->told == TOLD_WANTED) return false;
+    if (grant->wishes.bits == 0 && (!grant->uses.first || grant->name.space != WIRE_SPACE_LOCK))
         return false;
     if (mode == WIRE_MODE_SHARED) return grant->depth == 0 || grant->used_mode == mode;
     return grant->depth == 0 && grant->mode == mode;
@@ -58,11 +59,17 @@ void keep_leave(struct engine_locks *locks, struct engine_grant *grant) {
     keep_end_use(locks, grant);
 }
 
-uint64_t keep_reuse(struct engine_locks *locks, const struct engine_acquire_options *options) {
+uint64_t keep_reuse(struct engine_locks *locks, const struct engine_acquire_options *options,
+                    uint64_t *use) {
     struct engine_grant *grant =
         grant_find_text(locks, options->space, options->name, options->name_length, options->lease);
     if (!grant || !keep_admits(grant, options->mode) || !lease_is_alive(locks, grant)) return 0;
     if (locks->kept.local_claims > 0 && claim_for(locks, &grant->name, grant->lease)) return 0;
+    if (options->user) {
+        if (!locks->free_uses.first) return 0;
+        *use = use_reserve(locks, 1, options->user);
+        use_attach(use_find(locks, *use), grant);
+    }
     keep_use(locks, grant, options->mode, &options->wishes);
     return grant->token;
 }
@@ -70,7 +77,7 @@ uint64_t keep_reuse(struct engine_locks *locks, const struct engine_acquire_opti
 bool keep_release(struct engine_locks *locks, const struct engine_release_options *options,
                   bool *goes_back) {
     struct engine_grant *grant = grant_find_released(locks, options);
-    if (!grant || !grant_is_kept(grant) || grant->depth == 0 ||
+    if (!grant || !grant_is_kept(grant) || grant->depth == grant->uses.count ||
         (grant->upgrade && grant->depth == 1) || !lease_is_alive(locks, grant))
         return false;
     keep_end_use(locks, grant);

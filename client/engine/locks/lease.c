@@ -87,11 +87,12 @@ static void free_lease(struct engine_locks *locks, struct engine_lease *lease) {
     list_append(&locks->free_leases, &lease->by_id);
 }
 
-static void drop_grants(struct engine_locks *locks, const struct engine_lease *lease) {
+static void drop_grants(struct engine_locks *locks, const struct engine_lease *lease,
+                        uint16_t reason) {
     if (lease->copied)
         grant_inherit_lease(locks, lease->id);
     else
-        grant_drop_lease(locks, lease->id);
+        grant_drop_lease(locks, lease->id, reason);
 }
 
 static void lose_lease(struct engine_locks *locks, struct engine_lease *lease, uint16_t reason) {
@@ -99,12 +100,13 @@ static void lose_lease(struct engine_locks *locks, struct engine_lease *lease, u
     free_lease(locks, lease);
     remember_lost(locks, &lost);
     requests_count(locks->requests, ENGINE_COUNT_LEASES_LOST);
-    drop_grants(locks, &lost);
+    drop_grants(locks, &lost, reason);
     if (lost.lost && locks->requests->options.tell_lost)
         locks->requests->options.tell_lost(locks->requests->options.context, lost.lost,
                                            lost.lost_context, lost.id, reason);
     else if (lost.lost)
         lost.lost(lost.lost_context, lost.id, (enum conclave_status)reason);
+    use_tell(locks);
     claim_fail_lease(locks, lost.id, WIRE_LEASE_EXPIRED);
 }
 
@@ -344,7 +346,7 @@ bool lease_forget(struct engine_locks *locks, uint64_t id) {
     if (forget_lost(locks, id)) return true;
     struct engine_lease *lease = find_lease(locks, id);
     if (!lease || lease->state == LEASE_OPENING) return false;
-    if (lease_is_overdue(locks, id)) drop_grants(locks, lease);
+    if (lease_is_overdue(locks, id)) drop_grants(locks, lease, WIRE_UNKNOWN);
     free_lease(locks, lease);
     grant_leave_lease(locks, id);
     return true;
@@ -372,7 +374,7 @@ uint16_t lease_close(struct engine_locks *locks, uint64_t id, engine_done_fn don
                              : revoke_lease(locks, id, kept && lease->delay_ms > 0, done, context);
     if (status != WIRE_OK) return status;
     claim_lease_closing(locks, id);
-    if (!copied) grant_drop_lease(locks, id);
+    if (!copied) grant_drop_lease(locks, id, WIRE_NO_LEASE);
     (void)lease_forget(locks, id);
     return WIRE_OK;
 }

@@ -1,5 +1,5 @@
-// The queue inside the engine. A lease has only one claim on a name at the cluster, so acquires with wishes
-// take turns here. Their order is that of locks.claims_by_name. Only the first one acts: it uses the grant that
+// The queue inside the engine. A lease has only one claim on a name at the cluster, so uses, and acquires with
+// wishes, take turns here. Their order is that of locks.claims_by_name. Only the first one acts: it uses the grant that
 // the engine has, or goes to the cluster if there is none.
 #include "private.h"
 
@@ -27,6 +27,7 @@ static bool take_turn(struct engine_locks *locks, struct engine_claim *claim,
         claim_request_late(locks, claim);
     } else if (!claim->converts && keep_admits(grant, claim->mode)) {
         keep_use(locks, grant, claim->mode, &claim->wishes);
+        if (claim->use) use_attach(use_find(locks, claim->use), grant);
         claim_finish(locks, claim, &(struct engine_result){.token = grant->token});
     } else {
         return false;
@@ -57,7 +58,7 @@ void local_tick(struct engine_locks *locks, struct engine_claim *claim) {
     struct engine_grant *grant = grant_find(locks, &claim->name, claim->lease);
     const struct engine_claim *first = claim_for(locks, &claim->name, claim->lease);
     bool renewed = lease_remaining_ns(locks, locks->requests->now_ns, claim->lease) > 0;
-    if (claim->lease_closing || (claim->wishes.bits != 0 && !renewed)) {
+    if (claim->lease_closing || ((claim->wishes.bits != 0 || claim->use) && !renewed)) {
         claim_fail(locks, claim, WIRE_LEASE_EXPIRED);
         return;
     }

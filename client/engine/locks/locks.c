@@ -26,6 +26,7 @@ void locks_place(struct engine_locks *locks, struct layout *layout,
     locks->grants_by_lease = layout_hash_table(layout, options->leases);
     locks->kept.by_token = layout_hash_table(layout, options->locks);
     locks->kept.timers = layout_timers(layout, options->locks);
+    locks->uses = layout_array(layout, uses_max(options), sizeof *locks->uses);
     locks->leases = layout_array(layout, options->leases, sizeof *locks->leases);
     locks->leases_by_id = layout_hash_table(layout, options->leases);
     locks->lease_timers = layout_timers(layout, options->leases);
@@ -40,6 +41,8 @@ void locks_begin(struct engine_locks *locks) {
         list_append(&locks->free_orphans, &locks->orphan_slots[i].link);
     for (uint32_t i = options->locks; i-- > 0;)
         list_append(&locks->free_grants, &locks->grants[i].by_name);
+    for (uint32_t i = uses_max(options); i-- > 0;)
+        list_append(&locks->free_uses, &locks->uses[i].link);
     for (uint32_t i = options->leases; i-- > 0;)
         list_append(&locks->free_leases, &locks->leases[i].by_id);
 }
@@ -48,6 +51,7 @@ void locks_begin(struct engine_locks *locks) {
 void locks_tick(struct engine_locks *locks) {
     const struct engine_requests *requests = locks->requests;
     TIMERS_FIRE(&locks->lease_timers, requests->now_ns, lease_tick, locks);
+    if (locks->untold_uses.first) use_tell(locks);
     if (locks->suspects.first) grant_tick(locks);
     TIMERS_FIRE(&locks->claim_timers, requests->now_ns, claim_tick, locks);
     TIMERS_FIRE(&locks->kept.timers, requests->now_ns, keep_tick, locks);

@@ -10,6 +10,7 @@
 //   wanted.c       how a holder learns that its lock is wanted
 //   local.c        acquires that take turns inside the engine
 //   convert.c      from shared to exclusive, and back
+//   use.c          acquires that have an id of their own
 //   fence.c        writes that must not outlast their use of a kept lock
 //
 // engine.h describes the functions without a comment.
@@ -52,11 +53,12 @@ uint64_t lease_remaining_ns(const struct engine_locks *locks, uint64_t now_ns, u
 uint16_t claim_start(struct engine_locks *locks, const struct engine_acquire_options *options,
                      engine_done_fn done, void *context);
 uint16_t acquire_all_start(struct engine_locks *locks, const void *list, uint32_t length,
-                           uint64_t lease, uint64_t wait_ms, engine_done_fn done, void *context);
+                           uint64_t lease, uint64_t wait_ms, const struct engine_user *user,
+                           engine_done_fn done, void *context);
 uint16_t claim_cancel(struct engine_locks *locks, uint8_t space, const char *name,
                       uint32_t name_length, uint64_t lease);
 uint16_t claim_cancel_with(struct engine_locks *locks, const void *context);
-void claim_give_up(struct engine_locks *locks, const void *context);
+bool claim_give_up(struct engine_locks *locks, const void *context);
 
 uint16_t grant_release(struct engine_locks *locks, const struct engine_release_options *options,
                        engine_done_fn done, void *context);
@@ -64,7 +66,13 @@ uint64_t grant_held_token(const struct engine_locks *locks, uint64_t now_ns, uin
                           const char *name, uint32_t name_length);
 uint16_t convert_start(struct engine_locks *locks, const struct engine_convert_options *options,
                        engine_done_fn done, void *context);
-uint64_t keep_reuse(struct engine_locks *locks, const struct engine_acquire_options *options);
+uint64_t keep_reuse(struct engine_locks *locks, const struct engine_acquire_options *options,
+                    uint64_t *use);
+bool use_is_held(const struct engine_locks *locks, uint64_t now_ns, uint64_t id);
+bool use_describe(const struct engine_locks *locks, uint64_t id, uint32_t index,
+                  struct engine_release_options *grant);
+uint16_t use_release(struct engine_locks *locks, uint64_t id, engine_done_fn done, void *context);
+bool use_release_kept(struct engine_locks *locks, uint64_t id, bool *goes_back);
 bool keep_release(struct engine_locks *locks, const struct engine_release_options *options,
                   bool *goes_back);
 enum engine_standing fence_begin(struct engine_locks *locks, const char *name, uint32_t length,

@@ -38,6 +38,8 @@ static inline void claim_set_caller(const struct engine_locks *locks, struct eng
     claim->context = context;
 }
 uint64_t claim_wait_left_ms(const struct engine_locks *locks, const struct engine_claim *claim);
+// Ends it with WIRE_CANCELLED, and leaves an orphan if the cluster may have it.
+void claim_cut_short(struct engine_locks *locks, struct engine_claim *claim);
 void claim_request_late(struct engine_locks *locks, struct engine_claim *claim); // not a campaign
 void claim_granted(struct engine_locks *locks, struct engine_claim *claim,
                    const struct engine_result *answer);
@@ -50,7 +52,7 @@ void claim_fail(struct engine_locks *locks, struct engine_claim *claim, uint16_t
 // A new claim for one name, or for several locks if name is NULL. Returns NULL if the caller has
 // reached a limit.
 struct engine_claim *claim_new(struct engine_locks *locks, const struct engine_name *name,
-                               uint32_t count, uint64_t lease);
+                               uint32_t count, uint64_t lease, const struct engine_user *user);
 static inline void claim_wake_at(struct engine_claim *claim, uint64_t time_ns) {
     timer_wake_at(&claim->locks->claim_timers, &claim->timer, time_ns);
 }
@@ -95,7 +97,8 @@ bool grant_event(struct engine_locks *locks,
 // Why the cluster took away a grant whose lease is alive, if it no longer knows the reason.
 uint16_t grant_taken_reason(const struct engine_name *name, uint8_t mode);
 void grant_suspect_lease(struct engine_locks *locks, uint64_t lease); // all its grants
-void grant_drop_lease(struct engine_locks *locks, uint64_t lease); // all its grants; no callbacks
+// All its grants; no callbacks. Their uses are lost for this reason.
+void grant_drop_lease(struct engine_locks *locks, uint64_t lease, uint16_t reason);
 // Like grant_drop_lease(), but remembers them for as long as their slots are not needed.
 void grant_inherit_lease(struct engine_locks *locks, uint64_t lease);
 void grant_tick(struct engine_locks *locks);
@@ -117,6 +120,9 @@ static inline struct grant_reference grant_refer(struct engine_grant *grant) {
 }
 static inline bool grant_is_there(struct grant_reference reference) {
     return reference.grant && reference.grant->generation == reference.generation;
+}
+static inline bool grant_has_only_uses(const struct engine_grant *grant) {
+    return grant->depth > 0 && grant->depth == grant->uses.count;
 }
 static inline bool grant_is_kept(const struct engine_grant *grant) {
     return (grant->wishes.bits & WIRE_WISH_KEEP) != 0;
@@ -149,6 +155,20 @@ bool keep_relieve_cluster(struct engine_locks *locks, const struct engine_result
 void keep_forget(struct engine_locks *locks, struct engine_grant *grant); // it is being dropped
 void keep_tick(struct engine_locks *locks, struct timer *timer);
 void keep_start_returns(struct engine_locks *locks);
+
+// ---- use.c
+static inline uint32_t uses_max(const struct engine_options *options) {
+    return options->locks + options->operations;
+}
+// For a claim of so many locks. Returns its id. There must be enough in locks.free_uses.
+uint64_t use_reserve(struct engine_locks *locks, uint32_t count, const struct engine_user *user);
+struct engine_use *use_find(const struct engine_locks *locks, uint64_t id); // NULL: it has ended
+void use_attach(struct engine_use *use, struct engine_grant *grant);        // its next lock
+void use_free(struct engine_use *use);
+// These two only take note, and use_tell() calls back. A lost use no longer counts as a user of the grant.
+void use_lose_all(struct engine_grant *grant, uint16_t reason);
+void use_want_all(struct engine_grant *grant);
+void use_tell(struct engine_locks *locks);
 
 // ---- fence.c
 void fence_close(struct engine_locks *locks, struct engine_grant *grant); // a write may come late

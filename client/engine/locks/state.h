@@ -37,6 +37,7 @@ struct engine_claim {
     bool tries_once;     // the caller does not want to wait
     bool was_local;
     bool orphaned;
+    bool ends_use;           // a conversion up whose use has been released
     bool tries_repeatedly;   // several locks: the cluster is too old to queue for them
     uint8_t lock_count;      // several locks: how many, in `wanted`. 0: one, in `name`
     uint8_t reserved_grants; // none while it is CLAIM_LOCAL
@@ -52,6 +53,7 @@ struct engine_claim {
     uint64_t wait_ends_ns;   // when the cluster should have ended the wait; may be NEVER
     uint64_t deadline_ns;    // when the engine no longer expects an answer; may be NEVER
     uint64_t converts;       // the token of the grant that it replaces; 0: none
+    uint64_t use;            // that it is for; 0: none
     struct engine_wishes wishes;
     uint64_t poll_ns;
     uint64_t poll_interval_ns;
@@ -135,6 +137,7 @@ struct engine_grant {             // a lock or leadership that the caller holds
     uint64_t token;
     struct link by_name; // or in locks.free_grants
     struct link by_lease;
+    struct list uses;    // the parts of those among its `depth` users that have an id
     struct link suspect; // in locks.suspects
     struct engine_locks *locks;
     struct engine_wishes wishes;
@@ -146,6 +149,32 @@ struct engine_grant {             // a lock or leadership that the caller holds
     struct link unused; // in engine_kept.unused or .due
     struct link by_token;
     struct link recalled;
+};
+
+enum use_state {
+    USE_FREE = 0,
+    USE_RESERVED, // for a claim
+    USE_HELD,
+    USE_LOST,      // with several locks, it may still have the others
+    USE_RELEASING, // its id is no longer valid
+};
+
+// use.c. A use has one of these for each of its locks, and the first one stands for all.
+struct engine_use {
+    struct engine_use *first, *next;
+    struct engine_grant *grant; // NULL: not yet, or no longer
+    struct link link;           // in grant.uses or locks.free_uses
+    uint32_t generation;        // a part of its id
+    // Only in the first one.
+    uint8_t state; // enum use_state
+    bool told_wanted;
+    uint8_t releases; // that are open
+    uint16_t status;  // of the loss or the release
+    uint64_t token;
+    struct link untold; // in locks.untold_uses
+    struct engine_user user;
+    engine_done_fn done; // of the release
+    struct engine_locks *locks;
 };
 
 #define KEPT_RETURNS_MAX 16u // open at once. The rest of a session's window is for the caller
@@ -232,6 +261,10 @@ struct engine_locks {
     uint32_t checks;      // grants that the cluster is being asked for
 
     struct engine_kept kept;
+
+    struct engine_use *uses;
+    struct list free_uses;
+    struct list untold_uses; // lost or wanted
 
     struct engine_lease *leases;
     struct list free_leases;

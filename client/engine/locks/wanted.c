@@ -12,7 +12,8 @@ void wanted_listen(struct engine_locks *locks, struct engine_grant *grant) {
     lease_listen(locks, grant->lease);
 }
 
-static void call_back(struct engine_locks *locks, const struct engine_grant *grant) {
+static void call_back(struct engine_locks *locks, struct engine_grant *grant) {
+    use_want_all(grant);
     if (!grant->wishes.on_wanted || grant->returning) return;
     char name[WIRE_NAME_MAX + 1] = {0};
     memcpy(name, grant->name.text, grant->name.length);

@@ -48,6 +48,7 @@ struct engine_watch {
     engine_event_fn on_event;
     engine_watch_end_fn on_end;
     engine_progress_fn on_progress;
+    bool (*is_paused)(void *context);
     struct watch_feed feed;
     struct watch_mirror mirror;
     void *context;

@@ -22,6 +22,7 @@
 #define LOCATE_ATTEMPTS_MAX 4u
 #define WATCH_WAIT_MS       1000u // limits the delay by a lost packet or a dead node
 #define REFUSED_PAUSE_NS    (100 * MS_NS)
+#define PAUSED_NS           (10 * MS_NS)
 #define SEARCH_WAIT_MS      100u
 
 // ---------------------------------------------------------------- events
@@ -310,6 +311,7 @@ uint16_t watch_open(struct engine_watches *watches, const struct engine_watch_op
     watch->on_event = options->on_event;
     watch->on_end = options->on_end;
     watch->on_progress = options->on_progress;
+    watch->is_paused = options->is_paused;
     watch->context = options->context;
     watch->feed.flags = (options->mirrors ? WIRE_FEED_MIRROR | WIRE_FEED_PARTS : 0) |
                         (options->parts ? WIRE_FEED_PARTS : 0);
@@ -373,6 +375,11 @@ static void ask_for_events(struct engine_watches *watches, struct engine_watch *
 void watch_tick(struct engine_watches *watches, struct timer *timer) {
     struct engine_watch *watch = OBJECT_OF(timer, engine_watch, timer);
     if (!timer_is_due(&watches->timers, timer, watch->ask_ns, watches->requests->now_ns)) return;
+    if (watch->state == WATCH_RUNNING && watch->is_paused && watch->is_paused(watch->context)) {
+        requests_count(watches->requests, ENGINE_COUNT_WATCH_PAUSES);
+        timer_wake_at(&watches->timers, timer, watches->requests->now_ns + PAUSED_NS);
+        return;
+    }
     if (watch->state == WATCH_READING)
         watch->request = watch_read_revision(watches, on_revision_read, watch);
     if (watch->state == WATCH_LOCATING) locate_start(watches, watch);

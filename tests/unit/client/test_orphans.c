@@ -46,7 +46,7 @@ static struct engine_result acquire_a_and_b(struct harness *h, uint64_t lease, u
     }
     struct outcome outcome = {0};
     uint16_t started = engine_acquire_all(h->engine, h->now_ns, list, sizeof list, lease, wait_ms,
-                                          outcome_done, &outcome);
+                                          NULL, outcome_done, &outcome);
     return finish(h, started, &outcome);
 }
 

@@ -263,7 +263,7 @@ static void slow_callback_program(void) {
     conclave_t *handle = open_handle();
     CHECK(conclave_get_start(handle, "k", be_slow, NULL) == CONCLAVE_OK);
     UNTIL(entered == 1);
-    CHECK(!conclave_lock_held(handle, "k", NULL) && finished == 1);
+    CHECK(conclave_lease_forget(handle, 1) == CONCLAVE_NO_LEASE && finished == 1);
     conclave_close(handle);
 }
 

@@ -30,7 +30,7 @@ static uint16_t start(struct harness *h, const char *names, uint64_t lease, uint
     struct list wanted = list(names);
     *outcome = (struct outcome){.harness = h};
     return engine_acquire_all(h->engine, h->now_ns, wanted.bytes, wanted.length, lease, wait_ms,
-                              outcome_done, outcome);
+                              NULL, outcome_done, outcome);
 }
 
 static uint64_t acquire(struct harness *h, const char *name, uint64_t lease) {

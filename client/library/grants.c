@@ -1,0 +1,128 @@
+// struct conclave_grant, which the engine calls a use.
+#include "blocking.h"
+
+static_assert((int)CONCLAVE_SHARED == (int)WIRE_MODE_SHARED &&
+                  (int)CONCLAVE_PERMIT == (int)WIRE_MODE_PERMIT,
+              "the same numbers");
+static_assert(sizeof(struct conclave_grant_options) ==
+                  offsetof(struct conclave_grant_options, value) + sizeof(void *),
+              "no padding at the end");
+
+static bool options_fit(const struct conclave_grant_options *options) {
+    if (!options || !SIZED_FITS(options) || (uint32_t)options->kind > CONCLAVE_LEADERSHIP)
+        return false;
+    if (!handle_times_fit(options->wait_ms, options->keep_ms)) return false;
+    if (options->permits > UINT16_MAX ||
+        (options->permits != 0) != (options->kind == CONCLAVE_PERMIT))
+        return false;
+    if (options->more_count > 0 &&
+        (options->kind != CONCLAVE_EXCLUSIVE || options->more_count >= CONCLAVE_ALL_MAX ||
+         !options->more_names))
+        return false;
+    if ((options->keep_ms || options->on_wanted) &&
+        (options->kind > CONCLAVE_SHARED || options->more_count > 0))
+        return false;
+    if (options->kind != CONCLAVE_LEADERSHIP)
+        return !options->policy && !options->priority && !options->value_length;
+    return (uint32_t)options->policy <= CONCLAVE_PREEMPT &&
+           (options->value || !options->value_length);
+}
+
+struct acquire {
+    struct engine_acquire_options options;
+    struct engine_user user;
+    const struct conclave_grant_options *given;
+};
+
+static enum conclave_status
+read_options(const char *name, const struct conclave_grant_options *from, struct acquire *to) {
+    if (!options_fit(from)) return CONCLAVE_BAD_REQUEST;
+    if (from->value_length > CONCLAVE_VALUE_MAX) return CONCLAVE_TOO_LARGE;
+    bool leads = from->kind == CONCLAVE_LEADERSHIP;
+    to->given = from;
+    to->user = (struct engine_user){from->on_lost, from->on_wanted, from->context};
+    to->options = (struct engine_acquire_options){
+        .space = leads ? WIRE_SPACE_ELECTION : WIRE_SPACE_LOCK,
+        .mode = leads ? (uint8_t)from->policy : (uint8_t)from->kind,
+        .permits = (uint16_t)from->permits,
+        .priority = from->priority,
+        .name = name,
+        .value = from->value,
+        .value_length = (uint16_t)from->value_length,
+        .lease = from->lease,
+        .wait_ms = from->wait_ms,
+        .wishes = engine_wish(handle_keep_ns(from->keep_ms), NULL, NULL),
+        .user = &to->user,
+    };
+    return handle_take_name(name, &to->options.name_length) ? CONCLAVE_OK : CONCLAVE_BAD_REQUEST;
+}
+
+// Nobody could release a grant that nobody hears of.
+static enum conclave_status start_acquire(conclave_t *handle, const struct acquire *acquire,
+                                          conclave_done_fn done, void *context) {
+    const struct conclave_grant_options *given = acquire->given;
+    if (!done) return CONCLAVE_BAD_REQUEST;
+    if (given->more_count == 0) return handle_acquire(handle, &acquire->options, done, context);
+    const char *names[CONCLAVE_ALL_MAX] = {acquire->options.name};
+    memcpy(names + 1, given->more_names, given->more_count * sizeof *names);
+    return handle_acquire_all(handle, names, 1 + given->more_count, given->lease, given->wait_ms,
+                              &acquire->user, done, context);
+}
+
+enum conclave_status conclave_grant_acquire_start(conclave_t *handle, const char *name,
+                                                  const struct conclave_grant_options *options,
+                                                  conclave_done_fn done, void *context) {
+    struct acquire acquire;
+    enum conclave_status status = read_options(name, options, &acquire);
+    return status == CONCLAVE_OK ? start_acquire(handle, &acquire, done, context) : status;
+}
+
+enum conclave_status conclave_grant_acquire(conclave_t *handle, const char *name,
+                                            const struct conclave_grant_options *options,
+                                            struct conclave_grant *grant) {
+    struct acquire acquire;
+    if (!grant) return blocking_refuse(CONCLAVE_BAD_REQUEST);
+    *grant = (struct conclave_grant){.handle = handle};
+    enum conclave_status status = read_options(name, options, &acquire);
+    if (status != CONCLAVE_OK) return blocking_refuse(status);
+    pthread_testcancel(); // it is postponed in callbacks
+    if (options->more_count == 0 && options->kind <= CONCLAVE_SHARED)
+        grant->token = handle_reuse_kept(handle, &acquire.options, &grant->id);
+    if (grant->token != 0) return CONCLAVE_OK;
+    struct waiter waiter = {0};
+    status = WAIT_FOR(&waiter, start_acquire, handle, &acquire);
+    if (status == CONCLAVE_OK) *grant = waiter.result.grant;
+    return status;
+}
+
+bool conclave_grant_held(const struct conclave_grant *grant) {
+    if (!grant->id) return false;
+    HANDLE_READ(grant->handle);
+    return owner_is_here(&grant->handle->owner) &&
+           engine_use_is_held(grant->handle->engine, handle_now_ns(), grant->id);
+}
+
+static enum conclave_status start_release(conclave_t *handle, uint64_t use, conclave_done_fn done,
+                                          void *context) {
+    HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
+    struct handle_target target;
+    if (!handle_take_call(handle, done, context, &target)) return CONCLAVE_LIMIT;
+    return handle_started(
+        handle, &target,
+        engine_use_release(handle->engine, handle_now_ns(), use, target.done, target.call));
+}
+
+enum conclave_status conclave_grant_release_start(const struct conclave_grant *grant,
+                                                  conclave_done_fn done, void *context) {
+    return grant->id ? start_release(grant->handle, grant->id, done, context) : CONCLAVE_NOT_HOLDER;
+}
+
+enum conclave_status conclave_grant_release(const struct conclave_grant *grant) {
+    if (!grant->id) return CONCLAVE_NOT_HOLDER;
+    if (handle_release_kept_use(grant->handle, grant->id)) return CONCLAVE_OK;
+    struct waiter waiter = {0};
+    enum conclave_status status = WAIT_FOR(&waiter, start_release, grant->handle, grant->id);
+    if (status != CONCLAVE_LIMIT) return status;
+    status = start_release(grant->handle, grant->id, NULL, NULL);
+    return status == CONCLAVE_OK ? CONCLAVE_UNKNOWN : status;
+}

@@ -1,0 +1,18 @@
+// Copies a result or an event with all that it points to, so that it outlives its callback.
+#ifndef CONCLAVE_CLIENT_RESULT_COPY_H
+#define CONCLAVE_CLIENT_RESULT_COPY_H
+
+#include "conclave.h"
+
+struct copier {   // run a copy twice: first without memory, which counts its bytes
+    char *memory; // aligned to 8
+    size_t bytes; // used so far; a multiple of 8
+};
+
+// Without memory, these return NULL. So does copy_text() for NULL.
+const struct conclave_result *copy_result(struct copier *copier,
+                                          const struct conclave_result *result);
+const struct conclave_event *copy_event(struct copier *copier, const struct conclave_event *event);
+const char *copy_text(struct copier *copier, const char *text);
+
+#endif
