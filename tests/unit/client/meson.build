@@ -1,6 +1,6 @@
 # The tests of the engine share a virtual network and a cluster without Raft.
 names = ['engine', 'seek', 'locks', 'holding', 'orphans', 'several', 'watch', 'groups', 'session', 'many',
-  'timers', 'feed', 'refusals', 'commit']
+  'timers', 'feed', 'refusals', 'commit', 'keeping']
 fakes = ['fake_cluster.c', 'fake_watch.c', 'harness.c', '../../../dataplane/node/watch/watch_past.c']
 sources = fakes
 foreach name : names
@@ -54,7 +54,8 @@ test('client_library', files('library.sh'), suite: 'unit', timeout: 60,
     meson.project_build_root() / 'meson-private'])
 
 # The library itself against three real nodes on loopback.
-names = ['live', 'call', 'recipes', 'follower', 'handles', 'fork', 'threads', 'program', 'stack', 'large', 'kept']
+names = ['live', 'call', 'recipes', 'follower', 'handles', 'fork', 'threads', 'program', 'stack', 'large', 'kept',
+  'grants', 'queue']
 sources = ['live.c']
 foreach name : names
   sources += 'test_' + name + '.c'
@@ -63,7 +64,7 @@ program = executable('unit_library', sources,
   dependencies: [suite_dep, client_dep, threads])
 foreach name : names
   test('client_' + name, program, args: ['client_' + name, conclave_cli], timeout: 120,
-    suite: name in ['threads', 'program', 'kept'] ? ['unit', 'threads'] : 'unit')
+    suite: name in ['threads', 'program', 'kept', 'grants'] ? ['unit', 'threads'] : 'unit')
 endforeach
 test('client_clocks', executable('test_client_clocks', 'test_clocks.c', 'live.c',
     dependencies: [client_dep, cmocka, threads]),

@@ -1,0 +1,173 @@
+// The completion queue, with three real nodes.
+#include <poll.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "live.h"
+#include "suite.h"
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, open_handles, close_handles)
+#define WAIT_MS    20000
+
+#define TAG(number) ((void *)&tags[number])
+
+static char tags[1000];
+static conclave_t *c, *other;
+static conclave_queue_t *queue;
+static struct conclave_grant_options options;
+
+static int open_handles(void **state) {
+    struct conclave_options handle = {.endpoints = live_endpoints(),
+                                      .background = true,
+                                      .on_taken = conclave_queue_taken,
+                                      .context = TAG(9),
+                                      .operations = 1000};
+    ok(conclave_queue_open(&queue));
+    ok(conclave_open(&handle, &c, NULL));
+    conclave_use_queue(c, queue);
+    other = live_open();
+    options = (struct conclave_grant_options){.on_lost = conclave_queue_grant_lost,
+                                              .on_wanted = conclave_queue_wanted,
+                                              .context = TAG(2)};
+    ok(conclave_lease_open(c,
+                           &(struct conclave_lease_options){600000,
+                                                            .on_lost = conclave_queue_lease_lost,
+                                                            .context = TAG(3), .note = "noted"},
+                           &options.lease));
+    return 0;
+}
+
+static int close_handles(void **state) {
+    (void)conclave_lease_revoke(other, options.lease);
+    conclave_close(c);
+    conclave_close(other);
+    conclave_queue_close(queue);
+    return 0;
+}
+
+static const struct conclave_completion *expect(enum conclave_completion_kind kind,
+                                                const void *context) {
+    const struct conclave_completion *next = conclave_queue_take(queue, WAIT_MS);
+    assert_non_null(next);
+    assert_int_equal(next->kind, kind);
+    assert_ptr_equal(next->context, context);
+    return next;
+}
+
+static bool is_readable(int wait_ms) {
+    return poll(&(struct pollfd){conclave_queue_fd(queue), POLLIN}, 1, wait_ms) == 1;
+}
+
+static uint64_t counter(const char *name) {
+    uint32_t i = 0;
+    while (strcmp(conclave_client_counter_name(i), name) != 0) i++;
+    return conclave_client_counter(c, i);
+}
+
+static void the_descriptor_says_when_to_take(void **state) {
+    assert_false(is_readable(0));
+    assert_null(conclave_queue_take(queue, 5));
+    for (int i = 0; i < 1000; i++) conclave_queue_post(queue, TAG(i));
+    assert_true(is_readable(0));
+    for (int i = 0; i < 1000; i++) (void)expect(CONCLAVE_COMPLETION_POST, TAG(i));
+    assert_null(conclave_queue_take(queue, 0));
+    assert_false(is_readable(0));
+}
+
+static void notices_arrive_in_their_order(void **state) {
+    ok(conclave_grant_acquire_start(c, "a", &options, conclave_queue_done, TAG(1)));
+    struct conclave_grant grant = expect(CONCLAVE_COMPLETION_DONE, TAG(1))->result->grant;
+    is(CONCLAVE_WOULD_BLOCK, conclave_lock_acquire(other, "a", live_lease(other, 10000), 0, NULL));
+    assert_int_equal(expect(CONCLAVE_COMPLETION_WANTED, TAG(2))->grant.id, grant.id);
+    ok(conclave_lock_force_release(other, "a", 0, NULL));
+    assert_string_equal(expect(CONCLAVE_COMPLETION_TAKEN, TAG(9))->name, "a");
+    is(CONCLAVE_FORCED, expect(CONCLAVE_COMPLETION_GRANT_LOST, TAG(2))->status);
+    ok(conclave_lease_revoke(other, options.lease));
+    assert_int_not_equal(conclave_grant_acquire(c, "a", &options, &grant), CONCLAVE_OK);
+    assert_int_equal(expect(CONCLAVE_COMPLETION_LEASE_LOST, TAG(3))->lease, options.lease);
+}
+
+static void results_outlive_their_callbacks(void **state) {
+    ok(conclave_put(c, "listed/a", "1", 1, NULL, NULL, NULL));
+    ok(conclave_put(c, "listed/b", "22", 2, NULL, NULL, NULL));
+    ok(conclave_grant_acquire(c, "placed", &options, &(struct conclave_grant){0}));
+    ok(conclave_range_start(c, "listed/", "", 0, false, conclave_queue_done, TAG(1)));
+    assert_true(is_readable(WAIT_MS));
+    ok(conclave_places_start(c, CONCLAVE_SPACE_LOCK, "placed", 0, conclave_queue_done, TAG(4)));
+    ok(conclave_put(c, "listed/b", "other", 5, NULL, NULL, NULL));
+    const struct conclave_result *result = expect(CONCLAVE_COMPLETION_DONE, TAG(1))->result;
+    assert_int_equal(result->listed, 2);
+    assert_string_equal(result->keys[1].name, "listed/b");
+    assert_string_equal(result->entries[1].value, "22");
+    result = expect(CONCLAVE_COMPLETION_DONE, TAG(4))->result;
+    assert_string_equal(result->places[0].name, "placed");
+    assert_string_equal(result->places[0].holder.note, "noted");
+}
+
+static void an_abandoned_result_leaves_the_queue_with_its_lock(void **state) {
+    options.on_wanted = NULL;
+    ok(conclave_grant_acquire_start(c, "a", &options, conclave_queue_done, TAG(1)));
+    assert_true(is_readable(WAIT_MS));
+    ok(conclave_abandon(c, TAG(1)));
+    is(CONCLAVE_NOT_FOUND, conclave_abandon(c, TAG(1)));
+    assert_null(conclave_queue_take(queue, 0));
+    uint64_t lease = live_lease(other, 60000);
+    ok(conclave_lock_acquire(other, "a", lease, WAIT_MS, NULL));
+    ok(conclave_lease_close(other, lease));
+}
+
+static void a_full_queue_pauses_watches_but_takes_results(void **state) {
+    struct conclave_watch watch = {.space = CONCLAVE_SPACE_KEY,
+                                   .name = "watched",
+                                   .on_event = conclave_queue_event,
+                                   .on_end = conclave_queue_end,
+                                   .context = TAG(5)};
+    const uint32_t posts = CONCLAVE_QUEUE_BYTES / sizeof(struct conclave_completion);
+    uint64_t id;
+    for (uint32_t i = 0; i < posts; i++) conclave_queue_post(queue, NULL);
+    ok(conclave_watch_open(c, &watch, &id));
+    ok(conclave_put(c, "watched", "1", 1, NULL, NULL, NULL));
+    soon(c, counter("watch_pauses") > 0);
+    ok(conclave_put(c, "watched", "2", 1, NULL, NULL, NULL));
+    ok(conclave_time_start(c, conclave_queue_done, TAG(1)));
+    ok(conclave_put(c, "unwatched", "", 0, NULL, NULL, NULL));
+    assert_int_equal(counter("watch_events"), 1);
+    int events = 0, results = 0;
+    while (events < 2 || results < 1) {
+        const struct conclave_completion *next = conclave_queue_take(queue, WAIT_MS);
+        assert_non_null(next);
+        if (next->event) assert_int_equal(*(const char *)next->event->value, '1' + events++);
+        results += next->result != NULL;
+    }
+}
+
+static void a_child_has_an_empty_queue_of_its_own(void **state) {
+    int status, fd = conclave_queue_fd(queue);
+    conclave_queue_post(queue, TAG(1));
+    pid_t child = fork();
+    if (child == 0)
+        _exit(conclave_queue_take(queue, 0) || is_readable(0) || conclave_queue_fd(queue) != fd);
+    assert_int_equal(waitpid(child, &status, 0), child);
+    assert_int_equal(status, 0);
+    assert_true(is_readable(0));
+    (void)expect(CONCLAVE_COMPLETION_POST, TAG(1));
+}
+
+SUITE(client_queue) {
+    const struct CMUnitTest tests[] = {
+        TEST(the_descriptor_says_when_to_take),
+        TEST(notices_arrive_in_their_order),
+        TEST(results_outlive_their_callbacks),
+        TEST(an_abandoned_result_leaves_the_queue_with_its_lock),
+        TEST(a_full_queue_pauses_watches_but_takes_results),
+        TEST(a_child_has_an_empty_queue_of_its_own),
+    };
+    live_conclave = argv[1];
+    return cmocka_run_group_tests(tests, live_start, live_stop);
+}
