@@ -43,16 +43,17 @@ int main(int argc, char **argv) {
         conclave_dpdk_open(dpdk, &options, &c, error) != CONCLAVE_OK)
         rte_exit(1, "%s\n", error);
 
-    uint64_t lease = 0, token = 0;
+    struct conclave_grant_options lock = {.wait_ms = 10000};
+    struct conclave_grant grant;
     struct conclave_lease_options keep = {.ttl_ms = 10000};
-    enum conclave_status status = conclave_lease_open(c, &keep, &lease);
-    if (status == CONCLAVE_OK) status = conclave_lock_acquire(c, "orders", lease, 10000, &token);
+    enum conclave_status status = conclave_lease_open(c, &keep, &lock.lease);
+    if (status == CONCLAVE_OK) status = conclave_grant_acquire(c, "orders", &lock, &grant);
     if (status != CONCLAVE_OK) rte_exit(1, "%s\n", conclave_status_sentence(status));
-    printf("holding orders with token %" PRIu64 "\n", token);
+    printf("holding orders with token %" PRIu64 "\n", grant.token);
     // The main loop: conclave_process() calls poll_queue(), and renews the lease.
-    for (int i = 0; i < 1000 && conclave_lease_remaining_ms(c, lease) > 0; i++) conclave_process(c);
+    for (int i = 0; i < 1000 && conclave_grant_held(&grant); i++) conclave_process(c);
 
-    conclave_lease_close(c, lease);
+    conclave_lease_close(c, lock.lease);
     conclave_close(c);
     conclave_dpdk_stop(dpdk);
     return 0;

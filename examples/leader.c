@@ -28,9 +28,10 @@ static void work_a_little(uint64_t token) {
 }
 
 static enum conclave_status stand_by(conclave_t *c, const char *address, uint64_t *lease,
-                                     uint64_t *token) {
+                                     struct conclave_grant *grant) {
     struct conclave_lease_options keep = {.ttl_ms = 3000};
-    struct conclave_campaign_options options = {
+    struct conclave_grant_options options = {
+        .kind = CONCLAVE_LEADERSHIP,
         .wait_ms = CONCLAVE_WAIT_FOREVER,
         .value = address, // `conclave leader scheduler` prints it
         .value_length = (uint32_t)strlen(address),
@@ -38,7 +39,8 @@ static enum conclave_status stand_by(conclave_t *c, const char *address, uint64_
     enum conclave_status status = conclave_lease_open(c, &keep, lease);
     if (status != CONCLAVE_OK) return status;
     fprintf(stderr, "standing by\n");
-    return conclave_campaign(c, "scheduler", *lease, &options, token);
+    options.lease = *lease;
+    return conclave_grant_acquire(c, "scheduler", &options, grant);
 }
 
 int main(int argc, char **argv) {
@@ -47,18 +49,20 @@ int main(int argc, char **argv) {
     conclave_t *c = NULL;
     if (conclave_open(&options, &c, error) != CONCLAVE_OK) return fprintf(stderr, "%s\n", error), 1;
 
-    uint64_t lease = 0, token = 0;
-    enum conclave_status status = stand_by(c, argc > 1 ? argv[1] : "", &lease, &token);
+    uint64_t lease = 0;
+    struct conclave_grant grant;
+    enum conclave_status status = stand_by(c, argc > 1 ? argv[1] : "", &lease, &grant);
     if (status != CONCLAVE_OK) return fprintf(stderr, "%s\n", conclave_status_sentence(status)), 1;
     (void)signal(SIGTERM, on_signal); // from now on, hand over before the exit
-    fprintf(stderr, "token %" PRIu64 ": leading\n", token);
+    fprintf(stderr, "token %" PRIu64 ": leading\n", grant.token);
     bool leading = true;
     while (leading && !told_to_end) {
-        work_a_little(token);
+        work_a_little(grant.token);
         conclave_pump(c, 20); // renews the lease
-        leading = conclave_leading(c, "scheduler", NULL);
+        leading = conclave_grant_held(&grant);
     }
-    fprintf(stderr, "token %" PRIu64 ": %s\n", token, leading ? "handed over" : "lost the lead");
+    fprintf(stderr, "token %" PRIu64 ": %s\n", grant.token,
+            leading ? "handed over" : "lost the lead");
     (void)conclave_lease_close(c, lease); // the next process can lead at once
     conclave_close(c);
     return leading ? 0 : 1;

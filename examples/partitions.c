@@ -35,21 +35,23 @@ static enum conclave_status find_place(conclave_t *c, const char *me, uint32_t *
 // Releases partitions that now belong to others, and acquires ours. CONCLAVE_QUEUED: another
 // process still holds one of ours.
 static enum conclave_status share_out(conclave_t *c, const char *me, uint64_t lease, char *mine) {
-    uint64_t members = 0, token = 0;
+    static struct conclave_grant grants[PARTITIONS];
+    const struct conclave_grant_options lock = {.lease = lease};
+    uint64_t members = 0;
     uint32_t place = 0;
     bool settled = true;
     enum conclave_status status = find_place(c, me, &place, &members);
     for (unsigned i = 0; i < PARTITIONS && status == CONCLAVE_OK; i++) {
         char name[32];
         (void)snprintf(name, sizeof name, "resize-partition/%u", i);
-        bool ours = i % members == place, held = conclave_lock_held(c, name, &token);
-        if (held && !ours) status = conclave_lock_release(c, name, token);
-        if (!held && ours) status = conclave_lock_acquire(c, name, lease, 0, &token);
+        bool ours = i % members == place, held = conclave_grant_held(&grants[i]);
+        if (held && !ours) status = conclave_grant_release(&grants[i]);
+        if (!held && ours) status = conclave_grant_acquire(c, name, &lock, &grants[i]);
         if (status == CONCLAVE_WOULD_BLOCK) {
             settled = false;
             status = CONCLAVE_OK;
         } else if (ours && status == CONCLAVE_OK) {
-            mine += sprintf(mine, " %u", i); // do a little work on it here, with this token
+            mine += sprintf(mine, " %u", i); // do a little work on it here, with its token
         }
     }
     return status == CONCLAVE_OK && !settled ? CONCLAVE_QUEUED : status;

@@ -40,9 +40,11 @@ static conclave_t *open_or_tell(void) {
 
 static enum conclave_status acquire_lock(conclave_t *c, uint64_t *token) {
     struct conclave_lease_options lease_options = {.ttl_ms = 1000};
-    uint64_t lease = 0;
-    enum conclave_status status = conclave_lease_open(c, &lease_options, &lease);
-    if (status == CONCLAVE_OK) status = conclave_lock_acquire(c, "the-file", lease, 5000, token);
+    struct conclave_grant_options lock = {.wait_ms = 5000};
+    struct conclave_grant grant = {0};
+    enum conclave_status status = conclave_lease_open(c, &lease_options, &lock.lease);
+    if (status == CONCLAVE_OK) status = conclave_grant_acquire(c, "the-file", &lock, &grant);
+    *token = grant.token;
     if (status != CONCLAVE_OK) fprintf(stderr, "%s\n", conclave_status_sentence(status));
     return status;
 }

@@ -22,23 +22,22 @@ int main(void) {
     char error[CONCLAVE_ERROR_BYTES];
     struct conclave_options options = {.endpoints = getenv("CONCLAVE_ENDPOINTS")};
     struct conclave_lease_options keep = {.ttl_ms = 3000};
-    uint64_t lease = 0, token = 0;
+    struct conclave_grant_options permit = {
+        .kind = CONCLAVE_PERMIT, .permits = PERMITS, .wait_ms = CONCLAVE_WAIT_FOREVER};
+    struct conclave_grant grant;
     conclave_t *c = NULL;
     if (conclave_open(&options, &c, error) != CONCLAVE_OK) return fprintf(stderr, "%s\n", error), 1;
 
-    enum conclave_status status = conclave_lease_open(c, &keep, &lease);
-    if (status == CONCLAVE_OK) {
-        status = conclave_semaphore_acquire(c, "downloads", PERMITS, lease, CONCLAVE_WAIT_FOREVER,
-                                            &token);
-    }
+    enum conclave_status status = conclave_lease_open(c, &keep, &permit.lease);
+    if (status == CONCLAVE_OK) status = conclave_grant_acquire(c, "downloads", &permit, &grant);
     bool held = status == CONCLAVE_OK;
     if (!held) fprintf(stderr, "%s\n", conclave_status_sentence(status));
     while (held && download_a_part()) {
         conclave_pump(c, 10); // renews the lease
-        held = conclave_lock_held(c, "downloads", NULL);
+        held = conclave_grant_held(&grant);
     }
     if (status == CONCLAVE_OK) fprintf(stderr, held ? "downloaded\n" : "lost the permit\n");
-    (void)conclave_lease_close(c, lease); // this also releases the permit
+    (void)conclave_lease_close(c, permit.lease); // this also releases the permit
     conclave_close(c);
     return held ? 0 : 1;
 }

@@ -8,8 +8,8 @@
 //     conclave_handles_t *all = NULL;
 //     if (conclave_handles_open(&options, &all, error) != CONCLAVE_OK) return puts(error), 1;
 //     conclave_t *c = conclave_handles_for(all, "accounts/7");
-//     enum conclave_status s = conclave_handles_lease(all, "accounts/7", &keep, &lease);
-//     if (s == CONCLAVE_OK) s = conclave_lock_acquire(c, "accounts/7", lease, 10000, &token);
+//     enum conclave_status s = conclave_handles_lease(all, "accounts/7", &keep, &lock.lease);
+//     if (s == CONCLAVE_OK) s = conclave_grant_acquire(c, "accounts/7", &lock, &grant);
 //
 // A blocking call or conclave_pump() on one of these handles renews the leases and calls the
 // callbacks of all of them. For threads they count as one handle, and with `background` they share
