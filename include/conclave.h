@@ -378,7 +378,18 @@ enum conclave_status conclave_grant_release(const struct conclave_grant *grant);
 
 // ---------------------------------------------------------------- results
 
-struct conclave_claim; // conclave/locks.h
+struct conclave_claim { // a holder or waiter of a lock, or a leader or candidate of an election
+    uint64_t claim;     // rises in the order of the requests
+    uint64_t lease;     // 0: the holder's lease has ended, and its lock-delay still runs
+    uint64_t token;     // 0 while waiting
+    uint64_t session;
+    uint64_t since_ms; // for how long it has held or waited
+    const char
+        *mode; // lock: "exclusive", "shared", "permit"; election: "fifo", "priority", "preempt"
+    uint32_t permits;  // of a semaphore: permits in total; else 0
+    uint32_t priority; // of a candidate
+};
+
 struct conclave_lease; // conclave/leases.h
 struct conclave_node;  // conclave/nodes.h, as are the next three
 struct conclave_health;

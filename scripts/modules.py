@@ -28,7 +28,8 @@ TOP_LEVEL = ("base include protocol security monitor consensus storage dataplane
 # Module: (headers that others may include, modules that it may use). It may use only modules above it.
 MODULES: dict[str, tuple[str, str]] = {
     "include": ("conclave.h", "include/conclave"),
-    "include/conclave": ("access.h admin.h call.h commit.h dpdk.h election.h groups.h holders.h kept.h keys.h "
+    "include/conclave": ("compat.h leases.h locks.h nodes.h queue.h "
+                         "access.h admin.h call.h commit.h dpdk.h election.h groups.h holders.h kept.h keys.h "
                          "proof.h recipes.h trace.h "
                          "watch.h", "include"),
     "base": ("base.h clocks.h conclave_random.h histogram.h logging.h published.h standard_files.h yielding.h", ""),

@@ -9,7 +9,6 @@
 #define CONCLAVE_HOLDERS_H
 
 #include "../conclave.h"
-#include "locks.h"
 
 #ifdef __cplusplus
 extern "C" {

@@ -9,18 +9,6 @@
 extern "C" {
 #endif
 
-struct conclave_claim { // a holder or waiter of a lock, or a leader or candidate of an election
-    uint64_t claim;     // rises in the order of the requests
-    uint64_t lease;     // 0: the holder's lease has ended, and its lock-delay still runs
-    uint64_t token;     // 0 while waiting
-    uint64_t session;
-    uint64_t since_ms; // for how long it has held or waited
-    const char
-        *mode; // lock: "exclusive", "shared", "permit"; election: "fifo", "priority", "preempt"
-    uint32_t permits;  // of a semaphore: permits in total; else 0
-    uint32_t priority; // of a candidate
-};
-
 // Releases the grant with this token, of any kind, and no other grant. If this handle has it as a
 // struct conclave_grant, that is lost with CONCLAVE_FORCED. For the acquires of compat.h it ends one
 // acquire, and only the last release reaches the cluster. The uses of a kept lock share their token,
