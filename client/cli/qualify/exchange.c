@@ -169,7 +169,7 @@ static uint32_t sort_burst(struct exchange *exchange, uint64_t now_ns,
         if (fates[i] == TO_ANSWER) answers[answered++] = packets[i];
         if (fates[i] == IGNORED) COUNTER_ADD(exchange->ignored, 1);
     }
-    (void)transmit(exchange, now_ns, answers, answered);
+    if (answered > 0) (void)transmit(exchange, now_ns, answers, answered);
     for (uint32_t i = 0; i < count; i++) {
         if (fates[i] != FOR_NODE) continue;
         if (kept != i)
