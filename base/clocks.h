@@ -19,14 +19,9 @@ static inline uint64_t clock_read_ns(clockid_t clock) {
     return (uint64_t)now.tv_sec * SECOND_NS + (uint64_t)now.tv_nsec;
 }
 
-// It stands still while the machine is suspended, so leases end later.
-static inline uint64_t node_clock_ns(void) {
-    return clock_read_ns(CLOCK_MONOTONIC_RAW);
-}
-
-// A client must also count the time in which its machine was suspended. That is the difference between
-// CLOCK_BOOTTIME and CLOCK_MONOTONIC, which are slewed alike. It can only have changed if the kernel has
-// updated its coarse wall clock, which is much cheaper to read.
+// Both also count the time in which the machine was suspended. That is the difference between
+// CLOCK_BOOTTIME and CLOCK_MONOTONIC, which are slewed alike. It can only have changed if the kernel
+// has updated its coarse wall clock, which is much cheaper to read.
 struct client_clock { // starts zeroed. Threads may share it
     _Atomic uint64_t offset_ns;
     _Atomic uint64_t measured_at; // CLOCK_REALTIME_COARSE
@@ -52,6 +47,16 @@ static inline uint64_t client_clock_ns(struct client_clock *clock) {
     uint64_t coarse_ns = clock_read_ns(CLOCK_REALTIME_COARSE);
     if (coarse_ns != atomic_load(&clock->measured_at)) client_clock_measure(clock, coarse_ns);
     return raw_ns + atomic_load(&clock->offset_ns);
+}
+
+// One for the whole program, so that times from different files can be compared.
+__attribute__((weak, visibility("hidden"))) struct client_clock node_clock;
+// The same clock with a lower origin, which still leaves a year for a time namespace.
+#define NODE_CLOCK_ORIGIN_NS (1ull << 55)
+
+// A leader that wakes from a suspend must not trust the promises that it got before.
+static inline uint64_t node_clock_ns(void) {
+    return client_clock_ns(&node_clock) - CLIENT_CLOCK_ORIGIN_NS + NODE_CLOCK_ORIGIN_NS;
 }
 
 // A duration for a timer of the kernel that is over within wait_ns, however slow its clock runs. Whoever

@@ -23,7 +23,7 @@
 
 #define BUFFERS_MAX 32u
 #define REFUSALS_MAX                                                                               \
-    1000000u // of a submission, in a row. A thread that polls needs about a second for them
+    1000000u // of the kernel, in a row. A thread that polls needs about a second for them
 static_assert(DISK_QUEUE == 64, "sets of jobs are 64-bit masks");
 
 struct disk_ring {
@@ -36,7 +36,7 @@ struct disk_ring {
     int failure;       // -errno: the kernel no longer takes operations
     uint64_t busy;     // bit i: jobs[i] has not been returned yet
     uint32_t unsubmitted;
-    uint32_t refusals; // of submissions, since the last completion
+    uint32_t refusals; // of the kernel, since the last completion
     uint32_t buffer_count;
     struct iovec buffers[BUFFERS_MAX];
     struct disk_job jobs[DISK_QUEUE];
@@ -68,6 +68,41 @@ static int try_ring(const struct io_uring *ring) {
     return result == -EBADFD ? 0 : result; // it is not enabled yet
 }
 
+// A ring can also open files and sockets, and no seccomp filter sees that. Returns 0 or -errno.
+static int restrict_ring(unsigned fd) {
+    struct io_uring_restriction allowed[] = {
+        {.opcode = IORING_RESTRICTION_SQE_OP, .sqe_op = IORING_OP_READ},
+        {.opcode = IORING_RESTRICTION_SQE_OP, .sqe_op = IORING_OP_READ_FIXED},
+        {.opcode = IORING_RESTRICTION_SQE_OP, .sqe_op = IORING_OP_WRITE},
+        {.opcode = IORING_RESTRICTION_SQE_OP, .sqe_op = IORING_OP_WRITE_FIXED},
+        {.opcode = IORING_RESTRICTION_SQE_FLAGS_ALLOWED,
+         .sqe_flags = IOSQE_FIXED_FILE | IOSQE_ASYNC},
+        {.opcode = IORING_RESTRICTION_REGISTER_OP, .register_op = IORING_REGISTER_IOWQ_AFF}};
+    unsigned count = sizeof allowed / sizeof *allowed;
+    // Before Linux 5.14, the last one is unknown.
+    if (io_uring_register(fd, IORING_REGISTER_RESTRICTIONS, allowed, count) == 0) return 0;
+    return io_uring_register(fd, IORING_REGISTER_RESTRICTIONS, allowed, count - 1);
+}
+
+// The disk's own ring can be restricted only when it starts. It is then too late to use threads
+// instead, so another ring finds out now whether that will work.
+static int try_restrictions(const struct io_uring *ring) {
+    static bool warned; // once for all groups and nodes of a process
+    struct io_uring trial;
+    if (!(ring->flags & IORING_SETUP_R_DISABLED)) {
+        if (!warned)
+            log_line(LEVEL_WARNING, "this kernel cannot restrict io_uring to reading and writing, "
+                                    "so a seccomp filter protects less. Use Linux 5.10 or later");
+        warned = true;
+        return 0;
+    }
+    int result = io_uring_queue_init(1, &trial, IORING_SETUP_R_DISABLED);
+    if (result != 0) return result;
+    result = restrict_ring((unsigned)trial.ring_fd);
+    io_uring_queue_exit(&trial);
+    return result;
+}
+
 static void open_event_fd(struct disk_ring *r) {
     r->event_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (r->event_fd < 0 || (io_uring_cq_eventfd_toggle(&r->ring, false) == 0 &&
@@ -83,7 +118,9 @@ struct disk_ring *disk_ring_open(const int fds[DISK_FILES_MAX]) {
     r->fds = fds;
     (void)sched_getaffinity(0, sizeof r->worker_cpus, &r->worker_cpus);
     int result = make_ring(&r->ring);
-    if (result == 0 && (result = try_ring(&r->ring)) != 0) io_uring_queue_exit(&r->ring);
+    if (result == 0 &&
+        ((result = try_ring(&r->ring)) != 0 || (result = try_restrictions(&r->ring)) != 0))
+        io_uring_queue_exit(&r->ring);
     if (result == 0) {
         open_event_fd(r);
         return r;
@@ -113,22 +150,6 @@ void disk_ring_use_workers(struct disk_ring *r) {
     r->always_async = true;
 }
 
-// A ring can also open files and sockets, and no seccomp filter sees that.
-static void restrict_ring(unsigned fd) {
-    struct io_uring_restriction allowed[] = {
-        {.opcode = IORING_RESTRICTION_SQE_OP, .sqe_op = IORING_OP_READ},
-        {.opcode = IORING_RESTRICTION_SQE_OP, .sqe_op = IORING_OP_READ_FIXED},
-        {.opcode = IORING_RESTRICTION_SQE_OP, .sqe_op = IORING_OP_WRITE},
-        {.opcode = IORING_RESTRICTION_SQE_OP, .sqe_op = IORING_OP_WRITE_FIXED},
-        {.opcode = IORING_RESTRICTION_SQE_FLAGS_ALLOWED,
-         .sqe_flags = IOSQE_FIXED_FILE | IOSQE_ASYNC},
-        {.opcode = IORING_RESTRICTION_REGISTER_OP, .register_op = IORING_REGISTER_IOWQ_AFF}};
-    unsigned count = sizeof allowed / sizeof *allowed;
-    // Before Linux 5.14, the last one is unknown.
-    if (io_uring_register(fd, IORING_REGISTER_RESTRICTIONS, allowed, count) != 0)
-        (void)io_uring_register(fd, IORING_REGISTER_RESTRICTIONS, allowed, count - 1);
-}
-
 // By default, the workers of a thread may run on any CPU. A thread gets its pool of workers when it
 // first tries to submit something.
 static void place_workers(struct disk_ring *r) {
@@ -153,8 +174,8 @@ static void start_ring(struct disk_ring *r) {
     r->buffers_registered = r->buffer_count > 0 &&
                             io_uring_register_buffers(&r->ring, r->buffers, r->buffer_count) == 0;
     if (!(r->ring.flags & IORING_SETUP_R_DISABLED)) return; // before Linux 5.10
-    restrict_ring(fd);
-    int result = io_uring_register(fd, IORING_REGISTER_ENABLE_RINGS, NULL, 0);
+    int result = restrict_ring(fd);
+    if (result == 0) result = io_uring_register(fd, IORING_REGISTER_ENABLE_RINGS, NULL, 0);
     if (result == 0)
         place_workers(r);
     else
@@ -199,14 +220,24 @@ bool disk_ring_submit(struct disk_ring *r, struct disk_job job) {
     return true;
 }
 
-// If the kernel is short of memory, the next poll tries again.
+// If the kernel is short of memory, the next poll tries again. But after EBADR it has dropped a
+// completion, for which the disk would wait for ever.
+static void note_refusal(struct disk_ring *r, int error) {
+    bool passes = error == -EAGAIN || error == -ENOMEM || error == -EBUSY || error == -EINTR;
+    if (!passes || ++r->refusals == REFUSALS_MAX) fail_ring(r, error);
+}
+
 static void submit_queued(struct disk_ring *r) {
     int went = io_uring_submit(&r->ring);
-    bool passes = went == -EAGAIN || went == -ENOMEM || went == -EBUSY || went == -EINTR;
     if (went >= 0)
         r->unsubmitted -= (uint32_t)went;
-    else if (!passes || ++r->refusals == REFUSALS_MAX)
-        fail_ring(r, went);
+    else
+        note_refusal(r, went);
+}
+
+static void run_deferred_work(struct disk_ring *r) {
+    int result = io_uring_get_events(&r->ring);
+    if (result < 0) note_refusal(r, result);
 }
 
 static struct disk_completion finish_job(struct disk_ring *r, uint32_t slot, int32_t result) {
@@ -238,8 +269,11 @@ uint32_t disk_ring_poll(struct disk_ring *r, struct disk_completion *completions
     if (r->busy == 0) return 0;
     if (r->signals) stop_signals(r);
     if (r->unsubmitted > 0 && r->failure == 0) submit_queued(r);
+    if (r->failure == 0 && has_deferred_work(r)) run_deferred_work(r);
+    // A ring without deferred work makes no call that could fail, but it counts what it drops.
+    if (r->failure == 0 && __atomic_load_n(r->ring.cq.koverflow, __ATOMIC_RELAXED) != 0)
+        fail_ring(r, -EBADR);
     if (r->failure != 0) return fail_jobs(r, completions, max);
-    if (has_deferred_work(r)) io_uring_get_events(&r->ring);
     struct io_uring_cqe *cqes[DISK_QUEUE];
     uint32_t seen = io_uring_peek_batch_cqe(&r->ring, cqes, max < DISK_QUEUE ? max : DISK_QUEUE);
     uint32_t count = 0;

@@ -154,7 +154,11 @@ static int watch_groups(struct groups *groups, struct topology *topology,
 // Before any key is read. A change of the user can turn core dumps on again, so it comes first.
 static bool begin_hardening(const struct config *config, char error[256]) {
     if (config->security.user[0] != 0 && !user_become(config->security.user, error)) return false;
-    harden_memory();
+    if (!harden_memory())
+        log_line(LEVEL_WARNING,
+                 "the process is not fully hardened: the system refuses to turn off core dumps "
+                 "(%s), and a dump would contain the node's keys. Check the seccomp profile",
+                 strerror(errno));
     key_text_set_group_access(config->security.key_access == CONFIG_GROUP);
     return true;
 }

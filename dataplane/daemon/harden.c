@@ -23,9 +23,10 @@
 #define ROUND_NS 5000000
 #define REFUSE   SCMP_ACT_ERRNO(EPERM)
 
-void harden_memory(void) {
-    setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0});
-    prctl(PR_SET_DUMPABLE, 0); // the limit does not count if dumps go to a program
+bool harden_memory(void) {
+    bool limited = setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0}) == 0;
+    // The limit does not count if dumps go to a program.
+    return prctl(PR_SET_DUMPABLE, 0) == 0 && limited;
 }
 
 // ---------------------------------------------------------------- capabilities

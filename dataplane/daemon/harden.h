@@ -8,8 +8,8 @@
 // Makes a thread drop its capabilities. Threads that start before harden_process() must not block it.
 #define HARDEN_SIGNAL SIGRTMIN
 
-// Before any key is read: no core dumps, and no debugger without privileges.
-void harden_memory(void);
+// Before any key is read: no core dumps, and no debugger without privileges. False: see errno.
+bool harden_memory(void);
 // When all threads run: takes all capabilities from each of them, sets no_new_privs, and installs a seccomp
 // filter. False: `why` says what the system has refused. The rest was done anyway.
 bool harden_process(char why[256]);

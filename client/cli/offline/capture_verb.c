@@ -67,7 +67,9 @@ static bool await_ready(struct capturing *c, int fd, short events) {
         }
         struct signalfd_siginfo info;
         struct pollfd fds[] = {{fd, events}, {c->loop.signals, POLLIN}};
-        if (poll(fds, 2, (int)loop_safe_wait_ms(c->until_ms)) <= 0) continue;
+        int ready = poll(fds, 2, (int)loop_safe_wait_ms(c->until_ms));
+        if (ready < 0 && errno != EINTR) return false;
+        if (ready <= 0) continue;
         if (fds[1].revents != 0 && read(c->loop.signals, &info, sizeof info) == sizeof info) {
             if (c->ending != RUNNING || c->out < 0) c->until_ms = 0;
             if (c->out >= 0) end_capture(c, ENDED_BY_SIGNAL);

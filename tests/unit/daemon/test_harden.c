@@ -6,10 +6,12 @@
 #include <netdb.h>
 #include <pthread.h>
 #include <sched.h>
+#include <seccomp.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -79,6 +81,16 @@ static void files_can_be_replaced(void **state) {
     assert_int_equal(renameat(folder, "new", folder, "old"), 0);
 }
 
+static void a_refusal_to_turn_off_dumps_is_reported(void **state) {
+    scmp_filter_ctx filter = seccomp_init(SCMP_ACT_ALLOW);
+    assert_int_equal(seccomp_rule_add(filter, SCMP_ACT_ERRNO(EPERM), SCMP_SYS(prctl), 1,
+                                      SCMP_A0(SCMP_CMP_EQ, PR_SET_DUMPABLE)),
+                     0);
+    assert_int_equal(seccomp_load(filter), 0);
+    seccomp_release(filter);
+    assert_true(!harden_memory() && errno == EPERM);
+}
+
 static int remove_one(const char *path, const struct stat *file, int kind, struct FTW *place) {
     return remove(path);
 }
@@ -89,6 +101,7 @@ int main(void) {
         cmocka_unit_test(only_common_sockets_can_be_opened),
         cmocka_unit_test(a_new_thread_resolves_names_and_starts_the_disk),
         cmocka_unit_test(files_can_be_replaced),
+        cmocka_unit_test(a_refusal_to_turn_off_dumps_is_reported),
     };
     char error[256] = "cannot create a file in /var/tmp";
     bool created;

@@ -18,7 +18,8 @@ foreach name : names
 endforeach
 
 wraps = []
-foreach name : ['io_uring_peek_batch_cqe', 'io_uring_submit', 'io_uring_register', 'pwritev64v2', 'preadv64', 'fdatasync']
+foreach name : ['io_uring_peek_batch_cqe', 'io_uring_submit', 'io_uring_register', 'pwritev64v2', 'preadv64', 'fdatasync',
+  'io_uring_get_events', '__io_uring_get_cqe']
   wraps += '-Wl,--wrap=' + name
 endforeach
 test('disk_kernel', executable('test_disk_kernel', 'test_disk_kernel.c', '../../disk/durable_names.c',

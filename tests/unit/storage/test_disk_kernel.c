@@ -25,7 +25,9 @@
 static struct {
     _Atomic uint32_t faults; // so many attempts get `result`
     int32_t result;
-    int submit_error;
+    int submit_error, events_error, wait_error;
+    bool holds_back;      // submissions, so that a wait has to ask the kernel
+    bool drops;           // a completion, and counts that
     int refused_register; // 1 + its opcode
     bool lacks_pwritev2, slow_reads;
     _Atomic uint32_t syncs;
@@ -55,7 +57,22 @@ WRAP(unsigned, io_uring_peek_batch_cqe, struct io_uring *ring, struct io_uring_c
 WRAP(int, io_uring_submit, struct io_uring *ring) {
     for (unsigned i = ring->sq.sqe_head; i != ring->sq.sqe_tail; i++)
         kernel.async_writes += (ring->sq.sqes[i % DISK_QUEUE].flags & IOSQE_ASYNC) != 0;
+    if (kernel.drops) *ring->cq.koverflow = 1;
+    if (kernel.events_error != 0) *ring->sq.kflags |= IORING_SQ_TASKRUN;
+    if (kernel.holds_back) return 1;
     return kernel.submit_error != 0 ? kernel.submit_error : __real_io_uring_submit(ring);
+}
+
+WRAP(int, io_uring_get_events, struct io_uring *ring) {
+    return kernel.events_error != 0 ? kernel.events_error : __real_io_uring_get_events(ring);
+}
+
+// A caller that takes the error for a signal would never return.
+WRAP(int, __io_uring_get_cqe, struct io_uring *ring, struct io_uring_cqe **cqe, unsigned submit,
+     unsigned count, sigset_t *mask) {
+    if (kernel.wait_error == 0) return __real___io_uring_get_cqe(ring, cqe, submit, count, mask);
+    assert_true(kernel.faults++ < 100);
+    return kernel.faults == 1 ? -EINTR : kernel.wait_error;
 }
 
 WRAP(int, io_uring_register, unsigned fd, unsigned opcode, const void *argument, unsigned count) {
@@ -189,6 +206,44 @@ static void a_ring_that_cannot_start_fails_its_writes(void **state) {
     assert_non_null(strstr(logged, "io_uring"));
 }
 
+static void a_ring_that_cannot_be_restricted_is_not_used(void **state) {
+    need_ring();
+    kernel.refused_register = 1 + IORING_REGISTER_RESTRICTIONS;
+    assert_int_equal(write_block().result, -EPERM); // it was allowed when the disk was opened
+    assert_non_null(strstr(logged, "io_uring"));
+    open_disk();
+    kernel.submit_error = -EPERM; // threads don't submit
+    assert_int_equal(write_block().result, BYTES);
+}
+
+static void a_dropped_completion_fails_the_write(void **state) {
+    struct disk_completion done;
+    need_ring();
+    kernel.holds_back = true;
+    for (int counted = 0; counted < 2; counted++) {
+        kernel.events_error = counted ? 0 : -EBADR;
+        kernel.drops = counted;
+        open_disk();
+        assert_true(disk->ops->submit_write(disk, 0, 0, block, BYTES, 0));
+        assert_int_equal(disk->ops->poll(disk, &done, 1), 1);
+        assert_int_equal(done.result, -EBADR);
+    }
+}
+
+static void a_start_reads_by_itself_if_waiting_for_the_ring_fails(void **state) {
+    static _Alignas(4096) uint8_t large[256 * 1024];
+    bool created;
+    need_ring();
+    assert_int_equal(disk->ops->open(disk, 1, "large", sizeof large, &created), 0);
+    assert_int_equal(disk->ops->write(disk, 1, 0, block, BYTES), BYTES);
+    kernel.holds_back = true;
+    kernel.wait_error = -EBADR;
+    assert_int_equal(disk->ops->read(disk, 1, 0, large, sizeof large), sizeof large);
+    assert_memory_equal(large, block, BYTES);
+    assert_int_equal(kernel.faults, 2);
+    assert_non_null(strstr(logged, "io_uring has failed"));
+}
+
 static void a_refused_submission_waits_or_fails(void **state) {
     struct disk_completion done;
     need_ring();
@@ -252,6 +307,9 @@ int main(void) {
         TEST(retries_have_an_end),
         TEST(writes_are_durable_without_pwritev2),
         TEST(a_ring_that_cannot_start_fails_its_writes),
+        TEST(a_ring_that_cannot_be_restricted_is_not_used),
+        TEST(a_dropped_completion_fails_the_write),
+        TEST(a_start_reads_by_itself_if_waiting_for_the_ring_fails),
         TEST(a_refused_submission_waits_or_fails),
         TEST(a_finished_write_wakes_a_sleeper),
         TEST(workers_begin_writes_only_if_asked),
