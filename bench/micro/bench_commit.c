@@ -100,7 +100,7 @@ static void upload_largest(struct burst *b) {
 }
 
 static void free_uploads(struct burst *b) {
-    b->time_ns += SECOND_NS;
+    b->time_ns += WIRE_UPLOAD_IDLE_MS * MS_NS;
     while (machine_has_deadlines(b->machine)) {
         uint32_t count;
         struct wire_request *request = burst_command(b, 0, WIRE_OP_EXPIRE_KEYS);

@@ -91,7 +91,8 @@ struct machine_notice {
     uint64_t token;  // of the grant; 0: none
     uint16_t status; // as in struct wire_event
     uint32_t claim_slot;
-    uint32_t lease_slot; // if the claim has WIRE_WISH_LISTEN; else UINT32_MAX
+    uint32_t lease_slot; // see machine_lease_slot()
+    bool listens;        // the claim has WIRE_WISH_LISTEN
 };
 typedef void (*machine_notice_fn)(void *context, const struct machine_notice *notice);
 
@@ -113,14 +114,17 @@ bool machine_restored_label(const struct machine *machine, void *label);
 // A machine uses little of its memory until its tables fill. This lists the regions that it uses
 // before any table has grown by `ahead_bytes`, always in the same order. So the caller can reserve
 // addresses for all of it, and provide the pages later. Any thread may call this at any time.
-// Returns the number of claim slots in these regions.
+// Returns the number of slots in these regions.
 #define MACHINE_REGIONS 33u
 struct machine_region {
     void *start;
     size_t bytes;
 };
-uint32_t machine_regions(struct machine *machine, size_t ahead_bytes,
-                         struct machine_region regions[MACHINE_REGIONS]);
+struct machine_slots {
+    uint32_t claims, leases;
+};
+struct machine_slots machine_regions(struct machine *machine, size_t ahead_bytes,
+                                     struct machine_region regions[MACHINE_REGIONS]);
 // Are this node's limits higher than the cluster's? The leader proposes RAISE_LIMITS when all nodes
 // have the same limits as the leader.
 bool machine_has_spare(const struct machine *machine);
@@ -356,5 +360,30 @@ bool machine_restore_step(struct machine *machine);
 bool machine_restore_end(struct machine *machine);
 // After a failed restore: does the stream have a format or a feature level of a later release?
 bool machine_restore_is_too_new(const struct machine *machine);
+
+// ---------------------------------------------------------------- streams for backups
+
+// Changes a block of a snapshot's stream so that `conclave snapshot save` of release 0.6.0 accepts
+// it. A restore accepts it too, and gets the same state. Use one mask for each stream. Blocks begin
+// and end at multiples of 8 bytes, and may come again. Parts after a block that has not come yet,
+// and after the first MACHINE_MASK_PARTS, stay as they are.
+#define MACHINE_MASK_PARTS 4096u
+struct machine_mask { // begins with `next` and `count` at 0
+    uint64_t next;    // offset of the first unit that has not been seen
+    uint32_t count;
+    uint64_t levels[MACHINE_MASK_PARTS]; // offset of each part's level
+};
+void machine_mask_block(struct machine_mask *mask, uint64_t offset, void *block, uint32_t bytes);
+
+// What can be said about a stream without loading it, even about that of a later release.
+struct machine_survey {
+    bool is_whole;         // it ends with the end of a part, and each part has the right hash
+    bool has_later_format; // then `level` may be 0
+    uint32_t level;        // the highest of its parts
+};
+struct machine_survey machine_survey_stream(const void *stream, uint64_t bytes);
+static inline bool machine_survey_is_too_new(const struct machine_survey *survey) {
+    return survey->has_later_format || survey->level > FEATURE_LEVEL_NEWEST;
+}
 
 #endif

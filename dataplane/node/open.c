@@ -60,10 +60,10 @@ bool stage_consensus_open(struct stage_consensus *stage, const struct consensus_
 }
 
 void stage_consensus_provide_memory(struct stage_consensus *stage) {
-    struct machine_region regions[MACHINE_REGIONS + 1];
-    uint32_t claims = machine_regions(stage->machine, AHEAD_BYTES, regions);
-    regions[MACHINE_REGIONS] = service_region(stage->service, claims);
-    for (uint32_t i = 0; i <= MACHINE_REGIONS; i++)
+    struct machine_region regions[MACHINE_REGIONS + SERVICE_REGIONS];
+    struct machine_slots slots = machine_regions(stage->machine, AHEAD_BYTES, regions);
+    service_regions(stage->service, slots, regions + MACHINE_REGIONS);
+    for (uint32_t i = 0; i < MACHINE_REGIONS + SERVICE_REGIONS; i++)
         node_memory_provide(regions[i].start, regions[i].bytes, &stage->provided[i]);
 }
 

@@ -79,9 +79,9 @@ struct stage_consensus {
     struct bft_checkpoint checkpoint; // that was loaded
 
     // open.c
-    uint64_t load_began_ns, load_ns;      // how long the snapshot took at the start
-    bool loaded;                          // another thread may now index its objects
-    size_t provided[MACHINE_REGIONS + 1]; // bytes that have pages, the last for the service
+    uint64_t load_began_ns, load_ns;                    // how long the snapshot took at the start
+    bool loaded;                                        // another thread may now index its objects
+    size_t provided[MACHINE_REGIONS + SERVICE_REGIONS]; // bytes that have pages
 };
 
 // Creates the state machine. False, here and below: `error` says what to do. In either case, the

@@ -13,7 +13,7 @@ local SIGNED = {addend = true, least = true, sum = true}
 -- The enum of `mode`, by operation. operations.def has it only as a limit.
 local MODES = {
     acquire = "wire_mode", campaign = "wire_policy", put = "wire_put", upload = "wire_upload",
-    member_change = "wire_change", access_change = "wire_access",
+    member_change = "wire_change", access_change = "wire_access", commit = "wire_commit",
 }
 for _, op in ipairs({"release", "cancel", "force_release", "holders", "queue", "claim", "check", "get", "places",
     "prove", "watch", "feed"}) do

@@ -86,6 +86,13 @@ local function show_feed(span, tree)
     show_happened(span, tree)
 end
 
+local show_results = list_of("wire_result")
+
+local function show_outcome(span, tree)
+    show_record(span, tree, "wire_outcome")
+    show_results(span, tree)
+end
+
 -- By operation. operations.def has these facts only in comments.
 local OF_REQUESTS = {
     acquire_all = named_list_of("wire_wanted", true),
@@ -106,6 +113,8 @@ local OF_REPLIES = {
     member_change = series_of("wire_members"),
     backup = values.show_data,
     read_part = values.show_data,
+    read_results = values.show_data,
+    commit = show_outcome,
 }
 -- By enum wire_tells.
 local TOLD = {
@@ -113,7 +122,7 @@ local TOLD = {
     keys = list_of("wire_key"),
     claims = list_of("wire_claim"),
     leases = list_of("wire_lease"),
-    results = list_of("wire_result"),
+    results = show_results,
     counters = list_of("wire_counter"),
     traces = list_of("wire_trace"),
     places = list_of("wire_place"),

@@ -17,10 +17,11 @@
 
 #include "conclave_ops.h"
 
-#define WIRE_LARGE_MAX      (1536u * 1024u) // bytes of a value
-#define WIRE_STEPS_MAX      1024u           // of a commit
-#define WIRE_RANGE_KEYS_MAX 65536u // that a commit's ranges guard, and as many that they delete
-#define WIRE_UPLOAD_IDLE_MS 60000u
+#define WIRE_LARGE_MAX         (1536u * 1024u) // bytes of a value
+#define WIRE_STEPS_MAX         1024u           // of a commit
+#define WIRE_RANGE_KEYS_MAX    65536u // that a commit's ranges guard, and as many that they delete
+#define WIRE_OPERAND_BYTES_MAX (32u << 20) // that a commit's guards take from uploads: TOO_LARGE
+#define WIRE_UPLOAD_IDLE_MS    60000u
 // The longest TTL of a key, and of a lease from FEATURE_COMMITS on: 136 years. The TTL of a lease is
 // rounded up to whole seconds if it is above WIRE_TTL_MS_MAX.
 #define WIRE_LONG_TTL_MS_MAX (UINT32_MAX * 1000ull)

@@ -58,6 +58,6 @@ enum feature {
     FEATURE_END_NOTICES = 13,     // a holder learns that its lease or its grant has ended
 };
 
-#define FEATURE_LEVEL_NEWEST 12u // the highest level that this release supports
+#define FEATURE_LEVEL_NEWEST 13u // the highest level that this release supports
 
 #endif

@@ -254,14 +254,16 @@ bool wire_principal_fits(uint8_t kind, uint32_t name_length, const uint8_t *valu
 
 // ---------------------------------------------------------------- commits (steps.c)
 
-// Is this value a list of well-formed steps, with the guards first?
+// Is this value a list of well-formed steps, in the order of wire_step_list()?
 bool wire_steps_fit(const uint8_t *value, uint32_t length);
+uint32_t wire_steps_level(const uint8_t *value, uint32_t length); // that well-formed steps need
 bool wire_upload_fits(const struct wire_request *request, const uint8_t *value);
 
 // ---------------------------------------------------------------- transactions (txn.c)
 
 // Is this value a well-formed transaction (struct wire_txn)?
 bool wire_txn_fits(const void *value, uint32_t length);
+uint32_t wire_txn_level(const void *value); // the feature level that a well-formed one needs
 
 // A transaction's comparisons and actions are parts: a head, then name and value. Both kinds of
 // heads have the lengths at the same places.

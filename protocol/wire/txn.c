@@ -29,6 +29,7 @@ static bool compare_fits(const struct wire_compare *compare) {
     case WIRE_COMPARE_VALUE:
         return compare->relation < WIRE_RELATIONS && compare->number == 0;
     case WIRE_COMPARE_LOCK:
+    case WIRE_COMPARE_EXCLUSIVE:
     case WIRE_COMPARE_LEADER: // no token is 0
         return compare->relation <= WIRE_NOT_EQUAL && compare->value_length == 0 &&
                compare->number != 0;
@@ -81,4 +82,15 @@ bool wire_txn_fits(const void *value, uint32_t length) {
         if (compare == NULL || !compare_fits(compare)) return false;
     }
     return branch_fits(&reader, txn->thens) && branch_fits(&reader, txn->elses) && reader.left == 0;
+}
+
+uint32_t wire_txn_level(const void *value) {
+    const struct wire_txn *txn = value;
+    const uint8_t *at = (const uint8_t *)(txn + 1);
+    for (uint32_t i = 0; i < txn->compares; i++) {
+        const struct wire_compare *compare = (const void *)at;
+        if (compare->what == WIRE_COMPARE_EXCLUSIVE) return FEATURE_EXCLUSIVE_GUARD;
+        at += wire_part_bytes(at, sizeof *compare);
+    }
+    return FEATURE_ORIGINAL;
 }

@@ -14,7 +14,7 @@
 #define STREAM_MAX   (256u << 10)
 
 static const struct machine_limits limits = {
-    .sessions = 1, .leases = 1, .locks = 1, .claims = 1, .keys = 6, .pieces = 64};
+    .sessions = 1, .leases = 1, .locks = 1, .claims = 1, .keys = 6, .pieces = 256};
 
 struct given {
     uint8_t op, mode, count, upload;
@@ -99,8 +99,9 @@ static void delete_all(uint8_t mode, uint8_t flags) {
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
-    static const uint16_t ops[] = {WIRE_OP_UPLOAD,    WIRE_OP_COMMIT, WIRE_OP_SCAN,
-                                   WIRE_OP_READ_PART, WIRE_OP_PUT,    WIRE_OP_EXPIRE_KEYS};
+    static const uint16_t ops[] = {WIRE_OP_UPLOAD,      WIRE_OP_COMMIT, WIRE_OP_SCAN,
+                                   WIRE_OP_READ_PART,   WIRE_OP_PUT,    WIRE_OP_EXPIRE_KEYS,
+                                   WIRE_OP_READ_RESULTS};
     struct given given;
     begin();
     for (uint32_t i = 0; i < REQUESTS_MAX && size >= sizeof given; i++) {
@@ -109,7 +110,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         uint8_t text[WIRE_NAME_MAX + WIRE_VALUE_MAX] = {0};
         uint16_t op = ops[given.op % (sizeof ops / sizeof *ops)],
                  value_length = given.value_length % (WIRE_VALUE_MAX + 1);
-        bool zeros = op == WIRE_OP_UPLOAD && given.mode == WIRE_UPLOAD_VALUE;
+        bool zeros = op == WIRE_OP_UPLOAD &&
+                     (given.mode == WIRE_UPLOAD_VALUE || given.mode == WIRE_UPLOAD_OPERAND);
         size_t length =
             min_u64(given.name_length + (zeros ? 0u : value_length), size - sizeof given);
         memcpy(text, data + sizeof given, length);
@@ -119,7 +121,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         (void)run((struct wire_request){.op = op,
                                         .mode = given.mode,
                                         .count = given.count,
-                                        .upload = given.upload,
+                                        .upload = op == WIRE_OP_READ_RESULTS
+                                                      ? ~(uint64_t)given.upload
+                                                      : given.upload,
                                         .amount = given.amount,
                                         .name_length = given.name_length,
                                         .value_length = value_length},
@@ -128,6 +132,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     restart();
     delete_all(0, 0);
     delete_all(WIRE_SCAN_INTERNAL, WIRE_STEP_INTERNAL);
+    (void)run((struct wire_request){.op = WIRE_OP_SESSION_CLOSE}, ""); // it has the outcomes
     pass_time(WIRE_UPLOAD_IDLE_MS * MS_NS);
     MUST(machine_sizes(machine).keys + machine_sizes(machine).pieces == 0 &&
          !machine_has_deadlines(machine));

@@ -125,9 +125,9 @@ uint8_t history_space(uint16_t op, uint8_t mode) {
 uint8_t history_part_space(uint16_t op, const struct history_part *part) {
     if (op == WIRE_OP_ACQUIRE_ALL) return WIRE_SPACE_LOCK;
     if (op != WIRE_OP_TXN) return WIRE_SPACE_KEY;
-    return part->what == WIRE_COMPARE_LOCK     ? WIRE_SPACE_LOCK
-           : part->what == WIRE_COMPARE_LEADER ? WIRE_SPACE_ELECTION
-                                               : WIRE_SPACE_KEY;
+    if (part->what == WIRE_COMPARE_LOCK || part->what == WIRE_COMPARE_EXCLUSIVE)
+        return WIRE_SPACE_LOCK;
+    return part->what == WIRE_COMPARE_LEADER ? WIRE_SPACE_ELECTION : WIRE_SPACE_KEY;
 }
 
 static bool same_text(const struct history *history, struct history_text a, struct history_text b) {

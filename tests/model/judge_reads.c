@@ -243,13 +243,28 @@ static bool judge_scan(const struct judge *j, const struct history_operation *o)
            wrong(j, o, "so many keys, so many bytes of them listed", all, bytes);
 }
 
-static bool judge_part(const struct judge *j, const struct history_operation *o) {
-    const struct model_key *key = model_key(&j->model->keys, model_name(j->model, o->asked.name));
+static bool judge_bytes_of_part(const struct judge *j, const struct history_operation *o,
+                                bool readable) {
     const struct model_part *part = model_find_part(j->model, o->asked.upload, o->asked.count);
-    if (key == NULL || key->upload != o->asked.upload || part == NULL)
+    if (!readable || part == NULL)
         return o->status == WIRE_NOT_FOUND || wrong(j, o, "no such part", 0, 0);
     return (o->status == WIRE_OK && is_text(j, o->value, part->bytes)) ||
            wrong(j, o, "other bytes", part->bytes.length, 0);
+}
+
+static bool judge_part(const struct judge *j, const struct history_operation *o) {
+    struct model_text name = model_name(j->model, o->asked.name);
+    const struct model_key *key = model_key(&j->model->keys, name);
+    const struct model_upload *upload = model_find_upload(j->model, o->asked.upload);
+    bool retired = upload != NULL && upload->retired && model_compare(upload->name, name) == 0;
+    if (retired && !j->model->knows_retired && o->status == WIRE_NOT_FOUND) return true;
+    return judge_bytes_of_part(j, o, retired || (key != NULL && key->upload == o->asked.upload));
+}
+
+static bool judge_results(const struct judge *j, const struct history_operation *o) {
+    const struct model_upload *upload = model_find_upload(j->model, o->asked.upload);
+    return judge_bytes_of_part(
+        j, o, upload != NULL && upload->kind == WIRE_UPLOAD_OPERAND && !upload->ended);
 }
 
 static bool judge_barrier(const struct judge *j, const struct history_operation *o) {
@@ -266,12 +281,13 @@ static const struct {
     uint16_t op;
     bool (*judge)(const struct judge *j, const struct history_operation *o);
 } reads[] = {
-    {WIRE_OP_LEASE_TTL, judge_ttl},  {WIRE_OP_LEASE_LIST, judge_leases},
-    {WIRE_OP_HOLDERS, judge_claims}, {WIRE_OP_QUEUE, judge_claims},
-    {WIRE_OP_CLAIM, judge_claim},    {WIRE_OP_CHECK, judge_check},
-    {WIRE_OP_LEADER, judge_leader},  {WIRE_OP_GET, judge_get},
-    {WIRE_OP_RANGE, judge_range},    {WIRE_OP_SCAN, judge_scan},
-    {WIRE_OP_READ_PART, judge_part}, {WIRE_OP_BARRIER, judge_barrier},
+    {WIRE_OP_LEASE_TTL, judge_ttl},        {WIRE_OP_LEASE_LIST, judge_leases},
+    {WIRE_OP_HOLDERS, judge_claims},       {WIRE_OP_QUEUE, judge_claims},
+    {WIRE_OP_CLAIM, judge_claim},          {WIRE_OP_CHECK, judge_check},
+    {WIRE_OP_LEADER, judge_leader},        {WIRE_OP_GET, judge_get},
+    {WIRE_OP_RANGE, judge_range},          {WIRE_OP_SCAN, judge_scan},
+    {WIRE_OP_READ_PART, judge_part},       {WIRE_OP_BARRIER, judge_barrier},
+    {WIRE_OP_READ_RESULTS, judge_results},
 };
 
 bool judge_read(const struct judge *j, const struct history_operation *o) {

@@ -106,10 +106,11 @@ static void extend(const struct model *m, struct model_lease *lease) {
 }
 
 // Everything under the lease ends with it.
-static void end_lease(struct model *m, struct model_lease *lease, uint16_t status) {
+static void end_lease(struct model *m, struct model_lease *lease, uint16_t status,
+                      uint64_t session) {
     struct model_lease last = *lease;
     *lease = m->leases[--m->lease_count];
-    model_end_claims(m, &last, status);
+    model_end_claims(m, &last, status, session);
     model_end_keys(m, last.id);
 }
 
@@ -147,7 +148,7 @@ static struct model_answer renew_leases(struct model *m, const struct history_re
 
 static struct model_answer revoke_lease(struct model *m, const struct history_request *r) {
     uint16_t status = model_lease_status(m, r->lease);
-    if (status == WIRE_OK) end_lease(m, model_lease(m, r->lease), WIRE_NO_LEASE);
+    if (status == WIRE_OK) end_lease(m, model_lease(m, r->lease), WIRE_NO_LEASE, r->session);
     return model_refusal(status);
 }
 
@@ -156,7 +157,7 @@ static struct model_answer expire_leases(struct model *m, const struct history_r
         const struct history_part *part = &m->history->parts[r->list.first + i];
         struct model_lease *lease = model_lease(m, part->a);
         if (lease == NULL || part->b != m->term || part->c != lease->renewals) continue;
-        if (!model_lives(m, lease)) end_lease(m, lease, WIRE_LEASE_EXPIRED);
+        if (!model_lives(m, lease)) end_lease(m, lease, WIRE_LEASE_EXPIRED, 0);
     }
     return (struct model_answer){0};
 }

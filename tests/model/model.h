@@ -90,8 +90,10 @@ struct model_upload {
     uint64_t id, deadline_ns; // no deadline: a key has it
     struct model_text name;
     uint32_t total, parts, freed;
-    uint8_t kind;
+    uint64_t promised_ns; // a get has named it, so it stays until then if it is retired
+    uint8_t kind;         // stored results are like an operand
     bool ended;
+    bool retired; // it has ended, but can still be read
 };
 
 struct model_part {
@@ -136,6 +138,9 @@ struct model {
     bool no_room;   // on the disks
     bool watched;   // record events
     bool fed;       // as FEED reports them
+    // The caller removes the retired values that the service has given up for their room. Otherwise
+    // each of them may be gone.
+    bool knows_retired;
     // The model does not count every table, for example the space for values. If the service says
     // that such a table is full, the caller sets this, and the change gets WIRE_FULL if it needs
     // room at all. Transactions: the number of the action that lacks room. MODEL_ROOM: none does.
@@ -215,7 +220,8 @@ struct model_answer model_expire_keys(struct model *model, const struct history_
 bool model_free_name(struct model *model);
 
 // Everything that ends with a lease.
-void model_end_claims(struct model *model, const struct model_lease *lease, uint16_t status);
+void model_end_claims(struct model *model, const struct model_lease *lease, uint16_t status,
+                      uint64_t session); // that has revoked it, or 0
 void model_end_keys(struct model *model, uint64_t lease);
 
 // The holders of a name, or the clients that wait for it, in order. Returns their number.
@@ -223,8 +229,14 @@ uint32_t model_list(const struct model *model, uint16_t name, bool holders,
                     const struct model_claim *list[MODEL_CLAIMS]);
 struct model_key *model_key(struct model_keys *keys, struct model_text name); // NULL: no such key
 uint8_t model_form(const struct model_key *key);
-bool model_token_holds(struct model *model, uint16_t name,
-                       uint64_t token); // under a lease that is alive
+// Under a lease that is alive.
+bool model_token_holds(struct model *model, uint16_t name, uint64_t token, bool exclusively);
+bool model_relates(int order, uint8_t relation);
+// Compares the key's value with `other`, or with the upload `operand` unless that is 0.
+int model_compare_value(struct model *model, const struct model_key *key, struct model_text other,
+                        uint64_t operand);
+bool model_read_number(struct model_text text, int64_t *number); // a decimal, and nothing else
+struct model_text model_number(struct model *model, int64_t number);
 uint64_t model_key_bytes(struct model_text name, uint32_t value_length); // as full disks count them
 // These two change a key or an internal key, and report that. `to` has the name, value, lease and form.
 struct model_key *model_write_key(struct model *model, struct model_keys *keys,
@@ -236,7 +248,8 @@ struct model_upload *model_find_upload(struct model *model, uint64_t id); // NUL
 const struct model_part *model_find_part(const struct model *model, uint64_t id, uint32_t number);
 // Renews it if it is of this kind. NULL: it is not open, or lacks a part.
 struct model_upload *model_claim_upload(struct model *model, uint64_t id, enum wire_upload kind);
-void model_end_upload(struct model *model, struct model_upload *upload);
+void model_end_upload(struct model *model, struct model_upload *upload);      // or retires it
+uint64_t model_store_results(struct model *model, struct model_text results); // returns the id
 void model_free_upload(struct model *model, struct model_upload *upload, uint32_t *budget);
 #define MODEL_FREED_AT_ONCE 64u // parts
 

@@ -175,11 +175,20 @@ static bool can_hold(const struct model *m, const struct model_claim *c) {
     return true;
 }
 
+// A conversion from this session ends the grant.
+static void report_converted(struct model *m, const struct model_claim *old, uint64_t session) {
+    if (m->level >= 13 && session != old->session) {
+        model_lease(m, old->lease)->released++;
+        if (old->listens) notify(m, old, WIRE_STALE_TOKEN);
+    }
+    report_claim(m, old, WIRE_WHAT_RELEASED);
+}
+
 static void settle_conversion(struct model *m, uint32_t at, uint16_t status) {
     uint32_t old;
     (void)find_holder(m, m->claims[at].name, m->claims[at].lease, &old);
     if (old == m->claim_count) status = WIRE_NOT_HOLDER;
-    if (status == WIRE_OK) report_claim(m, &m->claims[old], WIRE_WHAT_RELEASED);
+    if (status == WIRE_OK) report_converted(m, &m->claims[old], m->claims[at].session);
     settle_wait(m, at, status);
     if (status == WIRE_OK) end_claim(m, old);
 }
@@ -450,7 +459,7 @@ static struct model_answer convert_up(struct model *m, const struct history_requ
         return (struct model_answer){.status = WIRE_FULL, .full = full};
     struct model_claim *added = add_claim(m, &wanted);
     if (alone) {
-        report_claim(m, &m->claims[old], WIRE_WHAT_RELEASED);
+        report_converted(m, &m->claims[old], r->session);
         grant(m, added);
         end_claim(m, old);
     }
@@ -487,6 +496,8 @@ struct model_answer model_release(struct model *m, const struct history_request 
     if (m->level >= 7 && r->session != m->claims[at].session) { // perhaps not the holder
         model_lease(m, m->claims[at].lease)->released++;
         if (r->lease == 0) notify(m, &m->claims[at], WIRE_NOT_HOLDER);
+        if (r->lease != 0 && m->level >= 13 && m->claims[at].listens)
+            notify(m, &m->claims[at], WIRE_STALE_TOKEN);
     }
     report_claim(m, &m->claims[at], WIRE_WHAT_RELEASED);
     end_claim(m, at);
@@ -540,7 +551,8 @@ struct model_answer model_proclaim(struct model *m, const struct history_request
 
 // Ends the newest claim first. An older claim of the lease then never becomes the next one for its
 // name, so nothing is granted to a lease that ends.
-void model_end_claims(struct model *m, const struct model_lease *lease, uint16_t status) {
+void model_end_claims(struct model *m, const struct model_lease *lease, uint16_t status,
+                      uint64_t session) {
     for (uint32_t i = m->claim_count; i-- > 0;) {
         struct model_claim *c = &m->claims[i];
         uint16_t name = c->name;
@@ -548,6 +560,8 @@ void model_end_claims(struct model *m, const struct model_lease *lease, uint16_t
         if (c->token == 0) {
             settle_wait(m, i, status);
         } else {
+            bool told = status == WIRE_NO_LEASE ? c->session != session : c->listens;
+            if (told && m->level >= 13) notify(m, c, status);
             report_claim(m, c, WIRE_WHAT_ENDED);
             c->lease = 0;
             c->until_ns = m->time_ns + lease->delay_ms * MS;

@@ -164,8 +164,7 @@ static struct model_answer delete (struct model *m, struct model_text name, uint
     return answer;
 }
 
-// A decimal number of 64 bits with a sign, and nothing else.
-static bool read_number(struct model_text text, int64_t *number) {
+bool model_read_number(struct model_text text, int64_t *number) {
     char digits[24] = "", again[24];
     if (text.length == 0 || text.length >= sizeof digits) return false;
     memcpy(digits, text.bytes, text.length);
@@ -174,16 +173,19 @@ static bool read_number(struct model_text text, int64_t *number) {
     return strcmp(digits, again) == 0 && strlen(digits) == text.length;
 }
 
+struct model_text model_number(struct model *m, int64_t number) {
+    char digits[24];
+    return model_keep(m, digits, (uint32_t)snprintf(digits, sizeof digits, "%" PRId64, number));
+}
+
 static struct model_answer set_number(struct model *m, struct model_text name, int64_t number) {
     struct model_key *key = model_key(&m->keys, name);
-    char digits[24];
     if (fills_disk(m, key, 1)) return refuse_full(MODEL_DISK_FULL); // a number takes one piece
     uint32_t full = full_tables(m, &m->keys, key == NULL);
     if (full != 0) return refuse_full(full);
-    int length = snprintf(digits, sizeof digits, "%" PRId64, number);
     struct model_answer answer =
         changed(m, (struct model_key){.name = name,
-                                      .value = model_keep(m, digits, (uint32_t)length),
+                                      .value = model_number(m, number),
                                       .lease = key != NULL ? key->lease : 0,
                                       .deadline_ns = key != NULL ? key->deadline_ns : 0});
     answer.sum = (uint64_t)number;
@@ -193,7 +195,7 @@ static struct model_answer set_number(struct model *m, struct model_text name, i
 static struct model_answer add_to_key(struct model *m, struct model_text name, int64_t addend) {
     const struct model_key *key = model_key(&m->keys, name);
     int64_t sum = 0;
-    if (key != NULL && !read_number(key->value, &sum)) return model_refusal(WIRE_MISMATCH);
+    if (key != NULL && !model_read_number(key->value, &sum)) return model_refusal(WIRE_MISMATCH);
     if (__builtin_add_overflow(sum, addend, &sum)) return model_refusal(WIRE_MISMATCH);
     return set_number(m, name, sum);
 }
@@ -250,7 +252,7 @@ bool model_free_name(struct model *m) {
 
 // ---------------------------------------------------------------- transactions
 
-static bool relates(int order, uint8_t relation) {
+bool model_relates(int order, uint8_t relation) {
     switch (relation) {
     case WIRE_EQUAL:
         return order == 0;
@@ -263,19 +265,29 @@ static bool relates(int order, uint8_t relation) {
     }
 }
 
-bool model_token_holds(struct model *m, uint16_t name, uint64_t token) {
-    for (uint32_t i = 0; i < m->claim_count; i++)
-        if (m->claims[i].name == name && m->claims[i].token == token && token != 0 &&
-            model_lives(m, model_lease(m, m->claims[i].lease)))
+bool model_token_holds(struct model *m, uint16_t name, uint64_t token, bool exclusively) {
+    for (const struct model_claim *c = m->claims; c < m->claims + m->claim_count; c++)
+        if (c->name == name && c->token == token && token != 0 &&
+            (!exclusively || c->mode == WIRE_MODE_EXCLUSIVE) &&
+            model_lives(m, model_lease(m, c->lease)))
             return true;
     return false;
 }
 
-// The first part of a large value is not shorter than any other value, and more parts follow it.
-static int compare_value(const struct model *m, const struct model_key *key,
-                         struct model_text other) {
-    if (key->upload == 0) return model_compare(key->value, other);
-    return model_compare(model_find_part(m, key->upload, 0)->bytes, other) < 0 ? -1 : 1;
+// A value that is in no upload has one part. The parts after the last one are empty.
+static struct model_text part_of(const struct model *m, struct model_text value, uint64_t upload,
+                                 uint32_t number) {
+    const struct model_part *part = model_find_part(m, upload, number);
+    return part != NULL ? part->bytes : upload == 0 && number == 0 ? value : (struct model_text){0};
+}
+
+int model_compare_value(struct model *m, const struct model_key *key, struct model_text other,
+                        uint64_t operand) {
+    for (uint32_t number = 0;; number++) {
+        struct model_text ours = part_of(m, key->value, key->upload, number);
+        int order = model_compare(ours, part_of(m, other, operand, number));
+        if (order != 0 || ours.length == 0) return order;
+    }
 }
 
 static bool compare_holds(struct model *m, const struct history_part *part) {
@@ -284,9 +296,12 @@ static bool compare_holds(struct model *m, const struct history_part *part) {
     switch (part->what) {
     case WIRE_COMPARE_LOCK:
     case WIRE_COMPARE_LEADER:
-        return model_token_holds(m, part->name, part->a) == (part->how == WIRE_EQUAL);
+    case WIRE_COMPARE_EXCLUSIVE:
+        return model_token_holds(m, part->name, part->a, part->what == WIRE_COMPARE_EXCLUSIVE) ==
+               (part->how == WIRE_EQUAL);
     case WIRE_COMPARE_VALUE:
-        return key != NULL && relates(compare_value(m, key, model_text(m, part->text)), part->how);
+        return key != NULL &&
+               model_relates(model_compare_value(m, key, model_text(m, part->text), 0), part->how);
     case WIRE_COMPARE_VERSION:
         if (key != NULL) number = key->version;
         break;
@@ -294,7 +309,7 @@ static bool compare_holds(struct model *m, const struct history_part *part) {
         if (key != NULL) number = key->modified;
         break;
     }
-    return relates((number > part->a) - (number < part->a), part->how);
+    return model_relates((number > part->a) - (number < part->a), part->how);
 }
 
 // What a GET finds. *room is what the answer has left for values.
@@ -421,7 +436,7 @@ struct model_answer model_raise(struct model *m, const struct history_request *r
     struct model_text name = model_name(m, r->name);
     const struct model_key *key = model_key(&m->keys, name);
     int64_t least = (int64_t)r->amount, number = 0;
-    if (key != NULL && !read_number(key->value, &number)) return model_refusal(WIRE_MISMATCH);
+    if (key != NULL && !model_read_number(key->value, &number)) return model_refusal(WIRE_MISMATCH);
     if (key != NULL && number >= least)
         return (struct model_answer){.revision = key->modified, .sum = (uint64_t)number};
     return set_number(m, name, least);

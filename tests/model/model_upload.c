@@ -35,7 +35,7 @@ struct model_upload *model_claim_upload(struct model *m, uint64_t id, enum wire_
     struct model_upload *upload = model_find_upload(m, id);
     if (upload == NULL || !is_open(upload) ||
         upload->parts <
-            (upload->kind == WIRE_UPLOAD_VALUE ? wire_large_parts(upload->total) : upload->total))
+            (upload->kind == WIRE_UPLOAD_STEPS ? upload->total : wire_large_parts(upload->total)))
         return NULL;
     if (upload->kind == kind) upload->deadline_ns = m->time_ns + WIRE_UPLOAD_IDLE_MS * MS;
     return upload;
@@ -45,7 +45,29 @@ void model_end_upload(struct model *m, struct model_upload *upload) {
     if (upload->ended) return;
     if (is_open(upload)) report(m, upload, WIRE_WHAT_DROPPED, 0, (struct model_text){0});
     upload->ended = true;
-    upload->deadline_ns = m->time_ns + ENDED_NS;
+    upload->retired = upload->deadline_ns == 0 && m->level >= 13;
+    uint64_t read_ns = (5 + upload->total / 65536) * 1000 * MS;
+    upload->deadline_ns = upload->retired ? max_u64(m->time_ns + read_ns, upload->promised_ns)
+                                          : m->time_ns + ENDED_NS;
+}
+
+uint64_t model_store_results(struct model *m, struct model_text results) {
+    uint64_t id = ~m->index;
+    uint32_t parts = wire_large_parts(results.length);
+    while (model_find_upload(m, id) != NULL) id--;
+    m->beyond |= m->upload_count == MODEL_UPLOADS || m->part_count + parts > MODEL_PARTS;
+    if (m->beyond) return id;
+    m->uploads[m->upload_count++] =
+        (struct model_upload){.id = id,
+                              .deadline_ns = m->time_ns + WIRE_UPLOAD_IDLE_MS * MS,
+                              .name = {"", 1},
+                              .total = results.length,
+                              .parts = parts,
+                              .kind = WIRE_UPLOAD_OPERAND};
+    for (uint32_t i = 0, at = 0; i < parts; i++, at += WIRE_VALUE_MAX)
+        m->parts[m->part_count++] = (struct model_part){
+            id, i, {results.bytes + at, min_u32(results.length - at, WIRE_VALUE_MAX)}};
+    return id;
 }
 
 void model_free_upload(struct model *m, struct model_upload *upload, uint32_t *budget) {
@@ -73,7 +95,7 @@ struct model_answer model_upload(struct model *m, const struct history_request *
                            upload->total != r->total || model_compare(upload->name, name) != 0))
         return model_refusal(WIRE_CONFLICT);
     if (upload == NULL || model_find_part(m, r->upload, r->count) == NULL) {
-        if (model_cannot_grow(m) && r->mode == WIRE_UPLOAD_VALUE)
+        if (model_cannot_grow(m) && r->mode != WIRE_UPLOAD_STEPS)
             return (struct model_answer){.status = WIRE_FULL, .full = MODEL_DISK_FULL};
         m->beyond |= m->upload_count == MODEL_UPLOADS || m->part_count == MODEL_PARTS;
         if (model_lacks_room(m) || m->beyond)

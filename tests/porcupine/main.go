@@ -133,7 +133,7 @@ func (r *record) of(at place) (found bool, asked *part) {
 	}
 	for i := range list {
 		// A transaction may also compare tokens of locks. That says nothing about keys.
-		if list[i].name == at.name && space == at.space && (r.Op != "txn" || list[i].what < 3 || list[i].what > 4) {
+		if list[i].name == at.name && space == at.space && (r.Op != "txn" || list[i].what < 3 || list[i].what > 5) {
 			return true, &list[i]
 		}
 	}

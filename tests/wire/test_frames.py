@@ -47,6 +47,10 @@ CASES = {
         Packet(frame(reply("put", 2, numbers=(3, 0x0A000003 << 16 | 7100))), BACK),
         Packet(frame(message("WIRE_EVENT", struct.pack("<4QH6xQ", 9, 7, 5, 8, 63, 0))), BACK),
     ],
+    "commit": [
+        Packet(frame(request("commit", value=struct.pack("<4BH2B2Q8s", 9, 0, 4, 0, 0, 1, 0, 7, 0, b"lock")))),
+        Packet(frame(reply("commit", value=struct.pack("<IIQHH4x2Q", 3, 24, 0, 21, 0, 0, 0))), BACK),
+    ],
     "append": [Packet(frame(append(ACQUIRE, request("delete", b"key")), source=1))],
     "trains": [Packet(frame(append(), source=1) * 40), Packet(sealed(1, bytes(1456)) * 3 + sealed(1, bytes(40)))],
     "names": [Packet(frame(request("put", name, name, sequence=50 + at))) for at, name in enumerate(NAMES)],
@@ -65,6 +69,7 @@ CASES = {
 }
 NOTES = ["cut", "malformed", "unknown", "bad_checksum"]
 FIELDS = "type op name value status time request_in reply_in retry_of entry.index sealed.kind".split() + NOTES
+FIELDS += ["step.kind", "step.relation", "outcome.failed", "result.status"]
 
 
 @functools.cache
@@ -119,6 +124,11 @@ class Frames(unittest.TestCase):
         self.assertEqual(self.column("exchange", "retry_of")[:2], ["", numbers[0]])
         self.assertEqual(self.column("exchange", "request_in")[2:5], ["", "", numbers[0]])
         self.assertEqual(self.column("exchange", "time")[4], "0.000250000")
+
+    def test_a_commit_shows_its_steps_and_its_outcome(self):
+        shown = [self.column("commit", field) for field in FIELDS[-4:]]
+        self.assertEqual(shown, [["guard_exclusive", ""], ["not_equal", ""], ["", "3"], ["", "not_found"]])
+        self.assertEqual(self.notes("commit"), ["", ""])
 
     def test_an_append_shows_its_commands(self):
         line = 'append term=2 commit=8 [11: acquire "printer" lease=5 wait_ms=forever] [12: delete "key"]'

@@ -264,25 +264,38 @@ uint16_t access_check_step(const struct machine *m, uint32_t stamp, const struct
                            bool exists) {
     if (!is_limited(stamp)) return 0;
     struct prefix name = {(const uint8_t *)(step + 1), step->name_length};
-    uint16_t needed = wire_step_is_guard(step) ? WIRE_MAY_READ : WIRE_MAY_WRITE;
+    uint16_t needed = wire_step_only_reads(step) ? WIRE_MAY_READ : WIRE_MAY_WRITE;
+    if (step->kind == WIRE_ACTION_ADD) needed |= WIRE_MAY_READ; // it answers the sum
     uint8_t space = wire_step_space(step);
     if (wire_step_is_range(step))
         return missing_for_range(m, stamp, needed, name,
                                  (struct prefix){name.bytes + name.length, step->value_length});
     if (is_shared(space, name) &&
-        (wire_step_is_guard(step) || (!exists && binds_to_own_lease(m, stamp, step))))
+        (needed == WIRE_MAY_READ || (!exists && binds_to_own_lease(m, stamp, step))))
         return 0;
     uint16_t denial = missing(m, stamp, needed, space, name);
     return denial == 0 && step->kind == WIRE_ACTION_PUT ? check_lease(m, stamp, step->number)
                                                         : denial;
 }
 
+static bool steps_only_read(const struct wire_request *request) {
+    const uint8_t *at = wire_request_value(request), *end = at + request->value_length;
+    for (; at < end; at += wire_step_length((const void *)at))
+        if (!wire_step_only_reads((const void *)at)) return false;
+    return true;
+}
+
 // The commit checks each step, because only then can the answer say which one was denied.
-static uint16_t check_upload(const struct machine *m, uint32_t stamp, uint8_t mode,
-                             struct prefix name) {
-    if (mode == WIRE_UPLOAD_VALUE) return missing(m, stamp, WIRE_MAY_WRITE, WIRE_SPACE_KEY, name);
-    return mode == WIRE_UPLOAD_DROP || access_has_any(m, stamp, WIRE_MAY_WRITE) ? 0
-                                                                                : WIRE_MAY_WRITE;
+static uint16_t check_upload(const struct machine *m, uint32_t stamp,
+                             const struct wire_request *request) {
+    struct prefix name = {wire_request_name(request), request->name_length};
+    if (request->mode == WIRE_UPLOAD_VALUE)
+        return missing(m, stamp, WIRE_MAY_WRITE, WIRE_SPACE_KEY, name);
+    if (request->mode == WIRE_UPLOAD_OPERAND)
+        return missing(m, stamp, WIRE_MAY_READ, WIRE_SPACE_KEY, name);
+    if (request->mode == WIRE_UPLOAD_DROP || access_has_any(m, stamp, WIRE_MAY_WRITE)) return 0;
+    if (!machine_has(m, FEATURE_COMMIT_RESULTS) || !steps_only_read(request)) return WIRE_MAY_WRITE;
+    return access_has_any(m, stamp, WIRE_MAY_READ | WIRE_MAY_LOCK) ? 0 : WIRE_MAY_READ;
 }
 
 // ---------------------------------------------------------------- requests
@@ -306,7 +319,7 @@ static uint16_t check_names(const struct machine *m, uint32_t stamp,
     case WIRE_TXN_PARTS:
         return check_txn(m, stamp, wire_request_value(request));
     case WIRE_UPLOADED:
-        return check_upload(m, stamp, request->mode, name);
+        return check_upload(m, stamp, request);
     case WIRE_COMMIT_STEPS:
         return 0;
     case WIRE_KEY_PREFIX:

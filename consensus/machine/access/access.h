@@ -40,6 +40,13 @@ static inline bool quotas_are_whole(const struct machine *m) {
 static inline void owner_charge_text(struct machine *m, uint32_t owner, int64_t bytes) {
     if (quotas_are_whole(m)) owner_charge(m, owner, WIRE_QUOTA_BYTES, bytes);
 }
+// For WIRE_QUOTA_KEYS and WIRE_QUOTA_BYTES: what private uploads use, and what all the rest does.
+static inline uint64_t owner_private_use(const struct owner *own, enum wire_quota quota) {
+    return quota == WIRE_QUOTA_KEYS ? own->private_keys : own->private_bytes;
+}
+static inline uint64_t owner_shared_use(const struct owner *own, enum wire_quota quota) {
+    return own->used[quota] - owner_private_use(own, quota);
+}
 // Would this much more exceed the quota?
 static inline bool owner_exceeds(const struct machine *m, uint32_t owner, enum wire_quota quota,
                                  int64_t more) {

@@ -1,9 +1,11 @@
 // Executes log entries and reads (machine.c), and contains what spans several parts:
 //
+//   condition.c the comparisons of transactions and the guards of commits
 //   txn.c       transactions
 //   commit.c    commits: reads and checks their steps
 //   action.c    the actions of commits
-//   growth.c    what continues while the disks are full
+//   outcome.c   their results
+//   growth.c    what continues while the disks are full, and when retired values give way
 //   level.c     the feature level, birth id and first number of the cluster
 //   rebuild.c   a new cluster with an old state
 //   digest.c    a hash of the whole state
@@ -15,7 +17,20 @@
 #ifndef CONCLAVE_MACHINE_APPLY_H
 #define CONCLAVE_MACHINE_APPLY_H
 
-#include "machine/state/state.h"
+#include "machine/keys/keys.h"
+
+// condition.c
+struct condition {
+    uint8_t what;     // enum wire_compare_what
+    uint8_t relation; // enum wire_relation
+    uint8_t space;    // of a key
+    uint8_t name_length;
+    uint32_t value_length;
+    const uint8_t *name; // followed by the value
+    uint32_t operand;    // slot of an upload that has the value instead; else 0
+    uint64_t number;
+};
+bool condition_holds(const struct machine *m, const struct condition *condition);
 
 // txn.c
 command_fn txn_run;
@@ -24,9 +39,14 @@ command_fn txn_run;
 command_fn commit_run;
 struct commit { // while it runs. Its steps are in m->commit
     uint32_t stamp;
-    uint32_t count, guards; // steps
-    uint32_t upload;        // slot of the steps' upload; 0: none
-    uint32_t mask;          // of the table of names
+    uint32_t count, guards, elses; // steps
+    uint32_t first, end;           // the steps of the branch that runs
+    uint32_t failed;               // as in wire_outcome
+    uint32_t upload;               // slot of the steps' upload; 0: none
+    uint32_t mask;                 // of the table of names
+    uint32_t result_bytes;         // so far
+    bool has_results;              // WIRE_COMMIT_RESULTS
+    bool has_uploads;              // for values or operands
 };
 static inline const uint8_t *step_name(const struct wire_step *step) {
     return (const uint8_t *)(step + 1);
@@ -34,16 +54,32 @@ static inline const uint8_t *step_name(const struct wire_step *step) {
 static inline const uint8_t *step_value(const struct wire_step *step) {
     return step_name(step) + step->name_length;
 }
+static inline uint8_t step_key_space(const struct wire_step *step) { // for a step that names a key
+    return step->flags & WIRE_STEP_INTERNAL ? WIRE_SPACE_INTERNAL : WIRE_SPACE_KEY;
+}
 
 // action.c. False: the reply has the refusal.
-bool actions_prepare(struct machine *m, struct commit *commit, struct machine_reply *reply);
+// Sets one->upload for a step with WIRE_FORM_LARGE.
+bool step_claim_upload(struct machine *m, struct commit_step *one, struct machine_reply *reply);
+bool actions_prepare(struct machine *m, struct commit *commit,
+                     struct machine_reply *reply); // of both branches
 bool actions_plan(struct machine *m, const struct commit *commit, struct machine_reply *reply);
-uint32_t actions_execute(struct machine *m,
-                         const struct commit *commit); // returns the keys that changed
+uint32_t actions_execute(struct machine *m, struct commit *commit); // returns the keys that changed
+// The planned change that comes before this action of the branch and has its name. NULL: none.
+const struct key_change *actions_change_before(const struct machine *m, const struct commit *commit,
+                                               uint32_t index);
 // Like access_check_step(), and remembers the name for the audit log.
 uint16_t step_denial(struct machine *m, const struct commit *commit, const struct wire_step *step,
                      bool exists);
 struct tree_span step_span(const struct machine *m, const struct wire_step *range);
+
+// outcome.c, for a commit with results
+// `room` is what the planned branch leaves. Returns 0, or what is full.
+uint16_t outcome_reserve(struct machine *m, const struct commit *commit, struct key_room *room);
+// Adds the result of an action that has just run, and has changed so many keys.
+void outcome_add(struct machine *m, struct commit *commit, const struct commit_step *action,
+                 uint32_t changed);
+void outcome_reply(struct machine *m, const struct commit *commit, struct machine_reply *reply);
 
 // growth.c
 command_fn growth_set_limit;
@@ -52,8 +88,12 @@ void growth_execute(struct machine *m, const struct wire_request *request,
                     struct machine_reply *reply, command_fn *execute);
 command_fn growth_open_session;
 command_fn growth_upload;
-// For a branch that adds so many keys and pieces, or frees them. It may remove an idle session.
-bool growth_allows_txn(struct machine *m, int64_t keys, int64_t pieces, uint32_t result_pieces);
+// Frees retired values until this request has the room that it would have without them. A commit
+// can need more, and asks for that itself.
+void growth_make_room(struct machine *m, const struct wire_request *request);
+// For a planned branch that leaves this room, and whose reply has a value of this length. Returns 0,
+// or what is full. It may remove an idle session.
+uint16_t growth_check_branch(struct machine *m, const struct key_room *left, uint32_t reply_bytes);
 
 // level.c
 enum machine_fault level_check(const struct wire_request *request); // checks a RAISE_LEVEL

@@ -1,44 +1,66 @@
-// Commits (commit.h): if all guards hold, all actions happen in one revision.
+// Commits (commit.h): the guards choose a branch, and all its actions happen in one revision.
 //
 // A commit first collects its steps, and checks what does not depend on the keys: permissions, uploads, and that
 // no name comes twice. Then it checks the guards, and plans the actions (action.c). After that it can't fail.
 // While it checks a step, `blocking` of the reply is the index of that step.
 #include "machine/apply/apply.h"
-#include "machine/keys/keys.h"
-#include "machine/locks/locks.h"
 
 // ---------------------------------------------------------------- collecting
 
-// Each list has been checked by itself, with wire_steps_fit().
+// Each list has been checked by itself, with wire_steps_fit(). So only its first step can be out of
+// order.
 static bool add_steps(struct machine *m, struct commit *commit, const uint8_t *at, uint32_t length,
                       struct machine_reply *reply) {
+    struct commit_step *steps = m->commit->steps;
+    bool in_order =
+        length == 0 || commit->count == 0 ||
+        wire_step_list((const void *)at) >= wire_step_list(steps[commit->count - 1].step);
     for (const uint8_t *end = at + length; at < end;) {
         const struct wire_step *step = (const void *)at;
         reply->blocking = commit->count;
-        if (commit->count == WIRE_STEPS_MAX ||
-            (wire_step_is_guard(step) && commit->guards < commit->count)) {
+        if (commit->count == WIRE_STEPS_MAX || !in_order) {
             reply->status = WIRE_BAD_REQUEST;
             return false;
         }
-        if ((reply->detail = step_denial(m, commit, step, false)) != 0) {
+        if (commit->stamp != 0 && (reply->detail = step_denial(m, commit, step, false)) != 0) {
             reply->status = WIRE_DENIED;
             return false;
         }
-        m->commit->steps[commit->count++] = (struct commit_step){.step = step};
+        steps[commit->count].step = step;
+        steps[commit->count++].upload = 0;
         commit->guards += wire_step_is_guard(step) != 0;
+        commit->elses += (step->flags & WIRE_STEP_ELSE) != 0;
+        if (step->form & WIRE_FORM_LARGE) commit->has_uploads = true;
         at += wire_step_length(step);
     }
     return true;
 }
 
+// Comparing them blocks other entries, so their sum is limited.
+static bool claim_operands(struct machine *m, const struct commit *commit,
+                           struct machine_reply *reply) {
+    uint32_t bytes = 0;
+    for (uint32_t i = 0; i < commit->guards && reply->status == WIRE_OK; i++) {
+        struct commit_step *guard = &m->commit->steps[i];
+        reply->blocking = i;
+        if (guard->step->form & WIRE_FORM_LARGE && step_claim_upload(m, guard, reply) &&
+            (bytes += key_at(m, guard->upload)->length) > WIRE_OPERAND_BYTES_MAX)
+            reply->status = WIRE_TOO_LARGE;
+    }
+    return reply->status == WIRE_OK;
+}
+
 static bool add_uploaded_steps(struct machine *m, struct commit *commit, uint64_t id,
                                struct machine_reply *reply) {
-    uint32_t length = 0;
+    uint8_t *at = m->commit->uploaded;
     commit->upload = upload_claim(m, id, WIRE_UPLOAD_STEPS, reply);
     if (commit->upload == 0) return false;
-    for (uint32_t part = 0; part < key_at(m, commit->upload)->upload.present; part++)
-        length += upload_copy_part(m, commit->upload, part, m->commit->uploaded + length);
-    return add_steps(m, commit, m->commit->uploaded, length, reply);
+    for (uint32_t part = 0; part < key_at(m, commit->upload)->upload.present; part++) {
+        uint32_t length = upload_copy_part(m, commit->upload, part, at);
+        if (!add_steps(m, commit, at, length, reply)) return false;
+        at += length;
+    }
+    return true;
 }
 
 // ---------------------------------------------------------------- guards
@@ -57,45 +79,88 @@ static uint16_t check_range(const struct machine *m, const struct wire_step *gua
     return WIRE_OK;
 }
 
-static bool guard_holds(const struct machine *m, const struct wire_step *guard) {
-    uint8_t space = wire_step_space(guard);
-    if (guard->kind == WIRE_GUARD_LOCK || guard->kind == WIRE_GUARD_LEADER) {
-        uint32_t lock = lock_find(m, space, step_name(guard), guard->name_length);
-        return lock != 0 && lock_holds(m, lock, guard->number, m->head.time_ns);
-    }
-    uint32_t slot = key_find(m, space, step_name(guard), guard->name_length);
-    if (slot == 0) return guard->number == 0;
-    const struct key *key = key_at(m, slot);
-    return guard->number == (guard->kind == WIRE_GUARD_MODIFIED ? key->modified : key->version);
+static bool guard_holds(const struct machine *m, const struct commit_step *guard) {
+    static const uint8_t compares[WIRE_STEP_KINDS] = {
+        [WIRE_GUARD_MODIFIED] = WIRE_COMPARE_REVISION,
+        [WIRE_GUARD_VERSION] = WIRE_COMPARE_VERSION,
+        [WIRE_GUARD_VALUE] = WIRE_COMPARE_VALUE,
+        [WIRE_GUARD_LOCK] = WIRE_COMPARE_LOCK,
+        [WIRE_GUARD_EXCLUSIVE] = WIRE_COMPARE_EXCLUSIVE,
+        [WIRE_GUARD_LEADER] = WIRE_COMPARE_LEADER};
+    const struct wire_step *step = guard->step;
+    return condition_holds(m, &(struct condition){.what = compares[step->kind],
+                                                  .relation = step->relation,
+                                                  .space = step_key_space(step),
+                                                  .name = step_name(step),
+                                                  .name_length = step->name_length,
+                                                  .value_length = step->value_length,
+                                                  .operand = guard->upload,
+                                                  .number = step->number});
 }
 
-static bool check_guards(const struct machine *m, const struct commit *commit,
-                         struct machine_reply *reply) {
+static bool choose_branch(const struct machine *m, struct commit *commit,
+                          struct machine_reply *reply) {
     uint32_t guarded = 0;
     for (uint32_t i = 0; i < commit->guards && reply->status == WIRE_OK; i++) {
-        const struct wire_step *guard = m->commit->steps[i].step;
+        const struct commit_step *guard = &m->commit->steps[i];
         reply->blocking = i;
-        if (guard->kind == WIRE_GUARD_RANGE)
-            reply->status = check_range(m, guard, &guarded);
+        if (guard->step->kind == WIRE_GUARD_RANGE)
+            reply->status = check_range(m, guard->step, &guarded);
         else if (!guard_holds(m, guard))
             reply->status = WIRE_CONFLICT;
     }
-    if (reply->status == WIRE_CONFLICT) reply->revision = machine_changes(m).touched;
-    return reply->status == WIRE_OK;
+    commit->first = commit->guards;
+    commit->end = commit->count - commit->elses;
+    if (reply->status != WIRE_CONFLICT) return reply->status == WIRE_OK;
+    if (!commit->has_results) {
+        reply->revision = machine_changes(m).touched;
+        return false;
+    }
+    commit->failed = (uint32_t)reply->blocking;
+    commit->first = commit->end;
+    commit->end = commit->count;
+    reply->status = WIRE_OK;
+    return true;
 }
 
 // ---------------------------------------------------------------- the command
 
+// Retired values give way to a plan that lacks room. Twice as many go each time, so that a long
+// commit is planned only a few times.
+static bool plan(struct machine *m, const struct commit *commit, struct machine_reply *reply) {
+    for (uint32_t batch = 1; !actions_plan(m, commit, reply); batch *= 2) {
+        if (reply->status != WIRE_FULL || reply->detail != WIRE_TABLE_PIECE ||
+            !retired_free_first(m))
+            return false;
+        for (uint32_t freed = 1; freed < batch && retired_free_first(m);) freed++;
+        reply->status = WIRE_OK;
+        reply->detail = 0;
+    }
+    return true;
+}
+
+// The operands, and the values of the other branch.
+static void end_unused_uploads(struct machine *m, const struct commit *commit) {
+    for (uint32_t i = 0; i < commit->count; i++)
+        if (m->commit->steps[i].upload != 0 && (i < commit->first || i >= commit->end))
+            upload_end(m, m->commit->steps[i].upload);
+}
+
 void commit_run(struct machine *m, const struct wire_request *request,
                 struct machine_reply *reply) {
-    struct commit commit = {.stamp = request->head.flags};
+    struct commit commit = {.stamp = request->head.flags,
+                            .failed = WIRE_NONE_FAILED,
+                            .has_results = request->mode == WIRE_COMMIT_RESULTS};
     decision_update_quotas(m);
     if ((request->upload == 0 || add_uploaded_steps(m, &commit, request->upload, reply)) &&
         add_steps(m, &commit, wire_request_value(request), request->value_length, reply) &&
-        actions_prepare(m, &commit, reply) && check_guards(m, &commit, reply) &&
-        actions_plan(m, &commit, reply)) {
+        (!commit.has_uploads || claim_operands(m, &commit, reply)) &&
+        actions_prepare(m, &commit, reply) && choose_branch(m, &commit, reply) &&
+        plan(m, &commit, reply)) {
         reply->total = actions_execute(m, &commit);
         reply->revision = m->newest.key;
+        if (commit.has_uploads) end_unused_uploads(m, &commit);
+        if (commit.has_results) outcome_reply(m, &commit, reply);
     }
     // The client sends what is missing, and then the commit again.
     bool incomplete = reply->status == WIRE_NOT_FOUND && reply->detail == WIRE_DETAIL_UPLOAD;

@@ -71,7 +71,8 @@ static uint64_t key_digest(const struct machine *m, uint32_t slot) {
     text_copy(m, key->value, value, key->value_length);
     uint64_t digest = hash_bytes(TABLE_KEY + key->label.space, facts, sizeof facts);
     digest += key->forgotten_s + ((uint64_t)key->owner << 32);
-    if (key_form(key) & WIRE_FORM_EXPIRES) digest += key_deadline(key);
+    if (key_form(key) & WIRE_FORM_EXPIRES || key->label.space == WIRE_SPACE_UPLOAD)
+        digest += key_deadline(key);
     digest = hash_bytes(digest, name, key->label.length);
     return hash_bytes(digest, value, key->value_length);
 }

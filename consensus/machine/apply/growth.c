@@ -7,7 +7,6 @@
 // them to delete anything. So they may pass the limit by MACHINE_SPARE_BYTES, for which the nodes have reserved
 // space. The second half of that is only for new clients.
 #include "machine/apply/apply.h"
-#include "machine/keys/keys.h"
 #include "machine/sessions/sessions.h"
 
 // The state can be far beyond a limit that came late. These few sessions still get what they need.
@@ -25,7 +24,7 @@ static bool has_reached(const struct machine *m, uint64_t beyond_limit) {
 }
 
 bool growth_has_stopped(const struct machine *m) {
-    return has_reached(m, 0);
+    return m->cluster.room_kib != 0 && needed_bytes(m) >= (uint64_t)m->cluster.room_kib * 1024;
 }
 
 void growth_set_limit(struct machine *m, const struct wire_request *request,
@@ -91,12 +90,37 @@ void growth_execute(struct machine *m, const struct wire_request *request,
         refuse(reply);
 }
 
+// ---------------------------------------------------------------- retired values
+
+// No request but a commit needs more. A transaction needs most: a piece for each value and for the
+// end of each name, and at most one full value in addition to that, and its results.
+#define REQUEST_PIECES  (2 * WIRE_TXN_MAX + 2 * text_pieces(WIRE_VALUE_MAX))
+#define REQUEST_RECORDS 2u // a head and a part
+
+// The client of a GET renews its leases and drops its results while it reads the value.
+static bool needs_no_room(const struct wire_request *request) {
+    if (request->op == WIRE_OP_UPLOAD) return request->mode == WIRE_UPLOAD_DROP;
+    bool has_note = request->op == WIRE_OP_LEASE_KEEPALIVE && request->value_length > 0;
+    return wire_operation(request->op)->growth == WIRE_FREES && !has_note;
+}
+
+static bool room_is_short(const struct machine *m) {
+    return !text_room(m, REQUEST_PIECES) || !upload_has_records(m, REQUEST_RECORDS) ||
+           has_reached(m, 0);
+}
+
+void growth_make_room(struct machine *m, const struct wire_request *request) {
+    if (needs_no_room(request)) return;
+    while (room_is_short(m) && retired_free_first(m)) continue;
+}
+
 // ---------------------------------------------------------------- the spare room
 
 // As in a full table, a new session can still replace an idle one.
 void growth_open_session(struct machine *m, const struct wire_request *request,
                          struct machine_reply *reply) {
     bool optional = (request->sequence & WIRE_SESSION_OPTIONAL) != 0;
+    while (has_reached(m, MACHINE_SPARE_BYTES / 2) && retired_free_first(m)) continue;
     bool spare = !has_reached(m, optional ? MACHINE_SPARE_BYTES / 2 : MACHINE_SPARE_BYTES) ||
                  (!optional && m->pools[TABLE_SESSION].used < FEW_SESSIONS);
     if (spare || !machine_has(m, FEATURE_GROWTH_RULES))
@@ -114,7 +138,8 @@ void growth_upload(struct machine *m, const struct wire_request *request,
     upload_run(m, request, reply, spare || !has_reached(m, 0));
 }
 
-bool growth_allows_txn(struct machine *m, int64_t keys, int64_t pieces, uint32_t result_pieces) {
+// For a branch that adds so many keys and pieces, or frees them.
+static bool disks_allow(struct machine *m, int64_t keys, int64_t pieces, uint32_t result_pieces) {
     int64_t more = keys * (int64_t)sizeof(struct key) + pieces * (int64_t)sizeof(struct piece);
     if (!machine_has(m, FEATURE_GROWTH_RULES) || !has_reached(m, 0)) return true;
     if (more > 0) return false;
@@ -122,4 +147,14 @@ bool growth_allows_txn(struct machine *m, int64_t keys, int64_t pieces, uint32_t
     // One session frees more than the results of one transaction take.
     return !has_reached(m, MACHINE_SPARE_BYTES / 2) ||
            m->pools[TABLE_SESSION].used <= FEW_WITH_RESULTS || session_evict_idle(m);
+}
+
+uint16_t growth_check_branch(struct machine *m, const struct key_room *left, uint32_t reply_bytes) {
+    uint32_t cached = text_pieces(reply_bytes); // the session has to store them for retries
+    if (left->pieces < cached) return WIRE_TABLE_PIECE;
+    if (m->cluster.room_kib == 0) return 0;
+    struct key_room before = key_room(m);
+    bool allowed = disks_allow(m, (int64_t)before.keys - left->keys + left->records,
+                               (int64_t)before.pieces - left->pieces, cached);
+    return allowed ? 0 : WIRE_TABLE_DISK;
 }

@@ -9,17 +9,20 @@
 #include "members.h"
 #include "raft/raft.h"
 
-static uint32_t level_of_steps(const uint8_t *at, uint32_t length) {
-    for (const uint8_t *end = at + length; at < end; at += wire_step_length((const void *)at))
-        if (((const struct wire_step *)(const void *)at)->flags & WIRE_STEP_ANEW)
-            return FEATURE_PUT_ANEW;
-    return FEATURE_COMMITS;
+// Of a COMMIT or an UPLOAD.
+static uint32_t level_of_commit(const struct wire_request *request) {
+    bool commits = request->op == WIRE_OP_COMMIT;
+    if (request->mode == (commits ? WIRE_COMMIT_RESULTS : WIRE_UPLOAD_OPERAND))
+        return FEATURE_COMMIT_RESULTS;
+    if (!commits && request->mode != WIRE_UPLOAD_STEPS) return FEATURE_COMMITS;
+    return wire_steps_level(wire_request_value(request), request->value_length);
 }
 
 uint32_t machine_level_of(const struct wire_request *request) {
-    if (request->op == WIRE_OP_COMMIT ||
-        (request->op == WIRE_OP_UPLOAD && request->mode == WIRE_UPLOAD_STEPS))
-        return level_of_steps(wire_request_value(request), request->value_length);
+    if (request->op == WIRE_OP_COMMIT || request->op == WIRE_OP_UPLOAD)
+        return level_of_commit(request);
+    uint32_t of_txn = request->op == WIRE_OP_TXN ? wire_txn_level(wire_request_value(request)) : 0;
+    if (of_txn != FEATURE_ORIGINAL) return of_txn;
     if (request->op == WIRE_OP_ACCESS_CHANGE && request->mode == WIRE_ACCESS_ROLE)
         return principal_role_level(wire_request_value(request), request->value_length);
     if (request->op == WIRE_OP_LEASE_GRANT && request->ttl_ms > WIRE_TTL_MS_MAX)

@@ -85,8 +85,8 @@ static uint32_t barrier_read(const struct machine *m, uint64_t time_ns,
                              void *out) {
     struct machine_changes changes = machine_changes(m);
     struct key_room room = key_room(m);
-    bool full =
-        room.keys == 0 || room.pieces < text_pieces(WIRE_VALUE_MAX) || growth_has_stopped(m);
+    bool full = room.keys == 0 || room.pieces + m->retired.pieces < text_pieces(WIRE_VALUE_MAX) ||
+                growth_has_stopped(m);
     *(struct wire_barrier *)out =
         (struct wire_barrier){.changed = changes.changed,
                               .access = changes.access,
@@ -94,7 +94,7 @@ static uint32_t barrier_read(const struct machine *m, uint64_t time_ns,
                               .birth = m->cluster.birth,
                               .term = m->term,
                               .time_ns = time_ns,
-                              .state_bytes = machine_state_bytes(m),
+                              .state_bytes = needed_bytes(m),
                               .flags = (full ? WIRE_BARRIER_FULL : 0) |
                                        (time_ns < m->closed_until_ns ? WIRE_BARRIER_CLOSED : 0) |
                                        (machine_has(m, FEATURE_PUT_ANEW) ? WIRE_BARRIER_ANEW : 0)};
@@ -126,9 +126,12 @@ static void execute_if_allowed(struct machine *m, const struct wire_request *req
                                struct machine_reply *reply) {
     uint16_t denial = m->owner >= WIRE_OWNER_FIRST ? machine_denial(m, request) : 0;
     command_fn *execute = runs[WIRE_OPERATION_ROW(request->op)].in_session;
-    if (denial != 0 && !is_excused(m, request, denial))
+    if (denial != 0 && !is_excused(m, request, denial)) {
         access_deny(reply, denial);
-    else if (m->cluster.room_kib != 0)
+        return;
+    }
+    if (m->retired.count != 0) growth_make_room(m, request);
+    if (m->cluster.room_kib != 0)
         growth_execute(m, request, reply, execute);
     else
         execute(m, request, reply);
@@ -141,7 +144,7 @@ static void execute_command(struct machine *m, const struct wire_request *reques
     reply->sequence = request->sequence;
     reply->op = request->op;
     m->owner = wire_stamp_owner(request->head.flags);
-    bool unlimited = m->cluster.room_kib == 0 && m->owner < WIRE_OWNER_FIRST;
+    bool unlimited = (m->cluster.room_kib | m->retired.count) == 0 && m->owner < WIRE_OWNER_FIRST;
     if (request->head.flags != 0 && access_check_stamp(m, request->head.flags) != 0)
         access_deny(reply, WIRE_DENIED_IDENTITY);
     else if (run->direct != NULL)

@@ -56,5 +56,5 @@ void machine_rebuild_cluster(struct machine *m, const struct machine_rebuild *re
 void machine_drop_leases(struct machine *m) {
     const struct pool *pool = &m->pools[TABLE_LEASE];
     for (uint32_t slot = 1; slot <= pool->high; slot++)
-        if (pool_is_live(pool, slot)) lease_end(m, slot, WIRE_NO_LEASE);
+        if (pool_is_live(pool, slot)) lease_end(m, slot, WIRE_NO_LEASE, 0);
 }

@@ -5,12 +5,7 @@
 // checks each action, and reserves room for it. It can check each action against the current state,
 // because a branch changes each name only once (wire/txn.c). After that, executing the actions
 // can't fail.
-//
-// A comparison can also ask whether a fencing token still holds a lock or a leadership. So a client
-// can write only while it holds the lock, with one request.
 #include "machine/apply/apply.h"
-#include "machine/keys/keys.h"
-#include "machine/locks/locks.h"
 
 struct step {
     struct key_change change; // GET: value_length is the length of the value in the result
@@ -24,56 +19,14 @@ struct plan {
     uint32_t bytes; // length of their results
 };
 
-// ---------------------------------------------------------------- compares
-
-static int compare_numbers(uint64_t a, uint64_t b) {
-    return (a > b) - (a < b);
-}
-
-static bool relation_holds(uint8_t relation, int order) {
-    switch (relation) {
-    case WIRE_EQUAL:
-        return order == 0;
-    case WIRE_NOT_EQUAL:
-        return order != 0;
-    case WIRE_LESS:
-        return order < 0;
-    default:
-        return order > 0;
-    }
-}
-
-static int compare_value(const struct machine *m, const struct key *key, const void *value,
-                         uint32_t length) {
-    uint8_t ours[WIRE_VALUE_MAX];
-    if (key->form & WIRE_FORM_LARGE) { // its first part is at least as long as the other value
-        (void)upload_copy_part(m, upload_find(m, key_large(m, key).upload, UPLOAD_HEAD), 0, ours);
-        return memcmp(ours, value, length) < 0 ? -1 : 1;
-    }
-    uint32_t shorter = key->value_length < length ? key->value_length : length;
-    text_copy(m, key->value, ours, key->value_length);
-    int order = memcmp(ours, value, shorter);
-    return order != 0 ? order : compare_numbers(key->value_length, length);
-}
-
 static bool compare_holds(const struct machine *m, const struct wire_compare *compare) {
-    uint8_t what = compare->what, relation = compare->relation;
-    const uint8_t *name = (const uint8_t *)(compare + 1);
-    if (what == WIRE_COMPARE_LOCK || what == WIRE_COMPARE_LEADER) {
-        uint8_t space = what == WIRE_COMPARE_LOCK ? WIRE_SPACE_LOCK : WIRE_SPACE_ELECTION;
-        uint32_t lock = lock_find(m, space, name, compare->name_length);
-        bool holds = lock != 0 && lock_holds(m, lock, compare->number, m->head.time_ns);
-        return holds == (relation == WIRE_EQUAL);
-    }
-    uint32_t slot = key_find(m, WIRE_SPACE_KEY, name, compare->name_length);
-    const struct key *key = slot != 0 ? key_at(m, slot) : NULL;
-    if (what == WIRE_COMPARE_VALUE)
-        return key != NULL &&
-               relation_holds(relation, compare_value(m, key, name + compare->name_length,
-                                                      compare->value_length));
-    uint64_t number = 0;
-    if (key != NULL) number = what == WIRE_COMPARE_VERSION ? key->version : key->modified;
-    return relation_holds(relation, compare_numbers(number, compare->number));
+    return condition_holds(m, &(struct condition){.what = compare->what,
+                                                  .relation = compare->relation,
+                                                  .space = WIRE_SPACE_KEY,
+                                                  .name = (const uint8_t *)(compare + 1),
+                                                  .name_length = compare->name_length,
+                                                  .value_length = compare->value_length,
+                                                  .number = compare->number});
 }
 
 // ---------------------------------------------------------------- planning
@@ -171,19 +124,6 @@ static uint32_t execute_step(struct machine *m, struct step *step, uint8_t *out)
     return bytes;
 }
 
-// `room` is what the planned branch leaves. Returns 0, or the table that is full.
-static uint16_t reserve_results(struct machine *m, const struct plan *plan,
-                                const struct key_room *room) {
-    uint32_t results = text_pieces(plan->bytes); // the session has to store them for retries
-    if (room->pieces < results) return WIRE_TABLE_PIECE;
-    if (m->cluster.room_kib == 0) return 0;
-    struct key_room before = key_room(m);
-    return growth_allows_txn(m, (int64_t)before.keys - room->keys,
-                             (int64_t)before.pieces - room->pieces, results)
-               ? 0
-               : WIRE_TABLE_DISK;
-}
-
 void txn_run(struct machine *m, const struct wire_request *request, struct machine_reply *reply) {
     const struct wire_txn *txn = (const struct wire_txn *)(request + 1);
     const uint8_t *at = (const uint8_t *)(txn + 1);
@@ -202,7 +142,8 @@ void txn_run(struct machine *m, const struct wire_request *request, struct machi
     read_actions(&plan, at, holds ? txn->thens : txn->elses);
     while (plan.done < plan.count && reply->status == WIRE_OK)
         reply->status = plan_step(m, &plan, &room, &reply->detail);
-    if (reply->status == WIRE_OK && (reply->detail = reserve_results(m, &plan, &room)) != 0)
+    if (reply->status == WIRE_OK &&
+        (reply->detail = growth_check_branch(m, &room, plan.bytes)) != 0)
         reply->status = WIRE_FULL;
     reply->blocking = plan.done;
     if (reply->status != WIRE_OK) return;

@@ -3,6 +3,9 @@
 // This folder defines what nodes store and compare: these records, the stream of a snapshot
 // (snapshot_format.h) and the hash function (hash.h). It has no state. A change here is a change of
 // the disk format, and needs a feature level. Records refer to each other by slot number; 0 means none.
+//
+// `conclave snapshot save` of release 0.6.0 must accept and keep every state. So the structs must not
+// grow, and what is new lives in fields that this release does not check: see docs/storage-format.md.
 #ifndef CONCLAVE_MACHINE_RECORDS_H
 #define CONCLAVE_MACHINE_RECORDS_H
 
@@ -13,7 +16,7 @@ struct cached_reply { // to one command of a session
     uint64_t sequence;
     uint64_t token;
     uint64_t amount;
-    uint16_t op;
+    uint16_t op; // WIRE_OP_TXN for every reply with a value, also for that of a commit
     uint16_t status;
     uint16_t detail;
     uint16_t value_length;
@@ -138,9 +141,17 @@ struct upload_head {
     uint16_t stage;   // enum upload_stage
 };
 
+// From level 13 on, `created` of a head can be one of these. No entry with such a low number can
+// begin an upload: a NOOP, a RAISE_LEVEL and a SESSION_OPEN come first.
+enum upload_role {
+    UPLOAD_RETIRED = 1, // it is ended, but was the value of a key and can still be read
+    UPLOAD_PRIVATE = 2, // see commit.h. No key can get it, and it has no events
+};
+
 // The name of a record in WIRE_SPACE_UPLOAD. An upload has a head, and a record for each part. The head's value
 // is the name of the key that the upload is for. Its form is LARGE while it is open, so that its length counts
-// for its owner, and EXPIRES unless it is bound.
+// for its owner, and EXPIRES unless it is bound. The deadline of a bound head has no effect until
+// it is retired: it then stays at least until that time.
 #define UPLOAD_HEAD UINT64_MAX
 struct upload_name {
     uint64_t id;
@@ -149,11 +160,12 @@ struct upload_name {
 
 // A key, a decision, or a record of an upload; label.space tells which.
 struct key {
-    uint64_t created;  // number of the entry
+    uint64_t created;  // number of the entry, or enum upload_role
     uint64_t modified; // number of the entry
     union {
         uint64_t version; // 1 after creation; each change adds 1
         struct upload_head upload;
+        uint64_t wrapped; // of a part, see keys/wrap.c. 0: it is not wrapped
     };
     uint32_t lease; // slot; 0: none
     // The list of the lease, or of the forgotten decisions. With WIRE_FORM_EXPIRES: see key_deadline().
@@ -184,6 +196,10 @@ static inline bool key_is_forgotten(const struct key *key) {
 }
 static inline uint64_t key_deadline(const struct key *key) {
     return (uint64_t)key->lease_next << 32 | key->lease_prev;
+}
+static inline void key_store_deadline(struct key *key, uint64_t deadline_ns) {
+    key->lease_prev = (uint32_t)deadline_ns;
+    key->lease_next = (uint32_t)(deadline_ns >> 32);
 }
 static inline int32_t key_bytes(const struct key *key) { // of its name and its whole value
     return key->label.length + (key_form(key) & WIRE_FORM_LARGE ? key->length : key->value_length);

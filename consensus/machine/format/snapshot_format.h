@@ -21,6 +21,8 @@
 //   event     SNAPSHOT_EVENT and its length, then an event of the journal
 //   filler    SNAPSHOT_FILLER, without content. A read returns it if it has found nothing else
 //   end       SNAPSHOT_END, then the hash of all units of this part before it
+// Later levels and formats keep these lengths and the hash. In a new kind of unit, the mark's `slot`
+// is the length of the content. So every release can check every stream (machine_survey_stream()).
 #define SNAPSHOT_HEAD     0x434e434cu
 #define SNAPSHOT_FILLER   0x20202020u
 #define SNAPSHOT_END      0x21444e45u
@@ -39,6 +41,16 @@
 #define SNAPSHOT_FORMAT_1 6u // from level 1 on
 #define SNAPSHOT_PACKED   7u // from FEATURE_SNAPSHOT_PARTS on
 #define SNAPSHOT_UNIT_MAX 16384u
+
+// Release 0.6.0 refuses a stream above this level. Its nodes must do that, but its `snapshot save`
+// must not. So a node *masks* the level while it serves a backup: it replaces it with this one.
+//
+// For that, such a stream has its level a second time, in seen[0].reserved of the cluster, and its
+// hash is always that of the masked stream. That command keeps the field, and its restore clears it.
+#define SNAPSHOT_MASK_LEVEL 12u
+static inline uint32_t snapshot_level_of(const struct machine_cluster *stored) {
+    return max_u32(stored->level, stored->seen[0].reserved);
+}
 
 // A snapshot contains this much of the journal's newest events, so that clients can continue their
 // watches after a node has restarted. It is not more, because each snapshot writes it to disk.

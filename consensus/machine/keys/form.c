@@ -16,14 +16,9 @@ void key_index_deadline(struct machine *m, uint32_t slot) {
     if (!m->has_used_commits) __atomic_store_n(&m->has_used_commits, true, __ATOMIC_RELAXED);
 }
 
-static void store_deadline(struct key *key, uint64_t deadline_ns) {
-    key->lease_prev = (uint32_t)deadline_ns;
-    key->lease_next = (uint32_t)(deadline_ns >> 32);
-}
-
 void key_set_deadline(struct machine *m, uint32_t slot, uint64_t deadline_ns) {
     struct key *key = key_edit(m, slot);
-    store_deadline(key, deadline_ns);
+    key_store_deadline(key, deadline_ns);
     if (deadline_ns != 0) {
         key->form |= WIRE_FORM_EXPIRES;
         key_index_deadline(m, slot);
@@ -41,7 +36,7 @@ void key_clear_form(struct machine *m, uint32_t slot, const struct key_change *n
         if (!(next_form & WIRE_FORM_LARGE) || memcmp(&large, next->value, sizeof large) != 0)
             upload_end(m, upload_find(m, large.upload, UPLOAD_HEAD));
     }
-    if (key->form & WIRE_FORM_EXPIRES) store_deadline(key, 0);
+    if (key->form & WIRE_FORM_EXPIRES) key_store_deadline(key, 0);
     if (key->form & ~next_form & WIRE_FORM_EXPIRES) wheel_remove(&m->key_wheel, slot);
     owner_charge_key(m, key, -1);
     key->form = key->length = 0;

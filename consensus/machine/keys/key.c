@@ -169,8 +169,8 @@ static bool add_to_counter(const struct machine *m, struct key_change *change) {
     return true;
 }
 
-uint16_t key_check_change(const struct machine *m, struct key_change *change) {
-    change->slot = key_find(m, change->space, change->name, change->name_length);
+__attribute__((always_inline)) static inline uint16_t check_found(const struct machine *m,
+                                                                  struct key_change *change) {
     read_current(m, change);
     if (change->op == WIRE_OP_ADD) return add_to_counter(m, change) ? WIRE_OK : WIRE_MISMATCH;
     if (change->lease != 0) {
@@ -182,6 +182,15 @@ uint16_t key_check_change(const struct machine *m, struct key_change *change) {
     if (must_be && change->slot == 0) return WIRE_NOT_FOUND;
     if (must_not && change->slot != 0) return WIRE_CONFLICT;
     return change->version == 0 || change->version == change->number ? WIRE_OK : WIRE_CONFLICT;
+}
+
+uint16_t key_check_found(const struct machine *m, struct key_change *change) {
+    return check_found(m, change);
+}
+
+uint16_t key_check_change(const struct machine *m, struct key_change *change) {
+    change->slot = key_find(m, change->space, change->name, change->name_length);
+    return check_found(m, change);
 }
 
 struct key_room key_room(const struct machine *m) {
@@ -199,7 +208,8 @@ static bool exceeds(const struct machine *m, enum wire_quota quota, int32_t more
                     int32_t of_uploads) {
     const struct owner *own = &m->owners[m->owner];
     return owner_exceeds(m, m->owner, quota, more) &&
-           own->used[quota] - (uint64_t)of_uploads + (uint64_t)more > own->quotas[quota];
+           owner_shared_use(own, quota) - (uint64_t)of_uploads + (uint64_t)more >
+               own->quotas[quota];
 }
 
 // A key counts for whoever has written it last. Returns 0, or the quota that the change would exceed.

@@ -1,7 +1,8 @@
 // Keys, decisions and uploads: their changes and their reads.
 //
 // This part changes the table of keys, its indexes and its wheel, the trees of names, the list of decisions,
-// and the counts of decisions and uploads, which have their own room in the pools. In a lease it changes only
+// the retired values, and the counts of decisions and uploads, which have their own room in the
+// pools. In a lease it changes only
 // the list of keys. It uses access/, and knows nothing of locks or sessions. Transactions and commits are in
 // apply/, because they also compare locks.
 #ifndef CONCLAVE_MACHINE_KEYS_H
@@ -9,52 +10,37 @@
 
 #include "machine/state/state.h"
 
+// `hash` is label_hash() of the name.
+__attribute__((always_inline)) static inline uint32_t
+key_find_hashed(const struct machine *m, const struct index *index, uint32_t hash, uint8_t space,
+                const void *name, uint32_t length) {
+    for (struct index_at at = index_first(index, hash); at.slot != 0;
+         at = index_next(index, hash, at))
+        if (label_equals(m, &key_at(m, at.slot)->label, hash, space, name, length)) return at.slot;
+    return 0;
+}
 __attribute__((always_inline)) static inline uint32_t key_find_in(const struct machine *m,
                                                                   const struct index *index,
                                                                   uint8_t space, const void *name,
                                                                   uint32_t length) {
-    uint64_t hash = label_hash(space, name, length);
-    for (struct index_at at = index_first(index, (uint32_t)hash); at.slot != 0;
-         at = index_next(index, (uint32_t)hash, at))
-        if (label_equals(m, &key_at(m, at.slot)->label, hash, space, name, length)) return at.slot;
-    return 0;
+    return key_find_hashed(m, index, (uint32_t)label_hash(space, name, length), space, name,
+                           length);
 }
 
 // key.c
 uint32_t key_find(const struct machine *m, uint8_t space, const void *name, uint32_t length);
 void key_begin_anew(struct machine *m, uint32_t slot); // a put must follow in the same entry
-// A change of one key. key_check_change(), key_reserve() and key_change() must follow each other in
-// the same entry, without another change of the same key in between.
-struct key_change {
-    const uint8_t *name;
-    const uint8_t *value;
-    uint64_t lease;
-    uint64_t version; // the key must have this version; 0: any
-    uint64_t addend;
-    bool absolute; // ADD: `addend` is the new number, not added
-    uint16_t op;   // WIRE_OP_PUT, DELETE or ADD
-    uint16_t value_length;
-    uint8_t name_length;
-    uint8_t mode;  // enum wire_put
-    uint8_t space; // enum wire_space
-    uint8_t form;  // WIRE_FORM_*. The caller has bound the upload of a large value
-    uint32_t large_length;
-    uint64_t deadline_ns;
-    // key_check_change() sets these to the current state of the key, and key_change() to the new
-    // one. For an ADD, `value` points to `sum`, so do not move the struct in between.
-    uint32_t slot, lease_slot;
-    uint64_t revision;
-    uint64_t number; // version; ADD: the sum
-    uint8_t sum[TEXT_NUMBER_MAX];
-};
 struct key_room { // what the next changes of an entry can still use
     uint32_t keys;
     uint32_t pieces;
+    uint32_t records;              // of uploads, that it will add
     uint32_t bound;                // keys that this entry has bound to any lease so far
     int32_t more_keys, more_bytes; // that its owner has so far
     int32_t uploads, uploaded; // keys and bytes that its owner's uploads will no longer count for
 };
 uint16_t key_check_change(const struct machine *m, struct key_change *change); // the status
+uint16_t key_check_found(const struct machine *m,
+                         struct key_change *change); // the same if `slot` is set
 struct key_room key_room(const struct machine *m);
 // Subtracts from `room` what the change needs. Returns 0, or the table that is full.
 uint16_t key_reserve(const struct machine *m, const struct key_change *change,
@@ -85,6 +71,8 @@ command_fn key_expire;
 
 // upload.c. Slots are those of heads.
 #define UPLOAD_FREED_AT_ONCE 64u // parts that one entry frees
+// Uploads that end within this time are freed by the same entry.
+#define UPLOAD_GATHERED_NS (10 * MS_NS)
 uint32_t upload_find(const struct machine *m, uint64_t id, uint64_t part); // or UPLOAD_HEAD
 static inline struct upload_name upload_name_of(const struct key *record) {
     struct upload_name name;
@@ -93,20 +81,53 @@ static inline struct upload_name upload_name_of(const struct key *record) {
 }
 bool upload_is_for(const struct machine *m, const struct key *head, const void *name,
                    uint32_t length);
+static inline bool upload_is_private(const struct key *head) {
+    return head->created == UPLOAD_PRIVATE;
+}
+static inline bool upload_is_retired(const struct key *head) {
+    return head->created == UPLOAD_RETIRED;
+}
+static inline uint32_t upload_pieces(uint32_t length) { // of the parts of a value
+    return length / WIRE_VALUE_MAX * text_pieces(WIRE_VALUE_MAX) +
+           text_pieces(length % WIRE_VALUE_MAX);
+}
+static inline bool upload_has_records(const struct machine *m, uint32_t more) {
+    return m->upload_records + more <= upload_records_max(m->head.agreed.pieces);
+}
 void upload_index(struct machine *m, uint32_t slot); // also of a part
+// For a private upload that has an owner, in addition to owner_charge_key().
+void upload_charge_private(struct machine *m, const struct key *head, int64_t sign);
 // `may_grow`: the disks have room for another part.
 void upload_run(struct machine *m, const struct wire_request *request, struct machine_reply *reply,
                 bool may_grow);
 // Finds a complete, open upload for the entry's commit, and renews it. 0: the reply says why there is none.
-uint32_t upload_claim(struct machine *m, uint64_t id, enum wire_upload kind,
+uint32_t upload_claim(struct machine *m, uint64_t id, enum wire_upload mode,
                       struct machine_reply *reply);
 // Returns the length of the part, which must be there.
 uint32_t upload_copy_part(const struct machine *m, uint32_t slot, uint32_t part, void *out);
 void upload_bind(struct machine *m, uint32_t slot);
-void upload_end(struct machine *m, uint32_t slot); // later entries free it
+void upload_end(struct machine *m, uint32_t slot); // or retires it. Later entries free it
 // Ends it, and frees up to *budget parts now. Later entries free the rest.
 void upload_free(struct machine *m, uint32_t slot, uint32_t *budget);
 query_fn upload_read_part;
+// Like key_reserve(), for results of this length that the entry's commit will store.
+uint16_t upload_reserve_results(const struct machine *m, uint32_t stamp, uint32_t length,
+                                struct key_room *room);
+uint64_t upload_store_results(struct machine *m, const uint8_t *results,
+                              uint32_t length); // returns the id
+query_fn upload_read_results;
+
+// wrap.c. `steps` are the `value_length` bytes of a part.
+// Changes them so that they can be stored, and keeps in `part` what it has replaced.
+void steps_wrap(struct key *part, uint8_t *steps);
+void steps_unwrap(const struct key *part, uint8_t *steps); // for a part with `wrapped`
+
+// retired.c. Slots are those of heads.
+void retired_add(struct machine *m, uint32_t slot);   // it has just been ended, with its deadline
+bool retired_index(struct machine *m, uint32_t slot); // false: there are too many
+void retired_unindex(struct machine *m, uint32_t slot);
+void retired_promise(struct machine *m, const struct key *key); // a GET has named its large value
+bool retired_free_first(struct machine *m);                     // completely. False: there is none
 
 // decide.c
 // A time as in key.forgotten_s. It is never 0, which means "not forgotten".
@@ -127,6 +148,9 @@ static inline void decision_update_quotas(struct machine *m) { // before a quota
 query_fn key_get;
 query_fn key_range;
 query_fn key_scan;
+// Writes a struct wire_key with its form but without the name, the value, and zero padding to 8.
+// Returns the length without the padding.
+uint32_t key_describe(const struct machine *m, uint32_t slot, uint8_t *out);
 // The keys from `from` up to, but not including, `to`. An empty name means no bound.
 struct tree_span key_span(const struct machine *m, const struct tree *tree, const void *from,
                           uint32_t from_length, const void *to, uint32_t to_length);

@@ -2,6 +2,13 @@
 #include "machine/access/access.h"
 #include "machine/keys/keys.h"
 
+static struct wire_key head_of(const struct machine *m, const struct key *key) {
+    return (struct wire_key){.created = key->created,
+                             .modified = key->modified,
+                             .version = key->version,
+                             .lease = key->lease != 0 ? lease_at(m, key->lease)->id : 0};
+}
+
 // Writes a struct wire_key with name and value, and returns its length. If there is not enough room
 // for all of it, writes nothing and returns 0.
 static uint32_t write_key(const struct machine *m, uint32_t slot, bool with_value, uint8_t *out,
@@ -10,12 +17,9 @@ static uint32_t write_key(const struct machine *m, uint32_t slot, bool with_valu
     uint32_t value_length = with_value ? key->value_length : 0;
     uint32_t bytes = (uint32_t)sizeof(struct wire_key) + key->label.length + value_length;
     if (PADDED(bytes) > room) return 0;
-    struct wire_key told = {.created = key->created,
-                            .modified = key->modified,
-                            .version = key->version,
-                            .lease = key->lease != 0 ? lease_at(m, key->lease)->id : 0,
-                            .name_length = key->label.length,
-                            .value_length = (uint16_t)value_length};
+    struct wire_key told = head_of(m, key);
+    told.name_length = key->label.length;
+    told.value_length = (uint16_t)value_length;
     memcpy(out, &told, sizeof told);
     label_copy(m, &key->label, out + sizeof told);
     text_copy(m, key->value, out + sizeof told + told.name_length, value_length);
@@ -99,6 +103,18 @@ static struct page begin_page(const struct wire_request *request, void *out, boo
 static void add_form(const struct key *key, struct wire_key *told) {
     told->form = key->form;
     if (key->form & WIRE_FORM_EXPIRES) told->lease = key_deadline(key);
+}
+
+uint32_t key_describe(const struct machine *m, uint32_t slot, uint8_t *out) {
+    const struct key *key = key_at(m, slot);
+    struct wire_key told = head_of(m, key);
+    uint32_t bytes = (uint32_t)sizeof told + key->value_length;
+    told.value_length = key->value_length;
+    add_form(key, &told);
+    memcpy(out, &told, sizeof told);
+    text_copy(m, key->value, out + sizeof told, key->value_length);
+    memset(out + bytes, 0, PADDED(bytes) - bytes);
+    return bytes;
 }
 
 static void list_span(const struct machine *m, const struct tree *tree, struct tree_span span,

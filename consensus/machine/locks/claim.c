@@ -231,7 +231,8 @@ void claim_notify(const struct machine *m, uint32_t slot, uint16_t status) {
         .token = claim->token,
         .status = status,
         .claim_slot = slot - 1,
-        .lease_slot = claim->flags & CLAIM_LISTENS ? claim->lease - 1 : UINT32_MAX,
+        .lease_slot = claim->lease - 1,
+        .listens = claim->flags & CLAIM_LISTENS,
     };
     m->notice(m->notice_context, &notice);
 }

@@ -36,7 +36,12 @@ void lock_convert_down(struct machine *m, const struct wire_request *request,
     lock_settle(m, claim->lock);
 }
 
-static void drop_converted(struct machine *m, uint32_t holder) {
+// For its holder, a conversion from another session is like a release from there (release.c).
+static void drop_converted(struct machine *m, uint32_t holder, uint64_t session) {
+    if (session != claim_at(m, holder)->session && machine_has(m, FEATURE_END_NOTICES)) {
+        lease_edit(m, claim_at(m, holder)->lease)->released++;
+        lock_warn_listener(m, holder);
+    }
     lock_write_event(m, holder, WIRE_WHAT_RELEASED);
     lock_drop_holder(m, holder);
 }
@@ -67,7 +72,7 @@ void lock_convert_up(struct machine *m, const struct wire_request *request,
     if (lock_is_converting(m, lock)) {
         reply->status = WIRE_CONFLICT;
     } else if (lock->holders == 1 && !locks_are_closed(m)) {
-        drop_converted(m, holder);
+        drop_converted(m, holder, request->session);
         lock_grant_new(m, &asked, slot, reply);
         lock_settle(m, slot);
     } else if (asked.wait_ms == 0 || lock_has_room(m, asked.lease, 0, 1, 0, reply)) {
@@ -85,7 +90,7 @@ bool lock_settle_conversion(struct machine *m, uint32_t slot) {
         lock_end_waiter(m, waiter, over);
         return true;
     }
-    drop_converted(m, holder);
+    drop_converted(m, holder, claim_at(m, waiter)->session);
     claim_set_flags(m, waiter, claim_at(m, waiter)->flags & CLAIM_WISHES);
     return true;
 }

@@ -88,6 +88,10 @@ bool lock_holds(const struct machine *m, uint32_t slot, uint64_t token, uint64_t
     return false;
 }
 
+bool lock_is_exclusive(const struct machine *m, uint32_t slot) {
+    return claim_at(m, lock_at(m, slot)->first_holder)->mode == WIRE_MODE_EXCLUSIVE;
+}
+
 void lock_journal_event(struct machine *m, uint32_t slot, enum wire_what what) {
     const struct claim *claim = claim_at(m, slot);
     journal_write(m, what, &lock_at(m, claim->lock)->label, claim_lease_id(m, slot), claim->token,

@@ -55,6 +55,7 @@ uint32_t lock_find_by_lease(const struct machine *m, uint32_t slot, uint32_t lea
 uint32_t lock_find_by_token(const struct machine *m, uint32_t slot, uint64_t token);
 // Does this token hold the lock, with a lease that is alive?
 bool lock_holds(const struct machine *m, uint32_t slot, uint64_t token, uint64_t time_ns);
+bool lock_is_exclusive(const struct machine *m, uint32_t slot); // it has a holder
 // Makes the claim a holder. It is not in the queue, or not any more.
 void lock_grant(struct machine *m, uint32_t slot);
 // Reports to watches what happened to the lock of this claim.
@@ -125,8 +126,11 @@ command_fn lock_cancel;
 command_fn lock_force_release;
 command_fn lock_proclaim;
 command_fn lock_expire_waits;
-// Ends all claims of a lease. The clients of waiting ones get `status`.
-void lock_end_all_of_lease(struct machine *m, uint32_t lease, uint16_t status);
+// Ends all claims of a lease. Their clients get `status`, see struct wire_event. `session` has
+// asked for that, or is 0.
+void lock_end_all_of_lease(struct machine *m, uint32_t lease, uint16_t status, uint64_t session);
+// Another session than the grant's is about to end it, and has named its lease.
+void lock_warn_listener(const struct machine *m, uint32_t holder);
 
 // claim.c
 // `place` is 0, except for the claims of an ACQUIRE_ALL. Finds only claims in the index, see

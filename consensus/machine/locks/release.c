@@ -60,6 +60,12 @@ static bool deny_foreign_holder(const struct machine *m, const struct wire_reque
     return foreign;
 }
 
+// A kept lock is used without asking the cluster, so its holder can't wait for the next renewal.
+void lock_warn_listener(const struct machine *m, uint32_t holder) {
+    if (claim_at(m, holder)->flags & CLAIM_LISTENS && machine_has(m, FEATURE_END_NOTICES))
+        claim_notify(m, holder, WIRE_STALE_TOKEN);
+}
+
 // The holder of this claim may not be the client that releases it. The holder must then learn of the
 // release, or it would work beside the next one.
 //
@@ -84,6 +90,7 @@ __attribute__((noinline)) static void release_from_other_session(struct machine 
     lock_write_event(m, holder, WIRE_WHAT_RELEASED);
     if (tells) lease->released++;
     if (tells && reply->by_token) claim_notify(m, holder, WIRE_NOT_HOLDER);
+    if (!reply->by_token) lock_warn_listener(m, holder);
     lock_drop_holder(m, holder);
 }
 
@@ -162,6 +169,13 @@ void lock_force_release(struct machine *m, const struct wire_request *request,
     lock_settle(m, slot);
 }
 
+// Most holders of an expired lease are gone, and the others have seen its end on their own clocks.
+static void tell_holder(const struct machine *m, uint32_t slot, uint16_t status, uint64_t session) {
+    const struct claim *claim = claim_at(m, slot);
+    bool tells = status == WIRE_NO_LEASE ? claim->session != session : claim->flags & CLAIM_LISTENS;
+    if (tells && machine_has(m, FEATURE_END_NOTICES)) claim_notify(m, slot, status);
+}
+
 // The lease of this holder has ended, but its client may not know that yet and continue to work. So
 // if there is a lock-delay, the claim stays for that time, and keeps other clients from the lock.
 static void end_holder_of_lease(struct machine *m, uint32_t slot, uint64_t delay_ms) {
@@ -177,14 +191,16 @@ static void end_holder_of_lease(struct machine *m, uint32_t slot, uint64_t delay
 // Ends the newest claims first. Otherwise, when a lock of this lease becomes free, it could be
 // granted to a claim of the same lease that waits for several locks. Such a claim is newer than the
 // lock. Each claim takes about 100 ns if it is in the CPU's cache.
-void lock_end_all_of_lease(struct machine *m, uint32_t lease, uint16_t status) {
+void lock_end_all_of_lease(struct machine *m, uint32_t lease, uint16_t status, uint64_t session) {
     uint32_t slot;
     while ((slot = lease_at(m, lease)->claims) != 0) {
         uint32_t lock = claim_at(m, slot)->lock;
-        if (claim_at(m, slot)->token == 0)
+        if (claim_at(m, slot)->token == 0) {
             lock_end_waiter(m, slot, status);
-        else
+        } else {
+            tell_holder(m, slot, status, session);
             end_holder_of_lease(m, slot, lease_at(m, lease)->delay_ms);
+        }
         lock_settle(m, lock);
     }
 }

@@ -95,8 +95,8 @@ void lease_keepalive_many(struct machine *m, const struct wire_request *request,
     reply->renewed_more = renewed[1];
 }
 
-void lease_end(struct machine *m, uint32_t slot, uint16_t status) {
-    lock_end_all_of_lease(m, slot, status);
+void lease_end(struct machine *m, uint32_t slot, uint16_t status, uint64_t session) {
+    lock_end_all_of_lease(m, slot, status, session);
     key_delete_all_of_lease(m, slot);
     text_free(m, lease_at(m, slot)->note);
     owner_charge_text(m, lease_at(m, slot)->owner, -lease_at(m, slot)->note_length);
@@ -111,7 +111,7 @@ void lease_revoke(struct machine *m, const struct wire_request *request,
     reply->status = lease_check(m, request->lease, m->head.time_ns, &slot);
     if (reply->status != WIRE_OK) return;
     reply->foreign = lease_at(m, slot)->owner != m->owner;
-    lease_end(m, slot, WIRE_NO_LEASE);
+    lease_end(m, slot, WIRE_NO_LEASE, request->session);
 }
 
 void lease_expire(struct machine *m, const struct wire_request *request,
@@ -124,7 +124,7 @@ void lease_expire(struct machine *m, const struct wire_request *request,
         if (slot == 0 || expiry.term != m->term) continue;
         const struct lease *lease = lease_at(m, slot);
         if (lease->renewals != expiry.renewals || lease_alive(lease, m->head.time_ns)) continue;
-        lease_end(m, slot, WIRE_LEASE_EXPIRED);
+        lease_end(m, slot, WIRE_LEASE_EXPIRED, 0);
     }
 }
 

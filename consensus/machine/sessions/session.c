@@ -7,8 +7,8 @@
 // idle longest, if that is longer than any client retries.
 //
 // A retry gets the same value as the first request, and the number of the entry that executed it: a
-// client may watch from there, and must not miss what has changed since. The results of a transaction are stored in
-// pieces until the cache needs their place for another reply. The value of a decision is read
+// client may watch from there, and must not miss what has changed since. The results of a transaction
+// and the outcome of a commit are stored in pieces until the cache needs their place for another reply. The value of a decision is read
 // again: it never changes, but it may have been forgotten.
 #include "machine/access/access.h"
 #include "machine/format/hash.h"
@@ -213,7 +213,8 @@ static void cache_value(struct machine *m, const struct wire_request *request,
     if (retry == WIRE_RETRY_DECISION && reply->status == WIRE_OK &&
         !machine_has(m, FEATURE_COMMAND_MARKS))
         cached->value = key_find(m, WIRE_SPACE_DECISION, request + 1, request->name_length);
-    if (retry != WIRE_RETRY_VALUE) return;
+    if (retry != WIRE_RETRY_VALUE || reply->value_length == 0) return;
+    cached->op = WIRE_OP_TXN; // release 0.6.0 accepts no other one with a value in a snapshot
     cached->value = text_store(m, reply->value, reply->value_length);
     cached->value_length = (uint16_t)reply->value_length;
 }
@@ -272,7 +273,7 @@ static void reply_from_cache(struct machine *m, const struct wire_request *reque
     reply->detail = cached->detail;
     reply->token = cached->token;
     reply->amount = cached->amount;
-    reply->op = cached->op;
+    if (request->op != WIRE_OP_COMMIT || cached->command == 0) reply->op = cached->op;
     reply->duplicate = true;
     add_current_claim(m, request, cached, reply);
     reply_cached_value(m, request, cached, reply);

@@ -32,7 +32,8 @@ command_fn lease_keepalive;
 command_fn lease_keepalive_many;
 command_fn lease_revoke;
 command_fn lease_expire;
-void lease_end(struct machine *m, uint32_t slot, uint16_t status); // its waiters get `status`
+// `status` and `session` are those of lock_end_all_of_lease().
+void lease_end(struct machine *m, uint32_t slot, uint16_t status, uint64_t session);
 void lease_index(struct machine *m, uint32_t slot);
 
 // read_lease.c

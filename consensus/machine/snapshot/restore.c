@@ -1,7 +1,6 @@
 // Reads a snapshot. Each object gets the slot that it had before, so references between objects stay
 // valid. A later part overwrites or frees the slots of earlier ones. So this file checks only the
 // form and the hash of the stream, and restore_check.c checks the objects when all are there.
-#include "machine/format/hash.h"
 #include "machine/snapshot/snapshot.h"
 #include "members.h"
 
@@ -49,11 +48,13 @@ static bool level_is_valid(const struct machine_cluster *cluster) {
 
 static bool take_cluster(struct machine *m, const struct machine_cluster *cluster) {
     m->in.expected = m->in.header.format == SNAPSHOT_PACKED ? SNAPSHOT_LINK : 0;
-    m->in.too_new = cluster->level > FEATURE_LEVEL_NEWEST;
     m->cluster = *cluster;
+    m->cluster.level = snapshot_level_of(cluster);
+    m->cluster.seen[0].reserved = 0;
+    m->in.too_new = m->cluster.level > FEATURE_LEVEL_NEWEST;
     m->number = m->restored_number = m->in.header.head.applied + cluster->first_number;
     limits_maximize_shared(m); // until all decisions are here and their room is known
-    return level_is_valid(cluster);
+    return level_is_valid(&m->cluster);
 }
 
 // No part may be missing between two others. If needed parts are missing before the first one,
@@ -108,50 +109,23 @@ static bool take_place(struct machine *m, const struct journal_place *from) {
 // The length of the unit that begins with this mark. 0: such a unit must not come at this point.
 static uint32_t unit_bytes(const struct machine *m, const struct snapshot_mark *mark) {
     const struct snapshot_in *in = &m->in;
-    uint32_t bytes = sizeof *mark;
+    uint64_t bytes = unit_length(mark);
     bool opens = mark->what == SNAPSHOT_HEAD || mark->what == SNAPSHOT_CLUSTER ||
                  mark->what == SNAPSHOT_LINK;
     bool packed = in->header.format == SNAPSHOT_PACKED;
     if (in->expected != (opens ? mark->what : 0)) return 0;
-    if (mark->what < TABLES_FIRST)
-        return packed ? 0 : bytes + stored_bytes(m, mark->what, FEATURE_ORIGINAL);
-    switch (mark->what) {
-    case SNAPSHOT_HEAD:
-        return bytes + (uint32_t)sizeof(struct snapshot_stream_header);
-    case SNAPSHOT_CLUSTER:
-        return bytes + (uint32_t)sizeof(struct machine_cluster);
-    case SNAPSHOT_LINK:
-        return bytes + (uint32_t)sizeof(struct snapshot_link);
-    case SNAPSHOT_MEMBERS:
-        return bytes + (uint32_t)sizeof(struct wire_members);
-    case SNAPSHOT_NEWEST:
-        return bytes + (uint32_t)sizeof(struct machine_newest);
-    case SNAPSHOT_BLOCK:
-        return packed && mark->slot <= SNAPSHOT_UNIT_MAX - bytes ? bytes + mark->slot : 0;
-    case SNAPSHOT_LABEL:
-        return bytes + MACHINE_LABEL_BYTES;
-    case SNAPSHOT_FILLER:
-    case SNAPSHOT_REVOKED:
-    case SNAPSHOT_FORMER:
-        return bytes;
-    case SNAPSHOT_PLACE:
-        return bytes + (uint32_t)sizeof(struct journal_place);
-    case SNAPSHOT_EVENT:
-        return mark->slot > sizeof(struct wire_happened) && mark->slot <= JOURNAL_EVENT_MAX
-                   ? bytes + mark->slot
-                   : 0;
-    case SNAPSHOT_CLOSED:
-    case SNAPSHOT_END:
-        return bytes + (uint32_t)sizeof(uint64_t);
-    default:
-        return 0;
-    }
+    bool allowed = unit_has_fixed_length(mark);
+    if (mark->what < TABLES_FIRST) allowed = !packed && !unit_is_padding(mark);
+    if (mark->what == SNAPSHOT_BLOCK) allowed = packed && bytes <= SNAPSHOT_UNIT_MAX;
+    if (mark->what == SNAPSHOT_EVENT)
+        allowed = mark->slot > sizeof(struct wire_happened) && mark->slot <= JOURNAL_EVENT_MAX;
+    return allowed ? (uint32_t)bytes : 0;
 }
 
 static bool take_unit(struct machine *m, const struct snapshot_mark *mark, uint32_t bytes) {
     struct snapshot_in *in = &m->in;
     uint64_t sum_before = in->sum, sum_told;
-    in->sum = hash_bytes(in->sum, mark, bytes);
+    in->sum = unit_hash(in->sum, mark, bytes);
     if (mark->what < TABLES_FIRST) return take_object(m, mark);
     switch (mark->what) {
     case SNAPSHOT_HEAD:
@@ -206,7 +180,7 @@ static bool buffer_unit(struct snapshot_in *in, const uint8_t **bytes, uint32_t 
 }
 
 static bool is_padding(const struct snapshot_in *in, const struct snapshot_mark *mark) {
-    return in->expected == SNAPSHOT_HEAD && in->previous != 0 && mark->what == 0 && mark->slot == 0;
+    return in->expected == SNAPSHOT_HEAD && in->previous != 0 && unit_is_padding(mark);
 }
 
 // Takes the next unit where it is, if it needs no copy: unpacking a damaged block can read as far as

@@ -150,7 +150,7 @@ bool restore_check_keys_of_lease(struct machine *m, uint32_t slot) {
 }
 
 static bool cached_reply_is_valid(struct machine *m, const struct cached_reply *cached) {
-    if (session_retry_of(cached) == WIRE_RETRY_VALUE)
+    if (cached->op == WIRE_OP_TXN)
         return cached->value_length <= WIRE_VALUE_MAX &&
                restore_check_text(m, cached->value, text_pieces(cached->value_length));
     if (cached->value_length != 0) return false;

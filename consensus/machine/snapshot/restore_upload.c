@@ -28,6 +28,11 @@ static bool head_is_valid(const struct machine *m, const struct key *head) {
                      : upload->kind == WIRE_UPLOAD_STEPS && parts <= WIRE_STEPS_MAX &&
                            head->value_length == 0;
     if (!sound || parts == 0 || !expires_within(m, head, WIRE_UPLOAD_IDLE_MS)) return false;
+    if (upload_is_private(head) && upload->stage == UPLOAD_BOUND) return false;
+    if (upload_is_retired(head) &&
+        (upload->stage != UPLOAD_ENDED || upload->kind != WIRE_UPLOAD_VALUE ||
+         upload->present == 0 || upload->freed + upload->present != parts))
+        return false;
     switch (upload->stage) {
     case UPLOAD_OPEN:
         return head->form == (WIRE_FORM_LARGE | WIRE_FORM_EXPIRES) && upload->freed == 0;
@@ -51,7 +56,9 @@ bool restore_admit_upload(struct machine *m, uint32_t slot) {
         upload_find(m, name.id, name.part) != 0)
         return false;
     upload_index(m, slot);
-    return true;
+    if (name.part != UPLOAD_HEAD) return true;
+    upload_charge_private(m, record, 1);
+    return !upload_is_retired(record) || retired_index(m, slot);
 }
 
 // A commit trusts the steps of a part.
@@ -59,10 +66,15 @@ static bool part_is_valid(struct machine *m, const struct key *head, uint32_t nu
                           const struct key *part) {
     uint8_t steps[WIRE_VALUE_MAX];
     if (head->upload.kind == WIRE_UPLOAD_VALUE)
-        return part->value_length ==
-               min_u32(head->length - number * WIRE_VALUE_MAX, WIRE_VALUE_MAX);
+        return part->wrapped == 0 &&
+               part->value_length ==
+                   min_u32(head->length - number * WIRE_VALUE_MAX, WIRE_VALUE_MAX);
     m->step_pieces += text_pieces(part->value_length);
     text_copy(m, part->value, steps, part->value_length);
+    if (!wire_steps_fit(steps, part->value_length) ||
+        wire_steps_level(steps, part->value_length) > SNAPSHOT_MASK_LEVEL)
+        return false;
+    if (part->wrapped != 0) steps_unwrap(part, steps);
     return wire_steps_fit(steps, part->value_length);
 }
 

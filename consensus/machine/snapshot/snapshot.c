@@ -2,7 +2,6 @@
 // machine continues to apply entries. pool.h explains how the pools keep the old content of objects
 // that change meanwhile. snapshot_format.h describes the format.
 #include "machine/snapshot/snapshot.h"
-#include "machine/format/hash.h"
 
 // One read looks at one slot, or group of slots, for this many bytes of its capacity. So a read of
 // 32 KiB takes far less than 100 us, even if it finds nothing.
@@ -23,6 +22,7 @@ struct machine_part machine_snapshot_begin(struct machine *m, const struct machi
     *out = (struct snapshot_out){.active = true};
     out->header.format = format_of(m->cluster.level);
     out->cluster = m->cluster;
+    if (m->cluster.level > SNAPSHOT_MASK_LEVEL) out->cluster.seen[0].reserved = m->cluster.level;
     out->members = m->members;
     out->newest = m->newest;
     out->closed_until_ns = m->closed_until_ns;
@@ -47,7 +47,7 @@ static uint32_t finish_unit(struct snapshot_out *out, uint8_t *at, uint32_t what
                             uint32_t length) {
     struct snapshot_mark mark = {.what = what, .slot = slot};
     memcpy(at, &mark, sizeof mark);
-    out->sum = hash_bytes(out->sum, at, sizeof mark + length);
+    out->sum = unit_hash(out->sum, at, sizeof mark + length);
     return (uint32_t)sizeof mark + length;
 }
 

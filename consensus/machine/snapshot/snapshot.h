@@ -8,6 +8,14 @@
 
 #include "machine/state/state.h"
 
+// units.c
+static inline bool unit_is_padding(const struct snapshot_mark *mark) { // between parts
+    return mark->what == 0 && mark->slot == 0;
+}
+bool unit_has_fixed_length(const struct snapshot_mark *mark);       // only a known one can
+uint64_t unit_length(const struct snapshot_mark *mark);             // with the mark
+uint64_t unit_hash(uint64_t sum, const void *unit, uint64_t bytes); // the sum with this unit
+
 // block.c
 // Writes the objects of this kind as a block, and returns its length. 0: there are none.
 uint32_t block_write(const struct machine *m, enum block_kind kind,

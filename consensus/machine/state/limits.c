@@ -86,6 +86,7 @@ void machine_fills(const struct machine *m, struct wire_fill fills[WIRE_FILLS]) 
     fills[WIRE_FILL_CLAIMS] = pool_fill(m, TABLE_CLAIM);
     fills[WIRE_FILL_KEYS] = own_fill(m, TABLE_KEY, agreed->keys);
     fills[WIRE_FILL_PIECES] = own_fill(m, TABLE_PIECE, agreed->pieces);
+    fills[WIRE_FILL_PIECES].used -= m->retired.pieces; // they give way to any write
     fills[WIRE_FILL_DECISIONS] = (struct wire_fill){
         m->decisions, machine_has(m, FEATURE_FORGET) ? decisions_max(agreed->keys) : agreed->keys};
     fills[WIRE_FILL_IDENTITIES] = pool_fill(m, TABLE_PRINCIPAL);

@@ -15,9 +15,13 @@ static uint32_t all_pieces(const struct machine_limits *limits) {
     return limits->pieces + decisions_max(limits->pieces) + step_pieces_max(limits->pieces);
 }
 
+static size_t room_for_parts(const struct machine_limits *limits, uint32_t most) {
+    return (size_t)min_u32(most, upload_records_max(limits->pieces)) * WIRE_VALUE_MAX;
+}
+
 static size_t commit_bytes(const struct machine_limits *limits) {
-    size_t parts = min_u32(WIRE_STEPS_MAX, upload_records_max(limits->pieces));
-    return carve_bytes(sizeof(struct commit_space) + parts * WIRE_VALUE_MAX);
+    return carve_bytes(sizeof(struct commit_space) + room_for_parts(limits, WIRE_STEPS_MAX) +
+                       room_for_parts(limits, wire_large_parts(WIRE_RESULTS_MAX)));
 }
 
 static size_t owners_bytes(uint32_t principals) {
@@ -78,6 +82,7 @@ struct machine *machine_create(void *memory, const struct machine_limits *limits
     wheel_create(&m->key_wheel, all_keys(limits), &at);
     index_create_for_some(&m->uploads, upload_records_max(limits->pieces), all_keys(limits), &at);
     m->commit = carve(&at, commit_bytes(limits));
+    m->commit->results = m->commit->uploaded + room_for_parts(limits, WIRE_STEPS_MAX);
     m->recall_sums = carve(&at, ((size_t)limits->leases + 1) * sizeof(uint32_t));
     assert(at == (uint8_t *)memory + machine_bytes(limits));
     return m;
@@ -92,8 +97,8 @@ static size_t slots_soon(const struct pool *pool, const uint32_t *high, size_t a
     return (slots < pool->capacity ? slots : pool->capacity) + 1;
 }
 
-uint32_t machine_regions(struct machine *m, size_t ahead_bytes,
-                         struct machine_region regions[MACHINE_REGIONS]) {
+struct machine_slots machine_regions(struct machine *m, size_t ahead_bytes,
+                                     struct machine_region regions[MACHINE_REGIONS]) {
     const struct index *indexes[] = {&m->sessions, &m->nonces, &m->leases,
                                      &m->locks,    &m->claims, &m->keys};
     struct machine_region *next = regions;
@@ -130,5 +135,6 @@ uint32_t machine_regions(struct machine *m, size_t ahead_bytes,
                                                               << m->uploads.bits};
     *next++ = (struct machine_region){m->commit, used * commit_bytes(&m->capacity)};
     assert(next == regions + MACHINE_REGIONS);
-    return (uint32_t)slots[TABLE_CLAIM] - 1;
+    return (struct machine_slots){.claims = (uint32_t)slots[TABLE_CLAIM] - 1,
+                                  .leases = (uint32_t)slots[TABLE_LEASE] - 1};
 }

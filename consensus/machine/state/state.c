@@ -38,6 +38,7 @@ void machine_clear(struct machine *m) {
     wheel_clear(&m->wait_wheel, 0);
     wheel_clear(&m->key_wheel, 0);
     m->upload_records = m->step_pieces = 0;
+    m->retired.count = m->retired.pieces = m->retired.records = 0;
     m->head = (struct machine_head){0};
     m->cluster = (struct machine_cluster){0};
     m->members = (struct wire_members){0};

@@ -43,6 +43,7 @@ struct owner {
     uint16_t role_count;
     uint16_t roles[WIRE_ROLES_MAX]; // slots of those that exist
     uint64_t used[WIRE_QUOTAS_COUNTED];
+    uint64_t private_keys, private_bytes; // the share of private uploads (commit.h) in `used`
     uint64_t quotas[WIRE_QUOTAS];
     uint64_t busy_until_ns; // none of its sessions is idle before this time
 };
@@ -100,11 +101,38 @@ struct snapshot_in { // the snapshot that is being restored
 static_assert(sizeof(struct snapshot_mark) + JOURNAL_EVENT_MAX <= SNAPSHOT_UNIT_MAX,
               "an event fits the buffer");
 
+#define TEXT_NUMBER_MAX 20u // a decimal of 64 bits with its sign
+// A change of one key. key_check_change(), key_reserve() and key_change() must follow each other in
+// the same entry, without another change of the same key in between.
+struct key_change {
+    const uint8_t *name;
+    const uint8_t *value;
+    uint64_t lease;
+    uint64_t version; // the key must have this version; 0: any
+    uint64_t addend;
+    bool absolute; // ADD: `addend` is the new number, not added
+    uint16_t op;   // WIRE_OP_PUT, DELETE or ADD
+    uint16_t value_length;
+    uint8_t name_length;
+    uint8_t mode;  // enum wire_put
+    uint8_t space; // enum wire_space
+    uint8_t form;  // WIRE_FORM_*. The caller has bound the upload of a large value
+    uint32_t large_length;
+    uint64_t deadline_ns;
+    // key_check_change() sets these to the current state of the key, and key_change() to the new
+    // one. For an ADD, `value` points to `sum`, so do not move the struct in between.
+    uint32_t slot, lease_slot;
+    uint64_t revision;
+    uint64_t number; // version; ADD: the sum
+    uint8_t sum[TEXT_NUMBER_MAX];
+};
+
 // Only apply/ uses these two structs. They are not part of the replicated state.
 struct commit_step {
     const struct wire_step *step;
-    uint32_t hash;               // of an action's name
-    uint32_t key, lease, upload; // slots
+    uint32_t hash;            // of the name that an action changes
+    uint32_t upload;          // slot of the value's or the operand's head; 0: none
+    struct key_change change; // of such an action, once it is planned
 };
 struct commit_space {
     uint64_t denied; // number of the last entry with a denied step
@@ -112,7 +140,14 @@ struct commit_space {
     uint8_t denied_length;
     struct commit_step steps[WIRE_STEPS_MAX];
     uint16_t names[2 * WIRE_STEPS_MAX]; // a hash table of actions: the index + 1
+    uint8_t *results;                   // has room for all that the tables could store
     _Alignas(8) uint8_t uploaded[];     // the parts of the steps, one after the other
+};
+
+struct retired_values { // only keys/retired.c changes it
+    uint32_t count;
+    uint32_t pieces, records;         // that they take
+    uint32_t slots[WIRE_RETIRED_MAX]; // of their heads, ordered by deadline and id
 };
 
 struct machine {
@@ -165,6 +200,7 @@ struct machine {
     bool unstored;               // another part has begun since then
     struct wire_members members; // version 0: there are none
     uint8_t label[MACHINE_LABEL_BYTES];
+    struct retired_values retired;
     struct snapshot_out out;
     struct snapshot_in in;
 };
@@ -209,6 +245,11 @@ static inline const struct principal *principal_at(const struct machine *m, uint
 }
 static inline const struct revocation *revocation_at(const struct machine *m, uint32_t slot) {
     return pool_at(&m->pools[TABLE_REVOCATION], slot);
+}
+// Of all objects, as if the retired values were gone. They give way to whatever needs their room.
+static inline uint64_t needed_bytes(const struct machine *m) {
+    return machine_state_bytes(m) - (uint64_t)m->retired.pieces * sizeof(struct piece) -
+           (uint64_t)m->retired.records * sizeof(struct key);
 }
 // The part of a table's objects that snapshots have at this level.
 static inline uint32_t stored_bytes(const struct machine *m, uint32_t table, uint32_t level) {
@@ -257,7 +298,6 @@ uint32_t first_slot_of_page(const struct machine *m, const struct wire_request *
                             struct machine_reply *reply);
 
 // text.c
-#define TEXT_NUMBER_MAX 20u // a decimal of 64 bits with its sign
 // The number of pieces that a value needs. Before it stores anything, the caller checks with
 // text_room() that there are enough. So storing cannot fail.
 static inline uint32_t text_pieces(uint32_t value_length) {

@@ -76,6 +76,7 @@ static const char *const names[CONSENSUS_COUNTERS] = {
     [CONSENSUS_COUNT_TRIES_DELAYED] = "tries_delayed",
     [CONSENSUS_COUNT_TRIES_IN_VAIN] = "tries_in_vain",
     [CONSENSUS_COUNT_BUSY_TRIES] = "busy_tries",
+    [CONSENSUS_COUNT_PARTS_GONE] = "parts_gone",
 };
 
 const char *consensus_counter_name(uint32_t counter) {

@@ -79,6 +79,7 @@ enum consensus_counter {
     CONSENSUS_COUNT_TRIES_DELAYED,
     CONSENSUS_COUNT_TRIES_IN_VAIN,
     CONSENSUS_COUNT_BUSY_TRIES,
+    CONSENSUS_COUNT_PARTS_GONE, // reads of a large value or of results that had been freed
     CONSENSUS_COUNTERS
 };
 

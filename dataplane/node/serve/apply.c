@@ -15,18 +15,24 @@ void service_remember_waiter(struct service *service, const struct machine_reply
         (struct waiter){.claim = reply->claim, .endpoint = endpoint};
 }
 
-static void remember_listener(struct service *service, const struct wire_request *request,
-                              const struct machine_reply *reply, uint64_t endpoint) {
-    bool can_wish = request->op == WIRE_OP_LOCK_ACQUIRE || request->op == WIRE_OP_LEASE_KEEPALIVE;
-    if (!can_wish || request->wishes == 0 || reply->status > WIRE_QUEUED) return;
-    uint32_t slot = machine_lease_slot(service->machine, request->lease);
-    if (slot != UINT32_MAX) service->listeners[slot] = (struct listener){request->lease, endpoint};
+static void remember_lease_user(struct service *service, const struct wire_request *request,
+                                const struct machine_reply *reply, uint64_t endpoint) {
+    bool grants = request->op == WIRE_OP_LEASE_GRANT,
+         renews = request->op == WIRE_OP_LEASE_KEEPALIVE;
+    bool listens = (renews || request->op == WIRE_OP_LOCK_ACQUIRE) && request->wishes != 0;
+    if (!(grants || renews || listens) || reply->status > WIRE_QUEUED) return;
+    uint64_t lease = grants ? reply->new_lease : request->lease;
+    uint32_t slot = machine_lease_slot(service->machine, lease);
+    if (slot == UINT32_MAX) return;
+    struct lease_user *user = &service->lease_users[slot];
+    if (listens || !user->listens || user->lease != lease)
+        *user = (struct lease_user){lease & INT64_MAX, listens, endpoint};
 }
 
 void service_send_result(struct service *service, uint64_t endpoint,
                          const struct wire_request *request, const struct machine_reply *reply) {
     service_remember_waiter(service, reply, endpoint);
-    remember_listener(service, request, reply, endpoint);
+    remember_lease_user(service, request, reply, endpoint);
     comms_send_reply(service->comms, endpoint, reply, reply->number, reply->value,
                      reply->value_length);
 }
@@ -34,11 +40,22 @@ void service_send_result(struct service *service, uint64_t endpoint,
 // 0: the client has made this claim while another node led. It will ask this node again.
 static uint64_t endpoint_for(const struct service *service, const struct machine_notice *notice) {
     const struct waiter *waiter = &service->waiters[notice->claim_slot];
-    bool for_holder = notice->token != 0 && notice->status != WIRE_OK;
-    if (for_holder && notice->lease_slot != UINT32_MAX &&
-        service->listeners[notice->lease_slot].lease == notice->lease)
-        return service->listeners[notice->lease_slot].endpoint;
-    return waiter->claim == notice->claim ? waiter->endpoint : 0;
+    const struct lease_user *user = &service->lease_users[notice->lease_slot];
+    bool has_user = notice->token != 0 && notice->status != WIRE_OK && user->lease == notice->lease;
+    if (has_user && user->listens && notice->listens) return user->endpoint;
+    if (waiter->claim == notice->claim) return waiter->endpoint;
+    return has_user && notice->status != WIRE_WANTED ? user->endpoint : 0;
+}
+
+// A lease can have 65,536 grants, and one event tells their holder that all have ended.
+static bool repeats_end_of_lease(struct service *service, const struct machine_notice *notice,
+                                 uint64_t endpoint) {
+    struct lease_user *told = &service->told_of_end;
+    bool ends = notice->status == WIRE_NO_LEASE || notice->status == WIRE_LEASE_EXPIRED;
+    if (!ends || notice->token == 0) return false;
+    if (told->lease == notice->lease && told->endpoint == endpoint) return true;
+    *told = (struct lease_user){.lease = notice->lease & INT64_MAX, .endpoint = endpoint};
+    return false;
 }
 
 static void send_event(struct service *service, const struct machine_notice *notice) {
@@ -46,7 +63,7 @@ static void send_event(struct service *service, const struct machine_notice *not
     if (notice->status == WIRE_WANTED)
         core_count(service->core,
                    endpoint != 0 ? CONSENSUS_COUNT_RECALLS : CONSENSUS_COUNT_RECALLS_UNSENT, 1);
-    if (endpoint == 0) return;
+    if (endpoint == 0 || repeats_end_of_lease(service, notice, endpoint)) return;
     struct wire_event *event =
         comms_new_message(service->comms, endpoint, WIRE_EVENT, 0, sizeof *event);
     if (event == NULL) return;

@@ -96,6 +96,23 @@ static bool is_ready_for(const struct service *service, const struct wire_reques
                                             max_u32(machine_level_of(request), FEATURE_KEPT_LOCKS);
 }
 
+// While an older node is a member or one is down, the level will not rise. A client believes a
+// refusal only from a quorum, so a node that lags can't mislead it.
+static bool lacks_level_for(const struct service *service, const struct wire_request *request) {
+    return !service->core->restoring && machine_has(service->machine, FEATURE_KEPT_LOCKS) &&
+           order_common(service->order).level < machine_level_of(request);
+}
+
+static void refuse_unready(struct service *service, uint64_t endpoint,
+                           const struct wire_request *request) {
+    if (!lacks_level_for(service, request)) {
+        answer_busy(service, endpoint, request);
+        return;
+    }
+    core_count(service->core, CONSENSUS_COUNT_BAD_REQUEST, 1);
+    comms_refuse(service->comms, endpoint, request, WIRE_BAD_REQUEST);
+}
+
 void service_bft_route(struct service *service, uint64_t endpoint,
                        const struct wire_request *request) {
     enum wire_served_by by = wire_operation(request->op)->served_by;
@@ -107,7 +124,7 @@ void service_bft_route(struct service *service, uint64_t endpoint,
     else if (!(frame->flags & WIRE_FRAME_TO_ALL))
         deny_unsupported(service, endpoint, request, WIRE_DENIED_NO_VOTERS);
     else if (!is_ready_for(service, request))
-        answer_busy(service, endpoint, request);
+        refuse_unready(service, endpoint, request);
     else if (by == WIRE_BY_WATCH)
         watches_ask(service->watches, endpoint, request);
     else if (by != WIRE_BY_BACKUP)

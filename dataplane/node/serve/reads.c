@@ -89,6 +89,9 @@ void service_complete_read(struct service *service, const struct wire_request *r
     if (request->op == WIRE_OP_ACCESS_LIST && request->mode == WIRE_LIST_STANDING && value != NULL)
         service_complete_standing(service, request, value);
     if (reply->status == WIRE_QUEUED) machine_repeat_recall(service->machine, reply->claim_slot);
+    if (reply->status == WIRE_NOT_FOUND &&
+        (request->op == WIRE_OP_READ_PART || request->op == WIRE_OP_READ_RESULTS))
+        core_count(service->core, CONSENSUS_COUNT_PARTS_GONE, 1);
     core_count(service->core, CONSENSUS_COUNT_READS, 1);
 }
 

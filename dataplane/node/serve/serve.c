@@ -8,10 +8,10 @@ struct service *service_create(struct core *core, struct machine *machine, char 
     service->machine = machine;
     service->waiters = node_memory_reserve(
         &core->memory, core->options.limits.claims * sizeof *service->waiters, true, error);
-    service->listeners = node_memory_reserve(
-        &core->memory, core->options.limits.leases * sizeof *service->listeners, false, error);
+    service->lease_users = node_memory_reserve(
+        &core->memory, core->options.limits.leases * sizeof *service->lease_users, false, error);
     machine_set_notice(machine, service_on_notice, service);
-    return service->waiters != NULL && service->listeners != NULL ? service : NULL;
+    return service->waiters != NULL && service->lease_users != NULL ? service : NULL;
 }
 
 bool service_open(struct service *service, const struct service_parts *parts, char error[256]) {
@@ -38,8 +38,11 @@ bool service_open(struct service *service, const struct service_parts *parts, ch
            service->held.queue != NULL && service->reads.waiting != NULL;
 }
 
-struct machine_region service_region(const struct service *service, uint32_t claims) {
-    return (struct machine_region){service->waiters, claims * sizeof *service->waiters};
+void service_regions(const struct service *service, struct machine_slots slots,
+                     struct machine_region regions[SERVICE_REGIONS]) {
+    regions[0] = (struct machine_region){service->waiters, slots.claims * sizeof *service->waiters};
+    regions[1] =
+        (struct machine_region){service->lease_users, slots.leases * sizeof *service->lease_users};
 }
 
 void service_stepped(struct service *service) {

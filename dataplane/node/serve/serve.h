@@ -31,8 +31,10 @@ struct service;
 // `error` says what to do.
 struct service *service_create(struct core *core, struct machine *machine, char error[256]);
 bool service_open(struct service *service, const struct service_parts *parts, char error[256]);
-// The memory that this many claims use here. Any thread may ask.
-struct machine_region service_region(const struct service *service, uint32_t claims);
+// The memory that these slots use here. Any thread may ask.
+#define SERVICE_REGIONS 2u
+void service_regions(const struct service *service, struct machine_slots slots,
+                     struct machine_region regions[SERVICE_REGIONS]);
 
 // ---- In the order of a round
 

@@ -63,8 +63,9 @@ struct waiter {     // a client that gets events about its claim
     uint64_t endpoint;
 };
 
-struct listener {   // a client that wants to know when its locks are wanted
-    uint64_t lease; // 0: none
+struct lease_user {       // the client that gets the events about a lease's grants
+    uint64_t lease : 63;  // 0: none
+    uint64_t listens : 1; // it has WIRE_WISH_LISTEN, and only such a client replaces it
     uint64_t endpoint;
 };
 
@@ -175,11 +176,12 @@ struct service {
     struct order *order;
     const struct counters *counters;
 
-    uint64_t informed_term;     // as its leader, this node has applied all earlier entries
-    uint64_t access_index;      // no later entry has changed roles, identities or revocations
-    uint64_t next_note_ns;      // no WIRE_OP_NOTE_EARLY is proposed before this time
-    struct waiter *waiters;     // by the slots of claims
-    struct listener *listeners; // by the slots of leases
+    uint64_t informed_term;         // as its leader, this node has applied all earlier entries
+    uint64_t access_index;          // no later entry has changed roles, identities or revocations
+    uint64_t next_note_ns;          // no WIRE_OP_NOTE_EARLY is proposed before this time
+    struct waiter *waiters;         // by the slots of claims
+    struct lease_user *lease_users; // by the slots of leases
+    struct lease_user told_of_end;  // the last one that got an event about the end of its lease
     struct tries tries;
     struct reads reads;
     struct upkeep upkeep;

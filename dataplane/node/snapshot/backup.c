@@ -1,7 +1,8 @@
 // Backups: a client reads the leader's snapshot from its disk. The node goes on as usual, but does not
 // merge the parts of that snapshot meanwhile.
 //
-// The node keeps one block of the stream. Questions for another block wait for the disk.
+// The node keeps one block of the stream. Questions for another block wait for the disk. It masks
+// the feature level in each block, for the command of release 0.6.0 (snapshot_format.h).
 #include <string.h>
 
 #include "base.h"
@@ -71,6 +72,7 @@ void snapshot_backup_read(struct snapshots *snapshots, struct store_request *req
         backup->block_offset = request->snapshot.offset;
         backup->block_bytes = request->bytes;
         memcpy(backup->block, request->data, request->bytes);
+        machine_mask_block(&backup->mask, backup->block_offset, backup->block, backup->block_bytes);
     } else {
         refuse_waiting(snapshots, WIRE_COMPACTED);
     }
@@ -101,6 +103,7 @@ static bool announce_stream(struct snapshots *snapshots, uint64_t endpoint,
         backup->stream = snapshots->checkpoints != NULL ? checkpoint_stream_id(snapshots)
                                                         : core_random(snapshots->core);
         backup->block_bytes = 0;
+        backup->mask.next = backup->mask.count = 0;
     }
     const struct machine_reply reply = {.sequence = request->sequence,
                                         .op = WIRE_OP_BACKUP,

@@ -136,6 +136,7 @@ struct snapshot_backup {
     uint32_t waiting_count;
     struct backup_question waiting[BACKUP_WAITING_MAX];
     uint8_t block[STORE_SNAPSHOT_BYTES];
+    struct machine_mask mask; // of this stream
 };
 
 struct snapshots {

@@ -260,13 +260,15 @@ static void an_old_cluster_is_named_as_the_problem(void **state) {
     harness_close(h);
 }
 
-static void a_fetch_notices_that_the_key_has_changed(void **state) {
+static void a_fetch_outlasts_a_change_and_notices_a_missing_value(void **state) {
     struct harness *h = open_roomy(9, 4096);
     struct conclave_step step = put("k", BYTES);
     assert_int_equal(commit(h, &step, 1).status, WIRE_OK);
     struct wire_large large = find(h, "k").large, shorter = {large.upload, BYTES - 1};
     assert_int_equal(fetch(h, "k", shorter), WIRE_MISMATCH);
     fake_put(&h->fake, "k");
+    assert_int_equal(fetch(h, "k", large), WIRE_OK);
+    large.upload++;
     assert_int_equal(fetch(h, "k", large), WIRE_NOT_FOUND);
     harness_close(h);
 }
@@ -335,7 +337,7 @@ SUITE(client_commit) {
         cmocka_unit_test(the_result_is_unknown_only_once_the_commit_was_sent),
         cmocka_unit_test(a_session_that_is_lost_between_parts_costs_no_commit),
         cmocka_unit_test(an_old_cluster_is_named_as_the_problem),
-        cmocka_unit_test(a_fetch_notices_that_the_key_has_changed),
+        cmocka_unit_test(a_fetch_outlasts_a_change_and_notices_a_missing_value),
         cmocka_unit_test(small_commits_overtake_a_queue_of_large_ones),
         cmocka_unit_test(queued_commits_end_at_their_deadline_and_with_the_engine),
         cmocka_unit_test(a_child_process_leaves_a_commit_to_its_parent),

@@ -186,7 +186,7 @@ static void several_large_values_of_one_revision_stay_in_order(void **state) {
     watch_keys(c, (struct conclave_key_watch){NAME("v/"), .from = from, .buffer_bytes = BYTES},
                &story);
     soon(c, strstr(story.text, "v/4 4;"));
-    assert_string_equal(story.text, "put v/1 3000;put v/2 4000;put v/3 3;put_unread v/4 5000;"
+    assert_string_equal(story.text, "put v/1 3000;put v/2 4000;put v/3 3;put v/4 5000;"
                                     "put v/5 6000;put v/4 4;");
     conclave_close(c);
 }

@@ -12,8 +12,16 @@ static void on_notice(void *context, const struct machine_notice *notice) {
     // The data plane stamps its events with machine_applied(): this entry, not the previous one.
     assert_int_equal(machine_applied(lab->machine), lab->index);
     assert_true(notice->claim_slot < lab->limits.claims);
+    assert_true(notice->lease_slot < lab->limits.leases);
+    if (notice->token != 0 && (is_gone(notice->status) || notice->status == WIRE_STALE_TOKEN)) {
+        assert_true(machine_has(lab->machine, FEATURE_END_NOTICES));
+        assert_true(notice->listens || notice->status == WIRE_NO_LEASE);
+        lab->slots[notice->claim_slot] = 0;
+        lab->notices[lab->notice_count++] = *notice;
+        return;
+    }
     if (notice->status == WIRE_WANTED) { // it can follow the grant
-        assert_true(notice->token != 0 && notice->lease_slot < lab->limits.leases);
+        assert_true(notice->token != 0 && notice->listens);
         lab->notices[lab->notice_count++] = *notice;
         return;
     }
@@ -558,7 +566,7 @@ void assert_same_notices(const struct lab *a, const struct lab *b) {
     for (uint32_t i = 0; i < a->notice_count; i++) {
         const struct machine_notice *one = &a->notices[i];
         const struct machine_notice *other =
-            one->status == WIRE_WANTED ? &b->notices[i] : notice_of(b, one->claim);
+            one->token != 0 ? &b->notices[i] : notice_of(b, one->claim);
         assert_non_null(other);
         assert_int_equal(one->session, other->session);
         assert_int_equal(one->lease, other->lease);

@@ -208,6 +208,8 @@ bool lab_restore(struct lab *lab, const struct stream *stream, const uint32_t *p
                  uint32_t piece_count);
 // A new lab with this state; its next entry is the one after it. Fails the test if refused.
 struct lab *lab_restored(const struct machine_limits *limits, const struct stream *stream);
+// Closes the lab, and returns one with the same state from its snapshot.
+struct lab *lab_restarted(struct lab *lab);
 
 // A client with some leases that outlive the test. Many tests of claims begin with it. For cmocka's
 // setup and teardown.

@@ -49,7 +49,7 @@ struct happened { // in all lives together
     uint64_t statuses[WIRE_STATUS_COUNT], notices[WIRE_WANTED + 1];
     uint64_t full[WIRE_TABLE_QUOTA];
     uint64_t duplicates, evicted, restores, closed, together, granted_together;
-    uint64_t commits[WIRE_STATUS_COUNT], expiries;
+    uint64_t commits[WIRE_STATUS_COUNT], expiries, elses, stored_results, given_up;
     uint64_t conversions[WIRE_STATUS_COUNT], converted_later[WIRE_WANTED + 1];
 };
 

@@ -1,5 +1,6 @@
 // Compares each entry of a random life with the reference model and with the twin. See test_random.c.
 #include "life.h"
+#include "machine/keys/keys.h"
 
 static void assert_judged(const struct life *l) {
     assert_int_equal(l->history->lost, 0);
@@ -75,13 +76,30 @@ static void judge_full(const struct life *l, const struct record *record, uint32
     uint32_t most = (record->length + 59) / 60 + 2; // pieces that the request can need
     if (parts > 0) most += parts + (WIRE_VALUE_MAX + 59) / 60;
     if (reply->op == WIRE_OP_COMMIT) most += 8 * ((WIRE_VALUE_MAX + WIRE_NAME_MAX) / 60 + 2);
-    if (reply->op == WIRE_OP_UPLOAD && reply->detail == WIRE_TABLE_PIECE &&
-        l->model->upload_count + l->model->part_count + 2 > limits->pieces / 8 + 64)
+    if (reply->detail == WIRE_TABLE_PIECE || reply->detail == WIRE_TABLE_DISK)
+        assert_int_equal(l->lab->machine->retired.count, 0);
+    uint32_t records = reply->op == WIRE_OP_UPLOAD ? 2 : reply->op == WIRE_OP_COMMIT ? 16 : 0;
+    if (records > 0 && reply->detail == WIRE_TABLE_PIECE &&
+        l->model->upload_count + l->model->part_count + records > limits->pieces / 8 + 64)
         return; // the room for parts
     if (reply->detail == WIRE_TABLE_PIECE)
         assert_true(machine_sizes(l->lab->machine).pieces + most > limits->pieces);
     else
         assert_true((must->full & 1u << reply->detail) != 0);
+}
+
+// The model does not count pieces. So it is told which retired values have given way to a command.
+static void remove_given_up(struct life *l) {
+    const struct machine *machine = l->lab->machine;
+    struct model *m = l->model;
+    for (uint32_t i = m->upload_count; i-- > 0;) {
+        uint32_t slot = upload_find(machine, m->uploads[i].id, UPLOAD_HEAD);
+        if (!m->uploads[i].retired || (slot != 0 && upload_is_retired(key_at(machine, slot))))
+            continue;
+        assert_true(m->no_room || machine_sizes(machine).pieces > l->kind->limits.pieces / 2);
+        model_free_upload(m, &m->uploads[i], &(uint32_t){UINT32_MAX});
+        l->all->given_up++;
+    }
 }
 
 static void judge_entry(struct life *l, const struct record *record,
@@ -96,6 +114,7 @@ static void judge_entry(struct life *l, const struct record *record,
                  : txn || reply->op == WIRE_OP_COMMIT ? reply->amount
                                                       : 0;
     m->event_count = 0;
+    if (!wire_op_is_internal(entry->asked.op)) remove_given_up(l);
     struct model_answer must = model_apply(m, entry);
     if (record->type == RAFT_ENTRY_COMMAND && !wire_op_is_internal(entry->asked.op))
         judge_reply(l, &entry->asked, reply, reply->value, reply->value_length, &must);
@@ -119,6 +138,11 @@ static void count_happened(struct life *l, const struct machine_reply *reply, ui
     all->statuses[reply->status]++;
     if (reply->status == WIRE_FULL) all->full[reply->detail]++;
     all->commits[reply->status] += reply->op == WIRE_OP_COMMIT;
+    if (reply->op == WIRE_OP_COMMIT && reply->value_length > 0) {
+        const struct wire_outcome *outcome = reply->value;
+        all->elses += outcome->failed != WIRE_NONE_FAILED;
+        all->stored_results += outcome->upload != 0;
+    }
     all->conversions[reply->status] += reply->op == WIRE_OP_CONVERT_UP;
     all->expiries += reply->op == WIRE_OP_EXPIRE_KEYS;
     all->duplicates += reply->duplicate;

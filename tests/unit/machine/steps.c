@@ -14,6 +14,8 @@ uint32_t step_append(uint8_t list[WIRE_VALUE_MAX], uint32_t length, struct step 
         .form = step.form | (large ? WIRE_FORM_LARGE : 0),
         .value_length =
             (uint16_t)(large ? sizeof step.large : length_of(step.value, step.value_length)),
+        .relation = step.relation,
+        .mode = step.mode,
         .number = step.number,
         .amount = step.amount};
     if (length + wire_step_length(&head) > WIRE_VALUE_MAX) return length;
@@ -25,8 +27,8 @@ uint32_t step_append(uint8_t list[WIRE_VALUE_MAX], uint32_t length, struct step 
     return length + wire_step_length(&head);
 }
 
-struct machine_reply commit_steps(struct lab *lab, struct client *client, const struct step *steps,
-                                  uint32_t count) {
+struct machine_reply commit_in_mode(struct lab *lab, struct client *client, enum wire_commit mode,
+                                    const struct step *steps, uint32_t count) {
     static uint8_t lists[WIRE_STEPS_MAX + 1][WIRE_VALUE_MAX];
     uint32_t lengths[WIRE_STEPS_MAX + 1] = {0}, last = 0;
     for (uint32_t i = 0; i < count; i++) {
@@ -43,7 +45,7 @@ struct machine_reply commit_steps(struct lab *lab, struct client *client, const 
         if (reply.status != WIRE_OK) return reply;
     }
     return client_do(lab, client,
-                     (struct ask){WIRE_OP_COMMIT, .token = id, .value = lists[last],
+                     (struct ask){WIRE_OP_COMMIT, mode, .token = id, .value = lists[last],
                                   .value_length = lengths[last]});
 }
 
@@ -74,6 +76,19 @@ struct wire_large upload_value(struct lab *lab, struct client *client, const cha
     for (uint32_t part = wire_large_parts(length); part-- > 0;)
         assert_int_equal(send_part(lab, client, name, large, part).status, WIRE_OK);
     return large;
+}
+
+struct wire_large upload_operand(struct lab *lab, struct client *client, const char *name,
+                                 struct wire_large like, uint32_t length) {
+    const struct wire_large operand = {lab->index + 1, length};
+    for (uint32_t part = 0; part < wire_large_parts(length); part++) {
+        uint8_t bytes[WIRE_VALUE_MAX];
+        struct ask ask = part_of(name, (struct wire_large){like.upload, length}, part, bytes);
+        ask.mode = WIRE_UPLOAD_OPERAND;
+        ask.token = operand.upload;
+        assert_int_equal(client_do(lab, client, ask).status, WIRE_OK);
+    }
+    return operand;
 }
 
 struct wire_large put_large(struct lab *lab, struct client *client, const char *name,

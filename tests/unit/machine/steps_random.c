@@ -9,6 +9,10 @@ static bool one_in(struct drawn_commits *d, uint64_t n) {
     return draw(d, n) == 0;
 }
 
+static bool has_results(const struct drawn_commits *d) {
+    return d->model->level >= FEATURE_COMMIT_RESULTS;
+}
+
 static struct ask some_name(struct drawn_commits *d) {
     return d->named((uint32_t)draw(d, d->names), (struct ask){0});
 }
@@ -35,6 +39,8 @@ static struct wire_large queue_value(struct drawn_commits *d, const struct step 
         uint8_t bytes[WIRE_VALUE_MAX];
         struct ask ask = part_of(put->name, large, (first + i) % parts, bytes);
         ask.name_length = put->name_length;
+        if (has_results(d) && (put->kind == WIRE_GUARD_VALUE) != one_in(d, 200))
+            ask.mode = WIRE_UPLOAD_OPERAND;
         queue_part(d, ask);
     }
     large.length -= one_in(d, 50);
@@ -59,7 +65,19 @@ static struct step some_range(struct drawn_commits *d, uint8_t kind) {
     return step;
 }
 
-static struct step some_guard(struct drawn_commits *d) {
+static struct step some_value_guard(struct drawn_commits *d) {
+    struct ask name = some_name(d);
+    struct step step = {WIRE_GUARD_VALUE,
+                        name.name,
+                        one_in(d, 2) ? "7" : "bbb",
+                        .name_length = name.name_length,
+                        .flags = one_in(d, 8) ? WIRE_STEP_INTERNAL : 0,
+                        .relation = (uint8_t)draw(d, WIRE_RELATIONS)};
+    if (one_in(d, 2)) step.large = queue_value(d, &step);
+    return step;
+}
+
+static struct step some_old_guard(struct drawn_commits *d) {
     struct model *m = d->model;
     struct ask name = some_name(d);
     if (one_in(d, 3)) return some_range(d, WIRE_GUARD_RANGE);
@@ -82,6 +100,26 @@ static struct step some_guard(struct drawn_commits *d) {
     return step;
 }
 
+static struct step some_guard(struct drawn_commits *d) {
+    if (has_results(d) && one_in(d, 6)) return some_value_guard(d);
+    struct step step = some_old_guard(d);
+    bool token = step.kind == WIRE_GUARD_LOCK || step.kind == WIRE_GUARD_LEADER;
+    if (!has_results(d) || step.kind == WIRE_GUARD_RANGE) return step;
+    if (step.kind == WIRE_GUARD_LOCK && one_in(d, 2)) step.kind = WIRE_GUARD_EXCLUSIVE;
+    if (one_in(d, 5)) step.relation = (uint8_t)draw(d, token ? 2 : WIRE_RELATIONS);
+    return step;
+}
+
+static struct step some_get(struct drawn_commits *d) {
+    const struct model_keys *keys = &d->model->keys;
+    struct ask name = some_name(d);
+    if (keys->count == 0 || one_in(d, 2))
+        return (struct step){WIRE_ACTION_GET, name.name, .name_length = name.name_length,
+                             .flags = one_in(d, 5) ? WIRE_STEP_INTERNAL : 0};
+    struct model_text known = keys->key[draw(d, keys->count)].name;
+    return (struct step){WIRE_ACTION_GET, known.bytes, .name_length = known.length};
+}
+
 static struct step some_action(struct drawn_commits *d) {
     static const char *const values[] = {
         "", "7", "bbb", "a value that is too long for one piece, so that it needs two of them"};
@@ -92,6 +130,12 @@ static struct step some_action(struct drawn_commits *d) {
                         .flags = one_in(d, 5) ? WIRE_STEP_INTERNAL : 0};
     if (one_in(d, 12)) return some_range(d, WIRE_ACTION_DELETE_RANGE);
     if (step.kind == WIRE_ACTION_DELETE) return step;
+    if (has_results(d) && one_in(d, 12)) {
+        step.kind = WIRE_ACTION_ADD;
+        step.amount = one_in(d, 10) ? INT64_MAX : draw(d, 5) - 2;
+        return step;
+    }
+    if (has_results(d) && one_in(d, 12)) step.mode = (uint8_t)draw(d, WIRE_PUT_REPLACE + 1);
     if (one_in(d, 4)) step.flags |= WIRE_STEP_KEEP_LEASE;
     if (m->level >= FEATURE_PUT_ANEW && one_in(d, 6)) step.flags |= WIRE_STEP_ANEW;
     if (one_in(d, 3))
@@ -109,13 +153,18 @@ static struct step some_action(struct drawn_commits *d) {
 }
 
 static void queue_commit(struct drawn_commits *d) {
-    enum { STEPS = 8 };
+    enum { STEPS = 16 };
     uint8_t lists[STEPS][WIRE_VALUE_MAX];
-    uint32_t lengths[STEPS] = {0}, last = 0, guards = (uint32_t)draw(d, 3),
-             count = guards + (uint32_t)draw(d, 5);
+    bool results = has_results(d) && one_in(d, 2);
+    uint32_t lengths[STEPS] = {0}, last = 0, guards = (uint32_t)draw(d, 3);
+    uint32_t elses = guards + (uint32_t)draw(d, results ? 8 : 5);
+    uint32_t count = elses + (results ? (uint32_t)draw(d, 4) : 0);
     for (uint32_t i = 0; i < count; i++) {
         bool late_guard = lengths[last] > 0 && one_in(d, 100);
-        struct step step = i < guards || late_guard ? some_guard(d) : some_action(d);
+        struct step step = i < guards || late_guard   ? some_guard(d)
+                           : results && !one_in(d, 3) ? some_get(d)
+                                                      : some_action(d);
+        if (i >= elses && !late_guard) step.flags |= WIRE_STEP_ELSE;
         bool next_list = lengths[last] > 0 && (late_guard || one_in(d, 6));
         uint32_t longer = next_list ? lengths[last] : step_append(lists[last], lengths[last], step);
         if (longer == lengths[last]) longer = step_append(lists[++last], 0, step);
@@ -126,15 +175,19 @@ static void queue_commit(struct drawn_commits *d) {
         queue_part(d, (struct ask){WIRE_OP_UPLOAD, WIRE_UPLOAD_STEPS, (uint16_t)part, .token = id,
                                    .amount = last, .value = lists[part],
                                    .value_length = lengths[part]});
-    d->asks[d->count] =
-        (struct ask){WIRE_OP_COMMIT, .token = id, .value_length = lengths[last],
-                     .value = memcpy(d->values[d->count], lists[last], lengths[last])};
+    d->asks[d->count] = (struct ask){
+        WIRE_OP_COMMIT, results && !one_in(d, 50), .token = id, .value_length = lengths[last],
+        .value = memcpy(d->values[d->count], lists[last], lengths[last])};
     d->count++;
 }
 
 struct ask draw_commit_request(struct drawn_commits *d) {
     if (d->uploads > 9 && one_in(d, 12))
         return (struct ask){WIRE_OP_UPLOAD, WIRE_UPLOAD_DROP, .token = d->uploads - draw(d, 9)};
+    const struct model *m = d->model;
+    if (m->upload_count > 0 && one_in(d, 20)) // perhaps stored results, or a retired value
+        return (struct ask){WIRE_OP_UPLOAD, WIRE_UPLOAD_DROP,
+                            .token = m->uploads[draw(d, m->upload_count)].id};
     if (d->next == d->count) {
         d->next = d->count = 0;
         queue_commit(d);
@@ -147,6 +200,9 @@ struct ask draw_commit_read(struct drawn_commits *d) {
     if (one_in(d, 3)) return (struct ask){WIRE_OP_BARRIER};
     if (m->upload_count > 0 && one_in(d, 2)) {
         const struct model_upload *upload = &m->uploads[draw(d, m->upload_count)];
+        if (has_results(d) && one_in(d, upload->kind == WIRE_UPLOAD_OPERAND ? 2 : 10))
+            return (struct ask){WIRE_OP_READ_RESULTS, .count = (uint16_t)draw(d, 3),
+                                .token = upload->id};
         struct ask ask = some_name(d);
         if (upload->name.length > 0 && !one_in(d, 5))
             ask = (struct ask){.name = upload->name.bytes, .name_length = upload->name.length};

@@ -91,3 +91,13 @@ struct lab *lab_restored(const struct machine_limits *limits, const struct strea
     lab->time_ns = machine_time(lab->machine);
     return lab;
 }
+
+struct lab *lab_restarted(struct lab *lab) {
+    struct stream stream = stream_of(lab);
+    struct lab *restored = lab_restored(&lab->limits, &stream);
+    assert_equal_machines(lab, restored);
+    restored->time_ns = lab->time_ns;
+    stream_free(&stream);
+    lab_close(lab);
+    return restored;
+}

@@ -27,16 +27,6 @@ static int tear_down(void **state) {
     return 0;
 }
 
-static void restart(void) {
-    struct stream stream = stream_of(lab);
-    struct lab *restored = lab_restored(&lab->limits, &stream);
-    assert_equal_machines(lab, restored);
-    restored->time_ns = lab->time_ns;
-    stream_free(&stream);
-    lab_close(lab);
-    lab = restored;
-}
-
 static struct wire_key scan_first(uint8_t mode, const char *from) {
     _Alignas(8) uint8_t page[WIRE_ANSWER_MAX] = {0};
     OK(lab_query(lab, &(struct ask){WIRE_OP_SCAN, mode, 1, .name = from}, page, &(uint32_t){0}));
@@ -72,7 +62,23 @@ static void each_byte_of_a_step_has_a_meaning(void **state) {
         {WIRE_ACTION_DELETE, "a", .number = 1},
         {WIRE_ACTION_DELETE, "a", .form = 1},
         {WIRE_ACTION_DELETE, "a", .flags = WIRE_STEP_KEEP_VALUE},
-        {PUT, "a", .flags = 16},
+        {PUT, "a", .flags = 32},
+        {PUT, "a", .relation = WIRE_NOT_EQUAL},
+        {PUT, "a", .mode = WIRE_PUT_SEQUENTIAL},
+        {WIRE_GUARD_EXCLUSIVE, "a"},
+        {WIRE_GUARD_EXCLUSIVE, "a", .number = 1, .relation = WIRE_LESS},
+        {WIRE_GUARD_EXCLUSIVE, "a", .number = 1, .flags = WIRE_STEP_INTERNAL},
+        {WIRE_GUARD_VERSION, "a", .relation = WIRE_RELATIONS},
+        {WIRE_GUARD_VERSION, "a", .flags = WIRE_STEP_ELSE},
+        {WIRE_GUARD_RANGE, .relation = WIRE_NOT_EQUAL},
+        {WIRE_GUARD_VALUE, "a", .number = 1},
+        {WIRE_GUARD_VALUE, "a", .form = 1},
+        {WIRE_GUARD_VALUE, "a", .mode = WIRE_PUT_CREATE},
+        {WIRE_GUARD_VALUE, "a", .large = {1, WIRE_LARGE_MAX + 1}},
+        {WIRE_ACTION_GET, "a", "value"},
+        {WIRE_ACTION_GET, "a", .amount = 1},
+        {WIRE_ACTION_ADD, "a", .number = 1},
+        {WIRE_ACTION_ADD, "a", .relation = WIRE_LESS},
         {PUT, "a", .number = 1, .amount = 1},
         {PUT, "a", .amount = WIRE_LONG_TTL_MS_MAX + 1},
         {PUT, "a", .form = WIRE_FORM_EXPIRES},
@@ -183,7 +189,7 @@ static void a_key_exists_until_the_entry_that_ends_it(void **state) {
     assert_true(machine_has_deadlines(lab->machine));
     assert_int_equal(scan_first(0, "a").form, 5 | WIRE_FORM_EXPIRES);
     OK(client_do(lab, &client, (struct ask){WIRE_OP_ADD, .name = "a", .amount = 1}));
-    restart();
+    lab = lab_restarted(lab);
     assert_int_equal(scan_first(0, "a").lease, deadline_ns);
     assert_true(machine_next_due(lab->machine) <= deadline_ns);
     lab->time_ns = deadline_ns - 1;
@@ -223,7 +229,7 @@ static void a_long_lease_counts_whole_seconds(void **state) {
     assert_answer(client_do(lab, &client, ask), WIRE_OK, 0, WIRE_TTL_MS_MAX + 1000);
     uint64_t lease = grant(lab, &client, WIRE_LONG_TTL_MS_MAX);
     lab_later(lab, 1000000 * SECOND);
-    restart();
+    lab = lab_restarted(lab);
     assert_answer(keepalive(lab, &client, lease), WIRE_OK, 0, WIRE_LONG_TTL_MS_MAX);
     assert_int_equal(ttl_of(lab, lease).granted_ms, WIRE_LONG_TTL_MS_MAX);
     assert_true(ttl_of(lab, lease).remaining_ms >= WIRE_LONG_TTL_MS_MAX);
@@ -243,7 +249,7 @@ static void only_keys_count_as_changes(void **state) {
         changed);
     assert_int_equal(barrier().touched, lab->index);
     assert_value(lab, "i", NULL);
-    restart();
+    lab = lab_restarted(lab);
     assert_int_equal(scan_first(WIRE_SCAN_INTERNAL, NULL).lease, lease);
     OK(revoke(lab, &client, lease));
     assert_int_equal(barrier().touched, lab->index);
@@ -260,7 +266,7 @@ static void a_rebuilt_cluster_has_changed_everything_and_keeps_deadlines(void **
     (void)upload_value(lab, &client, "open", 3000);
     OK(COMMIT(lab, &client, {PUT, "a", .amount = 1000}, {PUT, "b", .number = lease}));
     machine_rebuild_cluster(lab->machine, &(struct machine_rebuild){.birth = 7, .skip = 1000});
-    restart();
+    lab = lab_restarted(lab);
     assert_true(barrier().changed == machine_number(lab->machine) &&
                 barrier().access == barrier().changed);
     assert_int_equal(barrier().birth, 7);
@@ -291,7 +297,7 @@ static void nothing_new_runs_below_the_level(void **state) {
     lab_raise_to(lab, FEATURE_COMMITS - 1, 0);
     client = client_open(lab);
     OK(put(lab, &client, "a", ""));
-    restart();
+    lab = lab_restarted(lab);
     assert_int_equal(machine_changes(lab->machine).touched, 0);
     lab_raise(lab, 0);
     assert_true(barrier().changed == lab->index && barrier().access == lab->index);

@@ -8,7 +8,7 @@
 #define SHARED    .name = "\0lease", .name_length = 6, .flags = WIRE_STEP_INTERNAL
 
 static const struct machine_limits limits = {
-    .sessions = 8, .leases = 8, .locks = 4, .claims = 8, .keys = 64, .pieces = 2048};
+    .sessions = 8, .leases = 8, .locks = 4, .claims = 8, .keys = 64, .pieces = 4096};
 
 static struct lab *lab;
 static struct client admin, alice, bob;
@@ -187,6 +187,94 @@ static void assert_used(const struct client *client, uint64_t keys, uint64_t byt
     lab_close(restored);
 }
 
+static void the_new_steps_need_what_transactions_need(void **state) {
+    struct client writer = add_identity("writer", "\2\2a/", 0, 0);
+    char name[WIRE_NAME_MAX];
+    OK(WITH_RESULTS(lab, &alice, {WIRE_GUARD_VALUE, "r/x"},
+                    {WIRE_GUARD_EXCLUSIVE, "r/x", .number = 1}, {WIRE_ACTION_GET, "r/x"},
+                    {WIRE_ACTION_ADD, "a/x"}, {WIRE_ACTION_GET, SHARED}));
+    assert_answer(COMMIT(lab, &alice, {WIRE_ACTION_ADD, "r/x"}), WIRE_DENIED, WIRE_MAY_WRITE, 0);
+    assert_answer(COMMIT(lab, &alice, {WIRE_ACTION_ADD, SHARED}), WIRE_DENIED, WIRE_MAY_READ, 0);
+    static const uint8_t reading[] = {WIRE_ACTION_ADD, WIRE_ACTION_GET, WIRE_GUARD_VALUE};
+    for (size_t i = 0; i < sizeof reading; i++)
+        assert_answer(WITH_RESULTS(lab, &writer, {reading[i], "a/x"}), WIRE_DENIED, WIRE_MAY_READ,
+                      0);
+    // The answer must not depend on which branch would run.
+    assert_answer(
+        WITH_RESULTS(lab, &alice, {PUT, "a/y"}, {WIRE_ACTION_GET, "b/x", .flags = WIRE_STEP_ELSE}),
+        WIRE_DENIED, WIRE_MAY_READ, 1);
+    assert_int_equal(machine_denied_name(lab->machine, name), 3);
+    assert_value(lab, "a/y", NULL);
+    assert_answer(
+        client_do(lab, &writer,
+                  (struct ask){WIRE_OP_UPLOAD, WIRE_UPLOAD_OPERAND, .token = 1, .amount = 1,
+                               .name = "a/x", .value = "x", .value_length = 1}),
+        WIRE_DENIED, WIRE_MAY_READ, 0);
+}
+
+// Its steps need an upload, and so do its results.
+static struct machine_reply get_many(struct client *client) {
+    struct step steps[64];
+    for (uint32_t i = 0; i < 64; i++) steps[i] = (struct step){WIRE_ACTION_GET, "a/b"};
+    return commit_in_mode(lab, client, WIRE_COMMIT_RESULTS, steps, 64);
+}
+
+static void only_their_identity_reads_stored_results(void **state) {
+    uint8_t page[WIRE_ANSWER_MAX];
+    struct client unsealed = client_open(lab);
+    struct machine_reply reply = get_many(&alice);
+    struct ask ask = {WIRE_OP_READ_RESULTS,
+                      .token = ((const struct wire_outcome *)reply.value)->upload};
+    assert_used(&alice, 1, sizeof(struct upload_name) + 64 * sizeof(struct wire_result));
+    OK(read_as(&alice, ask, page, &(uint32_t){0}));
+    assert_answer(read_as(&bob, ask, page, &(uint32_t){0}), WIRE_DENIED, WIRE_DENIED_OWNER, 0);
+    assert_int_equal(
+        read_as(&admin,
+                (struct ask){WIRE_OP_READ_PART, .token = ask.token, .name = "", .name_length = 1},
+                page, &(uint32_t){0})
+            .status,
+        WIRE_NOT_FOUND);
+    ask.token = ((const struct wire_outcome *)get_many(&unsealed).value)->upload;
+    assert_answer(read_as(&bob, ask, page, &(uint32_t){0}), WIRE_DENIED, WIRE_DENIED_OWNER, 0);
+    ask.token = upload_value(lab, &alice, "a/x", 2000).upload; // she may not be able to read it
+    assert_int_equal(read_as(&alice, ask, page, &(uint32_t){0}).status, WIRE_NOT_FOUND);
+}
+
+static void a_reader_has_long_commits_but_cannot_fill_the_tables(void **state) {
+    struct client reader = add_identity("reader", "\1\2a/", 0, 0);
+    struct ask part = {WIRE_OP_UPLOAD, WIRE_UPLOAD_OPERAND, .amount = 1,
+                       .name = "a/b",  .value = "x",        .value_length = 1};
+    OK(get_many(&reader));
+    for (part.token = 1000; client_do(lab, &reader, part).status == WIRE_OK;) part.token++;
+    assert_int_equal(part.token, 1000 + WIRE_PRIVATE_KEYS - 1);
+    assert_answer(get_many(&reader), WIRE_FULL, WIRE_TABLE_QUOTA + WIRE_QUOTA_KEYS, 0);
+    lab_later(lab, WIRE_UPLOAD_IDLE_MS * MS);
+    (void)expire_keys(lab);
+    uint8_t bytes[WIRE_VALUE_MAX];
+    for (uint32_t i = 0; i < 3; i++) {
+        part = part_of("a/b", (struct wire_large){1 + i, WIRE_LARGE_MAX}, 0, bytes);
+        part.mode = WIRE_UPLOAD_OPERAND;
+        assert_int_equal(client_do(lab, &reader, part).detail,
+                         i < 2 ? 0 : WIRE_TABLE_QUOTA + WIRE_QUOTA_BYTES);
+    }
+}
+
+static void a_full_quota_allows_to_compare_and_replace_a_value(void **state) {
+    struct wire_large old = put_large(lab, &bob, "a/b", 4997);
+    struct wire_large operand = upload_operand(lab, &bob, "a/b", old, old.length);
+    OK(get_many(&bob));
+    struct wire_large next = upload_value(lab, &bob, "a/b", 4997);
+    OK(COMMIT(lab, &bob, {WIRE_GUARD_VALUE, "a/b", .large = operand}, {PUT, "a/b", .large = next}));
+    assert_answer(put(lab, &bob, "b/x", "x"), WIRE_FULL, WIRE_TABLE_QUOTA + WIRE_QUOTA_BYTES, 0);
+    struct ask ask = {WIRE_OP_READ_PART, .name = "a/b", .token = old.upload};
+    struct client other = add_identity("other", "\3\2c/", 0, 0);
+    uint8_t page[WIRE_ANSWER_MAX];
+    OK(read_as(&bob, ask, page, &(uint32_t){0})); // it is retired
+    assert_int_equal(read_as(&other, ask, page, &(uint32_t){0}).status, WIRE_DENIED);
+    ask.name = "c/x";
+    assert_int_equal(read_as(&other, ask, page, &(uint32_t){0}).status, WIRE_NOT_FOUND);
+}
+
 static void a_large_value_counts_with_its_whole_length(void **state) {
     (void)put_large(lab, &bob, "a/b", 4997);
     (void)put_large(lab, &bob, "a/b", 4997); // a full quota allows a replacement
@@ -226,6 +314,10 @@ SUITE(machine_commit_access) {
         TEST(everybody_can_read_their_rights),
         TEST(an_upload_belongs_to_its_identity),
         TEST(uploaded_steps_are_checked_when_they_run),
+        TEST(the_new_steps_need_what_transactions_need),
+        TEST(only_their_identity_reads_stored_results),
+        TEST(a_reader_has_long_commits_but_cannot_fill_the_tables),
+        TEST(a_full_quota_allows_to_compare_and_replace_a_value),
         TEST(a_large_value_counts_with_its_whole_length),
     };
     return cmocka_run_group_tests_name("machine_commit_access", tests, NULL, NULL);

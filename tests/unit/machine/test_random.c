@@ -269,8 +269,10 @@ static uint32_t add_part(struct life *l, uint8_t *at, const void *head, uint32_t
 }
 
 static struct wire_compare some_compare(struct life *l, const struct actor *actor) {
-    struct wire_compare c = {.what = (uint8_t)draw(l, WIRE_COMPARES)};
-    bool token = c.what == WIRE_COMPARE_LOCK || c.what == WIRE_COMPARE_LEADER;
+    bool all = l->model->level >= FEATURE_EXCLUSIVE_GUARD;
+    struct wire_compare c = {.what =
+                                 (uint8_t)draw(l, all ? WIRE_COMPARES : WIRE_COMPARE_EXCLUSIVE)};
+    bool token = c.what >= WIRE_COMPARE_LOCK;
     c.relation = (uint8_t)draw(l, token ? 2 : WIRE_RELATIONS);
     if (token) c.number = some_grant(l, actor).token;
     if (!token && c.what != WIRE_COMPARE_VALUE) c.number = draw(l, 4);
@@ -644,7 +646,7 @@ static struct life *begin_life(uint64_t seed) {
     assert_true(l->replies != NULL && l->given != NULL);
     l->history = history_create();
     l->model = model_create(l->history);
-    l->model->watched = l->model->fed = true;
+    l->model->watched = l->model->fed = l->model->knows_retired = true;
     l->commits.draw = draw_for, l->commits.context = l, l->commits.model = l->model;
     l->commits.named = named, l->commits.names = NAMES;
     l->judge = (struct judge){.history = l->history, .model = l->model, .verdict = &l->verdict};
@@ -751,6 +753,8 @@ static void lives_with_commits_agree_with_the_model(void **state) {
     assert_true(all.commits[WIRE_OK] > 200 * COMMIT_SEEDS && all.expiries > 50 * COMMIT_SEEDS);
     assert_true(all.full[WIRE_TABLE_KEY] > 0 && all.full[WIRE_TABLE_PIECE] > 0 &&
                 all.full[WIRE_TABLE_DISK] > 0);
+    assert_true(all.commits[WIRE_MISMATCH] > COMMIT_SEEDS && all.elses > 10 * COMMIT_SEEDS);
+    assert_true(all.stored_results > COMMIT_SEEDS && all.given_up > COMMIT_SEEDS);
 }
 
 static void lives_with_kept_locks_agree_with_the_model(void **state) {
@@ -764,6 +768,7 @@ static void lives_with_kept_locks_agree_with_the_model(void **state) {
         if (all.conversions[at_once[i]] == 0) fail_msg("no conversion got status %u", at_once[i]);
     for (size_t i = 0; i < sizeof later / sizeof *later; i++)
         if (all.converted_later[later[i]] == 0) fail_msg("no conversion got notice %u", later[i]);
+    assert_true(all.notices[WIRE_STALE_TOKEN] > 0);
     assert_true(all.notices[WIRE_WANTED] > 50 * KEPT_SEEDS && all.restores > KEPT_SEEDS);
 }
 

@@ -92,8 +92,7 @@ static void the_largest_value_is_stored_and_freed_in_small_entries(void **state)
     (void)pieces_after(2 * WIRE_UPLOAD_IDLE_MS * MS);
     assert_true(has_large(lab, "a", large));
     OK(del(lab, &client, "a"));
-    assert_false(has_large(lab, "a", large));
-    lab_later(lab, 100 * MS);
+    lab_later(lab, wire_retired_ms(WIRE_LARGE_MAX) * MS);
     assert_true(expire_keys(lab) >= wire_large_parts(WIRE_LARGE_MAX) / 128);
     assert_int_equal(machine_sizes(lab->machine).pieces, 0);
 }
@@ -112,7 +111,7 @@ static void every_change_of_its_key_frees_an_upload(void **state) {
     OK(put(lab, &client, "put", ""));
     OK(revoke(lab, &client, lease));
     (void)pieces_after(100 * MS);
-    assert_int_equal(pieces_after(100 * MS), 0);
+    assert_int_equal(pieces_after(wire_retired_ms(2000) * MS), 0);
     assert_value(lab, "put", "");
 }
 
@@ -187,7 +186,7 @@ static void full_disks_stop_values_but_not_deletions(void **state) {
                   WIRE_TABLE_DISK, 0);
     assert_answer(COMMIT(lab, &client, {PUT, "b"}), WIRE_FULL, WIRE_TABLE_DISK, 0);
     assert_answer(delete_many(), WIRE_OK, 0, 1);
-    assert_int_equal(pieces_after(100 * MS), 0);
+    assert_int_equal(pieces_after(wire_retired_ms(2000) * MS), 0);
 }
 
 // ---------------------------------------------------------------- restoring
@@ -210,7 +209,7 @@ static bool restores(struct lab *into) {
 }
 
 static void a_wrong_bit_is_refused_or_harmless(void **state) {
-    static const struct machine_limits small = {4, 8, 4, 8, 64, 256};
+    static const struct machine_limits small = {4, 8, 4, 8, 64, 320};
     uint8_t list[WIRE_VALUE_MAX];
     lab_close(lab);
     lab = lab_open(&small);
@@ -225,6 +224,11 @@ static void a_wrong_bit_is_refused_or_harmless(void **state) {
                  (struct ask){WIRE_OP_UPLOAD, WIRE_UPLOAD_STEPS, .token = 2, .amount = 1,
                               .value = list,
                               .value_length = step_append(list, 0, (struct step){PUT, "x"})}));
+    (void)put_large(lab, &client, "bound", 1025); // retires the first one
+    OK(client_do(
+        lab, &client,
+        (struct ask){WIRE_OP_UPLOAD, WIRE_UPLOAD_STEPS, .token = 3, .amount = 1, .value = list,
+                     .value_length = step_append(list, 0, (struct step){WIRE_ACTION_ADD, "x"})}));
     OK(COMMIT(lab, &client, {PUT, "i", .amount = 1000, .flags = WIRE_STEP_INTERNAL}));
     assert_true(restores(into));
     uint32_t refused = 0;

@@ -68,6 +68,7 @@ static const struct ask good[] = {
     {.op = WIRE_OP_BARRIER, .sequence = 12},
     {.op = WIRE_OP_SCAN, .sequence = 12, .name = "name"},
     {.op = WIRE_OP_READ_PART, .sequence = 12, .name = "name", .token = 7},
+    {.op = WIRE_OP_READ_RESULTS, .sequence = 12, .token = 7},
     {.op = WIRE_OP_RIGHTS, .sequence = 12, .amount = 2},
     {.op = WIRE_OP_EXPIRE_KEYS, .value = "\2\1a", .value_length = 3},
     {.op = WIRE_OP_LIMIT_STATE, .amount = 7},
@@ -101,6 +102,7 @@ static uint32_t may_use(uint16_t op) {
     case WIRE_OP_PROCLAIM:
         return VALUE;
     case WIRE_OP_FORCE_RELEASE:
+    case WIRE_OP_COMMIT:
         return MODE | TOKEN;
     case WIRE_OP_CANCEL:
     case WIRE_OP_CHECK:
@@ -118,7 +120,6 @@ static uint32_t may_use(uint16_t op) {
     case WIRE_OP_DECIDE:
         return VALUE;
     case WIRE_OP_DELETE:
-    case WIRE_OP_COMMIT:
     case WIRE_OP_FORGET:
     case WIRE_OP_STATUS:
     case WIRE_OP_MEMBER_CHANGE:
@@ -132,6 +133,7 @@ static uint32_t may_use(uint16_t op) {
     case WIRE_OP_SCAN:
         return MODE | COUNT | NAME | VALUE | AMOUNT;
     case WIRE_OP_READ_PART:
+    case WIRE_OP_READ_RESULTS:
         return COUNT;
     default:
         return 0;

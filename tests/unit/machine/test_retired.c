@@ -1,0 +1,158 @@
+// Large values that stay readable after their key has changed.
+#include "machine/state/state.h"
+#include "steps.h"
+#include "suite.h"
+
+#define OK(reply) assert_int_equal((reply).status, WIRE_OK)
+#define PUT       WIRE_ACTION_PUT
+
+static const struct machine_limits limits = {
+    .sessions = 4, .leases = 8, .locks = 4, .claims = 8, .keys = 64, .pieces = 3000};
+
+static struct lab *lab;
+static struct client client;
+
+static void open_lab(const struct machine_limits *with, uint32_t level) {
+    if (lab != NULL) lab_close(lab);
+    lab = lab_open(with);
+    lab_raise_to(lab, level, 0);
+    lab->silent = true;
+    client = client_open(lab);
+}
+
+static int set_up(void **state) {
+    open_lab(&limits, FEATURE_LEVEL_NEWEST);
+    return 0;
+}
+
+static int tear_down(void **state) {
+    lab_close(lab);
+    lab = NULL;
+    return 0;
+}
+
+static void pass(uint64_t ms) {
+    lab_later(lab, ms * MS);
+    (void)expire_keys(lab);
+}
+
+static struct wire_large retire(const char *name, uint32_t length) {
+    struct wire_large large = put_large(lab, &client, name, length);
+    OK(del(lab, &client, name));
+    return large;
+}
+
+static void a_reader_has_time_for_a_replaced_value(void **state) {
+    struct wire_large old = put_large(lab, &client, "a", 70000),
+                      next = put_large(lab, &client, "a", 2000);
+    lab = lab_restarted(lab);
+    pass(6000 - 1);
+    assert_true(has_large(lab, "a", old) && has_large(lab, "a", next) && !has_large(lab, "b", old));
+    assert_int_equal(COMMIT(lab, &client, {PUT, "a", .large = old}).status, WIRE_NOT_FOUND);
+    pass(1);
+    assert_false(has_large(lab, "a", old));
+}
+
+static void only_a_value_that_a_key_had_is_retired(void **state) {
+    struct wire_large dropped = upload_value(lab, &client, "a", 2000);
+    OK(client_do(lab, &client,
+                 (struct ask){WIRE_OP_UPLOAD, WIRE_UPLOAD_DROP, .token = dropped.upload}));
+    assert_false(has_large(lab, "a", dropped));
+    open_lab(&limits, FEATURE_RETIRED_VALUES - 1);
+    assert_false(has_large(lab, "a", retire("a", 2000)));
+    pass(10);
+    assert_int_equal(machine_sizes(lab->machine).pieces, 0);
+}
+
+static void a_value_stays_for_a_minute_after_a_get(void **state) {
+    struct wire_large large = put_large(lab, &client, "a", 2000);
+    OK(WITH_RESULTS(lab, &client, {WIRE_ACTION_GET, "a"}));
+    lab = lab_restarted(lab);
+    pass(1000);
+    OK(del(lab, &client, "a"));
+    pass(WIRE_UPLOAD_IDLE_MS - 1001);
+    assert_true(has_large(lab, "a", large));
+    pass(1);
+    assert_false(has_large(lab, "a", large));
+}
+
+static void writes_get_their_room_and_the_first_to_end_gives_way(void **state) {
+    struct wire_large late = retire("a", 70000), early = retire("b", 60000);
+    struct wire_fill fills[WIRE_FILLS];
+    machine_fills(lab->machine, fills);
+    assert_int_equal(fills[WIRE_FILL_PIECES].used, 0);
+    lab = lab_restarted(lab);
+    (void)put_large(lab, &client, "c", 60000);
+    assert_true(has_large(lab, "a", late) && !has_large(lab, "b", early));
+    (void)put_large(lab, &client, "d", 110000);
+    assert_false(has_large(lab, "a", late));
+}
+
+static void a_commit_gets_all_the_room_that_it_needs(void **state) {
+    static const char *const names[] = {"0", "1", "2", "3", "4", "5", "6", "7", "8", "9"};
+    struct step steps[10];
+    char value[WIRE_VALUE_MAX + 1] = {0};
+    OK(put(lab, &client, "full", memset(value, 'x', WIRE_VALUE_MAX)));
+    for (uint32_t i = 0; i < 10; i++) {
+        (void)retire(names[i], 16000);
+        steps[i] = (struct step){WIRE_ACTION_GET, "full"};
+    }
+    assert_int_equal(lab->machine->retired.count, 10);
+    OK(commit_in_mode(lab, &client, WIRE_COMMIT_RESULTS, steps, 10));
+    assert_int_equal(lab->machine->retired.count, 9);
+}
+
+static void the_parts_of_small_values_get_their_records(void **state) {
+    (void)retire("a", 100000);
+    for (uint32_t i = 0; i < upload_records_max(limits.pieces) / 2; i++)
+        (void)upload_value(lab, &client, "b", 1);
+}
+
+static void they_do_not_count_for_full_disks(void **state) {
+    uint64_t lease = grant(lab, &client, 1000);
+    struct wire_large large = retire("a", 100000);
+    struct wire_barrier barrier;
+    lab_apply(lab, &(struct ask){WIRE_OP_LIMIT_STATE, .amount = 50});
+    OK(lab_query(lab, &(struct ask){WIRE_OP_BARRIER}, &barrier, &(uint32_t){0}));
+    assert_false(barrier.flags & WIRE_BARRIER_FULL);
+    OK(keepalive(lab, &client, lease));
+    assert_true(has_large(lab, "a", large));
+    OK(put(lab, &client, "b", "x"));
+    assert_false(has_large(lab, "a", large));
+}
+
+static void their_number_and_their_bytes_are_limited(void **state) {
+    struct machine_limits roomy = limits;
+    roomy.pieces = 700000;
+    open_lab(&roomy, FEATURE_LEVEL_NEWEST);
+    struct wire_large first = retire("a", 2000), second = retire("a", 2000);
+    for (uint32_t i = 2; i <= WIRE_RETIRED_MAX; i++) (void)retire("a", 1025);
+    assert_true(!has_large(lab, "a", first) && has_large(lab, "a", second));
+    struct wire_large named = put_large(lab, &client, "a", 2000);
+    OK(WITH_RESULTS(lab, &client, {WIRE_ACTION_GET, "a"}, {WIRE_ACTION_DELETE, "a"}));
+    first = retire("a", WIRE_LARGE_MAX);
+    second = retire("a", WIRE_LARGE_MAX);
+    for (uint32_t i = 2; i <= WIRE_RETIRED_BYTES / WIRE_LARGE_MAX; i++) {
+        pass(20);
+        (void)retire("a", WIRE_LARGE_MAX);
+    }
+    assert_true(!has_large(lab, "a", first) && has_large(lab, "a", second));
+    assert_true(has_large(lab, "a", named));
+    pass(WIRE_UPLOAD_IDLE_MS);
+    assert_int_equal(lab->machine->retired.pieces + lab->machine->upload_records, 0);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+SUITE(machine_retired) {
+    const struct CMUnitTest tests[] = {
+        TEST(a_reader_has_time_for_a_replaced_value),
+        TEST(only_a_value_that_a_key_had_is_retired),
+        TEST(a_value_stays_for_a_minute_after_a_get),
+        TEST(writes_get_their_room_and_the_first_to_end_gives_way),
+        TEST(a_commit_gets_all_the_room_that_it_needs),
+        TEST(the_parts_of_small_values_get_their_records),
+        TEST(they_do_not_count_for_full_disks),
+        TEST(their_number_and_their_bytes_are_limited),
+    };
+    return cmocka_run_group_tests_name("machine_retired", tests, NULL, NULL);
+}
