@@ -28,12 +28,13 @@ static const char *find_header_fault(const struct backup_header *header, uint64_
         return "is not a backup of Conclave. If it is compressed or was copied as text, use the "
                "original";
     if (bytes < sizeof *header) return "is incomplete: copy it again";
-    if (header->version > BACKUP_VERSION)
-        return "was written by a later release: use the 'conclave' of that release";
-    if (header->crc != backup_header_crc(header) || header->groups == 0 ||
-        header->groups > SALVAGE_GROUPS_MAX)
-        return "has a damaged header: use another copy";
-    return NULL;
+    if (header->crc == backup_header_crc(header) && header->groups > 0 &&
+        header->groups <= SALVAGE_GROUPS_MAX)
+        return NULL;
+    return header->version > BACKUP_VERSION
+               ? "has a damaged header, or was written by a later release: use another copy, or "
+                 "the 'conclave' of that release"
+               : "has a damaged header: use another copy";
 }
 
 static const char *find_fault(const struct backup_reader *reader) {

@@ -18,7 +18,10 @@ struct backup_summary {
     uint64_t bytes;
     uint32_t groups;
     struct salvage_group group[SALVAGE_GROUPS_MAX];
-    bool is_unread; // this build cannot load a state, so `group` is empty
+    // This program cannot load the group's state. `group` then has at most the level.
+    bool is_unread[SALVAGE_GROUPS_MAX];
+    // Not empty if that is because a later release wrote it. Like an error, it says what is unchecked.
+    char unchecked[SALVAGE_ERROR];
     // Only after a restore: the members of the old cluster, with its learners. None: it does not know them.
     uint16_t member_count, members[WIRE_MEMBERS_MAX];
 };
@@ -34,7 +37,7 @@ bool backup_finish(struct backup_writer *writer, uint64_t cluster, struct backup
                    char error[SALVAGE_ERROR]);
 void backup_close(struct backup_writer *writer); // always
 
-// Checks the whole file, and loads each group.
+// Checks the whole file, and loads each group unless a later release wrote it.
 enum salvage_result backup_inspect(const char *path, struct backup_summary *summary,
                                    char error[SALVAGE_ERROR]);
 

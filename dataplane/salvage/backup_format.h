@@ -10,6 +10,7 @@
 #define BACKUP_MAGIC   "conclave backup\n"
 #define BACKUP_VERSION 1u
 
+// Later versions keep this header, so that every release can check the checksums.
 struct backup_header {
     char magic[16];
     uint32_t version;
@@ -57,7 +58,10 @@ bool backup_condense(const uint8_t *stream, uint64_t bytes, backup_sink_fn sink,
 bool backup_describe_group(const struct backup_reader *reader, uint32_t group,
                            struct backup_summary *summary, char error[SALVAGE_ERROR]);
 
-// ---- only backup_state.c. Call salvage_unload() afterwards, also if this fails.
+// ---- only backup_state.c
+bool backup_is_known(const struct backup_reader *reader,
+                     char error[SALVAGE_ERROR]); // false: a later release wrote it
+// Call salvage_unload() afterwards, also if this fails.
 struct salvage_state;
 bool backup_load(const struct backup_reader *reader, uint32_t group, struct salvage_state *state,
                  char error[SALVAGE_ERROR]);

@@ -24,6 +24,6 @@ bool backup_condense(const uint8_t *stream, uint64_t bytes, backup_sink_fn sink,
 
 bool backup_describe_group(const struct backup_reader *reader, uint32_t group,
                            struct backup_summary *summary, char error[SALVAGE_ERROR]) {
-    summary->is_unread = true;
+    summary->is_unread[group] = true;
     return true;
 }

@@ -142,7 +142,9 @@ enum salvage_result backup_restore(const char *path, const struct backup_target 
     if (result != SALVAGE_DONE) return result;
     *restored = (struct backup_summary){target->cluster, reader.header->taken_s, reader.bytes,
                                         reader.header->groups};
-    if (restored->groups != target->groups) {
+    if (!backup_is_known(&reader, error)) {
+        result = SALVAGE_FAILED;
+    } else if (restored->groups != target->groups) {
         snprintf(error, SALVAGE_ERROR, "needs [cluster] groups = %u, and the configuration has %u",
                  restored->groups, target->groups);
         result = SALVAGE_BUSY;

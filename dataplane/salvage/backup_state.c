@@ -20,15 +20,74 @@ static bool load_stream(const uint8_t *stream, uint64_t bytes, struct salvage_st
     return false;
 }
 
+static const uint8_t *stream_of(const struct backup_reader *reader, uint32_t group) {
+    return (const uint8_t *)reader->header + backup_stream_offset(reader->header, group);
+}
+
 bool backup_load(const struct backup_reader *reader, uint32_t group, struct salvage_state *state,
                  char error[SALVAGE_ERROR]) {
-    const struct backup_header *header = reader->header;
-    return load_stream((const uint8_t *)header + backup_stream_offset(header, group),
-                       header->streams[group].bytes, state, error);
+    return load_stream(stream_of(reader, group), reader->header->streams[group].bytes, state,
+                       error);
 }
+
+// ---------------------------------------------------------------- backups of later releases
+
+static struct machine_survey survey_group(const struct backup_reader *reader, uint32_t group) {
+    struct machine_survey survey =
+        machine_survey_stream(stream_of(reader, group), reader->header->streams[group].bytes);
+    survey.has_later_format |= reader->header->version > BACKUP_VERSION;
+    return survey;
+}
+
+// Returns the length.
+static size_t name_origin(const struct machine_survey *survey, char text[SALVAGE_ERROR]) {
+    if (survey->has_later_format)
+        return (size_t)snprintf(text, SALVAGE_ERROR,
+                                "is from a later release, whose format this one does not know");
+    return (size_t)snprintf(
+        text, SALVAGE_ERROR,
+        "is from a later release: it has feature level %u, and this one supports up to %u",
+        survey->level, FEATURE_LEVEL_NEWEST);
+}
+
+bool backup_is_known(const struct backup_reader *reader, char error[SALVAGE_ERROR]) {
+    for (uint32_t group = 0; group < reader->header->groups; group++) {
+        struct machine_survey survey = survey_group(reader, group);
+        if (!machine_survey_is_too_new(&survey)) continue;
+        size_t length = name_origin(&survey, error);
+        snprintf(error + length, SALVAGE_ERROR - length,
+                 ". Nothing was restored. Use the 'conclave' of that release");
+        return false;
+    }
+    return true;
+}
+
+// A later format should have the same units. If it has not, that is no proof of damage.
+static bool describe_later(const struct machine_survey *survey, uint32_t group,
+                           struct backup_summary *summary, char error[SALVAGE_ERROR]) {
+    if (!survey->is_whole && !survey->has_later_format) {
+        snprintf(error, SALVAGE_ERROR,
+                 "has a snapshot that is damaged or incomplete: save the backup again");
+        return false;
+    }
+    summary->is_unread[group] = true;
+    summary->group[group].level = survey->level;
+    if (summary->unchecked[0] != 0 && survey->is_whole) return true; // the text tells the worst
+    size_t length = name_origin(survey, summary->unchecked);
+    snprintf(summary->unchecked + length, SALVAGE_ERROR - length,
+             ". It is complete, and its checksums are right, but %s. Use the 'conclave' of that "
+             "release to check that, and to restore it",
+             survey->is_whole ? "the state in it was not loaded as a test"
+                              : "nothing inside its snapshots was checked");
+    return true;
+}
+
+// ---------------------------------------------------------------- describing and saving
 
 bool backup_describe_group(const struct backup_reader *reader, uint32_t group,
                            struct backup_summary *summary, char error[SALVAGE_ERROR]) {
+    struct machine_survey survey = survey_group(reader, group);
+    if (machine_survey_is_too_new(&survey)) return describe_later(&survey, group, summary, error);
     struct salvage_state state;
     bool loaded = backup_load(reader, group, &state, error);
     if (loaded) salvage_describe(&state, &summary->group[group]);
@@ -51,9 +110,11 @@ static bool write_whole(struct salvage_state *state, backup_sink_fn sink, void *
 }
 
 // The leader's snapshot has several parts, with old versions of objects and with events for watches. The
-// backup gets one whole snapshot without events.
+// backup gets one whole snapshot without events. That of a later release stays as it is.
 bool backup_condense(const uint8_t *stream, uint64_t bytes, backup_sink_fn sink, void *context,
                      char error[SALVAGE_ERROR]) {
+    struct machine_survey survey = machine_survey_stream(stream, bytes);
+    if (machine_survey_is_too_new(&survey)) return sink(context, stream, bytes, error);
     struct salvage_state state;
     bool done =
         load_stream(stream, bytes, &state, error) && write_whole(&state, sink, context, error);

@@ -29,6 +29,7 @@ static int run_inspect(struct cli *cli, struct args *args) {
     enum salvage_result result = backup_inspect(words.word[0], &summary, error);
     if (result != SALVAGE_DONE) return (int)read_failed(words.word[0], result, error);
     stored_print_backup(words.word[0], &summary);
+    stored_warn_of_unchecked(&summary);
     return EXIT_DONE;
 }
 
@@ -38,6 +39,7 @@ const struct verb verb_snapshot_inspect = {
     .summary = "check a backup, and show what it contains",
     .help =
         "Checks all checksums and loads the whole state, as a restore would. No cluster is needed. "
+        "The state of a later release cannot be loaded, and a warning says so. "
         "FILE can also be a pipe, or - for standard input.",
     .example = "  $ conclave snapshot inspect monday.backup -w table\n",
     .exits = 1u << EXIT_ABSENT | 1u << EXIT_DAMAGED,

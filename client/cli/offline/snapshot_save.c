@@ -52,6 +52,7 @@ static enum exit_status save_groups(struct cli *cli, const char *path, struct sa
         !backup_finish(saving->writer, conclave_cluster(cli->handle), &summary, saving->error))
         return write_failed(path, saving->error);
     if (!backup_is_standard_output(path)) stored_print_backup(path, &summary);
+    stored_warn_of_unchecked(&summary);
     return EXIT_DONE;
 }
 

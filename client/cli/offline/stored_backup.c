@@ -29,12 +29,16 @@ void stored_print_backup(const char *path, const struct backup_summary *summary)
         cell_number(&cells[BYTES], summary->bytes);
         cell_number(&cells[CLUSTER], summary->cluster);
         if (summary->groups > 1) cell_number(&cells[GROUP], i);
-        if (summary->is_unread) continue;
+        if (!summary->is_unread[i] || group->level != 0) cell_number(&cells[LEVEL], group->level);
+        if (summary->is_unread[i]) continue;
         cell_number(&cells[REVISION], group->number);
         cell_number(&cells[KEYS], group->keys);
         cell_number(&cells[LOCKS], group->locks);
         cell_number(&cells[LEASES], group->leases);
-        cell_number(&cells[LEVEL], group->level);
     }
     cli_print(&records, output_manner.format == OUTPUT_JSON ? json_object() : NULL, "groups");
+}
+
+void stored_warn_of_unchecked(const struct backup_summary *summary) {
+    if (summary->unchecked[0] != 0) output_error("warning", "The backup %s.", summary->unchecked);
 }

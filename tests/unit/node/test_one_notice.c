@@ -1,0 +1,56 @@
+// Which events a leader sends to a holder whose grants end without its doing (serve/apply.c).
+#include "one_fixture.h"
+#include "suite.h"
+
+static uint64_t holder, other, sequence, lease, token;
+
+static uint64_t run(uint64_t session, struct wire_request request, const char *name) {
+    request.session = session;
+    request.sequence = ++sequence;
+    return do_request(&request, name);
+}
+
+// The holder has two plain locks, for which it never waited.
+static int hold_two(void **state) {
+    one_open(3);
+    one_lead(&term);
+    one_others_are(&(struct wire_hello){.state = WIRE_DISK_BLANK, .level = FEATURE_END_NOTICES},
+                   false);
+    for (uint32_t ms = 0; ms < 2000; ms += 10) {
+        one_wait(10);
+        one_ack_all(term);
+        one_run(5);
+    }
+    holder = open_session(7);
+    other = open_session(8);
+    lease = run(holder, (struct wire_request){.op = WIRE_OP_LEASE_GRANT, .ttl_ms = 60000}, NULL);
+    (void)run(holder, (struct wire_request){.op = WIRE_OP_LOCK_ACQUIRE, .lease = lease}, "a");
+    token = run(holder, (struct wire_request){.op = WIRE_OP_LOCK_ACQUIRE, .lease = lease}, "b");
+    return 0;
+}
+
+static void assert_one_event(uint16_t status) {
+    const struct wire_event *event = one_newest(ONE_CLIENT, WIRE_EVENT);
+    assert_int_equal(one_count(ONE_CLIENT, WIRE_EVENT), 1);
+    assert_int_equal(event->status, status);
+    assert_true(event->lease == lease && event->token == token && event->claim == token);
+}
+
+static void one_event_tells_of_a_revoked_lease(void **state) {
+    (void)run(other, (struct wire_request){.op = WIRE_OP_LEASE_REVOKE, .lease = lease}, NULL);
+    assert_one_event(WIRE_NO_LEASE);
+}
+
+static void a_holder_that_never_waited_hears_of_a_forced_release(void **state) {
+    (void)run(other, (struct wire_request){.op = WIRE_OP_FORCE_RELEASE}, "b");
+    assert_one_event(WIRE_FORCED);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, hold_two, close_node)
+SUITE(one_notice) {
+    const struct CMUnitTest tests[] = {
+        TEST(one_event_tells_of_a_revoked_lease),
+        TEST(a_holder_that_never_waited_hears_of_a_forced_release),
+    };
+    return cmocka_run_group_tests_name("one_notice", tests, NULL, NULL);
+}
