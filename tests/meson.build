@@ -27,8 +27,8 @@ if gateway
 endif
 subdir('monitor')
 subdir('wire')
-subdir('upgrade')
 subdir('formats')
+subdir('upgrade')
 subdir('clients')
 test('manual_names', find_program('manual/names.py'), args: [conclave_cli, conclaved], suite: 'transcript', timeout: 120)
 test('python', find_program('python/run.sh'), args: meson.project_build_root(),

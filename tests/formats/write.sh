@@ -114,6 +114,9 @@ write_records() { # PREFIX
     eventually "the kept locks" grep -q ready "$CLUSTER_DIR/$p.keeper"
     kill -KILL $!
     wait $! 2> /dev/null || true
+    since 12 || return 0
+    conclave put "$p/taken" "$(seq -s, 400)"
+    in_net build/tests/formats/brancher begin "$p/taken"
 }
 
 questions() {

@@ -7,8 +7,8 @@ CLUSTER_SEGMENT=4MiB CLUSTER_LOG=512KiB
 # Data directories, nodes and clients of these commits must always work with the current ones. Each has its
 # feature level. UPGRADE_FROM chooses one.
 declare -A RELEASES=([d195fb6e975a]=0 [abd53bb4f37a]=6 [7792acd1ad66]=7 [e8ad88e97fcb]=8 [48722f681788]=9 [9543c37f7139]=10
-    [e7adfa01f569]=11 [3b3b8ba8c194]=12)
-RELEASED=${UPGRADE_FROM:-d195fb6e975a}
+    [e7adfa01f569]=11 [3b3b8ba8c194]=12 [1d3f1e13cb68]=12)
+RELEASED=${UPGRADE_FROM:-1d3f1e13cb68}
 
 # Sets OLD to the build directory of the released commit. Builds its two programs and these targets, without
 # optimization, unless an earlier test has done that.

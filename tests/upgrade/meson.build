@@ -1,20 +1,28 @@
 # Programs and data of released commits work with those of this source tree. A test builds what it needs of such a
 # commit from the repository's history. Without the history, all tests are skipped.
 # Name: commit, seconds (with the build), whether only `./scripts/test --full` runs it, script, arguments.
+# Each release costs a build, so the default suite has only the last one.
 upgrade_tests = {
-  'followers_first': ['d195fb6e975a', 45, false, 'rolling.sh', ['followers']],
+  '1d3f1e1_followers_first': ['1d3f1e13cb68', 70, false, 'rolling.sh', ['followers']],
+  '1d3f1e1_certificates': ['1d3f1e13cb68', 60, false, 'secure.sh', ['certificates']],
+  '1d3f1e1_backup': ['1d3f1e13cb68', 5, false, 'backup.sh', ['raft']],
+  '1d3f1e1_backup_bft': ['1d3f1e13cb68', 15, true, 'backup.sh', ['bft']],
+  '1d3f1e1_leader_first': ['1d3f1e13cb68', 10, true, 'rolling.sh', ['leader']],
+  '1d3f1e1_back': ['1d3f1e13cb68', 10, true, 'back.sh', []],
+  '1d3f1e1_too_late': ['1d3f1e13cb68', 5, true, 'too_late.sh', []],
+  'followers_first': ['d195fb6e975a', 45, true, 'rolling.sh', ['followers']],
   'leader_first': ['d195fb6e975a', 10, true, 'rolling.sh', ['leader']],
   'clients': ['d195fb6e975a', 30, true, 'clients.sh', []],
   'back': ['d195fb6e975a', 10, true, 'back.sh', []],
   'opens': ['d195fb6e975a', 14, true, 'opens.sh', []],
   'life': ['d195fb6e975a', 25, true, 'life.sh', []],
   'late': ['d195fb6e975a', 20, true, 'late.sh', []],
-  'abd53bb_leader_first': ['abd53bb4f37a', 50, false, 'rolling.sh', ['leader']],
+  'abd53bb_leader_first': ['abd53bb4f37a', 50, true, 'rolling.sh', ['leader']],
   'abd53bb_followers_first': ['abd53bb4f37a', 10, true, 'rolling.sh', ['followers']],
   'abd53bb_opens': ['abd53bb4f37a', 10, true, 'opens.sh', []],
-  'abd53bb_certificates': ['abd53bb4f37a', 50, false, 'secure.sh', ['certificates']],
+  'abd53bb_certificates': ['abd53bb4f37a', 50, true, 'secure.sh', ['certificates']],
   'abd53bb_pre_shared': ['abd53bb4f37a', 17, true, 'secure.sh', ['pre-shared']],
-  'abd53bb_kept': ['abd53bb4f37a', 10, false, 'kept.sh', []],
+  'abd53bb_kept': ['abd53bb4f37a', 10, true, 'kept.sh', []],
   'abd53bb_too_late': ['abd53bb4f37a', 5, true, 'too_late.sh', []],
   'abd53bb_hold': ['abd53bb4f37a', 40, true, 'hold.sh', ['open']],
   'abd53bb_hold_certificates': ['abd53bb4f37a', 40, true, 'hold.sh', ['certificates']],
@@ -34,11 +42,11 @@ upgrade_tests = {
   'e7adfa0_kept': ['e7adfa01f569', 10, true, 'kept.sh', []],
   '3b3b8ba_leader_first': ['3b3b8ba8c194', 70, true, 'rolling.sh', ['leader']],
   '3b3b8ba_byzantine': ['3b3b8ba8c194', 5, true, 'byzantine.sh', []],
-  'abd53bb_byzantine': ['abd53bb4f37a', 5, false, 'byzantine.sh', []],
-  'byzantine': ['d195fb6e975a', 5, false, 'byzantine.sh', []],
+  'abd53bb_byzantine': ['abd53bb4f37a', 5, true, 'byzantine.sh', []],
+  'byzantine': ['d195fb6e975a', 5, true, 'byzantine.sh', []],
 }
 foreach name, row : upgrade_tests
   test('upgrade_' + name, find_program(row[3]), args: [meson.project_build_root()] + row[4],
-    env: {'UPGRADE_FROM': row[0]}, depends: cluster_programs + [libconclave_shared],
+    env: {'UPGRADE_FROM': row[0]}, depends: cluster_programs + [libconclave_shared, brancher],
     suite: row[2] ? ['upgrade', 'full'] : 'upgrade', timeout: 900, priority: row[1])
 endforeach

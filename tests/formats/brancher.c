@@ -1,0 +1,97 @@
+// Sends the requests of feature level 13 as they are, without the library's fall-backs.
+//
+//     brancher refused       each of them must be refused before the log
+//     brancher begin KEY     takes this large key with a commit, and leaves all that such commits
+//                            can leave: a retired value, stored results, an outcome, and new steps.
+//                            Prints the id of the results
+//     brancher finish KEY ID reads the results and the value, and runs the steps, which set KEY to 42
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "blocking.h"
+#include "commit.h"
+
+static conclave_t *c;
+static const char *key;
+static _Alignas(8) uint8_t steps[WIRE_VALUE_MAX], answer[WIRE_ANSWER_MAX];
+static uint16_t steps_length;
+
+static void add_step(struct wire_step step) {
+    step.name_length = (uint8_t)strlen(key);
+    memset(steps + steps_length, 0, wire_step_length(&step));
+    memcpy(mempcpy(steps + steps_length, &step, sizeof step), key, step.name_length);
+    steps_length += (uint16_t)wire_step_length(&step);
+}
+
+// The steps so far become the value of the request.
+static void expect(uint16_t status, struct engine_call call) {
+    if (steps_length > 0) call.value = steps, call.value_length = steps_length;
+    struct engine_result result = blocking_request(c, &call, answer, sizeof answer);
+    steps_length = 0;
+    if (result.status == status && (result.index == 0) == (status != WIRE_OK)) return;
+    (void)fprintf(stderr, "operation %u has the status %u and the index %" PRIu64 "\n", call.op,
+                  result.status, result.index);
+    exit(1);
+}
+
+static void be_refused(void) {
+    const struct {
+        struct wire_txn txn;
+        struct wire_compare compare;
+        char name[8];
+    } txn = {{.compares = 1}, {WIRE_COMPARE_EXCLUSIVE, .name_length = 1, .number = 1}, "a"};
+    const struct engine_call calls[] = {
+        {.op = WIRE_OP_COMMIT},
+        {.op = WIRE_OP_COMMIT, .mode = WIRE_COMMIT_RESULTS},
+        {.op = WIRE_OP_TXN, .value = &txn, .value_length = sizeof txn},
+        {.op = WIRE_OP_READ_RESULTS, .upload = 1},
+        {.op = WIRE_OP_UPLOAD,
+         .mode = WIRE_UPLOAD_OPERAND,
+         .upload = 1,
+         .total = 1,
+         .name = "a",
+         .name_length = 1,
+         .value = "x",
+         .value_length = 1}};
+    add_step((struct wire_step){WIRE_GUARD_EXCLUSIVE, .number = 1});
+    for (size_t i = 0; i < sizeof calls / sizeof *calls; i++) expect(WIRE_BAD_REQUEST, calls[i]);
+}
+
+static void begin(void) {
+    struct wire_outcome outcome;
+    for (uint32_t i = 0; i < 16; i++) add_step((struct wire_step){WIRE_ACTION_GET});
+    add_step((struct wire_step){WIRE_ACTION_DELETE});
+    expect(WIRE_OK, (struct engine_call){.op = WIRE_OP_COMMIT, .mode = WIRE_COMMIT_RESULTS});
+    memcpy(&outcome, answer, sizeof outcome);
+    add_step((struct wire_step){WIRE_ACTION_ADD, .amount = 42});
+    expect(WIRE_OK, (struct engine_call){.op = WIRE_OP_UPLOAD,
+                                         .mode = WIRE_UPLOAD_STEPS,
+                                         .upload = ~outcome.upload,
+                                         .total = 1});
+    (void)printf("%" PRIu64 "\n", outcome.upload);
+}
+
+static void finish(uint64_t results) {
+    struct wire_large large;
+    expect(WIRE_OK, (struct engine_call){.op = WIRE_OP_READ_RESULTS, .upload = results});
+    memcpy(&large, answer + sizeof(struct wire_result) + sizeof(struct wire_key), sizeof large);
+    expect(WIRE_OK, (struct engine_call){.op = WIRE_OP_READ_PART,
+                                         .upload = large.upload,
+                                         .count = 1,
+                                         .name = key,
+                                         .name_length = (uint8_t)strlen(key)});
+    expect(WIRE_OK, (struct engine_call){.op = WIRE_OP_COMMIT, .upload = ~results});
+}
+
+int main(int argc, char **argv) {
+    struct conclave_options options = {.endpoints = getenv("CONCLAVE_ENDPOINTS"),
+                                       .timeout_ms = 30000};
+    if (argc < 2 || argc > 4 || conclave_open(&options, &c, NULL) != CONCLAVE_OK) return 2;
+    key = argc > 2 ? argv[2] : "a";
+    if (argc == 2) be_refused();
+    if (argc == 3) begin();
+    if (argc == 4) finish(strtoull(argv[3], NULL, 10));
+    (void)fflush(stdout);
+    _Exit(0); // closing would end the session, which has the outcome
+}

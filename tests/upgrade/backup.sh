@@ -1,0 +1,79 @@
+#!/usr/bin/env bash
+# The requests of level 13 are refused before the log until the level has risen. After that, `snapshot save` of the
+# released commit still works, and its backup has everything. A node of that commit still refuses the data.
+#
+#   tests/upgrade/backup.sh BUILD raft|bft
+# shellcheck disable=SC2034 # for cluster_init
+if [ "$2" = bft ]; then export CLUSTER_BFT=1; else CLUSTER_NODES=1; fi
+. "$(dirname "$0")/lib.sh"
+upgrade_prepare "$1"
+mapfile -t nodes < <(seq "$CLUSTER_NODES")
+backup=$CLUSTER_DIR/backup
+brancher() { in_net "$NEW/tests/formats/brancher" "$@"; }
+restore() { # old|new
+    local build=$NEW
+    [ "$1" = new ] || build=$OLD
+    cluster_stop "${nodes[@]}"
+    rm -r "$CLUSTER_DIR"/data?
+    BIN=$build expect 0 conclave snapshot restore "$backup" --config "$CLUSTER_DIR/node1.ini"
+    BIN=$build cluster_start "${nodes[@]}"
+}
+
+old_start "${nodes[@]}"
+conclave put early 1 > /dev/null
+expect 0 brancher refused
+[ "$2" = bft ] || expect 0 conclave upgrade hold "$CLUSTER_DIR/data1"
+for node in "${nodes[@]}"; do
+    replace_node "$node" new
+    [ "$node" = 4 ] || expect 0 brancher refused
+done
+if [ "$2" = raft ]; then
+    say "a snapshot whose parts have different levels"
+    put_many 1000 1000
+    expect 0 conclave snapshot save "$backup"
+    expect 0 conclave upgrade confirm
+fi
+eventually "the new feature level" level_has_risen
+level=$(status_field 1 level)
+expect 0 conclave snapshot save "$backup"
+
+say "the released command saves what only the new level has"
+conclave put taken "$(seq -s, 1000)" > /dev/null
+results=$(brancher begin taken)
+expect 0 old_conclave snapshot save "$backup"
+[ "$2" = bft ] || counter_above 1 node.snapshot_deltas 1 || die "the snapshot has too few parts"
+[ "$(conclave snapshot inspect "$backup" -w json | jq '.groups[0].level')" = "$level" ] || die "the level is lost"
+restore new
+expect 0 brancher finish taken "$results"
+[ "$(conclave get taken) $(conclave get early)" = '42 1' ] || die "the restored cluster has other keys"
+if [ "$2" = bft ]; then cluster_test_end && exit; fi
+
+say "a node of the released commit refuses the new snapshot"
+cluster_stop 1
+old_start 1
+eventually "the node to blame its release" grep -q 'this release is too old' "$CLUSTER_DIR/node1.log"
+
+say "the released command restores its own backup, at its own level"
+restore old
+[ "$(conclave get early)" = 1 ] || die "the key is gone"
+expect 0 conclave upgrade hold "$CLUSTER_DIR/data1"
+replace_node 1 new
+! level_has_risen || die "the new release has taken the level from the backup"
+
+say "a file of a later version"
+python3 - "$backup" << 'PYTHON'
+import struct, sys
+with open(sys.argv[1], "r+b") as file:
+    header, crc = bytearray(file.read(296)), 2**64 - 1
+    header[16] += 1
+    for byte in header:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ (crc & 1) * 0xC96C5795D7870F42
+    file.seek(0)
+    file.write(header + struct.pack("<Q", crc ^ 2**64 - 1))
+PYTHON
+ends_with 0 'later release.*not loaded' conclave snapshot inspect "$backup" || die "$(cat "$CLUSTER_DIR/said")"
+ends_with 1 'later release.*Nothing was restored' conclave snapshot restore "$backup" --config "$CLUSTER_DIR/node1.ini" ||
+    die "$(cat "$CLUSTER_DIR/said")"
+cluster_test_end
