@@ -1,6 +1,7 @@
 # The node that write.sh and opens.sh run; sourced by them after they have set FORMAT.
 # shellcheck shell=bash disable=SC2034 # cluster_config reads these variables
 CLUSTER_NODES=1 CLUSTER_SEGMENT=1MiB CLUSTER_LOG=64KiB
+[ "$FORMAT" -lt 12 ] || CLUSTER_LOG=128KiB # the late records must fit into half of it
 # Objects have an owner only in a secure cluster. Each run makes new keys, so none are stored.
 [ "$FORMAT" -lt 5 ] || CLUSTER_SEALED=1
 . "$(dirname "${BASH_SOURCE[0]}")/../cluster/lib.sh"

@@ -1,5 +1,5 @@
 # Stored data of every format, written by the commit that introduced it (docs/storage-format.md).
-formats = ['1', '2', '3', '4', '5', '6', '7', '8', '9', '10', '11']
+formats = ['1', '2', '3', '4', '5', '6', '7', '8', '9', '10', '11', '12']
 foreach format : formats
   test('format_' + format, find_program('opens.sh'), args: [meson.project_build_root(), format],
     depends: [conclaved, conclave_cli], suite: 'upgrade', timeout: 600, priority: format.to_int() < 5 ? 4 : 10)
