@@ -20,8 +20,8 @@ static inline uint64_t clock_read_ns(clockid_t clock) {
 }
 
 // Both also count the time in which the machine was suspended. That is the difference between
-// CLOCK_BOOTTIME and CLOCK_MONOTONIC, which are slewed alike. It can only have changed if the kernel
-// has updated its coarse wall clock, which is much cheaper to read.
+// CLOCK_BOOTTIME and CLOCK_MONOTONIC, which are slewed alike. It can only have changed if the
+// kernel has updated its coarse wall clock, which is much cheaper to read.
 struct client_clock { // starts zeroed. Threads may share it
     _Atomic uint64_t offset_ns;
     _Atomic uint64_t measured_at; // CLOCK_REALTIME_COARSE

@@ -20,7 +20,7 @@ struct backup_summary {
     struct salvage_group group[SALVAGE_GROUPS_MAX];
     // This program cannot load the group's state. `group` then has at most the level.
     bool is_unread[SALVAGE_GROUPS_MAX];
-    // Not empty if that is because a later release wrote it. Like an error, it says what is unchecked.
+    // If that is because a later release wrote it, this says what is unchecked, like an error.
     char unchecked[SALVAGE_ERROR];
     // Only after a restore: the members of the old cluster, with its learners. None: it does not know them.
     uint16_t member_count, members[WIRE_MEMBERS_MAX];

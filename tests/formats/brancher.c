@@ -4,7 +4,7 @@
 //     brancher begin KEY     takes this large key with a commit, and leaves all that such commits
 //                            can leave: a retired value, stored results, an outcome, and new steps.
 //                            Prints the id of the results
-//     brancher finish KEY ID reads the results and the value, and runs the steps, which set KEY to 42
+//     brancher finish KEY ID reads the results and the value, and runs the steps: KEY becomes 42
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>

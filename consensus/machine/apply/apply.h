@@ -91,8 +91,8 @@ command_fn growth_upload;
 // Frees retired values until this request has the room that it would have without them. A commit
 // can need more, and asks for that itself.
 void growth_make_room(struct machine *m, const struct wire_request *request);
-// For a planned branch that leaves this room, and whose reply has a value of this length. Returns 0,
-// or what is full. It may remove an idle session.
+// For a planned branch that leaves this room, and whose reply has a value of this length. Returns
+// 0, or what is full. It may remove an idle session.
 uint16_t growth_check_branch(struct machine *m, const struct key_room *left, uint32_t reply_bytes);
 
 // level.c

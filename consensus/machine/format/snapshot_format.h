@@ -21,8 +21,8 @@
 //   event     SNAPSHOT_EVENT and its length, then an event of the journal
 //   filler    SNAPSHOT_FILLER, without content. A read returns it if it has found nothing else
 //   end       SNAPSHOT_END, then the hash of all units of this part before it
-// Later levels and formats keep these lengths and the hash. In a new kind of unit, the mark's `slot`
-// is the length of the content. So every release can check every stream (machine_survey_stream()).
+// Later levels and formats keep these lengths and the hash. In a new kind of unit, `slot` is the
+// length of the content. So every release can check every stream (machine_survey_stream()).
 #define SNAPSHOT_HEAD     0x434e434cu
 #define SNAPSHOT_FILLER   0x20202020u
 #define SNAPSHOT_END      0x21444e45u
@@ -46,7 +46,7 @@
 // must not. So a node *masks* the level while it serves a backup: it replaces it with this one.
 //
 // For that, such a stream has its level a second time, in seen[0].reserved of the cluster, and its
-// hash is always that of the masked stream. That command keeps the field, and its restore clears it.
+// hash is always that of the masked stream. That command keeps the field. Its restore clears it.
 #define SNAPSHOT_MASK_LEVEL 12u
 static inline uint32_t snapshot_level_of(const struct machine_cluster *stored) {
     return max_u32(stored->level, stored->seen[0].reserved);

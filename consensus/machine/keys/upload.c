@@ -7,7 +7,7 @@
 // An open upload counts for its owner as one key with its whole length. For that, an identity may use twice
 // its quotas, so that it can replace what it has. The commit then checks the quotas themselves.
 //
-// Operands and stored results are uploads of the kind WIRE_UPLOAD_VALUE with the role UPLOAD_PRIVATE.
+// Operands and stored results have the kind WIRE_UPLOAD_VALUE and the role UPLOAD_PRIVATE.
 #include "machine/access/access.h"
 #include "machine/keys/keys.h"
 

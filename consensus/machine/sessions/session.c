@@ -7,9 +7,10 @@
 // idle longest, if that is longer than any client retries.
 //
 // A retry gets the same value as the first request, and the number of the entry that executed it: a
-// client may watch from there, and must not miss what has changed since. The results of a transaction
-// and the outcome of a commit are stored in pieces until the cache needs their place for another reply. The value of a decision is read
-// again: it never changes, but it may have been forgotten.
+// client may watch from there, and must not miss what has changed since. The results of a
+// transaction and the outcome of a commit are stored in pieces until the cache needs their place
+// for another reply. The value of a decision is read again: it never changes, but it may have been
+// forgotten.
 #include "machine/access/access.h"
 #include "machine/format/hash.h"
 #include "machine/keys/keys.h"
