@@ -50,3 +50,7 @@ foreach name, row : upgrade_tests
     env: {'UPGRADE_FROM': row[0]}, depends: cluster_programs + [libconclave_shared, brancher],
     suite: row[2] ? ['upgrade', 'full'] : 'upgrade', timeout: 900, priority: row[1])
 endforeach
+foreach how : ['abi', 'linked', 'compiled']
+  test('upgrade_programs_' + how, find_program('programs.sh'), args: [meson.project_build_root(), how],
+    depends: [conclave_cli, libconclave_shared], suite: ['upgrade', 'full'], timeout: 900, priority: 40)
+endforeach

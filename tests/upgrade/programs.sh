@@ -1,0 +1,52 @@
+#!/usr/bin/env bash
+# programs.sh BUILD abi|linked|compiled: programs of the released commit work with this library.
+#   abi       abidiff finds no change in the functions and structs of the released headers
+#   linked    the release's own tests of its library pass as binaries that were built for it
+#   compiled  they also pass when they are compiled with these headers
+. "$(dirname "$0")/lib.sh"
+build=$(cd "$1" && pwd)
+cd "$(dirname "$0")/../.." || exit 1
+old=$build/released/$RELEASED.library
+suites=(live call recipes follower handles fork threads program large kept)
+
+# abidiff needs the debug information that released_build leaves out.
+build_released_library() {
+    git cat-file -e "$RELEASED^{commit}" 2> /dev/null || skip "this repository does not contain commit $RELEASED"
+    mkdir -p "$old/source"
+    (
+        flock 9
+        [ -e "$old/build/build.ninja" ] || {
+            git archive "$RELEASED" | tar x -C "$old/source" &&
+                meson setup "$old/build" "$old/source" -Dserver=disabled -Dbench=false -Doptimization=0
+        } && meson compile -C "$old/build" conclave:shared_library
+    ) 9> "$old/lock" >> "$old/log" 2>&1 || die "the library of $RELEASED could not be built: see $old/log"
+}
+
+case_abi() {
+    command -v abidiff > /dev/null || skip "abidiff is not installed (apt-get install abigail-tools)"
+    [[ $(readelf -S "$build/client/libconclave.so") == *.debug_info* ]] || skip "this build has no debug information"
+    abidiff --no-added-syms --no-default-suppression --suppressions tests/upgrade/abi.suppressions \
+        --headers-dir1 "$old/source/include" --headers-dir2 include \
+        "$old/build/client/libconclave.so" "$build/client/libconclave.so" || die "the interface has changed"
+}
+
+run_released_tests() { # INCLUDE LIBRARIES
+    local program=$old/tests-$case tests=$old/source/tests/unit suite sources=()
+    for suite in "${suites[@]}"; do sources+=("$tests/client/test_$suite.c"); done
+    cc -D_GNU_SOURCE -o "$program" -I "$1" -I "$tests" -I "$old/source/base" "${sources[@]}" "$tests/client/live.c" \
+        "$tests/suite.c" -L "$2" -lconclave -lcmocka -lpthread || die "the tests do not compile"
+    export LD_LIBRARY_PATH=$build/client
+    [[ $(ldd "$program") == *"=> $build/client/libconclave.so"* ]] || die "they would not use this library"
+    for suite in "${suites[@]}"; do
+        # That test expects conclave_lock_held() to wait for another thread's callback, which was a fault.
+        TEST_SKIP=a_call_waits_for_a_running_callback "$program" "client_$suite" "$build/client/conclave" ||
+            die "client_$suite has failed"
+    done
+}
+case_linked() { run_released_tests "$old/source/include" "$old/build/client"; }
+case_compiled() { run_released_tests include "$build/client"; }
+
+case=$2
+build_released_library
+"case_$case"
+say "passed"
