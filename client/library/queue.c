@@ -1,10 +1,15 @@
-// See conclave/queue.h. The completions lie one after the other in a list of chunks, each with the copies of
-// what it points to. The eventfd becomes readable when one arrives after the taker has found none.
+// See conclave/queue.h. The completions lie one after the other in a list of chunks, each with the
+// copies of what it points to. When one arrives after the taker has found none, the eventfd becomes
+// readable, and a taker that waits is woken.
+//
+// The taker waits on a futex. Unlike a condition variable, that can be woken after the mutex is
+// free, although the taker may have closed the queue by then.
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
+#include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -12,6 +17,8 @@
 #include "result_copy.h"
 
 #define CHUNK_BYTES (64u << 10)
+#define FUTEX_SLEEP 128 // FUTEX_WAIT_PRIVATE and FUTEX_WAKE_PRIVATE; musl has no header for them
+#define FUTEX_ROUSE 129
 
 struct record {   // followed by the copies
     size_t bytes; // with them
@@ -29,8 +36,9 @@ struct chunk {
 
 struct conclave_queue {
     pthread_mutex_t mutex;
-    int fd;
+    int fd; // -1: nobody has asked for it
     bool signalled;
+    _Atomic uint32_t taker_waits; // the futex
     struct chunk *first, *last, *spare;
     _Atomic size_t bytes;   // of the records that have not been taken
     conclave_queue_t *next; // in `all`
@@ -54,20 +62,23 @@ static void unlock_all(void) {
     (void)pthread_mutex_unlock(&all_mutex);
 }
 
-static int open_eventfd(void) {
-    return eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+static int open_eventfd(bool readable) {
+    return eventfd(readable, EFD_CLOEXEC | EFD_NONBLOCK);
 }
 
 // The old descriptor is closed first, so that there is room for the new one.
+static int replace_eventfd(int old) {
+    (void)close(old);
+    int fd = open_eventfd(false);
+    if (fd < 0 || fd == old || dup3(fd, old, O_CLOEXEC) < 0) return fd;
+    (void)close(fd);
+    return old;
+}
+
 static void begin_empty_in_child(void) {
     POSTPONE_CANCEL();
     for (conclave_queue_t *queue = all; queue; queue = queue->next) {
-        (void)close(queue->fd);
-        int fd = open_eventfd();
-        if (fd >= 0 && fd != queue->fd && dup3(fd, queue->fd, O_CLOEXEC) >= 0) {
-            (void)close(fd);
-            fd = queue->fd;
-        }
+        int fd = queue->fd < 0 ? -1 : replace_eventfd(queue->fd);
         *queue =
             (conclave_queue_t){.mutex = PTHREAD_MUTEX_INITIALIZER, .fd = fd, .next = queue->next};
     }
@@ -86,12 +97,7 @@ enum conclave_status conclave_queue_open(conclave_queue_t **result) {
     errno = setup_error;
     conclave_queue_t *queue = *result = setup_error ? NULL : malloc(sizeof *queue);
     if (!queue) return CONCLAVE_SYSTEM;
-    *queue = (conclave_queue_t){.mutex = PTHREAD_MUTEX_INITIALIZER, .fd = open_eventfd()};
-    if (queue->fd < 0) {
-        free(queue);
-        *result = NULL;
-        return CONCLAVE_SYSTEM;
-    }
+    *queue = (conclave_queue_t){.mutex = PTHREAD_MUTEX_INITIALIZER, .fd = -1};
     lock_all();
     queue->next = all;
     all = queue;
@@ -112,7 +118,7 @@ void conclave_queue_close(conclave_queue_t *queue) {
         free(chunk);
     }
     free(queue->spare);
-    (void)close(queue->fd);
+    if (queue->fd >= 0) (void)close(queue->fd);
     (void)pthread_mutex_destroy(&queue->mutex);
     free(queue);
 }
@@ -125,8 +131,12 @@ void conclave_use_queue(conclave_t *handle, conclave_queue_t *queue) {
     } while ((each = each->next) != handle);
 }
 
-int conclave_queue_fd(const conclave_queue_t *queue) {
-    return queue->fd;
+int conclave_queue_fd(conclave_queue_t *queue) {
+    (void)pthread_mutex_lock(&queue->mutex);
+    if (queue->fd < 0) queue->fd = open_eventfd(queue->signalled);
+    int fd = queue->fd;
+    (void)pthread_mutex_unlock(&queue->mutex);
+    return fd;
 }
 
 // ---------------------------------------------------------------- adding
@@ -184,9 +194,11 @@ static void add(conclave_queue_t *queue, struct record record) {
     memcpy(copier.memory, &record, sizeof record);
     chunk->written += record.bytes;
     queue->bytes += record.bytes;
-    if (!queue->signalled) (void)eventfd_write(queue->fd, 1);
+    if (!queue->signalled && queue->fd >= 0) (void)eventfd_write(queue->fd, 1);
     queue->signalled = true;
+    void *futex = atomic_exchange(&queue->taker_waits, 0) ? &queue->taker_waits : NULL;
     (void)pthread_mutex_unlock(&queue->mutex);
+    if (futex) (void)syscall(SYS_futex, futex, FUTEX_ROUSE, 1);
 }
 
 static void add_from_callback(struct conclave_completion completion) {
@@ -261,28 +273,35 @@ static const struct record *take_record(conclave_queue_t *queue) {
     return record;
 }
 
-static const struct conclave_completion *take_now(conclave_queue_t *queue) {
+static const struct conclave_completion *take_now(conclave_queue_t *queue, bool waits) {
     POSTPONE_CANCEL();
     const struct record *record;
     (void)pthread_mutex_lock(&queue->mutex);
     while ((record = take_record(queue)) != NULL && record->withdrawn) continue;
     if (!record && queue->signalled) {
-        (void)eventfd_read(queue->fd, &(eventfd_t){0});
+        if (queue->fd >= 0) (void)eventfd_read(queue->fd, &(eventfd_t){0});
         queue->signalled = false;
     }
+    queue->taker_waits = waits && !record;
     (void)pthread_mutex_unlock(&queue->mutex);
     return record ? &record->completion : NULL;
 }
 
+// False: a signal has come.
+static bool await_completion(conclave_queue_t *queue, uint64_t wait_ns) {
+    const struct timespec wait = {(time_t)(wait_ns / SECOND_NS), (long)(wait_ns % SECOND_NS)};
+    return syscall(SYS_futex, &queue->taker_waits, FUTEX_SLEEP, 1, &wait) == 0 || errno != EINTR;
+}
+
 const struct conclave_completion *conclave_queue_take(conclave_queue_t *queue, uint64_t wait_ms) {
-    const struct conclave_completion *completion = take_now(queue);
+    const struct conclave_completion *completion = take_now(queue, wait_ms > 0);
     if (completion || wait_ms == 0) return completion;
     uint64_t now_ns = handle_now_ns();
     uint64_t end_ns =
         wait_ms < (UINT64_MAX - now_ns) / MS_NS ? now_ns + wait_ms * MS_NS : UINT64_MAX;
-    struct pollfd readable = {.fd = queue->fd, .events = POLLIN};
-    while (!completion && handle_now_ns() < end_ns && handle_sleep(&readable, 1, end_ns))
-        completion = take_now(queue);
+    while (now_ns < end_ns && await_completion(queue, end_ns - now_ns) &&
+           (completion = take_now(queue, true)) == NULL)
+        now_ns = handle_now_ns();
     return completion;
 }
 

@@ -73,11 +73,12 @@ struct conclave_completion { // later releases may add fields
 
 // The oldest completion. It is valid, with all that it points to, until the next call. If there is none, the call
 // waits for wait_ms (CONCLAVE_WAIT_FOREVER: without a limit) or a signal, and then returns NULL. It drives
-// no handle.
+// no handle, and is no cancellation point: end a wait with conclave_queue_post().
 const struct conclave_completion *conclave_queue_take(conclave_queue_t *queue, uint64_t wait_ms);
-// An eventfd for poll(2) and similar calls. When it is readable, take completions until you get NULL. Don't read
-// from it.
-int conclave_queue_fd(const conclave_queue_t *queue);
+// An eventfd for poll(2) and similar calls. When it is readable, take completions until you get
+// NULL. Don't read from it. The first call creates it, or returns -1 and sets errno. Until then the
+// queue has no descriptor, so it survives in a daemon that closes them all.
+int conclave_queue_fd(conclave_queue_t *queue);
 
 #ifdef __cplusplus
 }

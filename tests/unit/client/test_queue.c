@@ -1,5 +1,6 @@
 // The completion queue, with three real nodes.
 #include <poll.h>
+#include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -78,6 +79,32 @@ static void the_descriptor_says_when_to_take(void **state) {
     for (int i = 0; i < 1000; i++) (void)expect(CONCLAVE_COMPLETION_POST, TAG(i));
     assert_null(conclave_queue_take(queue, 0));
     assert_false(is_readable(0));
+}
+
+static int lowest_free_descriptor(void) {
+    int fd = dup(STDERR_FILENO);
+    assert_int_equal(close(fd), 0);
+    return fd;
+}
+
+static void *post_last(void *to) {
+    conclave_queue_post(to, TAG(1));
+    return NULL;
+}
+
+static void a_taker_needs_no_descriptor_and_may_close_at_once(void **state) {
+    for (int i = 0, unused = lowest_free_descriptor(); i < 200; i++) {
+        conclave_queue_t *own;
+        pthread_t poster;
+        ok(conclave_queue_open(&own));
+        assert_int_equal(pthread_create(&poster, NULL, post_last, own), 0);
+        assert_non_null(conclave_queue_take(own, CONCLAVE_WAIT_FOREVER));
+        assert_int_equal(lowest_free_descriptor(), unused);
+        conclave_queue_close(own);
+        assert_int_equal(pthread_join(poster, NULL), 0);
+    }
+    conclave_queue_post(queue, TAG(1));
+    assert_true(is_readable(0)); // although it is created only now
 }
 
 static void notices_arrive_in_their_order(void **state) {
@@ -162,6 +189,7 @@ static void a_child_has_an_empty_queue_of_its_own(void **state) {
 SUITE(client_queue) {
     const struct CMUnitTest tests[] = {
         TEST(the_descriptor_says_when_to_take),
+        TEST(a_taker_needs_no_descriptor_and_may_close_at_once),
         TEST(notices_arrive_in_their_order),
         TEST(results_outlive_their_callbacks),
         TEST(an_abandoned_result_leaves_the_queue_with_its_lock),
