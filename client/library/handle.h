@@ -236,7 +236,8 @@ void handle_drop_blocking(conclave_t *handle, pthread_t thread);
 // Ends the acquire that this thread waits for, if any, with CONCLAVE_CANCELLED. With leases_too, also a
 // lease that it is opening.
 void handle_give_up(conclave_t *handle, bool leases_too);
-bool handle_take_name(const char *name, uint32_t *length); // false: its length is invalid
+void handle_close_unwanted(conclave_t *handle, uint64_t lease); // its opening was abandoned
+bool handle_take_name(const char *name, uint32_t *length);      // false: its length is invalid
 static inline bool handle_bytes_fit(const void *name, size_t length) { // it may be empty
     return length <= CONCLAVE_NAME_MAX && (name || length == 0);
 }

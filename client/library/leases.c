@@ -59,7 +59,7 @@ static enum conclave_status start_keeping(conclave_t *handle,
     HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     struct handle_target target;
     if (!handle_take_call(handle, done, context, &target)) return CONCLAVE_LIMIT;
-    if (target.call) target.call->gain = QUEUE_GAIN_LEASE;
+    if (target.call) target.call->gain = keep->lease ? QUEUE_GAIN_ADOPTION : QUEUE_GAIN_LEASE;
     return handle_started(
         handle, &target,
         engine_lease_keep(handle->engine, handle_now_ns(), keep, target.done, target.call));

@@ -517,6 +517,8 @@ static bool can_have_reason(enum conclave_status status) {
 void handle_report(struct handle_call *slot, struct conclave_result *result) {
     struct handle_call call = *slot;
     handle_free_call(slot);
+    if (call.abandoned && call.gain == QUEUE_GAIN_LEASE && result->status == CONCLAVE_OK)
+        handle_close_unwanted(call.handle, result->lease);
     if (call.abandoned) return;
     if (result->status != CONCLAVE_OK && !result->reason && can_have_reason(result->status))
         result->reason = handle_problem(call.handle);

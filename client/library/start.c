@@ -71,12 +71,18 @@ void handle_give_up(conclave_t *handle, bool leases_too) {
     handle_flush(handle);
 }
 
+void handle_close_unwanted(conclave_t *handle, uint64_t lease) {
+    if (engine_lease_close(handle->engine, handle_now_ns(), lease, NULL, NULL) != WIRE_OK)
+        (void)engine_lease_forget(handle->engine, handle_now_ns(), lease);
+}
+
+// A new lease is closed when it arrives: see handle_report().
 // Each of these calls may free the slot. A re-entry is counted when it starts, so its result must arrive.
 static bool abandon_call(conclave_t *handle, struct handle_call *call) {
     if (engine_has_reentered(handle->engine, call)) return false;
     call->abandoned = true;
     (void)engine_give_up_claim(handle->engine, handle_now_ns(), call);
-    if (call->done) engine_give_up_lease(handle->engine, call);
+    if (call->gain == QUEUE_GAIN_ADOPTION) engine_give_up_lease(handle->engine, call);
     if (call->done) engine_give_up_transfer(handle->engine, call);
     return true;
 }
@@ -94,7 +100,8 @@ static bool abandon_queued(conclave_t *handle, const void *context) {
     struct queue_gains gains;
     if (!handle->queue || !queue_withdraw(handle->queue, handle, context, &gains)) return false;
     if (gains.use) (void)engine_use_release(handle->engine, handle_now_ns(), gains.use, NULL, NULL);
-    if (gains.lease) (void)engine_lease_forget(handle->engine, handle_now_ns(), gains.lease);
+    if (gains.lease) handle_close_unwanted(handle, gains.lease);
+    if (gains.adopted) (void)engine_lease_forget(handle->engine, handle_now_ns(), gains.adopted);
     return true;
 }
 

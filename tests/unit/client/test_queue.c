@@ -149,6 +149,33 @@ static void an_abandoned_result_leaves_the_queue_with_its_lock(void **state) {
     ok(conclave_lease_close(other, lease));
 }
 
+static uint64_t count_leases(void) {
+    uint64_t count;
+    ok(conclave_lease_list(other, &(uint64_t){0}, NULL, 0, NULL, &count));
+    return count;
+}
+
+static void an_abandoned_lease_ends_unless_it_was_adopted(void **state) {
+    const struct conclave_lease_options terms = {.ttl_ms = 600000};
+    uint64_t lent;
+    ok(conclave_lease_grant_with(other, &terms, &lent));
+    const uint64_t before = count_leases();
+    for (int queued = 0; queued < 2; queued++) {
+        ok(conclave_lease_open_start(c, &terms, conclave_queue_done, TAG(1)));
+        if (queued) assert_true(is_readable(WAIT_MS));
+        ok(conclave_abandon(c, TAG(1)));
+        assert_null(conclave_queue_take(queue, 0));
+        ok(conclave_lease_adopt_start(c, lent, &terms, conclave_queue_done, TAG(1)));
+        if (queued) assert_true(is_readable(WAIT_MS));
+        ok(conclave_abandon(c, TAG(1)));
+        assert_null(conclave_queue_take(queue, 0));
+        ok(conclave_put(c, "behind", "", 0, NULL, NULL, NULL));
+        soon(c, count_leases() == before);
+        assert_int_equal(conclave_lease_remaining_ms(c, lent), 0);
+    }
+    ok(conclave_lease_revoke(other, lent));
+}
+
 static void a_full_queue_pauses_watches_but_takes_results(void **state) {
     struct conclave_watch watch = {.space = CONCLAVE_SPACE_KEY,
                                    .name = "watched",
@@ -193,6 +220,7 @@ SUITE(client_queue) {
         TEST(notices_arrive_in_their_order),
         TEST(results_outlive_their_callbacks),
         TEST(an_abandoned_result_leaves_the_queue_with_its_lock),
+        TEST(an_abandoned_lease_ends_unless_it_was_adopted),
         TEST(a_full_queue_pauses_watches_but_takes_results),
         TEST(a_child_has_an_empty_queue_of_its_own),
     };
