@@ -369,8 +369,12 @@ enum conclave_status conclave_grant_acquire(conclave_t *handle, const char *name
 // True while the grant is certainly yours, by the clock, unless an operator has just taken it away. It never
 // waits for the cluster or for a callback.
 bool conclave_grant_held(const struct conclave_grant *grant);
+// The same question for the name with this index, 0 for the first: its present token, or 0. That
+// shows which of several names is lost, and the token after an upgrade that you have abandoned.
+uint64_t conclave_grant_token(const struct conclave_grant *grant, uint32_t index);
 // Ends the grant. CONCLAVE_OK, _UNKNOWN (the handle goes on releasing it), _NOT_HOLDER (it was lost or
 // released before; the call itself may return this). Without `done`, no limit can refuse the call.
+// With several names, result.count is the index of one that has failed.
 enum conclave_status conclave_grant_release_start(const struct conclave_grant *grant,
                                                   conclave_done_fn done, void *context);
 enum conclave_status conclave_grant_release(const struct conclave_grant *grant);

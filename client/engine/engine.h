@@ -126,6 +126,8 @@ uint16_t engine_use_release(struct engine *engine, uint64_t now_ns, uint64_t use
 bool engine_use_release_kept(struct engine *engine, uint64_t now_ns, uint64_t use,
                              bool *goes_back); // as above
 bool engine_use_is_held(const struct engine *engine, uint64_t now_ns, uint64_t use);
+uint64_t engine_use_token(const struct engine *engine, uint64_t now_ns, uint64_t use,
+                          uint32_t index);
 // One of its locks, with the present token. The name is valid until the next call into the engine. False: it has
 // no more, or it was lost or released.
 bool engine_use_describe(const struct engine *engine, uint64_t use, uint32_t index,
@@ -178,6 +180,7 @@ uint16_t engine_lease_close(struct engine *engine, uint64_t now_ns, uint64_t lea
                             engine_done_fn done, void *context);
 // Only stops renewing it. False: the engine does not know this lease.
 bool engine_lease_forget(struct engine *engine, uint64_t now_ns, uint64_t lease);
+uint32_t engine_lease_locks(const struct engine *engine, uint64_t lease); // held or kept
 // The time until the engine considers the lease lost. 0: it is lost, or the engine does not renew
 // it.
 uint64_t engine_lease_remaining_ns(const struct engine *engine, uint64_t now_ns, uint64_t lease);

@@ -58,6 +58,10 @@ bool engine_lease_forget(struct engine *engine, uint64_t now_ns, uint64_t lease)
     return lease_forget(&engine->locks, lease);
 }
 
+uint32_t engine_lease_locks(const struct engine *engine, uint64_t lease) {
+    return grant_count_of_lease(&engine->locks, lease);
+}
+
 uint64_t engine_lease_remaining_ns(const struct engine *engine, uint64_t now_ns, uint64_t lease) {
     return lease_remaining_ns(&engine->locks, now_ns, lease);
 }
@@ -141,6 +145,11 @@ bool engine_use_release_kept(struct engine *engine, uint64_t now_ns, uint64_t us
 
 bool engine_use_is_held(const struct engine *engine, uint64_t now_ns, uint64_t use) {
     return use_is_held(&engine->locks, now_ns, use);
+}
+
+uint64_t engine_use_token(const struct engine *engine, uint64_t now_ns, uint64_t use,
+                          uint32_t index) {
+    return use_token(&engine->locks, now_ns, use, index);
 }
 
 bool engine_use_describe(const struct engine *engine, uint64_t use, uint32_t index,

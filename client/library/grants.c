@@ -102,6 +102,13 @@ bool conclave_grant_held(const struct conclave_grant *grant) {
            engine_use_is_held(grant->handle->engine, handle_now_ns(), grant->id);
 }
 
+uint64_t conclave_grant_token(const struct conclave_grant *grant, uint32_t index) {
+    if (!grant->id) return 0;
+    HANDLE_READ(grant->handle);
+    if (!owner_is_here(&grant->handle->owner)) return 0;
+    return engine_use_token(grant->handle->engine, handle_now_ns(), grant->id, index);
+}
+
 static enum conclave_status start_release(conclave_t *handle, uint64_t use, conclave_done_fn done,
                                           void *context) {
     HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);

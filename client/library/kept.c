@@ -86,6 +86,11 @@ uint64_t conclave_lock_kept(conclave_t *handle, const char *name, uint64_t lease
     return token;
 }
 
+uint32_t conclave_lease_locks(const conclave_t *handle, uint64_t lease) {
+    HANDLE_READ(handle);
+    return owner_is_here(&handle->owner) ? engine_lease_locks(handle->engine, lease) : 0;
+}
+
 // ---------------------------------------------------------------- conversions
 
 enum conclave_status handle_convert(conclave_t *handle,

@@ -491,7 +491,8 @@ static void take_answer(struct conclave_result *to, const struct engine_result *
 
 // Some errors have details beside their status.
 static void take_refusal(struct conclave_result *to, const struct engine_result *from) {
-    if (from->op == WIRE_OP_TXN || from->op == WIRE_OP_ACQUIRE_ALL || from->op == WIRE_OP_COMMIT)
+    if (from->op == WIRE_OP_TXN || from->op == WIRE_OP_ACQUIRE_ALL || from->op == WIRE_OP_COMMIT ||
+        from->op == WIRE_OP_RELEASE)
         to->count = from->blocking;
     switch (from->status) {
     case WIRE_WOULD_BLOCK:

@@ -29,6 +29,10 @@ enum conclave_status conclave_lock_give_back(conclave_t *handle, const char *nam
 // cluster.
 uint64_t conclave_lock_kept(conclave_t *handle, const char *name, uint64_t lease);
 
+// How many locks and leaderships the handle holds, keeps or is giving back under this lease. With
+// 0, and no acquire open, closing the lease costs no kept lock.
+uint32_t conclave_lease_locks(const conclave_t *handle, uint64_t lease);
+
 // Conversions work for a single lock, kept or not. No writer gets the lock in between. The calls themselves
 // return CONCLAVE_NOT_HOLDER if the grant has ended, and _MISMATCH for other kinds of grants.
 
@@ -44,7 +48,7 @@ enum conclave_status conclave_grant_downgrade(const struct conclave_grant *grant
 //   CONCLAVE_CONFLICT  another holder is upgrading, and waits for you. Release the lock, and acquire it again.
 //   CONCLAVE_UNKNOWN   the grant is lost, and the handle releases the lock.
 // After other statuses you still hold the shared lock. An upgrade that is abandoned or interrupted may still
-// succeed. You can release the grant at any time, which cancels the upgrade.
+// succeed: see conclave_grant_token(). You can release the grant at any time, which cancels it.
 enum conclave_status conclave_grant_upgrade_start(const struct conclave_grant *grant,
                                                   uint64_t wait_ms, conclave_done_fn done,
                                                   void *context);

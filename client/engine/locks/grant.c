@@ -237,6 +237,12 @@ struct engine_request *grant_evict_unused(struct engine_locks *locks, uint64_t l
     return last;
 }
 
+uint32_t grant_count_of_lease(const struct engine_locks *locks, uint64_t lease) {
+    uint32_t count = 0;
+    EACH(engine_grant, grant, lease_bucket(locks, lease), by_lease) count += grant->lease == lease;
+    return count;
+}
+
 bool grant_any_has_wishes(const struct engine_locks *locks, uint64_t lease) {
     EACH(engine_grant, grant, lease_bucket(locks, lease), by_lease) {
         if (grant->lease == lease && grant->wishes.bits != 0) return true;

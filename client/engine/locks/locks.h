@@ -64,11 +64,13 @@ uint16_t grant_release(struct engine_locks *locks, const struct engine_release_o
                        engine_done_fn done, void *context);
 uint64_t grant_held_token(const struct engine_locks *locks, uint64_t now_ns, uint8_t space,
                           const char *name, uint32_t name_length);
+uint32_t grant_count_of_lease(const struct engine_locks *locks, uint64_t lease);
 uint16_t convert_start(struct engine_locks *locks, const struct engine_convert_options *options,
                        engine_done_fn done, void *context);
 uint64_t keep_reuse(struct engine_locks *locks, const struct engine_acquire_options *options,
                     uint64_t *use);
 bool use_is_held(const struct engine_locks *locks, uint64_t now_ns, uint64_t id);
+uint64_t use_token(const struct engine_locks *locks, uint64_t now_ns, uint64_t id, uint32_t index);
 bool use_describe(const struct engine_locks *locks, uint64_t id, uint32_t index,
                   struct engine_release_options *grant);
 uint16_t use_release(struct engine_locks *locks, uint64_t id, engine_done_fn done, void *context);

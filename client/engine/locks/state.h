@@ -168,8 +168,9 @@ struct engine_use {
     // Only in the first one.
     uint8_t state; // enum use_state
     bool told_wanted;
-    uint8_t releases; // that are open
-    uint16_t status;  // of the loss or the release
+    uint8_t releases;    // that are open
+    uint8_t failed_part; // of the release
+    uint16_t status;     // of the loss or the release
     uint64_t token;
     struct link untold; // in locks.untold_uses
     struct engine_user user;

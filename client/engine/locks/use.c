@@ -114,6 +114,13 @@ bool use_is_held(const struct engine_locks *locks, uint64_t now_ns, uint64_t id)
            lease_remaining_ns(locks, now_ns, use->grant->lease) > 0;
 }
 
+uint64_t use_token(const struct engine_locks *locks, uint64_t now_ns, uint64_t id, uint32_t index) {
+    const struct engine_use *part = use_find(locks, id);
+    for (; part && index > 0; index--) part = part->next;
+    if (!part || !part->grant) return 0;
+    return lease_remaining_ns(locks, now_ns, part->grant->lease) > 0 ? part->grant->token : 0;
+}
+
 bool use_describe(const struct engine_locks *locks, uint64_t id, uint32_t index,
                   struct engine_release_options *grant) {
     const struct engine_use *part = use_find(locks, id);
@@ -128,14 +135,24 @@ bool use_describe(const struct engine_locks *locks, uint64_t id, uint32_t index,
 
 // ---------------------------------------------------------------- releasing
 
+// The first failure counts.
+static void note_failure(const struct engine_use *part, uint16_t status) {
+    struct engine_use *use = part->first;
+    if (use->status != WIRE_OK || status == WIRE_OK) return;
+    use->status = status;
+    for (const struct engine_use *each = use; each != part; each = each->next) use->failed_part++;
+}
+
 static void on_released(void *context, const struct engine_result *answer) {
-    struct engine_use *use = context;
-    if (use->status == WIRE_OK) use->status = answer->status;
+    const struct engine_use *part = context;
+    struct engine_use *use = part->first;
+    note_failure(part, answer->status);
     if (--use->releases > 0) return;
     struct engine_result result = *answer;
     engine_done_fn done = use->done;
     void *done_context = use->user.context;
     result.status = use->status;
+    result.blocking = use->failed_part;
     use_free(use);
     done(done_context, &result);
 }
@@ -146,7 +163,7 @@ static void release_part(struct engine_use *part, uint64_t id) {
     struct engine_grant *grant = part->grant;
     bool is_alive = lease_remaining_ns(locks, locks->requests->now_ns, grant->lease) > 0;
     detach(part);
-    if (!is_alive) use->status = WIRE_NOT_HOLDER;
+    if (!is_alive) note_failure(part, WIRE_NOT_HOLDER);
     if (grant->upgrade && grant->upgrade->use == id) {
         grant->upgrade->ends_use = true;
         claim_wake_at(grant->upgrade, locks->requests->now_ns);
@@ -154,7 +171,7 @@ static void release_part(struct engine_use *part, uint64_t id) {
         keep_leave(locks, grant);
     } else {
         struct engine_call call = grant_call(grant, WIRE_OP_RELEASE);
-        (void)request_create(locks->requests, &call, true, on_released, use);
+        (void)request_create(locks->requests, &call, true, on_released, part);
         use->releases++;
         grant_drop(locks, grant);
     }
@@ -168,17 +185,22 @@ uint16_t use_release(struct engine_locks *locks, uint64_t id, engine_done_fn don
         requests_count(requests, ENGINE_COUNT_LIMIT);
         return ENGINE_LIMIT;
     }
-    use->status = use->state == USE_LOST ? WIRE_NOT_HOLDER : WIRE_OK;
+    use->status = WIRE_OK;
+    use->failed_part = 0;
     use->state = USE_RELEASING;
     use->generation++;
     use->done = done;
     use->user.context = context;
     list_remove(&use->untold);
     for (struct engine_use *part = use; part; part = part->next) {
-        if (part->grant) release_part(part, id);
+        if (part->grant)
+            release_part(part, id);
+        else
+            note_failure(part, WIRE_NOT_HOLDER);
     }
     if (use->releases > 0) return WIRE_OK;
-    const struct engine_result result = {.op = WIRE_OP_RELEASE, .status = use->status};
+    const struct engine_result result = {
+        .op = WIRE_OP_RELEASE, .status = use->status, .blocking = use->failed_part};
     use_free(use);
     return done ? request_finish_later(requests, &result, done, context) : result.status;
 }

@@ -157,8 +157,13 @@ static void one_grant_can_have_several_locks(void **state) {
     ok(conclave_lock_force_release(other, "b", 0, NULL));
     soon(c, losses == 1);
     assert_int_equal(count("c", false), 1);
+    for (uint32_t i = 0; i < 4; i++)
+        assert_int_equal(conclave_grant_token(&grant, i), i % 2 ? 0 : grant.token);
+    assert_int_equal(conclave_lease_locks(c, lease), 2);
     expect_loss(&grant, CONCLAVE_FORCED);
     assert_int_equal(count("a", false) + count("c", false), 0);
+    assert_int_equal(conclave_grant_token(&grant, 0), 0);
+    assert_int_equal(conclave_lease_locks(c, lease), 0);
 }
 
 static void a_leader_can_resign_without_waiting_and_stand_again(void **state) {
@@ -171,6 +176,7 @@ static void a_grant_survives_its_conversions(void **state) {
     struct conclave_grant grant = TAKE("a", .kind = CONCLAVE_SHARED), before = grant;
     ok(conclave_grant_upgrade(&grant, WAIT_MS));
     assert_true(grant.token > before.token && conclave_grant_held(&before));
+    assert_int_equal(conclave_grant_token(&before, 0), grant.token);
     is(CONCLAVE_WOULD_BLOCK, conclave_lock_share(other, "a", other_lease, 0, NULL));
     ok(conclave_grant_downgrade(&grant));
     ok(conclave_lock_share(other, "a", other_lease, 0, NULL));

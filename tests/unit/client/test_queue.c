@@ -120,6 +120,24 @@ static void notices_arrive_in_their_order(void **state) {
     assert_int_equal(expect(CONCLAVE_COMPLETION_LEASE_LOST, TAG(3))->lease, options.lease);
 }
 
+static void a_release_tells_which_name_was_lost(void **state) {
+    static const char *const more[] = {"b", "c"};
+    struct conclave_grant grant;
+    options = (struct conclave_grant_options){
+        .lease = options.lease, .more_names = more, .more_count = 2};
+    for (uint32_t lost = 1; lost <= 2; lost++) {
+        ok(conclave_grant_acquire(c, "a", &options, &grant));
+        ok(conclave_lock_force_release(other, more[lost - 1], 0, NULL));
+        if (lost == 2) soon(c, !conclave_grant_held(&grant));
+        ok(conclave_grant_release_start(&grant, conclave_queue_done, TAG(1)));
+        const struct conclave_completion *next;
+        do assert_non_null(next = conclave_queue_take(queue, WAIT_MS));
+        while (!next->result);
+        is(CONCLAVE_NOT_HOLDER, next->status);
+        assert_int_equal(next->result->count, lost);
+    }
+}
+
 static void results_outlive_their_callbacks(void **state) {
     ok(conclave_put(c, "listed/a", "1", 1, NULL, NULL, NULL));
     ok(conclave_put(c, "listed/b", "22", 2, NULL, NULL, NULL));
@@ -218,6 +236,7 @@ SUITE(client_queue) {
         TEST(the_descriptor_says_when_to_take),
         TEST(a_taker_needs_no_descriptor_and_may_close_at_once),
         TEST(notices_arrive_in_their_order),
+        TEST(a_release_tells_which_name_was_lost),
         TEST(results_outlive_their_callbacks),
         TEST(an_abandoned_result_leaves_the_queue_with_its_lock),
         TEST(an_abandoned_lease_ends_unless_it_was_adopted),
