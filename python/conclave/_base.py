@@ -3,14 +3,14 @@ from __future__ import annotations
 
 import functools
 import inspect
-from typing import Any, Callable, Generic, Sequence, TypeVar
+from typing import Any, Callable, Generic, Sequence, TypeVar, get_args
 
 from . import _native
 from ._connection import Connection, Endpoints, Link, Path, Settings
 from ._errors import invalid
-from ._grants import Leadership, Lease, LockGrant, OnLost, OnWanted, Terms
+from ._grants import Grant, Lease, OnLost, OnWanted, Terms
 from ._kept import KeptGrant
-from ._values import Policy, Value, in_range
+from ._values import Policy, Value, choice, encode_value, in_range
 from ._waiting import block, can_wait
 
 TokenHold = TypeVar("TokenHold")
@@ -35,7 +35,7 @@ def _new_lock(
     permits: int,
     keep: float,
     on_wanted: OnWanted | None,
-) -> LockGrant:
+) -> Grant:
     names = list(name) if isinstance(name, (list, tuple, set, frozenset)) else [name]
     if not 1 <= len(set(names)) == len(names) <= _native.ALL_MAX:
         raise invalid(f"A list of locks has 1 to {_native.ALL_MAX} different names.")
@@ -45,11 +45,24 @@ def _new_lock(
         raise invalid("Several names are locked exclusively: leave out shared and permits.")
     if (keep or on_wanted) and (permits or len(names) > 1):
         raise invalid("keep and on_wanted are for a single lock, not for a list or a semaphore.")
-    grant = KeptGrant(link, names[0], terms, keep) if keep else LockGrant(link, names, terms)
-    grant.shared, grant.permits = shared, in_range("permits", permits, 1, 65535) if permits else 0
+    kind = _native.PERMIT if permits else _native.SHARED if shared else _native.EXCLUSIVE
+    permits = in_range("permits", permits, 1, 65535) if permits else 0
+    grant = (
+        KeptGrant(link, names[0], terms, kind, keep) if keep else Grant(link, names, terms, kind=kind, permits=permits)
+    )
     if on_wanted is not None:
         grant.tell_when_wanted(on_wanted)
     return grant
+
+
+def _new_leadership(
+    link: Callable[[], Link], name: str, terms: Terms, value: Value, policy: Policy, priority: int
+) -> Grant:
+    if priority and policy == "fifo":
+        raise invalid('The policy "fifo" ignores priorities: use "priority" or "preempt".')
+    data, number = encode_value(value), choice("policy", policy, get_args(Policy))
+    campaign = {"policy": number, "priority": in_range("priority", priority, 0, 2**32 - 1)}
+    return Grant(link, [name], terms, kind=_native.LEADERSHIP, value=data, value_length=len(data), **campaign)
 
 
 class BaseClient(Generic[TokenHold, LeaseHold]):
@@ -104,7 +117,7 @@ class BaseClient(Generic[TokenHold, LeaseHold]):
         note: what `conclave locks` shows about this holder.
         on_lost: runs on another thread if the lock is lost. A coroutine function runs in the event loop.
         keep: after the block, the client keeps the lock for this time (math.inf: no limit), or until another one wants
-            it. Until then, the next block needs no packet and gets the same token.
+            it. Until then, the next block needs no packet and gets the same token. An exception gives it back.
         on_wanted: runs like on_lost, with the token, if another client wants the lock during the block.
         """
         terms = Terms(ttl, delay, margin, note, on_lost)
@@ -128,7 +141,7 @@ class BaseClient(Generic[TokenHold, LeaseHold]):
     ) -> TokenHold:
         """Leads during a block. Others read `value` with leader(). The other arguments are as for lock()."""
         terms = Terms(ttl, delay, margin, note, on_lost)
-        create = functools.partial(Leadership, self._connection.link, name, terms, value, policy, priority)
+        create = functools.partial(_new_leadership, self._connection.link, name, terms, value, policy, priority)
         hold: TokenHold = self._new_hold(create, wait)
         return hold
 

@@ -3,22 +3,21 @@ from __future__ import annotations
 
 from . import _native
 from ._connection import Link
-from ._errors import Compacted, InvalidArgument, LockLost, NotFound, UnknownOutcome
+from ._errors import Compacted, InvalidArgument, LockLost, NotFound, error_of
+from ._kept import use_of
 from ._values import OMITTED, Claim, Holder, Leader, LeaseId, Omitted, Value, decode_text, encode_text, encode_value
 from ._values import given, in_range
-from ._worker import Cancelled
 
 
 def holder_of(item: _native.Item) -> Holder:
-    _, host, user, program, note = decode_text(item[1]).split("\0")
+    host, user, program, note = map(decode_text, item[:-1])
     return Holder(host, user, program, note, item[-1])
 
 
 def _claim(item: _native.Item, group: int) -> Claim:
-    name, texts, _, token, lease, since_ms, permits, priority, _ = item
-    mode = decode_text(texts.partition(b"\0")[0])
-    lease = lease and LeaseId(lease, group)
-    return Claim(decode_text(name), token, lease, mode, since_ms / 1000, permits, priority, holder_of(item))
+    name, _, token, lease, mode, since_ms, permits, priority, described = item
+    lease, holder = lease and LeaseId(lease, group), holder_of(described) if described else Holder()
+    return Claim(decode_text(name), token, lease, decode_text(mode), since_ms / 1000, permits, priority, holder)
 
 
 async def list_pages(link: Link, function: object, group: int, *arguments: object) -> list[_native.Item]:
@@ -42,7 +41,7 @@ async def _places(link: Link, election: bool, prefix: bytes, groups: list[int]) 
     found = [
         (item, group) for group in groups for item in await list_pages(link, _native.places, group, election, prefix)
     ]
-    found.sort(key=lambda entry: (entry[0][0], entry[0][3] == 0, entry[0][2]))  # name, holders first, arrival
+    found.sort(key=lambda entry: (entry[0][0], entry[0][2] == 0, entry[0][1]))  # name, holders first, arrival
     return [_claim(item, group) for item, group in found]
 
 
@@ -103,6 +102,8 @@ async def check_token(link: Link, name: str, token: int, *, election: bool = Fal
 async def force_release(link: Link, name: str, token: int | Omitted = OMITTED, *, election: bool = False) -> int:
     """Takes a lock or leadership from the holder with this token, or from all. Returns how many have lost it."""
     number = 0 if (chosen := given("token", token)) is None else in_range("token", chosen, 1)
+    if (use := use_of(name, token)) and not election and use.has_successor:
+        number = _native.VOID_TOKEN
     return (await link.change(_native.force_release[bool(election)], encode_text(name), number)).total
 
 
@@ -126,23 +127,16 @@ async def proclaim(link: Link, name: str, token: int, value: Value) -> None:
     await link.change(_native.proclaim, encode_text(name), in_range("token", token, 1), data, len(data))
 
 
-async def _give_up(link: Link, function: object, name: str, token: int, *arguments: int) -> None:
-    encoded = encode_text(name)
-    # If this client keeps the grant itself, the library reports no loss.
-    taken = _native.Answer([], status=_native.FORCED, name=encoded, token=in_range("token", token, 1))
-    try:
-        await link.change(function, encoded, token, *arguments)
-    except (UnknownOutcome, Cancelled):  # the library goes on releasing it
-        link.tell_taken(taken)
-        raise
-    link.tell_taken(taken)
-
-
 async def resign(link: Link, name: str, token: int) -> None:
     """Ends a leadership that another process keeps, such as that of `conclave elect` with CONCLAVE_TOKEN."""
-    await _give_up(link, _native.resign, name, token)
+    await link.change(_native.resign, encode_text(name), in_range("token", token, 1))
 
 
 async def release(link: Link, name: str, token: int) -> None:
     """Releases a lock that another process keeps, such as that of `conclave lock` with CONCLAVE_TOKEN."""
-    await _give_up(link, _native.release, name, token, 0)
+    if not (use := use_of(name, token)):
+        await link.change(_native.release, encode_text(name), in_range("token", token, 1), 0)
+    elif use.alive:
+        use.taken(use.name, error_of(_native.FORCED))
+    else:
+        raise error_of(_native.NOT_HOLDER)

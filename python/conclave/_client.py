@@ -5,13 +5,14 @@ import functools
 import time
 from typing import TYPE_CHECKING, Any, Callable, Coroutine, Generic, Optional, Sequence, TypeVar
 
-from . import _claims, _commits, _connection, _grants, _kept, _keys, _leases, _reading, _recipes, _transactions
+from . import _cache, _claims, _commits, _connection, _grants, _keys, _leases, _reading, _recipes, _transactions
 from ._base import BaseClient, documented_as
 from ._connection import Link
 from ._events import Events, Leaders, Stream
 from ._grants import Lease, OnLost, OnWanted, Token
+from ._green import current_hub
 from ._hold import Hold
-from ._values import Event, Leader, Name, Policy, Space, Value, in_seconds
+from ._values import Event, Key, Leader, Name, Policy, Space, Value, in_seconds
 from ._waiting import block
 from ._worker import T
 
@@ -96,6 +97,13 @@ class Client(BaseClient[Hold[Token], Hold[Lease]]):
         """Follows the leader of an election."""
         return Observer(Leaders(self._connection.link, name))
 
+    def get_cached(self, /, name: str, *, wait: float | None = None, ttl: float = 5) -> Key | None:
+        """Like get(), but needs no packet until a client calls put_cached(). `wait` and `ttl` are those of its lock."""
+        yields = _cache.is_time_to_yield() and current_hub()
+        if not yields and (entry := _cache.look_up(self._connection.present, name, wait, ttl)):
+            return entry.key
+        return block(lambda: _cache.get_cached(self._connection.link(), name, wait, ttl))
+
     get = _blocking(_reading.get)
     keys = _blocking(_reading.keys)
     scan = _blocking(_reading.scan)
@@ -138,8 +146,7 @@ class Client(BaseClient[Hold[Token], Hold[Lease]]):
 
     upgrade = _blocking(_grants.upgrade)
     downgrade = _blocking(_grants.downgrade)
-    get_cached = _blocking(_kept.get_cached)
-    put_cached = _blocking(_kept.put_cached)
+    put_cached = _blocking(_cache.put_cached)
 
     set_latch = _blocking(_recipes.set_latch)
     count_down = _blocking(_recipes.count_down)

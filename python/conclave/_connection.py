@@ -9,16 +9,16 @@ import time
 from typing import Any, Callable, Coroutine, Iterable, NamedTuple, Union
 
 from . import _native
-from ._errors import Denied, Error, InvalidArgument, Unanswered, Unavailable, UnknownOutcome, error_of, invalid
+from ._errors import Error, InvalidArgument, Unanswered, Unavailable, UnknownOutcome, error_of, invalid
 from ._native import Answer
-from ._values import Key, in_range, to_ms
-from ._worker import Pending, T, Task, start_thread, until, worker
+from ._values import in_range, to_ms
+from ._worker import Cancelled, Pending, T, Task, start_thread, until, worker
 
 Endpoints = Union[str, bytes, Iterable[Union[str, bytes, tuple[str, int]]]]
 Path = Union[str, bytes, "os.PathLike[str]"]
 
 DEFAULT_ENDPOINTS = b"127.0.0.1:7100,127.0.0.1:7101,127.0.0.1:7102"
-LEASES_MAX = 1024  # each lock has its own, and needs at most two operations at a time
+LEASES_MAX = 1024  # each lock has its own. There can be as many blocks of kept locks, and half as many of the cache
 IN_FLIGHT_MAX = 512  # other operations; more of them wait in a queue
 # The library ends an operation after the timeout, and knows best why. It gets this much longer to say so.
 _REPORT_S = 0.25
@@ -63,6 +63,14 @@ class Operation(Pending[Answer]):
     context = 0  # of its callback
 
 
+def _refusal(answer: Answer) -> Error:
+    error = error_of(answer.status)
+    if answer.reason:
+        error.args = (f"{error} {answer.reason.decode(errors='replace')}",)
+    error._answer = answer
+    return error
+
+
 class Turns:
     """Lets at most so many coroutines work at a time. The others wait in order."""
 
@@ -96,16 +104,16 @@ class Connection:
 
     def __init__(self, settings: Settings) -> None:
         self._settings = settings
-        self._link: Link | None = None
+        self.present: Link | None = None  # it may belong to the parent process
         self.closed = False
 
     def link(self) -> Link:
         if self.closed:
             raise Error("The client is closed.", "closed")
-        if self._link is None or self._link.process != worker.process:
-            self._link = Link(self._settings)
-            worker.when_collected(self, self._link.close)
-        return self._link
+        if self.present is None or self.present.process != worker.process:
+            self.present = Link(self._settings)
+            worker.when_collected(self, self.present.close)
+        return self.present
 
     def close(self) -> bool:
         """For the program's threads. Operations that were started before still start. True: await closing()."""
@@ -117,8 +125,8 @@ class Connection:
 
     def _close(self) -> None:
         self.closed = True
-        if self._link and self._link.process == worker.process:
-            self._link.close()
+        if self.present and self.present.process == worker.process:
+            self.present.close()
 
     async def closing(self) -> None:
         self._close()
@@ -131,17 +139,17 @@ class Link:
         self.process = worker.process
         self.timeout = settings.timeout_ms / 1000
         self.groups = 0  # 0: not open
-        self.on_taken: dict[tuple[bytes, int], set[Callable[[Answer], None]]] = {}  # by name and token
+        self.grants: dict[tuple[int, int], Callable[[Answer], None]] = {}  # who gets the notices of each one
         self.leaving: dict[str, Pending[None]] = {}  # members that are giving up a double barrier, by their key
         self.on_close: set[Callable[[], None]] = set()
         self.before_close: set[Callable[[], None]] = set()  # they can still send a request
-        self.keepers: dict[object, Any] = {}  # these three belong to _kept.py
-        self.cached: dict[str, tuple[int, Key | None]] = {}
-        self.cache_turns = Turns(LEASES_MAX // 2)
+        self.keepers: dict[object, Any] = {}  # these two belong to _kept.py
+        self.kept_uses: collections.Counter[int] = collections.Counter()  # by group
+        self.cache: Any = None  # _cache.py
         self._settings = settings
         self._handles = ctypes.c_void_p()
         self._opening: Pending[tuple[int, str]] | None = None
-        self.context = 0  # of messages about locks that are taken, or wanted (status 0)
+        self.context = 0  # of the notices that a grant is taken, or wanted (status 0)
         self._closed = False
         self._turns = Turns(IN_FLIGHT_MAX)
         self._answered = 0.0  # when the cluster last did
@@ -168,12 +176,10 @@ class Link:
     def _begin_opening(self) -> Pending[tuple[int, str]]:
         self.context = self.context or worker.register(self.tell_taken)
         options = _native.Options(
-            operations=2 * LEASES_MAX + IN_FLIGHT_MAX,
+            operations=2 * LEASES_MAX + LEASES_MAX // 2 + IN_FLIGHT_MAX,
             leases=LEASES_MAX,
             locks=4 * LEASES_MAX,
             watches=1024,
-            on_taken=_native.ON_TAKEN,
-            context=self.context,
             background=True,
             **self._settings._asdict(),
         )
@@ -192,6 +198,7 @@ class Link:
             _native.handles_close(ctypes.byref(handles))
         elif status == 0:
             self._handles.value, self.groups = handles.value, _native.handles_count(handles)
+            _native.use_queue(_native.handles_at(handles, 0), _native.queue_of_all)
         self._end_opening(status, sentence)
 
     def _end_opening(self, status: int, sentence: str) -> None:
@@ -202,7 +209,7 @@ class Link:
     def close(self) -> None:
         for prepare in list(self.before_close):
             prepare()
-        self._closed, self.groups = True, 0
+        self._closed, self.groups, self.cache = True, 0, None
         _native.handles_close(ctypes.byref(self._handles))
         worker.unregister(self.context)
         self._end_opening(0, "")
@@ -214,7 +221,7 @@ class Link:
             raise Error("The client is closed.", "closed")
 
     def tell_taken(self, answer: Answer) -> None:
-        for tell in list(self.on_taken.get((answer.name, answer.token), ())):
+        if tell := self.grants.get(answer.grant):
             tell(answer)
 
     # Groups.
@@ -246,6 +253,10 @@ class Link:
         ours = self.process == os.getpid()
         return int(_native.lease_remaining_ms(ctypes.byref(self._handles), group, lease)) if ours else 0
 
+    def kept_token(self, group: int, name: bytes, lease: int) -> Callable[[], int]:
+        """conclave_lock_kept() for this lock. Any thread may call the result."""
+        return functools.partial(_native.lock_kept, ctypes.byref(self._handles), group, name, lease)
+
     def call(self, function: Any, group: int, *arguments: Any) -> Any:
         """Calls the library with the handle of a group."""
         self._check_open()
@@ -262,14 +273,6 @@ class Link:
         sentence = "The watch has ended: the client's credentials were revoked, or its roles do not allow it."
         return error_of(status, self.explained(sentence, group))
 
-    def _error(self, answer: Answer, group: int) -> Error:
-        error = error_of(answer.status)
-        too_new = error.status == "bad_request" and answer.context != 0  # the cluster has refused it
-        if isinstance(error, (Unavailable, UnknownOutcome, Denied)) or error.status == "full" or too_new:
-            error = error_of(answer.status, self.explained(str(error), group))
-        error._answer = answer
-        return error
-
     def start(self, function: Any, group: int, *arguments: Any) -> Operation:
         """Calls a function of the library that ends in _start. Statuses other than OK become exceptions."""
         pending = Operation()
@@ -280,7 +283,7 @@ class Link:
             if answer.read_at:
                 self._answered = time.monotonic()
             if answer.status != 0:
-                pending.fail(self._error(answer, group))
+                pending.fail(_refusal(answer))
             else:
                 pending.resolve(answer._replace(group=group) if group else answer)
 
@@ -294,10 +297,16 @@ class Link:
             finish(Answer([], status=status))
         return pending
 
-    def cancel(self, group: int, wait: Operation) -> None:
-        """Ends the wait for a lock. It can still succeed."""
-        if self.groups and not wait.done:
-            self.call(_native.cancel, group, wait.context)
+    async def obtain(self, function: Any, group: int, *arguments: Any) -> Answer:
+        """Waits for a lease or a grant. After a cancellation, the library ends what the operation still gets."""
+        operation = self.start(function, group, *arguments)
+        try:
+            return await operation
+        except Cancelled:
+            worker.unregister(operation.context)
+            if self.groups:
+                self.call(_native.abandon, group, operation.context)
+            raise
 
     # Requests.
 

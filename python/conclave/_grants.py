@@ -10,16 +10,16 @@ import functools
 import os
 import sys
 import time
-from typing import Any, Callable, Iterator, NamedTuple, Sequence, Union, get_args
+from typing import Any, Callable, Iterator, NamedTuple, Sequence, Union
 
 from . import _native
-from ._connection import Link, Operation
-from ._errors import Busy, Conflict, Error, InvalidArgument, LockLost, Unavailable, UnknownOutcome, error_of, invalid
+from ._connection import Link
+from ._errors import Busy, Conflict, Error, Full, InvalidArgument, LockLost, Unavailable, UnknownOutcome
+from ._errors import error_of, invalid
 from ._native import Answer
-from ._values import LeaseId, Policy, Value, choice, deadline_of, decode_text, encode_text, encode_value
-from ._values import in_range, to_ms
+from ._values import LeaseId, deadline_of, decode_text, encode_text, in_range, to_ms
 from ._waiting import Origin, block, suspend
-from ._worker import Cancelled, Pending, Task, until, worker
+from ._worker import Pending, Task, until, worker
 
 OnLost = Callable[[LockLost], Any]
 OnWanted = Callable[["Token"], Any]
@@ -42,7 +42,7 @@ class Terms(NamedTuple):
             ttl_ms=(ttl_ms := to_ms("ttl", self.ttl, 0.01)),
             delay_ms=to_ms("delay", self.delay, 0, 60),
             margin_ms=0 if self.margin is None else min(to_ms("margin", self.margin, 0.001, self.ttl / 2), ttl_ms // 2),
-            on_lost=_native.ON_LOST,
+            on_lost=_native.ON_LEASE_LOST,
             note=encode_text(self.note, "note", 0),
             program=os.fsencode(os.path.basename(sys.argv[0] if sys.argv else "")) or None,
         )
@@ -50,6 +50,8 @@ class Terms(NamedTuple):
 
 class Lease:
     """A lease that the library renews. It belongs to the group of `name`."""
+
+    finished = False  # the program has left its block without an exception
 
     def __init__(self, link: Callable[[], Link], name: str, terms: Terms, adopt: int | None = None) -> None:
         """Runs in the thread of the program."""
@@ -123,9 +125,6 @@ class Lease:
         if first and self._origin and self._on_lost and self._ending is None:
             self._origin.call(functools.partial(self._on_lost, self.loss()))
 
-    def _on_status(self, status: int) -> None:
-        self._lose(error_of(status))
-
     def _on_close(self) -> None:
         self._lost = self._lost or LockLost("The client is closed.", "lease_expired")
         self._over.resolve(None)
@@ -137,37 +136,30 @@ class Lease:
         link = self._link = self._get_link()
         await link.connect()
         self._lost, self.group = None, link.group_of(self.name)
-        self._options.context = worker.register(lambda answer: self._on_status(answer.status))
+        self._options.context = worker.register(lambda answer: self._lose(error_of(answer.status)))
         link.on_close.add(self._on_close)
-        if self._adopted is None:
-            opening = link.start(_native.lease_open, self.group, ctypes.byref(self._options))
-        else:
-            number = lease_for(link, self._adopted, self.name)
-            opening = link.start(_native.lease_adopt, self.group, number, ctypes.byref(self._options))
-        try:
-            self.number = (await opening).lease
-        except Cancelled:
-            opening.then(functools.partial(self._close_late, opening))
-            raise
-
-    def _close_late(self, opening: Pending[Answer]) -> None:
-        with contextlib.suppress(Error):
-            self._give_up(opening.result().lease, revoke=self._adopted is None)
-
-    def _give_up(self, number: int, revoke: bool) -> Pending[Answer] | None:
-        closing = self._link.start(_native.lease_close, self.group, number) if revoke else None
-        if closing is None or closing.done:  # the library has no room for the request, so the lease must expire
-            self._link.call(_native.lease_forget, self.group, number)
-        return closing
+        adopted = () if self._adopted is None else (lease_for(link, self._adopted, self.name),)
+        function = _native.lease_adopt if adopted else _native.lease_open
+        while not self.number:
+            try:
+                self.number = (await link.obtain(function, self.group, *adopted, ctypes.byref(self._options))).lease
+            except Full:  # leases that only keep unused locks make room
+                idle = [keeper for keeper in link.keepers.values() if keeper.group == self.group and keeper.is_idle]
+                if not idle:
+                    raise
+                min(idle, key=lambda keeper: float(keeper.used_at)).close_if_unused()
 
     def _close(self) -> Pending[Answer] | None:
-        number, self.number = self.number, 0
+        number, self.number, closing = self.number, 0, None
         if self._options.context:
             worker.unregister(self._options.context)
             self._link.on_close.discard(self._on_close)
         with contextlib.suppress(Error):  # the client is closed, so the lease expires
-            return self._give_up(number, revoke=not self._detached) if number else None
-        return None
+            if number and not self._detached:
+                closing = self._link.start(_native.lease_close, self.group, number)
+            if number and (closing is None or closing.done):  # done: the library has no room for the request
+                self._link.call(_native.lease_forget, self.group, number)
+        return closing
 
     # The beginning and the end.
 
@@ -225,25 +217,71 @@ class Lease:
 
 
 class Grant(Lease):
-    """A lock or a leadership, with a lease of its own."""
+    """A lock, a permit or a leadership, with a lease of its own."""
 
     token = 0
     wait: float | None = None
-    election = wanted = False
+    wanted = gives_back = False
+    _use = _native.Grant()  # what the library has granted. Calls on an empty one change nothing
+    _on_wanted: OnWanted | None = None
+    _upgrades = False
     _last_timer = 0
 
-    def __init__(self, link: Callable[[], Link], names: Sequence[str], terms: Terms) -> None:
+    def __init__(self, link: Callable[[], Link], names: Sequence[str], terms: Terms, **options: Any) -> None:
+        """options: fields of _native.GrantOptions."""
         super().__init__(link, names[0], terms)
         self.names = [encode_text(name) for name in names]
+        self._request = _native.GrantOptions(on_lost=_native.ON_GRANT_LOST, **options)
+        self.kind: int = self._request.kind
+        if more := self.names[1:]:
+            self._request.more_names, self._request.more_count = (ctypes.c_char_p * len(more))(*more), len(more)
 
-    def _acquire(self, wait_ms: int) -> Pending[Answer]:
-        raise NotImplementedError
+    @property
+    def election(self) -> bool:
+        return self.kind == _native.LEADERSHIP
 
-    def _release(self, name: bytes) -> Pending[Answer]:
-        raise NotImplementedError
+    def tell_when_wanted(self, on_wanted: OnWanted) -> None:
+        """Runs in the thread of the program."""
+        if not callable(on_wanted):
+            raise TypeError(f"on_wanted must be a function, not {type(on_wanted).__name__}.")
+        self._on_wanted, self._origin, self._request.on_wanted = on_wanted, Origin(), _native.ON_WANTED
 
-    def _on_taken(self, answer: Answer) -> None:
-        self.taken(answer.name, error_of(answer.status))
+    # The token.
+
+    def _new_token(self) -> Token:
+        token = Token(self.token)
+        token._grant = self
+        return token
+
+    def _token_of(self, index: int) -> int:
+        """0: this name is no longer held."""
+        with contextlib.suppress(Error):  # the client is closed
+            return int(self._link.call(_native.grant_token, self.group, self._use, index))
+        return 0
+
+    def present_token(self) -> int:
+        """An upgrade gives it a new one, even if nobody has waited for the result."""
+        if self._upgrades and (token := self._token_of(0)) not in (0, self.token):
+            self.token, self.kind, self.wanted = token, _native.EXCLUSIVE, False
+        return self.token
+
+    def fence(self, token: int) -> int:
+        """The number that a write of the running task compares, for a token of this grant."""
+        return token
+
+    # Notices.
+
+    def _on_notice(self, answer: Answer) -> None:
+        if answer.status == 0:
+            self.present_token()
+            self.wanted = True
+            if self._origin and self._on_wanted and self._ending is None:
+                self._origin.call(functools.partial(self._on_wanted, self._new_token()))
+            return
+        error = error_of(answer.status)
+        if not isinstance(error, LockLost):  # if the lease were the reason, its own notice would have come first
+            error = LockLost(f"Its upgrade has failed. {error}", error.status)
+        self.taken(next((name for i, name in enumerate(self.names) if not self._token_of(i)), self.name), error)
 
     def taken(self, name: bytes, error: Error) -> None:
         """The cluster has taken a name away. The lease must end too, or its keys would stay for ever."""
@@ -258,30 +296,22 @@ class Grant(Lease):
         else:  # the program may still work under the other names, so it gets as long to stop as if it had died
             self._last_timer = worker.start_timer(time.monotonic() + self._options.ttl_ms / 1000, self._close)
 
-    def _listen(self) -> None:
-        for name in self.names:
-            self._link.on_taken.setdefault((name, self.token), set()).add(self._on_taken)
+    # Acquiring and releasing.
 
-    def _stop_listening(self) -> None:
-        for key in [(name, self.token) for name in self.names if self.token]:
-            others = self._link.on_taken.get(key, set())
-            others.discard(self._on_taken)
-            if not others:
-                self._link.on_taken.pop(key, None)
+    async def _acquire(self, end: float | None) -> None:
+        request = self._request
+        request.lease, request.context = self.number, self._link.context
+        request.wait_ms = _native.FOREVER if end is None else max(0, round((end - time.monotonic()) * 1000))
+        answer = await self._link.obtain(_native.acquire, self.group, self.name, ctypes.byref(request))
+        self.token, self._use, self._in_use = answer.token, _native.Grant(*answer.grant, answer.token), True
+        self._link.grants[answer.grant] = self._on_notice
 
-    def _close(self) -> Pending[Answer] | None:
-        worker.stop_timer(self._last_timer)
-        self._stop_listening()
-        return super()._close()
-
-    async def _try_until(self, end: float | None) -> int:
+    async def _try_until(self, end: float | None) -> None:
         """A waiter that cannot reach the cluster, or loses its lease, tries again until its time is over."""
         while True:
             try:
                 await self._open()
-                wait_ms = _native.FOREVER if end is None else max(0, round((end - time.monotonic()) * 1000))
-                self.token = (await self._acquire(wait_ms)).token
-                break
+                return await self._acquire(end)
             except Busy as error:
                 name = decode_text(self.names[min(error._answer.total, len(self.names) - 1)])
                 raise Busy(f"'{name}' is not free. {error}", error.status) from None
@@ -290,129 +320,56 @@ class Grant(Lease):
                 passing = error.status in ("timeout", "unknown", "lease_expired", "no_lease")
                 if not passing or (end is not None and time.monotonic() >= end):
                     raise
-        self._listen()
-        self._in_use = True
-        return self.token
 
     async def _take(self) -> Token:
-        trying = functools.partial(self._try_until, deadline_of("wait", self.wait))
-        await self._get_link().within(self.wait, trying)
+        await self._get_link().within(self.wait, functools.partial(self._try_until, deadline_of("wait", self.wait)))
         return self._new_token()
 
-    def _new_token(self) -> Token:
-        token = Token(self.token)
-        token._grant = self
-        return token
-
     async def _give_back(self) -> None:
-        requests: list[Pending[Answer]]
-        if self._has_keys and not self._options.delay_ms:
-            # The end of the lease then removes the keys and the grant in one step, so no successor finds the keys.
-            requests = [self._link.start(_native.check[self.election], self.group, n, self.token) for n in self.names]
-        else:
-            requests = [self._release(name) for name in self.names]
-        for name, request in zip(self.names, requests):
-            try:
-                await request
-            except LockLost:
-                self._lost_name = self._lost_name if self._lost else name
-                raise
+        link, index = self._link, 0
+        try:
+            if self._has_keys and not self._options.delay_ms:
+                # The end of the lease then removes the keys and the grant in one step, so no successor finds the keys.
+                check, token = _native.check[self.election], self.present_token()
+                for index, request in enumerate([link.start(check, self.group, name, token) for name in self.names]):
+                    await request
+            else:
+                await link.start(_native.grant_release, self.group, self._use)
+        except LockLost as error:
+            self._lost_name = self._lost_name if self._lost else self.names[index or error._answer.total]
+            raise
 
+    def _close(self) -> Pending[Answer] | None:
+        worker.stop_timer(self._last_timer)
+        if self._use.id:
+            self._link.grants.pop((self._use.handle, self._use.id), None)
+        return super()._close()
 
-class LockGrant(Grant):
-    shared = False
-    permits = keep_ms = 0
-    _on_wanted: OnWanted | None = None
-    _upgrading: Operation | None = None
-
-    def _acquire(self, wait_ms: int) -> Operation:
-        if len(self.names) > 1:
-            names = (ctypes.c_char_p * len(self.names))(*self.names)
-            return self._link.start(_native.acquire_all, self.group, names, len(names), self.number, wait_ms)
-        if self.permits:
-            return self._link.start(_native.take_permit, self.group, self.name, self.permits, self.number, wait_ms)
-        options = _native.LockOptions(wait_ms=wait_ms, keep_ms=self.keep_ms, shared=bool(self.shared))
-        if self.keep_ms or self._on_wanted:
-            options.on_wanted, options.context = _native.ON_WANTED, self._link.context
-        return self._link.start(_native.acquire, self.group, self.name, self.number, ctypes.byref(options))
-
-    def _release(self, name: bytes) -> Pending[Answer]:
-        return self._link.start(_native.release, self.group, name, self.token, self.number)
-
-    def tell_when_wanted(self, on_wanted: OnWanted) -> None:
-        """Runs in the thread of the program."""
-        if not callable(on_wanted):
-            raise TypeError(f"on_wanted must be a function, not {type(on_wanted).__name__}.")
-        self._on_wanted, self._origin = on_wanted, Origin()
-
-    def _on_taken(self, answer: Answer) -> None:
-        if answer.status != 0:
-            return super()._on_taken(answer)
-        first, self.wanted = not self.wanted, True
-        if first and self._origin and self._on_wanted and self._ending is None:
-            self._origin.call(functools.partial(self._on_wanted, self._new_token()))
+    # Conversions.
 
     async def downgrade(self) -> None:
-        self.wanted, self.shared = self.wanted and self.shared, True
+        self.present_token()
+        self.wanted, self.kind = self.wanted and self.kind == _native.SHARED, _native.SHARED
         try:
-            await self._link.start(_native.downgrade, self.group, self.name, self.number, self.token)
+            await self._link.request(_native.downgrade, self.group, self._use)  # behind writes that wait for a turn
         except LockLost as error:
             self.taken(self.name, error)
             raise
 
-    def _upgraded(self, upgrading: Operation) -> None:
-        try:
-            token = upgrading.result().token
-        except (LockLost, UnknownOutcome) as error:
-            return self.taken(self.name, LockLost(f"Its upgrade has failed. {error}", error.status))
-        except Error:
-            return
-        self._stop_listening()
-        self.token, self.shared, self.wanted = token, False, False
-        if self.number:
-            self._listen()
-
     async def upgrade(self, wait: float | None) -> Token:
         wait_ms = _native.FOREVER if wait is None else to_ms("wait", wait)
-        upgrading = self._link.start(_native.upgrade, self.group, self.name, self.number, self.token, wait_ms)
-        if not upgrading.done:
-            self._upgrading = upgrading
-            upgrading.then(functools.partial(self._upgraded, upgrading))
+        self._upgrades = True
         try:
-            await upgrading
-        except UnknownOutcome:
-            raise self.loss() from None
+            token = (await self._link.obtain(_native.upgrade, self.group, self._use, wait_ms)).token
+        except (LockLost, UnknownOutcome) as error:
+            if self._ending is None:
+                self.taken(self.name, LockLost(f"Its upgrade has failed. {error}", error.status))
+            raise (error if isinstance(error, LockLost) else self.loss()) from None
         except Conflict:
             sentence = "Another holder is upgrading the lock, and waits for this one: release it, and lock it again."
             raise Conflict(sentence, "conflict") from None
-        finally:
-            self._link.cancel(self.group, upgrading)
+        self.token, self.kind, self.wanted = token, _native.EXCLUSIVE, False
         return self._new_token()
-
-
-class Leadership(Grant):
-    election = True
-
-    def __init__(
-        self, link: Callable[[], Link], name: str, terms: Terms, value: Value, policy: Policy, priority: int
-    ) -> None:
-        super().__init__(link, [name], terms)
-        if priority and policy == "fifo":
-            raise invalid('The policy "fifo" ignores priorities: use "priority" or "preempt".')
-        data = encode_value(value)
-        self._campaign = _native.CampaignOptions(
-            policy=choice("policy", policy, get_args(Policy)),
-            priority=in_range("priority", priority, 0, 2**32 - 1),
-            value=data,
-            value_length=len(data),
-        )
-
-    def _acquire(self, wait_ms: int) -> Pending[Answer]:
-        self._campaign.wait_ms = wait_ms
-        return self._link.start(_native.campaign, self.group, self.name, self.number, ctypes.byref(self._campaign))
-
-    def _release(self, name: bytes) -> Pending[Answer]:
-        return self._link.start(_native.resign, self.group, name, self.token)
 
 
 class Token(int):
@@ -447,13 +404,17 @@ class Token(int):
         """lost() for threads. It also returns None after the timeout."""
         return self._grant.wait_lost(timeout)
 
+    def give_back(self) -> None:
+        """With `keep`: the lock goes back at the end of this block, so the next block gets a new token."""
+        self._grant.gives_back = True
+
     def __reduce__(self) -> tuple[type[int], tuple[int]]:
         return int, (int(self),)  # another process gets only the number
 
 
-def _convertible(token: Token) -> LockGrant:
+def _convertible(token: Token) -> Grant:
     grant = token.lease if isinstance(token, Token) else None
-    if not isinstance(grant, LockGrant) or grant.permits or len(grant.names) > 1:
+    if not isinstance(grant, Grant) or grant.kind not in (_native.EXCLUSIVE, _native.SHARED) or len(grant.names) > 1:
         raise invalid("Pass the Token of a single lock that this process holds.")
     if grant._ending:
         raise LockLost("The lock was released: convert it inside its block.", "not_holder")

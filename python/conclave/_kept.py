@@ -1,60 +1,68 @@
-"""Kept locks, and the cache that is built from them.
+"""Kept locks.
 
-A kept lock outlives its block, so it can't have a lease of its own. Those with equal terms share one.
+A kept lock outlives its block, so it can't have a lease of its own. Those with equal terms share one. The blocks of a
+kept lock also share its token, so only a Token object tells whose use is meant.
 """
 from __future__ import annotations
 
 import contextlib
 import functools
+import itertools
 import math
 import time
-from typing import AsyncIterator, Callable
+from typing import Any, Callable
 
-from . import _commits, _native, _reading, txn
-from ._connection import LEASES_MAX, Link, Operation
-from ._errors import Busy, Error, error_of, invalid
-from ._grants import Lease, LockGrant, Terms, Token, downgrade
+from . import _native
+from ._connection import LEASES_MAX, Link
+from ._errors import Error, UnknownOutcome, error_of, invalid
+from ._grants import Grant, Lease, Terms, Token
 from ._native import Answer
-from ._values import Key, Value, deadline_of, decode_text, to_ms
-from ._worker import Pending, Task, until, worker
+from ._values import decode_text, encode_text, to_ms
+from ._worker import Cancelled, Pending, Task, worker
 
-CACHED_MAX = 2048  # keys. The library has room for twice as many locks
-_LINGER_S = 2.0  # the library gives the last lock back before the lease ends, which avoids the lock-delay
-_RETRY_S = 0.01
+_REVIEW_S = 1.0
 
 
 class Keeper(Lease):
-    """The lease of kept locks. It ends when it can't have any."""
+    """The lease of kept locks. It ends when it has none, or when another lease needs its place."""
 
     def __init__(self, link: Link, name: bytes, terms: Terms) -> None:
         super().__init__(lambda: link, decode_text(name), terms)
         self.users: set[KeptGrant] = set()
+        self.used_at = 0.0
         self._link, self._key = link, (link.group_of(name), terms)
-        self._needed_until = 0.0
-        self._timer = 0
+        self._timer = worker.start_timer(time.monotonic() + _REVIEW_S, self._review)
         link.keepers[self._key] = self
-        link.before_close.add(self._close_if_unused)
-        worker.at_exit.add(self._close_if_unused)
+        link.before_close.add(self.close_if_unused)
+        worker.at_exit.add(self.close_if_unused)
         self.opening = Task(self._begin).start()
 
     @staticmethod
     def of(link: Link, name: bytes, terms: Terms) -> Keeper:
         key = link.group_of(name), terms
         keeper: Keeper | None = link.keepers.get(key)
-        if keeper and keeper.number and not keeper.alive:  # the library's message about it is still on its way
+        if keeper and keeper.number and not keeper.alive:  # the library's notice is still on its way
             keeper._lose(keeper.loss())
+        if key not in link.keepers:  # terms that change with each block leave empty leases behind
+            for recent in list(itertools.islice(reversed(link.keepers.values()), 2, 10)):
+                recent._review()
         return link.keepers.get(key) or Keeper(link, name, terms)
 
-    def leave(self, user: KeptGrant, keep: float) -> None:
-        self.users.discard(user)
-        self._needed_until = max(self._needed_until, time.monotonic() + keep + _LINGER_S)
-        worker.stop_timer(self._timer)
-        if not self.users and self._needed_until < math.inf:
-            self._timer = worker.start_timer(self._needed_until, self._close_if_unused)
+    @property
+    def is_idle(self) -> bool:
+        return bool(self.number) and not self.users
 
-    def _close_if_unused(self) -> None:
+    def close_if_unused(self) -> None:
         if all(user._ending for user in self.users):
             self.opening.cancel()
+            self._close()
+
+    def _review(self) -> None:
+        if self._link.keepers.get(self._key) is not self:  # it was closed when the timer was due already
+            return
+        worker.stop_timer(self._timer)
+        self._timer = worker.start_timer(time.monotonic() + _REVIEW_S, self._review)
+        if self.is_idle and not self._link.call(_native.lease_locks, self.group, self.number):
             self._close()
 
     def _lose(self, error: Error) -> None:
@@ -66,21 +74,23 @@ class Keeper(Lease):
     def _close(self) -> Pending[Answer] | None:
         if self._link.keepers.get(self._key) is self:
             del self._link.keepers[self._key]
-        self._link.before_close.discard(self._close_if_unused)
-        worker.at_exit.discard(self._close_if_unused)
+        self._link.before_close.discard(self.close_if_unused)
+        worker.at_exit.discard(self.close_if_unused)
+        worker.stop_timer(self._timer)
         return super()._close()
 
 
-class KeptGrant(LockGrant):
+class KeptGrant(Grant):
     """One use of a kept lock."""
 
-    def __init__(self, link: Callable[[], Link], name: str, terms: Terms, keep: float) -> None:
-        super().__init__(link, [name], terms)
-        self.keep_ms = _native.FOREVER if keep == math.inf else to_ms("keep", keep, 0.001)
-        self._keep, self._terms = keep, terms._replace(on_lost=None)
+    counts = True  # towards the limit of such uses
+
+    def __init__(self, link: Callable[[], Link], name: str, terms: Terms, kind: int, keep: float) -> None:
+        keep_ms = _native.FOREVER if keep == math.inf else to_ms("keep", keep, 0.001)
+        super().__init__(link, [name], terms, kind=kind, keep_ms=keep_ms, on_wanted=_native.ON_WANTED)
+        self._terms = terms._replace(on_lost=None)
         self._keeper: Keeper | None = None
-        self._acquiring: Operation | None = None
-        self._released = False
+        self._open_writes = 0
 
     def detach(self) -> None:
         raise invalid("A kept lock shares its lease with others, so it cannot be detached: leave out keep.")
@@ -88,100 +98,70 @@ class KeptGrant(LockGrant):
     def note_keys(self) -> None:
         raise invalid("Keys cannot end with a kept lock: leave out keep, or use Client.lease() for them.")
 
+    # The token.
+
+    @property
+    def has_successor(self) -> bool:
+        """This use has ended, and another one has its token."""
+        users = [user for keeper in self._link.keepers.values() for user in keeper.users if user.alive]
+        return not self.alive and any((user.name, user.token) == (self.name, self.token) for user in users)
+
+    def fence(self, token: int) -> int:
+        """The library follows the writes that it has got. This one may wait for a turn, or use another client."""
+        if self._ending:
+            return _native.VOID_TOKEN
+        if write := worker.running:
+            self._open_writes += 1
+            write.then(functools.partial(self._written, write))
+        return token
+
+    def _written(self, write: Task[Any]) -> None:
+        self._open_writes -= not isinstance(write.error, (Cancelled, UnknownOutcome))
+
+    # The beginning and the end.
+
     async def _open(self) -> None:
         link = self._link = self._get_link()
         await link.connect()
         self._lost, self.group = None, link.group_of(self.name)
-        keeper = Keeper.of(link, self.name, self._terms)
-        if len(keeper.users) >= LEASES_MAX:
+        if self.counts and link.kept_uses[self.group] >= LEASES_MAX:
             raise error_of(_native.LIMIT)
-        self._keeper = keeper
+        keeper = self._keeper = Keeper.of(link, self.name, self._terms)
         keeper.users.add(self)
+        link.kept_uses[self.group] += self.counts
         link.on_close.add(self._on_close)
         await keeper.opening
         keeper.check()
         self.number = keeper.number
 
-    def _acquire(self, wait_ms: int) -> Operation:
-        self._acquiring = super()._acquire(wait_ms)
-        return self._acquiring
-
-    def stop_keeping(self) -> None:
-        self._link.call(_native.give_back, self.group, self.name, self.number)
+    def _release(self) -> int:
+        """Ends the use at once, and returns the status. The next one gets its token only if all its writes are over."""
+        number, self.number = self.number, 0
+        if not number or not self._use.id:
+            return 0
+        if not self.finished or self.gives_back or self._open_writes or self._lost:
+            self._link.call(_native.give_back, self.group, self.name, number)
+        return int(self._link.call(_native.grant_release, self.group, self._use, None, None))
 
     async def _give_back(self) -> None:
-        if self._upgrading and not self._upgrading.done:
-            return  # the library would take another reader for the one that upgrades; see _give_up()
-        release = self._release(self.name)
-        self._released = not release.done  # otherwise the library has refused it
-        if self._released:
-            await release
+        if status := self._release():
+            raise error_of(status)
 
     def _close(self) -> Pending[Answer] | None:
-        if self._keeper:
-            self._keeper.leave(self, self._keep)
+        with contextlib.suppress(Error):  # the client is closed
+            self._release()
+        keeper, self._keeper = self._keeper, None
+        if keeper:
+            keeper.users.discard(self)
+            keeper.used_at = time.monotonic()
+            self._link.kept_uses[self.group] -= self.counts
             self._link.on_close.discard(self._on_close)
-        self._keeper = None
         return super()._close()
 
-    def _give_up(self, number: int, revoke: bool) -> None:
-        """The lease goes on, so a wait must be cancelled, and a use must be released."""
-        last, self._acquiring = self._upgrading or self._acquiring, None
-        # Under a lost lease, a release would end the grant for the other readers too.
-        if last is None or self._released or not self._link.remaining_ms(self.group, number):
-            return
-        self._link.cancel(self.group, last)
-        last.then(functools.partial(self._release_late, last, number))
 
-    def _release_late(self, last: Operation, lease: int) -> None:
-        token = self.token if last is self._upgrading else 0
-        with contextlib.suppress(Error):
-            token = last.result().token
-        with contextlib.suppress(Error):  # the client is closed
-            if token and self._lost:
-                self._link.call(_native.give_back, self.group, self.name, lease)
-            if token and self._link.start(_native.release, self.group, self.name, token, lease).done:
-                worker.start_timer(time.monotonic() + _RETRY_S, functools.partial(self._release_late, last, lease))
-
-
-# The cache. A value is valid for the token under which it was read.
-
-
-@contextlib.asynccontextmanager
-async def _locked(link: Link, name: str, shared: bool, wait: float | None, ttl: float) -> AsyncIterator[Token]:
-    grant = KeptGrant(lambda: link, name, Terms(ttl), math.inf)
-    grant.shared, grant.wait = shared, wait
-    deadline = deadline_of("wait", wait)
-    turn = link.cache_turns.take()
-    try:
-        if not await until(turn, deadline):
-            raise Busy("Too many other calls of the cache are waiting: pass a longer `wait`.", "wait_timeout")
-        token = await grant.begin()
-        if not shared:
-            grant.stop_keeping()  # no reader of this client may get the writer's token
-        yield token
-    finally:
-        grant.end().then(functools.partial(link.cache_turns.leave, turn))
-
-
-async def get_cached(link: Link, name: str, *, wait: float | None = None, ttl: float = 5) -> Key | None:
-    """Like get(), but needs no packet until a client calls put_cached(). `wait` and `ttl` are those of its lock."""
-    async with _locked(link, name, True, wait, ttl) as token:
-        read_under, key = link.cached.pop(name, (0, None))
-        if read_under != token:
-            key = await _reading.get(link, name)
-            with contextlib.suppress(Error):
-                # The program may have kept this lock exclusively. Its next write must not get the same token.
-                await downgrade(link, token)
-                read_under = int(token)
-        link.cached[name] = read_under, key
-        if len(link.cached) > CACHED_MAX:
-            del link.cached[next(iter(link.cached))]
-        return key
-
-
-async def put_cached(link: Link, name: str, value: Value | None, *, wait: float | None = None, ttl: float = 5) -> int:
-    """Empties all caches of a key, and writes it. The value None deletes it. Returns the revision."""
-    action = txn.delete(name) if value is None else txn.put(name, value)
-    async with _locked(link, name, False, wait, ttl) as token:
-        return (await _commits.commit(link, [token], [action])).revision
+def use_of(name: str, token: object) -> KeptGrant | None:
+    """The use that a Token stands for, if an open client of this process has got it for this name with `keep`."""
+    use = token.lease if isinstance(token, Token) else None
+    if not isinstance(use, KeptGrant) or use._process != worker.process or not use._link.groups:
+        return None
+    return use if (use.name, use.present_token()) == (encode_text(name), token) else None

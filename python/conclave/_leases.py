@@ -53,8 +53,7 @@ async def renew_leases(link: Link, leases: Iterable[int]) -> list[int]:
             batch = all_of_group[first : first + _native.KEEPALIVE_MAX]
             numbers = (ctypes.c_uint64 * len(batch))(*(_locate(link, lease)[1] for lease in batch))
             answer = await link.request(_native.lease_keepalive_many, group, numbers, len(batch))
-            renewed = answer.renewed_high << 64 | answer.renewed_low
-            gone += [lease for i, lease in enumerate(batch) if not renewed >> i & 1]
+            gone += [lease for i, lease in enumerate(batch) if not answer.renewed >> i & 1]
     return gone
 
 
@@ -99,7 +98,5 @@ async def leases(link: Link) -> list[LeaseInfo]:
     return [
         LeaseInfo(LeaseId(number, group), remaining_ms / 1000, ttl_ms / 1000, delay_ms / 1000, claims, keys)
         for group in range(link.groups)
-        for _, _, number, remaining_ms, ttl_ms, delay_ms, claims, keys in await list_pages(
-            link, _native.lease_list, group
-        )
+        for number, remaining_ms, ttl_ms, delay_ms, claims, keys in await list_pages(link, _native.lease_list, group)
     ]

@@ -1,17 +1,20 @@
-"""The C library through ctypes, and the format of its messages (python/mailbox.c)."""
+"""The C library through ctypes: its structs, its functions, and its completion queue."""
 from __future__ import annotations
 
 import ctypes
-import struct
-from ctypes import c_bool, c_char_p, c_int, c_int64, c_size_t, c_uint8, c_uint16, c_uint32, c_uint64, c_void_p
+import functools
+from ctypes import POINTER, c_bool, c_char_p, c_int, c_int64, c_size_t, c_uint8, c_uint16, c_uint32, c_uint64, c_void_p
 from pathlib import Path
 from typing import Any, NamedTuple
 
-library = ctypes.CDLL(str(Path(__file__).with_name("_conclave.so")))
+_PATH = str(Path(__file__).with_name("_conclave.so"))
+library = ctypes.CDLL(_PATH)
 FOREVER = 2**64 - 1
 ERROR_BYTES = 256
 ALL_MAX = 16
-FORCED, LIMIT = 24, 66  # statuses
+NOT_HOLDER, FORCED, LIMIT = 6, 24, 66  # statuses
+EXCLUSIVE, SHARED, PERMIT, LEADERSHIP = range(4)
+VOID_TOKEN = 1  # no grant has it
 KEEPALIVE_MAX = 128
 PUT_ANY, PUT_CREATE, PUT_REPLACE, PUT_SEQUENTIAL = range(4)
 OP_PUT, OP_DELETE, OP_ADD, OP_RAISE, OP_GET, OP_RANGE = 13, 14, 15, 20, 70, 71
@@ -30,145 +33,137 @@ class Sized(ctypes.Structure):
         super().__init__(size=ctypes.sizeof(self), **fields)
 
 
-def _fields(**types: Any) -> list[tuple[str, Any]]:
-    return list(types.items())
+_TYPES: dict[str, Any] = dict(bool=c_bool, int=c_int, u8=c_uint8, u16=c_uint16, u32=c_uint32, u64=c_uint64, i64=c_int64)
+_TYPES.update(size=c_size_t, pointer=c_void_p, text=c_char_p, char=ctypes.c_char)
+
+
+def _fields(declaration: str) -> list[tuple[str, Any]]:
+    """From "TYPE NAME NAME; TYPE* NAME". A type is one of _TYPES, or a struct of this module."""
+    fields = []
+    for word, *names in map(str.split, declaration.split(";")):
+        kind = _TYPES.get(word.rstrip("*")) or globals()[word.rstrip("*")]
+        fields += [(name, POINTER(kind) if word.endswith("*") else kind) for name in names]
+    return fields
+
+
+# Structs that the package fills in. A test compares all structs with the headers.
 
 
 class Options(Sized):
     _fields_ = _fields(
-        endpoints=c_char_p,
-        cluster=c_uint64,
-        name=c_char_p,
-        group=c_uint32,
-        groups=c_uint32,
-        timeout_ms=c_uint32,
-        operations=c_uint32,
-        leases=c_uint32,
-        locks=c_uint32,
-        watches=c_uint32,
-        on_notice=c_void_p,
-        on_taken=c_void_p,
-        context=c_void_p,
-        size=c_size_t,
-        background=c_uint32,
-        reserved=c_uint32,
-        credentials=c_char_p,
-        accept_open=c_uint32,
+        "text endpoints; u64 cluster; text name; u32 group groups timeout_ms operations leases locks watches;"
+        "pointer on_notice on_taken context; size size; u32 background reserved; text credentials; u32 accept_open"
     )
 
 
 class LeaseOptions(Sized):
     _fields_ = _fields(
-        ttl_ms=c_uint64,
-        margin_ms=c_uint64,
-        delay_ms=c_uint32,
-        on_lost=c_void_p,
-        context=c_void_p,
-        size=c_size_t,
-        note=c_char_p,
-        program=c_char_p,
-        process=c_uint32,
+        "u64 ttl_ms margin_ms; u32 delay_ms; pointer on_lost context; size size; text note program; u32 process"
     )
 
 
-class LockOptions(Sized):
+class GrantOptions(Sized):
     _fields_ = _fields(
-        wait_ms=c_uint64, keep_ms=c_uint64, on_wanted=c_void_p, context=c_void_p, size=c_size_t, shared=c_uint32
-    )
-
-
-class CampaignOptions(Sized):
-    _fields_ = _fields(
-        policy=c_int, priority=c_uint32, wait_ms=c_uint64, value=c_char_p, value_length=c_uint32, size=c_size_t
+        "size size; u64 lease wait_ms; int kind; u32 permits; pointer on_lost context on_wanted; u64 keep_ms;"
+        "text* more_names; u32 more_count; int policy; u32 priority value_length; text value"
     )
 
 
 class PutOptions(Sized):
-    _fields_ = _fields(how=c_int, version=c_uint64, lease=c_uint64, size=c_size_t)
+    _fields_ = _fields("int how; u64 version lease; size size")
 
 
 class WatchOptions(Sized):
-    _fields_ = _fields(
-        space=c_int,
-        name=c_char_p,
-        prefix=c_bool,
-        start=c_uint64,
-        on_event=c_void_p,
-        on_end=c_void_p,
-        context=c_void_p,
-        size=c_size_t,
-    )
+    _fields_ = _fields("int space; text name; bool prefix; u64 start; pointer on_event on_end context; size size")
 
 
 class KeyWatchOptions(Sized):
     _fields_ = _fields(
-        size=c_size_t,
-        name=c_char_p,
-        name_length=c_size_t,
-        prefix=c_uint32,
-        present=c_uint32,
-        start=c_uint64,
-        buffer=c_void_p,
-        buffer_bytes=c_size_t,
-        on_event=c_void_p,
-        on_end=c_void_p,
-        context=c_void_p,
+        "size size; text name; size name_length; u32 prefix present; u64 start; pointer buffer; size buffer_bytes;"
+        "pointer on_event on_end context"
     )
 
 
 class Request(Sized):
     _fields_ = _fields(
-        size=c_size_t,
-        operation=c_uint32,
-        mode=c_uint16,
-        space=c_uint16,
-        name=c_char_p,
-        name_length=c_size_t,
-        value=c_char_p,
-        value_length=c_size_t,
-        txn=c_void_p,
-        count=c_uint32,
-        endpoint=c_uint32,
-        lease=c_uint64,
-        version=c_uint64,
-        number=c_int64,
+        "size size; u32 operation; u16 mode space; text name; size name_length; text value; size value_length;"
+        "pointer txn; u32 count endpoint; u64 lease version; i64 number"
     )
 
 
 class Scan(Sized):
     _fields_ = _fields(
-        size=c_size_t,
-        start=c_char_p,
-        start_length=c_size_t,
-        end=c_char_p,
-        end_length=c_size_t,
-        most=c_uint32,
-        after=c_uint16,
-        names_only=c_uint16,
+        "size size; text start; size start_length; text end; size end_length; u32 most; u16 after names_only"
     )
 
 
 class Step(ctypes.Structure):
     _fields_ = _fields(
-        kind=c_uint8,
-        flags=c_uint8,
-        tag=c_uint8,
-        reserved=c_uint8 * 5,
-        name=c_char_p,
-        name_length=c_size_t,
-        value=c_char_p,
-        value_length=c_size_t,
-        number=c_uint64,
-        amount=c_uint64,
+        "u8 kind flags tag; text name; size name_length; text value; size value_length; u64 number amount"
     )
 
 
 class Txn(ctypes.Structure):
-    _fields_ = _fields(status=c_int, counts=c_uint32, length=c_uint32, bytes=c_uint64 * 128)
+    _fields_ = [*_fields("int status; u32 counts length"), ("bytes", c_uint64 * 128)]
 
 
-def _function(name: str, result: Any, *arguments: Any) -> Any:
-    function = library["conclave_" + name]
+# Structs that the library fills in.
+
+
+class Grant(ctypes.Structure):
+    _fields_ = _fields("pointer handle; u64 id token")
+
+
+class Claim(ctypes.Structure):
+    _fields_ = _fields("u64 claim lease token session since_ms; text mode; u32 permits priority")
+
+
+class Holder(ctypes.Structure):
+    _fields_ = _fields("text host user program note; u32 process")
+
+
+class Place(ctypes.Structure):
+    _fields_ = _fields("text name; Claim claim; Holder holder")
+
+
+class Lease(ctypes.Structure):
+    _fields_ = _fields("u64 lease remaining_ms; u32 ttl_ms delay_ms claims keys")
+
+
+class Entry(ctypes.Structure):
+    _fields_ = _fields(
+        "char* name value; u32 name_length value_length; u64 created modified version lease deadline_ms; u32 tag"
+    )
+
+
+class TxnResult(ctypes.Structure):
+    _fields_ = _fields("int status; u64 revision version sum; char* value; u32 value_length")
+
+
+class Result(ctypes.Structure):
+    _fields_ = _fields(
+        "int status; text table; u64 lease ttl_ms remaining_ms renewed_low renewed_high token index revision version;"
+        "u64 sum; bool ours succeeded; text name; char* value; u32 value_length listed; u64 count next; Claim* claims;"
+        "Lease* leases; pointer keys; TxnResult* results; pointer counters node traces; u64 round_trip_us;"
+        "pointer health; Place* places; Holder* holder; pointer release; Entry* entries; u64 time_ms; Grant grant;"
+        "text reason"
+    )
+
+
+class Event(ctypes.Structure):
+    _fields_ = _fields(
+        "int what space; char* name value; u32 value_length; u64 revision token version lease; u32 name_length"
+    )
+
+
+class Completion(ctypes.Structure):
+    _fields_ = _fields(
+        "int kind status; size context; Result* result; Event* event; text name; u64 lease revision; Grant grant"
+    )
+
+
+def _function(name: str, result: Any, *arguments: Any, source: ctypes.CDLL = library) -> Any:
+    function = source["conclave_" + name]
     function.restype, function.argtypes = result, arguments
     return function
 
@@ -181,17 +176,22 @@ def _part(name: str, *arguments: Any) -> Any:
     return _function("txn_" + name, None, c_void_p, *arguments)
 
 
-def _callback(name: str) -> int | None:
-    return ctypes.cast(library["conclave_mailbox_" + name], c_void_p).value
+def _of_grant(name: str, result: Any, *arguments: Any) -> Any:
+    """Like all other functions, it is called with the handle. But a grant knows its own."""
+    function = _function("grant_" + name, result, POINTER(Grant), *arguments)
+    return lambda _handle, *given: function(*given)
 
 
-ON_DONE, ON_EVENT, ON_END, ON_LOST, ON_TAKEN = map(_callback, ("done", "event", "end", "lost", "taken"))
-ON_WANTED = _callback("wanted")
+ON_DONE, ON_EVENT, ON_END, ON_LEASE_LOST, ON_GRANT_LOST, ON_WANTED = (
+    ctypes.cast(library["conclave_queue_" + name], c_void_p).value
+    for name in ("done", "event", "end", "lease_lost", "grant_lost", "wanted")
+)
+VERSION: str = _function("version", c_char_p)().decode()
 
-post = _function("mailbox_post", None, c_uint64, ctypes.py_object)
-take = _function("mailbox_take", c_size_t, c_void_p, c_int64)
-MESSAGE_BYTES: int = _function("mailbox_room", c_size_t)()
-VERSION: str = _function("mailbox_version", c_char_p)().decode()
+# From closing.c. A hit of the cache keeps the GIL, because it could take milliseconds to get it back.
+handles_close = _function("python_close", None, c_void_p)
+lease_remaining_ms = _function("python_remaining_ms", c_uint64, c_void_p, c_uint32, c_uint64)
+lock_kept = _function("python_kept", c_uint64, c_void_p, c_uint32, c_char_p, c_uint64, source=ctypes.PyDLL(_PATH))
 
 status_name = _function("status_name", c_char_p, c_int)
 status_sentence = _function("status_sentence", c_char_p, c_int)
@@ -201,10 +201,11 @@ group_of = _function("group_of_bytes", c_uint32, c_char_p, c_size_t, c_uint32)
 prefix_end = _function("prefix_end", c_size_t, c_char_p, c_size_t, c_char_p)
 name_end = _function("name_end", c_size_t, c_char_p, c_size_t, c_char_p)
 handles_open = _function("handles_open_v1", c_int, c_void_p, c_void_p, c_char_p)
-handles_close = _function("mailbox_close", None, c_void_p)
 handles_count = _function("handles_count", c_uint32, c_void_p)
 handles_at = _function("handles_at", c_void_p, c_void_p, c_uint32)
-lease_remaining_ms = _function("mailbox_remaining_ms", c_uint64, c_void_p, c_uint32, c_uint64)
+use_queue = _function("use_queue", None, c_void_p, c_void_p)
+abandon = _function("abandon", c_int, c_void_p, c_void_p)
+lease_locks = _function("lease_locks", c_uint32, c_void_p, c_uint64)
 lease_forget = _function("lease_forget", c_int, c_void_p, c_uint64)
 counter_name = _function("client_counter_name", c_char_p, c_uint32)
 counter = _function("client_counter", c_uint64, c_void_p, c_uint32)
@@ -225,15 +226,13 @@ lease_list = _start("lease_list_start", c_uint64)
 lease_holder = _start("lease_holder_start", c_uint64)
 lease_identities = _start("lease_identities_start", c_void_p, c_uint32)
 places = _start("places_start", c_bool, c_char_p, c_uint64)
-acquire_all = _start("lock_acquire_all_start", c_void_p, c_uint32, c_uint64, c_uint64)
-acquire = _start("lock_acquire_with_start_v1", c_char_p, c_uint64, c_void_p)
-cancel = _function("lock_cancel_with", c_int, c_void_p, c_void_p)
+acquire = _start("grant_acquire_start_v1", c_char_p, c_void_p)
+grant_token = _of_grant("token", c_uint64, c_uint32)
+grant_release = _of_grant("release_start", c_int, c_void_p, c_void_p)
+upgrade = _of_grant("upgrade_start", c_int, c_uint64, c_void_p, c_void_p)
+downgrade = _of_grant("downgrade_start", c_int, c_void_p, c_void_p)
 give_back = _function("lock_give_back", c_int, c_void_p, c_char_p, c_uint64)
-upgrade = _start("lock_upgrade_start", c_char_p, c_uint64, c_uint64, c_uint64)
-downgrade = _start("lock_downgrade_start", c_char_p, c_uint64, c_uint64)
-take_permit = _start("semaphore_acquire_start", c_char_p, c_uint32, c_uint64, c_uint64)
 release = _start("lock_release_under_start", c_char_p, c_uint64, c_uint64)
-campaign = _start("campaign_start_v1", c_char_p, c_uint64, c_void_p)
 proclaim = _start("proclaim_start", c_char_p, c_uint64, c_char_p, c_uint32)
 resign = _start("resign_start", c_char_p, c_uint64)
 leader = _start("leader_start", c_char_p)
@@ -268,17 +267,17 @@ queue = [_start(kind + "_queue_start", c_char_p, c_uint64) for kind in _KINDS]
 eventfd, eventfd_read, eventfd_write = library.eventfd, library.eventfd_read, library.eventfd_write
 eventfd_write.argtypes = c_int, c_uint64
 
-Item = tuple[Any, ...]  # of a list: a name, a value, and the numbers that mailbox.c gives its kind
+Item = tuple[Any, ...]  # of a list: see _items()
 
 
 class Answer(NamedTuple):
-    """A result, an event, or news about a lease."""
+    """The copy of a completion: a result, an event, or news about a lease or a grant."""
 
     items: list[Item]
-    name: bytes = b""
-    value: bytes = b""
     context: int = 0
     status: int = 0
+    name: bytes = b""
+    value: bytes = b""
     revision: int = 0
     token: int = 0
     lease: int = 0
@@ -290,9 +289,10 @@ class Answer(NamedTuple):
     sum: int = 0  # see signed()
     ttl_ms: int = 0
     remaining_ms: int = 0
-    renewed_low: int = 0
-    renewed_high: int = 0
+    renewed: int = 0  # a bit for each lease
     time_ms: int = 0
+    reason: bytes | None = None
+    grant: tuple[int, int] = (0, 0)  # its handle and id
     group: int = 0  # set by the receiver
 
 
@@ -300,17 +300,67 @@ def signed(number: int) -> int:
     return number - 2**64 if number >= 2**63 else number
 
 
-_RECORD = struct.Struct("=2HI")
-_NUMBERS = [struct.Struct(f"={count}Q") for count in range(17)]
+def _value(of: Any) -> bytes:
+    value: bytes = pointer[:length] if (length := of.value_length) and (pointer := of.value) else b""
+    return value
 
 
-def parse(data: bytes) -> Answer:
-    records, at = [], 0
-    while at < len(data):
-        count, name_length, value_length = _RECORD.unpack_from(data, at)
-        numbers = _NUMBERS[count].unpack_from(data, at + _RECORD.size)
-        name = at + _RECORD.size + 8 * count
-        value = name + name_length
-        at = value + value_length
-        records.append((data[name:value], data[value:at]) + numbers)
-    return Answer(records[1:], *records[0])
+def _holder(h: Holder) -> Item:
+    return h.host, h.user, h.program, h.note, h.process
+
+
+def _place(name: bytes, c: Claim, holder: Item | None) -> Item:
+    return name, c.claim, c.token, c.lease, c.mode, c.since_ms, c.permits, c.priority, holder
+
+
+def _entry(e: Entry) -> Item:
+    name = e.name[: e.name_length]
+    return name, _value(e), e.version, e.modified, e.lease, e.created, e.value_length, e.deadline_ms, e.tag
+
+
+def _items(r: Result) -> list[Item]:
+    if not (count := r.listed):
+        return [_holder(r.holder[0])] if r.holder else []
+    if r.entries:
+        return list(map(_entry, r.entries[:count]))
+    if r.results:
+        return [(b"", _value(a), a.status, a.version, a.revision, a.sum) for a in r.results[:count]]
+    if r.leases:
+        return [(e.lease, e.remaining_ms, e.ttl_ms, e.delay_ms, e.claims, e.keys) for e in r.leases[:count]]
+    if r.places:
+        return [_place(p.name, p.claim, _holder(p.holder)) for p in r.places[:count]]
+    return [_place(b"", claim, None) for claim in r.claims[:count]]
+
+
+def _result(context: int, r: Result) -> Answer:
+    grant, renewed = r.grant, r.renewed_high << 64 | r.renewed_low
+    first = context, r.status, b"", _value(r), r.revision, r.token, r.lease, r.version, r.ours or r.succeeded
+    rest = r.index, r.count, r.next, r.sum, r.ttl_ms, r.remaining_ms, renewed, r.time_ms, r.reason
+    return Answer(_items(r), *first, *rest, (grant.handle, grant.id))
+
+
+# One queue serves all handles. It has no descriptor, and begins empty in a child process.
+queue_of_all = c_void_p()
+if _function("queue_open", c_int, c_void_p)(ctypes.byref(queue_of_all)) != 0:
+    raise MemoryError("Cannot create the completion queue.")
+_DONE, _EVENT, _POST = 1, 2, 8  # kinds of completions
+_take = _function("queue_take", POINTER(Completion), c_void_p, c_uint64)
+# post(context, ignored): with its context bound, it can be the callback of a weak reference.
+post = functools.partial(_function("queue_post", None, c_void_p, c_void_p, ctypes.py_object), queue_of_all)
+
+
+def take(wait_ms: int) -> Answer | None:
+    """The next completion. Only one thread may call this."""
+    if not (pointer := _take(queue_of_all, wait_ms)):
+        return None
+    c = pointer[0]
+    if (kind := c.kind) == _POST:
+        return Answer([], c.context)
+    if kind == _DONE:
+        return _result(c.context, c.result[0])
+    if kind == _EVENT:
+        e = c.event[0]
+        return Answer(
+            [], c.context, 0, e.name[: e.name_length], _value(e), e.revision, e.token, e.lease, e.version, e.what
+        )
+    return Answer([], c.context, c.status, revision=c.revision, token=c.grant.token, grant=(c.grant.handle, c.grant.id))

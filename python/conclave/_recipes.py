@@ -15,7 +15,7 @@ from . import _keys, _reading, _native, txn
 from ._connection import Link
 from ._errors import Busy, Compacted, Conflict, Error, LockLost, NotFound, Unavailable, UnknownOutcome
 from ._events import Subscription
-from ._grants import AnyLease, LockGrant, Terms, lease_for
+from ._grants import AnyLease, Grant, Terms, lease_for
 from ._native import Answer
 from ._transactions import transaction
 from ._values import OMITTED, Omitted, Value, deadline_of, encode_text, given, in_int64, in_range, to_ms
@@ -287,8 +287,9 @@ async def wait_group(link: Link, group: str, count: int, *, wait: float | None =
 async def take_rate(link: Link, name: str, count: int, interval: float, *, wait: float | None = None) -> None:
     """Returns at most `count` times in any `interval`, for all clients together. Raises Busy after `wait`."""
     to_ms("interval", interval, 0.01)
-    permit = LockGrant(lambda: link, [name], Terms(interval))
-    permit.permits, permit.wait = in_range("count", count, 1, 65535), wait
+    count = in_range("count", count, 1, 65535)
+    permit = Grant(lambda: link, [name], Terms(interval), kind=_native.PERMIT, permits=count)
+    permit.wait = wait
     try:
         await permit.begin()
         await link.request(_native.lease_keepalive, permit.group, permit.number)  # the interval begins here

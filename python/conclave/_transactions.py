@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import contextlib
 import ctypes
+import dataclasses
 from typing import Iterable, Sequence, Union
 
 from . import _native, _reading, txn
@@ -23,12 +24,15 @@ def put_mode(if_exists: bool | None) -> int:
 def comparisons_of(part: Fence | Grant) -> list[Comparison]:
     """A token stands for all of its names."""
     if grant := grant_of(part):
-        return [(txn.leads if grant.election else txn.holds)(decode_text(name), grant.token) for name in grant.names]
+        token = grant.fence(grant.present_token())
+        return [(txn.leads if grant.election else txn.holds)(decode_text(name), token) for name in grant.names]
     if not isinstance(part, Comparison):
         raise TypeError(
             f"{part!r} is no comparison. Pass the Token of a lock or an election, txn.holds(name, token) "
             "for a token that is a plain number, or a comparison such as txn.version(name) == 3."
         )
+    if part.what == "lock" and isinstance(part.operand, Token):
+        return [dataclasses.replace(part, operand=part.operand._grant.fence(part.operand))]
     return [part]
 
 
@@ -129,7 +133,8 @@ def implied_by(actions: list[Action], compared: Sequence[Fence]) -> list[Grant]:
 def refusal_of(part: Fence | Grant, fence: Comparison) -> LockLost:
     if grant := grant_of(part):
         grant.taken(encode_name(fence.name), LockLost("The cluster has refused its token.", "stale_token"))
-    sentence = f"The token {int(fence.operand)} no longer holds {fence.name!r}, so nothing was changed: stop the work."
+    token = int(part.operand) if isinstance(part, Comparison) else grant.token if grant else 0
+    sentence = f"The token {token} no longer holds {fence.name!r}, so nothing was changed: stop the work."
     return LockLost(sentence, "stale_token")
 
 

@@ -1,8 +1,8 @@
 """The worker: one thread that runs all operations of the package, as coroutines.
 
-Only the worker changes connections, leases and watches. The program's threads merely post messages to it and wait
-(_waiting.py), so they hold no mutex. A signal handler or a destructor can therefore interrupt them anywhere, and
-can call the package itself. Handlers never run on the worker.
+It takes the library's completions from their queue, and only it changes connections, leases and watches. The
+program's threads merely post to that queue and wait (_waiting.py), so they hold no mutex. A signal handler or a
+destructor can therefore interrupt them anywhere, and can call the package itself. Handlers never run on the worker.
 
 The worker is a thread of the system, even if gevent or eventlet have patched `threading`. So code that runs on it
 must not use that module, sleep or wait.
@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import _thread
 import collections
-import ctypes
 import functools
 import heapq
 import importlib
@@ -56,7 +55,7 @@ class Pending(Generic[T]):
 
     def __init__(self) -> None:
         self.done = False
-        self._error: BaseException | None = None
+        self.error: BaseException | None = None
         self._callbacks: dict[Callback, None] = {}
 
     def resolve(self, value: T) -> None:
@@ -66,7 +65,7 @@ class Pending(Generic[T]):
 
     def fail(self, error: BaseException) -> None:
         if not self.done:
-            self._error = error
+            self.error = error
             self._finish()
 
     def _finish(self) -> None:
@@ -84,8 +83,8 @@ class Pending(Generic[T]):
         self._callbacks.pop(callback, None)
 
     def result(self) -> T:
-        if self._error is not None:
-            raise self._error
+        if self.error is not None:
+            raise self.error
         return self._value
 
     def __await__(self) -> Generator[Pending[T], None, T]:
@@ -122,6 +121,7 @@ class Task(Pending[T]):
         if self.done:
             return
         self._awaited = None
+        outer, worker.running = worker.running, self
         try:
             self._coroutine = self._coroutine or self._work()
             awaited = self._coroutine.throw(error) if error else self._coroutine.send(None)
@@ -132,6 +132,7 @@ class Task(Pending[T]):
         else:
             self._awaited = awaited
             awaited.then(self._step)
+        worker.running = outer
 
 
 async def until(pending: Pending[Any], deadline: float | None) -> bool:
@@ -159,6 +160,7 @@ class Worker:
         self.process = os.getpid()
         self.ready: collections.deque[Callback] = collections.deque()
         self.at_exit: set[Callback] = set()
+        self.running: Task[Any] | None = None
         self._thread: dict[str, int] = {}
         self._receivers: dict[int, Callable[[Answer], object]] = {}
         self._posted: dict[int, Callback] = {}
@@ -203,7 +205,7 @@ class Worker:
     # For the worker itself.
 
     def register(self, receiver: Callable[[Answer], object]) -> int:
-        """Returns the context for callbacks of the library whose messages go to `receiver`."""
+        """Returns the context for callbacks of the library whose completions go to `receiver`."""
         context = next(self._numbers)
         self._receivers[context] = receiver
         return context
@@ -226,7 +228,7 @@ class Worker:
 
     def _wait_ms(self) -> int:
         if not self._deadlines:
-            return -1
+            return _native.FOREVER
         return math.ceil(min(max(self._deadlines[0][0] - time.monotonic(), 0), 3600) * 1000)
 
     def _deliver(self, answer: Answer) -> None:
@@ -236,11 +238,12 @@ class Worker:
             self.unregister(answer.context)
             callback()
 
-    def _turn(self, room: ctypes.Array[ctypes.c_char]) -> None:
+    def _turn(self) -> None:
+        """A coroutine that awaits a completion goes on before anything else runs, so no cancellation comes between."""
         while self.ready:
             self.ready.popleft()()
-        if length := _native.take(room, self._wait_ms()):
-            self._deliver(_native.parse(ctypes.string_at(room, length)))
+        if answer := _native.take(self._wait_ms()):
+            self._deliver(answer)
         while self._deadlines and self._deadlines[0][0] <= time.monotonic():
             if callback := self._timers.pop(heapq.heappop(self._deadlines)[1], None):
                 self.ready.append(callback)
@@ -249,10 +252,9 @@ class Worker:
         # Each caller that finds no worker starts one, because any of them may be interrupted. The first one stays.
         if self._thread.setdefault("id", thread_id()) != thread_id():
             return
-        room = ctypes.create_string_buffer(_native.MESSAGE_BYTES)
         while True:
             try:
-                self._turn(room)
+                self._turn()
             except Exception:  # all other operations depend on this thread
                 traceback.print_exc()
 

@@ -11,13 +11,13 @@ from __future__ import annotations
 import functools
 from typing import TYPE_CHECKING, Any, Callable, Coroutine, Generic, Optional, TypeVar
 
-from . import _claims, _commits, _connection, _grants, _kept, _keys, _leases, _reading, _recipes, _transactions
+from . import _cache, _claims, _commits, _connection, _grants, _keys, _leases, _reading, _recipes, _transactions
 from ._base import BaseClient, documented_as
 from ._connection import Link
 from ._events import Events, Leaders, Stream
 from ._grants import Lease, Token
 from ._hold import AsyncHold
-from ._values import Event, Leader, Name, Space
+from ._values import Event, Key, Leader, Name, Space
 from ._waiting import suspend
 from ._worker import T
 
@@ -98,6 +98,12 @@ class Client(BaseClient[AsyncHold[Token], AsyncHold[Lease]]):
         """Follows the leader of an election."""
         return Observer(Leaders(self._connection.link, name))
 
+    async def get_cached(self, /, name: str, *, wait: float | None = None, ttl: float = 5) -> Key | None:
+        """Like get(), but needs no packet until a client calls put_cached(). `wait` and `ttl` are those of its lock."""
+        if not _cache.is_time_to_yield() and (entry := _cache.look_up(self._connection.present, name, wait, ttl)):
+            return entry.key
+        return await suspend(lambda: _cache.get_cached(self._connection.link(), name, wait, ttl))
+
     get = _awaiting(_reading.get)
     keys = _awaiting(_reading.keys)
     scan = _awaiting(_reading.scan)
@@ -140,8 +146,7 @@ class Client(BaseClient[AsyncHold[Token], AsyncHold[Lease]]):
 
     upgrade = _awaiting(_grants.upgrade)
     downgrade = _awaiting(_grants.downgrade)
-    get_cached = _awaiting(_kept.get_cached)
-    put_cached = _awaiting(_kept.put_cached)
+    put_cached = _awaiting(_cache.put_cached)
 
     set_latch = _awaiting(_recipes.set_latch)
     count_down = _awaiting(_recipes.count_down)

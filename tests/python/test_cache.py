@@ -1,0 +1,129 @@
+"""The cache: what a hit costs, where it is safe, and keys that are blocked."""
+import asyncio
+import contextlib
+import os
+import time
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+
+from support import run_program, soon
+
+import conclave
+
+
+class Cache(unittest.IsolatedAsyncioTestCase):
+    def setUp(self):
+        asyncio.get_event_loop().set_debug(False)
+        self.name = self.id()
+        self.client = self.enterContext(conclave.Client())
+        self.tasks = self.enterContext(contextlib.closing(conclave.aio.Client()))
+        self.client.put_cached(self.name, "old")
+
+    async def test_a_hit_takes_a_tenth_of_a_get(self):
+        async def cost(read, count):
+            cpu, began = time.process_time(), time.monotonic()
+            for _ in range(count):
+                if asyncio.iscoroutine(key := read(self.name)):
+                    await key
+            return (time.process_time() - cpu) / count, (time.monotonic() - began) / count
+
+        for client in (self.client, self.tasks):
+            hits, gets = zip(*[(await cost(client.get_cached, 256), await cost(client.get, 32)) for _ in range(6)])
+            for hit, get in zip(zip(*hits), zip(*gets)):
+                self.assertLess(min(hit), min(get) / 10)
+
+    def test_a_hit_refuses_wrong_arguments_too(self):
+        self.client.get_cached(self.name)
+        self.assertRaises(conclave.InvalidArgument, self.client.get_cached, self.name, wait=-1)
+        self.assertRaisesRegex(TypeError, "ttl", self.client.get_cached, self.name, ttl=[])
+        self.assertRaisesRegex(TypeError, "str", self.client.get_cached, [self.name])
+
+    def test_hits_beside_close(self):
+        def read(client):
+            with self.assertRaises(conclave.Error):
+                while client.get_cached(self.name).value == b"old":
+                    pass
+
+        for _ in range(5):
+            with ThreadPoolExecutor(2) as pool, conclave.Client() as client:
+                client.get_cached(self.name)
+                readers = [pool.submit(read, client) for _ in range(2)]
+            self.assertEqual([reader.result() for reader in readers], [None, None])
+
+    def test_a_child_has_no_hits_of_its_parent(self):
+        self.client.get_cached(self.name)
+        written, tell = os.pipe()
+        if (child := os.fork()) == 0:
+            value = None
+            try:
+                os.read(written, 1)
+                value = self.client.get_cached(self.name).value
+            finally:
+                os._exit(value != b"new")
+        self.client.put_cached(self.name, "new")
+        os.write(tell, b"!")
+        self.assertEqual(os.waitpid(child, 0)[1], 0)
+
+    def test_a_loop_of_hits_lets_others_run(self):
+        run_program(
+            """
+            import asyncio, conclave
+            async def main(client):
+                await client.put_cached("polled", "old")
+                await client.get_cached("polled")
+                writer = asyncio.create_task(client.put_cached("polled", "new"))
+                while (await client.get_cached("polled")).value == b"old":
+                    pass
+                await writer
+            asyncio.run(main(conclave.aio.Client()))
+
+            import gevent.monkey
+            gevent.monkey.patch_all(ssl=False)
+            client = conclave.Client()
+            client.get_cached("polled")
+            writer = gevent.spawn(client.put_cached, "polled", None)
+            while client.get_cached("polled"):
+                pass
+            writer.get()
+            """
+        )
+
+    async def test_a_blocked_key_does_not_stop_the_others(self):
+        await self.tasks.get_cached("calm")
+        with self.client.lock(self.name):
+            readers = asyncio.gather(*(self.tasks.get_cached(self.name) for _ in range(600)))
+            writers = asyncio.gather(*(self.tasks.put_cached(self.name, "old") for _ in range(600)))
+            await asyncio.sleep(0)
+            for other in ("calm", "not read yet"):
+                self.assertIsNone(await asyncio.wait_for(self.tasks.get_cached(other), 10))
+            await asyncio.wait_for(self.tasks.put_cached("calm", "written"), 10)
+            writers.cancel()
+            await asyncio.gather(writers, return_exceptions=True)
+        self.assertEqual({key.value for key in await readers}, {b"old"})
+
+    async def test_all_waiting_readers_get_in_before_the_next_writer(self):
+        writer = self.client.lock(self.name)
+        with writer:
+            readers = asyncio.gather(*(self.tasks.get_cached(self.name) for _ in range(600)))
+            await asyncio.sleep(0)
+            self.assertTrue(soon(lambda: self.client.waiters(self.name)))
+            following = asyncio.get_running_loop().run_in_executor(None, writer.acquire)
+            self.assertTrue(soon(lambda: len(self.client.waiters(self.name)) == 2))
+        await asyncio.wait_for(asyncio.gather(readers, following), 20)
+        writer.release()
+
+    async def test_each_reader_has_its_own_time_to_wait(self):
+        with self.client.lock(self.name):
+            first, patient = (asyncio.create_task(self.tasks.get_cached(self.name)) for _ in range(2))
+            for wait in (0, 0.05):
+                with self.assertRaises(conclave.Busy):
+                    await self.tasks.get_cached(self.name, wait=wait)
+                with self.assertRaises(conclave.Busy):
+                    await self.tasks.put_cached(self.name, "new", wait=wait)
+            first.cancel()
+            await asyncio.wait([first])
+        self.assertEqual((await patient).value, b"old")
+        with self.client.lock(self.name):
+            with self.assertRaises(asyncio.TimeoutError):
+                await asyncio.wait_for(self.tasks.get_cached(self.name), 0.05)
+            self.assertTrue(soon(lambda: not self.client.waiters(self.name)))

@@ -1,0 +1,159 @@
+"""A kept lock promises all that an ordinary one does, although its blocks share a token and a lease."""
+import asyncio
+import contextlib
+import math
+import threading
+import unittest
+from unittest import mock
+
+from support import cli, frozen_cluster, soon
+
+import conclave
+from conclave import _connection, _kept, txn
+from conclave._worker import worker
+
+
+class Uses(unittest.IsolatedAsyncioTestCase):
+    def setUp(self):
+        self.name = "{%s}" % self._testMethodName
+        self.a, self.b = self.enterContext(conclave.Client()), self.enterContext(conclave.Client())
+        self.tasks = self.enterContext(contextlib.closing(conclave.aio.Client()))
+
+    def kept(self, client, **options):
+        return client.lock(self.name, **{"keep": math.inf, "ttl": 600, "wait": 30, **options})
+
+    def use(self, client, **options):
+        with self.kept(client, **options) as token:
+            return token
+
+    def test_a_stale_token_fences_nothing(self):
+        stale = self.use(self.a)
+        with self.kept(self.a) as token:
+            self.assertEqual(token, stale)
+            for client in (self.a, self.b):
+                for fence in (stale, txn.holds(self.name, stale)):
+                    for value in ("small", bytes(2000)):
+                        with self.assertRaisesRegex(conclave.LockLost, f"token {stale} "):
+                            client.put(self.name, value, if_token=fence)
+                    self.assertFalse(client.transaction([fence]))
+            self.assertEqual(self.a.put(self.name, "", if_token=token).version, 1)
+        self.assertEqual(self.use(self.a), token)
+
+    def test_a_stale_token_ends_nothing(self):
+        stale = self.use(self.a)
+        with self.kept(self.a) as token:
+            for client in (self.a, self.b):
+                self.assertRaises(conclave.LockLost, client.release, self.name, stale)
+                with contextlib.suppress(conclave.LockLost):
+                    client.force_release(self.name, stale)
+            self.assertTrue(token.held and self.b.check_token(self.name, token))
+        self.assertEqual(self.b.force_release(self.name, token), 1)  # the lock is only kept
+
+    def test_a_token_releases_its_own_use_and_a_number_all_uses(self):
+        with self.assertRaises(conclave.LockLost), self.kept(self.a, shared=True) as other:
+            with self.assertRaises(conclave.LockLost), self.kept(self.a, shared=True) as own:
+                self.a.release(self.name, own)
+            held = other.held, self.b.check_token(self.name, other)
+            self.a.release(self.name, int(other))
+            self.assertEqual(other.wait_lost(30).status, "forced")
+        self.assertEqual(held, (True, True))
+
+    def test_an_exception_gives_the_lock_back(self):
+        lock = self.kept(self.a)
+        with self.assertRaises(TimeoutError), lock as first:
+            raise TimeoutError
+        with self.assertRaises(TimeoutError):
+            second = lock.acquire()
+            try:
+                raise TimeoutError
+            finally:
+                lock.release()
+        with lock as third:
+            third.give_back()
+        try:
+            raise TimeoutError
+        except TimeoutError:  # it has nothing to do with these blocks
+            fourth, fifth = self.use(self.a), self.use(self.a)
+        self.assertTrue(first < second < third < fourth == fifth)
+
+    async def test_a_cancellation_gives_the_lock_back(self):
+        with self.assertRaises(asyncio.CancelledError):
+            async with self.kept(self.tasks) as token:
+                asyncio.current_task().cancel()
+                await asyncio.sleep(30)
+        self.assertGreater(self.use(self.tasks), token)
+
+    async def test_a_write_that_outlasts_its_block_gives_the_lock_back(self):
+        await self.tasks.get(self.name)
+        for holder in (self.tasks, self.a):
+            for cancels in (False, True):
+                self.use(holder)
+                with frozen_cluster(), self.kept(holder) as token:
+                    write = asyncio.create_task(self.tasks.put(self.name, bytes(100000), if_token=token))
+                    await asyncio.sleep(0)
+                    if cancels:
+                        write.cancel()
+                        await asyncio.wait([write])
+                self.assertGreater(self.use(holder), token)
+                await asyncio.gather(write, return_exceptions=True)
+
+    async def test_waiting_readers_get_in_together(self):
+        async def read():
+            async with self.kept(self.tasks, shared=True) as token:
+                return token
+
+        self.use(self.tasks)
+        with self.kept(self.a, keep=0):
+            readers = asyncio.gather(*(read() for _ in range(40)))
+            await asyncio.sleep(0)
+            self.assertTrue(soon(lambda: self.b.waiters(self.name)))
+            writer = asyncio.get_running_loop().run_in_executor(None, self.use, self.b)
+            self.assertTrue(soon(lambda: len(self.b.waiters(self.name)) == 2))
+        self.assertLess(max(await readers), await writer)
+
+    def test_the_end_of_a_block_asks_the_library(self):
+        with mock.patch.object(_connection.Link, "tell_taken"), conclave.Client() as deaf:
+            with self.assertRaises(conclave.LockLost), self.kept(deaf):
+                self.b.force_release(self.name)
+                self.assertTrue(soon(lambda: deaf.counters()["taken"]))
+
+    async def test_a_token_stands_for_the_upgrade_that_nobody_has_awaited(self):
+        gate = threading.Lock()
+        reader = self.kept(self.b, keep=0, shared=True).acquire()
+        async with self.kept(self.tasks, shared=True) as token:
+            upgrade = asyncio.create_task(self.tasks.upgrade(token))
+            await asyncio.sleep(0)
+            self.assertTrue(soon(lambda: self.a.waiters(self.name)))
+            with gate:  # the worker gets the cancellation when the upgrade has succeeded
+                worker.post(gate.acquire)
+                upgrade.cancel()
+                await asyncio.wait([upgrade])
+                cli("force-release", self.name, "--token", str(reader), "--yes")
+                self.assertTrue(soon(lambda: token.lease._token_of(0) > token))
+            await self.tasks.put(self.name, "", if_token=token)
+
+    def test_a_changing_note_leaves_no_leases_behind(self):
+        for job in range(40):
+            self.use(self.a, note=f"job {job}", ttl=601)
+        self.assertLess(len([lease for lease in self.a.leases() if lease.ttl == 601]), 10)
+        self.assertTrue(soon(lambda: len([lease for lease in self.a.leases() if lease.ttl == 601]) == 1))
+
+    def test_leases_of_unused_locks_make_room(self):
+        with mock.patch.object(_connection, "LEASES_MAX", 8), conclave.Client() as client:
+            with self.kept(client) as busy:
+                for job in range(20):
+                    with client.lock(f"{self.name}/{job}", keep=600, note=f"job {job}") as last:
+                        pass
+                with client.lock(f"{self.name}/ordinary"), client.lock(
+                    f"{self.name}/19", keep=600, note="job 19"
+                ) as again:
+                    self.assertEqual((busy.held, again), (True, last))
+
+    def test_blocks_of_kept_locks_have_a_limit_of_their_own(self):
+        with mock.patch.object(_kept, "LEASES_MAX", 3), contextlib.ExitStack() as blocks:
+            for note in "abc":
+                blocks.enter_context(self.kept(self.a, shared=True, note=note))
+            self.assertRaises(conclave.Full, self.use, self.a, shared=True)
+            self.assertIsNone(self.a.get_cached(self.name))
+            self.use(self.a, keep=0, shared=True)
+        self.use(self.a)
