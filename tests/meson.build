@@ -31,8 +31,7 @@ subdir('formats')
 subdir('upgrade')
 subdir('clients')
 test('manual_names', find_program('manual/names.py'), args: [conclave_cli, conclaved], suite: 'transcript', timeout: 120)
-test('python', find_program('python/run.sh'), args: meson.project_build_root(),
-  depends: [conclave_cli, python_native], suite: 'python', timeout: 300, priority: 40)
+subdir('python')
 test('pip', find_program('python/pip.sh'), args: meson.project_build_root(), suite: ['install', 'full'],
   timeout: 400, priority: 50)
 test('install', find_program('install.sh'), args: meson.project_build_root(), suite: ['install', 'full'],

@@ -1,13 +1,33 @@
 #!/usr/bin/env bash
-# run.sh BUILD [TEST...]: builds the wheel, installs it into a new virtual environment, and tests it there.
+# run.sh BUILD [--from COMMIT] [TEST...]: builds the wheel, installs it into a virtual environment, and tests it there.
+# With --from, the tests and the manual's examples are those of an earlier release, from the repository's history.
 set -euo pipefail
 source=$(cd "$(dirname "$0")/../.." && pwd)
 build=$(realpath "$1")
+shift
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-/usr/bin/python3 -m venv --system-site-packages --without-pip "$work/venv" # with Debian's pip, gevent and eventlet
-"$work/venv/bin/python" -m pip install --quiet --no-index --ignore-installed "$("$source/scripts/wheel" "$work" "$build")"
-cd "$source/tests/python"
+cd "$source"
+tests=$source/tests/python
+if [ "${1:-}" = --from ]; then
+    git cat-file -e "$2^{commit}" 2> /dev/null || { echo "SKIPPED: this repository does not contain commit $2"; exit 77; }
+    git archive "$2" tests/python docs | tar -x -C "$work"
+    tests=$work/tests/python
+    shift 2
+fi
+
+# Tests that run side by side share the environment. The first one after a change makes it anew.
+venv=$build/python/venv
+(
+    flock 9
+    sha256sum python/conclave/{*.py,py.typed} "$build/python/_conclave.so" scripts/wheel pyproject.toml /usr/bin/python3 > "$work/sums"
+    cmp -s "$work/sums" "$venv/sums" && exit
+    /usr/bin/python3 -m venv --clear --system-site-packages --without-pip "$venv" # with Debian's pip, gevent and eventlet
+    "$venv/bin/python" -m pip install --quiet --no-index --ignore-installed "$(scripts/wheel "$work" "$build")"
+    cp "$work/sums" "$venv"
+) 9> "$venv.lock"
+
+cd "$tests"
 # Python ignores SIGINT if its parent does, and one test needs it.
 CONCLAVE_CLI=$build/client/conclave env --default-signal=INT "$source/tests/own_network.sh" \
-    "$work/venv/bin/python" -B -m unittest "${@:2}"
+    "$venv/bin/python" -B -m unittest "$@"

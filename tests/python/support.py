@@ -1,4 +1,4 @@
-"""What the tests share. Importing it starts a cluster with two groups, which ends with this process."""
+"""What the tests share. Importing it starts one node with two groups, which ends with this process."""
 import atexit
 import contextlib
 import os
@@ -15,7 +15,7 @@ CLI = os.environ["CONCLAVE_CLI"]
 def start_cluster():
     for _ in range(20):  # the ports may be in use
         port = str(random.randrange(20000, 32000))
-        command = [CLI, "dev", "--durability", "memory", "--groups", "2", "--etcd-port", "0", "--base-port", port]
+        command = [CLI, *"dev --nodes 1 --groups 2 --durability memory --etcd-port 0 --base-port".split(), port]
         process = subprocess.Popen(["setpriv", "--pdeathsig", "KILL", *command], stdout=subprocess.PIPE, text=True)
         for line in process.stdout:
             if "export" in line:

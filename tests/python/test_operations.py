@@ -94,7 +94,7 @@ class Fencing(WithClient):
         self.assertRegex(str(token.wait_lost(10)), "another client")
         self.assertTrue(soon(lambda: not c.get("{gone}/k")))
         self.assertRaisesRegex(conclave.LockLost, "nothing was changed", c.proclaim, "{gone}", token, "")
-        token = c.lock(["{gone}/a", "{gone}/b"], ttl=5).acquire()
+        token = c.lock(["{gone}/a", "{gone}/b"], ttl=3).acquire()
         c.put("{gone}/k", "", lease=token)
         c.force_release("{gone}/b")
         self.assertTrue(soon(lambda: not c.get("{gone}/k") and not c.holders("{gone}/a")))
@@ -339,8 +339,9 @@ class Keys(WithClient):
 
     def test_leases_by_number(self):
         c = self.client
-        leases = [c.grant_lease(f"lent/{i}", ttl=60) for i in range(300)]
-        self.addCleanup(lambda: [c.revoke_lease(lease) for lease in leases])
+        pool = self.enterContext(ThreadPoolExecutor(16))
+        leases = list(pool.map(lambda i: c.grant_lease(f"lent/{i}", ttl=60), range(300)))
+        self.addCleanup(lambda: list(pool.map(c.revoke_lease, leases)))
         first = pickle.loads(pickle.dumps(leases[0]))
         c.put("lent/0", "", lease=first)
         self.assertEqual([c.renew_lease(first, note="mine"), c.lease_holder(first).note], [60, "mine"])
