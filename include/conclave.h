@@ -223,9 +223,10 @@ typedef void (*conclave_done_fn)(void *context, const struct conclave_result *re
 // status says it all. The sentence is valid until the thread's next blocking call.
 const char *conclave_reason(void);
 
-// Gives up the open operation that was started with this context: `done` does not run, and the library no
-// longer uses your buffers. If the operation still gets a lock or a new lease, the handle ends it. Other
-// changes may still happen. It also removes a result that waits in a queue (conclave/queue.h). Never waits.
+// Gives up the open operation that was started with this context: `done` does not run, and the
+// library no longer uses your buffers. If the operation still gets a lock or a new lease, the
+// handle ends it. Other changes may still happen. It also removes a result that waits in a queue
+// (conclave/queue.h). Never waits.
 // CONCLAVE_OK, or _NOT_FOUND if you have got the result, or will get it.
 enum conclave_status conclave_abandon(conclave_t *handle, const void *context);
 
