@@ -109,7 +109,7 @@ uint16_t engine_convert(struct engine *engine, uint64_t now_ns,
 uint16_t engine_give_back(struct engine *engine, uint64_t now_ns, const char *name,
                           uint32_t name_length, uint64_t lease);
 // For the time before engine_close(): gives back all locks that are only kept. Returns how many of them
-// are still on their way.
+// are still on their way, together with other releases and with acquires that are not yet settled.
 uint32_t engine_give_back_all(struct engine *engine, uint64_t now_ns);
 // Shortcuts for a kept lock, which are complete when they return. After token 0 and false, nothing has happened:
 // call engine_acquire() and engine_release().

@@ -16,8 +16,9 @@ enum engine_standing fence_begin(struct engine_locks *locks, const char *name, u
     EACH(engine_grant, grant, grant_bucket(locks, name, length), by_name) {
         if (grant->token != token || !name_is(&grant->name, WIRE_SPACE_LOCK, name, length))
             continue;
-        *(grant->depth > 0 ? &used : &unused) = grant;
-        if (grant->depth == 0 || (grant->wishes.bits == 0 && !grant->uses.first)) continue;
+        bool is_used = grant_users(grant) > 0;
+        *(is_used ? &used : &unused) = grant;
+        if (!is_used || (grant->wishes.bits == 0 && !grant->uses.first)) continue;
         if (fence->grant) {
             fence_close(locks, grant);
         } else {

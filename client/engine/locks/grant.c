@@ -77,6 +77,7 @@ struct engine_grant *grant_add(struct engine_locks *locks, const struct engine_c
     slot->told = TOLD_NOTHING;
     slot->mode = slot->granted_mode = slot->used_mode = claim->mode;
     slot->upgrade = NULL;
+    slot->admitting = false;
     slot->open_writes = 0;
     slot->wishes = wishes;
     slot->lock_count = claim->lock_count;
@@ -219,7 +220,7 @@ void grant_leave_lease(struct engine_locks *locks, uint64_t lease) {
     EACH(engine_grant, grant, lease_bucket(locks, lease), by_lease) {
         if (grant->lease != lease) continue;
         grant->wishes.on_wanted = NULL;
-        if (grant->depth > 0)
+        if (grant_users(grant) > 0)
             grant_drop(locks, grant);
         else
             keep_give_back(locks, grant);
@@ -291,12 +292,13 @@ static bool outlives_release(const struct engine_locks *locks, const struct engi
 
 static uint16_t release_locally(struct engine_locks *locks, struct engine_grant *grant,
                                 engine_done_fn done, void *context) {
+    bool is_used = grant_users(grant) > 0;
     struct engine_result result = {.op = WIRE_OP_RELEASE,
-                                   .status = grant->depth > 0 ? WIRE_OK : WIRE_NOT_HOLDER,
+                                   .status = is_used ? WIRE_OK : WIRE_NOT_HOLDER,
                                    .lease = grant->lease,
                                    .token = grant->token};
     uint16_t status = request_finish_later(locks->requests, &result, done, context);
-    if (status == WIRE_OK && grant->depth > 0) keep_end_use(locks, grant);
+    if (status == WIRE_OK && is_used) keep_end_use(locks, grant);
     return status;
 }
 
@@ -308,7 +310,7 @@ uint16_t grant_release(struct engine_locks *locks, const struct engine_release_o
         struct engine_result refusal = {.op = WIRE_OP_RELEASE, .status = WIRE_NOT_HOLDER};
         return request_finish_later(locks->requests, &refusal, done, context);
     }
-    if (grant && grant->upgrade && grant->depth == 1) return WIRE_BUSY;
+    if (grant && grant_upgrade_needs_token(grant)) return WIRE_BUSY;
     if (grant && outlives_release(locks, grant))
         return release_locally(locks, grant, done, context);
     struct engine_call call = {

@@ -64,6 +64,7 @@ uint64_t keep_reuse(struct engine_locks *locks, const struct engine_acquire_opti
     struct engine_grant *grant =
         grant_find_text(locks, options->space, options->name, options->name_length, options->lease);
     if (!grant || !keep_admits(grant, options->mode) || !lease_is_alive(locks, grant)) return 0;
+    if (!keep_can_tell(grant, &options->wishes, options->user)) return 0;
     if (locks->kept.local_claims > 0 && claim_for(locks, &grant->name, grant->lease)) return 0;
     if (options->user) {
         if (!locks->free_uses.first) return 0;
@@ -77,8 +78,8 @@ uint64_t keep_reuse(struct engine_locks *locks, const struct engine_acquire_opti
 bool keep_release(struct engine_locks *locks, const struct engine_release_options *options,
                   bool *goes_back) {
     struct engine_grant *grant = grant_find_released(locks, options);
-    if (!grant || !grant_is_kept(grant) || grant->depth == grant->uses.count ||
-        (grant->upgrade && grant->depth == 1) || !lease_is_alive(locks, grant))
+    if (!grant || !grant_is_kept(grant) || grant_users(grant) == grant->uses.count ||
+        grant_upgrade_needs_token(grant) || !lease_is_alive(locks, grant))
         return false;
     keep_end_use(locks, grant);
     *goes_back = grant->state == GRANT_CLOSED;
@@ -109,6 +110,20 @@ void keep_nothing(struct engine_locks *locks) {
     }
 }
 
+// Also what the caller has released in other ways, or has never got. Nobody else would end it.
+uint32_t keep_returns_left(const struct engine_locks *locks) {
+    uint32_t left = locks->kept.unused.count + locks->kept.due.count + locks->orphans.count +
+                    request_count_releases(locks->requests);
+    for (uint32_t i = 0; i < locks->requests->options.operations; i++)
+        left += locks->claims[i].state != CLAIM_FREE && locks->claims[i].ends_use;
+    return left;
+}
+
+// Then a return is repeated even under a lease that has been handed over.
+static bool may_pass(const struct engine_result *refusal) {
+    return reply_refuses_client(refusal->status, refusal->detail);
+}
+
 static void on_returned(void *context, const struct engine_result *result) {
     struct engine_grant *grant = context;
     struct engine_locks *locks = grant->locks;
@@ -116,11 +131,12 @@ static void on_returned(void *context, const struct engine_result *result) {
     locks->kept.returning--;
     requests_wake_at(locks->requests, locks->requests->now_ns);
     if (result->status == WIRE_OK || result->status == WIRE_NOT_HOLDER ||
-        !lease_is_alive(locks, grant)) {
+        (!lease_is_alive(locks, grant) && !may_pass(result))) {
         grant_drop(locks, grant);
         return;
     }
     requests_count(locks->requests, ENGINE_COUNT_KEPT_RETURNS_REFUSED);
+    list_append(&locks->kept.unused, &grant->unused);
     return_at(locks, grant,
               locks->requests->now_ns + requests_jitter(locks->requests, RETRY_NS_MAX));
 }

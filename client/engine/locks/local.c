@@ -18,6 +18,18 @@ void local_wake_first(struct engine_locks *locks, const struct engine_name *name
     if (first && first->state == CLAIM_LOCAL) claim_wake_at(first, locks->requests->now_ns);
 }
 
+static bool can_be_told(const struct engine_claim *claim, const struct engine_grant *grant) {
+    const struct engine_user *user = claim->use ? &use_find(claim->locks, claim->use)->user : NULL;
+    return keep_can_tell(grant, &claim->wishes, user);
+}
+
+static void join(struct engine_locks *locks, struct engine_claim *claim,
+                 struct engine_grant *grant) {
+    keep_use(locks, grant, claim->mode, &claim->wishes);
+    if (claim->use) use_attach(use_find(locks, claim->use), grant);
+    claim_finish(locks, claim, &(struct engine_result){.token = grant->token});
+}
+
 // True: the claim has left the queue.
 static bool take_turn(struct engine_locks *locks, struct engine_claim *claim,
                       struct engine_grant *grant) {
@@ -25,10 +37,8 @@ static bool take_turn(struct engine_locks *locks, struct engine_claim *claim,
         claim_fail(locks, claim, WIRE_NOT_HOLDER);
     } else if (!grant || (claim->converts && grant->depth == 1)) {
         claim_request_late(locks, claim);
-    } else if (!claim->converts && keep_admits(grant, claim->mode)) {
-        keep_use(locks, grant, claim->mode, &claim->wishes);
-        if (claim->use) use_attach(use_find(locks, claim->use), grant);
-        claim_finish(locks, claim, &(struct engine_result){.token = grant->token});
+    } else if (!claim->converts && keep_admits(grant, claim->mode) && can_be_told(claim, grant)) {
+        join(locks, claim, grant);
     } else {
         return false;
     }
@@ -42,16 +52,26 @@ static bool is_waiting_reader(const struct engine_claim *claim) {
 
 // With leases of their own, these readers would have been granted together. The next message may say
 // that the grant is wanted, so they can't wait for a tick. One more use keeps the grant meanwhile.
+// They get in even if a reader before them has closed it.
 void local_finish_with_readers(struct engine_locks *locks, struct engine_claim *claim,
                                struct engine_grant *grant, const struct engine_result *answer) {
     const struct grant_reference same = grant_refer(grant);
     grant->depth++;
+    grant->admitting = true;
     claim_finish(locks, claim, answer);
     for (uint32_t left = locks->kept.local_claims; left > 0 && grant_is_there(same); left--) {
         struct engine_claim *next = claim_for(locks, &grant->name, grant->lease);
-        if (!is_waiting_reader(next) || !take_turn(locks, next, grant)) break;
+        if (!is_waiting_reader(next) || !can_be_told(next, grant) ||
+            lease_status(locks, grant->lease) != WIRE_OK)
+            break;
+        join(locks, next, grant);
     }
-    if (grant_is_there(same)) keep_leave(locks, grant);
+    if (!grant_is_there(same)) return;
+    grant->admitting = false;
+    if (grant->depth > 1)
+        grant->depth--;
+    else
+        keep_leave(locks, grant);
 }
 
 void local_tick(struct engine_locks *locks, struct engine_claim *claim) {

@@ -80,13 +80,16 @@ bool keep_release(struct engine_locks *locks, const struct engine_release_option
 enum engine_standing fence_begin(struct engine_locks *locks, const char *name, uint32_t length,
                                  uint64_t token, struct grant_reference *fence);
 void fence_end(struct engine_locks *locks, struct grant_reference fence, uint16_t status);
-static inline bool fence_is_needed(const struct engine_locks *locks) { // by any write
-    return locks->kept.listening > 0;
+static inline uint32_t uses_max(const struct engine_options *options) {
+    return options->locks + options->operations;
+}
+// By any write. Readers can also join a use that is not kept, after a conversion down.
+static inline bool fence_is_needed(const struct engine_locks *locks) {
+    return locks->kept.listening > 0 ||
+           locks->free_uses.count < uses_max(&locks->requests->options);
 }
 void keep_nothing(struct engine_locks *locks);
-static inline uint32_t keep_returns_left(const struct engine_locks *locks) {
-    return locks->kept.unused.count + locks->kept.due.count + locks->kept.returning;
-}
+uint32_t keep_returns_left(const struct engine_locks *locks);
 uint16_t keep_no_longer(struct engine_locks *locks, const char *name, uint32_t name_length,
                         uint64_t lease);
 

@@ -121,8 +121,16 @@ static inline struct grant_reference grant_refer(struct engine_grant *grant) {
 static inline bool grant_is_there(struct grant_reference reference) {
     return reference.grant && reference.grant->generation == reference.generation;
 }
+// Its depth, without what only the engine still holds for a moment.
+static inline uint32_t grant_users(const struct engine_grant *grant) {
+    return grant->depth - grant->admitting - (grant->upgrade && grant->upgrade->ends_use);
+}
 static inline bool grant_has_only_uses(const struct engine_grant *grant) {
-    return grant->depth > 0 && grant->depth == grant->uses.count;
+    return grant->uses.count > 0 && grant_users(grant) == grant->uses.count;
+}
+// Would a release by token end the user that converts it up?
+static inline bool grant_upgrade_needs_token(const struct engine_grant *grant) {
+    return grant->upgrade && grant->depth == 1 + (grant->upgrade->use ? 0 : grant->uses.count);
 }
 static inline bool grant_is_kept(const struct engine_grant *grant) {
     return (grant->wishes.bits & WIRE_WISH_KEEP) != 0;
@@ -138,6 +146,12 @@ static inline struct engine_call grant_call(const struct engine_grant *grant, ui
 
 // ---- keep.c
 bool keep_admits(const struct engine_grant *grant, uint8_t mode); // one more user
+// False: this user must hear when the lock is wanted, but the cluster would not say so.
+static inline bool keep_can_tell(const struct engine_grant *grant,
+                                 const struct engine_wishes *wishes,
+                                 const struct engine_user *user) {
+    return grant->wishes.bits != 0 || !(wishes->on_wanted || (user && user->on_wanted));
+}
 void keep_use(struct engine_locks *locks, struct engine_grant *grant, uint8_t mode,
               const struct engine_wishes *wishes);
 void keep_end_use(struct engine_locks *locks, struct engine_grant *grant);
@@ -157,9 +171,6 @@ void keep_tick(struct engine_locks *locks, struct timer *timer);
 void keep_start_returns(struct engine_locks *locks);
 
 // ---- use.c
-static inline uint32_t uses_max(const struct engine_options *options) {
-    return options->locks + options->operations;
-}
 // For a claim of so many locks. Returns its id. There must be enough in locks.free_uses.
 uint64_t use_reserve(struct engine_locks *locks, uint32_t count, const struct engine_user *user);
 struct engine_use *use_find(const struct engine_locks *locks, uint64_t id); // NULL: it has ended

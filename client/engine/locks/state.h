@@ -129,6 +129,7 @@ struct engine_grant {             // a lock or leadership that the caller holds
     uint8_t granted_mode;         // before a conversion down
     uint8_t used_mode;            // readers can use a kept exclusive lock
     uint8_t lock_count;           // of its claim. An event does not say which of several it means
+    bool admitting;               // one of `depth` is local_finish_with_readers()
     uint32_t open_writes;         // that it fences (fence.c)
     struct engine_claim *upgrade; // converts it up; or NULL
     struct engine_request *check; // asks the cluster; or NULL

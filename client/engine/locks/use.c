@@ -162,6 +162,10 @@ static void release_part(struct engine_use *part, uint64_t id) {
     struct engine_locks *locks = use->locks;
     struct engine_grant *grant = part->grant;
     bool is_alive = lease_remaining_ns(locks, locks->requests->now_ns, grant->lease) > 0;
+    // A grant that does not listen never hears of a waiting writer. Readers could pass it on for
+    // ever, so they can join only its first use.
+    if (grant->wishes.bits == 0 && grant->depth > 1 && grant->uses.first == &part->link)
+        keep_give_back(locks, grant);
     detach(part);
     if (!is_alive) note_failure(part, WIRE_NOT_HOLDER);
     if (grant->upgrade && grant->upgrade->use == id) {
@@ -171,7 +175,7 @@ static void release_part(struct engine_use *part, uint64_t id) {
         keep_leave(locks, grant);
     } else {
         struct engine_call call = grant_call(grant, WIRE_OP_RELEASE);
-        (void)request_create(locks->requests, &call, true, on_released, part);
+        request_create(locks->requests, &call, true, on_released, part)->persists = true;
         use->releases++;
         grant_drop(locks, grant);
     }

@@ -92,7 +92,7 @@ static bool may_have_happened(const struct engine_request *request,
 static bool release_goes_on(const struct engine_request *request, const struct wire_reply *reply) {
     return request->wire.op == WIRE_OP_RELEASE && !request->settles &&
            reply_refuses_client(reply->status, reply->detail) &&
-           (request->done == NULL || may_have_happened(request, reply));
+           (request->done == NULL || request->persists || may_have_happened(request, reply));
 }
 
 static void repeat_release(struct engine_requests *requests, struct engine_request *request,

@@ -151,6 +151,13 @@ bool request_release_in_background(struct engine_requests *requests,
     return true;
 }
 
+uint32_t request_count_releases(const struct engine_requests *requests) {
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < requests->releases.size; i++)
+        count += requests->releases.buckets[i].count;
+    return count;
+}
+
 static void time_out_request(struct engine_requests *requests, struct engine_request *request) {
     bool sent = request->state == REQUEST_OPEN && request->attempts > 0;
     if (request->awaiting) route_silence(requests, request->target, request->last_sent_ns);

@@ -110,6 +110,7 @@ void request_finish(struct engine_requests *requests, struct engine_request *req
                     const struct engine_result *result);
 void request_fail(struct engine_requests *requests, struct engine_request *request,
                   uint16_t status);
+uint32_t request_count_releases(const struct engine_requests *requests); // without an answer so far
 // Frees the request without calling back.
 void request_cancel(struct engine_requests *requests, struct engine_request *request);
 // Cancels a request of the engine itself that is no longer needed, and sets *own to NULL.

@@ -37,8 +37,9 @@ static void fail_waiting(struct engine_requests *requests, const struct engine_r
     for (uint32_t i = 0; i < requests->request_count; i++) {
         struct engine_request *request = &requests->slots[i];
         if (request->state != REQUEST_WAITING || !request_needs_session(request)) continue;
-        if (request->wire.op == WIRE_OP_RELEASE && request->deadline_ns == NEVER) {
-            // Nobody waits for it, so nobody would release the lock again.
+        if (request->wire.op == WIRE_OP_RELEASE &&
+            (request->deadline_ns == NEVER || request->persists)) {
+            // Nobody would release the lock again.
             request_sleep(requests, request,
                           requests->now_ns + requests_jitter(requests, REFUSED_PAUSE_NS));
             continue;

@@ -114,6 +114,7 @@ struct engine_request {
     bool window_full; // has waited for the session's window, and was counted
     bool tests_train;
     bool settles;       // belongs to an orphan, or returns a kept lock
+    bool persists;      // a release that its caller can't repeat: it outlasts a refusal
     bool postponed;     // was denied, and waits for new credentials
     uint8_t configured; // the caller's question for one node: the endpoint that it has named
     uint16_t replied;   // seats, see agree.h

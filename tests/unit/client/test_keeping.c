@@ -13,8 +13,18 @@
 static struct harness *h;
 static uint64_t lease;
 
+static int losses, wishes;
+
+static void on_notice(void *context, const struct engine_user *user, uint64_t use, uint64_t token,
+                      uint16_t reason) {
+    ++*(reason == WIRE_WANTED ? &wishes : &losses);
+}
+
 static int open_harness(void **state) {
-    h = harness_open(1);
+    struct engine_options options = harness_options();
+    options.tell_user = on_notice;
+    losses = wishes = 0;
+    h = harness_open_with(1, &options);
     lease = harness_keep(h, 60000);
     return 0;
 }
@@ -43,11 +53,44 @@ static uint16_t await(struct outcome *outcome) {
     return outcome->result.status;
 }
 
-static uint64_t hold(struct engine_acquire_options want) {
+static struct engine_result take(struct engine_acquire_options want) {
     struct outcome outcome;
     start(want, &outcome);
     assert_int_equal(await(&outcome), WIRE_OK);
-    return outcome.result.token;
+    return outcome.result;
+}
+
+static uint64_t hold(struct engine_acquire_options want) {
+    return take(want).token;
+}
+
+static struct engine_acquire_options as_use(uint8_t mode, uint64_t keep_ns) {
+    static const struct engine_user user;
+    struct engine_acquire_options want = kept(mode);
+    want.wishes = engine_wish(keep_ns, NULL, NULL);
+    want.user = &user;
+    return want;
+}
+
+static uint16_t end_use(uint64_t use) {
+    return engine_use_release(h->engine, h->now_ns, use, NULL, NULL);
+}
+
+static void convert(uint64_t use, uint8_t mode) {
+    const struct engine_convert_options options = {
+        .use = use, .mode = mode, .wait_ms = WIRE_WAIT_FOREVER};
+    assert_int_equal(engine_convert(h->engine, h->now_ns, &options, NULL, NULL), WIRE_OK);
+}
+
+static bool waits(const struct outcome *outcome) {
+    harness_run(h, 50 * MS);
+    return !outcome->told;
+}
+
+// Under a lease that the engine does not renew, like another client.
+static uint64_t hold_elsewhere(uint8_t mode) {
+    return hold((struct engine_acquire_options){
+        .mode = mode, .name = "a", .name_length = 1, .lease = harness_must_grant(h)});
 }
 
 static uint16_t release(uint64_t token) {
@@ -146,6 +189,233 @@ static void no_reader_joins_a_downgrade_during_a_write(void **state) {
     (void)await(&write);
 }
 
+static void no_reader_joins_a_downgraded_use_during_a_write(void **state) {
+    struct outcome write, reader;
+    const struct engine_result writer = take(as_use(WIRE_MODE_EXCLUSIVE, 0));
+    start_write(AS_COMMIT, writer.token, &write);
+    convert(writer.use, WIRE_MODE_SHARED);
+    start(as_use(WIRE_MODE_SHARED, 0), &reader);
+    assert_true(waits(&reader));
+    assert_int_equal(end_use(writer.use), WIRE_OK);
+    assert_int_equal(await(&reader), WIRE_OK);
+    assert_true(reader.result.token > writer.token);
+}
+
+// ---------------------------------------------------------------- uses
+
+static void uses_under_one_lease_exclude_each_other(void **state) {
+    for (uint8_t mode = WIRE_MODE_EXCLUSIVE; mode <= WIRE_MODE_SHARED; mode++) {
+        struct outcome second;
+        const struct engine_result first = take(as_use(WIRE_MODE_EXCLUSIVE, 0));
+        start(as_use(mode, 0), &second);
+        assert_true(waits(&second));
+        assert_int_equal(end_use(first.use), WIRE_OK);
+        assert_int_equal(await(&second), WIRE_OK);
+        assert_int_equal(end_use(second.result.use), WIRE_OK);
+    }
+}
+
+static void a_token_does_not_re_enter_a_use(void **state) {
+    struct outcome second;
+    (void)take(as_use(WIRE_MODE_EXCLUSIVE, 0));
+    start((struct engine_acquire_options){.name = "a", .name_length = 1, .lease = lease}, &second);
+    assert_int_equal(await(&second), WIRE_WOULD_BLOCK);
+}
+
+static void a_second_release_of_a_use_ends_nothing(void **state) {
+    bool goes_back;
+    const struct engine_result first = take(as_use(WIRE_MODE_EXCLUSIVE, UINT64_MAX));
+    assert_true(engine_use_release_kept(h->engine, h->now_ns, first.use, &goes_back));
+    const struct engine_result second = take(as_use(WIRE_MODE_EXCLUSIVE, UINT64_MAX));
+    assert_int_equal(end_use(first.use), WIRE_NOT_HOLDER);
+    assert_true(engine_use_is_held(h->engine, h->now_ns, second.use));
+}
+
+static void a_lost_use_ends_with_its_notice_or_its_release(void **state) {
+    for (int releases = 0; releases < 2; releases++) {
+        lease = harness_keep(h, 60000);
+        const struct engine_result use = take(as_use(WIRE_MODE_EXCLUSIVE, 0));
+        losses = 0;
+        assert_int_equal(engine_lease_close(h->engine, h->now_ns, lease, NULL, NULL), WIRE_OK);
+        if (releases) assert_int_equal(end_use(use.use), WIRE_NOT_HOLDER);
+        harness_run(h, 50 * MS);
+        assert_int_equal(losses + wishes, 1 - releases);
+    }
+}
+
+static void the_release_of_a_use_reports_a_lease_that_has_run_out(void **state) {
+    const struct engine_result use = take(as_use(WIRE_MODE_EXCLUSIVE, UINT64_MAX));
+    h->now_ns += 70 * SECOND;
+    assert_false(engine_use_release_kept(h->engine, h->now_ns, use.use, &(bool){false}));
+    assert_int_equal(end_use(use.use), WIRE_NOT_HOLDER);
+}
+
+// The engine would not hear of a writer, who could then wait for ever.
+static void readers_join_a_downgraded_use_only_while_it_lasts(void **state) {
+    struct outcome late;
+    const struct engine_result writer = take(as_use(WIRE_MODE_EXCLUSIVE, 0));
+    convert(writer.use, WIRE_MODE_SHARED);
+    assert_int_equal(end_use(take(as_use(WIRE_MODE_SHARED, 0)).use), WIRE_OK);
+    const struct engine_result reader = take(as_use(WIRE_MODE_SHARED, 0));
+    assert_int_equal(reader.token, writer.token);
+    assert_int_equal(end_use(writer.use), WIRE_OK);
+    start(as_use(WIRE_MODE_SHARED, 0), &late);
+    assert_true(waits(&late));
+    assert_int_equal(end_use(reader.use), WIRE_OK);
+    assert_int_equal(await(&late), WIRE_OK);
+}
+
+static void ignore_wanted_use(void *context, const struct conclave_grant *grant) {}
+
+static void a_reader_that_listens_joins_no_grant_that_does_not(void **state) {
+    struct outcome reader;
+    struct engine_acquire_options listening = as_use(WIRE_MODE_SHARED, 0);
+    const struct engine_user user = {.on_wanted = ignore_wanted_use};
+    const struct engine_result writer = take(as_use(WIRE_MODE_EXCLUSIVE, 0));
+    listening.user = &user;
+    convert(writer.use, WIRE_MODE_SHARED);
+    assert_int_equal(engine_reuse_kept(h->engine, h->now_ns, &listening, &(uint64_t){0}), 0);
+    start(listening, &reader);
+    harness_run(h, 50 * MS);
+    assert_int_equal(end_use(writer.use), WIRE_OK);
+    assert_int_equal(await(&reader), WIRE_OK);
+    const struct engine_acquire_options other = {
+        .name = "a", .name_length = 1, .lease = harness_must_grant(h), .wait_ms = 5000};
+    assert_int_equal(engine_acquire(h->engine, h->now_ns, &other, NULL, NULL), WIRE_OK);
+    harness_run(h, 2 * SECOND); // its next renewal tells it
+    assert_int_equal(wishes, 1);
+}
+
+// It waits for another client's reader.
+static struct engine_result take_and_upgrade(void) {
+    (void)hold_elsewhere(WIRE_MODE_SHARED);
+    const struct engine_result reader = take(as_use(WIRE_MODE_SHARED, UINT64_MAX));
+    convert(reader.use, WIRE_MODE_EXCLUSIVE);
+    harness_run(h, 50 * MS);
+    assert_int_equal(fake_claims(&h->fake, "a"), 3);
+    return reader;
+}
+
+static void a_release_ends_the_upgrade(void **state) {
+    struct grant_reference fence;
+    const struct engine_result reader = take_and_upgrade();
+    assert_int_equal(end_use(reader.use), WIRE_OK);
+    assert_int_equal(engine_fence_begin(h->engine, "a", 1, reader.token, &fence),
+                     ENGINE_STANDING_RELEASED);
+    harness_run(h, SECOND);
+    assert_int_equal(fake_claims(&h->fake, "a"), 1);
+    assert_int_equal(losses, 0);
+}
+
+// The other reader would become a writer.
+static void a_token_is_not_released_during_its_upgrade(void **state) {
+    uint64_t token = hold(kept(WIRE_MODE_SHARED));
+    const struct engine_convert_options up = {{0, 1, "a", token, lease}, .wait_ms = 1000};
+    (void)take(as_use(WIRE_MODE_SHARED, 0));
+    assert_int_equal(engine_convert(h->engine, h->now_ns, &up, NULL, NULL), WIRE_OK);
+    assert_false(engine_release_kept(h->engine, h->now_ns, &up.grant, &(bool){false}));
+    assert_int_equal(engine_release(h->engine, h->now_ns, &up.grant, NULL, NULL), WIRE_BUSY);
+}
+
+static uint16_t refused_op;
+
+static bool refuse(struct fake_cluster *fake, uint32_t node, const struct wire_request *request,
+                   struct wire_reply *reply) {
+    if (request->op != refused_op) return false;
+    reply->status = refused_op == WIRE_OP_SESSION_OPEN ? WIRE_FULL : WIRE_DENIED;
+    reply->detail = refused_op == WIRE_OP_SESSION_OPEN ? WIRE_TABLE_SESSION : WIRE_DENIED_IDENTITY;
+    reply->index = 0;
+    return true;
+}
+
+static void expect_release_after_refusals(void) {
+    harness_run(h, SECOND);
+    assert_int_equal(fake_claims(&h->fake, "a"), 1);
+    h->fake.before = NULL;
+    harness_run(h, 3 * SECOND);
+    assert_int_equal(fake_claims(&h->fake, "a"), 0);
+}
+
+// Its id is gone, so the program could not try again.
+static void the_release_of_a_use_outlasts_a_refusal(void **state) {
+    static const uint16_t ops[] = {WIRE_OP_RELEASE, WIRE_OP_SESSION_OPEN};
+    for (uint32_t i = 0; i < 2; i++) {
+        struct outcome released = {0};
+        uint64_t use = take(as_use(WIRE_MODE_EXCLUSIVE, 0)).use;
+        refused_op = ops[i];
+        h->fake.before = refuse;
+        if (i == 1) fake_close_session(&h->fake, engine_session(h->engine));
+        assert_int_equal(engine_use_release(h->engine, h->now_ns, use, outcome_done, &released),
+                         WIRE_OK);
+        assert_int_equal(await(&released), WIRE_UNKNOWN);
+        expect_release_after_refusals();
+    }
+}
+
+// ---------------------------------------------------------------- handing a lease over
+
+static void forget(void) {
+    assert_true(engine_lease_forget(h->engine, h->now_ns, lease));
+}
+
+// As conclave_close() does. Returns the claims on the lock at that moment.
+static uint32_t give_back_all(void) {
+    for (int i = 0; engine_give_back_all(h->engine, h->now_ns) > 0; i++) {
+        assert_true(i < 30000);
+        harness_run(h, MS / 10);
+    }
+    return fake_claims(&h->fake, "a");
+}
+
+static void a_forgotten_lease_keeps_no_lock(void **state) {
+    assert_int_equal(release(hold(kept(WIRE_MODE_EXCLUSIVE))), WIRE_OK);
+    refused_op = WIRE_OP_RELEASE;
+    h->fake.before = refuse;
+    forget();
+    expect_release_after_refusals();
+}
+
+static void the_close_waits_for_kept_locks(void **state) {
+    assert_int_equal(release(hold(kept(WIRE_MODE_EXCLUSIVE))), WIRE_OK);
+    assert_int_equal(give_back_all(), 0);
+}
+
+static void the_close_waits_for_a_refused_return(void **state) {
+    assert_int_equal(release(hold(kept(WIRE_MODE_EXCLUSIVE))), WIRE_OK);
+    refused_op = WIRE_OP_RELEASE;
+    h->fake.before = refuse;
+    forget();
+    harness_run(h, 10 * MS);
+    h->fake.before = NULL;
+    assert_int_equal(give_back_all(), 0);
+}
+
+static void the_close_waits_for_an_evicted_lock(void **state) {
+    assert_int_equal(release(hold(kept(WIRE_MODE_EXCLUSIVE))), WIRE_OK);
+    for (uint32_t i = 1; i < harness_options().locks; i++)
+        (void)hold((struct engine_acquire_options){
+            .name = &(char){(char)('A' + i)}, .name_length = 1, .lease = lease});
+    const struct engine_acquire_options more = {.name = "zz", .name_length = 2, .lease = lease};
+    assert_int_equal(engine_acquire(h->engine, h->now_ns, &more, NULL, NULL), WIRE_OK);
+    assert_int_equal(engine_counter(h->engine, ENGINE_COUNT_KEPT_EVICTED), 1);
+    assert_int_equal(give_back_all(), 0);
+}
+
+static void the_close_waits_for_a_release_during_an_upgrade(void **state) {
+    assert_int_equal(end_use(take_and_upgrade().use), WIRE_OK);
+    forget();
+    assert_int_equal(give_back_all(), 1);
+}
+
+static void the_close_waits_for_an_abandoned_acquire(void **state) {
+    struct outcome waiter;
+    (void)hold_elsewhere(WIRE_MODE_EXCLUSIVE);
+    start(kept(WIRE_MODE_EXCLUSIVE), &waiter);
+    assert_true(waits(&waiter));
+    assert_true(engine_give_up_claim(h->engine, h->now_ns, &waiter));
+    assert_int_equal(give_back_all(), 1);
+}
+
 // ---------------------------------------------------------------- turns and ends
 
 static void read_and_release(void *context, const struct engine_result *result) {
@@ -172,6 +442,54 @@ static void all_waiting_readers_share_one_grant(void **state) {
     assert_int_equal(await(&readers[19]), WIRE_OK);
     for (uint32_t i = 0; i < 19; i++)
         assert_int_equal(readers[i].result.token, readers[19].result.token);
+    harness_run(h, 50 * MS);
+    assert_int_equal(fake_claims(&h->fake, "a"), 0);
+}
+
+// Two readers wait for a writer. The first does this in its callback. Returns the second's result.
+static struct engine_result admit_two_readers(engine_done_fn first) {
+    struct outcome readers[2] = {0};
+    const struct engine_acquire_options reader = kept(WIRE_MODE_SHARED);
+    uint64_t token = hold_elsewhere(WIRE_MODE_EXCLUSIVE);
+    assert_int_equal(engine_acquire(h->engine, h->now_ns, &reader, first, &readers[0]), WIRE_OK);
+    start(reader, &readers[1]);
+    harness_run(h, 50 * MS);
+    const struct engine_release_options grant = {.name = "a", .name_length = 1, .token = token};
+    assert_int_equal(engine_release(h->engine, h->now_ns, &grant, NULL, NULL), WIRE_OK);
+    if (await(&readers[1]) == WIRE_OK)
+        assert_int_equal(readers[1].result.token, readers[0].result.token);
+    return readers[1].result;
+}
+
+static void give_back_and_release(void *context, const struct engine_result *result) {
+    assert_int_equal(engine_give_back(h->engine, h->now_ns, "a", 1, lease), WIRE_OK);
+    read_and_release(context, result);
+}
+
+static void a_reader_that_closes_the_grant_shuts_out_no_other(void **state) {
+    assert_int_equal(admit_two_readers(give_back_and_release).status, WIRE_OK);
+}
+
+static void release_twice(void *context, const struct engine_result *result) {
+    const struct engine_release_options grant = {
+        .name = "a", .name_length = 1, .token = result->token};
+    read_and_release(context, result);
+    assert_false(engine_release_kept(h->engine, h->now_ns, &grant, &(bool){false}));
+    assert_int_equal(engine_release(h->engine, h->now_ns, &grant, NULL, NULL), WIRE_OK);
+}
+
+static void a_second_release_in_the_callback_ends_nothing(void **state) {
+    uint64_t token = admit_two_readers(release_twice).token;
+    assert_int_equal(engine_lock_held(h->engine, h->now_ns, "a", 1), token);
+}
+
+static void release_and_forget(void *context, const struct engine_result *result) {
+    read_and_release(context, result);
+    forget();
+}
+
+static void a_lease_that_is_forgotten_in_the_callback_keeps_no_lock(void **state) {
+    assert_int_equal(admit_two_readers(release_and_forget).status, WIRE_LEASE_EXPIRED);
     harness_run(h, 50 * MS);
     assert_int_equal(fake_claims(&h->fake, "a"), 0);
 }
@@ -238,7 +556,27 @@ SUITE(client_keeping) {
         TEST(an_unknown_write_ends_the_keeping),
         TEST(a_write_after_the_release_is_refused),
         TEST(no_reader_joins_a_downgrade_during_a_write),
+        TEST(no_reader_joins_a_downgraded_use_during_a_write),
+        TEST(uses_under_one_lease_exclude_each_other),
+        TEST(a_token_does_not_re_enter_a_use),
+        TEST(a_second_release_of_a_use_ends_nothing),
+        TEST(a_lost_use_ends_with_its_notice_or_its_release),
+        TEST(the_release_of_a_use_reports_a_lease_that_has_run_out),
+        TEST(readers_join_a_downgraded_use_only_while_it_lasts),
+        TEST(a_reader_that_listens_joins_no_grant_that_does_not),
+        TEST(a_release_ends_the_upgrade),
+        TEST(a_token_is_not_released_during_its_upgrade),
+        TEST(the_release_of_a_use_outlasts_a_refusal),
+        TEST(a_forgotten_lease_keeps_no_lock),
+        TEST(the_close_waits_for_kept_locks),
+        TEST(the_close_waits_for_a_refused_return),
+        TEST(the_close_waits_for_an_evicted_lock),
+        TEST(the_close_waits_for_a_release_during_an_upgrade),
+        TEST(the_close_waits_for_an_abandoned_acquire),
         TEST(all_waiting_readers_share_one_grant),
+        TEST(a_reader_that_closes_the_grant_shuts_out_no_other),
+        TEST(a_second_release_in_the_callback_ends_nothing),
+        TEST(a_lease_that_is_forgotten_in_the_callback_keeps_no_lock),
         TEST(the_release_reports_a_lease_that_has_run_out),
         TEST(the_lock_delay_spares_a_lock_that_was_only_kept),
         TEST(a_child_ends_nothing_of_its_parent),
