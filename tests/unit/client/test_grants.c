@@ -278,6 +278,17 @@ static void a_waiting_thread_sleeps_through_the_calls_of_others(void **state) {
     assert_in_range(switches, 0, 50 + 4 * (ended_ms - began_ms) / 100);
 }
 
+// Otherwise each call would last until its thread wakes by itself.
+static void a_thread_is_woken_for_its_result(void **state) {
+    uint64_t before_ms, after_ms = 0;
+    int calls = 0;
+    do {
+        assert_true(calls++ < 50);
+        before_ms = after_ms;
+        ok(conclave_time(c, &after_ms));
+    } while (after_ms - before_ms > 50);
+}
+
 static void *use_the_cache(void *context) {
     struct conclave_cache *cache = context;
     for (;;) {
@@ -334,6 +345,7 @@ SUITE(client_grants) {
         TEST(a_handed_over_lease_has_no_kept_lock),
         TEST(held_does_not_wait_for_a_callback),
         TEST(a_waiting_thread_sleeps_through_the_calls_of_others),
+        TEST(a_thread_is_woken_for_its_result),
         TEST(a_cancelled_thread_leaves_the_cache),
         TEST(the_reason_belongs_to_the_thread),
     };
