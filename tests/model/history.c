@@ -68,6 +68,18 @@ struct history_hold *history_add_hold(struct history *history) {
     return hold;
 }
 
+struct history_use *history_add_use(struct history *history) {
+    if (history->use_count < HISTORY_USES) return &history->uses[history->use_count++];
+    history->lost++;
+    return NULL;
+}
+
+struct history_effect *history_add_effect(struct history *history) {
+    if (history->effect_count < HISTORY_USES) return &history->effects[history->effect_count++];
+    history->lost++;
+    return NULL;
+}
+
 struct history_state *history_add_state(struct history *history) {
     if (history->state_count == HISTORY_STATES) return NULL; // samples: enough is enough
     return &history->states[history->state_count++];

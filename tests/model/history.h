@@ -21,6 +21,7 @@
 #define HISTORY_OPERATIONS 65536u
 #define HISTORY_ENTRIES    65536u
 #define HISTORY_HOLDS      16384u
+#define HISTORY_USES       16384u // and as many effects
 #define HISTORY_PARTS      131072u
 #define HISTORY_STATES     256u
 #define HISTORY_WATCHES    1024u
@@ -112,6 +113,27 @@ struct history_hold { // a client believed from .. to that it held the lock, or 
     uint8_t client;
 };
 
+// One task of a client has used a lock from .. to, in one mode. Uses are numbered from 1, in the
+// order of from_ns. Several can have the same token.
+struct history_use {
+    uint64_t from_ns, to_ns;
+    uint64_t token;
+    uint64_t cached; // with has_cache: it has taken this revision of the lock's key for the newest
+    uint32_t origin; // the use that it continues after a conversion down; 0: none
+    uint16_t name;
+    uint8_t mode;
+    uint8_t client;
+    bool has_cache;
+    bool doubted; // a clock has broken its limits
+};
+
+struct history_effect { // a fenced write has changed the key of its lock. In the order of at_ns
+    uint64_t at_ns, revision;
+    uint32_t use; // that has written; 0: it is not recorded
+    bool plain;   // its guard has also accepted a shared token
+    bool late;    // it has begun after the release of its use was confirmed
+};
+
 struct history_state { // sizes of a node's state at an index
     uint64_t index;
     uint32_t sessions, leases, locks, claims, keys;
@@ -136,7 +158,7 @@ struct history_told { // an event that a watch reported
 
 struct history {
     uint32_t operation_count, entry_count, hold_count, part_count, state_count, name_count;
-    uint32_t watch_count, told_count, text_bytes;
+    uint32_t watch_count, told_count, use_count, effect_count, text_bytes;
     uint64_t lost; // records that did not fit
     // Tokens, revisions, ids and the index of an answer are numbers: the log index of an entry plus
     // this first number (struct wire_level).
@@ -149,6 +171,8 @@ struct history {
     struct history_operation operations[HISTORY_OPERATIONS]; // in the order of invoked_ns
     struct history_entry entries[HISTORY_ENTRIES];
     struct history_hold holds[HISTORY_HOLDS];
+    struct history_use uses[HISTORY_USES];
+    struct history_effect effects[HISTORY_USES];
     struct history_part parts[HISTORY_PARTS];
     struct history_state states[HISTORY_STATES];
     struct history_watch watches[HISTORY_WATCHES];
@@ -165,6 +189,8 @@ struct history_text history_text(struct history *history, const void *bytes, uin
 // Return NULL when the array is full.
 struct history_operation *history_add_operation(struct history *history);
 struct history_hold *history_add_hold(struct history *history);
+struct history_use *history_add_use(struct history *history);
+struct history_effect *history_add_effect(struct history *history);
 struct history_state *history_add_state(struct history *history);
 struct history_watch *history_add_watch(struct history *history);
 struct history_told *history_add_told(struct history *history);
@@ -200,9 +226,9 @@ static inline const char *history_bytes(const struct history *history, struct hi
 bool history_same_request(const struct history *history, const struct history_request *a,
                           const struct history_request *b);
 
-// JSON lines: each line is one record, and "kind" is operation, entry, hold, state, watch or told.
-// Names and values are written as text. A part is an array: its numbers in the order of the table
-// above, without the zeros at the end, then its name, then its text.
+// JSON lines: each line is one record, and "kind" is operation, entry, hold, use, effect, state,
+// watch or told. Names and values are written as text. A part is an array: its numbers in the order
+// of the table above, without the zeros at the end, then its name, then its text.
 bool history_write(const struct history *history, FILE *file); // history_write.c
 // False: line number *line is not a valid record.
 bool history_read(struct history *history, FILE *file, uint32_t *line); // history_read.c

@@ -1,5 +1,6 @@
 // See history.h: reads a history from its JSON lines. The records may have any order, but
-// operations must be sorted by the time when they began. Lines that begin with # are comments.
+// operations, uses and effects must each be sorted by time, and an effect must follow its use.
+// Lines that begin with # are comments.
 #include <jansson.h>
 #include <string.h>
 
@@ -110,6 +111,33 @@ static bool take_hold(struct history *history, const json_t *record) {
     return h->name != HISTORY_NO_NAME;
 }
 
+static bool take_use(struct history *history, const json_t *record) {
+    struct history_use *u = history_add_use(history);
+    if (u == NULL) return false;
+    u->client = (uint8_t)read_number(record, "client");
+    u->name = read_name(history, WIRE_SPACE_LOCK, json_object_get(record, "name"));
+    u->mode = (uint8_t)read_number(record, "mode");
+    u->token = read_number(record, "token");
+    u->from_ns = read_number(record, "from");
+    u->to_ns = read_number(record, "to");
+    u->origin = (uint32_t)read_number(record, "origin");
+    u->has_cache = json_object_get(record, "cached") != NULL;
+    u->cached = read_number(record, "cached");
+    u->doubted = read_number(record, "doubted") != 0;
+    return u->name != HISTORY_NO_NAME && u->origin < history->use_count;
+}
+
+static bool take_effect(struct history *history, const json_t *record) {
+    struct history_effect *e = history_add_effect(history);
+    if (e == NULL) return false;
+    e->use = (uint32_t)read_number(record, "use");
+    e->at_ns = read_number(record, "at");
+    e->revision = read_number(record, "revision");
+    e->plain = read_number(record, "plain") != 0;
+    e->late = read_number(record, "late") != 0;
+    return e->use <= history->use_count;
+}
+
 static bool take_state(struct history *history, const json_t *record) {
     struct history_state *s = history_add_state(history);
     if (s == NULL) return false;
@@ -157,8 +185,10 @@ static bool take_record(struct history *history, const json_t *record) {
     static const struct {
         const char *kind;
         bool (*take)(struct history *history, const json_t *record);
-    } kinds[] = {{"operation", take_operation}, {"entry", take_entry}, {"hold", take_hold},
-                 {"state", take_state},         {"watch", take_watch}, {"told", take_told}};
+    } kinds[] = {{"operation", take_operation}, {"entry", take_entry},
+                 {"hold", take_hold},           {"use", take_use},
+                 {"effect", take_effect},       {"state", take_state},
+                 {"watch", take_watch},         {"told", take_told}};
     const char *kind = json_string_value(json_object_get(record, "kind"));
     for (size_t i = 0; kind != NULL && i < sizeof kinds / sizeof kinds[0]; i++)
         if (strcmp(kind, kinds[i].kind) == 0) return kinds[i].take(history, record);

@@ -126,6 +126,24 @@ static void write_hold(const struct history *history, FILE *file, const struct h
             h->from_ns, h->to_ns);
 }
 
+static void write_use(const struct history *history, FILE *file, const struct history_use *u) {
+    fprintf(file, "{\"kind\":\"use\",\"client\":%u", u->client);
+    write_name(history, file, u->name);
+    write_number(file, "mode", u->mode);
+    write_number(file, "origin", u->origin);
+    write_number(file, "doubted", u->doubted);
+    if (u->has_cache) fprintf(file, ",\"cached\":%" PRIu64, u->cached);
+    fprintf(file, ",\"token\":%" PRIu64 ",\"from\":%" PRIu64 ",\"to\":%" PRIu64 "}\n", u->token,
+            u->from_ns, u->to_ns);
+}
+
+static void write_effect(FILE *file, const struct history_effect *e) {
+    fprintf(file, "{\"kind\":\"effect\",\"use\":%u", e->use);
+    write_number(file, "plain", e->plain);
+    write_number(file, "late", e->late);
+    fprintf(file, ",\"revision\":%" PRIu64 ",\"at\":%" PRIu64 "}\n", e->revision, e->at_ns);
+}
+
 static void write_state(FILE *file, const struct history_state *s) {
     fprintf(file,
             "{\"kind\":\"state\",\"index\":%" PRIu64
@@ -158,6 +176,8 @@ bool history_write(const struct history *history, FILE *file) {
         write_operation(history, file, &history->operations[i]);
     for (uint32_t i = 0; i < history->hold_count; i++)
         write_hold(history, file, &history->holds[i]);
+    for (uint32_t i = 0; i < history->use_count; i++) write_use(history, file, &history->uses[i]);
+    for (uint32_t i = 0; i < history->effect_count; i++) write_effect(file, &history->effects[i]);
     for (uint32_t i = 0; i < history->state_count; i++) write_state(file, &history->states[i]);
     for (uint32_t i = 0; i < history->watch_count; i++)
         write_watch(history, file, &history->watches[i]);

@@ -81,9 +81,9 @@ static void test_good_histories_are_accepted(void **state) {
 
 static void test_each_checker_refuses_something(void **state) {
     char path[4096], refused_by[128];
-    static const char *const files[CHECKERS] = {"answer_before_commit", "double_grant",
-                                                "overlapping_beliefs",  "key_goes_back",
-                                                "watch_event_lost",     "command_nobody_sent"};
+    static const char *const files[CHECKERS] = {
+        "answer_before_commit", "double_grant",        "overlapping_beliefs",   "key_goes_back",
+        "watch_event_lost",     "command_nobody_sent", "write_outlasts_its_use"};
     for (uint32_t i = 0; i < CHECKERS; i++) {
         struct verdict verdict = {0};
         snprintf(path, sizeof path, "%s/bad/%s.jsonl", folder, files[i]);
@@ -94,10 +94,8 @@ static void test_each_checker_refuses_something(void **state) {
     }
 }
 
-static void test_a_history_outlives_writing(void **state) {
-    char path[4096], refused_by[128];
-    snprintf(path, sizeof path, "%s/bad/queue_jumped.jsonl", folder);
-    struct history *one = load(path, refused_by), *two = history_create();
+static struct history *copy_through_file(const struct history *one) {
+    struct history *two = history_create();
     FILE *file = tmpfile();
     assert_non_null(file);
     assert_true(history_write(one, file));
@@ -105,6 +103,13 @@ static void test_a_history_outlives_writing(void **state) {
     uint32_t line;
     assert_true(history_read(two, file, &line));
     fclose(file);
+    return two;
+}
+
+static void test_a_history_outlives_writing(void **state) {
+    char path[4096], refused_by[128];
+    snprintf(path, sizeof path, "%s/bad/queue_jumped.jsonl", folder);
+    struct history *one = load(path, refused_by), *two = copy_through_file(one);
     assert_int_equal(one->operation_count, two->operation_count);
     assert_int_equal(one->entry_count, two->entry_count);
     assert_memory_equal(one->entries, two->entries, one->entry_count * sizeof one->entries[0]);
@@ -112,6 +117,19 @@ static void test_a_history_outlives_writing(void **state) {
                         one->operation_count * sizeof one->operations[0]);
     history_destroy(one);
     history_destroy(two);
+}
+
+static void test_uses_keep_their_verdicts_when_they_are_written(void **state) {
+    static const char *const files[] = {"bad/cache_stale", "bad/write_after_release",
+                                        "good/uses_in_doubt", "good/write_during_downgrade"};
+    for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
+        char path[4096], refused_by[128];
+        snprintf(path, sizeof path, "%s/%s.jsonl", folder, files[i]);
+        struct history *one = load(path, refused_by), *two = copy_through_file(one);
+        assert_int_equal(count_wrong(path, two, refused_by), 0);
+        history_destroy(one);
+        history_destroy(two);
+    }
 }
 
 int main(int argc, char **argv) {
@@ -122,6 +140,7 @@ int main(int argc, char **argv) {
         cmocka_unit_test(test_good_histories_are_accepted),
         cmocka_unit_test(test_each_checker_refuses_something),
         cmocka_unit_test(test_a_history_outlives_writing),
+        cmocka_unit_test(test_uses_keep_their_verdicts_when_they_are_written),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

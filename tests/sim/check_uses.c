@@ -1,0 +1,152 @@
+// What the uses of a lock promise, and what the key that it fences may contain. The rules are the
+// same for ordinary and for kept locks, and for uses under one lease and under several.
+//
+//   1. Two uses overlap only if both are shared. No use has a lower token than an earlier one that
+//      it excludes.
+//   2. A write of a use does not take effect after a later use has begun, unless that one has a
+//      lower token. So no acknowledged write is replaced by that of an earlier use, and the key
+//      does not change under a reader.
+//   3. A write that begins after the release of its use was confirmed never takes effect.
+//   4. A reader that finds a value cached under its token has the key's newest one.
+//
+// Exceptions:
+//   - 1 and 4 do not hold after somebody has asked to release the lock by force, nor for a use
+//     during which a clock has broken its limits. 2 and 3 rest on tokens, and hold even then.
+//   - A write that is open when its use converts down may still take effect for that use itself.
+//   - If that write has only the guard of 0.6.0, it may also do so under readers with later tokens,
+//     and their caches may be stale.
+//   - sim_fenced.c makes a write as in 3 only if the engine can know that its use has ended.
+//   - Like all that needs the log, nothing is judged after a restore.
+// Liars are no exception.
+#include <stdlib.h>
+
+#include "check.h"
+
+#define U(number) ((unsigned long)(number))
+#define NAME(h, use)                                                                               \
+    (int)(h)->names[(use)->name].text.length, history_bytes(h, (h)->names[(use)->name].text)
+
+struct earlier { // among some uses of a lock
+    const struct history_use *longest, *highest;
+};
+
+struct lock {
+    uint64_t forced_ns; // the first such request; 0: none
+    struct earlier all, writers;
+    const struct history_effect *newest;
+};
+
+struct uses {
+    const struct history *h;
+    struct verdict *verdict;
+    struct lock *locks; // by name
+    bool *downgraded;   // by the number of a use
+};
+
+static const struct history_use *writer_of(const struct uses *u,
+                                           const struct history_effect *effect) {
+    return &u->h->uses[effect->use - 1];
+}
+
+// A history that was cut may lack a forced release.
+static bool is_trusted(const struct uses *u, const struct history_use *use) {
+    uint64_t forced_ns = u->locks[use->name].forced_ns;
+    return u->h->lost == 0 && !use->doubted && (forced_ns == 0 || forced_ns > use->from_ns);
+}
+
+static bool may_change_under(const struct uses *u, const struct history_effect *effect,
+                             const struct history_use *reader) {
+    if (reader->origin == effect->use) return true;
+    return effect->plain && u->downgraded[effect->use] && reader->mode == WIRE_MODE_SHARED &&
+           reader->token > writer_of(u, effect)->token;
+}
+
+static void add_earlier(struct earlier *earlier, const struct history_use *use) {
+    if (earlier->longest == NULL || use->to_ns > earlier->longest->to_ns) earlier->longest = use;
+    if (earlier->highest == NULL || use->token > earlier->highest->token) earlier->highest = use;
+}
+
+static bool is_alone(struct uses *u, const struct history_use *use) {
+    struct lock *lock = &u->locks[use->name];
+    bool writes = use->mode == WIRE_MODE_EXCLUSIVE;
+    const struct earlier rivals = writes ? lock->all : lock->writers;
+    add_earlier(&lock->all, use);
+    if (writes) add_earlier(&lock->writers, use);
+    if (rivals.longest == NULL) return true;
+    if (rivals.longest->to_ns > use->from_ns)
+        return verdict_refuse(u->verdict,
+                              "clients %u (token %lu) and %u (token %lu) both use %.*s at %lu us",
+                              rivals.longest->client, U(rivals.longest->token), use->client,
+                              U(use->token), NAME(u->h, use), U(use->from_ns / 1000));
+    if (rivals.highest->token <= use->token) return true;
+    return verdict_refuse(u->verdict, "%.*s is used with token %lu after token %lu",
+                          NAME(u->h, use), U(use->token), U(rivals.highest->token));
+}
+
+static bool is_fresh(struct uses *u, const struct history_use *use) {
+    const struct history_effect *newest = u->locks[use->name].newest;
+    if (!use->has_cache || newest == NULL || newest->revision <= use->cached ||
+        may_change_under(u, newest, use))
+        return true;
+    return verdict_refuse(u->verdict,
+                          "client %u reads revision %lu from its cache under token %lu of %.*s, "
+                          "but the key has revision %lu",
+                          use->client, U(use->cached), U(use->token), NAME(u->h, use),
+                          U(newest->revision));
+}
+
+static bool is_in_time(struct uses *u, const struct history_effect *effect) {
+    const struct history_use *own = writer_of(u, effect), *end = u->h->uses + u->h->use_count;
+    if (effect->late)
+        return verdict_refuse(u->verdict,
+                              "client %u writes with token %lu of %.*s after its release, and "
+                              "that takes effect",
+                              own->client, U(own->token), NAME(u->h, own));
+    for (const struct history_use *later = own + 1; later < end && later->from_ns < effect->at_ns;
+         later++) {
+        if (later->name != own->name || later->token < own->token ||
+            may_change_under(u, effect, later))
+            continue;
+        return verdict_refuse(u->verdict,
+                              "a write of client %u with token %lu of %.*s takes effect at %lu us, "
+                              "after a later use has begun (client %u, token %lu)",
+                              own->client, U(own->token), NAME(u->h, own), U(effect->at_ns / 1000),
+                              later->client, U(later->token));
+    }
+    return true;
+}
+
+// Takes uses and effects in the order of their times.
+static void judge_all(struct uses *u) {
+    const struct history *h = u->h;
+    const struct history_use *use = h->uses, *uses_end = use + h->use_count;
+    const struct history_effect *effect = h->effects, *effects_end = effect + h->effect_count;
+    for (bool well = true; well && (use < uses_end || effect < effects_end);) {
+        if (effect == effects_end || (use < uses_end && use->from_ns < effect->at_ns)) {
+            well = !is_trusted(u, use) || (is_alone(u, use) && is_fresh(u, use));
+            use++;
+            continue;
+        }
+        if (effect->use != 0) {
+            well = is_in_time(u, effect);
+            u->locks[writer_of(u, effect)->name].newest = effect;
+        }
+        effect++;
+    }
+}
+
+void check_uses(const struct history *h, struct verdict *verdict) {
+    if (h->use_count == 0) return;
+    struct uses u = {h, verdict, calloc(h->name_count, sizeof *u.locks),
+                     calloc(h->use_count + 1, sizeof *u.downgraded)};
+    for (uint32_t i = 0; i < h->use_count; i++) u.downgraded[h->uses[i].origin] = true;
+    for (uint32_t i = h->operation_count; i-- > 0;) {
+        const struct history_operation *o = &h->operations[i];
+        if (o->asked.op == WIRE_OP_FORCE_RELEASE && o->asked.name != HISTORY_NO_NAME)
+            u.locks[o->asked.name].forced_ns = o->invoked_ns;
+    }
+    judge_all(&u);
+    verdict->checked += h->use_count + h->effect_count;
+    free(u.locks);
+    free(u.downgraded);
+}
