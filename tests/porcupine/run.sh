@@ -23,7 +23,7 @@ timeout 120 go build -o "$work/porcupine" .
 
 for seed in $(seq 1 "$seeds"); do
     # The sim test reports lives that break a rule. This test only compares the verdicts.
-    timeout 60 "$sim" --seeds 1 --from "$seed" --without jump,access,convert --history "$work/life_$seed.jsonl" > "$work/out" || {
+    timeout 60 "$sim" --seeds 1 --from "$seed" --without jump,access,convert,programs --history "$work/life_$seed.jsonl" > "$work/out" || {
         cat "$work/out"
         exit 1
     }

@@ -105,7 +105,7 @@ static void print_summary(const struct sim_stats *s, uint64_t lives, double simu
 }
 
 static bool parse_faults(char *names, sim_fault_set *faults) {
-    for (char *name = strtok(names, ","); name != NULL; name = strtok(NULL, ",")) {
+    for (char *name = strtok(names, ", \n"); name != NULL; name = strtok(NULL, ", \n")) {
         *faults |= sim_fault_bit(name);
         if (sim_fault_bit(name) != 0) continue;
         fprintf(stderr, "sim: there is no fault called '%s'; these are:", name);
@@ -245,7 +245,8 @@ static void run_one(const struct sim_options *options, struct sim_tally *tally) 
 }
 
 // Each line begins with a seed; the rest says what it once broke. A line with --faulty and --calm
-// sets the length of the lives below it, and one with --open or --sealed their security.
+// sets the length of the lives below it, one with --open or --sealed their security, and one with
+// --without the faults that they lack.
 static void run_list(const struct sim_options *options, FILE *seeds, struct sim_tally *tally) {
     struct sim *sim = calloc(1, sizeof *sim);
     struct sim_options one = *options;
@@ -254,6 +255,8 @@ static void run_list(const struct sim_options *options, FILE *seeds, struct sim_
     while (fgets(line, sizeof line, seeds) != NULL)
         if (sscanf(line, "--faulty %" SCNu64 " --calm %" SCNu64, &faulty_ms, &calm_ms) == 2)
             one.faulty_ns = faulty_ms * SIM_MS, one.calm_ns = calm_ms * SIM_MS;
+        else if (strncmp(line, "--without", 9) == 0)
+            one.without = 0, tally->broken += !parse_faults(line + 9, &one.without);
         else if (strncmp(line, "--bft", 5) == 0)
             one.bft = true;
         else if (strncmp(line, "--open", 6) == 0 || strncmp(line, "--sealed", 8) == 0)

@@ -6,7 +6,7 @@ sim_sources = liar_sources + files('sim_bft.c', 'sim_runs.c', 'sim_shrink.c', 's
   'sim_mischief.c', 'sim_task.c', 'sim_kept.c', 'sim_belief.c', 'sim_keys.c', 'sim_commits.c', 'sim_watch.c', 'sim_logs.c', 'sim_faults.c', 'sim_ledger.c', 'sim_liveness.c', 'sim_members.c', 'sim_first_group.c', 'sim_operator.c', 'sim_orders.c', 'recorder.c',
   'sim_seal.c', 'sim_handshake.c', 'sim_keeper.c', 'sim_dialer.c', 'sim_thief.c', 'sim_stranger.c', 'sim_kills.c', 'sim_scatter.c',
   'sim_access.c', 'sim_access_rules.c', 'sim_guests.c',
-  'sim_path.c', 'sim_coverage.c',
+  'sim_path.c', 'sim_coverage.c', 'sim_program.c', 'sim_worker.c', 'sim_fenced.c',
   'scenario.c', 'scenario_world.c', 'scenario_caller.c', 'scenario_raft.c', 'scenario_links.c', 'scenario_access.c',
   'scenario_revocation.c', 'scenario_operator.c', 'scenario_keys.c',
   'scenario_snapshot.c', 'scenario_wal.c', 'scenario_disks.c', 'scenario_set_back.c', 'scenario_lock.c', 'scenario_service.c', 'scenario_engine.c', 'scenario_handover.c', 'scenario_members.c', '../disk/durable_names.c')
@@ -31,7 +31,7 @@ test('sim_check_wake', sim, args: ['--check-wake', '--seeds', '40', '--from', '6
 test('sim_bft', sim, args: ['--bft', '--seeds', (first / 5).to_string()], suite: 'sim', timeout: 480, priority: 20)
 # A disk is damaged during the first start; a forced holder converts down.
 foreach seed : ['10512', '12665']
-  test('sim_bft_' + seed, sim, args: ['--bft', '--seed', seed], suite: 'sim', timeout: 120)
+  test('sim_bft_' + seed, sim, args: ['--bft', '--without', 'programs', '--seed', seed], suite: 'sim', timeout: 120)
 endforeach
 test('sim_bft_more', sim, args: ['--bft', '--seeds', first.to_string(), '--from', '1000'], suite: ['sim', 'full'], timeout: 480, priority: 40)
 test('bft_nodes', executable('test_bft', 'test_bft.c', objects: sim.extract_objects(sim_sources), link_args: sim_wraps,

@@ -464,6 +464,7 @@ void __wrap_machine_apply(struct machine *m, uint64_t index, uint64_t term, uint
     uint64_t before[WIRE_QUOTAS] = {0};
     if (identity == ACCESS_GUEST) count_used(ledger, m, before);
     __real_machine_apply(m, index, term, time_ns, type, data, length, reply);
+    if (type == RAFT_ENTRY_COMMAND) sim_fenced_applied(m, index, data);
     if (!first) return;
     ledger->number = machine_number(m);
     take_entry(ledger, index, identity, data, reply);

@@ -110,13 +110,16 @@ void belief_note(struct client *client) {
 static struct wire_claim find_hidden(struct client *client, const struct machine *machine,
                                      uint32_t *name) {
     struct wire_claim holders[SIM_HOLDERS_MAX], oldest = {0};
-    for (uint32_t target = 0; target < SIM_TARGETS; target++) {
+    const struct program *program = client->program;
+    uint32_t end = program != NULL ? SIM_ALL_TARGETS : SIM_TARGETS;
+    for (uint32_t target = program != NULL ? SIM_TARGETS : 0; target < end; target++) {
         if (client_uses(client, target)) continue;
         for (uint32_t i = 0, count = sim_holders(machine, target, holders); i < count; i++) {
             const struct lease *lease = client_lease(client, holders[i].lease);
             if (lease == NULL) continue;
-            bool kept = client->has_wished && target < SIM_NAMES &&
-                        lease->granted[target] == holders[i].token;
+            bool kept = program != NULL ? program_keeps(program)
+                                        : client->has_wished && target < SIM_NAMES &&
+                                              lease->granted[target] == holders[i].token;
             if (kept && !sim_has_waiters(machine, target)) continue;
             if (oldest.token != 0 && oldest.token < holders[i].token) continue;
             oldest = holders[i];

@@ -89,9 +89,10 @@ struct lease *client_lease(struct client *client, uint64_t id) {
     return NULL;
 }
 
-static void take_lease(struct lease *lease) {
+void client_take_lease(struct lease *lease, uint64_t id) {
     struct client *client = lease->client;
-    struct engine_lease_options keep = {.ttl_ms =
+    struct engine_lease_options keep = {.lease = id,
+                                        .ttl_ms =
                                             200 + sim_draw(client->sim, CLIENT_TTL_MAX_MS - 200),
                                         .lost = on_lost,
                                         .lost_context = lease};
@@ -127,7 +128,7 @@ static void begin_life(struct client *client) {
         .seed = sim_draw(sim, UINT32_MAX),
         .nonce = sim_draw(sim, UINT64_MAX - 1) + 1,
         .timeout_ns = patience_ns(sim),
-        .operations = 16,
+        .operations = CLIENT_OPERATIONS,
         .leases = 4,
         .locks = CLIENT_LOCKS,
         .watches = CLIENT_WATCHES,
@@ -138,13 +139,14 @@ static void begin_life(struct client *client) {
         options.window = 1 + (uint32_t)(options.seed % 2);
         options.more_sessions = 3;
     }
+    if (client->program != NULL) program_begin(client, &options);
     sim_tell_endpoints(sim, &options);
-    size_t bytes = (engine_bytes(&options) + 63u) & ~(size_t)63u;
+    size_t bytes = client->engine_bytes = (engine_bytes(&options) + 63u) & ~(size_t)63u;
     void *memory = aligned_alloc(64, bytes);
     memset(memory, 0, bytes);
     client->engine = engine_create(memory, &options, client_clock(client));
     client->recalls = 0;
-    client->task_count = 1 + (uint32_t)sim_draw(sim, CLIENT_TASKS);
+    client->task_count = client->program != NULL ? 0 : 1 + (uint32_t)sim_draw(sim, CLIENT_TASKS);
     memset(&client->ghost, 0, sizeof client->ghost);
     watch_forget(client);
     for (uint32_t i = 0; i < CLIENT_LEASES; i++)
@@ -157,12 +159,13 @@ static void begin_life(struct client *client) {
     }
 }
 
-static void end_life(struct client *client) {
+void client_end_life(struct client *client, uint64_t down_ns) {
+    if (client->program != NULL) program_end(client->program);
     for (uint32_t i = 0; i < client->task_count; i++) client->tasks[i].stage = STAGE_NO_LEASE;
     belief_note(client);
     free(client->engine); // without closing: its leases expire
     client->engine = NULL;
-    client->next_ns = client->sim->now_ns + sim_draw(client->sim, 500 * SIM_MS);
+    client->next_ns = client->sim->now_ns + sim_draw(client->sim, down_ns);
 }
 
 // Besides locks. Starts operations and does not wait for them.
@@ -182,7 +185,8 @@ static void act(struct client *client) {
     mischief_renew_ghost(client);
     for (uint32_t i = 0; i < (client->task_count + 1) / 2; i++) {
         struct lease *lease = &client->leases[i];
-        if (lease->id == 0 && !lease->leasing && sim->now_ns >= lease->next_ns) take_lease(lease);
+        if (lease->id == 0 && !lease->leasing && sim->now_ns >= lease->next_ns)
+            client_take_lease(lease, 0);
     }
     for (uint32_t i = 0; i < client->task_count; i++) {
         struct task *task = &client->tasks[i];
@@ -199,6 +203,12 @@ static void act(struct client *client) {
 
 // ---------------------------------------------------------------- its round
 
+void client_send(struct client *client, const struct engine_datagram *datagram) {
+    struct sim *sim = client->sim;
+    recorder_sent(&sim->recorder, (uint8_t)client->number, sim->now_ns, datagram->bytes);
+    sim_net_send(sim->net, client->endpoint, datagram->endpoint, datagram->bytes, datagram->length);
+}
+
 static void step_client(struct client *client) {
     struct sim *sim = client->sim;
     uint8_t number = (uint8_t)client->number;
@@ -211,6 +221,7 @@ static void step_client(struct client *client) {
     if (sim->now_ns < client->suspended_ns) return;
     if (client->new_credentials) engine_credentials_replaced(client->engine, client_clock(client));
     client->new_credentials = false;
+    if (client->program != NULL) program_resume(client->program);
     for (uint32_t length;
          (length = sim_net_receive(sim->net, client->endpoint, &from, bytes, sizeof bytes)) > 0;) {
         recorder_received(&sim->recorder, number, sim->now_ns, bytes, length);
@@ -221,19 +232,17 @@ static void step_client(struct client *client) {
     engine_tick(client->engine, client_clock(client));
     belief_note(client); // record grants before they are released
     act(client);
+    if (client->program != NULL) program_act(client->program);
+    if (client->engine == NULL) return;
     belief_note(client);
     belief_check_hidden(client);
     struct engine_datagram datagram;
-    while (engine_send(client->engine, client_clock(client), &datagram)) {
-        recorder_sent(&sim->recorder, number, sim->now_ns, datagram.bytes);
-        sim_net_send(sim->net, client->endpoint, datagram.endpoint, datagram.bytes,
-                     datagram.length);
-    }
+    while (engine_send(client->engine, client_clock(client), &datagram))
+        client_send(client, &datagram);
 }
 
 // When the client acts again on its own: for the engine, a free or holding task, a new lease, or
 // the lease that nobody renews.
-// take, a lease nobody keeps whose time comes.
 static uint64_t client_wakes(const struct client *client) {
     if (client->engine == NULL) return client->next_ns;
     if (client->new_credentials) return client->suspended_ns;
@@ -244,6 +253,7 @@ static uint64_t client_wakes(const struct client *client) {
     uint64_t arrives_ns = sim_net_next(client->port), ghost_ns = mischief_wakes(client);
     if (arrives_ns < wake_ns) wake_ns = arrives_ns;
     if (ghost_ns < wake_ns) wake_ns = ghost_ns;
+    if (client->program != NULL) wake_ns = min_u64(wake_ns, program_wakes(client->program));
     for (uint32_t i = 0; i < (client->task_count + 1) / 2; i++) {
         const struct lease *lease = &client->leases[i];
         if (lease->id == 0 && !lease->leasing && lease->next_ns < wake_ns) wake_ns = lease->next_ns;
@@ -288,7 +298,7 @@ bool sim_workload_kill(struct sim_workload *workload) {
     struct client *client = some_client(workload);
     if (client == NULL) return false;
     sim_trace(workload->sim, "client %u dies", client->number);
-    end_life(client);
+    client_end_life(client, 500 * SIM_MS);
     sim_client_changed(workload->sim, client->number - 1);
     return true;
 }
@@ -341,6 +351,7 @@ void sim_workload_describe(const struct sim_workload *workload) {
             printf(" %s %s (token %lu, lease %lu) since %.6f s;", names[c->tasks[k].stage],
                    client_target(c->tasks[k].name)->name, (unsigned long)c->tasks[k].token,
                    (unsigned long)c->tasks[k].lease->id, (double)c->tasks[k].begun_ns / 1e9);
+        if (c->program != NULL) program_describe(c->program);
         printf("\n");
     }
 }
@@ -390,6 +401,7 @@ struct sim_workload *sim_workload_create(struct sim *sim) {
         client->workload = workload;
         client->number = i + 1;
         client->deaf = sim->faults.rate[SIM_KEEP] != 0 && sim_strikes(sim, SIM_DEAF);
+        if (sim_strikes(sim, SIM_PROGRAMS)) client->program = program_create(sim);
         if (sim_strikes(sim, SIM_DRIFT))
             client->machine.drift_ppm = (int64_t)sim_draw(sim, 801) - 400;
         client->machine.clock_base_ns =
@@ -400,6 +412,10 @@ struct sim_workload *sim_workload_create(struct sim *sim) {
 }
 
 void sim_workload_destroy(struct sim_workload *workload) {
-    for (uint32_t i = 0; i < workload->client_count; i++) free(workload->clients[i].engine);
+    for (uint32_t i = 0; i < workload->client_count; i++) {
+        free(workload->clients[i].engine);
+        free(workload->clients[i].program);
+    }
+    sim_fenced_observe(NULL);
     free(workload);
 }

@@ -1,12 +1,14 @@
 // A simulated client, shared by its files: its life (sim_client.c), its tasks with locks
 // (sim_task.c), what it believes to hold (sim_belief.c), keys (sim_keys.c), large values
-// (sim_commits.c), watches (sim_watch.c) and misuse (sim_mischief.c).
+// (sim_commits.c), watches (sim_watch.c) and misuse (sim_mischief.c). Some clients run a program
+// (sim_program.h) instead of tasks.
 #ifndef CONCLAVE_SIM_CLIENT_H
 #define CONCLAVE_SIM_CLIENT_H
 
 #include "engine.h"
 #include "sim_internal.h"
 
+#define CLIENT_OPERATIONS  16u
 #define CLIENT_LOCKS       8u
 #define CLIENT_CALLS       128u // of one task; more than can be open
 #define CLIENT_TASKS       3u
@@ -102,7 +104,9 @@ struct client {
     uint32_t number;
     uint64_t endpoint;
     struct port *port;
-    struct engine *engine;      // NULL while the client is down
+    struct engine *engine; // NULL while the client is down
+    size_t engine_bytes;
+    struct program *program;    // NULL: it has tasks
     struct sim_machine machine; // only its clock is used
     uint64_t next_ns;           // when the client acts again
     uint64_t suspended_ns;      // it does nothing until then
@@ -146,11 +150,14 @@ struct sim_workload {
     uint64_t newest_token[SIM_TARGETS]; // of an exclusive holder that believed
     const struct client *newest_holder[SIM_TARGETS];
     uint8_t policies[SIM_TARGETS];    // of elections
-    bool forced[SIM_TARGETS];         // an operator has forced it at least once
+    bool forced[SIM_ALL_TARGETS];     // an operator has forced it at least once
     uint64_t healed_ns, healed_index; // when all faults had ended, and the index then
 };
 
 uint64_t client_clock(struct client *client);
+void client_send(struct client *client, const struct engine_datagram *datagram);
+void client_end_life(struct client *client, uint64_t down_ns); // at most for this time
+void client_take_lease(struct lease *lease, uint64_t id);      // 0: a new one
 void client_give_up_lease(struct lease *lease);
 struct lease *client_lease(struct client *client, uint64_t id); // NULL: it does not have it
 bool client_in_doubt(const struct client *client);              // its beliefs do not count now
@@ -185,6 +192,17 @@ bool kept_converts(struct task *task); // instead of releasing its lock
 // Has the cluster granted a conversion of which the client has not heard yet?
 bool kept_is_converted(const struct machine *machine, struct client *client, uint32_t target);
 void kept_lose_wanted(uint8_t *bytes, uint32_t length); // of a frame
+
+// sim_program.c
+struct program *program_create(struct sim *sim);                           // free() it
+void program_begin(struct client *client, struct engine_options *options); // of its next engine
+void program_end(struct program *program);
+void program_resume(struct program *program); // before the engine runs
+void program_act(struct program *program);    // after that. It may end the client's life
+uint64_t program_wakes(const struct program *program);
+bool program_uses(const struct program *program, uint32_t target);
+bool program_keeps(const struct program *program);
+void program_describe(const struct program *program);
 
 // sim_belief.c
 uint64_t belief_of(struct client *client, uint32_t target); // token; 0: none

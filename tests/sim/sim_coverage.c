@@ -1,5 +1,5 @@
-// How often the lives have tried each thing that concerns security. Many lives must have tried them all,
-// or the rules would hold only because nothing puts them to the test.
+// How often the lives have tried each thing that concerns security, or the uses of locks. Many
+// lives must have tried them all, or the rules would hold only because nothing tests them.
 #include <stdio.h>
 
 #include "sim_runs.h"
@@ -12,6 +12,32 @@ static const char *const access_names[SIM_ACCESS_COUNTS] = {
 static const char *const key_names[SIM_KEY_COUNTS] = {
     "client-tickets", "node-tickets", "secret-links",      "files-read",        "expelled",
     "told-removed",   "robbed",       "forged-from-files", "forged-after-grace"};
+static const char *const use_names[SIM_USE_COUNTS] = {"tokens",
+                                                      "grants",
+                                                      "kept-tokens",
+                                                      "kept-grants",
+                                                      "without-packet",
+                                                      "readers-together",
+                                                      "cache-hits",
+                                                      "plain-guards",
+                                                      "exclusive-guards",
+                                                      "large-writes",
+                                                      "branches",
+                                                      "open-writes",
+                                                      "unknown-writes",
+                                                      "late-writes",
+                                                      "downgrades",
+                                                      "downgrades-in-write",
+                                                      "upgrades",
+                                                      "cancelled",
+                                                      "abandoned",
+                                                      "abandoned-upgrades",
+                                                      "releases-in-upgrade",
+                                                      "second-releases",
+                                                      "overdue-releases",
+                                                      "notices",
+                                                      "handovers",
+                                                      "forks"};
 static const char *const act_names[SIM_PATH_ACTS] = {
     "replayed",      "redirected", "swapped", "reflected", "forged-reset",
     "forged-refuse", "relabelled", "cut",     "flipped",   "advanced"};
@@ -47,6 +73,7 @@ bool sim_report_coverage(const struct sim_options *options, const struct sim_tal
         print_counts("  took", kind_names, s->path_taken, SIM_SEALED_KINDS, all & USUAL_KINDS);
     missing += print_counts("  sent", kind_names, s->path_sent, SIM_SEALED_KINDS, all);
     missing += print_counts("  searched", (const char *[]){"datagrams"}, &s->searched, 1, all);
+    missing += print_counts("uses", use_names, s->uses, SIM_USE_COUNTS, all);
     if (missing != 0)
         printf("the lives have never done what is marked MISSING: check what should cause it\n");
     return missing == 0;

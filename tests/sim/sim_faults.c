@@ -123,6 +123,7 @@ const struct sim_fault_kind sim_fault_kinds[SIM_FAULTS] = {
     [SIM_KEEP] = {"keep", "locks kept or listened to", SIM_PER_REQUEST, 40, 1000000},
     [SIM_CONVERT] = {"convert", "locks converted", SIM_PER_REQUEST, 30, 600000},
     [SIM_DEAF] = {"deaf", "clients that get no `wanted`", SIM_PER_MACHINE, 40, 1000000},
+    [SIM_PROGRAMS] = {"programs", "clients that fence their writes", SIM_PER_MACHINE, 50, 800000},
 };
 
 sim_fault_set sim_fault_bit(const char *name) {

@@ -84,7 +84,8 @@ enum sim_fault {
     SIM_HOURS,
     SIM_KEEP, // sim_kept.c
     SIM_CONVERT,
-    SIM_DEAF, // every message that a lock is wanted is lost, also after healing
+    SIM_DEAF,     // every message that a lock is wanted is lost, also after healing
+    SIM_PROGRAMS, // sim_program.h
     SIM_FAULTS
 };
 typedef unsigned __int128 sim_fault_set;

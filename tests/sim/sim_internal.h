@@ -8,8 +8,10 @@
 #include "sim.h"
 #include "sim_bft.h"
 
-#define SIM_NAMES         4u     // of locks
-#define SIM_TARGETS       8u     // locks, semaphores and elections
+#define SIM_NAMES         4u // of locks
+#define SIM_TARGETS       8u // locks, semaphores and elections
+#define SIM_FENCED        2u // locks that only programs use. They follow the targets
+#define SIM_ALL_TARGETS   (SIM_TARGETS + SIM_FENCED)
 #define SIM_HASHES        65536u // applied index -> state hash, for the newest indices
 #define SIM_CLUSTER       0x51u
 #define SIM_FIRST_NUMBER  (1ull << 50) // in most clusters: numbers are far from log indices
@@ -242,6 +244,11 @@ uint32_t sim_workload_name(uint32_t number, char name[16]);
 uint8_t sim_workload_space(uint32_t number);
 // Newest token that a client believed in.
 uint64_t sim_workload_token(const struct sim_workload *workload, uint32_t name);
+
+// sim_fenced.c
+void sim_fenced_observe(struct sim *sim); // NULL: no longer
+void sim_fenced_applied(const struct machine *machine, uint64_t index,
+                        const struct wire_request *command);
 
 // sim_reader.c
 struct sim_reader *sim_reader_create(struct sim *sim);

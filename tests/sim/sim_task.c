@@ -10,11 +10,12 @@
 
 #include "sim_client.h"
 
-static const struct target targets[SIM_TARGETS] = {
+static const struct target targets[SIM_ALL_TARGETS] = {
     {"lock/0", WIRE_SPACE_LOCK, 0},      {"lock/1", WIRE_SPACE_LOCK, 0},
     {"lock/2", WIRE_SPACE_LOCK, 0},      {"lock/3", WIRE_SPACE_LOCK, 0},
     {"sema/0", WIRE_SPACE_LOCK, 2},      {"sema/1", WIRE_SPACE_LOCK, 3},
     {"elect/0", WIRE_SPACE_ELECTION, 0}, {"elect/1", WIRE_SPACE_ELECTION, 0},
+    {"lock/f0", WIRE_SPACE_LOCK, 0},     {"lock/f1", WIRE_SPACE_LOCK, 0},
 };
 #define FIRST_SEMAPHORE SIM_NAMES
 #define FIRST_ELECTION  (SIM_NAMES + 2u)
@@ -247,6 +248,7 @@ void task_on_taken(void *context, uint8_t space, const char *name, uint32_t leng
 // ---------------------------------------------------------------- what it asks for
 
 bool client_uses(const struct client *client, uint32_t name) {
+    if (client->program != NULL) return program_uses(client->program, name);
     for (uint32_t i = 0; i < client->task_count; i++) {
         const struct task *task = &client->tasks[i];
         if (task->stage < STAGE_ACQUIRING) continue;
