@@ -40,9 +40,10 @@ static inline bool quotas_are_whole(const struct machine *m) {
 static inline void owner_charge_text(struct machine *m, uint32_t owner, int64_t bytes) {
     if (quotas_are_whole(m)) owner_charge(m, owner, WIRE_QUOTA_BYTES, bytes);
 }
-// For WIRE_QUOTA_KEYS and WIRE_QUOTA_BYTES: what private uploads use, and what all the rest does.
+// What private uploads use, and what all the rest does. Only the rest counts against the quota.
 static inline uint64_t owner_private_use(const struct owner *own, enum wire_quota quota) {
-    return quota == WIRE_QUOTA_KEYS ? own->private_keys : own->private_bytes;
+    if (quota == WIRE_QUOTA_KEYS) return own->private_keys;
+    return quota == WIRE_QUOTA_BYTES ? own->private_bytes : 0;
 }
 static inline uint64_t owner_shared_use(const struct owner *own, enum wire_quota quota) {
     return own->used[quota] - owner_private_use(own, quota);
@@ -52,7 +53,7 @@ static inline bool owner_exceeds(const struct machine *m, uint32_t owner, enum w
                                  int64_t more) {
     const struct owner *own = &m->owners[owner];
     return owner != 0 && own->quotas[quota] != 0 && more > 0 &&
-           own->used[quota] + (uint64_t)more > own->quotas[quota];
+           owner_shared_use(own, quota) + (uint64_t)more > own->quotas[quota];
 }
 static inline bool owner_exceeds_with_text(const struct machine *m, uint32_t owner, int64_t more) {
     return owner_exceeds(m, owner, WIRE_QUOTA_BYTES, more) && quotas_are_whole(m);

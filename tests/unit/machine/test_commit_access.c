@@ -275,6 +275,13 @@ static void a_full_quota_allows_to_compare_and_replace_a_value(void **state) {
     assert_int_equal(read_as(&other, ask, page, &(uint32_t){0}).status, WIRE_NOT_FOUND);
 }
 
+static void private_uploads_leave_the_quota_to_a_note(void **state) {
+    const struct ask note = {WIRE_OP_LEASE_GRANT, .amount = 1000, .value = "x", .value_length = 1};
+    (void)upload_operand(lab, &bob, "a/b", (struct wire_large){0}, 6000);
+    OK(client_do(lab, &bob, note));
+    assert_used(&bob, 1, sizeof(struct upload_name) + 6000 + 1);
+}
+
 static void a_large_value_counts_with_its_whole_length(void **state) {
     (void)put_large(lab, &bob, "a/b", 4997);
     (void)put_large(lab, &bob, "a/b", 4997); // a full quota allows a replacement
@@ -318,6 +325,7 @@ SUITE(machine_commit_access) {
         TEST(only_their_identity_reads_stored_results),
         TEST(a_reader_has_long_commits_but_cannot_fill_the_tables),
         TEST(a_full_quota_allows_to_compare_and_replace_a_value),
+        TEST(private_uploads_leave_the_quota_to_a_note),
         TEST(a_large_value_counts_with_its_whole_length),
     };
     return cmocka_run_group_tests_name("machine_commit_access", tests, NULL, NULL);
