@@ -62,7 +62,8 @@ uint64_t unit_hash(uint64_t sum, const void *unit, uint64_t bytes) {
     memcpy(&masked.mark, unit, sizeof masked.mark);
     if (masked.mark.what != SNAPSHOT_CLUSTER) return hash_bytes(sum, unit, bytes);
     memcpy(&masked, unit, sizeof masked);
-    masked.cluster.level = min_u32(masked.cluster.level, SNAPSHOT_MASK_LEVEL);
+    if (masked.cluster.level == masked.cluster.seen[0].reserved) // else the hash must show damage
+        masked.cluster.level = min_u32(masked.cluster.level, SNAPSHOT_MASK_LEVEL);
     return hash_bytes(sum, &masked, sizeof masked);
 }
 

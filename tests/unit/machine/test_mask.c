@@ -92,7 +92,6 @@ static void a_survey_finds_each_wrong_bit_and_each_missing_end(void **state) {
     assert_true(survey.is_whole && machine_survey_is_too_new(&survey) && !survey.has_later_format);
     for (uint32_t at = 0; at < stream.length; at++) {
         assert_false(machine_survey_stream(stream.bytes, at).is_whole);
-        if (at >= LEVEL_AT && at < LEVEL_AT + sizeof(uint32_t)) continue; // it is masked
         stream.bytes[at] ^= (uint8_t)(1 << at % 8);
         assert_false(machine_survey_stream(stream.bytes, stream.length).is_whole);
         stream.bytes[at] ^= (uint8_t)(1 << at % 8);
@@ -103,11 +102,21 @@ static void a_survey_finds_each_wrong_bit_and_each_missing_end(void **state) {
     stream_free(&stream);
 }
 
+// One wrong bit makes 13 of 12.
+static void the_mask_hides_no_damage_of_the_level(void **state) {
+    open_lab(&limits, SNAPSHOT_MASK_LEVEL);
+    struct stream stream = stream_of(lab);
+    cluster_at(&stream, 0)->level++;
+    assert_false(lab_restore(lab, &stream, &(uint32_t){4096}, 1));
+    stream_free(&stream);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 SUITE(machine_mask) {
     const struct CMUnitTest tests[] = {
         TEST(a_masked_stream_has_level_12_and_the_same_state),
         TEST(a_survey_finds_each_wrong_bit_and_each_missing_end),
+        TEST(the_mask_hides_no_damage_of_the_level),
     };
     return cmocka_run_group_tests_name("machine_mask", tests, NULL, NULL);
 }
