@@ -16,6 +16,7 @@ fuzz_targets = {
   'config': config_dep,
   'machine': machine_dep,
   'steps': machine_dep,
+  'units': machine_dep,
   'backup': salvage_dep,
   'tune': tune_dep,
   'qualify': qualify_pure_dep,

@@ -1,10 +1,9 @@
 // Keys, decisions and uploads: their changes and their reads.
 //
-// This part changes the table of keys, its indexes and its wheel, the trees of names, the list of decisions,
-// the retired values, and the counts of decisions and uploads, which have their own room in the
-// pools. In a lease it changes only
-// the list of keys. It uses access/, and knows nothing of locks or sessions. Transactions and commits are in
-// apply/, because they also compare locks.
+// This part changes the table of keys, its indexes and its wheel, the trees of names, the list of
+// decisions, the retired values, and the counts of decisions and uploads, which have their own room
+// in the pools. In a lease it changes only the list of keys. It uses access/, and knows nothing of
+// locks or sessions. Transactions and commits are in apply/, because they also compare locks.
 #ifndef CONCLAVE_MACHINE_KEYS_H
 #define CONCLAVE_MACHINE_KEYS_H
 
