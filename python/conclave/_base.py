@@ -6,7 +6,7 @@ import inspect
 from typing import Any, Callable, Generic, Sequence, TypeVar, get_args
 
 from . import _native
-from ._connection import Connection, Endpoints, Link, Path, Settings
+from ._connection import Connection, Endpoints, Path, Settings
 from ._errors import invalid
 from ._grants import Grant, Lease, OnLost, OnWanted, Terms
 from ._kept import KeptGrant
@@ -27,15 +27,7 @@ def documented_as(operation: Callable[..., Any], method: Method) -> Method:
     return method
 
 
-def _new_lock(
-    link: Callable[[], Link],
-    name: str | Sequence[str],
-    terms: Terms,
-    shared: bool,
-    permits: int,
-    keep: float,
-    on_wanted: OnWanted | None,
-) -> Grant:
+def _names_of_lock(name: str | Sequence[str], shared: bool, permits: int, listens: bool) -> list[str]:
     names = list(name) if isinstance(name, (list, tuple, set, frozenset)) else [name]
     if not 1 <= len(set(names)) == len(names) <= _native.ALL_MAX:
         raise invalid(f"A list of locks has 1 to {_native.ALL_MAX} different names.")
@@ -43,26 +35,9 @@ def _new_lock(
         raise invalid("A name is either a lock or a semaphore: use shared or permits.")
     if len(names) > 1 and (permits or shared):
         raise invalid("Several names are locked exclusively: leave out shared and permits.")
-    if (keep or on_wanted) and (permits or len(names) > 1):
+    if listens and (permits or len(names) > 1):
         raise invalid("keep and on_wanted are for a single lock, not for a list or a semaphore.")
-    kind = _native.PERMIT if permits else _native.SHARED if shared else _native.EXCLUSIVE
-    permits = in_range("permits", permits, 1, 65535) if permits else 0
-    grant = (
-        KeptGrant(link, names[0], terms, kind, keep) if keep else Grant(link, names, terms, kind=kind, permits=permits)
-    )
-    if on_wanted is not None:
-        grant.tell_when_wanted(on_wanted)
-    return grant
-
-
-def _new_leadership(
-    link: Callable[[], Link], name: str, terms: Terms, value: Value, policy: Policy, priority: int
-) -> Grant:
-    if priority and policy == "fifo":
-        raise invalid('The policy "fifo" ignores priorities: use "priority" or "preempt".')
-    data, number = encode_value(value), choice("policy", policy, get_args(Policy))
-    campaign = {"policy": number, "priority": in_range("priority", priority, 0, 2**32 - 1)}
-    return Grant(link, [name], terms, kind=_native.LEADERSHIP, value=data, value_length=len(data), **campaign)
+    return names
 
 
 class BaseClient(Generic[TokenHold, LeaseHold]):
@@ -120,8 +95,17 @@ class BaseClient(Generic[TokenHold, LeaseHold]):
             it. Until then, the next block needs no packet and gets the same token. An exception gives it back.
         on_wanted: runs like on_lost, with the token, if another client wants the lock during the block.
         """
-        terms = Terms(ttl, delay, margin, note, on_lost)
-        create = functools.partial(_new_lock, self._connection.link, name, terms, shared, permits, keep, on_wanted)
+        link, terms = self._connection.link, Terms(ttl, delay, margin, note, on_lost)
+
+        def create() -> Grant:
+            names = _names_of_lock(name, shared, permits, bool(keep or on_wanted))
+            kind = _native.PERMIT if permits else _native.SHARED if shared else _native.EXCLUSIVE
+            options = {"kind": kind, "permits": in_range("permits", permits, 1, 65535) if permits else 0}
+            grant = KeptGrant(link, names[0], terms, kind, keep) if keep else Grant(link, names, terms, **options)
+            if on_wanted is not None:
+                grant.tell_when_wanted(on_wanted)
+            return grant
+
         hold: TokenHold = self._new_hold(create, wait)
         return hold
 
@@ -140,8 +124,15 @@ class BaseClient(Generic[TokenHold, LeaseHold]):
         on_lost: OnLost | None = None,
     ) -> TokenHold:
         """Leads during a block. Others read `value` with leader(). The other arguments are as for lock()."""
-        terms = Terms(ttl, delay, margin, note, on_lost)
-        create = functools.partial(_new_leadership, self._connection.link, name, terms, value, policy, priority)
+        link, terms = self._connection.link, Terms(ttl, delay, margin, note, on_lost)
+
+        def create() -> Grant:
+            if priority and policy == "fifo":
+                raise invalid('The policy "fifo" ignores priorities: use "priority" or "preempt".')
+            data, number = encode_value(value), choice("policy", policy, get_args(Policy))
+            campaign = {"policy": number, "priority": in_range("priority", priority, 0, 2**32 - 1)}
+            return Grant(link, [name], terms, kind=_native.LEADERSHIP, value=data, value_length=len(data), **campaign)
+
         hold: TokenHold = self._new_hold(create, wait)
         return hold
 

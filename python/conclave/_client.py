@@ -2,17 +2,18 @@
 from __future__ import annotations
 
 import functools
+import inspect
 import time
-from typing import TYPE_CHECKING, Any, Callable, Coroutine, Generic, Optional, Sequence, TypeVar
+from typing import TYPE_CHECKING, Any, Callable, Coroutine, Generic, Optional, TypeVar
 
 from . import _cache, _claims, _commits, _connection, _grants, _keys, _leases, _reading, _recipes, _transactions
 from ._base import BaseClient, documented_as
 from ._connection import Link
 from ._events import Events, Leaders, Stream
-from ._grants import Lease, OnLost, OnWanted, Token
+from ._grants import Lease, Token
 from ._green import current_hub
 from ._hold import Hold
-from ._values import Event, Key, Leader, Name, Policy, Space, Value, in_seconds
+from ._values import Event, Key, Leader, Name, Space, in_seconds
 from ._waiting import block
 from ._worker import T
 
@@ -169,66 +170,18 @@ def _default() -> Client:
     return Client()
 
 
-def lock(
-    name: str | Sequence[str],
-    *,
-    wait: float | None = None,
-    ttl: float = 5,
-    shared: bool = False,
-    permits: int = 0,
-    delay: float = 0,
-    margin: float | None = None,
-    note: str = "",
-    on_lost: OnLost | None = None,
-    keep: float = 0,
-    on_wanted: OnWanted | None = None,
-) -> Hold[Token]:
-    """Client.lock() with a client for the default endpoints. It also works with `async with`."""
-    return _default().lock(
-        name,
-        wait=wait,
-        ttl=ttl,
-        shared=shared,
-        permits=permits,
-        delay=delay,
-        margin=margin,
-        note=note,
-        on_lost=on_lost,
-        keep=keep,
-        on_wanted=on_wanted,
-    )
+def _of_default(method: Callable[..., T]) -> Callable[..., T]:
+    @functools.wraps(method)
+    def function(*arguments: object, **options: object) -> T:
+        return method(_default(), *arguments, **options)
+
+    setattr(function, "__signature__", inspect.signature(functools.partial(method, None)))
+    function.__module__, function.__qualname__ = __name__, method.__name__
+    function.__doc__ = f"Client.{method.__name__}() with a client for the default endpoints."
+    return function
 
 
-def elect(
-    name: str,
-    value: Value = b"",
-    *,
-    wait: float | None = None,
-    ttl: float = 5,
-    policy: Policy = "fifo",
-    priority: int = 0,
-    delay: float = 0,
-    margin: float | None = None,
-    note: str = "",
-    on_lost: OnLost | None = None,
-) -> Hold[Token]:
-    """Client.elect() with a client for the default endpoints. It also works with `async with`."""
-    return _default().elect(
-        name,
-        value,
-        wait=wait,
-        ttl=ttl,
-        policy=policy,
-        priority=priority,
-        delay=delay,
-        margin=margin,
-        note=note,
-        on_lost=on_lost,
-    )
-
-
-def watch(
-    name: Name, *, prefix: bool = False, space: Space = "key", start: int | None = None, present: bool = False
-) -> Watch:
-    """Client.watch() with a client for the default endpoints."""
-    return _default().watch(name, prefix=prefix, space=space, start=start, present=present)
+if TYPE_CHECKING:
+    lock, elect, watch = _default().lock, _default().elect, _default().watch
+else:  # the first call reads the environment, not the import
+    lock, elect, watch = map(_of_default, (Client.lock, Client.elect, Client.watch))

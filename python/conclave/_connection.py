@@ -142,7 +142,6 @@ class Link:
         self.grants: dict[tuple[int, int], Callable[[Answer], None]] = {}  # who gets the notices of each one
         self.leaving: dict[str, Pending[None]] = {}  # members that are giving up a double barrier, by their key
         self.on_close: set[Callable[[], None]] = set()
-        self.before_close: set[Callable[[], None]] = set()  # they can still send a request
         self.keepers: dict[object, Any] = {}  # these two belong to _kept.py
         self.kept_uses: collections.Counter[int] = collections.Counter()  # by group
         self.cache: Any = None  # _cache.py
@@ -207,8 +206,8 @@ class Link:
             opening.resolve((status, sentence))
 
     def close(self) -> None:
-        for prepare in list(self.before_close):
-            prepare()
+        for keeper in list(self.keepers.values()):
+            keeper.close_if_unused()
         self._closed, self.groups, self.cache = True, 0, None
         _native.handles_close(ctypes.byref(self._handles))
         worker.unregister(self.context)

@@ -128,7 +128,7 @@ class Hold(Generic[T]):
 
     # Leaving.
 
-    def _pop(self, own: list[Lease] | None, finished: bool) -> Lease:
+    def _pop(self, own: list[Lease] | None, kind: type[BaseException] | None) -> Lease:
         """own: what was held when a `with` statement began, followed by its own lease."""
         open_ones = [lease for lease in list(self._leases) if not lease._ending]
         entered = [lease for lease in _entered.get() if lease in open_ones]
@@ -141,21 +141,26 @@ class Hold(Generic[T]):
         if not candidates:
             raise Error("Nothing is held through this object, so nothing was released.", "not_holder")
         lease = candidates[-1]
-        lease.finished = finished
+        lease.finished = not (kind or (not own and sys.exc_info()[0]))  # release() is not told of an exception
         _end_soon(lease)
         self._leases.pop(lease, None)
         _entered.set(tuple(other for other in _entered.get() if other is not lease))
         return lease
 
     def __exit__(self, kind: type[BaseException] | None, *_: object, own: list[Lease] | None = None) -> None:
-        _await_end(self._pop(own, kind is None), kind)
+        lease = self._pop(own, kind)
+        if lease._process == os.getpid() and can_wait() and not block(lease.ended) and kind is None:
+            raise lease.loss()
 
     async def __aexit__(self, kind: type[BaseException] | None, *_: object, own: list[Lease] | None = None) -> None:
-        await _await_end_async(self._pop(own, kind is None), kind)
+        lease = self._pop(own, kind)
+        waits = lease._process == os.getpid() and can_wait() and kind is not GeneratorExit
+        if waits and not await suspend(lease.ended) and kind is None:
+            raise lease.loss()
 
     def release(self) -> None:
         """Like the end of a block: it raises LockLost if the work was not protected until now."""
-        _await_end(self._pop(None, sys.exc_info()[0] is None), None)  # an exception may have ended the work
+        Hold.__exit__(self, None)
 
     if not TYPE_CHECKING:
         __exit__, __aexit__ = _Exit(__exit__), _Exit(__aexit__)
@@ -181,18 +186,7 @@ class AsyncHold(Hold[T]):
             return None
 
     async def release(self) -> None:  # type: ignore[override]
-        await _await_end_async(self._pop(None, sys.exc_info()[0] is None), None)
-
-
-def _await_end(lease: Lease, kind: type[BaseException] | None) -> None:
-    if lease._process == os.getpid() and can_wait() and not block(lease.ended) and kind is None:
-        raise lease.loss()
-
-
-async def _await_end_async(lease: Lease, kind: type[BaseException] | None) -> None:
-    waits = lease._process == os.getpid() and can_wait() and kind is not GeneratorExit
-    if waits and not await suspend(lease.ended) and kind is None:
-        raise lease.loss()
+        await Hold.__aexit__(self, None)
 
 
 def _end_soon(lease: Lease) -> None:

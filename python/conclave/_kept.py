@@ -33,7 +33,6 @@ class Keeper(Lease):
         self._link, self._key = link, (link.group_of(name), terms)
         self._timer = worker.start_timer(time.monotonic() + _REVIEW_S, self._review)
         link.keepers[self._key] = self
-        link.before_close.add(self.close_if_unused)
         worker.at_exit.add(self.close_if_unused)
         self.opening = Task(self._begin).start()
 
@@ -74,7 +73,6 @@ class Keeper(Lease):
     def _close(self) -> Pending[Answer] | None:
         if self._link.keepers.get(self._key) is self:
             del self._link.keepers[self._key]
-        self._link.before_close.discard(self.close_if_unused)
         worker.at_exit.discard(self.close_if_unused)
         worker.stop_timer(self._timer)
         return super()._close()

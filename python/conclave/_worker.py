@@ -192,15 +192,14 @@ class Worker:
         self._posted[context] = callback
         _native.post(context, None)
 
-    def when_collected(self, thing: object, callback: Callback) -> int:
-        """Lets the worker call this when `thing` is gone. Returns a number for unregister().
+    def when_collected(self, thing: object, callback: Callback) -> None:
+        """Lets the worker call this when `thing` is gone.
 
         No Python code runs in the thread that drops the last reference, so no signal can prevent it.
         """
         context = next(self._numbers)
         self._posted[context] = callback
         self._references[context] = weakref.ref(thing, functools.partial(_native.post, context))
-        return context
 
     # For the worker itself.
 
@@ -212,8 +211,6 @@ class Worker:
 
     def unregister(self, context: int) -> None:
         self._receivers.pop(context, None)
-        self._posted.pop(context, None)
-        self._references.pop(context, None)
 
     def start_timer(self, deadline: float, callback: Callback) -> int:
         timer = next(self._numbers)
@@ -234,8 +231,8 @@ class Worker:
     def _deliver(self, answer: Answer) -> None:
         if receiver := self._receivers.get(answer.context):
             receiver(answer)
-        elif callback := self._posted.get(answer.context):
-            self.unregister(answer.context)
+        elif callback := self._posted.pop(answer.context, None):
+            self._references.pop(answer.context, None)
             callback()
 
     def _turn(self) -> None:

@@ -1,8 +1,10 @@
 """Locks, keys and watches against a real cluster."""
 import asyncio
 import ctypes
+import inspect
 import multiprocessing
 import os
+import pickle
 import random
 import signal
 import subprocess
@@ -28,6 +30,12 @@ def in_child(token):
 
 
 class Locks(unittest.TestCase):
+    def test_the_functions_of_the_package_are_like_the_methods(self):
+        for function in (conclave.lock, conclave.elect, conclave.watch):
+            method = getattr(conclave.Client(), function.__name__)
+            self.assertEqual(inspect.signature(function), inspect.signature(method))
+            self.assertIs(pickle.loads(pickle.dumps(function)), function)
+
     def test_a_lock_stays_held_while_python_holds_the_gil(self):
         with conclave.watch("noise") as events, conclave.lock("busy", ttl=2, note="at work") as token:
             writer = subprocess.Popen(["sh", "-c", f"sleep 0.3; {CLI} put noise 1"], stdout=subprocess.DEVNULL)
