@@ -120,7 +120,6 @@ enum conclave_status waiter_wait(conclave_t *handle, struct waiter *waiter,
                                  enum conclave_status status) {
     handle->starts_blocking = false;
     waiter->reason = reason;
-    reason[0] = 0;
     if (status != CONCLAVE_OK) return status;
     while (!waiter->done && !atomic_load(&handle->interrupted))
         handle_await(handle, HANDLE_ROUND_NS);

@@ -33,7 +33,7 @@ enum conclave_status waiter_wait(conclave_t *handle, struct waiter *waiter,
     ({                                                                                             \
         struct handle_turn waiting = handle_take_turn(handle);                                     \
         enum conclave_status waited =                                                              \
-            waiting.refused ? CONCLAVE_OTHER_THREAD : CONCLAVE_BAD_REQUEST;                        \
+            blocking_refuse(waiting.refused ? CONCLAVE_OTHER_THREAD : CONCLAVE_BAD_REQUEST);       \
         if (!waiting.refused && !handle_calls_back(handle)) {                                      \
             (handle)->starts_blocking = true;                                                      \
             waited = waiter_wait(handle, waiter, start(handle, __VA_ARGS__, waiter_done, waiter)); \

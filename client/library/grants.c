@@ -125,7 +125,7 @@ enum conclave_status conclave_grant_release_start(const struct conclave_grant *g
 }
 
 enum conclave_status conclave_grant_release(const struct conclave_grant *grant) {
-    if (!grant->id) return CONCLAVE_NOT_HOLDER;
+    if (!grant->id) return blocking_refuse(CONCLAVE_NOT_HOLDER);
     if (handle_release_kept_use(grant->handle, grant->id)) return CONCLAVE_OK;
     struct waiter waiter = {0};
     enum conclave_status status = WAIT_FOR(&waiter, start_release, grant->handle, grant->id);

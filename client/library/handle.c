@@ -27,7 +27,7 @@ uint64_t handle_now_ns(void) {
 
 static void tell_notice(void *context, enum engine_notice notice, uint64_t value) {
     conclave_t *handle = context;
-    if (handle->on_notice) {
+    if (handle->on_notice && !handle->closing) {
         HANDLE_CALLBACK(handle);
         handle->on_notice(handle->context, (enum conclave_notice)notice, value);
     }
@@ -38,7 +38,7 @@ static void tell_taken(void *context, uint8_t space, const char *name, uint32_t 
     conclave_t *handle = context;
     char text[CONCLAVE_NAME_MAX + 1] = {0};
     memcpy(text, name, name_length);
-    if (handle->on_taken) {
+    if (handle->on_taken && !handle->closing) {
         HANDLE_CALLBACK(handle);
         handle->on_taken(handle->context, text, token, (enum conclave_status)reason);
     }
@@ -46,19 +46,24 @@ static void tell_taken(void *context, uint8_t space, const char *name, uint32_t 
 
 static void tell_lost(void *context, conclave_lost_fn lost, void *lost_context, uint64_t lease,
                       uint16_t reason) {
-    HANDLE_CALLBACK((conclave_t *)context);
+    conclave_t *handle = context;
+    if (handle->closing) return;
+    HANDLE_CALLBACK(handle);
     lost(lost_context, lease, (enum conclave_status)reason);
 }
 
 static void tell_wanted(void *context, struct engine_wishes wishes, const char *name,
                         uint64_t token) {
-    HANDLE_CALLBACK((conclave_t *)context);
+    conclave_t *handle = context;
+    if (handle->closing) return;
+    HANDLE_CALLBACK(handle);
     wishes.on_wanted(wishes.context, name, token);
 }
 
 static void tell_user(void *context, const struct engine_user *user, uint64_t use, uint64_t token,
                       uint16_t reason) {
     const struct conclave_grant grant = {context, use, token};
+    if (grant.handle->closing) return;
     HANDLE_CALLBACK(grant.handle);
     if (reason == WIRE_WANTED)
         user->on_wanted(user->context, &grant);

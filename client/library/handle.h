@@ -73,6 +73,7 @@ struct conclave {
     // conclave_close() could not free the handle, because it was in use. The next round ends its work.
     atomic_bool abandoned;
     atomic_bool has_kept; // an acquire has had keep_ms
+    bool closing; // conclave_close() gives back locks, and callbacks hear only CONCLAVE_CLOSED
     bool closed;
     struct owner owner; // the process that uses this handle
     bool borrowed;      // the transport still belongs to the parent process: don't use it
@@ -191,8 +192,8 @@ bool handle_calls_back(const conclave_t *handle);
 // them. False: a signal interrupted the wait. It does not return if the thread is cancelled: then it drops
 // the thread's blocking calls, and ends its turn.
 bool handle_round(conclave_t *handle, uint64_t wait_ns);
-// The same for a thread that waits only for its own blocking call or watch. With a background thread, it sleeps
-// until handle_wake() or for wait_ns.
+// The same for a thread that waits only for its own blocking call or watch. With a background
+// thread, it sleeps until handle_wake() or for wait_ns.
 void handle_await(conclave_t *handle, uint64_t wait_ns);
 static inline void handle_wake(const conclave_t *handle, pthread_t waiter) {
     if (handle->background && waiter != 0) background_wake(handle->background, waiter);
@@ -267,7 +268,8 @@ static inline uint64_t handle_keep_ns(uint64_t keep_ms) {
 enum conclave_status handle_convert(conclave_t *handle,
                                     const struct engine_convert_options *convert,
                                     conclave_done_fn done, void *context);
-// The whole of a blocking acquire or release, if the lock is kept. 0 and false: nothing has happened.
+// The whole of a blocking acquire or release, if the lock is kept. 0 and false: nothing has
+// happened.
 uint64_t handle_reuse_kept(conclave_t *handle, const struct engine_acquire_options *acquire,
                            uint64_t *use);
 bool handle_release_kept_use(conclave_t *handle, uint64_t use);

@@ -61,16 +61,17 @@ enum conclave_status conclave_lock_give_back(conclave_t *handle, const char *nam
                                                   lease);
 }
 
-// The program has released them. Otherwise they would stay held for a TTL, or for as long as a
-// successor renews their lease.
+// The program has released them: kept locks, and grants whose release had no `done`. Otherwise they
+// would stay held for a TTL, or for as long as a successor renews their lease.
 void handle_give_back_all(conclave_t *handle) {
-    if (!owner_is_here(&handle->owner) || !atomic_load(&handle->has_kept)) return;
+    if (!owner_is_here(&handle->owner)) return;
     uint64_t now_ns = handle_now_ns(), end_ns = 0;
     for (uint32_t fewest = UINT32_MAX, left;
          (left = engine_give_back_all(handle->engine, now_ns)) > 0; now_ns = handle_now_ns()) {
         if (left < fewest) end_ns = now_ns + RETURN_NS;
         if (now_ns >= end_ns) return;
         fewest = min_u32(fewest, left);
+        handle->closing = true;
         (void)handle_round(handle, end_ns - now_ns);
     }
 }
@@ -118,7 +119,7 @@ enum conclave_status conclave_grant_downgrade_start(const struct conclave_grant 
 
 enum conclave_status conclave_grant_downgrade(const struct conclave_grant *grant) {
     struct waiter waiter = {0};
-    if (!grant->id) return CONCLAVE_NOT_HOLDER;
+    if (!grant->id) return blocking_refuse(CONCLAVE_NOT_HOLDER);
     return WAIT_FOR(&waiter, start_conversion, grant->handle, grant->id, WIRE_MODE_SHARED, 0);
 }
 
@@ -130,7 +131,7 @@ enum conclave_status conclave_grant_upgrade_start(const struct conclave_grant *g
 
 enum conclave_status conclave_grant_upgrade(struct conclave_grant *grant, uint64_t wait_ms) {
     struct waiter waiter = {0};
-    if (!grant->id) return CONCLAVE_NOT_HOLDER;
+    if (!grant->id) return blocking_refuse(CONCLAVE_NOT_HOLDER);
     enum conclave_status status =
         WAIT_FOR(&waiter, start_conversion, grant->handle, grant->id, WIRE_MODE_EXCLUSIVE, wait_ms);
     if (status == CONCLAVE_OK) *grant = waiter.result.grant;

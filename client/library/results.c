@@ -521,6 +521,7 @@ void handle_report(struct handle_call *slot, struct conclave_result *result) {
     if (call.abandoned && call.gain == QUEUE_GAIN_LEASE && result->status == CONCLAVE_OK)
         handle_close_unwanted(call.handle, result->lease);
     if (call.abandoned) return;
+    if (call.handle->closing) *result = (struct conclave_result){.status = CONCLAVE_CLOSED};
     if (result->status != CONCLAVE_OK && !result->reason && can_have_reason(result->status))
         result->reason = handle_problem(call.handle);
     if (call.waiter) { // the library's own function

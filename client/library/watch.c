@@ -48,6 +48,7 @@ static bool call_back(const struct handle_watch *watch, const struct conclave_ev
 void handle_tell_event(struct handle_watch *watch, struct conclave_event event) {
     char name[WIRE_NAME_MAX + 1];
     char value[WIRE_VALUE_MAX + 1];
+    if (watch->handle->closing) return;
     event.name = memcpy(name, event.name, event.name_length);
     name[event.name_length] = 0;
     if (event.value_length <= WIRE_VALUE_MAX) {
@@ -67,6 +68,7 @@ bool handle_watch_is_paused(const struct handle_watch *watch) {
 void handle_end_watch(struct handle_watch *slot, uint16_t status, uint64_t revision) {
     struct handle_watch watch = *slot;
     slot->id = 0;
+    if (watch.handle->closing) status = CONCLAVE_CLOSED;
     handle_wake(watch.handle, watch.waiter);
     HANDLE_CALLBACK(watch.handle);
     if (watch.on_end) watch.on_end(watch.context, (enum conclave_status)status, revision);

@@ -235,6 +235,56 @@ static void a_handed_over_lease_has_no_kept_lock(void **state) {
     for (int i = 0; i < 50; i++) soon(other, count((char[]){(char)('A' + i), 0}, false) == 0);
 }
 
+static void use_handle_without_thread(void) {
+    ok(conclave_lease_close(c, lease));
+    conclave_close(c);
+    lease = live_lease(c = live_open(), 600000);
+}
+
+static void a_release_without_done_survives_the_close(void **state) {
+    use_handle_without_thread();
+    struct conclave_grant grant = TAKE("a");
+    ok(conclave_grant_release_start(&grant, NULL, NULL));
+    conclave_close(c);
+    c = NULL;
+    soon(other, count("a", false) == 0);
+}
+
+static void on_lease_lost(void *context, uint64_t lost, enum conclave_status reason) {
+    losses++;
+}
+
+static void on_event(void *context, const struct conclave_event *event) {
+    wishes++;
+}
+
+// The answers and notices wait in the socket when the close begins to give back the kept lock.
+static void a_close_that_waits_reports_only_its_own_status(void **state) {
+    struct conclave_watch watch = {CONCLAVE_SPACE_KEY, "closing", .on_event = on_event};
+    uint64_t brief;
+    use_handle_without_thread();
+    struct conclave_grant kept = TAKE("a", .keep_ms = CONCLAVE_KEEP_FOREVER);
+    ok(conclave_grant_release(&kept));
+    (void)TAKE("b");
+    (void)TAKE("c", .on_wanted = on_wanted);
+    ok(conclave_lease_open(c, &(struct conclave_lease_options){600000, .on_lost = on_lease_lost},
+                           &brief));
+    ok(conclave_lock_acquire(c, "d", brief, 0, NULL));
+    ok(conclave_watch_open(c, &watch, NULL));
+    conclave_pump(c, 50);
+    ok(conclave_time_start(c, on_done, NULL));
+    ok(conclave_put(other, "closing", "", 0, NULL, NULL, NULL));
+    ok(conclave_lock_force_release(other, "b", 0, NULL));
+    is(CONCLAVE_WOULD_BLOCK, conclave_lock_acquire(other, "c", other_lease, 0, NULL));
+    ok(conclave_lease_revoke(other, brief));
+    conclave_close(c);
+    c = NULL;
+    assert_int_equal(losses + wishes, 0);
+    assert_int_equal(answers, 1);
+    is(CONCLAVE_CLOSED, last_status);
+    soon(other, count("a", false) == 0);
+}
+
 // ---------------------------------------------------------------- threads
 
 static void stay_in_callback(void *context, const struct conclave_result *result) {
@@ -317,13 +367,34 @@ static void *fail_with_reason(void *handle) {
     return fails && conclave_reason() && strstr(conclave_reason(), "silent") ? handle : NULL;
 }
 
-static void the_reason_belongs_to_the_thread(void **state) {
+static conclave_t *open_nowhere(bool background) {
     struct conclave_options options = {
-        .endpoints = "127.0.0.1:1", .background = true, .timeout_ms = 300};
+        .endpoints = "127.0.0.1:1", .background = background, .timeout_ms = 300};
     conclave_t *nowhere;
+    ok(conclave_open(&options, &nowhere, NULL));
+    return nowhere;
+}
+
+static void block_in_callback(void *handle, const struct conclave_result *result) {
+    last_status = conclave_time(handle, NULL);
+}
+
+static void a_refusal_has_no_earlier_reason(void **state) {
+    conclave_t *nowhere = open_nowhere(false);
+    assert_non_null(fail_with_reason(nowhere));
+    is(CONCLAVE_NOT_HOLDER, conclave_grant_release(&(struct conclave_grant){0}));
+    assert_null(conclave_reason());
+    assert_non_null(fail_with_reason(nowhere));
+    ok(conclave_time_start(nowhere, block_in_callback, nowhere));
+    conclave_close(nowhere);
+    is(CONCLAVE_BAD_REQUEST, last_status);
+    assert_null(conclave_reason());
+}
+
+static void the_reason_belongs_to_the_thread(void **state) {
+    conclave_t *nowhere = open_nowhere(true);
     pthread_t thread;
     void *found;
-    ok(conclave_open(&options, &nowhere, NULL));
     assert_int_equal(pthread_create(&thread, NULL, fail_with_reason, nowhere), 0);
     pthread_join(thread, &found);
     assert_non_null(found);
@@ -343,10 +414,13 @@ SUITE(client_grants) {
         TEST(abandoned_acquires_leave_no_lock),
         TEST(wrong_options_are_refused),
         TEST(a_handed_over_lease_has_no_kept_lock),
+        TEST(a_release_without_done_survives_the_close),
+        TEST(a_close_that_waits_reports_only_its_own_status),
         TEST(held_does_not_wait_for_a_callback),
         TEST(a_waiting_thread_sleeps_through_the_calls_of_others),
         TEST(a_thread_is_woken_for_its_result),
         TEST(a_cancelled_thread_leaves_the_cache),
+        TEST(a_refusal_has_no_earlier_reason),
         TEST(the_reason_belongs_to_the_thread),
     };
     live_conclave = argv[1];
