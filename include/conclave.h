@@ -31,13 +31,13 @@
 //         return s != CONCLAVE_OK;
 //     }
 //
-// Every call reports an enum conclave_status. Two values matter most: CONCLAVE_UNKNOWN means that the
-// change may have happened, or may still happen. CONCLAVE_TIMEOUT means that nothing was changed.
-// Below, "CONCLAVE_OK, _FULL" is short for CONCLAVE_OK and CONCLAVE_FULL.
+// Every call reports an enum conclave_status. Two values matter most: CONCLAVE_UNKNOWN means that
+// the change may have happened, or may still happen. CONCLAVE_TIMEOUT means that nothing was
+// changed. Below, "CONCLAVE_OK, _FULL" is short for CONCLAVE_OK and CONCLAVE_FULL.
 //
-// Fill in structs from zeros, which select the defaults; `size` can stay 0. The library copies what you
-// pass. What a callback gets is valid until it returns. docs/c.md explains threads, signals, fork(),
-// exit() and symbol versions.
+// Fill in structs from zeros, which select the defaults; `size` can stay 0. The library copies what
+// you pass. What a callback gets is valid until it returns. docs/c.md explains threads, signals,
+// fork(), exit() and symbol versions.
 //
 // This header has handles, leases and locks. It includes the others, except for the last three:
 //
@@ -189,11 +189,13 @@ struct conclave_options {
 // names are resolved in the background.
 enum conclave_status conclave_open(const struct conclave_options *options, conclave_t **handle,
                                    char *error) CONCLAVE_SIZED_2(conclave_open);
-// Ends open operations with CONCLAVE_CLOSED and frees everything. It waits only while locks that
-// it has kept are going back, and for 250 ms at most if the cluster is silent.
-// Leases that are still open expire at the cluster after
-// their TTL, and their locks with them. NULL is allowed. Call it from a callback only through exit():
-// while a callback or a blocking call uses the handle, it ends the handle's work, but can't free it.
+// Ends open operations and watches with CONCLAVE_CLOSED, and frees everything. It calls no other
+// callback. Leases that are still open expire at the cluster after their TTL, and their locks with
+// them. It waits only while locks that you have released are still going back, such as kept ones:
+// for 250 ms at most if the cluster is silent. NULL is allowed.
+//
+// Call it from a callback only through exit(): while a callback or a blocking call uses the handle,
+// it ends the handle's work, but can't free it.
 void conclave_close(conclave_t *handle);
 
 // The number of this release, such as "0.6.0".
@@ -203,31 +205,32 @@ const char *conclave_version(void);
 //
 // Most operations have two functions. The one that ends in _start returns at once. CONCLAVE_OK: the
 // operation was started, and `done` will receive its result. Otherwise `done` is never called:
-// CONCLAVE_BAD_REQUEST (an argument is out of range), _TOO_LARGE (a value is too long), _LIMIT (too many
-// operations are open). `done` may be NULL. Comments list the statuses that `done` can receive.
+// CONCLAVE_BAD_REQUEST (an argument is out of range), _TOO_LARGE (a value is too long), _LIMIT (too
+// many operations are open). `done` may be NULL. Comments list the statuses that `done` can
+// receive.
 //
-// The other function waits, and returns that status. It writes results through pointers, which may be NULL,
-// and only with CONCLAVE_OK unless a comment says otherwise. A call that lists writes up to `max` records:
-// *listed is their number, and *count the number that exist. CONCLAVE_LIST_MAX records are enough for
-// every answer. *next is the page to read, and then the next one, or 0 after the last.
+// The other function waits, and returns that status. It writes results through pointers, which may
+// be NULL, and only with CONCLAVE_OK unless a comment says otherwise. A call that lists writes up
+// to `max` records: *listed is their number, and *count the number that exist. CONCLAVE_LIST_MAX
+// records are enough for every answer. *next is the page to read, and then the next one, or 0 after
+// the last.
 
 struct conclave_result; // below
 
-// Called exactly once for each operation that was started, and never inside the starting call.
-// It may start operations. Blocking calls return CONCLAVE_BAD_REQUEST there. It must not call
-// conclave_process(),
-// conclave_pump() or conclave_close().
+// Called exactly once for each operation that was started and not abandoned, and never inside the
+// starting call. It may start operations. Blocking calls return CONCLAVE_BAD_REQUEST there. It must
+// not call conclave_process(), conclave_pump() or conclave_close().
 typedef void (*conclave_done_fn)(void *context, const struct conclave_result *result);
 
-// Why this thread's last blocking call has failed, as in conclave_result.reason. NULL: it has not, or its
-// status says it all. The sentence is valid until the thread's next blocking call.
+// After a blocking call has failed: the reason, as in conclave_result.reason. NULL: its status says
+// it all. The sentence belongs to this thread, and is valid until its next blocking call.
 const char *conclave_reason(void);
 
 // Gives up the open operation that was started with this context: `done` does not run, and the
-// library no longer uses your buffers. If the operation still gets a lock or a new lease, the
-// handle ends it. Other changes may still happen. It also removes a result that waits in a queue
-// (conclave/queue.h). Never waits.
-// CONCLAVE_OK, or _NOT_FOUND if you have got the result, or will get it.
+// library no longer uses your buffers. If an acquire or conclave_lease_open_start() still succeeds,
+// the handle ends the grant or lease. Other changes may still happen. It also removes a result that
+// waits in a queue (conclave/queue.h). It never waits for the cluster. CONCLAVE_OK, or _NOT_FOUND
+// if you have got the result, or will get it.
 enum conclave_status conclave_abandon(conclave_t *handle, const void *context);
 
 // ---------------------------------------------------------------- leases
@@ -289,24 +292,27 @@ uint64_t conclave_lease_remaining_ms(const conclave_t *handle, uint64_t lease);
 
 // ---------------------------------------------------------------- locks and leaderships
 //
-// A name is a C string of 1 to 255 bytes. Each grant has a fencing token, and each new grant of a name has
-// a higher one. Send the token to the resource that the lock protects, and let the resource refuse lower
-// tokens.
+// A name is a C string of 1 to 255 bytes. Each grant has a fencing token, and each new grant of a
+// name has a higher one. Send the token to the resource that the lock protects, and let the
+// resource refuse lower tokens.
 //
-// Requests are served in order, so readers and writers can't starve each other. Grants exclude each other
-// also if they have the same lease. So one lease is enough for all threads and locks of a program.
+// A name is either a lock, with exclusive and shared holders, or a semaphore with a fixed number of
+// permits. Requests are served in order, so readers and writers can't starve each other. Grants
+// exclude each other even if they have the same lease. So one lease is enough for all threads and
+// locks of a program.
 
-struct conclave_grant { // copy it freely. After its end, calls on it change nothing
+// A plain value: copy it freely. If it is all zeros, or the grant has ended, calls on it change
+// nothing. Don't use it after conclave_close().
+struct conclave_grant {
     conclave_t *handle;
-    uint64_t id; // never used again by this handle
+    uint64_t id; // tells apart grants with the same token
     uint64_t token;
 };
 
 enum conclave_grant_kind {
     CONCLAVE_EXCLUSIVE = 0,
     CONCLAVE_SHARED = 1,
-    CONCLAVE_PERMIT =
-        2, // of a semaphore. A lease has one at a time, and further acquires wait for it
+    CONCLAVE_PERMIT = 2,     // of a semaphore. A lease has one at a time; further acquires wait
     CONCLAVE_LEADERSHIP = 3, // conclave/election.h. Elections have names of their own
 };
 
@@ -319,9 +325,9 @@ enum conclave_policy {     // selects the next leader; all candidates must use t
 #define CONCLAVE_KEEP_FOREVER UINT64_MAX // for keep_ms; other values: up to CONCLAVE_TTL_MS_MAX
 #define CONCLAVE_ALL_MAX      16         // names of one grant
 
-// The grant has ended without your release. Stop the work that it protects. The reason is that of its
-// lease, CONCLAVE_FORCED, _PREEMPTED, or _NO_LEASE if you have closed or forgotten the lease. It runs
-// at most once, and never after the release. The rules of conclave_done_fn apply.
+// The grant has ended without your release. Stop the work that it protects. The reason is that of
+// its lease, CONCLAVE_FORCED, _PREEMPTED, or _NO_LEASE if you have closed or forgotten the lease.
+// It runs at most once, and never after the release. The rules of conclave_done_fn apply.
 typedef void (*conclave_grant_lost_fn)(void *context, const struct conclave_grant *grant,
                                        enum conclave_status reason);
 // Another client or thread wants the lock. It runs at most once, and once more after a conversion.
@@ -337,11 +343,10 @@ struct conclave_grant_options { // zeros: exclusive, and don't wait
     void *context;                  // for both callbacks
     // Only for one exclusive or shared lock, see conclave/kept.h.
     conclave_grant_wanted_fn on_wanted;
-    uint64_t
-        keep_ms; // after the release, the handle keeps the lock for this time, or until it is wanted
-    // Further exclusive locks. All are granted at the same moment and with one token, or none, so their
-    // order can't cause a deadlock. Each name takes 4 bytes more than its length, of CONCLAVE_VALUE_MAX.
-    // If one of them is lost, release the grant to free the others.
+    uint64_t keep_ms; // keep the lock for this time after its release, or until it is wanted
+    // Further exclusive locks. All are granted at the same moment and with one token, or none, so
+    // their order can't cause a deadlock. Each name takes 4 bytes more than its length, of
+    // CONCLAVE_VALUE_MAX. If one of them is lost, release the grant to free the others.
     const char *const *more_names;
     uint32_t more_count;
     // Only for CONCLAVE_LEADERSHIP.
@@ -351,14 +356,17 @@ struct conclave_grant_options { // zeros: exclusive, and don't wait
     const void *value; // what other clients read while this candidate leads
 };
 
-// Acquires a lock, a permit or a leadership: result.grant. CONCLAVE_OK, _WOULD_BLOCK (wait_ms is 0, and
-// result.token is a holder's), _WAIT_TIMEOUT, _MISMATCH (others use the name as another kind), _FORCED (an
-// operator has ended the wait), _NO_LEASE, _LEASE_EXPIRED, _FULL, _LIMIT, _TIMEOUT, _UNKNOWN. With several
-// names, result.count is the index of one that was not free; `name` has index 0.
+// Acquires a lock, a permit or a leadership: result.grant. CONCLAVE_OK, _WOULD_BLOCK (wait_ms is 0,
+// and result.token is a holder's), _WAIT_TIMEOUT, _MISMATCH (others use the name as another kind),
+// _FORCED (an operator has ended the wait), _NO_LEASE, _LEASE_EXPIRED, _FULL, _LIMIT, _TIMEOUT,
+// _UNKNOWN. With several names, result.count is the index of one that was not free; `name` has
+// index 0.
 //
-// After every status but CONCLAVE_OK you hold nothing. If the cluster has granted it all the same, the handle
-// releases it. `done` and `grant` must not be NULL. A leadership or several names can't wait for a grant or acquire under the same lease: the
-// call returns CONCLAVE_BUSY.
+// After every status but CONCLAVE_OK you hold nothing, and *grant is one that has ended. If the
+// cluster has granted it all the same, the handle releases it. `done` and `grant` must not be NULL.
+//
+// Under one lease, a leadership or several names can't wait for a grant or another acquire of the
+// same name, and nothing can wait for their acquire. The call returns CONCLAVE_BUSY then.
 enum conclave_status conclave_grant_acquire_start(conclave_t *handle, const char *name,
                                                   const struct conclave_grant_options *options,
                                                   conclave_done_fn done, void *context)
@@ -367,15 +375,15 @@ enum conclave_status conclave_grant_acquire(conclave_t *handle, const char *name
                                             const struct conclave_grant_options *options,
                                             struct conclave_grant *grant)
     CONCLAVE_SIZED(conclave_grant_acquire);
-// True while the grant is certainly yours, by the clock, unless an operator has just taken it away. It never
-// waits for the cluster or for a callback.
+// True while the grant is certainly yours, by the clock, unless an operator has just taken it away.
+// It never waits for the cluster or for a callback.
 bool conclave_grant_held(const struct conclave_grant *grant);
-// The same question for the name with this index, 0 for the first: its present token, or 0. That
-// shows which of several names is lost, and the token after an upgrade that you have abandoned.
+// The present token of the name with this index (0 for the first), or 0 if that name is not held.
+// It shows which of several names is lost, and the token after an upgrade that you have abandoned.
 uint64_t conclave_grant_token(const struct conclave_grant *grant, uint32_t index);
-// Ends the grant. CONCLAVE_OK, _UNKNOWN (the handle goes on releasing it), _NOT_HOLDER (it was lost or
-// released before; the call itself may return this). Without `done`, no limit can refuse the call.
-// With several names, result.count is the index of one that has failed.
+// Ends the grant. CONCLAVE_OK, _UNKNOWN (the handle goes on releasing it), _NOT_HOLDER (it was lost
+// or released before; the call itself may return this). Without `done`, no limit can refuse the
+// call. With several names, result.count is the index of one that has failed.
 enum conclave_status conclave_grant_release_start(const struct conclave_grant *grant,
                                                   conclave_done_fn done, void *context);
 enum conclave_status conclave_grant_release(const struct conclave_grant *grant);
@@ -388,8 +396,8 @@ struct conclave_claim { // a holder or waiter of a lock, or a leader or candidat
     uint64_t token;     // 0 while waiting
     uint64_t session;
     uint64_t since_ms; // for how long it has held or waited
-    const char
-        *mode; // lock: "exclusive", "shared", "permit"; election: "fifo", "priority", "preempt"
+    // Of a lock: "exclusive", "shared", "permit". Of an election: "fifo", "priority", "preempt".
+    const char *mode;
     uint32_t permits;  // of a semaphore: permits in total; else 0
     uint32_t priority; // of a candidate
 };
@@ -443,8 +451,8 @@ struct conclave_result {
     const struct conclave_entry *entries;   // read, scan; with get and range, the same as `keys`
     uint64_t time_ms;                       // time
     struct conclave_grant grant;            // grant_acquire, grant_upgrade
-    // Why the operation has failed, in one sentence, if its status does not say it all: the full table, the
-    // missing permission, or why no answer came. Otherwise NULL.
+    // Why the operation has failed, in one sentence, if its status does not say it all: the full
+    // table, the missing permission, or why no answer came. Otherwise NULL.
     const char *reason;
 };
 

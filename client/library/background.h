@@ -38,7 +38,8 @@ void background_unlock_all(struct background *background); // however often this
 bool background_revive(struct background *background);
 // With the lock: waits until the thread has processed once more, at most wait_ns.
 void background_wait(struct background *background, uint64_t wait_ns);
-// The same, but it waits for background_wake(). That takes effect when the present round or callback has ended.
+// The same, but it waits for background_wake(). That takes effect when the present round or
+// callback has ended.
 void background_await(struct background *background, uint64_t wait_ns);
 void background_wake(struct background *background, pthread_t thread); // if it waits
 // With the lock, around code of the program that is no callback: others use the handles meanwhile. The second

@@ -48,8 +48,8 @@ static _Thread_local struct queue_filler *filler;
 
 // ---------------------------------------------------------------- fork()
 
-// The handlers of fork() take no mutex of a queue, so their order does not matter. A child process just
-// forgets the chunks, which another thread may have been changing.
+// The handlers of fork() take no mutex of a queue, so their order does not matter. A child process
+// just forgets the chunks, which another thread may have been changing.
 static pthread_mutex_t all_mutex = PTHREAD_MUTEX_INITIALIZER;
 static conclave_queue_t *all;
 static int setup_error;

@@ -1,7 +1,7 @@
 // What the rest of the library needs of conclave/queue.h.
 //
-// The queue's callbacks get only the program's context. So HANDLE_CALLBACK() leaves a *filler* in a variable of
-// the thread, which tells them their queue.
+// The queue's callbacks get only the program's context. So HANDLE_CALLBACK() leaves a *filler* in a
+// variable of the thread, which tells them their queue.
 #ifndef CONCLAVE_CLIENT_QUEUE_H
 #define CONCLAVE_CLIENT_QUEUE_H
 

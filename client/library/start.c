@@ -76,8 +76,8 @@ void handle_close_unwanted(conclave_t *handle, uint64_t lease) {
         (void)engine_lease_forget(handle->engine, handle_now_ns(), lease);
 }
 
-// A new lease is closed when it arrives: see handle_report().
-// Each of these calls may free the slot. A re-entry is counted when it starts, so its result must arrive.
+// A re-entry is counted when it starts, so its result must arrive. A new lease is closed when it
+// arrives: see handle_report(). Each call of the engine below may free the slot.
 static bool abandon_call(conclave_t *handle, struct handle_call *call) {
     if (engine_has_reentered(handle->engine, call)) return false;
     call->abandoned = true;

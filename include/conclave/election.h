@@ -1,15 +1,14 @@
 // Leader elections: one candidate leads at a time, and every client can find out which one.
 //
-// A candidate calls conclave_grant_acquire() with CONCLAVE_LEADERSHIP. The leader has a fencing token,
-// like the holder of a lock,
-// and a value that all clients can read, for example its address. A leader stops leading when it
-// resigns, when its lease ends, when an operator forces it out, or, with CONCLAVE_PREEMPT, when a
-// candidate with higher priority campaigns.
+// A candidate calls conclave_grant_acquire() with CONCLAVE_LEADERSHIP. The leader has a fencing
+// token, like the holder of a lock, and a value that all clients can read, for example its address.
+// A leader stops leading when it resigns, when its lease ends, when an operator forces it out, or,
+// with CONCLAVE_PREEMPT, when a candidate with higher priority campaigns.
 //
 // A leader may rely on its leadership while conclave_grant_held() returns true: no other candidate
 // leads at that time. CONCLAVE_PREEMPT is the exception. There the new leader leads at once, and
-// the old one may learn of it a little later (on_lost). Until then only the
-// tokens distinguish them: the old leader's token is stale.
+// the old one may learn of it a little later (on_lost). Until then only the tokens distinguish
+// them: the old leader's token is stale.
 #ifndef CONCLAVE_ELECTION_H
 #define CONCLAVE_ELECTION_H
 

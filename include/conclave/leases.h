@@ -18,8 +18,8 @@ struct conclave_lease { // one lease in the answer of lease_list
     uint32_t keys;     // keys that are deleted when it ends
 };
 
-// Grants a lease that you renew yourself. It uses only ttl_ms (10 ms to 24 h; conclave/commit.h allows
-// more) and delay_ms. CONCLAVE_OK, _FULL, _UNKNOWN, _TIMEOUT.
+// Grants a lease that you renew yourself. It uses only ttl_ms (10 ms to 24 h; conclave/commit.h
+// allows more) and delay_ms. CONCLAVE_OK, _FULL, _UNKNOWN, _TIMEOUT.
 enum conclave_status conclave_lease_grant_with_start(conclave_t *handle,
                                                      const struct conclave_lease_options *options,
                                                      conclave_done_fn done, void *context)
@@ -74,9 +74,9 @@ enum conclave_status conclave_lease_adopt(conclave_t *handle, uint64_t lease,
                                           const struct conclave_lease_options *options,
                                           uint64_t *ttl_ms) CONCLAVE_SIZED(conclave_lease_adopt);
 
-// Stops renewing a lease, which then expires at the cluster unless another handle adopts it. Locks that
-// are only kept go back. CONCLAVE_OK, or _NO_LEASE if this
-// handle does not keep it alive. You may call it from callbacks.
+// Stops renewing a lease, which then expires at the cluster unless another handle adopts it. Locks
+// that are only kept go back. CONCLAVE_OK, or _NO_LEASE if this handle does not keep it alive. You
+// may call it from callbacks.
 enum conclave_status conclave_lease_forget(conclave_t *handle, uint64_t lease);
 
 #ifdef __cplusplus

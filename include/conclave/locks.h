@@ -1,5 +1,5 @@
-// Locks by name and token: for resources that check tokens, for operators, and for locks that another
-// process holds. To hold a lock yourself, use conclave_grant_acquire() in conclave.h.
+// Locks by name and token: for resources that check tokens, for operators, and for locks that
+// another process holds. To hold a lock yourself, use conclave_grant_acquire() in conclave.h.
 #ifndef CONCLAVE_LOCKS_H
 #define CONCLAVE_LOCKS_H
 
@@ -10,9 +10,9 @@ extern "C" {
 #endif
 
 // Releases the grant with this token, of any kind, and no other grant. If this handle has it as a
-// struct conclave_grant, that is lost with CONCLAVE_FORCED. For the acquires of compat.h it ends one
-// acquire, and only the last release reaches the cluster. The uses of a kept lock share their token,
-// so release each use once: a second release would end that of another thread.
+// struct conclave_grant, that is lost with CONCLAVE_FORCED. For the acquires of compat.h it ends
+// one acquire, and only the last release reaches the cluster. The uses of a kept lock share their
+// token, so release each use once: a second release would end that of another thread.
 //
 // CONCLAVE_OK, _NOT_HOLDER, _UNKNOWN (the library keeps retrying the release), _MISMATCH: several
 // shared holders were granted at the same moment and have the same token, so the handle does not

@@ -38,8 +38,9 @@ struct conclave_health { // what a node reports about its disk and the other nod
     uint64_t disk;       // id of the node's data directory
     uint32_t level;      // feature level of the cluster: rises when all nodes support it
     // Why the node does not vote: "first_start", "copied_disk", "needs_leader", "most_disks_lost",
-    // "other_nodes" (the nodes are configured with different lists), "other_cluster", "not_added", "removed",
-    // "other_address" or "damaged_entries". NULL: none of these.
+    // "other_nodes" (the nodes are configured with different lists), "other_cluster", "not_added",
+    // "removed", "other_address", "damaged_entries", "other_log_size" or "quorum_lost". NULL: none
+    // of these.
     const char *waits;
     uint16_t waits_for[CONCLAVE_NODES_MAX]; // nodes it waits for or disagrees with; 0: end
     uint16_t repairs[CONCLAVE_NODES_MAX];   // leader only: ids of nodes that it brings up to date
@@ -52,8 +53,8 @@ struct conclave_health { // what a node reports about its disk and the other nod
 
 struct conclave_release { // the program that a node runs
     char version[16];     // such as "0.2.0". Nodes that do not say it run "0.1.0"
-    // The highest feature level that it supports, and the level up to which it lets the cluster rise.
-    // Both are 0 for "0.1.0".
+    // The highest feature level that it supports, and the level up to which it lets the cluster
+    // rise. Both are 0 for "0.1.0".
     uint32_t level_newest, level_allowed;
     bool holds; // it keeps the cluster at its feature level until an operator confirms the upgrade
 };
@@ -64,9 +65,10 @@ struct conclave_counter {
 };
 
 // Asks one node for its own state, whether it leads or not. `endpoint` is an index into
-// conclave_options.endpoints. Of a name with several addresses, the handle uses the first one that has
-// answered. If the node has a DPDK port, result.value lists its links as "NAME=STATE,NAME=STATE", with
-// the states up, down, silent, conflict and failed. CONCLAVE_OK, _TIMEOUT.
+// conclave_options.endpoints. Of a name with several addresses, the handle uses the first one that
+// has answered. If the node has a DPDK port, result.value lists its links as
+// "NAME=STATE,NAME=STATE", with the states up, down, silent, conflict and failed. CONCLAVE_OK,
+// _TIMEOUT.
 enum conclave_status conclave_node_status_start(conclave_t *handle, uint32_t endpoint,
                                                 conclave_done_fn done, void *context);
 enum conclave_status conclave_node_status(conclave_t *handle, uint32_t endpoint,
@@ -81,7 +83,8 @@ enum conclave_status conclave_node_counters(conclave_t *handle, uint32_t endpoin
                                             uint32_t *listed, uint64_t *count);
 
 // Reads the settings that should be the same on all nodes. result.value has one line for each, such
-// as "[raft] election = 150ms". CONCLAVE_OK, _BAD_REQUEST (the node runs an older release), _TIMEOUT.
+// as "[raft] election = 150ms". CONCLAVE_OK, _BAD_REQUEST (the node runs an older release),
+// _TIMEOUT.
 enum conclave_status conclave_node_settings_start(conclave_t *handle, uint32_t endpoint,
                                                   conclave_done_fn done, void *context);
 

@@ -1,17 +1,21 @@
-// A completion queue, for bindings and event loops. It takes the place of your callbacks, so none of your
-// code runs on the library's thread, and nothing that you do can delay a renewal.
+// A completion queue, for bindings and event loops. It takes the place of your callbacks, so none
+// of your code runs on the library's thread, and nothing that you do can delay a renewal.
 //
 //     conclave_queue_open(&queue);
 //     conclave_use_queue(c, queue);
 //     conclave_grant_acquire_start(c, "backup", &options, conclave_queue_done, (void *)7);
-//     const struct conclave_completion *next = conclave_queue_take(queue, 10000); // its context is 7
+//     next = conclave_queue_take(queue, 10000); // next->context is 7
 //
 // The queue copies all that it gets, keeps the order, and drops nothing. While it has more than
 // CONCLAVE_QUEUE_BYTES, the watches that fill it pause. If they fall too far behind, they end with
 // CONCLAVE_COMPACTED. It allocates memory only when it grows, and for large values.
 //
-// Several handles and threads can fill one queue. One thread at a time takes from it. In a child of fork(), it
-// begins empty, and its descriptor keeps its number.
+// What is in the queue stays there. So a loss or an event can still arrive after you have released
+// or abandoned its grant, or closed its lease, watch or handle. Use numbers as contexts, and ignore
+// those that you have given up.
+//
+// Several handles and threads can fill one queue. One thread at a time takes from it. In a child of
+// fork(), it begins empty, and its descriptor keeps its number.
 #ifndef CONCLAVE_QUEUE_H
 #define CONCLAVE_QUEUE_H
 
@@ -30,12 +34,12 @@ struct conclave_event; // conclave/watch.h
 enum conclave_status conclave_queue_open(conclave_queue_t **queue);
 // Close its handles first. NULL is allowed.
 void conclave_queue_close(conclave_queue_t *queue);
-// Chooses the queue for this handle, and for the other groups' handles that were opened with it. Call it once,
-// before you pass one of the callbacks below.
+// Chooses the queue for this handle, and for the other groups' handles that were opened with it.
+// Call it once, before you pass one of the callbacks below.
 void conclave_use_queue(conclave_t *handle, conclave_queue_t *queue);
 
-// Pass these wherever a handle takes a callback of their type. Don't call them yourself, except from such a
-// callback.
+// Pass these wherever a handle takes a callback of their type. Don't call them yourself, except
+// from such a callback.
 void conclave_queue_done(void *context, const struct conclave_result *result);
 void conclave_queue_event(void *context, const struct conclave_event *event);
 void conclave_queue_end(void *context, enum conclave_status status, uint64_t revision);
@@ -71,9 +75,10 @@ struct conclave_completion { // later releases may add fields
     struct conclave_grant grant;
 };
 
-// The oldest completion. It is valid, with all that it points to, until the next call. If there is none, the call
-// waits for wait_ms (CONCLAVE_WAIT_FOREVER: without a limit) or a signal, and then returns NULL. It drives
-// no handle, and is no cancellation point: end a wait with conclave_queue_post().
+// The oldest completion. It is valid, with all that it points to, until the next call. If there is
+// none, the call waits for wait_ms (CONCLAVE_WAIT_FOREVER: without a limit) or a signal, and then
+// returns NULL. It drives no handle, and is no cancellation point: end a wait with
+// conclave_queue_post().
 const struct conclave_completion *conclave_queue_take(conclave_queue_t *queue, uint64_t wait_ms);
 // An eventfd for poll(2) and similar calls. When it is readable, take completions until you get
 // NULL. Don't read from it. The first call creates it, or returns -1 and sets errno. Until then the
