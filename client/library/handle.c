@@ -74,6 +74,7 @@ static void tell_user(void *context, const struct engine_user *user, uint64_t us
 uint64_t handle_draw_random(void *context) {
     uint64_t number = 0;
     (void)context;
+    POSTPONE_CANCEL(); // a call that starts an upload draws a number during its turn
     if (getrandom(&number, sizeof number, 0) == sizeof number) return number;
     return handle_now_ns() * 0x9e3779b97f4a7c15ull + (uint64_t)getpid();
 }
