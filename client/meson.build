@@ -2,8 +2,8 @@
 # wire format.
 inc_engine = include_directories('engine')
 conclave_engine = static_library('conclave_engine',
-  'engine/engine.c', 'engine/operations.c', 'engine/cluster.c', 'engine/writes.c',
-  'engine/common/counters.c', 'engine/common/timers.c',
+  'engine/engine.c', 'engine/operations.c', 'engine/cluster.c', 'engine/writes.c', 'engine/keys.c',
+  'engine/common/counters.c', 'engine/common/entry.c', 'engine/common/timers.c',
   'engine/requests/admit.c', 'engine/requests/agree.c', 'engine/requests/agree_watch.c', 'engine/requests/call.c',
   'engine/requests/members.c', 'engine/requests/paths.c', 'engine/requests/problem.c', 'engine/requests/question.c',
   'engine/requests/receive.c', 'engine/requests/reply.c', 'engine/requests/request.c', 'engine/requests/requests.c',
@@ -16,6 +16,8 @@ conclave_engine = static_library('conclave_engine',
   'engine/locks/use.c',
   'engine/watches/feed.c', 'engine/watches/mirror.c', 'engine/watches/watch.c',
   'engine/transfers/commit.c', 'engine/transfers/fetch.c', 'engine/transfers/steps.c', 'engine/transfers/transfer.c',
+  'engine/transfers/emulate.c', 'engine/transfers/listing.c', 'engine/transfers/lookup.c', 'engine/transfers/outcome.c',
+  'engine/transfers/plan.c', 'engine/transfers/single.c', 'engine/transfers/task.c', 'engine/transfers/transaction.c',
   include_directories: [inc_public, inc_wire, inc_engine])
 # For the simulator and the tests: the engine without the library.
 engine_dep = declare_dependency(link_with: conclave_engine, dependencies: wire_dep,
@@ -33,7 +35,7 @@ conclave_whole = static_library('conclave_whole',
   'library/watch.c', 'library/blocking.c', 'library/blocking_keys.c', 'library/transport_socket.c',
   'library/members.c', 'library/backup.c', 'library/drive.c', 'library/background.c', 'library/holders.c',
   'library/access.c', 'library/revocation.c', 'library/call.c', 'library/unsized.c', crc_plain_source,
-  'library/upgrade.c', 'library/proof.c', 'library/commit.c', 'library/entry.c', 'library/read.c', 'library/key_watch.c', 'library/kept.c',
+  'library/upgrade.c', 'library/proof.c', 'library/commit.c', 'library/key_calls.c', 'library/read.c', 'library/key_watch.c', 'library/kept.c',
   'library/grants.c', 'library/queue.c', 'library/result_copy.c', 'library/compat_locks.c',
   openssl.found() ? ['library/sealing.c', 'library/search.c', 'library/turns.c', 'library/tickets.c', 'library/credentials.c',
     'library/passes.c', 'library/verifier.c'] : 'library/without_openssl.c',

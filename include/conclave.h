@@ -41,8 +41,7 @@
 //
 // This header has handles, leases and locks. It includes the others, except for the last three:
 //
-//     conclave/keys.h      keys, transactions and decisions
-//     conclave/commit.h    large values, long transactions, ranges, keys that expire
+//     conclave/keys.h      keys, transactions, numbers and decisions
 //     conclave/watch.h     streams of changes
 //     conclave/election.h  who leads, and the leader's value
 //     conclave/kept.h      locks that a handle keeps until they are wanted; upgrades and downgrades
@@ -407,9 +406,9 @@ struct conclave_node;  // conclave/nodes.h, as are the next three
 struct conclave_health;
 struct conclave_release;
 struct conclave_counter;
-struct conclave_key;        // conclave/keys.h
+struct conclave_key;        // conclave/compat.h
 struct conclave_txn_result; // conclave/keys.h
-struct conclave_entry;      // conclave/commit.h
+struct conclave_entry;      // conclave/keys.h
 struct conclave_trace;      // conclave/trace.h
 struct conclave_holder;     // conclave/holders.h
 struct conclave_place;      // conclave/holders.h
@@ -438,7 +437,7 @@ struct conclave_result {
     uint64_t next;   // lease_list, node_traces: where to continue; lease_list: 0 after the last
     const struct conclave_claim *claims;       // holders, queue
     const struct conclave_lease *leases;       // lease_list
-    const struct conclave_key *keys;           // get, range
+    const struct conclave_key *keys;           // get and range of compat.h, beside `entries`
     const struct conclave_txn_result *results; // txn: one for each action of the executed branch
     const struct conclave_counter *counters;   // node_counters
     const struct conclave_node *node;          // node_status
@@ -448,12 +447,14 @@ struct conclave_result {
     const struct conclave_place *places;    // places
     const struct conclave_holder *holder;   // lease_holder
     const struct conclave_release *release; // node_status
-    const struct conclave_entry *entries;   // read, scan; with get and range, the same as `keys`
+    const struct conclave_entry *entries;   // key_get, keys_list, decisions
     uint64_t time_ms;                       // time
     struct conclave_grant grant;            // grant_acquire, grant_upgrade
     // Why the operation has failed, in one sentence, if its status does not say it all: the full
     // table, the missing permission, or why no answer came. Otherwise NULL.
     const char *reason;
+    uint32_t step; // transact, key_put, key_delete: what was false or refused
+    uint32_t more; // keys_list: true if another page may follow
 };
 
 // ---------------------------------------------------------------- driving a handle

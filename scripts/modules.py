@@ -87,18 +87,18 @@ MODULES: dict[str, tuple[str, str]] = {
     "dataplane/daemon": ("addresses.h config.h dev.h groups.h hold_file.h in_use.h log.h placement.h",
                          "protocol/wire protocol/names dataplane/port dataplane/node storage security dataplane/status "
                          "dataplane/settings dataplane/capture"),
-    "client/engine/common": ("layout.h list.h name.h timers.h types.h", f"{PUBLIC} protocol/wire"),
+    "client/engine/common": ("entry.h layout.h list.h name.h range.h timers.h types.h", f"{PUBLIC} protocol/wire"),
     "client/engine/requests": ("requests.h question.h", "protocol/wire client/engine/common"),
     "client/engine/locks": ("locks.h", "protocol/wire client/engine/requests"),
     "client/engine/watches": ("watches.h", "protocol/wire client/engine/requests"),
-    "client/engine/transfers": ("transfers.h", "protocol/wire client/engine/common client/engine/requests"),
+    "client/engine/transfers": ("task.h transfers.h", "protocol/wire client/engine/common client/engine/requests"),
     "client/engine": ("engine.h", "client/engine/common client/engine/locks client/engine/watches "
                                   "client/engine/transfers"),
     "client/announce": ("announce.h", ""),
-    "client/library": ("entry.h handle.h sized.h transport.h", f"{PUBLIC} protocol/wire protocol/names client/engine "
+    "client/library": ("door.h handle.h sized.h transport.h", f"{PUBLIC} protocol/wire protocol/names client/engine "
                                                                "client/engine/common client/announce security"),
     "client/dpdk": ("", f"{PUBLIC} protocol/wire dataplane/port client/library"),
-    "client/recipes": ("", f"{PUBLIC} client/library"),
+    "client/recipes": ("", f"{PUBLIC} client/engine/common client/library"),
     "client/cli/base": ("cli.h", PUBLIC),
     "client/cli/guard": ("hold.h", f"{PUBLIC} client/announce client/cli/base"),
     "client/cli/verbs": ("verbs.h", f"{PUBLIC} protocol/wire protocol/names monitor/counters monitor/health monitor/view "

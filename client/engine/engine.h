@@ -55,6 +55,23 @@ void engine_forked(struct engine *engine, uint64_t now_ns, uint64_t seed);
 uint16_t engine_start(struct engine *engine, uint64_t now_ns, const struct engine_call *call,
                       engine_done_fn done, void *context);
 
+// ---------------------------------------------------------------- keys
+//
+// conclave/keys.h describes these *tasks*. They copy their arguments, and choose their requests.
+// They also return WIRE_TOO_LARGE, and CONCLAVE_SYSTEM if there is no memory.
+
+size_t engine_task_bytes(void);
+uint16_t engine_get(struct engine *engine, uint64_t now_ns,
+                    const struct engine_get_options *options, const struct engine_task *task);
+uint16_t engine_list(struct engine *engine, uint64_t now_ns,
+                     const struct conclave_list_options *options, const struct engine_task *task);
+// Of a grant, it uses only the id.
+uint16_t engine_transact(struct engine *engine, uint64_t now_ns,
+                         const struct engine_transaction *transaction,
+                         const struct engine_task *task);
+// An open task starts no further request. `done` runs at once, or when its open request has ended.
+void engine_give_up_task(struct key_task *task);
+
 // ---------------------------------------------------------------- commits and large values
 
 // The steps and their bytes must stay valid until `done`. The engine uploads what does not fit into one
@@ -133,9 +150,9 @@ uint64_t engine_use_token(const struct engine *engine, uint64_t now_ns, uint64_t
 bool engine_use_describe(const struct engine *engine, uint64_t use, uint32_t index,
                          struct engine_release_options *grant);
 
-// Around a write that a lock's token fences, until its status is final. engine_start() and engine_commit()
-// do this by themselves. An operation that consists of several of those must do it too, and must use
-// ENGINE_TOKEN_VOID instead of a token that is ENGINE_STANDING_RELEASED.
+// Around a write that a lock's token fences, until its status is final. engine_start(),
+// engine_commit() and engine_transact() do this by themselves. A token that is
+// ENGINE_STANDING_RELEASED must not be sent.
 enum engine_standing engine_fence_begin(struct engine *engine, const char *name,
                                         uint32_t name_length, uint64_t token,
                                         struct grant_reference *fence);

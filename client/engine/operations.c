@@ -27,7 +27,8 @@ uint16_t engine_fetch(struct engine *engine, uint64_t now_ns, const char *name,
                       uint32_t name_length, struct wire_large large, void *buffer,
                       engine_done_fn done, void *context) {
     if (!may_start(engine, now_ns)) return ENGINE_CLOSED;
-    return fetch_start(&engine->transfers, name, name_length, large, buffer, done, context);
+    return fetch_start(&engine->transfers, name, name_length, large, buffer,
+                       (struct transfer_order){done, context});
 }
 
 void engine_give_up_transfer(struct engine *engine, const void *context) {

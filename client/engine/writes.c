@@ -80,15 +80,22 @@ uint16_t writes_start_txn(struct engine_writes *writes, const struct engine_call
     return note_start(write, request_start(requests, &fenced, on_written, write));
 }
 
+static uint16_t start_commit(struct engine_writes *writes, const struct conclave_step *steps,
+                             uint32_t count, engine_done_fn done, void *context) {
+    return commit_start(writes->transfers, steps, count, WIRE_COMMIT_PLAIN,
+                        (struct transfer_order){done, context});
+}
+
 uint16_t writes_start_commit(struct engine_writes *writes, const struct conclave_step *steps,
                              uint32_t count, engine_done_fn done, void *context) {
     if (!fence_is_needed(writes->locks) || count > WIRE_STEPS_MAX)
-        return commit_start(writes->transfers, steps, count, done, context);
+        return start_commit(writes, steps, count, done, context);
     struct fenced_write *write = begin_write(writes, done, context);
     if (!write) return ENGINE_LIMIT;
     for (uint32_t i = 0; i < count; i++) {
         const struct conclave_step *step = &steps[i];
-        if (step->kind != CONCLAVE_IF_LOCK || !step->name || step->name_length > WIRE_NAME_MAX ||
+        bool locks = step->kind == CONCLAVE_IF_LOCK || step->kind == CONCLAVE_IF_EXCLUSIVE;
+        if (!locks || !step->name || step->name_length > WIRE_NAME_MAX ||
             add_fence(write, step->name, step->name_length, step->token))
             continue;
         const struct engine_result refusal = {
@@ -96,7 +103,7 @@ uint16_t writes_start_commit(struct engine_writes *writes, const struct conclave
         return note_start(
             write, request_finish_later(writes->locks->requests, &refusal, on_written, write));
     }
-    return note_start(write, commit_start(writes->transfers, steps, count, on_written, write));
+    return note_start(write, start_commit(writes, steps, count, on_written, write));
 }
 
 void writes_give_up(struct engine_writes *writes, const void *context) {

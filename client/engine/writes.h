@@ -1,4 +1,5 @@
-// Starts transactions and commits, and tells locks/ which of its grants they rely on (locks/fence.c).
+// Starts a TXN or a plain commit exactly as the caller has written it, and tells locks/ which of
+// its grants it relies on (locks/fence.c). keys.c does the same for tasks.
 #ifndef CONCLAVE_CLIENT_WRITES_H
 #define CONCLAVE_CLIENT_WRITES_H
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base.h"
+#include "result_copy.h"
 
 // Copies a text with its final zero to the caller's room.
 static const void *move_to_room(struct waiter *waiter, const void *text, uint32_t length) {
@@ -63,6 +64,9 @@ void waiter_done(void *context, const struct conclave_result *result) {
     waiter->result = *result;
     if (result->reason && waiter->reason)
         (void)snprintf(waiter->reason, REASON_BYTES, "%s", result->reason);
+    if (waiter->copy) *waiter->copy = copy_result_to_heap(result);
+    if (result->entries && waiter->key_copy)
+        *waiter->key_copy = copy_entry_to_heap(result->entries);
     if (result->node) waiter->node = *result->node;
     if (result->entries && waiter->entry) *waiter->entry = *result->entries;
     if (result->name && waiter->name) strcpy(waiter->name, result->name);

@@ -11,9 +11,11 @@ struct waiter {
     uint32_t max;
     char *room; // room for the texts of the records, or for one value
     size_t room_bytes;
-    char *name;                     // room for result.name, or NULL
-    struct conclave_entry *entries; // instead of `list`, for a scan
-    struct conclave_entry *entry;   // for a read, whose texts stay where they are
+    char *name;                          // room for result.name, or NULL
+    struct conclave_entry *entries;      // instead of `list`, for a scan
+    struct conclave_entry *entry;        // for a read, whose texts stay where they are
+    const struct conclave_result **copy; // these two get a copy that the caller frees
+    const struct conclave_entry **key_copy;
 
     char *reason; // that of the waiting thread, for conclave_reason()
     bool done;

@@ -1,4 +1,4 @@
-// The blocking calls for keys, decisions and transactions.
+// The blocking forms of the calls in keys.c and txn.c.
 #include "blocking.h"
 
 static enum conclave_status store_written(const struct waiter *waiter, enum conclave_status status,

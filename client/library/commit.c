@@ -1,7 +1,8 @@
-// Commits, scans, and the ends of ranges. read.c and key_watch.c have the rest of conclave/commit.h.
+// The commits and scans of compat.h, the ends of ranges, and the time of the cluster.
 #include <string.h>
 
 #include "blocking.h"
+#include "common/range.h"
 #include "feed.h"
 
 static_assert(sizeof(struct conclave_scan) ==
@@ -9,26 +10,30 @@ static_assert(sizeof(struct conclave_scan) ==
               "no padding at the end");
 
 size_t conclave_prefix_end(const void *prefix, size_t length, char end[CONCLAVE_NAME_MAX]) {
-    const uint8_t *bytes = prefix;
-    while (length > 0 && bytes[length - 1] == UINT8_MAX) length--;
-    if (length == 0) return 0;
-    memmove(end, bytes, length);
-    end[length - 1] = (char)(bytes[length - 1] + 1);
-    return length;
+    return range_prefix_end(prefix, length, end);
 }
 
 size_t conclave_name_end(const void *name, size_t length, char end[CONCLAVE_NAME_MAX]) {
-    if (length == CONCLAVE_NAME_MAX) return conclave_prefix_end(name, length, end);
-    memmove(end, name, length);
-    end[length] = 0;
-    return length + 1;
+    return range_name_end(name, length, end);
+}
+
+// What came later is only for conclave_transact().
+static bool has_only_first_kinds(const struct conclave_step *steps, uint32_t count) {
+    static const uint8_t zeros[sizeof steps->reserved];
+    for (const struct conclave_step *step = steps; step < steps + count; step++) {
+        if (step->kind > CONCLAVE_DO_DELETE_RANGE || step->flags & CONCLAVE_STEP_ELSE ||
+            memcmp(step->reserved, zeros, sizeof zeros) != 0)
+            return false;
+    }
+    return true;
 }
 
 enum conclave_status conclave_commit_start(conclave_t *handle, const struct conclave_step *steps,
                                            uint32_t count, conclave_done_fn done, void *context) {
     HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     struct handle_target target;
-    if (!steps) return CONCLAVE_BAD_REQUEST;
+    if (!steps || count > CONCLAVE_STEPS_MAX || !has_only_first_kinds(steps, count))
+        return CONCLAVE_BAD_REQUEST;
     if (!handle_take_call(handle, done, context, &target)) return CONCLAVE_LIMIT;
     return handle_started(
         handle, &target,

@@ -127,6 +127,8 @@ static bool convert_options(conclave_t *handle, const struct opening *opening,
         .tell_wanted = tell_wanted,
         .tell_user = tell_user,
         .context = handle,
+        .allocate = malloc,
+        .release = free,
     };
     // Twice as many as fit, because one late reply keeps the whole window of its session closed.
     to->more_sessions = 2 * (to->operations / WIRE_SESSION_WINDOW);
@@ -167,14 +169,14 @@ static enum conclave_status create_engine(conclave_t *handle, struct engine_opti
     options->nonce = random[1];
     handle->call_count = options->operations;
     handle->calls = calloc(options->operations, sizeof *handle->calls);
-    handle->reads = calloc(options->operations, sizeof *handle->reads);
+    handle->tasks = malloc(options->operations * engine_task_bytes()); // touched only when used
     handle->timeout_ns = options->timeout_ns;
     handle->watch_count = options->watches;
     handle->key_watches = calloc(handle->watch_count, sizeof *handle->key_watches);
     handle->watches = calloc(handle->watch_count, sizeof *handle->watches);
     size_t bytes = engine_bytes(options);
     handle->memory = allocate_tables(bytes);
-    if (!handle->calls || !handle->reads || !handle->watches || !handle->key_watches ||
+    if (!handle->calls || !handle->tasks || !handle->watches || !handle->key_watches ||
         !handle->memory) {
         (void)snprintf(error, CONCLAVE_ERROR_BYTES,
                        "Not enough memory: %zu bytes are needed, lower the limits in the options.",
@@ -369,7 +371,7 @@ void conclave_close(conclave_t *handle) {
     names_end(&handle->endpoints.lookup);
     owner_end(&handle->owner);
     free(handle->calls);
-    free(handle->reads);
+    free(handle->tasks);
     free(handle->watches);
     free(handle->key_watches);
     free(handle->memory);
@@ -377,6 +379,18 @@ void conclave_close(conclave_t *handle) {
 }
 
 // ---------------------------------------------------------------- what the handle knows
+
+struct engine *handle_engine(const conclave_t *handle) {
+    return handle->engine;
+}
+
+bool handle_is_secure(const conclave_t *handle) {
+    return handle->sealing != NULL;
+}
+
+bool handle_has_ended_work(const conclave_t *handle) {
+    return handle->closed;
+}
 
 uint64_t conclave_cluster(const conclave_t *handle) {
     HANDLE_READ(handle);

@@ -8,6 +8,7 @@
 #include "background.h"
 #include "base.h"
 #include "cancel.h"
+#include "door.h"
 #include "endpoints.h"
 #include "engine.h"
 #include "key_watch.h"
@@ -30,18 +31,10 @@ struct handle_call { // an operation of the caller, until its callback
     void *context;
     pthread_t waiter; // the thread whose blocking call waits for it; 0: none
     bool abandoned;
-    uint8_t gain; // enum queue_gain: what its result gives the program
-};
-
-struct handle_read { // read.c: what a call needs beside its handle_call
-    char *buffer;
+    uint8_t gain;          // enum queue_gain: what its result gives the program
+    struct key_task *task; // NULL: the operation is no task
+    char *buffer;          // these two only for conclave_read()
     size_t buffer_bytes;
-    uint64_t end_ns; // it does not start again after this time
-    struct conclave_entry entry;
-    uint64_t index;
-    uint8_t name_length;
-    bool cannot_scan; // the cluster is too old
-    char name[CONCLAVE_NAME_MAX + 1];
 };
 
 #define HANDLE_WATCH_CLOSING                                                                       \
@@ -87,7 +80,7 @@ struct conclave {
     uint32_t call_count;
     struct handle_call *calls;
     struct handle_call *free_calls;
-    struct handle_read *reads; // one for each call
+    char *tasks; // engine_task_bytes() for each call
     uint64_t timeout_ns;
     uint64_t processed_ns; // when the last round began
     uint32_t watch_count;
@@ -155,13 +148,6 @@ static inline void handle_end_callback(struct handle_callback *callback) {
 // The program exits, and OpenSSL has cleaned up. Handles with credentials are silent from then on.
 __attribute__((visibility("hidden"))) extern atomic_bool handle_openssl_is_gone;
 
-// Opens a handle for a client of a gateway, without blocking. `own` is the gateway's own handle, and options
-// has its credentials. The new handle takes its endpoints, and copies `user` (handshake.h), which may be NULL.
-enum conclave_status handle_open_for(const conclave_t *own, const struct handshake_user *user,
-                                     const struct conclave_options *options, conclave_t **result,
-                                     char *error);
-
-uint64_t handle_now_ns(void);
 const char *handle_problem(const conclave_t *handle); // as conclave_problem(), during a turn
 // The caller flushes the transport.
 static inline void handle_transmit(conclave_t *handle, uint64_t now_ns,
@@ -171,10 +157,6 @@ static inline void handle_transmit(conclave_t *handle, uint64_t now_ns,
     else if (!atomic_load(&handle_openssl_is_gone))
         sealing_send(handle->sealing, now_ns, datagram);
 }
-// A random number that a copy of this process does not get, too.
-uint64_t handle_draw_random(void *context);
-// The first half of conclave_close(): ends all open operations, and frees nothing.
-void handle_end_work(conclave_t *handle);
 // Gives the handle and its ring a thread. After a failure, close them.
 enum conclave_status handle_start_background(conclave_t *handle, char *error);
 
@@ -182,8 +164,7 @@ enum conclave_status handle_start_background(conclave_t *handle, char *error);
 // Every function that drives or changes a handle calls this first. In a child process after fork(),
 // the first call makes the handle the child's own: see client/engine/requests/session.c.
 void handle_enter(conclave_t *handle);
-void handle_flush(conclave_t *handle); // sends packets, unless in a callback or a batch
-void handle_send(conclave_t *handle);  // also in a batch, but never in a callback
+void handle_send(conclave_t *handle); // like handle_flush(), but also in a batch
 // From now on, drives this handle together with `other` and its ring.
 void handle_join(conclave_t *handle, conclave_t *other);
 // Is a callback of this handle running, or of another one in its ring?
@@ -218,6 +199,7 @@ static inline void handle_free_call(struct handle_call *call) {
     call->waiter = 0;
     call->done = NULL;
     call->abandoned = false;
+    call->task = NULL;
     call->gain = QUEUE_GAIN_NOTHING;
     call->next_free = call->handle->free_calls;
     call->handle->free_calls = call;
@@ -242,6 +224,10 @@ bool handle_take_name(const char *name, uint32_t *length);      // false: its le
 static inline bool handle_bytes_fit(const void *name, size_t length) { // it may be empty
     return length <= CONCLAVE_NAME_MAX && (name || length == 0);
 }
+
+// ---- key_calls.c: like handle_take_call(), and it fills in the task
+bool handle_take_task(conclave_t *handle, conclave_done_fn done, void *context,
+                      struct handle_target *target, struct engine_task *task);
 
 // ---- locks.c: like handle_start(), for locks and leaderships
 enum conclave_status handle_acquire(conclave_t *handle,
@@ -300,6 +286,7 @@ struct conclave_holder holder_read(const char *note, uint32_t length);
 // ---- results.c
 // Reports the result of an operation to the caller. context: its struct handle_call.
 void handle_tell(void *context, const struct engine_result *from);
+const char *handle_table_name(uint16_t status, uint16_t detail); // for conclave_result.table
 void handle_report(struct handle_call *call,
                    struct conclave_result *result); // adds the reason, and frees the call
 

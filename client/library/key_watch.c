@@ -1,14 +1,15 @@
 // Watches of keys with values of any size.
 //
-// The parts of a large value arrive as events before its put, and are joined in the program's buffer. That has
-// room for one value. If a put needs another one, the watch closes the engine's watch, fetches the value, and
-// continues behind that put. So events stay in order without a queue.
+// The parts of a large value arrive as events before its put, and are joined in a buffer. That has
+// room for one value. If a put needs another one, the watch closes the engine's watch, fetches the
+// value, and continues behind that put. So events stay in order without a queue.
 //
 // With `present` it first lists the keys, and then watches from the revision of the first page, like a
 // follower. It lists with RANGE, which every cluster knows, and uses SCAN where that refuses a large value.
+#include <stdlib.h>
 #include <string.h>
 
-#include "entry.h"
+#include "common/entry.h"
 #include "feed.h"
 #include "handle.h"
 
@@ -32,14 +33,43 @@ static bool tell(struct key_watch *watch, struct conclave_event event) {
     return watch->slot->id == id;
 }
 
-// The buffer has the value of this event.
+// False: a value of this length can't be read.
+static bool make_room(struct key_watch *watch, uint32_t length) {
+    if (length < watch->buffer_bytes) return true;
+    char *larger =
+        watch->owns_buffer && length <= WIRE_LARGE_MAX ? realloc(watch->buffer, length + 1u) : NULL;
+    if (!larger) return false;
+    watch->buffer = larger;
+    watch->buffer_bytes = length + 1u;
+    return true;
+}
+
+// Forgets what the buffer has. Returns the memory to free, if any.
+static char *take_buffer(struct key_watch *watch) {
+    char *buffer = watch->buffer;
+    watch->joining.upload = 0;
+    if (!watch->owns_buffer) return NULL;
+    watch->buffer = NULL;
+    watch->buffer_bytes = 0;
+    return buffer;
+}
+
+// The buffer has the value of this event. The callback may close the watch.
 static bool tell_whole(struct key_watch *watch, struct conclave_event event) {
     watch->buffer[event.unread_length] = 0;
     event.what = CONCLAVE_PUT;
     event.value = watch->buffer;
     event.value_length = event.unread_length;
     event.unread_length = 0;
-    return tell(watch, event);
+    char *own = take_buffer(watch);
+    bool is_open = tell(watch, event);
+    free(own);
+    return is_open;
+}
+
+static void end(struct key_watch *watch, uint16_t status, uint64_t revision) {
+    free(take_buffer(watch));
+    handle_end_watch(watch->slot, status, revision);
 }
 
 static void stop_watching(struct key_watch *watch) {
@@ -60,7 +90,7 @@ static bool take_answer(struct key_watch *watch) {
 static void join_part(struct key_watch *watch, const struct wire_happened *part) {
     struct key_watch_joining *joining = &watch->joining;
     uint32_t length = (uint32_t)(part->token >> 32), number = (uint32_t)part->token;
-    if (length >= watch->buffer_bytes || length > WIRE_LARGE_MAX) return;
+    if (length > WIRE_LARGE_MAX || !make_room(watch, length)) return;
     if (joining->upload == 0)
         *joining = (struct key_watch_joining){part->lease, length, wire_large_parts(length)};
     if (joining->upload != part->lease || joining->length != length ||
@@ -84,13 +114,14 @@ static void on_fetched(void *context, const struct engine_result *answer) {
         if (tell_whole(watch, watch->fetched)) proceed(watch);
         return;
     case WIRE_NOT_FOUND: // a listed key is left to the event of its change
+        free(take_buffer(watch));
         if (watch->listing || tell(watch, watch->fetched)) proceed(watch);
         return;
     case ENGINE_TIMEOUT: // no majority of nodes at present
         start_fetch(watch);
         return;
     default:
-        handle_end_watch(watch->slot, answer->status, 0);
+        end(watch, answer->status, 0);
     }
 }
 
@@ -99,13 +130,13 @@ static void start_fetch(struct key_watch *watch) {
         engine_fetch(engine_of(watch), handle_now_ns(), watch->last.bytes, watch->last.length,
                      watch->large, watch->buffer, on_fetched, watch);
     watch->asking = status == WIRE_OK;
-    if (!watch->asking) handle_end_watch(watch->slot, status, 0);
+    if (!watch->asking) end(watch, status, 0);
 }
 
 // False: the watch does not continue now, because it fetches the value or was closed.
 static bool report(struct key_watch *watch, struct conclave_event event, struct wire_large large) {
     struct key_watch_joining *joining = &watch->joining;
-    if (event.what != CONCLAVE_PUT_UNREAD || large.length >= watch->buffer_bytes)
+    if (event.what != CONCLAVE_PUT_UNREAD || !make_room(watch, large.length))
         return tell(watch, event);
     bool joined =
         joining->upload == large.upload && joining->length == large.length && !joining->missing;
@@ -131,7 +162,7 @@ static void on_event(void *context, const struct wire_happened *from) {
     if (from->what == WIRE_WHAT_PART) {
         join_part(watch, from);
     } else if (from->what == WIRE_WHAT_DROPPED) {
-        if (from->lease == watch->joining.upload) watch->joining.upload = 0;
+        if (from->lease == watch->joining.upload) free(take_buffer(watch));
     } else {
         struct wire_large large = {0};
         struct conclave_event event = entry_event(from, &large);
@@ -140,7 +171,7 @@ static void on_event(void *context, const struct wire_happened *from) {
 }
 
 static void on_end(void *context, uint16_t status, uint64_t revision) {
-    handle_end_watch(((struct key_watch *)context)->slot, status, revision);
+    end(context, status, revision);
 }
 
 static bool is_paused(void *context) {
@@ -154,7 +185,7 @@ static uint16_t start_watching(struct key_watch *watch) {
         .name = watch->name.bytes,
         .name_length = watch->name.length,
         .from = watch->revision,
-        .parts = watch->buffer_bytes > 0,
+        .parts = watch->owns_buffer || watch->buffer_bytes > 0,
         .on_event = on_event,
         .on_end = on_end,
         .is_paused = is_paused,
@@ -170,15 +201,15 @@ static void on_page(void *context, const struct engine_result *page);
 static uint16_t ask_for_page(struct key_watch *watch, uint16_t op) {
     const struct key_watch_name *name = &watch->name, *last = &watch->last;
     struct engine_call call = {.op = op, .name = name->bytes, .name_length = name->length};
-    char end[CONCLAVE_NAME_MAX];
+    char bound[CONCLAVE_NAME_MAX];
     if (op == WIRE_OP_RANGE) {
         call.count = watch->prefix ? 0 : 1;
         call.value = last->bytes;
         call.value_length = last->length;
     } else {
-        call.value = end;
+        call.value = bound;
         call.value_length = (uint16_t)(watch->prefix ? conclave_prefix_end : conclave_name_end)(
-            name->bytes, name->length, end);
+            name->bytes, name->length, bound);
         if (last->length > 0) {
             call.mode = WIRE_SCAN_AFTER;
             call.name = last->bytes;
@@ -213,7 +244,7 @@ static void on_page(void *context, const struct engine_result *page) {
     if (status == WIRE_OK) take_page(watch, page);
     if (status == WIRE_TOO_LARGE || status == ENGINE_TIMEOUT)
         status = ask_for_page(watch, status == WIRE_TOO_LARGE ? WIRE_OP_SCAN : page->op);
-    if (status != WIRE_OK) handle_end_watch(watch->slot, status, 0);
+    if (status != WIRE_OK) end(watch, status, 0);
 }
 
 // ---------------------------------------------------------------- opening and closing
@@ -224,7 +255,7 @@ static uint16_t start_next(struct key_watch *watch) {
 
 static void proceed(struct key_watch *watch) {
     uint16_t status = start_next(watch);
-    if (status != WIRE_OK) handle_end_watch(watch->slot, status, 0);
+    if (status != WIRE_OK) end(watch, status, 0);
 }
 
 static bool is_sound(const struct conclave_key_watch *wanted) {
@@ -234,8 +265,8 @@ static bool is_sound(const struct conclave_key_watch *wanted) {
            (wanted->buffer || wanted->buffer_bytes == 0);
 }
 
-enum conclave_status
-conclave_key_watch_open(conclave_t *handle, const struct conclave_key_watch *wanted, uint64_t *id) {
+static enum conclave_status open_watch(conclave_t *handle, const struct conclave_key_watch *wanted,
+                                       bool owns_buffer, uint64_t *id) {
     if (!is_sound(wanted)) return CONCLAVE_BAD_REQUEST;
     HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     handle_enter(handle);
@@ -252,6 +283,7 @@ conclave_key_watch_open(conclave_t *handle, const struct conclave_key_watch *wan
                                 .id = OWN_IDS + ++handle->key_watches_opened,
                                 .prefix = wanted->prefix != 0,
                                 .listing = wanted->present != 0,
+                                .owns_buffer = owns_buffer,
                                 .buffer = wanted->buffer,
                                 .buffer_bytes = wanted->buffer_bytes,
                                 .revision = wanted->from};
@@ -264,8 +296,31 @@ conclave_key_watch_open(conclave_t *handle, const struct conclave_key_watch *wan
     return CONCLAVE_OK;
 }
 
+enum conclave_status conclave_keys_watch(conclave_t *handle,
+                                         const struct conclave_keys_watch_options *options,
+                                         uint64_t *id) {
+    if (!options || !SIZED_FITS(options) || options->flags & ~CONCLAVE_READ_NO_LARGE ||
+        options->reserved != 0)
+        return CONCLAVE_BAD_REQUEST;
+    const struct conclave_key_watch wanted = {.name = options->name,
+                                              .name_length = options->name_length,
+                                              .prefix = options->prefix,
+                                              .present = options->present,
+                                              .from = options->from,
+                                              .on_event = options->on_event,
+                                              .on_end = options->on_end,
+                                              .context = options->context};
+    return open_watch(handle, &wanted, !(options->flags & CONCLAVE_READ_NO_LARGE), id);
+}
+
+enum conclave_status
+conclave_key_watch_open(conclave_t *handle, const struct conclave_key_watch *wanted, uint64_t *id) {
+    return open_watch(handle, wanted, false, id);
+}
+
 void key_watch_close(struct key_watch *watch) {
     stop_watching(watch);
     watch->slot->id = watch->asking ? HANDLE_WATCH_CLOSING : 0;
     if (watch->asking) engine_give_up_transfer(engine_of(watch), watch); // it uses the buffer
+    free(take_buffer(watch));
 }

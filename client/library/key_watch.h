@@ -1,4 +1,4 @@
-// The state of a watch that conclave_key_watch_open() has opened, beside its struct handle_watch.
+// The state of a watch of keys with values of any size, beside its struct handle_watch.
 #ifndef CONCLAVE_CLIENT_KEY_WATCH_H
 #define CONCLAVE_CLIENT_KEY_WATCH_H
 
@@ -21,8 +21,9 @@ struct key_watch {
     uint64_t id;       // as the program calls it
     uint64_t watching; // the engine's watch; 0: there is none at present
     bool prefix;
-    bool listing; // it still reads the keys that exist
-    bool asking;  // a page or a fetch is open
+    bool listing;     // it still reads the keys that exist
+    bool asking;      // a page or a fetch is open
+    bool owns_buffer; // it is allocated for each large value. Otherwise the program has lent it
     char *buffer;
     size_t buffer_bytes;
     uint64_t revision; // the next event has this revision or a later one ...

@@ -1,4 +1,4 @@
-// Keys and decisions.
+// Numbers, decisions, and the small keys of compat.h. Each call is one request.
 #include <string.h>
 
 #include "handle.h"

@@ -2,6 +2,7 @@
 #include "result_copy.h"
 
 #include <assert.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base.h"
@@ -58,7 +59,7 @@ ARRAY_COPIER(copy_holders, conclave_holder,
 // clang-format on
 
 static_assert(sizeof(struct conclave_result) ==
-                  offsetof(struct conclave_result, reason) + sizeof(char *),
+                  offsetof(struct conclave_result, more) + sizeof(uint32_t),
               "a new field may have to be copied below");
 
 const struct conclave_result *copy_result(struct copier *copier,
@@ -87,4 +88,22 @@ const struct conclave_event *copy_event(struct copier *copier, const struct conc
     to.name = copy_bytes(copier, to.name, to.name_length);
     to.value = copy_bytes(copier, to.value, to.value_length);
     return COPY(copier, &to, 1);
+}
+
+const struct conclave_result *copy_result_to_heap(const struct conclave_result *result) {
+    struct copier copier = {.bytes = sizeof *result};
+    (void)copy_result(&copier, result);
+    struct conclave_result *copy = malloc(copier.bytes);
+    if (!copy) return NULL;
+    copier = (struct copier){(char *)copy, sizeof *result};
+    *copy = *copy_result(&copier, result);
+    return copy;
+}
+
+// An array is copied before its texts.
+const struct conclave_entry *copy_entry_to_heap(const struct conclave_entry *entry) {
+    struct copier copier = {0};
+    (void)copy_entries(&copier, entry, 1);
+    copier = (struct copier){malloc(copier.bytes)};
+    return copy_entries(&copier, entry, 1);
 }

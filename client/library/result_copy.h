@@ -15,4 +15,8 @@ const struct conclave_result *copy_result(struct copier *copier,
 const struct conclave_event *copy_event(struct copier *copier, const struct conclave_event *event);
 const char *copy_text(struct copier *copier, const char *text);
 
+// The caller frees these. NULL: there is no memory.
+const struct conclave_result *copy_result_to_heap(const struct conclave_result *result);
+const struct conclave_entry *copy_entry_to_heap(const struct conclave_entry *entry);
+
 #endif

@@ -6,7 +6,7 @@
 #include <time.h>
 
 #include "base.h"
-#include "entry.h"
+#include "common/entry.h"
 #include "feed.h"
 #include "handle.h"
 #include "node_report.h"
@@ -53,9 +53,9 @@ static char *copy_text(struct room *room, const void *bytes, uint32_t length) {
     return text;
 }
 
-static const char *table_name(const struct engine_result *from) {
-    if (from->status != WIRE_FULL) return NULL;
-    switch (from->detail) {
+const char *handle_table_name(uint16_t status, uint16_t detail) {
+    if (status != WIRE_FULL) return NULL;
+    switch (detail) {
     case WIRE_TABLE_SESSION:
         return "sessions";
     case WIRE_TABLE_LEASE:
@@ -81,9 +81,8 @@ static const char *table_name(const struct engine_result *from) {
     case WIRE_TABLE_REVOCATION:
         return "revocations";
     default:
-        return from->detail >= WIRE_TABLE_QUOTA && from->detail < WIRE_TABLE_QUOTA + WIRE_QUOTAS
-                   ? "quota"
-                   : "unknown";
+        return detail >= WIRE_TABLE_QUOTA && detail < WIRE_TABLE_QUOTA + WIRE_QUOTAS ? "quota"
+                                                                                     : "unknown";
     }
 }
 
@@ -546,7 +545,7 @@ void handle_tell(void *context, const struct engine_result *from) {
     room.used = 0;
     struct conclave_result result = {
         .status = (enum conclave_status)from->status,
-        .table = table_name(from),
+        .table = handle_table_name(from->status, from->detail),
         .index = from->index,
         .round_trip_us = from->round_trip_ns / 1000,
     };

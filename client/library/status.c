@@ -74,7 +74,7 @@ static const struct {
      "This token no longer holds the lock: stop the work that the lock protects."},
     {CONCLAVE_TOO_LARGE, "too_large",
      "The name or value is too long: a name has at most 255 bytes, a value 1024. The value of a "
-     "key can have 1.5 MiB with the functions of conclave/commit.h."},
+     "key can have 1.5 MiB with the functions of conclave/keys.h."},
     {CONCLAVE_FULL, "full",
      "A table of the cluster is full, so nothing was changed: remove leases, locks and keys that "
      "are no longer needed."},

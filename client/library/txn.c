@@ -1,5 +1,5 @@
-// Builds a transaction. Its parts are stored one after the other, in the format of the network. The
-// first mistake is remembered, and conclave_txn_start() returns it.
+// Builds a short transaction of compat.h. Its parts are stored one after the other, in the format
+// of the network. The first mistake is remembered, and conclave_txn_start() returns it.
 #include <string.h>
 
 #include "base.h"

@@ -1,7 +1,7 @@
 // Watches of the public API: converts the engine's events, and adds a zero to their texts.
 #include <string.h>
 
-#include "entry.h"
+#include "common/entry.h"
 #include "handle.h"
 
 #define SAME(name, wire) static_assert((int)CONCLAVE_##name == (int)WIRE_##wire, #name)

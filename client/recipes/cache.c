@@ -17,17 +17,24 @@ static void release_at_once(void *grant) {
     (void)conclave_grant_release_start(grant, NULL, NULL);
 }
 
+// The struct has no room for a large value.
 static enum conclave_status load(struct conclave_cache *cache, const struct conclave_grant *grant) {
-    struct conclave_key key = {.value = ""};
-    char room[CONCLAVE_ROOM_BYTES];
-    enum conclave_status status = conclave_get(cache->handle, cache->name, &key, room, sizeof room);
+    const struct conclave_entry missing = {.value = ""}, *found;
+    enum conclave_status status = conclave_key_get(cache->handle, cache->name, strlen(cache->name),
+                                                   CONCLAVE_READ_NO_LARGE, &found);
     if (status != CONCLAVE_OK && status != CONCLAVE_NOT_FOUND) return status;
+    const struct conclave_entry *key = found ? found : &missing;
+    if (!key->value || key->value_length > CONCLAVE_VALUE_MAX) {
+        conclave_free(found);
+        return CONCLAVE_TOO_LARGE;
+    }
     // The program may have kept this lock exclusively. Its next write must not get the same token.
     status = conclave_grant_downgrade_start(grant, NULL, NULL);
     cache->token = status == CONCLAVE_OK ? grant->token : 0;
-    cache->revision = key.modified;
-    cache->value_length = key.value_length;
-    memcpy(cache->value, key.value, key.value_length + 1u);
+    cache->revision = key->modified;
+    cache->value_length = key->value_length;
+    memcpy(cache->value, key->value, key->value_length + 1u);
+    conclave_free(found);
     return CONCLAVE_OK;
 }
 
@@ -51,19 +58,17 @@ enum conclave_status conclave_cache_get(struct conclave_cache *cache, uint64_t w
 }
 
 // The write is fenced, so a delayed one can't change the key behind the next readers.
-static enum conclave_status store(const struct conclave_cache *cache, uint64_t token,
-                                  const void *value, uint32_t value_length) {
+static enum conclave_status store(const struct conclave_cache *cache,
+                                  const struct conclave_grant *grant, const void *value,
+                                  uint32_t value_length) {
+    const struct conclave_write_options fenced = {.grant = grant};
     size_t length = strlen(cache->name);
-    struct conclave_step steps[] = {
-        {.kind = CONCLAVE_IF_LOCK, .name = cache->name, .name_length = length, .token = token},
-        {.kind = value ? CONCLAVE_DO_PUT : CONCLAVE_DO_DELETE,
-         .name = cache->name,
-         .name_length = length,
-         .value = value,
-         .value_length = value_length},
-    };
-    enum conclave_status status = conclave_commit(cache->handle, steps, 2, NULL, NULL);
-    return status == CONCLAVE_CONFLICT ? CONCLAVE_STALE_TOKEN : status;
+    if (value)
+        return conclave_key_put(cache->handle, cache->name, length, value, value_length, &fenced,
+                                NULL);
+    enum conclave_status status =
+        conclave_key_delete(cache->handle, cache->name, length, &fenced, NULL);
+    return status == CONCLAVE_NOT_FOUND ? CONCLAVE_OK : status;
 }
 
 enum conclave_status conclave_cache_put(struct conclave_cache *cache, const void *value,
@@ -75,7 +80,7 @@ enum conclave_status conclave_cache_put(struct conclave_cache *cache, const void
     // No reader of this handle may get the writer's token.
     (void)conclave_lock_give_back(cache->handle, cache->name, cache->lease);
     pthread_cleanup_push(release_at_once, &grant);
-    status = store(cache, grant.token, value, value_length);
+    status = store(cache, &grant, value, value_length);
     (void)conclave_grant_release(&grant);
     pthread_cleanup_pop(0);
     return status;

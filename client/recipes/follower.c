@@ -3,7 +3,7 @@
 // and no key goes back to an older value.
 #include <string.h>
 
-#include "entry.h"
+#include "common/entry.h"
 #include "handle.h"
 
 static enum conclave_status read_page(struct conclave_follower *follower);

@@ -51,19 +51,20 @@ enum conclave_status recipe_wait(conclave_t *handle, const char *name, bool pref
     uint64_t end_ns = limited ? now_ns + wait_ms * MS_NS : UINT64_MAX;
     struct changes changes = {.watch_ended = true};
     uint64_t watch = 0;
-    struct conclave_key_watch wanted = {
+    struct conclave_keys_watch_options wanted = {
         .name = name,
         .name_length = strlen(name),
         .prefix = prefix,
         .on_event = on_event,
         .on_end = on_end,
         .context = &changes,
+        .flags = CONCLAVE_READ_NO_LARGE,
     };
     do {
         if (changes.reason != CONCLAVE_OK) return changes.reason;
         if (changes.watch_ended) {
             handle->starts_blocking = true;
-            status = conclave_key_watch_open(handle, &wanted, &watch);
+            status = conclave_keys_watch(handle, &wanted, &watch);
             handle->starts_blocking = false;
             if (status != CONCLAVE_OK) return status;
         }

@@ -6,8 +6,9 @@
 //     enum conclave_status status = conclave_call(handle, &put, done, context);
 //
 // Each operation has the results and statuses of its _start function, and the handle keeps track of its
-// locks in the same way. Leases that the handle renews, several locks at once, watches, and the calls of
-// commit.h, admin.h and access.h have only their own functions.
+// locks in the same way. Leases that the handle renews, grants, watches, and the calls of admin.h
+// and access.h have only their own functions. PUT, GET, DELETE, RANGE and TXN are the small forms
+// of compat.h: for keys of any size, use keys.h.
 #ifndef CONCLAVE_CALL_H
 #define CONCLAVE_CALL_H
 
@@ -69,10 +70,10 @@ enum conclave_lock_mode {
 #define CONCLAVE_RANGE_NAMES     1u // leave out the values
 #define CONCLAVE_RANGE_DECISIONS 2u // list decisions instead of keys
 // A flag in `mode` of PUT, DELETE, ADD, RAISE, GET and RANGE: the name may contain zero bytes. The results have
-// such names in `entries` (conclave/commit.h), because the other fields are C strings.
+// such names in `entries` (conclave/keys.h), because the other fields are C strings.
 #define CONCLAVE_ANY_BYTES 0x8000u
 
-struct conclave_txn; // conclave/keys.h
+struct conclave_txn; // conclave/compat.h
 
 // Start with zeros, and set only the fields of the operation. The fields of a union share one place.
 struct conclave_request {

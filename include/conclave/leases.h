@@ -18,7 +18,7 @@ struct conclave_lease { // one lease in the answer of lease_list
     uint32_t keys;     // keys that are deleted when it ends
 };
 
-// Grants a lease that you renew yourself. It uses only ttl_ms (10 ms to 24 h; conclave/commit.h
+// Grants a lease that you renew yourself. It uses only ttl_ms (10 ms to 24 h; conclave/keys.h
 // allows more) and delay_ms. CONCLAVE_OK, _FULL, _UNKNOWN, _TIMEOUT.
 enum conclave_status conclave_lease_grant_with_start(conclave_t *handle,
                                                      const struct conclave_lease_options *options,

@@ -44,7 +44,7 @@ bool conclave_guard_admit(struct conclave_guard *guard, uint64_t token);
 enum conclave_status conclave_count(conclave_t *handle, const char *name, int64_t *value);
 
 // Creates a latch. It opens when it has been counted down to 0, and then stays open. Delete it with
-// conclave_delete(). CONCLAVE_CONFLICT: the latch exists already.
+// conclave_key_delete(). CONCLAVE_CONFLICT: the latch exists already.
 enum conclave_status conclave_latch_set(conclave_t *handle, const char *name, int64_t count);
 // Counts down by 1. *left receives the new count; `left` may be NULL. CONCLAVE_NOT_FOUND: the latch
 // does not exist, so nothing was counted. _UNKNOWN: the call may have counted.
@@ -81,8 +81,8 @@ enum conclave_status conclave_double_barrier_leave(conclave_t *handle, const cha
 // ---------------------------------------------------------------- groups
 //
 // Group membership: each member is a key GROUP/MEMBER, which is deleted when the member's lease
-// ends. conclave_range() with the prefix "GROUP/" lists the members and their values. A watch on
-// that prefix reports who joins and leaves.
+// ends. conclave_keys_list() with the prefix "GROUP/" lists the members and their values. A watch
+// on that prefix reports who joins and leaves.
 
 // Joins a group. If the member has already joined under this lease, the call changes its value.
 // CONCLAVE_CONFLICT: a member with this name has joined under another lease.

@@ -4,6 +4,8 @@
 // A watch continues after lost packets, changes of leader and restarts of nodes. It ends when you
 // close it, or for one of the reasons listed at on_end. Events usually arrive as fast as a packet,
 // and within about a second if a packet was lost or a node has failed.
+//
+// Watches of keys are opened with conclave_keys_watch(), which takes any name and any value.
 #ifndef CONCLAVE_WATCH_H
 #define CONCLAVE_WATCH_H
 
@@ -30,8 +32,7 @@ enum conclave_what {      // what happened
     CONCLAVE_PUT,
     CONCLAVE_DELETED,
     CONCLAVE_DECIDED,
-    CONCLAVE_PUT_UNREAD =
-        32, // only from conclave_key_watch_open(): the event lacks the large value
+    CONCLAVE_PUT_UNREAD = 32, // only from conclave_keys_watch(): the event lacks the large value
 };
 // Short name for logs and scripts, such as "granted". Never NULL; valid forever.
 const char *conclave_what_name(enum conclave_what what);
@@ -72,7 +73,7 @@ struct conclave_watch {
     //   CONCLAVE_TIMEOUT      the nodes now belong to another cluster: open a new handle. A cluster
     //                         that does not answer never ends a watch.
     //   CONCLAVE_TOO_LARGE    a key got a large value in `revision`. To follow such keys, use
-    //                         conclave_key_watch_open() of conclave/commit.h.
+    //                         conclave_keys_watch() of conclave/keys.h.
     //   CONCLAVE_BAD_REQUEST  the cluster refused the watch.
     void (*on_end)(void *context, enum conclave_status status, uint64_t revision);
     void *context;
@@ -95,7 +96,7 @@ enum conclave_status conclave_watch_close(conclave_t *handle, uint64_t id);
 // CONCLAVE_PUT, or each decision as CONCLAVE_DECIDED, in the order of their names and with the revision
 // of their last change. Then it reports every later change. A key that changes while the others are read
 // arrives with that change, so its first event can also be its deletion. It never blocks. Like a watch,
-// it ends at a large value: for those, see `present` in struct conclave_key_watch.
+// it ends at a large value: for keys, prefer conclave_keys_watch() with `present`.
 
 struct conclave_follower { // your memory; keep it until the follower is stopped or has ended
     bool reading;          // the present state is not complete yet

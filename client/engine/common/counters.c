@@ -82,6 +82,14 @@ static const char *const counter_names[] = {
     [ENGINE_COUNT_FENCES_VOIDED] = "fences_voided",
     [ENGINE_COUNT_WATCH_PAUSES] = "watch_pauses",
     [ENGINE_COUNT_ABANDONED] = "abandoned",
+    [ENGINE_COUNT_LEVEL_QUESTIONS] = "level_questions",
+    [ENGINE_COUNT_TRANSACTIONS_EMULATED] = "transactions_emulated",
+    [ENGINE_COUNT_TRANSACTIONS_TOO_NEW] = "transactions_too_new",
+    [ENGINE_COUNT_TRANSACTIONS_REPEATED] = "transactions_repeated",
+    [ENGINE_COUNT_CONDITIONS_TESTED] = "conditions_tested",
+    [ENGINE_COUNT_RESULTS_OMITTED] = "results_omitted",
+    [ENGINE_COUNT_RESULTS_LOST] = "results_lost",
+    [ENGINE_COUNT_READS_REPEATED] = "reads_repeated",
 };
 static_assert(sizeof counter_names / sizeof *counter_names == ENGINE_COUNTERS,
               "every counter has a name");

@@ -8,7 +8,6 @@
 
 #include "commit.h"
 #include "conclave.h"
-#include "conclave/commit.h"
 #include "conclave_ops.h"
 
 #define ENGINE_ENDPOINTS_MAX  9u // as many as a group has voters
@@ -91,6 +90,9 @@ struct engine_options {
     void (*tell_user)(void *context, const struct engine_user *user, uint64_t use, uint64_t token,
                       uint16_t reason);
     void *context; // for these six functions
+    // As malloc() and free(). Only tasks need them, and only for what does not fit into a request.
+    void *(*allocate)(size_t bytes);
+    void (*release)(void *memory);
 };
 
 struct engine_result {
@@ -142,6 +144,40 @@ struct engine_datagram {
     // If opened with length 0, the node has lost its channel. 0: it gets the first frame again on a new
     // one. Otherwise it has named this leader, without proof.
     uint64_t leader;
+};
+
+// ---------------------------------------------------------------- keys
+
+struct key_task; // opaque
+
+// The result is as conclave/keys.h describes it, but lacks `table`, and the reason that
+// engine_problem() has. `detail` is that of the refusal.
+typedef void (*engine_task_fn)(void *context, struct conclave_result *result, uint16_t detail);
+
+struct engine_task {
+    // engine_task_bytes(), aligned to 8, with any content. `done` may use them again.
+    struct key_task *memory;
+    engine_task_fn done;
+    void *context;
+};
+
+struct engine_get_options {
+    const void *name;
+    size_t name_length;
+    uint32_t flags; // CONCLAVE_READ_*
+    // As conclave_read() needs it: a large value is read into `buffer`, or is NULL if it does not
+    // fit. Each request has a timeout of its own.
+    bool lends;
+    char *buffer;
+    size_t buffer_bytes;
+};
+
+struct engine_transaction {
+    const struct conclave_step *steps;
+    size_t count;
+    // The steps are fences, perhaps a CONCLAVE_IF_VERSION, and one put or delete. The result is
+    // that of conclave_key_put().
+    bool is_single;
 };
 
 // ---------------------------------------------------------------- locks and elections
@@ -315,12 +351,20 @@ enum engine_counter {
     ENGINE_COUNT_KEPT_REUSED,         // acquires that needed no packet
     ENGINE_COUNT_KEPT_RETURNS,
     ENGINE_COUNT_KEPT_RETURNS_REFUSED,
-    ENGINE_COUNT_KEPT_EVICTED,  // to make room for another lock
-    ENGINE_COUNT_DISAGREEMENTS, // the first f + 1 replies from the log were not equal
-    ENGINE_COUNT_KEPT_CLOSED,   // because a write that they fence had no answer
-    ENGINE_COUNT_FENCES_VOIDED, // writes with the token of a use that had ended
-    ENGINE_COUNT_WATCH_PAUSES,  // questions that had to wait for the caller
-    ENGINE_COUNT_ABANDONED,     // the caller counts them with engine_note()
+    ENGINE_COUNT_KEPT_EVICTED,          // to make room for another lock
+    ENGINE_COUNT_DISAGREEMENTS,         // the first f + 1 replies from the log were not equal
+    ENGINE_COUNT_KEPT_CLOSED,           // because a write that they fence had no answer
+    ENGINE_COUNT_FENCES_VOIDED,         // writes with the token of a use that had ended
+    ENGINE_COUNT_WATCH_PAUSES,          // questions that had to wait for the caller
+    ENGINE_COUNT_ABANDONED,             // the caller counts them with engine_note()
+    ENGINE_COUNT_LEVEL_QUESTIONS,       // whether the cluster has FEATURE_COMMIT_RESULTS
+    ENGINE_COUNT_TRANSACTIONS_EMULATED, // sent in an older form, because it has not
+    ENGINE_COUNT_TRANSACTIONS_TOO_NEW,  // refused for that reason
+    ENGINE_COUNT_TRANSACTIONS_REPEATED, // because a key changed between two of their requests
+    ENGINE_COUNT_CONDITIONS_TESTED,     // to find out which one has failed
+    ENGINE_COUNT_RESULTS_OMITTED,       // transactions that ran without them, for lack of room
+    ENGINE_COUNT_RESULTS_LOST,          // of actions, which could not be read
+    ENGINE_COUNT_READS_REPEATED,        // because a large value was gone
     ENGINE_COUNTERS
 };
 const char *engine_counter_name(uint32_t counter); // NULL: there is no such counter

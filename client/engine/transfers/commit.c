@@ -16,6 +16,7 @@
 struct commit {
     struct transfer transfer;
     struct steps steps;
+    uint8_t mode;        // enum wire_commit
     uint32_t packs;      // that are uploaded
     uint32_t last_pack;  // its first step
     uint32_t step, part; // of the next part of a value
@@ -60,7 +61,7 @@ static struct engine_call upload_value_part(struct commit *commit) {
     uint32_t offset = commit->part * WIRE_VALUE_MAX, length = (uint32_t)step->value_length;
     struct engine_call call = {
         .op = WIRE_OP_UPLOAD,
-        .mode = WIRE_UPLOAD_VALUE,
+        .mode = step->kind == CONCLAVE_DO_PUT ? WIRE_UPLOAD_VALUE : WIRE_UPLOAD_OPERAND,
         .upload = commit->steps.first_upload + commit->step,
         .count = (uint16_t)commit->part,
         .total = length,
@@ -96,6 +97,7 @@ static struct engine_call try_commit(struct commit *commit, void *room) {
     commit->followed_all = commit->transfer.slots.count == 0;
     return (struct engine_call){
         .op = WIRE_OP_COMMIT,
+        .mode = commit->mode,
         .upload = commit->packs ? commit->steps.first_upload + commit->steps.count : 0,
         .value = room,
         .value_length = steps_pack(&commit->steps, &first, room),
@@ -181,6 +183,10 @@ static bool take_answer(struct transfer *transfer, uint32_t label,
         take_missing_part(commit);
     } else {
         transfer_decide(transfer, answer);
+        if (answer->status == WIRE_OK) { // the transfer ends while the answer is still valid
+            transfer->result.value = answer->value;
+            transfer->result.value_length = answer->value_length;
+        }
         if (answer->status == WIRE_OK || answer->status == WIRE_UNKNOWN) return true;
     }
     return transfer->decided && clean_up(commit);
@@ -189,11 +195,12 @@ static bool take_answer(struct transfer *transfer, uint32_t label,
 // ---------------------------------------------------------------- starting
 
 static uint16_t start_transfer(struct engine_transfers *transfers, const struct commit *plan,
-                               engine_done_fn done, void *context) {
+                               struct transfer_order order) {
     static const struct transfer_kind kind = {next_request, take_answer, WIRE_OP_COMMIT};
-    struct commit *commit = transfer_create(transfers, &kind, sizeof *commit, done, context);
+    struct commit *commit = transfer_create(transfers, &kind, sizeof *commit, order);
     if (!commit) return ENGINE_LIMIT;
     commit->steps = plan->steps;
+    commit->mode = plan->mode;
     commit->packs = plan->packs;
     commit->last_pack = plan->last_pack;
     begin_uploads(commit);
@@ -201,21 +208,25 @@ static uint16_t start_transfer(struct engine_transfers *transfers, const struct 
 }
 
 uint16_t commit_start(struct engine_transfers *transfers, const struct conclave_step *steps,
-                      uint32_t count, engine_done_fn done, void *context) {
+                      uint32_t count, enum wire_commit mode, struct transfer_order order) {
     struct commit plan; // only what find_value() and start_transfer() read
     plan.steps = (struct steps){.list = steps, .count = count, .first_upload = 1};
     plan.step = plan.packs = 0;
-    uint16_t status = steps_check(&plan.steps);
+    plan.mode = (uint8_t)mode;
+    uint16_t status = steps_check_order(steps, count);
     if (status != WIRE_OK) return status;
 
     _Alignas(8) uint8_t pack[WIRE_VALUE_MAX];
-    struct engine_call call = {.op = WIRE_OP_COMMIT, .value = pack};
+    struct engine_call call = {.op = WIRE_OP_COMMIT, .mode = plan.mode, .value = pack};
     for (uint32_t next = 0;; plan.packs++) {
         plan.last_pack = next;
         call.value_length = steps_pack(&plan.steps, &next, pack);
         if (!wire_steps_fit(pack, call.value_length)) return WIRE_BAD_REQUEST;
         if (next == count) break;
     }
-    if (plan.packs > 0 || find_value(&plan)) return start_transfer(transfers, &plan, done, context);
-    return request_create(transfers->requests, &call, true, done, context) ? WIRE_OK : ENGINE_LIMIT;
+    if (plan.packs > 0 || find_value(&plan)) return start_transfer(transfers, &plan, order);
+    struct engine_requests *requests = transfers->requests;
+    if (order.deadline_ns != 0) call.timeout_ns = order.deadline_ns - requests->now_ns;
+    return request_create(requests, &call, true, order.done, order.context) ? WIRE_OK
+                                                                            : ENGINE_LIMIT;
 }

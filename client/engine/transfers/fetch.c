@@ -1,4 +1,5 @@
-// Reads the parts of a large value. An upload never changes, so they may arrive in any order.
+// Reads the parts of a large value, or of the stored results of a commit. An upload never changes,
+// so they may arrive in any order.
 #include "transfer.h"
 
 struct fetch {
@@ -6,16 +7,24 @@ struct fetch {
     struct wire_large large;
     uint8_t *buffer;
     uint32_t asked, received; // parts
-    struct engine_name name;
+    bool must_drop;           // the results, which have all been read
+    struct engine_name name;  // empty for results
 };
 static_assert(sizeof(struct fetch) <= WIRE_VALUE_MAX, "it is stored in a block");
 
 static bool next_request(struct transfer *transfer, struct engine_call *call, uint32_t *part,
                          void *room) {
     struct fetch *fetch = OBJECT_OF(transfer, fetch, transfer);
+    if (fetch->must_drop) {
+        fetch->must_drop = false;
+        *call = (struct engine_call){
+            .op = WIRE_OP_UPLOAD, .mode = WIRE_UPLOAD_DROP, .upload = fetch->large.upload};
+        return true;
+    }
     if (fetch->asked == wire_large_parts(fetch->large.length)) return false;
     *part = fetch->asked++;
-    *call = (struct engine_call){.op = WIRE_OP_READ_PART,
+    *call = (struct engine_call){.op = fetch->name.length > 0 ? WIRE_OP_READ_PART
+                                                              : WIRE_OP_READ_RESULTS,
                                  .name = fetch->name.text,
                                  .name_length = fetch->name.length,
                                  .upload = fetch->large.upload,
@@ -26,6 +35,7 @@ static bool next_request(struct transfer *transfer, struct engine_call *call, ui
 static bool take_part(struct transfer *transfer, uint32_t part,
                       const struct engine_result *answer) {
     struct fetch *fetch = OBJECT_OF(transfer, fetch, transfer);
+    if (answer->op == WIRE_OP_UPLOAD) return true;
     uint32_t offset = part * WIRE_VALUE_MAX;
     struct engine_result result = *answer;
     if (result.status == WIRE_OK &&
@@ -36,19 +46,33 @@ static bool take_part(struct transfer *transfer, uint32_t part,
         if (++fetch->received < wire_large_parts(fetch->large.length)) return false;
     }
     transfer_decide(transfer, &result);
-    return true;
+    fetch->must_drop = result.status == WIRE_OK && fetch->name.length == 0;
+    return !fetch->must_drop;
 }
 
-uint16_t fetch_start(struct engine_transfers *transfers, const char *name, uint32_t name_length,
-                     struct wire_large large, void *buffer, engine_done_fn done, void *context) {
-    static const struct transfer_kind kind = {next_request, take_part, WIRE_OP_READ_PART};
-    if (name_length == 0 || name_length > WIRE_NAME_MAX || large.upload == 0 || large.length == 0 ||
-        large.length > WIRE_LARGE_MAX)
+static uint16_t start(struct engine_transfers *transfers, const struct transfer_kind *kind,
+                      const char *name, uint32_t name_length, struct wire_large large, void *buffer,
+                      struct transfer_order order) {
+    if (large.upload == 0 || large.length == 0 || large.length > WIRE_LARGE_MAX)
         return WIRE_BAD_REQUEST;
-    struct fetch *fetch = transfer_create(transfers, &kind, sizeof *fetch, done, context);
+    struct fetch *fetch = transfer_create(transfers, kind, sizeof *fetch, order);
     if (!fetch) return ENGINE_LIMIT;
     fetch->large = large;
     fetch->buffer = buffer;
     name_set(&fetch->name, WIRE_SPACE_KEY, name, name_length);
     return WIRE_OK;
+}
+
+uint16_t fetch_start(struct engine_transfers *transfers, const char *name, uint32_t name_length,
+                     struct wire_large large, void *buffer, struct transfer_order order) {
+    static const struct transfer_kind kind = {next_request, take_part, WIRE_OP_READ_PART};
+    if (name_length == 0 || name_length > WIRE_NAME_MAX) return WIRE_BAD_REQUEST;
+    return start(transfers, &kind, name, name_length, large, buffer, order);
+}
+
+// It counts as a change, so that a child process does not drop its parent's results.
+uint16_t fetch_results_start(struct engine_transfers *transfers, struct wire_large results,
+                             void *buffer, struct transfer_order order) {
+    static const struct transfer_kind kind = {next_request, take_part, WIRE_OP_UPLOAD};
+    return start(transfers, &kind, "", 0, results, buffer, order);
 }

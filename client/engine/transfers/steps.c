@@ -4,6 +4,8 @@
 #include <assert.h>
 #include <string.h>
 
+#include "operations.h"
+
 #define SAME(ours, theirs) static_assert((int)CONCLAVE_##ours == (int)WIRE_##theirs, #ours)
 SAME(IF_MODIFIED, GUARD_MODIFIED);
 SAME(IF_VERSION, GUARD_VERSION);
@@ -13,6 +15,11 @@ SAME(IF_LEADER, GUARD_LEADER);
 SAME(DO_PUT, ACTION_PUT);
 SAME(DO_DELETE, ACTION_DELETE);
 SAME(DO_DELETE_RANGE, ACTION_DELETE_RANGE);
+SAME(IF_EXCLUSIVE, GUARD_EXCLUSIVE);
+SAME(IF_VALUE, GUARD_VALUE);
+SAME(DO_GET, ACTION_GET);
+SAME(DO_ADD, ACTION_ADD);
+SAME(STEP_ELSE, STEP_ELSE);
 SAME(STEP_INTERNAL, STEP_INTERNAL);
 SAME(STEP_KEEP_VALUE, STEP_KEEP_VALUE);
 SAME(STEP_KEEP_LEASE, STEP_KEEP_LEASE);
@@ -22,29 +29,34 @@ SAME(STEPS_MAX, STEPS_MAX);
 SAME(RANGE_KEYS_MAX, RANGE_KEYS_MAX);
 SAME(TAG_MAX, FORM_TAG);
 
-static uint16_t check_step(const struct conclave_step *step) {
-    static const uint8_t zeros[sizeof step->reserved];
+uint16_t step_check(const struct conclave_step *step) {
     if (step->name_length > WIRE_NAME_MAX || step->tag > CONCLAVE_TAG_MAX ||
-        (step->name_length && !step->name) || (step->value_length && !step->value) ||
-        memcmp(step->reserved, zeros, sizeof zeros) != 0)
+        (step->name_length && !step->name) || (step->value_length && !step->value))
         return WIRE_BAD_REQUEST;
-    if (step->kind != CONCLAVE_DO_PUT)
+    if (step->kind != CONCLAVE_DO_PUT && step->kind != CONCLAVE_IF_VALUE)
         return step->value_length > WIRE_NAME_MAX ? WIRE_BAD_REQUEST : WIRE_OK;
     size_t longest = step->flags & CONCLAVE_STEP_INTERNAL ? WIRE_VALUE_MAX : WIRE_LARGE_MAX;
     return step->value_length > longest ? WIRE_TOO_LARGE : WIRE_OK;
 }
 
-uint16_t steps_check(const struct steps *steps) {
-    if (steps->count == 0 || steps->count > WIRE_STEPS_MAX) return WIRE_BAD_REQUEST;
-    bool acts = false;
-    for (uint32_t i = 0; i < steps->count; i++) {
-        uint16_t status = check_step(&steps->list[i]);
+uint16_t steps_check_order(const struct conclave_step *steps, uint32_t count) {
+    if (count == 0 || count > WIRE_STEPS_MAX) return WIRE_BAD_REQUEST;
+    for (uint32_t i = 0; i < count; i++) {
+        uint16_t status = step_check(&steps[i]);
         if (status != WIRE_OK) return status;
-        bool is_action = steps->list[i].kind >= CONCLAVE_DO_PUT;
-        if (acts && !is_action) return WIRE_BAD_REQUEST;
-        acts = is_action;
+        if (i > 0 && step_list(&steps[i]) < step_list(&steps[i - 1])) return WIRE_BAD_REQUEST;
     }
     return WIRE_OK;
+}
+
+uint16_t steps_check(const struct conclave_step *steps, uint32_t count) {
+    const struct steps all = {.list = steps, .count = count, .first_upload = 1};
+    _Alignas(8) uint8_t pack[WIRE_VALUE_MAX];
+    uint16_t status = steps_check_order(steps, count);
+    for (uint32_t next = 0; status == WIRE_OK && next < count;) {
+        if (!wire_steps_fit(pack, steps_pack(&all, &next, pack))) status = WIRE_BAD_REQUEST;
+    }
+    return status;
 }
 
 bool step_needs_upload(const struct conclave_step *step) {
@@ -62,6 +74,8 @@ static uint32_t write_step(const struct conclave_step *step, uint64_t upload, ui
         .name_length = (uint8_t)step->name_length,
         .form = (uint8_t)(step->tag | (uploaded ? WIRE_FORM_LARGE : 0)),
         .value_length = (uint16_t)(uploaded ? sizeof large : step->value_length),
+        .relation = step->kind == CONCLAVE_DO_PUT ? 0 : step->relation,
+        .mode = step->kind == CONCLAVE_DO_PUT ? step->how : 0,
         .number = step->revision,
         .amount = step->count,
     };

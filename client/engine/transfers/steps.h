@@ -11,9 +11,20 @@ struct steps {
     uint64_t first_upload;
 };
 
-// Checks what would get lost in steps_pack(), and the order. WIRE_OK, WIRE_BAD_REQUEST or WIRE_TOO_LARGE.
-uint16_t steps_check(const struct steps *steps);
-// Is the step a put whose value does not fit into a request together with its name?
+// These return WIRE_OK, WIRE_BAD_REQUEST or WIRE_TOO_LARGE. The first checks what would get lost in
+// steps_pack(). The second also checks the order, and the third everything.
+uint16_t step_check(const struct conclave_step *step);
+uint16_t steps_check_order(const struct conclave_step *steps, uint32_t count);
+uint16_t steps_check(const struct conclave_step *steps, uint32_t count);
+
+static inline enum wire_list_of_steps step_list(const struct conclave_step *step) {
+    return wire_step_list(&(struct wire_step){.kind = step->kind, .flags = step->flags});
+}
+static inline bool step_is_fence(const struct conclave_step *step) {
+    return step->kind == CONCLAVE_IF_LOCK || step->kind == CONCLAVE_IF_EXCLUSIVE ||
+           step->kind == CONCLAVE_IF_LEADER;
+}
+// Does its value not fit into a request together with its name?
 bool step_needs_upload(const struct conclave_step *step);
 // Writes as many steps as fit into WIRE_VALUE_MAX bytes, beginning with *next, which it moves behind them.
 // Returns their bytes.

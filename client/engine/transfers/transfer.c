@@ -16,8 +16,18 @@ void transfers_place(struct engine_transfers *transfers, struct layout *layout,
         list_append(&transfers->free_slots, &transfers->slots[count].link);
 }
 
+// The search is short, because most transfers have the whole timeout.
+static void insert_by_deadline(struct engine_transfers *transfers, struct transfer *transfer) {
+    struct link *next = NULL;
+    for (struct link *before = transfers->all.last;
+         before && OBJECT_OF(before, transfer, by_age)->deadline_ns > transfer->deadline_ns;
+         before = before->previous)
+        next = before;
+    list_insert(&transfers->all, &transfer->by_age, next);
+}
+
 void *transfer_create(struct engine_transfers *transfers, const struct transfer_kind *kind,
-                      size_t bytes, engine_done_fn done, void *context) {
+                      size_t bytes, struct transfer_order order) {
     if (transfers->requests->owned >= transfers->requests->options.operations) {
         requests_count(transfers->requests, ENGINE_COUNT_LIMIT);
         return NULL;
@@ -28,10 +38,12 @@ void *transfer_create(struct engine_transfers *transfers, const struct transfer_
     transfer->transfers = transfers;
     transfer->order = ++transfers->requests->order;
     transfer->deadline_ns =
-        time_add(transfers->requests->now_ns, transfers->requests->options.timeout_ns);
-    transfer->done = done;
-    transfer->context = context;
-    list_append(&transfers->all, &transfer->by_age);
+        order.deadline_ns != 0
+            ? order.deadline_ns
+            : time_add(transfers->requests->now_ns, transfers->requests->options.timeout_ns);
+    transfer->done = order.done;
+    transfer->context = order.context;
+    insert_by_deadline(transfers, transfer);
     list_append(&transfers->ready, &transfer->ready);
     requests_wake_at(transfers->requests, transfer->deadline_ns);
     return transfer;
@@ -46,7 +58,8 @@ void transfer_decide(struct transfer *transfer, const struct engine_result *answ
                                               .detail = answer->detail,
                                               .token = answer->token,
                                               .amount = answer->amount,
-                                              .index = answer->index};
+                                              .index = answer->index,
+                                              .attempts = answer->attempts};
     transfer->trouble = transfer->transfers->requests->trouble;
     transfer->dates = transfer->transfers->requests->dates;
 }
@@ -121,6 +134,7 @@ void transfer_give_up(struct engine_transfers *transfers, const void *context) {
 
 void transfer_abandon_changes(struct engine_transfers *transfers) {
     struct list *all = &transfers->all;
+    transfers->forks++;
     EACH(transfer, transfer, all, by_age) {
         if (!wire_op_is_logged(transfer->kind->op)) continue;
         cancel_requests(transfers, transfer);

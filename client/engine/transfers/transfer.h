@@ -34,7 +34,7 @@ struct transfer { // the beginning of a block. The rest belongs to its kind
 
 // `bytes` of the block are zero, apart from the transfer. NULL: the caller has reached its limit.
 void *transfer_create(struct engine_transfers *transfers, const struct transfer_kind *kind,
-                      size_t bytes, engine_done_fn done, void *context);
+                      size_t bytes, struct transfer_order order);
 // Sets the result. It gets the numbers of this answer.
 void transfer_decide(struct transfer *transfer, const struct engine_result *answer);
 

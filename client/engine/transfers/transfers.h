@@ -3,7 +3,8 @@
 //   transfer.c  shares the slots among them, and keeps their deadlines
 //   commit.c    commits and their uploads
 //   steps.c     the steps of a commit
-//   fetch.c     reading a large value
+//   fetch.c     reading a large value, or long results
+//   task.h      gets, lists and transactions, which are made of requests and transfers
 #ifndef CONCLAVE_CLIENT_TRANSFERS_TRANSFERS_H
 #define CONCLAVE_CLIENT_TRANSFERS_TRANSFERS_H
 
@@ -24,6 +25,15 @@ struct engine_transfers {
     struct list ready; // may have a request to start; by age
     struct list free_slots;
     struct engine_slot *slots;
+    uint32_t forks;        // how often the engine has become that of a child process
+    bool has_results;      // the cluster has FEATURE_COMMIT_RESULTS ...
+    uint64_t old_until_ns; // ... or is taken to lack it until then
+};
+
+struct transfer_order {
+    engine_done_fn done;
+    void *context;
+    uint64_t deadline_ns; // in the future. 0: after engine_options.timeout_ns
 };
 
 static inline uint32_t transfer_slots(const struct engine_options *options) {
@@ -42,9 +52,12 @@ void transfer_abandon_changes(struct engine_transfers *transfers);
 
 // engine.h describes these.
 uint16_t commit_start(struct engine_transfers *transfers, const struct conclave_step *steps,
-                      uint32_t count, engine_done_fn done, void *context);
+                      uint32_t count, enum wire_commit mode, struct transfer_order order);
 uint16_t fetch_start(struct engine_transfers *transfers, const char *name, uint32_t name_length,
-                     struct wire_large large, void *buffer, engine_done_fn done, void *context);
+                     struct wire_large large, void *buffer, struct transfer_order order);
+// The same for the stored results of a commit. It drops them afterwards.
+uint16_t fetch_results_start(struct engine_transfers *transfers, struct wire_large results,
+                             void *buffer, struct transfer_order order);
 void transfer_give_up(struct engine_transfers *transfers, const void *context);
 
 #endif

@@ -1,9 +1,9 @@
 // Converts the keys of answers and events. The results point into the engine's packet, so no zero follows
 // their texts.
-#ifndef CONCLAVE_CLIENT_ENTRY_H
-#define CONCLAVE_CLIENT_ENTRY_H
+#ifndef CONCLAVE_CLIENT_COMMON_ENTRY_H
+#define CONCLAVE_CLIENT_COMMON_ENTRY_H
 
-#include "engine.h"
+#include "types.h"
 
 // Reads the key at *at, which starts at 0, and moves *at behind it. False: there are no more. If
 // entry->value is NULL, *large says where the value is.

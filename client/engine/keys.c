@@ -1,0 +1,136 @@
+// The tasks of engine.h. This file also connects a transaction with the grants that fence it, from
+// its start until its status is final (locks/fence.c).
+#include "common/range.h"
+#include "parts.h"
+#include "transfers/task.h"
+
+size_t engine_task_bytes(void) {
+    return sizeof(struct key_task);
+}
+
+static bool begin(struct engine *engine, uint64_t now_ns, const struct engine_task *given) {
+    requests_advance(&engine->requests, now_ns);
+    task_prepare(given, &engine->transfers);
+    return !engine->requests.closed;
+}
+
+uint16_t engine_get(struct engine *engine, uint64_t now_ns,
+                    const struct engine_get_options *options, const struct engine_task *task) {
+    if (!begin(engine, now_ns, task)) return ENGINE_CLOSED;
+    return task_started(task->memory, get_start(task->memory, options));
+}
+
+uint16_t engine_list(struct engine *engine, uint64_t now_ns,
+                     const struct conclave_list_options *options, const struct engine_task *task) {
+    if (!begin(engine, now_ns, task)) return ENGINE_CLOSED;
+    return task_started(task->memory, listing_start(task->memory, options));
+}
+
+void engine_give_up_task(struct key_task *task) {
+    task->given_up = true;
+    transfer_give_up(task->transfers, task);
+}
+
+// ---------------------------------------------------------------- copying steps
+
+static uint32_t count_names(const struct engine *engine, const struct conclave_grant *grant) {
+    struct engine_release_options lock;
+    uint32_t count = 0;
+    while (grant && engine_use_describe(engine, grant->id, count, &lock)) count++;
+    return count;
+}
+
+// A grant that has ended has no name any more. Its step only keeps the place, and is never sent.
+static uint16_t add_grant(struct engine *engine, struct key_task *task, struct conclave_step step,
+                          uint32_t origin) {
+    const struct conclave_grant *grant = step.grant;
+    if (!grant || step.name_length != 0) return WIRE_BAD_REQUEST;
+    struct engine_release_options lock = {.name = "?", .name_length = 1};
+    lock.token = ENGINE_TOKEN_VOID;
+    if (!engine_use_describe(engine, grant->id, 0, &lock) &&
+        task->transaction.ended == CONCLAVE_NO_STEP)
+        task->transaction.ended = task->transaction.count;
+    uint16_t status;
+    uint32_t index = 0;
+    do {
+        step.kind = lock.space == WIRE_SPACE_LOCK ? CONCLAVE_IF_LOCK : CONCLAVE_IF_LEADER;
+        step.name = lock.name;
+        step.name_length = lock.name_length;
+        step.token = lock.token;
+        status = transaction_copy_step(task, &step, origin);
+    } while (status == WIRE_OK && engine_use_describe(engine, grant->id, ++index, &lock));
+    return status;
+}
+
+static uint16_t add_prefix(struct key_task *task, struct conclave_step step, uint32_t origin) {
+    char end[CONCLAVE_NAME_MAX];
+    if (!name_fits(step.name, step.name_length) || step.value_length != 0) return WIRE_BAD_REQUEST;
+    step.kind = CONCLAVE_DO_DELETE_RANGE;
+    step.value = end;
+    step.value_length = range_prefix_end(step.name, step.name_length, end);
+    return transaction_copy_step(task, &step, origin);
+}
+
+static uint16_t copy_steps(struct engine *engine, struct key_task *task,
+                           const struct engine_transaction *given) {
+    if (!given->steps || given->count == 0 || given->count > CONCLAVE_STEPS_MAX)
+        return WIRE_BAD_REQUEST;
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < given->count; i++) {
+        const struct conclave_step *step = &given->steps[i];
+        count += step->kind == CONCLAVE_IF_GRANT ? max_u32(count_names(engine, step->grant), 1) : 1;
+    }
+    uint16_t status = transaction_reserve(task, count, given->is_single);
+    for (uint32_t i = 0; i < given->count && status == WIRE_OK; i++) {
+        const struct conclave_step *step = &given->steps[i];
+        if (step->kind == CONCLAVE_IF_GRANT)
+            status = add_grant(engine, task, *step, i);
+        else if (step->kind == CONCLAVE_DO_DELETE_PREFIX)
+            status = add_prefix(task, *step, i);
+        else
+            status = transaction_copy_step(task, step, i);
+    }
+    return status == WIRE_OK ? transaction_check(task) : status;
+}
+
+// ---------------------------------------------------------------- fences
+
+static void end_fences(struct key_task *task, uint16_t status) {
+    struct engine *engine = OBJECT_OF(task->transfers, engine, transfers);
+    const struct task_transaction *txn = &task->transaction;
+    for (uint32_t i = 0; i < txn->shape.conditions; i++)
+        engine_fence_end(engine, txn->notes[i].fence, status);
+}
+
+// Returns a fence that certainly does not hold, or CONCLAVE_NO_STEP.
+static uint32_t begin_fences(struct engine *engine, struct task_transaction *txn) {
+    for (uint32_t i = 0; i < txn->shape.conditions && i < txn->ended; i++) {
+        struct conclave_step *step = &txn->steps[i];
+        if (step->kind != CONCLAVE_IF_LOCK && step->kind != CONCLAVE_IF_EXCLUSIVE) continue;
+        enum engine_standing standing = engine_fence_begin(
+            engine, step->name, (uint32_t)step->name_length, step->token, &txn->notes[i].fence);
+        if (standing == ENGINE_STANDING_RELEASED) return i;
+        if (standing != ENGINE_STANDING_EXCLUSIVE) continue;
+        step->kind = CONCLAVE_IF_EXCLUSIVE;
+        txn->shape.has_exclusive = true;
+    }
+    if (txn->ended != CONCLAVE_NO_STEP)
+        requests_count(&engine->requests, ENGINE_COUNT_FENCES_VOIDED);
+    return txn->ended;
+}
+
+uint16_t engine_transact(struct engine *engine, uint64_t now_ns,
+                         const struct engine_transaction *transaction,
+                         const struct engine_task *given) {
+    if (!begin(engine, now_ns, given)) return ENGINE_CLOSED;
+    struct key_task *task = given->memory;
+    uint16_t status = copy_steps(engine, task, transaction);
+    if (status != WIRE_OK) return task_started(task, status);
+    uint32_t lost = begin_fences(engine, &task->transaction);
+    if (lost != CONCLAVE_NO_STEP) {
+        end_fences(task, WIRE_OK);
+        return task_started(task, transaction_start_else(task, lost));
+    }
+    task->on_end = end_fences;
+    return task_started(task, transaction_start(task));
+}

@@ -1,0 +1,234 @@
+// The results of a transaction's actions. It has happened, so whatever fails here, its status stays
+// WIRE_OK. Only the result of an action can say that something is missing.
+#include "common/entry.h"
+#include "task.h"
+
+// ---------------------------------------------------------------- decoding
+
+// Reads the result at *at, and moves *at behind it. CONCLAVE_TOO_LARGE: the value of the get is
+// elsewhere. Unless the form is PLAN_TXN, *large says where.
+static struct conclave_txn_result decode(const struct task_transaction *txn, uint8_t kind,
+                                         uint32_t *at, struct wire_large *large) {
+    const struct conclave_txn_result missing = {.status = CONCLAVE_UNKNOWN, .value = ""};
+    struct wire_result wire;
+    if (*at + sizeof wire > txn->results_length) return missing;
+    memcpy(&wire, txn->results + *at, sizeof wire);
+    const struct engine_result rest = {.value = txn->results + *at + sizeof wire,
+                                       .value_length = wire.value_length};
+    if (*at + sizeof wire + wire.value_length > txn->results_length) return missing;
+    *at += (uint32_t)sizeof wire + PADDED((uint32_t)wire.value_length);
+    bool sums = kind == CONCLAVE_DO_ADD || kind == CONCLAVE_DO_DELETE_RANGE;
+    struct conclave_txn_result result = {.status = (enum conclave_status)wire.status,
+                                         .revision = wire.revision,
+                                         .version = sums ? 0 : wire.number,
+                                         .sum = sums ? (int64_t)wire.number : 0,
+                                         .value = ""};
+    if (kind != CONCLAVE_DO_GET || wire.status != WIRE_OK) return result;
+    struct conclave_entry key = {.value = rest.value, .value_length = rest.value_length};
+    if (txn->form != PLAN_TXN && !entry_next(&rest, &(uint32_t){0}, &key, large)) return missing;
+    if (!key.value) {
+        result.status = CONCLAVE_TOO_LARGE;
+        return result;
+    }
+    result.value = key.value;
+    result.value_length = key.value_length;
+    return result;
+}
+
+struct deletions { // of a plain commit, whose answer has only the number of changed keys
+    uint32_t actions;
+    uint64_t keys;
+    bool is_known; // how many keys each of these actions has deleted
+};
+
+static struct deletions count_deletions(const struct key_task *task) {
+    const struct task_transaction *txn = &task->transaction;
+    struct deletions deletions = {.keys = task->result.count};
+    bool has_internal = false; // they don't count
+    for (uint32_t i = txn->first; i < txn->end; i++) {
+        has_internal |= (txn->steps[i].flags & CONCLAVE_STEP_INTERNAL) != 0;
+        if (txn->steps[i].kind == CONCLAVE_DO_PUT)
+            deletions.keys--;
+        else
+            deletions.actions++;
+    }
+    deletions.is_known = !has_internal && (deletions.actions == 1 || deletions.keys == 0);
+    return deletions;
+}
+
+static struct conclave_txn_result infer(const struct conclave_step *action, uint64_t revision,
+                                        struct deletions deletions) {
+    struct conclave_txn_result result = {.revision = revision, .value = ""};
+    if (action->kind == CONCLAVE_DO_PUT) {
+        result.version = action->how == CONCLAVE_PUT_CREATE || action->flags & CONCLAVE_STEP_ANEW;
+    } else if (deletions.is_known && deletions.keys == 0) {
+        result.revision = 0;
+        if (action->kind == CONCLAVE_DO_DELETE) result.status = CONCLAVE_NOT_FOUND;
+    } else if (deletions.is_known && action->kind == CONCLAVE_DO_DELETE_RANGE) {
+        result.sum = (int64_t)deletions.keys;
+    }
+    return result;
+}
+
+struct conclave_txn_result outcome_first(const struct key_task *task) {
+    const struct task_transaction *txn = &task->transaction;
+    const struct conclave_step *action = &txn->steps[txn->first];
+    if (txn->form == PLAN_PLAIN) return infer(action, task->result.revision, count_deletions(task));
+    return decode(txn, action->kind, &(uint32_t){0}, &(struct wire_large){0});
+}
+
+// ---------------------------------------------------------------- reporting
+
+// The callback may reuse the task, so values must leave its memory. False: there is no memory.
+static bool write_results(struct key_task *task, struct scratch *scratch,
+                          struct conclave_txn_result *result) {
+    const struct task_transaction *txn = &task->transaction;
+    struct deletions deletions = {0};
+    if (txn->form == PLAN_PLAIN) deletions = count_deletions(task);
+    for (uint32_t i = txn->first, at = 0; i < txn->end; i++, result++) {
+        uint8_t kind = txn->steps[i].kind;
+        *result = txn->form == PLAN_PLAIN ? infer(&txn->steps[i], task->result.revision, deletions)
+                                          : decode(txn, kind, &at, &(struct wire_large){0});
+        if (result->status == CONCLAVE_TOO_LARGE && txn->notes[i].value) {
+            result->status = CONCLAVE_OK;
+            result->value = txn->notes[i].value;
+            result->value_length = txn->notes[i].value_length;
+        } else if (result->value_length > 0) {
+            result->value = scratch_copy(scratch, result->value, result->value_length);
+            if (!result->value) return false;
+        }
+        if (result->status == CONCLAVE_TOO_LARGE || result->status == CONCLAVE_UNKNOWN)
+            task_note(task, ENGINE_COUNT_RESULTS_LOST);
+        if (txn->form == PLAN_TXN && kind != CONCLAVE_DO_GET && result->status == CONCLAVE_OK)
+            task->result.count++;
+    }
+    return true;
+}
+
+void outcome_report(struct key_task *task) {
+    _Alignas(8) char room[WIRE_TXN_MAX * sizeof(struct conclave_txn_result) + WIRE_ANSWER_MAX];
+    struct scratch scratch = {task->scratch.options, room, sizeof room};
+    uint32_t count = task->transaction.end - task->transaction.first;
+    struct conclave_txn_result *results = scratch_take(&scratch, count * sizeof *results);
+    bool is_complete = results && write_results(task, &scratch, results);
+    if (is_complete) {
+        task->result.results = results;
+        task->result.listed = count;
+    } else {
+        task->result.reason = "The transaction has run, but there is no memory for its results.";
+    }
+    task_finish(task, is_complete ? WIRE_OK : WIRE_UNKNOWN);
+    scratch_free(&scratch);
+}
+
+// ---------------------------------------------------------------- values that the answer lacks
+
+static void read_values(struct key_task *task);
+
+static void on_value(void *context, const struct engine_result *answer) {
+    struct key_task *task = context;
+    struct step_note *note = &task->transaction.notes[task->transaction.cursor++];
+    if (answer->status != WIRE_OK) note->value = NULL;
+    read_values(task);
+}
+
+static uint16_t fetch_value(struct key_task *task, struct wire_large large) {
+    struct task_transaction *txn = &task->transaction;
+    const struct conclave_step *get = &txn->steps[txn->cursor];
+    struct transfer_order order;
+    uint16_t status = task_order(task, on_value, &order);
+    if (status != WIRE_OK || large.length > WIRE_LARGE_MAX) return WIRE_TOO_LARGE;
+    char *value = scratch_allocate(&task->scratch, large.length + 1u);
+    if (!value) return TASK_NO_MEMORY;
+    value[large.length] = 0;
+    status =
+        fetch_start(task->transfers, get->name, (uint32_t)get->name_length, large, value, order);
+    if (status != WIRE_OK) return status;
+    txn->notes[txn->cursor].value = value;
+    txn->notes[txn->cursor].value_length = large.length;
+    return WIRE_OK;
+}
+
+// TXN only gives the revision. The key still has the value if it still has that revision.
+static void on_key(struct key_task *task, uint16_t status, const struct conclave_entry *key) {
+    struct task_transaction *txn = &task->transaction;
+    struct step_note *note = &txn->notes[txn->cursor++];
+    char *value = key && key->modified == txn->wanted_revision
+                      ? scratch_allocate(&task->scratch, key->value_length + 1u)
+                      : NULL;
+    if (value) {
+        value[key->value_length] = 0;
+        note->value = memcpy(value, key->value, key->value_length);
+        note->value_length = key->value_length;
+    }
+    read_values(task);
+}
+
+static void read_values(struct key_task *task) {
+    struct task_transaction *txn = &task->transaction;
+    for (; txn->shape.has_gets && txn->cursor < txn->end; txn->cursor++) {
+        const struct conclave_step *step = &txn->steps[txn->cursor];
+        struct wire_large large = {0};
+        struct conclave_txn_result result = decode(txn, step->kind, &txn->results_at, &large);
+        if (result.status != CONCLAVE_TOO_LARGE) continue;
+        txn->wanted_revision = result.revision;
+        uint16_t status = txn->form == PLAN_TXN
+                              ? lookup_start(task, step->name, step->name_length, 0, on_key)
+                              : fetch_value(task, large);
+        if (status == WIRE_OK) return;
+    }
+    if (task->result.succeeded || txn->failed)
+        transaction_end(task, WIRE_OK);
+    else
+        emulate_find_failed(task);
+}
+
+// ---------------------------------------------------------------- the answer
+
+static void on_stored_results(void *context, const struct engine_result *answer) {
+    struct key_task *task = context;
+    if (answer->status != WIRE_OK) task->transaction.results_length = 0;
+    read_values(task);
+}
+
+static uint16_t fetch_results(struct key_task *task, struct wire_outcome outcome) {
+    struct task_transaction *txn = &task->transaction;
+    struct transfer_order order;
+    uint16_t status = task_order(task, on_stored_results, &order);
+    if (status != WIRE_OK || outcome.length > WIRE_RESULTS_MAX) return WIRE_TOO_LARGE;
+    uint8_t *results = scratch_allocate(&task->scratch, outcome.length);
+    if (!results) return TASK_NO_MEMORY;
+    status = fetch_results_start(
+        task->transfers, (struct wire_large){outcome.upload, outcome.length}, results, order);
+    if (status != WIRE_OK) return status;
+    txn->results = results;
+    txn->results_length = outcome.length;
+    return WIRE_OK;
+}
+
+void outcome_take(struct key_task *task, const struct engine_result *answer) {
+    struct task_transaction *txn = &task->transaction;
+    struct wire_outcome outcome = {.failed = WIRE_NONE_FAILED};
+    uint32_t head = txn->form == PLAN_RESULTS ? sizeof outcome : 0;
+    if (head > 0 && answer->value_length >= head) memcpy(&outcome, answer->value, head);
+    if (answer->value_length < head || answer->value_length > sizeof task->answer ||
+        (outcome.failed != WIRE_NONE_FAILED && outcome.failed >= txn->shape.conditions)) {
+        transaction_end(task, WIRE_UNKNOWN);
+        return;
+    }
+    bool holds =
+        txn->form == PLAN_TXN ? answer->succeeded == 1 : outcome.failed == WIRE_NONE_FAILED;
+    if (outcome.failed != WIRE_NONE_FAILED) transaction_blame(task, outcome.failed);
+    task->result.succeeded = holds && !txn->is_else;
+    if (txn->form != PLAN_TXN) task->result.count = answer->total;
+    task->result.revision =
+        txn->form == PLAN_TXN || answer->total > 0 ? answer->revision : answer->index;
+    txn->first = txn->cursor = txn->shape.conditions + (holds ? 0 : txn->shape.thens);
+    txn->end = txn->first + (holds ? txn->shape.thens : txn->shape.elses);
+    txn->results = task->answer;
+    txn->results_length = answer->value_length - head;
+    txn->results_at = 0;
+    if (txn->results_length > 0)
+        memcpy(task->answer, (const uint8_t *)answer->value + head, txn->results_length);
+    if (outcome.upload == 0 || fetch_results(task, outcome) != WIRE_OK) read_values(task);
+}

@@ -1,0 +1,62 @@
+// How a transaction is said on the wire. All these functions are pure.
+//
+// Their steps have passed steps_check(): conditions, then actions, then those of `else`.
+#ifndef CONCLAVE_CLIENT_TRANSFERS_PLAN_H
+#define CONCLAVE_CLIENT_TRANSFERS_PLAN_H
+
+#include "common/types.h"
+
+enum plan_level { // does the cluster have FEATURE_COMMIT_RESULTS?
+    PLAN_LEVEL_UNKNOWN = 0,
+    PLAN_LEVEL_OLD,
+    PLAN_LEVEL_NEW,
+};
+
+enum plan_form {
+    PLAN_ASK,     // the choice depends on the level
+    PLAN_TXN,     // WIRE_OP_TXN
+    PLAN_RESULTS, // a commit with WIRE_COMMIT_RESULTS
+    PLAN_PLAIN,   // a commit without results, see plan_write_plain()
+    PLAN_NONE,    // the cluster is too old
+};
+
+struct plan_shape {
+    uint32_t conditions, thens, elses;
+    uint32_t ifs_of_puts; // puts with `how`
+    uint32_t ends_bytes;  // for plan_write_plain()
+    bool fits_txn, fits_plain;
+    bool has_exclusive, has_gets, has_puts;
+    bool else_changes_keys;
+    bool lacks_room; // the caller sets it if the cluster has no room for the results
+};
+
+struct plan_shape plan_shape_of(const struct conclave_step *steps, uint32_t count);
+enum plan_form plan_choose(const struct plan_shape *shape, enum plan_level level);
+// For at most WIRE_TXN_MAX steps: an action whose list has changed its name before, or
+// CONCLAVE_NO_STEP.
+uint32_t plan_find_repeated_name(const struct conclave_step *steps, const struct plan_shape *shape);
+
+// Writes at most WIRE_VALUE_MAX bytes, aligned to 8, and returns their number.
+uint16_t plan_write_txn(const struct conclave_step *steps, const struct plan_shape *shape,
+                        enum plan_level level, void *txn);
+
+// A plain commit has the conditions, then one more for each put with `how`, and then the actions.
+// It can only test for equality. So the caller must read the key of each condition for which
+// plan_must_read() is true, test it with plan_holds(), and fill in the `revision` that it has seen.
+static inline uint32_t plan_plain_count(const struct plan_shape *shape) {
+    return shape->conditions + shape->ifs_of_puts + shape->thens;
+}
+void plan_write_plain(const struct conclave_step *steps, const struct plan_shape *shape,
+                      enum plan_level level, struct conclave_step *plain, char *ends);
+bool plan_must_read(const struct conclave_step *condition);
+bool plan_holds(const struct conclave_step *condition,
+                const struct conclave_entry *key); // NULL: it is missing
+
+// The step that this refusal is about, or CONCLAVE_NO_STEP.
+uint32_t plan_find_refused(const struct conclave_step *steps, const struct plan_shape *shape,
+                           enum plan_form form, const struct engine_result *refusal);
+// Was it refused only for the room of its results, so that it can run without them?
+bool plan_can_omit_results(const struct plan_shape *shape, enum plan_form form,
+                           const struct engine_result *refusal);
+
+#endif

@@ -1,0 +1,171 @@
+// Tasks: a get, a list or a transaction of the caller. A task has one request or transfer open at a
+// time, and starts the next one when that has ended. So it counts as one operation.
+//
+//   task.c         what all tasks share: their memory, their deadline and their end
+//   lookup.c       reads one key of any size
+//   listing.c      reads a page of keys
+//   transaction.c  chooses the form of a transaction with plan.h, sends it, and takes the answer
+//   emulate.c      does what older clusters cannot do themselves
+//   outcome.c      the results of its actions
+//   single.c       a put or delete that is sent as a transaction
+//
+// A function that returns a status has started something after WIRE_OK, and calls no callback.
+#ifndef CONCLAVE_CLIENT_TRANSFERS_TASK_H
+#define CONCLAVE_CLIENT_TRANSFERS_TASK_H
+
+#include "plan.h"
+#include "transfers.h"
+
+#define TASK_NO_MEMORY ((uint16_t)CONCLAVE_SYSTEM)
+
+struct key_task;
+
+struct scratch { // memory that is freed all at once. It begins with a buffer of its owner
+    const struct engine_options *options;
+    char *next;
+    size_t left;
+    struct scratch_chunk *chunks;
+};
+
+// `key` is NULL unless the status is WIRE_OK. It is valid until the task starts something else.
+typedef void (*lookup_done_fn)(struct key_task *task, uint16_t status,
+                               const struct conclave_entry *key);
+
+struct lookup {
+    lookup_done_fn done;
+    uint32_t flags;   // CONCLAVE_READ_*
+    bool cannot_scan; // the cluster is too old
+    bool repeated;    // the value has changed while it was read
+    uint64_t index;   // of the last answer
+    struct conclave_entry key;
+    struct engine_name name;
+};
+
+struct step_note {
+    uint32_t origin; // the index of the caller's step
+    uint32_t value_length;
+    union {
+        struct grant_reference fence; // of a condition
+        const void *value;            // of a get, if the answer did not have it
+    };
+};
+
+struct task_transaction {
+    struct conclave_step *steps; // copies, with only the kinds of the protocol
+    struct step_note *notes;     // one for each
+    uint32_t count;
+    struct plan_shape shape;
+    enum plan_level level; // these two were chosen for the last attempt
+    enum plan_form form;
+    uint32_t ended;  // the first grant that had ended at the start, or CONCLAVE_NO_STEP
+    bool is_single;  // see struct engine_transaction
+    bool is_else;    // a fence was known to be lost, so `steps` are only the `else` actions
+    bool repeated;   // because a key has changed
+    bool was_misled; // the cluster has refused what it had seemed to know
+    uint16_t full;   // the table that had no room for the results
+
+    const struct conclave_step *failed; // the condition that did not hold. NULL: not known ...
+    uint16_t failure;                   // ... because a request has ended like this
+    uint32_t suspects;                  // conditions that may be the one
+    uint32_t cursor;                    // the step that the present stage has reached
+
+    struct conclave_step *plain; // for PLAN_PLAIN, see plan_write_plain()
+    char *plain_ends;
+
+    uint32_t first, end;    // the actions that were executed
+    const uint8_t *results; // as the cluster has sent them
+    uint32_t results_length, results_at;
+    uint64_t wanted_revision; // of the get whose value is being read
+};
+
+// Room for the copy of all that fits into one request.
+#define TASK_ROOM_BYTES                                                                            \
+    (WIRE_TXN_MAX * (sizeof(struct conclave_step) + sizeof(struct step_note)) + WIRE_VALUE_MAX)
+
+struct key_task {
+    struct engine_transfers *transfers;
+    engine_task_fn done;
+    void *context;
+    void (*on_end)(struct key_task *task, uint16_t status); // may be NULL. Also if it never starts
+    uint64_t deadline_ns;
+    uint32_t forks;    // as in the engine, when it began
+    bool changes_keys; // so a child process must not continue it
+    bool given_up;
+    bool lends;   // see struct engine_get_options
+    char *buffer; // for the large value of a lookup. The task's own, unless it `lends`
+    size_t buffer_bytes;
+    struct scratch scratch;
+    uint16_t detail;
+    struct conclave_result result;
+
+    // From here on, nothing is zeroed at the beginning.
+    struct lookup lookup;
+    union {
+        struct conclave_list_options listing;
+        struct task_transaction transaction;
+    };
+    _Alignas(8) char room[TASK_ROOM_BYTES];
+    _Alignas(8) uint8_t answer[WIRE_ANSWER_MAX];
+};
+
+static inline bool name_fits(const void *name, size_t length) { // it may be empty
+    return length <= WIRE_NAME_MAX && (name || length == 0);
+}
+
+// ---- task.c
+void task_prepare(const struct engine_task *given, struct engine_transfers *transfers);
+// To be called with the status of the task's first step. Frees its memory unless that is WIRE_OK.
+uint16_t task_started(struct key_task *task, uint16_t status);
+// These return NULL if there is no memory. The first is aligned to 8. The second never uses the
+// owner's buffer, so it stays valid while the caller's callback reuses the task.
+void *scratch_take(struct scratch *scratch, size_t bytes);
+void *scratch_allocate(struct scratch *scratch, size_t bytes);
+void *scratch_copy(struct scratch *scratch, const void *bytes, size_t length); // and a zero
+void scratch_free(struct scratch *scratch);
+void task_free_buffer(struct key_task *task);
+
+static inline void task_note(const struct key_task *task, enum engine_counter counter) {
+    requests_count(task->transfers->requests, counter);
+}
+// Fills in the order for the task's next transfer. Any status but WIRE_OK: the task must end.
+uint16_t task_order(struct key_task *task, engine_done_fn done, struct transfer_order *order);
+uint16_t task_ask(struct key_task *task, struct engine_call call, engine_done_fn done);
+void task_take_numbers(struct key_task *task, const struct engine_result *answer); // to its result
+// Reports task->result. The task's memory belongs to the caller again.
+void task_finish(struct key_task *task, uint16_t status);
+void task_finish_with_keys(struct key_task *task, struct conclave_entry *keys, uint32_t count);
+uint16_t task_finish_later(struct key_task *task, uint16_t status);
+
+// ---- lookup.c, listing.c
+uint16_t lookup_start(struct key_task *task, const void *name, size_t length, uint32_t flags,
+                      lookup_done_fn done);
+uint16_t get_start(struct key_task *task, const struct engine_get_options *options);
+uint16_t listing_start(struct key_task *task, const struct conclave_list_options *options);
+
+// ---- transaction.c. These three prepare it: reserve `count` steps, copy them, and check them.
+uint16_t transaction_reserve(struct key_task *task, uint32_t count, bool is_single);
+uint16_t transaction_copy_step(struct key_task *task, const struct conclave_step *step,
+                               uint32_t origin);
+uint16_t transaction_check(struct key_task *task);
+uint16_t transaction_start(struct key_task *task);
+uint16_t transaction_start_else(struct key_task *task, uint32_t lost_fence);
+// For the other stages.
+uint16_t transaction_send_plain(struct key_task *task);
+uint16_t transaction_repeat(struct key_task *task); // after an attempt that has changed nothing
+void transaction_blame(struct key_task *task, uint32_t condition); // it does not hold
+void transaction_end(struct key_task *task, uint16_t status);
+
+// ---- emulate.c
+uint16_t emulate_start(struct key_task *task);   // PLAN_PLAIN
+void emulate_find_failed(struct key_task *task); // after PLAN_TXN. It ends the transaction
+
+// ---- outcome.c
+// Takes the results of an answer with WIRE_OK, reads what is missing, and ends the transaction.
+void outcome_take(struct key_task *task, const struct engine_result *answer);
+struct conclave_txn_result outcome_first(const struct key_task *task);
+void outcome_report(struct key_task *task);
+
+// ---- single.c
+void single_end(struct key_task *task, uint16_t status);
+
+#endif

@@ -1,0 +1,258 @@
+// Sends a transaction in the form that the cluster knows, and takes its answer.
+//
+// The engine never tries a new form to see whether the cluster refuses it. A late copy of that
+// request could run after the level has risen, beside the older form that has replaced it. Instead
+// it asks with a read, and remembers the answer. A transaction is sent again only after a refusal
+// from the log, which is final.
+#include "steps.h"
+#include "task.h"
+
+#define OLD_LEVEL_NS (2 * SECOND_NS) // then the engine asks again
+
+static const char too_old[] =
+    "The cluster is too old for this write: upgrade all nodes to the release of this client. "
+    "'conclave status' must show feature level 10 for large values, TTLs, ranges and long "
+    "transactions, 11 for a put that begins anew, and 13 to combine these with get, add or else.";
+static const char twice[] = "A list of actions can change each key only once.";
+
+// ---------------------------------------------------------------- preparing
+
+uint16_t transaction_reserve(struct key_task *task, uint32_t count, bool is_single) {
+    struct task_transaction *txn = &task->transaction;
+    if (count > WIRE_STEPS_MAX) return WIRE_TOO_LARGE;
+    task->changes_keys = true;
+    *txn = (struct task_transaction){.ended = CONCLAVE_NO_STEP, .is_single = is_single};
+    txn->steps = scratch_take(&task->scratch, count * sizeof *txn->steps);
+    txn->notes = scratch_take(&task->scratch, count * sizeof *txn->notes);
+    return txn->steps && txn->notes ? WIRE_OK : TASK_NO_MEMORY;
+}
+
+uint16_t transaction_copy_step(struct key_task *task, const struct conclave_step *step,
+                               uint32_t origin) {
+    struct task_transaction *txn = &task->transaction;
+    uint16_t status = step_check(step);
+    if (status != WIRE_OK) return status;
+    char *name = scratch_take(&task->scratch, step->name_length + 1 + step->value_length);
+    if (!name) return TASK_NO_MEMORY;
+    char *value = name + step->name_length + 1;
+    if (step->name_length > 0) memcpy(name, step->name, step->name_length);
+    name[step->name_length] = 0;
+    if (step->value_length > 0) memcpy(value, step->value, step->value_length);
+    txn->notes[txn->count] = (struct step_note){.origin = origin};
+    struct conclave_step *copy = &txn->steps[txn->count++];
+    *copy = *step;
+    copy->name = name;
+    copy->value = value;
+    return WIRE_OK;
+}
+
+uint16_t transaction_check(struct key_task *task) {
+    struct task_transaction *txn = &task->transaction;
+    uint16_t status = steps_check(txn->steps, txn->count);
+    if (status != WIRE_OK) return status;
+    for (uint32_t i = 0; i < txn->count; i++) {
+        if (step_is_fence(&txn->steps[i]) && txn->steps[i].relation != CONCLAVE_EQUAL)
+            return WIRE_BAD_REQUEST;
+    }
+    txn->shape = plan_shape_of(txn->steps, txn->count);
+    return WIRE_OK;
+}
+
+// ---------------------------------------------------------------- the end
+
+void transaction_blame(struct key_task *task, uint32_t condition) {
+    task->transaction.failed = &task->transaction.steps[condition];
+    task->result.step = task->transaction.notes[condition].origin;
+}
+
+void transaction_end(struct key_task *task, uint16_t status) {
+    if (status == ENGINE_TIMEOUT && task->transaction.repeated) {
+        status = WIRE_BUSY;
+        task->result.reason = "The keys of its conditions kept changing until the timeout.";
+    }
+    if (task->transaction.is_single)
+        single_end(task, status);
+    else if (status == WIRE_OK)
+        outcome_report(task);
+    else
+        task_finish(task, status);
+}
+
+static void go_on(struct key_task *task, uint16_t started) {
+    if (started != WIRE_OK) transaction_end(task, started);
+}
+
+// ---------------------------------------------------------------- answers
+
+static bool needed_new_level(const struct task_transaction *txn) {
+    return txn->level == PLAN_LEVEL_NEW && (txn->form == PLAN_RESULTS || txn->shape.has_exclusive);
+}
+
+// A node has refused it before the log. If the cluster had the new level, it was set up again, or
+// the node lags behind. Then an earlier copy may have reached another one.
+static uint16_t take_too_old(struct key_task *task, const struct engine_result *refusal) {
+    struct task_transaction *txn = &task->transaction;
+    if (needed_new_level(txn)) {
+        task->transfers->has_results = false;
+        if (refusal->attempts > 1) return WIRE_UNKNOWN;
+        if (!txn->was_misled) {
+            txn->was_misled = true;
+            return transaction_start(task);
+        }
+    }
+    if (txn->shape.lacks_room) {
+        task->detail = txn->full;
+        task->result.reason = "The cluster has no room for the results: delete a single key.";
+        return WIRE_FULL;
+    }
+    task_note(task, ENGINE_COUNT_TRANSACTIONS_TOO_NEW);
+    task->result.reason = too_old;
+    return WIRE_BAD_REQUEST;
+}
+
+// In a plain commit, all conditions fail like this. Some of them stand for other things.
+static void take_plain_conflict(struct key_task *task, uint32_t step) {
+    struct task_transaction *txn = &task->transaction;
+    if (step >= txn->shape.conditions) {
+        task->result.step = txn->notes[step].origin;
+        bool replaces = txn->steps[step].how == CONCLAVE_PUT_REPLACE;
+        transaction_end(task, replaces ? WIRE_NOT_FOUND : WIRE_CONFLICT);
+    } else if (plan_must_read(&txn->steps[step])) {
+        go_on(task, transaction_repeat(task));
+    } else {
+        task->result.revision = task->result.index;
+        transaction_blame(task, step);
+        transaction_end(task, WIRE_OK);
+    }
+}
+
+static void on_answer(void *context, const struct engine_result *answer) {
+    struct key_task *task = context;
+    struct task_transaction *txn = &task->transaction;
+    task_take_numbers(task, answer);
+    if (answer->status == WIRE_OK) {
+        outcome_take(task, answer);
+        return;
+    }
+    uint32_t step = plan_find_refused(txn->steps, &txn->shape, txn->form, answer);
+    if (answer->status == WIRE_BAD_REQUEST && answer->index == 0) {
+        go_on(task, take_too_old(task, answer));
+    } else if (plan_can_omit_results(&txn->shape, txn->form, answer)) {
+        task_note(task, ENGINE_COUNT_RESULTS_OMITTED);
+        txn->shape.lacks_room = true;
+        txn->full = answer->detail;
+        go_on(task, transaction_start(task));
+    } else if (answer->status == WIRE_CONFLICT && txn->form == PLAN_PLAIN &&
+               step != CONCLAVE_NO_STEP) {
+        take_plain_conflict(task, step);
+    } else {
+        task->result.step = step != CONCLAVE_NO_STEP ? txn->notes[step].origin : step;
+        if (answer->status == WIRE_BAD_REQUEST) task->result.reason = twice;
+        transaction_end(task, answer->status);
+    }
+}
+
+// ---------------------------------------------------------------- the level
+
+static enum plan_level known_level(const struct engine_transfers *transfers) {
+    if (transfers->has_results) return PLAN_LEVEL_NEW;
+    return transfers->requests->now_ns < transfers->old_until_ns ? PLAN_LEVEL_OLD
+                                                                 : PLAN_LEVEL_UNKNOWN;
+}
+
+static void on_level(void *context, const struct engine_result *answer) {
+    struct key_task *task = context;
+    struct engine_transfers *transfers = task->transfers;
+    if (answer->status == WIRE_BAD_REQUEST) {
+        transfers->old_until_ns = transfers->requests->now_ns + OLD_LEVEL_NS;
+    } else if (answer->status == WIRE_NOT_FOUND || answer->status == WIRE_OK) {
+        transfers->has_results = true;
+    } else {
+        task_take_numbers(task, answer);
+        transaction_end(task, answer->status);
+        return;
+    }
+    go_on(task, transaction_start(task));
+}
+
+// Every identity may ask for results that don't exist.
+static uint16_t ask_for_level(struct key_task *task) {
+    const struct engine_call call = {.op = WIRE_OP_READ_RESULTS, .upload = UINT64_MAX};
+    task_note(task, ENGINE_COUNT_LEVEL_QUESTIONS);
+    return task_ask(task, call, on_level);
+}
+
+// ---------------------------------------------------------------- sending
+
+static uint16_t send_txn(struct key_task *task) {
+    const struct task_transaction *txn = &task->transaction;
+    _Alignas(8) uint8_t value[WIRE_VALUE_MAX];
+    struct engine_call call = {.op = WIRE_OP_TXN, .value = value};
+    call.value_length = plan_write_txn(txn->steps, &txn->shape, txn->level, value);
+    return task_ask(task, call, on_answer);
+}
+
+static uint16_t send_commit(struct key_task *task, const struct conclave_step *steps,
+                            uint32_t count, enum wire_commit mode) {
+    struct transfer_order order;
+    uint16_t status = task_order(task, on_answer, &order);
+    return status == WIRE_OK ? commit_start(task->transfers, steps, count, mode, order) : status;
+}
+
+uint16_t transaction_send_plain(struct key_task *task) {
+    const struct task_transaction *txn = &task->transaction;
+    return send_commit(task, txn->plain, plan_plain_count(&txn->shape), WIRE_COMMIT_PLAIN);
+}
+
+uint16_t transaction_start(struct key_task *task) {
+    struct task_transaction *txn = &task->transaction;
+    uint32_t repeated =
+        txn->shape.fits_txn ? plan_find_repeated_name(txn->steps, &txn->shape) : CONCLAVE_NO_STEP;
+    if (repeated != CONCLAVE_NO_STEP) {
+        task->result.step = txn->notes[repeated].origin;
+        task->result.reason = twice;
+        return task_finish_later(task, WIRE_BAD_REQUEST);
+    }
+    txn->level = known_level(task->transfers);
+    txn->form = plan_choose(&txn->shape, txn->level);
+    if (txn->form == PLAN_ASK) return ask_for_level(task);
+    if (txn->form == PLAN_NONE) {
+        task_note(task, ENGINE_COUNT_TRANSACTIONS_TOO_NEW);
+        task->result.reason = too_old;
+        return task_finish_later(task, WIRE_BAD_REQUEST);
+    }
+    if (txn->level == PLAN_LEVEL_OLD &&
+        (txn->shape.has_exclusive || txn->form != plan_choose(&txn->shape, PLAN_LEVEL_NEW)))
+        task_note(task, ENGINE_COUNT_TRANSACTIONS_EMULATED);
+    if (txn->form == PLAN_TXN) return send_txn(task);
+    if (txn->form == PLAN_PLAIN) return emulate_start(task);
+    return send_commit(task, txn->steps, txn->count, WIRE_COMMIT_RESULTS);
+}
+
+uint16_t transaction_repeat(struct key_task *task) {
+    task_note(task, ENGINE_COUNT_TRANSACTIONS_REPEATED);
+    task->transaction.repeated = true;
+    task->transaction.failed = NULL;
+    task->result.step = CONCLAVE_NO_STEP;
+    task->result.revision = 0;
+    return transaction_start(task);
+}
+
+// The cluster could not tell: it has no name for a grant that has ended, and it still accepts the
+// token of a kept lock. So the other actions run as a transaction without conditions.
+uint16_t transaction_start_else(struct key_task *task, uint32_t lost_fence) {
+    struct task_transaction *txn = &task->transaction;
+    uint32_t skipped = txn->shape.conditions + txn->shape.thens;
+    transaction_blame(task, lost_fence);
+    if (txn->is_single) {
+        if (lost_fence != txn->ended) task->result.name = txn->failed->name;
+        return task_finish_later(task, WIRE_STALE_TOKEN);
+    }
+    txn->is_else = true;
+    txn->steps += skipped;
+    txn->notes += skipped;
+    txn->count -= skipped;
+    for (uint32_t i = 0; i < txn->count; i++) txn->steps[i].flags &= (uint8_t)~CONCLAVE_STEP_ELSE;
+    txn->shape = plan_shape_of(txn->steps, txn->count);
+    return txn->count > 0 ? transaction_start(task) : task_finish_later(task, WIRE_OK);
+}

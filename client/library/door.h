@@ -1,0 +1,31 @@
+// What a gateway needs of a handle beyond the public API. It keeps a copy of all keys, plans its
+// writes against that copy, and runs in the simulator too. So it starts its requests in the
+// handle's engine. The handle adds the socket, the clock and the sealing.
+#ifndef CONCLAVE_CLIENT_DOOR_H
+#define CONCLAVE_CLIENT_DOOR_H
+
+#include "conclave.h"
+
+struct engine;
+struct handshake_user;
+
+// Opens a handle for a client of a gateway, without blocking. `own` is the gateway's own handle,
+// and options has its credentials. The new handle takes its endpoints, and copies `user`
+// (handshake.h), which may be NULL.
+enum conclave_status handle_open_for(const conclave_t *own, const struct handshake_user *user,
+                                     const struct conclave_options *options, conclave_t **result,
+                                     char *error);
+
+// Only for a handle without `background`. Call handle_flush() after you have started something.
+struct engine *handle_engine(const conclave_t *handle);
+bool handle_is_secure(const conclave_t *handle); // it has credentials
+void handle_flush(conclave_t *handle);           // sends packets, unless in a callback or a batch
+// The first half of conclave_close(): ends all open operations, and frees nothing.
+void handle_end_work(conclave_t *handle);
+bool handle_has_ended_work(const conclave_t *handle);
+
+uint64_t handle_now_ns(void); // the engine's clock
+// A random number that a copy of this process does not get, too.
+uint64_t handle_draw_random(void *context);
+
+#endif

@@ -1,0 +1,234 @@
+// Get, put, delete, list and transactions for keys of any size. A put or delete that one request
+// can say is only that request. Everything else is a task of the engine.
+#include <stdlib.h>
+
+#include "blocking.h"
+
+#define ENDS_WITH(type, field)                                                                     \
+    static_assert(sizeof(struct type) ==                                                           \
+                      offsetof(struct type, field) + sizeof((struct type *)0)->field,              \
+                  "no padding at the end")
+ENDS_WITH(conclave_write_options, tag);
+ENDS_WITH(conclave_list_options, flags);
+ENDS_WITH(conclave_keys_watch_options, reserved);
+
+// ---------------------------------------------------------------- tasks
+
+static void tell(void *context, struct conclave_result *result, uint16_t detail) {
+    result->table = handle_table_name((uint16_t)result->status, detail);
+    handle_report(context, result);
+}
+
+static void ignore_result(void *context, const struct conclave_result *result) {}
+
+// Each task needs a slot, because that has its memory. No caller can abandon one without `done`.
+bool handle_take_task(conclave_t *handle, conclave_done_fn done, void *context,
+                      struct handle_target *target, struct engine_task *task) {
+    if (!handle_take_call(handle, done ? done : ignore_result, done ? context : handle->tasks,
+                          target))
+        return false;
+    struct handle_call *call = target->call;
+    call->task = (void *)(handle->tasks + (size_t)(call - handle->calls) * engine_task_bytes());
+    *task = (struct engine_task){call->task, tell, call};
+    return true;
+}
+
+enum conclave_status conclave_key_get_start(conclave_t *handle, const void *name,
+                                            size_t name_length, uint32_t flags,
+                                            conclave_done_fn done, void *context) {
+    const struct engine_get_options options = {name, name_length, flags};
+    struct handle_target target;
+    struct engine_task task;
+    HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
+    if (!handle_take_task(handle, done, context, &target, &task)) return CONCLAVE_LIMIT;
+    return handle_started(handle, &target,
+                          engine_get(handle->engine, handle_now_ns(), &options, &task));
+}
+
+enum conclave_status conclave_keys_list_start(conclave_t *handle,
+                                              const struct conclave_list_options *options,
+                                              conclave_done_fn done, void *context) {
+    struct handle_target target;
+    struct engine_task task;
+    if (!options || !SIZED_FITS(options)) return CONCLAVE_BAD_REQUEST;
+    HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
+    if (!handle_take_task(handle, done, context, &target, &task)) return CONCLAVE_LIMIT;
+    return handle_started(handle, &target,
+                          engine_list(handle->engine, handle_now_ns(), options, &task));
+}
+
+// The ids of another handle's grants mean something else here.
+static bool has_own_grants(const conclave_t *handle, const struct engine_transaction *transaction) {
+    for (size_t i = 0; i < transaction->count; i++) {
+        const struct conclave_step *step = &transaction->steps[i];
+        if (step->kind == CONCLAVE_IF_GRANT && step->grant && step->grant->id != 0 &&
+            step->grant->handle != handle)
+            return false;
+    }
+    return true;
+}
+
+static enum conclave_status start_transaction(conclave_t *handle,
+                                              const struct engine_transaction *transaction,
+                                              conclave_done_fn done, void *context) {
+    struct handle_target target;
+    struct engine_task task;
+    if (!transaction->steps || transaction->count > CONCLAVE_STEPS_MAX ||
+        !has_own_grants(handle, transaction))
+        return CONCLAVE_BAD_REQUEST;
+    HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
+    if (!handle_take_task(handle, done, context, &target, &task)) return CONCLAVE_LIMIT;
+    return handle_started(handle, &target,
+                          engine_transact(handle->engine, handle_now_ns(), transaction, &task));
+}
+
+enum conclave_status conclave_transact_start(conclave_t *handle, const struct conclave_step *steps,
+                                             size_t count, conclave_done_fn done, void *context) {
+    return start_transaction(handle, &(struct engine_transaction){steps, count}, done, context);
+}
+
+// ---------------------------------------------------------------- put and delete
+
+static bool is_fence(const struct conclave_step *step) {
+    return step->kind == CONCLAVE_IF_GRANT || step->kind == CONCLAVE_IF_LOCK ||
+           step->kind == CONCLAVE_IF_EXCLUSIVE || step->kind == CONCLAVE_IF_LEADER;
+}
+
+static bool options_fit(const struct conclave_write_options *options, uint8_t kind) {
+    if (!SIZED_FITS(options) || options->fence_count > CONCLAVE_FENCES_MAX ||
+        (options->fence_count > 0 && !options->fences))
+        return false;
+    for (size_t i = 0; i < options->fence_count; i++) {
+        if (!is_fence(&options->fences[i])) return false;
+    }
+    if (kind == CONCLAVE_DO_DELETE)
+        return !options->lease && !options->ttl_ms && !options->how && !options->tag;
+    return (uint32_t)options->how <= CONCLAVE_PUT_SEQUENTIAL && options->tag <= CONCLAVE_TAG_MAX &&
+           (options->how != CONCLAVE_PUT_CREATE || options->version == 0);
+}
+
+static enum conclave_status start_as_transaction(conclave_t *handle, struct conclave_step action,
+                                                 const struct conclave_write_options *options,
+                                                 conclave_done_fn done, void *context) {
+    struct conclave_step steps[CONCLAVE_FENCES_MAX + 3];
+    size_t count = 0;
+    for (; count < options->fence_count; count++) steps[count] = options->fences[count];
+    if (options->grant)
+        steps[count++] = (struct conclave_step){CONCLAVE_IF_GRANT, .grant = options->grant};
+    if (options->version)
+        steps[count++] =
+            (struct conclave_step){CONCLAVE_IF_VERSION, .name = action.name,
+                                   .name_length = action.name_length, .version = options->version};
+    action.how = (uint8_t)options->how;
+    action.tag = (uint8_t)options->tag;
+    action.lease = options->lease;
+    action.ttl_ms = options->ttl_ms;
+    steps[count++] = action;
+    return start_transaction(handle, &(struct engine_transaction){steps, count, true}, done,
+                             context);
+}
+
+static enum conclave_status start_write(conclave_t *handle, const struct conclave_step *action,
+                                        const struct conclave_write_options *options,
+                                        conclave_done_fn done, void *context) {
+    static const struct conclave_write_options none;
+    if (!options) options = &none;
+    if (!options_fit(options, action->kind) || (action->value_length > 0 && !action->value) ||
+        !handle_bytes_fit(action->name, action->name_length))
+        return CONCLAVE_BAD_REQUEST;
+    bool is_large = action->value_length > CONCLAVE_VALUE_MAX;
+    if (is_large && options->how == CONCLAVE_PUT_SEQUENTIAL) return CONCLAVE_TOO_LARGE;
+    if (is_large || options->grant || options->fence_count || options->ttl_ms || options->tag)
+        return start_as_transaction(handle, *action, options, done, context);
+    const struct engine_call call = {
+        .op = action->kind == CONCLAVE_DO_PUT ? WIRE_OP_PUT : WIRE_OP_DELETE,
+        .mode = (uint8_t)options->how,
+        .name = action->name,
+        .name_length = (uint8_t)action->name_length,
+        .value = action->value,
+        .value_length = (uint16_t)action->value_length,
+        .version = options->version,
+        .lease = options->lease,
+    };
+    return handle_start(handle, &call, done, context);
+}
+
+enum conclave_status conclave_key_put_start(conclave_t *handle, const void *name,
+                                            size_t name_length, const void *value,
+                                            size_t value_length,
+                                            const struct conclave_write_options *options,
+                                            conclave_done_fn done, void *context) {
+    const struct conclave_step put = {CONCLAVE_DO_PUT, .name = name, .name_length = name_length,
+                                      .value = value, .value_length = value_length};
+    return start_write(handle, &put, options, done, context);
+}
+
+enum conclave_status conclave_key_delete_start(conclave_t *handle, const void *name,
+                                               size_t name_length,
+                                               const struct conclave_write_options *options,
+                                               conclave_done_fn done, void *context) {
+    const struct conclave_step step = {CONCLAVE_DO_DELETE, .name = name,
+                                       .name_length = name_length};
+    return start_write(handle, &step, options, done, context);
+}
+
+// ---------------------------------------------------------------- blocking calls
+
+static enum conclave_status store_written(const struct waiter *waiter, enum conclave_status status,
+                                          struct conclave_written *written) {
+    if (written && (status == CONCLAVE_OK || status == CONCLAVE_CONFLICT))
+        *written = (struct conclave_written){waiter->result.revision, waiter->result.version};
+    return status;
+}
+
+enum conclave_status conclave_key_put(conclave_t *handle, const void *name, size_t name_length,
+                                      const void *value, size_t value_length,
+                                      const struct conclave_write_options *options,
+                                      struct conclave_written *written) {
+    struct waiter waiter = {0};
+    enum conclave_status status = WAIT_FOR(&waiter, conclave_key_put_start, handle, name,
+                                           name_length, value, value_length, options);
+    return store_written(&waiter, status, written);
+}
+
+enum conclave_status conclave_key_delete(conclave_t *handle, const void *name, size_t name_length,
+                                         const struct conclave_write_options *options,
+                                         struct conclave_written *written) {
+    struct waiter waiter = {0};
+    enum conclave_status status =
+        WAIT_FOR(&waiter, conclave_key_delete_start, handle, name, name_length, options);
+    return store_written(&waiter, status, written);
+}
+
+enum conclave_status conclave_key_get(conclave_t *handle, const void *name, size_t name_length,
+                                      uint32_t flags, const struct conclave_entry **key) {
+    struct waiter waiter = {.key_copy = key};
+    if (key) *key = NULL;
+    enum conclave_status status =
+        WAIT_FOR(&waiter, conclave_key_get_start, handle, name, name_length, flags);
+    return status == CONCLAVE_OK && key && !*key ? CONCLAVE_SYSTEM : status;
+}
+
+enum conclave_status conclave_keys_list(conclave_t *handle,
+                                        const struct conclave_list_options *options,
+                                        const struct conclave_result **page) {
+    struct waiter waiter = {.copy = page};
+    if (!page) return blocking_refuse(CONCLAVE_BAD_REQUEST);
+    *page = NULL;
+    enum conclave_status status = WAIT_FOR(&waiter, conclave_keys_list_start, handle, options);
+    return status == CONCLAVE_OK && !*page ? CONCLAVE_SYSTEM : status;
+}
+
+// Without its result, the caller does not know which actions were executed.
+enum conclave_status conclave_transact(conclave_t *handle, const struct conclave_step *steps,
+                                       size_t count, const struct conclave_result **result) {
+    struct waiter waiter = {.copy = result};
+    if (!result) return blocking_refuse(CONCLAVE_BAD_REQUEST);
+    *result = NULL;
+    enum conclave_status status = WAIT_FOR(&waiter, conclave_transact_start, handle, steps, count);
+    return status == CONCLAVE_OK && !*result ? CONCLAVE_UNKNOWN : status;
+}
+
+void conclave_free(const void *copy) {
+    free((void *)(uintptr_t)copy);
+}
