@@ -5,8 +5,8 @@
 
 #include "cluster_internal.h"
 #include "common/metrics.h"
+#include "door.h"
 #include "feature_levels.h"
-#include "handle.h"
 #include "logging.h"
 #include "mirror/names.h"
 #include "mirror_file.h"

@@ -1,9 +1,8 @@
-// See handles.h. The gateway starts its requests in a handle's engine, as the simulator does. The handle adds the
-// socket, the clock and the sealing.
+// See handles.h, and door.h of the library.
 #include <event2/event.h>
 
 #include "cluster_internal.h"
-#include "handle.h"
+#include "door.h"
 #include "logging.h"
 
 struct driven {
@@ -60,7 +59,7 @@ void handles_flush(struct cluster *cluster) {
         link_flush(&driven->link);
         g_queue_unlink(&cluster->woken, &driven->in_woken);
         driven->in_woken.data = NULL;
-        if (driven->handle->closed) continue;
+        if (handle_has_ended_work(driven->handle)) continue;
         handle_flush(driven->handle);
         set_timer(driven);
     }
@@ -72,8 +71,8 @@ struct link *cluster_adopt(struct cluster *cluster, conclave_t *handle, const ch
     driven->handle = handle;
     driven->identity = g_strdup(identity);
     driven->link = (struct link){.keyspace = &cluster->keyspace,
-                                 .engine = handle->engine,
-                                 .secure = handle->sealing != NULL,
+                                 .engine = handle_engine(handle),
+                                 .secure = handle_is_secure(handle),
                                  .identity = driven->identity,
                                  .wake = wake,
                                  .owner = driven};

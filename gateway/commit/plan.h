@@ -5,7 +5,7 @@
 #ifndef CONCLAVE_GATEWAY_PLAN_H
 #define CONCLAVE_GATEWAY_PLAN_H
 
-#include "conclave/commit.h"
+#include "conclave/keys.h"
 #include "mirror/mirror.h"
 
 struct plan {

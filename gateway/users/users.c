@@ -10,7 +10,7 @@
 
 #include "cluster/handles.h"
 #include "common/metrics.h"
-#include "handle.h"
+#include "door.h"
 #include "handshake.h"
 #include "logging.h"
 #include "password.h"
