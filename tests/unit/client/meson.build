@@ -1,6 +1,6 @@
 # The tests of the engine share a virtual network and a cluster without Raft.
 names = ['engine', 'seek', 'locks', 'holding', 'orphans', 'several', 'watch', 'groups', 'session', 'many',
-  'timers', 'feed', 'refusals', 'commit', 'keeping']
+  'timers', 'feed', 'refusals', 'commit', 'keeping', 'tasks']
 fakes = ['fake_cluster.c', 'fake_watch.c', 'harness.c', '../../../dataplane/node/watch/watch_past.c']
 sources = fakes
 foreach name : names
@@ -55,7 +55,7 @@ test('client_library', files('library.sh'), suite: 'unit', timeout: 60,
 
 # The library itself against three real nodes on loopback.
 names = ['live', 'call', 'recipes', 'follower', 'handles', 'fork', 'threads', 'program', 'stack', 'large', 'kept',
-  'grants', 'queue']
+  'grants', 'queue', 'keys']
 sources = ['live.c']
 foreach name : names
   sources += 'test_' + name + '.c'
@@ -64,7 +64,7 @@ program = executable('unit_library', sources,
   dependencies: [suite_dep, client_dep, threads])
 foreach name : names
   test('client_' + name, program, args: ['client_' + name, conclave_cli], timeout: 120,
-    suite: name in ['threads', 'program', 'kept', 'grants'] ? ['unit', 'threads'] : 'unit')
+    suite: name in ['threads', 'program', 'kept', 'grants', 'keys'] ? ['unit', 'threads'] : 'unit')
 endforeach
 test('client_clocks', executable('test_client_clocks', 'test_clocks.c', 'live.c',
     dependencies: [client_dep, cmocka, threads]),

@@ -1,4 +1,5 @@
-// conclave/commit.h with real nodes: large values, ranges, TTLs, and names with any bytes.
+// The commits and reads of conclave/compat.h with real nodes: large values, ranges, TTLs, and names
+// with any bytes.
 #include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,0 +1,582 @@
+// Gets, lists and transactions of the engine, with clusters of several feature levels. tests/keys
+// has the results that a caller sees. Here the test decides what happens between two requests.
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "harness.h"
+#include "suite.h"
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, open_harness, close_harness)
+#define STEPS(...)                                                                                 \
+    (const struct conclave_step[]){__VA_ARGS__},                                                   \
+        sizeof((const struct conclave_step[]){__VA_ARGS__}) / sizeof(struct conclave_step)
+#define STEP(kind, key, ...)                                                                       \
+    { CONCLAVE_##kind, CONCLAVE_NAMED(key), __VA_ARGS__ }
+#define PUT(key, length, ...) STEP(DO_PUT, key, .value = value, .value_length = length, __VA_ARGS__)
+#define ELSE                  .flags = CONCLAVE_STEP_ELSE
+
+enum { NEW = FEATURE_COMMIT_RESULTS, OLD = NEW - 1, OLDEST = FEATURE_COMMITS - 1, LARGE = 5000 };
+
+static struct harness *h;
+static char value[LARGE];
+
+static struct world {
+    uint32_t level;
+    uint32_t refused_changes; // because of the level
+    uint16_t stalled_op;      // the leader is too busy for it
+    uint16_t trigger_op;      // before the next such request ...
+    void (*trigger)(void);    // ... this runs
+    uint32_t allocations, blocks, failing_allocation;
+} world;
+
+static struct told {
+    int done;
+    uint64_t when_ns;
+    struct conclave_result result;
+    struct conclave_txn_result last; // of the actions
+    struct conclave_entry key;       // the first one
+    char name[CONCLAVE_NAME_MAX + 1];
+    bool has_value; // all values that it has got are beginnings of `value`
+    _Alignas(8) char memory[8192];
+} told;
+
+static void *allocate(size_t bytes) {
+    if (++world.allocations == world.failing_allocation) return NULL;
+    world.blocks++;
+    return malloc(bytes);
+}
+
+static void release(void *memory) {
+    world.blocks--;
+    free(memory);
+}
+
+static void ignore_loss(void *context, const struct engine_user *user, uint64_t use, uint64_t token,
+                        uint16_t reason) {}
+
+static bool before(struct fake_cluster *fake, uint32_t node, const struct wire_request *request,
+                   struct wire_reply *reply) {
+    if (node != fake->leader) return false;
+    if (request->op == world.trigger_op) {
+        world.trigger_op = 0;
+        world.trigger();
+    }
+    bool too_new = machine_level_of(request) > world.level;
+    world.refused_changes += too_new && wire_op_is_logged(request->op);
+    if (!too_new && request->op != world.stalled_op) return false;
+    reply->status = too_new ? WIRE_BAD_REQUEST : WIRE_BUSY;
+    return true;
+}
+
+static void open_with(uint64_t seed, uint32_t level, uint32_t pieces) {
+    struct engine_options options = harness_options();
+    options.allocate = allocate;
+    options.release = release;
+    options.tell_user = ignore_loss;
+    world = (struct world){.level = level};
+    h = harness_open_with(seed, &options);
+    h->fake.limits = (struct machine_limits){.keys = 2048, .pieces = pieces};
+    fake_open(&h->fake, 100);
+    h->fake.before = before;
+    for (uint32_t i = 0; i < sizeof value; i++) value[i] = (char)(i * 31 + i / 1021 + 1);
+}
+
+static int open_harness(void **state) {
+    open_with(1, NEW, 8192);
+    return 0;
+}
+
+static int close_harness(void **state) {
+    harness_close(h);
+    assert_int_equal(world.blocks, 0);
+    return 0;
+}
+
+static void reopen(uint64_t seed, uint32_t level) {
+    close_harness(NULL);
+    open_with(seed, level, 8192);
+}
+
+static bool is_value(const char *bytes, uint32_t length) {
+    return bytes && memcmp(bytes, value, length) == 0 && bytes[length] == 0;
+}
+
+// A callback may use the task's memory again, so this one ruins it first.
+static void on_done(void *context, struct conclave_result *result, uint16_t detail) {
+    assert_false(told.done);
+    memset(told.memory, 0xee, sizeof told.memory);
+    told.done = 1;
+    told.when_ns = h->now_ns;
+    told.result = *result;
+    told.has_value = true;
+    if (result->name) strcpy(told.name, result->name);
+    for (uint32_t i = 0; result->results && i < result->listed; i++) {
+        told.last = result->results[i];
+        told.has_value &= is_value(told.last.value, told.last.value_length);
+    }
+    if (!result->entries || result->listed == 0) return;
+    told.key = *result->entries;
+    strcpy(told.name, told.key.name);
+    told.has_value = is_value(told.key.value, told.key.value_length);
+}
+
+static const struct engine_task *new_task(void) {
+    static const struct engine_task task = {(void *)told.memory, on_done};
+    assert_true(engine_task_bytes() <= sizeof told.memory);
+    memset(&told, 0, offsetof(struct told, memory));
+    return &task;
+}
+
+static uint16_t start(const struct conclave_step *steps, size_t count, bool is_single) {
+    const struct engine_transaction transaction = {steps, count, is_single};
+    return engine_transact(h->engine, h->now_ns, &transaction, new_task());
+}
+
+static uint16_t await(uint16_t started) {
+    if (started != WIRE_OK) return started;
+    assert_false(told.done);
+    assert_true(harness_until(h, &told.done, 30 * SECOND));
+    return (uint16_t)told.result.status;
+}
+
+static uint16_t transact(const struct conclave_step *steps, size_t count) {
+    return await(start(steps, count, false));
+}
+
+static uint16_t write_one(const struct conclave_step *steps, size_t count) {
+    return await(start(steps, count, true));
+}
+
+static uint16_t get(const char *name) {
+    const struct engine_get_options options = {name, strlen(name)};
+    return await(engine_get(h->engine, h->now_ns, &options, new_task()));
+}
+
+static uint64_t counted(enum engine_counter counter) {
+    return engine_counter(h->engine, counter);
+}
+
+static void at(uint16_t op, void (*trigger)(void)) {
+    world.trigger_op = op;
+    world.trigger = trigger;
+}
+
+static void change_k(void) {
+    fake_put(&h->fake, "k");
+}
+
+// ---------------------------------------------------------------- forms
+
+static void small_tasks_are_one_request_and_allocate_nothing(void **state) {
+    static char names[WIRE_TXN_MAX][3];
+    struct conclave_step many[WIRE_TXN_MAX];
+    for (uint32_t i = 0; i < WIRE_TXN_MAX; i++) {
+        (void)snprintf(names[i], sizeof names[i], "%02u", i);
+        many[i] = (struct conclave_step){CONCLAVE_DO_PUT, .name = names[i], .name_length = 2};
+    }
+    assert_int_equal(write_one(STEPS(PUT("k", 900, .ttl_ms = 60000))), WIRE_OK);
+    uint64_t sent = counted(ENGINE_COUNT_REQUESTS_SENT);
+    assert_int_equal(get("k"), WIRE_OK);
+    assert_true(told.has_value);
+    assert_int_equal(get("missing"), WIRE_NOT_FOUND);
+    assert_int_equal(transact(many, WIRE_TXN_MAX), WIRE_OK);
+    assert_int_equal(told.result.count, WIRE_TXN_MAX);
+    assert_int_equal(transact(STEPS(STEP(IF_VERSION, "k"), STEP(DO_GET, "k", ELSE))), WIRE_OK);
+    assert_true(told.has_value && told.last.value_length == 900);
+    assert_int_equal(transact(STEPS(STEP(IF_VERSION, "j"), PUT("j", 1))), WIRE_OK);
+    assert_int_equal(h->fake.by_op[WIRE_OP_TXN], 1);
+    assert_int_equal(counted(ENGINE_COUNT_REQUESTS_SENT) - sent, 5);
+    assert_int_equal(world.allocations, 0);
+}
+
+static void bad_transactions_are_not_started(void **state) {
+    const struct conclave_step bad[][2] = {
+        {PUT("k", 1), STEP(IF_VERSION, "k")},
+        {PUT("k", 1, ELSE), PUT("j", 1)},
+        {STEP(IF_VERSION, "k", ELSE), PUT("k", 1)},
+        {STEP(IF_VERSION, "k", .relation = 4), PUT("k", 1)},
+        {STEP(IF_LOCK, "k", .token = 5, .relation = CONCLAVE_NOT_EQUAL), PUT("k", 1)},
+        {STEP(IF_EXCLUSIVE, "k"), PUT("k", 1)},
+        {{CONCLAVE_IF_GRANT}, PUT("k", 1)},
+        {PUT("j", 1), PUT("", 1)},
+        {PUT("j", 1), PUT("k", 1, .how = CONCLAVE_PUT_SEQUENTIAL)},
+        {PUT("j", 1), PUT("k", 1, .lease = 5, .ttl_ms = 5)},
+        {PUT("j", 1), STEP(DO_DELETE_PREFIX, "k", .value = "l", .value_length = 1)},
+        {PUT("j", 1), {CONCLAVE_DO_DELETE_PREFIX, .name = value, .name_length = 256}},
+        {PUT("j", LARGE), {77, CONCLAVE_NAMED("k")}},
+    };
+    for (uint32_t i = 0; i < sizeof bad / sizeof *bad; i++)
+        assert_int_equal(start(bad[i], 2, false), WIRE_BAD_REQUEST);
+    assert_int_equal(start(bad[0], 0, false), WIRE_BAD_REQUEST);
+    assert_int_equal(start(STEPS(PUT("k", WIRE_LARGE_MAX + 1)), false), WIRE_TOO_LARGE);
+    harness_run(h, SECOND);
+    assert_int_equal(h->sent, 0);
+}
+
+static void an_old_cluster_is_asked_now_and_then_and_gets_no_new_change(void **state) {
+    world.level = OLD;
+    for (uint32_t i = 1; i <= 3; i++) {
+        assert_int_equal(write_one(STEPS(PUT("k", LARGE))), WIRE_OK);
+        assert_int_equal(told.result.version, i);
+    }
+    assert_int_equal(transact(STEPS(PUT("j", LARGE), STEP(DO_GET, "k"))), WIRE_BAD_REQUEST);
+    assert_non_null(strstr(told.result.reason, "upgrade"));
+    assert_int_equal(counted(ENGINE_COUNT_LEVEL_QUESTIONS), 1);
+    assert_int_equal(counted(ENGINE_COUNT_TRANSACTIONS_EMULATED), 3);
+    assert_int_equal(world.refused_changes, 0);
+    world.level = NEW;
+    for (uint32_t i = 0; i < 2; i++) {
+        harness_run(h, 3 * SECOND);
+        assert_int_equal(transact(STEPS(PUT("j", LARGE), STEP(DO_GET, "k"))), WIRE_OK);
+    }
+    assert_int_equal(counted(ENGINE_COUNT_LEVEL_QUESTIONS), 2);
+}
+
+static void a_cluster_without_commits_runs_all_that_is_short(void **state) {
+    world.level = OLDEST;
+    assert_int_equal(transact(STEPS(PUT("a", 600), STEP(DO_ADD, "n", .addend = 2))), WIRE_OK);
+    assert_int_equal(transact(STEPS(PUT("b", 600), STEP(DO_GET, "a"), STEP(DO_GET, "b"))), WIRE_OK);
+    assert_true(told.has_value && told.last.value_length == 600);
+    assert_int_equal(write_one(STEPS(STEP(IF_VERSION, "a", .version = 7), PUT("a", 1))),
+                     WIRE_CONFLICT);
+    assert_int_equal(told.result.version, 1);
+    assert_int_equal(write_one(STEPS(PUT("a", LARGE))), WIRE_BAD_REQUEST);
+    assert_non_null(strstr(told.result.reason, "upgrade"));
+}
+
+static void fall_behind(void) {
+    world.level = OLD;
+    world.stalled_op = 0;
+}
+
+static void a_late_refusal_falls_back_only_if_no_other_copy_was_sent(void **state) {
+    assert_int_equal(write_one(STEPS(PUT("k", 1, .ttl_ms = 60000))), WIRE_OK);
+    fall_behind();
+    assert_int_equal(write_one(STEPS(PUT("k", 1, .ttl_ms = 60000))), WIRE_OK);
+    world.level = NEW;
+    harness_run(h, 3 * SECOND);
+    world.stalled_op = WIRE_OP_COMMIT;
+    assert_int_equal(start(STEPS(PUT("k", 1, .ttl_ms = 60000)), true), WIRE_OK);
+    harness_run(h, 100 * MS);
+    fall_behind();
+    assert_int_equal(await(WIRE_OK), WIRE_UNKNOWN);
+}
+
+// ---------------------------------------------------------------- emulation
+
+static void change_k_and_upgrade(void) {
+    change_k();
+    world.level = NEW;
+    h->now_ns += 2 * SECOND;
+}
+
+static void a_key_that_changes_after_its_test_is_tested_again(void **state) {
+    void (*const changes[])(void) = {change_k, change_k_and_upgrade};
+    for (uint32_t i = 0; i < 2; i++) {
+        reopen(2, OLD);
+        assert_int_equal(write_one(STEPS(PUT("k", LARGE))), WIRE_OK);
+        at(WIRE_OP_COMMIT, changes[i]);
+        assert_int_equal(transact(STEPS(STEP(IF_VERSION, "k", .relation = CONCLAVE_GREATER),
+                                        STEP(IF_VALUE, "k", .value = value, .value_length = LARGE),
+                                        PUT("j", 1))),
+                         WIRE_OK);
+        assert_false(told.result.succeeded);
+        assert_int_equal(told.result.step, 1);
+        assert_int_equal(counted(ENGINE_COUNT_TRANSACTIONS_REPEATED), 1);
+        assert_int_equal(counted(ENGINE_COUNT_TRANSACTIONS_EMULATED), 3 - i);
+        assert_int_equal(get("j"), WIRE_NOT_FOUND);
+    }
+}
+
+static void change_k_for_ever(void) {
+    change_k();
+    at(WIRE_OP_COMMIT, change_k_for_ever);
+}
+
+static void all_requests_of_a_task_share_one_timeout(void **state) {
+    world.level = OLD;
+    uint64_t began_ns = h->now_ns;
+    h->latency_ns = 100 * MS;
+    at(WIRE_OP_COMMIT, change_k_for_ever);
+    uint16_t status =
+        transact(STEPS(STEP(IF_VERSION, "k", .relation = CONCLAVE_LESS, .version = 99),
+                       PUT("j", 1, .ttl_ms = 60000)));
+    assert_true(status == WIRE_BUSY || status == WIRE_UNKNOWN);
+    assert_int_equal(told.when_ns - began_ns, harness_options().timeout_ns);
+
+    reopen(3, NEW);
+    world.stalled_op = WIRE_OP_READ_RESULTS;
+    began_ns = h->now_ns;
+    assert_int_equal(start(STEPS(PUT("k", LARGE)), true), WIRE_OK);
+    harness_run(h, 3 * SECOND);
+    world.stalled_op = WIRE_OP_SESSION_OPEN;
+    assert_int_equal(await(WIRE_OK), ENGINE_TIMEOUT);
+    assert_int_equal(told.when_ns - began_ns, harness_options().timeout_ns);
+}
+
+static void a_bad_network_changes_no_result_at_any_level(void **state) {
+    for (uint64_t seed = 10; seed < 30; seed++) {
+        reopen(seed, seed % 2 ? NEW : OLD);
+        h->loss = h->duplication = 10;
+        h->reorder = 30;
+        assert_int_equal(write_one(STEPS(PUT("k", LARGE, .how = CONCLAVE_PUT_CREATE))), WIRE_OK);
+        assert_int_equal(start(STEPS(STEP(IF_VALUE, "k", .value = value, .value_length = LARGE),
+                                     PUT("k", LARGE - 1, .how = CONCLAVE_PUT_REPLACE)),
+                               false),
+                         WIRE_OK);
+        harness_run(h, seed * MS / 4);
+        h->fake.leader = (uint32_t)(seed % FAKE_NODES);
+        if (seed % 4 == 0) world.level = NEW;
+        assert_true(harness_until(h, &told.done, 30 * SECOND));
+        assert_true(told.result.succeeded);
+        assert_int_equal(transact(STEPS(STEP(DO_GET, "k"))), WIRE_OK);
+        assert_true(told.has_value && told.last.value_length == LARGE - 1);
+        assert_int_equal(told.last.version, 2);
+    }
+}
+
+static void a_value_of_another_revision_is_not_the_result_of_a_get(void **state) {
+    world.level = OLD;
+    assert_int_equal(write_one(STEPS(PUT("k", LARGE))), WIRE_OK);
+    at(WIRE_OP_GET, change_k);
+    assert_int_equal(transact(STEPS(STEP(DO_GET, "k"))), WIRE_OK);
+    assert_int_equal(told.last.status, CONCLAVE_TOO_LARGE);
+    assert_int_equal(told.last.version, 1);
+}
+
+static void a_conflict_never_names_the_wanted_version(void **state) {
+    change_k();
+    at(WIRE_OP_GET, change_k);
+    assert_int_equal(write_one(STEPS(STEP(IF_VERSION, "k", .version = 2), PUT("k", LARGE))),
+                     WIRE_OK);
+    assert_int_equal(told.result.version, 3);
+}
+
+static void the_version_of_a_later_write_is_not_reported(void **state) {
+    world.level = OLD;
+    at(WIRE_OP_SCAN, change_k);
+    assert_int_equal(write_one(STEPS(PUT("k", LARGE))), WIRE_OK);
+    assert_int_equal(told.result.version, 0);
+}
+
+// ---------------------------------------------------------------- results
+
+static void stall_results(void) {
+    world.stalled_op = WIRE_OP_READ_RESULTS;
+}
+
+static void long_results_are_dropped_and_their_loss_repeats_nothing(void **state) {
+    assert_int_equal(write_one(STEPS(PUT("k", 1000))), WIRE_OK);
+    for (uint32_t lost = 0; lost < 2; lost++) {
+        uint64_t uploads = h->fake.by_op[WIRE_OP_UPLOAD];
+        if (lost) at(WIRE_OP_COMMIT, stall_results);
+        assert_int_equal(
+            transact(STEPS(STEP(DO_ADD, "n", .addend = 1), STEP(DO_GET, "k"), STEP(DO_GET, "k"))),
+            WIRE_OK);
+        assert_true(told.result.succeeded && told.has_value);
+        assert_int_equal(told.last.status, lost ? CONCLAVE_UNKNOWN : CONCLAVE_OK);
+        assert_int_equal(h->fake.by_op[WIRE_OP_UPLOAD] - uploads, !lost);
+    }
+    assert_int_equal(get("n"), WIRE_OK);
+    assert_int_equal(told.key.version, 2);
+}
+
+static void a_full_cluster_still_deletes(void **state) {
+    close_harness(NULL);
+    open_with(4, NEW, 1024);
+    struct outcome outcome = {0};
+    char name[8];
+    struct engine_call put = {.op = WIRE_OP_PUT, .name = name, .name_length = 4, .value = value};
+    change_k();
+    for (uint32_t i = 0; outcome.result.status == WIRE_OK || put.value_length > 1; i++) {
+        if (i == 0 || outcome.result.status != WIRE_OK) put.value_length = i == 0 ? 1024 : 1;
+        (void)snprintf(name, sizeof name, "f%03u", i % 1000);
+        outcome = (struct outcome){0};
+        assert_int_equal(engine_start(h->engine, h->now_ns, &put, outcome_done, &outcome), WIRE_OK);
+        assert_true(harness_until(h, &outcome.told, SECOND));
+    }
+    assert_int_equal(transact(STEPS(STEP(DO_DELETE, "k"))), WIRE_OK);
+    assert_int_equal(transact(STEPS(STEP(DO_DELETE_PREFIX, "f"))), WIRE_OK);
+    assert_true(told.last.sum > 50 && (uint64_t)told.last.sum == told.result.count);
+    assert_int_equal(counted(ENGINE_COUNT_RESULTS_OMITTED), 2);
+}
+
+static void each_lack_of_memory_is_reported(void **state) {
+    for (uint32_t level = OLD; level <= NEW; level++) {
+        for (uint32_t failing = 1; failing < 6; failing++) {
+            reopen(5, level);
+            assert_int_equal(write_one(STEPS(PUT("k", LARGE))), WIRE_OK);
+            world.failing_allocation = world.allocations + failing;
+            uint16_t status = transact(
+                STEPS(STEP(IF_VALUE, "k", .value = value, .value_length = LARGE), PUT("j", LARGE)));
+            assert_true(status == CONCLAVE_SYSTEM || (status == WIRE_OK && told.result.succeeded));
+            assert_int_equal(transact(STEPS(STEP(DO_GET, "k"))), WIRE_OK);
+            assert_true(told.has_value);
+            assert_int_equal(told.last.status == CONCLAVE_OK, told.last.value_length == LARGE);
+            world.failing_allocation = 0;
+            assert_int_equal(get("j"), status == WIRE_OK ? WIRE_OK : WIRE_NOT_FOUND);
+        }
+    }
+}
+
+static void delete_a(void) {
+    const struct engine_call call = {.op = WIRE_OP_DELETE, .name = "a", .name_length = 1};
+    assert_int_equal(engine_start(h->engine, h->now_ns, &call, NULL, NULL), WIRE_OK);
+    world.stalled_op = WIRE_OP_SCAN;
+}
+
+static void a_list_goes_on_behind_a_large_key_that_is_deleted(void **state) {
+    assert_int_equal(transact(STEPS(PUT("a", LARGE), PUT("b", LARGE), PUT("c", 1))), WIRE_OK);
+    at(WIRE_OP_SCAN, delete_a);
+    assert_int_equal(
+        engine_list(h->engine, h->now_ns, &(struct conclave_list_options){0}, new_task()), WIRE_OK);
+    harness_run(h, 100 * MS);
+    world.stalled_op = 0;
+    assert_int_equal(await(WIRE_OK), WIRE_OK);
+    assert_string_equal(told.name, "b");
+    assert_true(told.has_value && told.result.more && told.result.count == 2);
+}
+
+// ---------------------------------------------------------------- fences
+
+static struct conclave_grant acquire(uint64_t lease, uint8_t mode, uint64_t keep_ns) {
+    struct outcome outcome = {0};
+    const struct engine_acquire_options options = {.mode = mode,
+                                                   .name = "a",
+                                                   .name_length = 1,
+                                                   .lease = lease,
+                                                   .wait_ms = WIRE_WAIT_FOREVER,
+                                                   .wishes = engine_wish(keep_ns, NULL, NULL),
+                                                   .user = &(struct engine_user){0}};
+    assert_int_equal(engine_acquire(h->engine, h->now_ns, &options, outcome_done, &outcome),
+                     WIRE_OK);
+    assert_true(harness_until(h, &outcome.told, 30 * SECOND));
+    assert_int_equal(outcome.result.status, WIRE_OK);
+    return (struct conclave_grant){.id = outcome.result.use, .token = outcome.result.token};
+}
+
+static void release_grant(struct conclave_grant grant) {
+    assert_int_equal(engine_use_release(h->engine, h->now_ns, grant.id, NULL, NULL), WIRE_OK);
+}
+
+static void a_write_under_an_exclusive_grant_does_not_follow_its_downgrade(void **state) {
+    for (uint32_t way = 0; way < 4; way++) {
+        reopen(6, NEW);
+        const struct conclave_grant grant = acquire(harness_keep(h, 60000), WIRE_MODE_EXCLUSIVE, 0);
+        struct conclave_step steps[] = {{CONCLAVE_IF_GRANT, .grant = &grant},
+                                        PUT("k", way < 2 ? 1 : LARGE)};
+        if (way % 2) steps[0] = (struct conclave_step)STEP(IF_LOCK, "a", .token = grant.token);
+        world.stalled_op = way < 2 ? WIRE_OP_TXN : WIRE_OP_COMMIT;
+        assert_int_equal(start(steps, 2, true), WIRE_OK);
+        const struct engine_convert_options down = {.use = grant.id, .mode = WIRE_MODE_SHARED};
+        struct outcome converted = {0};
+        assert_int_equal(engine_convert(h->engine, h->now_ns, &down, outcome_done, &converted),
+                         WIRE_OK);
+        assert_true(harness_until(h, &converted.told, SECOND));
+        world.stalled_op = 0;
+        assert_int_equal(await(WIRE_OK), WIRE_STALE_TOKEN);
+        assert_string_equal(told.name, "a");
+        assert_int_equal(write_one(steps, 2), WIRE_OK); // under a shared grant
+        assert_int_equal(told.result.version, 1);
+    }
+}
+
+static void a_kept_lock_goes_back_if_its_use_ends_during_a_task(void **state) {
+    static const uint16_t stalls[] = {WIRE_OP_READ_RESULTS, WIRE_OP_GET, WIRE_OP_COMMIT};
+    for (uint32_t way = 0; way < 4; way++) {
+        reopen(7, way == 0 ? NEW : OLD);
+        uint64_t lease = harness_keep(h, 60000);
+        struct conclave_grant grant = acquire(lease, WIRE_MODE_EXCLUSIVE, UINT64_MAX);
+        const struct conclave_step steps[] = {
+            {CONCLAVE_IF_GRANT, .grant = &grant},
+            STEP(IF_VERSION, "k", .relation = CONCLAVE_LESS, .version = 9),
+            PUT("k", LARGE)};
+        world.stalled_op = stalls[way < 3 ? way : 2];
+        assert_int_equal(start(steps, 3, false), WIRE_OK);
+        harness_run(h, 100 * MS);
+        if (way == 3) engine_give_up_task((void *)told.memory);
+        release_grant(grant);
+        assert_true(acquire(lease, WIRE_MODE_EXCLUSIVE, UINT64_MAX).token > grant.token);
+        world.stalled_op = 0;
+        assert_true(harness_until(h, &told.done, 10 * SECOND));
+        assert_int_equal(told.result.status, way < 3 ? WIRE_OK : WIRE_UNKNOWN);
+        assert_int_equal(get("k"), WIRE_NOT_FOUND);
+    }
+}
+
+static void a_use_that_has_ended_never_holds_although_its_lock_is_kept(void **state) {
+    uint64_t lease = harness_keep(h, 60000);
+    const struct conclave_grant first = acquire(lease, WIRE_MODE_EXCLUSIVE, UINT64_MAX);
+    const struct conclave_step fence = {CONCLAVE_IF_GRANT, .grant = &first};
+    assert_int_equal(write_one(STEPS(fence, PUT("j", 1))), WIRE_OK);
+    release_grant(first);
+    assert_int_equal(write_one(STEPS(STEP(IF_LOCK, "a", .token = first.token), PUT("k", 1))),
+                     WIRE_STALE_TOKEN);
+    assert_int_equal(acquire(lease, WIRE_MODE_EXCLUSIVE, UINT64_MAX).token, first.token);
+    assert_int_equal(write_one(STEPS(fence, PUT("k", 1))), WIRE_STALE_TOKEN);
+    assert_int_equal(transact(STEPS(STEP(IF_VERSION, "k"), fence, PUT("k", 1),
+                                    STEP(DO_ADD, "n", ELSE, .addend = 4))),
+                     WIRE_OK);
+    assert_false(told.result.succeeded);
+    assert_true(told.result.step == 1 && told.result.listed == 1 && told.last.sum == 4);
+    assert_int_equal(get("k"), WIRE_NOT_FOUND);
+}
+
+// ---------------------------------------------------------------- early ends
+
+static void a_task_sends_no_change_after_a_fork_or_when_it_is_given_up(void **state) {
+    for (uint32_t way = 0; way < 2; way++) {
+        reopen(8, NEW);
+        assert_int_equal(start(STEPS(PUT("k", 1, .ttl_ms = 60000)), true), WIRE_OK);
+        if (way == 0) engine_forked(h->engine, h->now_ns, 77);
+        if (way == 1) engine_give_up_task((void *)told.memory);
+        assert_int_equal(await(WIRE_OK), way == 0 ? WIRE_UNKNOWN : WIRE_CANCELLED);
+        harness_run(h, SECOND);
+        assert_int_equal(h->fake.by_op[WIRE_OP_COMMIT], 0);
+    }
+}
+
+static void a_task_ends_with_its_engine_at_any_moment(void **state) {
+    for (uint32_t ms = 0; ms < 24; ms++) {
+        reopen(9, ms % 2 ? NEW : OLD);
+        assert_int_equal(write_one(STEPS(PUT("k", LARGE))), WIRE_OK);
+        assert_int_equal(start(STEPS(STEP(IF_VERSION, "j", .version = 1), STEP(IF_VERSION, "i"),
+                                     STEP(DO_GET, "k", ELSE), STEP(DO_GET, "k", ELSE)),
+                               false),
+                         WIRE_OK);
+        harness_run(h, ms * MS);
+        engine_close(h->engine);
+        assert_true(told.done);
+    }
+}
+
+SUITE(client_tasks) {
+    const struct CMUnitTest tests[] = {
+        TEST(small_tasks_are_one_request_and_allocate_nothing),
+        TEST(bad_transactions_are_not_started),
+        TEST(an_old_cluster_is_asked_now_and_then_and_gets_no_new_change),
+        TEST(a_cluster_without_commits_runs_all_that_is_short),
+        TEST(a_late_refusal_falls_back_only_if_no_other_copy_was_sent),
+        TEST(a_key_that_changes_after_its_test_is_tested_again),
+        TEST(all_requests_of_a_task_share_one_timeout),
+        TEST(a_bad_network_changes_no_result_at_any_level),
+        TEST(a_value_of_another_revision_is_not_the_result_of_a_get),
+        TEST(a_conflict_never_names_the_wanted_version),
+        TEST(the_version_of_a_later_write_is_not_reported),
+        TEST(long_results_are_dropped_and_their_loss_repeats_nothing),
+        TEST(a_full_cluster_still_deletes),
+        TEST(each_lack_of_memory_is_reported),
+        TEST(a_list_goes_on_behind_a_large_key_that_is_deleted),
+        TEST(a_write_under_an_exclusive_grant_does_not_follow_its_downgrade),
+        TEST(a_kept_lock_goes_back_if_its_use_ends_during_a_task),
+        TEST(a_use_that_has_ended_never_holds_although_its_lock_is_kept),
+        TEST(a_task_sends_no_change_after_a_fork_or_when_it_is_given_up),
+        TEST(a_task_ends_with_its_engine_at_any_moment),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
