@@ -4,13 +4,15 @@
 
 #include <string.h>
 
+#include "fences.h"
 #include "listing.h"
-#include "txn_commit.h"
+#include "txn_text.h"
 
 struct del {
     bool prefix, atomic;
     uint64_t version;
     const char *until;
+    struct fences fences;
 };
 
 static const struct option_spec del_options[] = {
@@ -22,6 +24,7 @@ static const struct option_spec del_options[] = {
      "with --prefix: delete them all in one revision"},
     {0, "until", "END", OPTION_TEXT, offsetof(struct del, until), 0, 0,
      "delete all keys from NAME up to, but not including, END, in one revision"},
+    FENCE_OPTIONS(struct del),
     {0},
 };
 
@@ -36,24 +39,12 @@ static void print_count(bool decisions, uint64_t count) {
     cli_print(&records, NULL, NULL);
 }
 
-static enum conclave_status start_delete(struct cli *cli, const char *name, size_t length,
-                                         uint64_t version, conclave_done_fn done, void *context) {
-    const struct conclave_request request = {.operation = CONCLAVE_OP_DELETE,
-                                             .mode = CONCLAVE_ANY_BYTES,
-                                             .name = name,
-                                             .name_length = length,
-                                             .version = version};
-    return conclave_call(cli->handle, &request, done, context);
-}
-
 // ---------------------------------------------------------------- one after the other
 
 static enum conclave_status delete_listed(struct cli *cli, const struct conclave_entry *key,
                                           bool decision) {
     if (decision) return conclave_forget(cli->handle, key->name, 0);
-    struct answer answer = {0};
-    return answer_wait(cli, &answer,
-                       start_delete(cli, key->name, key->name_length, 0, answer_told, &answer));
+    return conclave_key_delete(cli->handle, key->name, key->name_length, NULL, NULL);
 }
 
 static enum conclave_status delete_group(struct cli *cli, const struct listing_options *options,
@@ -98,31 +89,38 @@ static bool read_end(const char *until, const struct key_name *name, struct key_
 
 // No revision spans several groups, so the user must choose one.
 static int delete_at_once(struct cli *cli, const struct key_name *name, const char *until) {
-    struct txn_part part = {
-        .kind = TXN_DEL_PREFIX, .name = name->bytes, .name_length = name->length};
+    struct conclave_step step = {CONCLAVE_DO_DELETE_PREFIX, .name = name->bytes,
+                                 .name_length = name->length};
     struct key_name end;
     if (until) {
         if (!read_end(until, name, &end)) return EXIT_USAGE;
-        part.kind = TXN_DEL_RANGE;
-        part.value = end.bytes;
-        part.value_length = end.length;
+        step.kind = CONCLAVE_DO_DELETE_RANGE;
+        step.value = end.bytes;
+        step.value_length = end.length;
     }
-    size_t shared = txn_part_shared_length(&part);
+    size_t shared = txn_shared_length(&step);
     enum exit_status opened = key_open_prefix(cli, name->bytes, shared);
     if (opened == EXIT_DONE && !cli->one_group)
         opened = key_require_group(cli, name->bytes, shared);
     if (opened != EXIT_DONE) return (int)opened;
     pipeline_drain(cli->pipeline);
-    struct txn_outcome outcome = txn_commit(cli->handle, &part, 1);
-    if (outcome.status != CONCLAVE_OK)
-        return (int)txn_commit_failed(cli, "The deletion", outcome.status);
-    print_count(false, outcome.changed);
-    return EXIT_DONE;
+    const struct conclave_result *result;
+    enum conclave_status status = conclave_transact(cli->handle, &step, 1, &result);
+    int exit_status = EXIT_DONE;
+    if (status == CONCLAVE_OK)
+        print_count(false, result->count);
+    else
+        exit_status = transaction_failed(cli, "The deletion", status, result);
+    conclave_free(result);
+    return exit_status;
 }
 
 // ---------------------------------------------------------------- the verb
 
-static const char *contradiction(const struct del *del) {
+static const char *contradiction(const struct del *del, bool is_fenced) {
+    if (is_fenced && (del->prefix || del->until))
+        return "--if-lock, --if-exclusive and --if-leader are for a single key. For many, use "
+               "conclave txn with del-prefix or del-range.";
     if (del->prefix && del->version)
         return "--prefix and --if-version cannot be combined: a version belongs to a single key.";
     if (del->until && (del->prefix || del->version))
@@ -137,8 +135,11 @@ static int run_del(struct cli *cli, struct args *args) {
     struct key_name name;
     int ends = cli_read(cli, args, &del, &words);
     if (ends >= 0) return ends;
-    if (contradiction(&del)) {
-        output_error("usage", "%s", contradiction(&del));
+    struct conclave_write_options options = {.version = del.version};
+    if (!fences_read(&del.fences, &options)) return EXIT_USAGE;
+    const char *trouble = contradiction(&del, options.fence_count > 0);
+    if (trouble) {
+        output_error("usage", "%s", trouble);
         return EXIT_USAGE;
     }
     if (!key_name_read(words.word[0], del.prefix || del.until, &name)) return EXIT_USAGE;
@@ -152,7 +153,8 @@ static int run_del(struct cli *cli, struct args *args) {
     }
     struct change *change = change_begin(cli, name.shown, key_changed);
     return change_end(cli, change,
-                      start_delete(cli, name.bytes, name.length, del.version, change_told, change));
+                      conclave_key_delete_start(cli->handle, name.bytes, name.length, &options,
+                                                change_told, change));
 }
 
 const struct verb verb_del = {
@@ -169,7 +171,7 @@ const struct verb verb_del = {
                "  config/mode version=3 revision=1885657522765974\n"
                "  $ conclave del logs/2025 --until logs/2026\n"
                "  deleted=365\n",
-    .exits = 1u << EXIT_ABSENT | 1u << EXIT_CONFLICT,
+    .exits = 1u << EXIT_LOST | 1u << EXIT_ABSENT | 1u << EXIT_CONFLICT,
     .names = NAMES_KEYS,
     .run = run_del,
 };

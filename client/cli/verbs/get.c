@@ -37,18 +37,6 @@ static const struct column key_columns[] = {
     {NULL, NULL, COLUMN_TEXT, false},
 };
 
-enum conclave_status key_read(conclave_t *handle, const char *name, size_t length,
-                              struct conclave_entry *key) {
-    static char buffer[CONCLAVE_BUFFER_BYTES];
-    return conclave_read(handle, name, length, buffer, sizeof buffer, key);
-}
-
-enum conclave_status key_look_up(conclave_t *handle, const char *name, size_t length,
-                                 struct conclave_entry *key) {
-    enum conclave_status status = conclave_read(handle, name, length, NULL, 0, key);
-    return status == CONCLAVE_TOO_LARGE ? CONCLAVE_OK : status;
-}
-
 // now_ms: the cluster's time, if the key has a deadline.
 static void add_key(struct get *get, const struct conclave_entry *key, uint64_t now_ms) {
     struct cell *cells = records_add(&get->records);
@@ -80,11 +68,15 @@ static enum conclave_status print_key(struct cli *cli, struct get *get,
     return CONCLAVE_OK;
 }
 
+// Large values are read only now, so that the simple format needs memory for only a few of them.
 static enum conclave_status add_listed(struct cli *cli, struct get *get,
-                                       struct conclave_entry key) {
+                                       const struct conclave_entry *key) {
+    const struct conclave_entry *large = NULL;
     enum conclave_status status =
-        key.value ? CONCLAVE_OK : key_read(cli->handle, key.name, key.name_length, &key);
-    if (status == CONCLAVE_OK) add_key(get, &key, 0);
+        key->value ? CONCLAVE_OK
+                   : conclave_key_get(cli->handle, key->name, key->name_length, 0, &large);
+    if (status == CONCLAVE_OK) add_key(get, large ? large : key, 0);
+    conclave_free(large);
     return status == CONCLAVE_NOT_FOUND ? CONCLAVE_OK : status;
 }
 
@@ -93,7 +85,7 @@ static enum conclave_status add_pages(struct cli *cli, struct get *get,
                                       const struct listing *listing, bool at_once) {
     for (const struct listing_page *page = listing->pages; page; page = page->next) {
         for (uint32_t i = 0; i < page->count; i++) {
-            enum conclave_status status = add_listed(cli, get, page->keys[i]);
+            enum conclave_status status = add_listed(cli, get, &page->keys[i]);
             if (status != CONCLAVE_OK) return status;
         }
         if (!at_once) continue;
@@ -166,9 +158,12 @@ static int run_get(struct cli *cli, struct args *args) {
     if (opened != EXIT_DONE) return (int)opened;
     records_begin(&get.records, key_columns);
     if (get.prefix) return list_keys(cli, &get, name.bytes, name.length, name.shown);
-    struct conclave_entry key;
-    enum conclave_status status = key_read(cli->handle, name.bytes, name.length, &key);
-    if (status == CONCLAVE_OK) status = print_key(cli, &get, &key);
+    const struct conclave_entry *key;
+    uint32_t flags = output_manner.format == OUTPUT_SIMPLE ? 0 : CONCLAVE_READ_DEADLINE;
+    enum conclave_status status =
+        conclave_key_get(cli->handle, name.bytes, name.length, flags, &key);
+    if (status == CONCLAVE_OK) status = print_key(cli, &get, key);
+    conclave_free(key);
     return status == CONCLAVE_OK ? EXIT_DONE : key_failed(cli, name.shown, status, 0);
 }
 

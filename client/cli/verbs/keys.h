@@ -5,18 +5,15 @@
 
 #include "cli.h"
 
-// Reads a key of any size, and waits for it. Its value is valid until the next call.
-enum conclave_status key_read(conclave_t *handle, const char *name, size_t length,
-                              struct conclave_entry *key);
-// The same, without the value.
-enum conclave_status key_look_up(conclave_t *handle, const char *name, size_t length,
-                                 struct conclave_entry *key);
-
 // Prints what was written or deleted. Version 0: it is not known.
 void key_written(const char *name, uint64_t version, uint64_t revision);
 // Prints why `name` was not read or written; after a conflict, also the current version. Returns
 // the exit status.
 int key_failed(struct cli *cli, const char *name, enum conclave_status status, uint64_t version);
+
+// The same for a transaction. `result` may be NULL, and `what` begins the message.
+int transaction_failed(struct cli *cli, const char *what, enum conclave_status status,
+                       const struct conclave_result *result);
 
 // The `finish` of put and del.
 int key_changed(struct cli *cli, const struct change *change);

@@ -15,16 +15,15 @@
 
 struct bound {
     size_t length;
-    char bytes[CONCLAVE_NAME_MAX];
+    char bytes[CONCLAVE_NAME_MAX + 1];
 };
 
 struct part { // the names after `after`, up to and including `until`
     struct reading *reading;
     struct part *next; // in the order of the names
     struct listing_page *pages, **end;
-    uint32_t reader;  // position in reading.readers
-    size_t shared;    // all names of its last page begin with the same so many bytes
-    bool skips_value; // the open page has only the name of a key with a large value
+    uint32_t reader; // position in reading.readers
+    size_t shared;   // all names of its last page begin with the same so many bytes
     struct bound after;
     struct bound until; // empty: no end
 };
@@ -56,7 +55,8 @@ static bool is_beyond(const struct conclave_entry *key, const struct bound *unti
 // False: out of memory.
 static bool add_page(struct part *part, const struct conclave_entry *keys, uint32_t count) {
     size_t bytes = sizeof(struct listing_page) + count * sizeof *keys;
-    for (uint32_t i = 0; i < count; i++) bytes += keys[i].name_length + 1 + keys[i].value_length;
+    for (uint32_t i = 0; i < count; i++)
+        bytes += keys[i].name_length + 1 + (keys[i].value ? keys[i].value_length : 0);
     struct listing_page *page = malloc(bytes);
     if (!page) return false;
     *page = (struct listing_page){.count = count};
@@ -65,7 +65,8 @@ static bool add_page(struct part *part, const struct conclave_entry *keys, uint3
         page->keys[i] = keys[i];
         page->keys[i].name = text;
         text = mempcpy(text, keys[i].name, keys[i].name_length + 1);
-        page->keys[i].value = part->skips_value ? NULL : text;
+        if (!keys[i].value) continue;
+        page->keys[i].value = text;
         text = mempcpy(text, keys[i].value, keys[i].value_length);
     }
     *part->end = page;
@@ -81,11 +82,10 @@ static uint32_t count_wanted(const struct part *part, const struct conclave_resu
     return limit && count > limit - listed ? (uint32_t)(limit - listed) : count;
 }
 
-static enum conclave_status ask_for_page(struct part *part, bool skips_value);
+static enum conclave_status ask_for_page(struct part *part);
 
 static enum conclave_status take_page(struct part *part, const struct conclave_result *page) {
     struct reading *reading = part->reading;
-    if (page->status == CONCLAVE_TOO_LARGE && !part->skips_value) return ask_for_page(part, true);
     if (page->status != CONCLAVE_OK) return page->status;
     uint32_t count = count_wanted(part, page);
     if (reading->revision == 0) reading->revision = page->index; // all others are asked for later
@@ -99,7 +99,7 @@ static enum conclave_status take_page(struct part *part, const struct conclave_r
     part->after.length = last->name_length;
     memcpy(part->after.bytes, last->name, last->name_length);
     if (count > 1) part->shared = shared_length(first->name, first->name_length, &part->after);
-    return ask_for_page(part, false);
+    return ask_for_page(part);
 }
 
 static void on_page(void *context, const struct conclave_result *page) {
@@ -110,22 +110,21 @@ static void on_page(void *context, const struct conclave_result *page) {
     if (reading->status == CONCLAVE_OK) reading->status = take_page(part, page);
 }
 
-static enum conclave_status ask_for_page(struct part *part, bool skips_value) {
+static enum conclave_status ask_for_page(struct part *part) {
     struct reading *reading = part->reading;
     const struct listing_options *options = reading->options;
-    const struct conclave_request request = {
-        .operation = CONCLAVE_OP_RANGE,
-        .mode =
-            (uint16_t)(CONCLAVE_ANY_BYTES | (options->decisions ? CONCLAVE_RANGE_DECISIONS : 0) |
-                       (options->names_only || skips_value ? CONCLAVE_RANGE_NAMES : 0)),
-        .count = skips_value,
+    const struct conclave_list_options list = {
         .name = options->prefix,
         .name_length = options->prefix_length,
-        .value = part->after.bytes,
-        .value_length = part->after.length,
-    };
-    part->skips_value = skips_value;
-    enum conclave_status status = conclave_call(reading->handle, &request, on_page, part);
+        .after = part->after.bytes,
+        .after_length = part->after.length,
+        .flags = options->names_only ? CONCLAVE_READ_NO_VALUES : CONCLAVE_READ_NO_LARGE};
+    part->after.bytes[part->after.length] = 0;
+    enum conclave_status status =
+        options->decisions
+            ? conclave_decisions_start(reading->handle, options->prefix, part->after.bytes, 0,
+                                       options->names_only, on_page, part)
+            : conclave_keys_list_start(reading->handle, &list, on_page, part);
     if (status == CONCLAVE_OK) reading->readers[part->reader = reading->reader_count++] = part;
     return status;
 }
@@ -163,7 +162,7 @@ static bool split_a_part(struct reading *reading) {
                           .until = part->until};
     rest->after.bytes[length] = '\xff';
     rest->after.length = length + 1;
-    if (ask_for_page(rest, false) != CONCLAVE_OK) {
+    if (ask_for_page(rest) != CONCLAVE_OK) {
         free(rest);
         return false;
     }
@@ -187,7 +186,7 @@ enum conclave_status listing_read(conclave_t *handle, const struct listing_optio
                                   struct listing *listing) {
     struct reading reading = {.handle = handle, .options = options};
     struct part first = {.reading = &reading, .end = &first.pages};
-    reading.status = ask_for_page(&first, false);
+    reading.status = ask_for_page(&first);
     while (reading.reader_count > 0) {
         struct pollfd socket = {.fd = conclave_fd(handle), .events = POLLIN};
         (void)poll(&socket, 1, conclave_timeout_ms(handle));

@@ -7,7 +7,7 @@
 #include "conclave.h"
 
 struct listing_options {
-    const char *prefix;
+    const char *prefix; // for decisions, a C string
     size_t prefix_length;
     bool decisions; // instead of keys
     bool names_only;

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "txn_commit.h"
+#include "fences.h"
 
 static char old_value[CONCLAVE_BUFFER_BYTES], new_value[CONCLAVE_BUFFER_BYTES];
 
@@ -45,44 +45,24 @@ int key_failed(struct cli *cli, const char *name, enum conclave_status status, u
     return (int)cli_failed(cli, what, status);
 }
 
-// For a cas that has failed. `status` is that of reading the key; `value` is NULL if it was not read.
-static int report_other_value(const char *name, enum conclave_status status, const char *value,
-                              size_t length) {
-    if (status == CONCLAVE_NOT_FOUND) {
-        output_error(
-            "not_found",
-            "There is no key '%s', so nothing was written. To create it: conclave put --create.",
-            name);
-        return EXIT_ABSENT;
-    }
-    char *shown = value ? output_shown(value, length) : NULL;
-    if (shown) {
-        output_error("conflict", "The value of key '%s' is '%s', so nothing was written.", name,
-                     shown);
+// The verbs check their arguments. So if the library has started a request and then calls it bad,
+// the cluster is too old, unless a step is to blame.
+int transaction_failed(struct cli *cli, const char *what, enum conclave_status status,
+                       const struct conclave_result *result) {
+    if (!result || (status != CONCLAVE_BAD_REQUEST && status != CONCLAVE_TOO_LARGE))
+        return (int)cli_failed(cli, what, status);
+    if (status == CONCLAVE_BAD_REQUEST && result->step == CONCLAVE_NO_STEP)
+        return (int)cli_admin_failed(cli, what, status);
+    if (status == CONCLAVE_BAD_REQUEST) {
+        output_error("bad_request",
+                     "%s changes a key twice, so nothing was changed: name each key once.", what);
     } else {
-        output_error("conflict", "Key '%s' has another value, so nothing was written.", name);
+        output_error("too_large",
+                     "%s deletes more than %d keys at once, so nothing was changed: use smaller "
+                     "ranges, or conclave del --prefix without --atomic.",
+                     what, CONCLAVE_RANGE_KEYS_MAX);
     }
-    free(shown);
-    return EXIT_CONFLICT;
-}
-
-// Reads the key again, because a commit does not report versions. Returns the exit status.
-static int commit_key(struct cli *cli, const struct key_name *name, const struct txn_part *parts,
-                      int count) {
-    pipeline_drain(cli->pipeline);
-    struct txn_outcome outcome = txn_commit(cli->handle, parts, count);
-    if (outcome.status == CONCLAVE_BAD_REQUEST)
-        return (int)txn_commit_failed(cli, "This write", outcome.status);
-    struct conclave_entry key = {0};
-    enum conclave_status read = CONCLAVE_OK;
-    if (outcome.status == CONCLAVE_OK || outcome.status == CONCLAVE_CONFLICT)
-        read = key_look_up(cli->handle, name->bytes, name->length, &key);
-    if (outcome.status == CONCLAVE_CONFLICT && parts->kind == TXN_VALUE)
-        return report_other_value(name->shown, read, NULL, 0);
-    if (outcome.status != CONCLAVE_OK)
-        return key_failed(cli, name->shown, outcome.status, key.version);
-    key_written(name->shown, key.modified == outcome.revision ? key.version : 0, outcome.revision);
-    return EXIT_DONE;
+    return (int)exit_status_of(status);
 }
 
 // ---------------------------------------------------------------- put
@@ -90,6 +70,7 @@ static int commit_key(struct cli *cli, const struct key_name *name, const struct
 struct put {
     bool create, replace, sequential;
     uint64_t version, lease, ttl_ms;
+    struct fences fences;
 };
 
 static const struct option_spec put_options[] = {
@@ -105,11 +86,14 @@ static const struct option_spec put_options[] = {
      "delete the key when this lease ends (an ephemeral key)"},
     {0, "ttl", "DURATION", OPTION_MS, offsetof(struct put, ttl_ms), 1, CONCLAVE_LONG_TTL_MS_MAX,
      "delete the key after this time, unless it is written again"},
+    FENCE_OPTIONS(struct put),
     {0},
 };
 
 int key_changed(struct cli *cli, const struct change *change) {
     const struct conclave_result *result = &change->result;
+    if (result->status == CONCLAVE_BAD_REQUEST && result->step == CONCLAVE_NO_STEP)
+        return transaction_failed(cli, "This write", result->status, result);
     if (result->status != CONCLAVE_OK)
         return key_failed(cli, change->name, result->status, result->version);
     char name[KEY_SHOWN_BYTES + CONCLAVE_SEQUENTIAL_DIGITS];
@@ -124,29 +108,12 @@ int key_changed(struct cli *cli, const struct change *change) {
     return EXIT_DONE;
 }
 
-static int put_by_commit(struct cli *cli, const struct put *put, const struct key_name *name,
-                         const char *value, uint32_t length) {
-    const struct txn_part parts[] = {
-        {.kind = TXN_VERSION,
-         .name = name->bytes,
-         .name_length = name->length,
-         .number = put->version},
-        {.kind = put->create    ? TXN_CREATE
-                 : put->replace ? TXN_REPLACE
-                                : TXN_PUT,
-         .name = name->bytes,
-         .name_length = name->length,
-         .value = value,
-         .value_length = length,
-         .lease = put->lease,
-         .ttl_ms = put->ttl_ms},
-    };
-    return put->version ? commit_key(cli, name, parts, 2) : commit_key(cli, name, parts + 1, 1);
-}
-
 static const char *contradiction(const struct put *put) {
     if (put->create + put->replace + put->sequential + (put->version > 0) > 1)
         return "--create, --replace, --if-version and --sequential cannot be combined: choose one.";
+    const char *const *fences = put->fences.given;
+    if (put->sequential && (fences[0] || fences[1] || fences[2]))
+        return "--sequential cannot be combined with --if-lock, --if-exclusive or --if-leader.";
     return put->ttl_ms && (put->lease || put->sequential)
                ? "--ttl cannot be combined with --lease or --sequential."
                : NULL;
@@ -163,29 +130,26 @@ static int run_put(struct cli *cli, struct args *args) {
         output_error("usage", "%s", contradiction(&put));
         return EXIT_USAGE;
     }
+    struct conclave_write_options options = {.how = put.create       ? CONCLAVE_PUT_CREATE
+                                                    : put.replace    ? CONCLAVE_PUT_REPLACE
+                                                    : put.sequential ? CONCLAVE_PUT_SEQUENTIAL
+                                                                     : CONCLAVE_PUT_ANY,
+                                             .version = put.version,
+                                             .lease = put.lease,
+                                             .ttl_ms = put.ttl_ms};
     uint32_t most = put.sequential ? CONCLAVE_VALUE_MAX : CONCLAVE_LARGE_MAX;
-    if (!key_name_read(words.word[0], false, &name) ||
+    if (!key_name_read(words.word[0], false, &name) || !fences_read(&put.fences, &options) ||
         !read_bytes(words.word[1], output_manner.hex, new_value, most, &length))
         return EXIT_USAGE;
     enum exit_status opened = key_open_for(cli, name.bytes, name.length);
     if (opened != EXIT_DONE) return (int)opened;
-    if (put.ttl_ms || length > CONCLAVE_VALUE_MAX)
-        return put_by_commit(cli, &put, &name, new_value, length);
-    enum conclave_put how = put.create       ? CONCLAVE_PUT_CREATE
-                            : put.replace    ? CONCLAVE_PUT_REPLACE
-                            : put.sequential ? CONCLAVE_PUT_SEQUENTIAL
-                                             : CONCLAVE_PUT_ANY;
-    const struct conclave_request request = {.operation = CONCLAVE_OP_PUT,
-                                             .mode = (uint16_t)(how | CONCLAVE_ANY_BYTES),
-                                             .name = name.bytes,
-                                             .name_length = name.length,
-                                             .value = new_value,
-                                             .value_length = length,
-                                             .version = put.version,
-                                             .lease = put.lease};
+    // Large values would wait for each other, and that time counts towards their timeouts.
+    if (length > CONCLAVE_VALUE_MAX) pipeline_drain(cli->pipeline);
     struct change *change = change_begin(cli, name.shown, key_changed);
     change->sequential = put.sequential;
-    return change_end(cli, change, conclave_call(cli->handle, &request, change_told, change));
+    return change_end(cli, change,
+                      conclave_key_put_start(cli->handle, name.bytes, name.length, new_value,
+                                             length, &options, change_told, change));
 }
 
 const struct verb verb_put = {
@@ -200,7 +164,7 @@ const struct verb verb_put = {
                "  $ conclave put config/mode green --if-version 1\n"
                "  $ conclave put jobs/ @job.json --sequential\n"
                "  jobs/00001885657522765971\n",
-    .exits = 1u << EXIT_ABSENT | 1u << EXIT_CONFLICT,
+    .exits = 1u << EXIT_LOST | 1u << EXIT_ABSENT | 1u << EXIT_CONFLICT,
     .names = NAMES_KEYS,
     .run = run_put,
 };
@@ -299,51 +263,84 @@ const struct verb verb_raise = {
 
 // ---------------------------------------------------------------- cas
 
-struct cas {
-    struct key_name name;
-    int exit_status;
-};
+#define CAS_AGAIN (-1)
 
-static void read_cas(void *context, const struct conclave_result *result) {
-    struct cas *cas = context;
-    const struct conclave_txn_result *first = &result->results[0];
-    if (result->succeeded) {
-        key_written(cas->name.shown, first->version, first->revision);
-    } else {
-        cas->exit_status = report_other_value(cas->name.shown, first->status,
-                                              first->status == CONCLAVE_OK ? first->value : NULL,
-                                              first->value_length);
+// The key had another value, or none. Returns the exit status, or CAS_AGAIN if it has this one now.
+static int report_other_value(struct cli *cli, const struct key_name *name,
+                              const struct conclave_step *old) {
+    const struct conclave_entry *key;
+    if (conclave_key_get(cli->handle, name->bytes, name->length, 0, &key) == CONCLAVE_NOT_FOUND) {
+        output_error(
+            "not_found",
+            "There is no key '%s', so nothing was written. To create it: conclave put --create.",
+            name->shown);
+        return EXIT_ABSENT;
     }
+    bool is_equal = key && key->value_length == old->value_length &&
+                    memcmp(key->value, old->value, old->value_length) == 0;
+    bool is_short = key && key->value_length <= CONCLAVE_VALUE_MAX;
+    char *shown = is_short && !is_equal ? output_shown(key->value, key->value_length) : NULL;
+    if (shown) {
+        output_error("conflict", "The value of key '%s' is '%s', so nothing was written.",
+                     name->shown, shown);
+    } else if (!is_equal) {
+        output_error("conflict", "Key '%s' has another value, so nothing was written.",
+                     name->shown);
+    }
+    free(shown);
+    conclave_free(key);
+    return is_equal ? CAS_AGAIN : EXIT_CONFLICT;
+}
+
+// An older cluster reports no version after a long transaction.
+static void print_swapped(struct cli *cli, const struct key_name *name,
+                          const struct conclave_txn_result *put) {
+    const struct conclave_entry *key = NULL;
+    if (put->version == 0)
+        (void)conclave_key_get(cli->handle, name->bytes, name->length, CONCLAVE_READ_NO_VALUES,
+                               &key);
+    key_written(name->shown, key && key->modified == put->revision ? key->version : put->version,
+                put->revision);
+    conclave_free(key);
+}
+
+static int try_cas(struct cli *cli, const struct key_name *name,
+                   const struct conclave_step steps[2]) {
+    const struct conclave_result *result;
+    enum conclave_status status = conclave_transact(cli->handle, steps, 2, &result);
+    int exit_status = EXIT_DONE;
+    if (status == CONCLAVE_BAD_REQUEST)
+        exit_status = transaction_failed(cli, "This write", status, result);
+    else if (status != CONCLAVE_OK)
+        exit_status = key_failed(cli, name->shown, status, 0);
+    else if (result->succeeded)
+        print_swapped(cli, name, result->results);
+    else
+        exit_status = report_other_value(cli, name, steps);
+    conclave_free(result);
+    return exit_status;
 }
 
 static int run_cas(struct cli *cli, struct args *args) {
     struct words words;
-    struct cas cas = {0};
-    const char *name = cas.name.bytes;
-    struct txn_part parts[] = {{.kind = TXN_VALUE, .name = name, .value = old_value},
-                               {.kind = TXN_PUT, .name = name, .value = new_value}};
+    struct key_name name;
+    uint32_t old_length, new_length;
     int ends = cli_read(cli, args, NULL, &words);
     if (ends >= 0) return ends;
-    if (!key_name_read(words.word[0], false, &cas.name) ||
-        !read_bytes(words.word[1], output_manner.hex, old_value, CONCLAVE_LARGE_MAX,
-                    &parts[0].value_length) ||
-        !read_bytes(words.word[2], output_manner.hex, new_value, CONCLAVE_LARGE_MAX,
-                    &parts[1].value_length))
+    if (!key_name_read(words.word[0], false, &name) ||
+        !read_bytes(words.word[1], output_manner.hex, old_value, CONCLAVE_LARGE_MAX, &old_length) ||
+        !read_bytes(words.word[2], output_manner.hex, new_value, CONCLAVE_LARGE_MAX, &new_length))
         return EXIT_USAGE;
-    parts[0].name_length = parts[1].name_length = cas.name.length;
-    enum exit_status opened = key_open_for(cli, name, cas.name.length);
+    enum exit_status opened = key_open_for(cli, name.bytes, name.length);
     if (opened != EXIT_DONE) return (int)opened;
-    struct conclave_txn txn = {0};
-    bool is_short = txn_add_part(&txn, &parts[0]) && txn_add_part(&txn, &parts[1]);
-    conclave_txn_else(&txn);
-    conclave_txn_get(&txn, name);
-    if (!is_short || txn.status != CONCLAVE_OK) return commit_key(cli, &cas.name, parts, 2);
-    struct answer answer = {.read = read_cas, .context = &cas};
-    enum conclave_status status =
-        answer_wait(cli, &answer, conclave_txn_start(cli->handle, &txn, answer_told, &answer));
-    if (status != CONCLAVE_OK)
-        return key_failed(cli, cas.name.shown, status, answer.result.version);
-    return cas.exit_status;
+    const struct conclave_step steps[] = {
+        {CONCLAVE_IF_VALUE, .name = name.bytes, .name_length = name.length, .value = old_value,
+         .value_length = old_length},
+        {CONCLAVE_DO_PUT, .name = name.bytes, .name_length = name.length, .value = new_value,
+         .value_length = new_length}};
+    pipeline_drain(cli->pipeline);
+    while ((ends = try_cas(cli, &name, steps)) == CAS_AGAIN) continue;
+    return ends;
 }
 
 const struct verb verb_cas = {

@@ -4,12 +4,14 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli.h"
-#include "txn_commit.h"
+#include "base.h"
+#include "keys.h"
+#include "txn_text.h"
 #include "verbs.h"
 
-#define TEXT_MAX  (64u << 20) // limit for standard input
-#define SHOWN_MAX 200u        // a longer line is not repeated in an error
+#define TEXT_MAX        (64u << 20) // limit for standard input
+#define SHOWN_MAX       200u        // a longer line is not repeated in an error
+#define SHORT_STEPS_MAX 32
 
 // ---------------------------------------------------------------- reading
 
@@ -88,29 +90,53 @@ static const struct column columns[] = {
     {"value", "VALUE", COLUMN_BYTES, false},        {NULL, NULL, COLUMN_TEXT, false},
 };
 
-static void add_result(struct records *records, const struct txn_part *action,
+static int count_steps(const struct txn_text *txn) {
+    return txn->condition_count + txn->then_count + txn->else_count;
+}
+
+static bool is_range(const struct conclave_step *step) {
+    return step->kind == CONCLAVE_DO_DELETE_RANGE || step->kind == CONCLAVE_DO_DELETE_PREFIX;
+}
+
+// The simple format shows only the revision of a long transaction that has no get, add or else.
+// Scripts count on these fields.
+static bool shows_only_revision(const struct txn_text *txn) {
+    if (output_manner.format != OUTPUT_SIMPLE || txn->else_count > 0) return false;
+    bool is_long = count_steps(txn) > SHORT_STEPS_MAX;
+    size_t bytes = sizeof(uint64_t);
+    for (int i = 0; i < count_steps(txn); i++) {
+        const struct conclave_step *step = &txn->steps[i];
+        if (step->kind == CONCLAVE_DO_GET || step->kind == CONCLAVE_DO_ADD) return false;
+        is_long |= is_range(step) || step->ttl_ms || memchr(step->name, 0, step->name_length);
+        bytes +=
+            PADDED((i < txn->condition_count ? 16 : 24) + step->name_length + step->value_length);
+    }
+    return is_long || bytes > CONCLAVE_VALUE_MAX;
+}
+
+static void add_result(struct records *records, const struct txn_text *txn, int index,
                        const struct conclave_txn_result *result) {
+    const struct conclave_step *action = &txn->steps[index];
     struct cell *cells = records_add(records);
-    cell_text(&cells[0], action->word->text);
+    cell_text(&cells[0], txn->words[index]->text);
     cell_name(&cells[1], action->name, action->name_length);
     cell_text(&cells[2], conclave_status_name(result->status));
     if (result->status != CONCLAVE_OK) return;
-    if (action->kind != TXN_ADD && result->version) cell_number(&cells[3], result->version);
+    if (result->version) cell_number(&cells[3], result->version);
     cell_number(&cells[4], result->revision);
-    if (action->kind == TXN_ADD) cell_number(&cells[5], (uint64_t)result->sum);
-    if (action->kind == TXN_GET) cell_bytes(&cells[6], result->value, result->value_length);
+    if (action->kind == CONCLAVE_DO_ADD) cell_number(&cells[5], (uint64_t)result->sum);
+    if (action->kind == CONCLAVE_DO_GET) cell_bytes(&cells[6], result->value, result->value_length);
 }
 
-// A commit has no results of its actions.
-static void print_txn_result(void *context, const struct conclave_result *result) {
-    const struct txn_text *txn = context;
-    const struct txn_part *actions =
-        txn->parts + txn->condition_count + (result->succeeded ? 0 : txn->then_count);
-    const struct conclave_txn_result committed = {.revision = result->revision};
+static void print_txn_result(const struct txn_text *txn, const struct conclave_result *result) {
+    const struct conclave_txn_result brief = {.revision = result->revision};
+    bool is_brief = shows_only_revision(txn);
+    int index = txn->condition_count + (result->succeeded ? 0 : txn->then_count);
     struct records records;
     records_begin(&records, columns);
-    for (uint32_t i = 0; i < result->listed; i++)
-        add_result(&records, &actions[i], txn->is_long ? &committed : &result->results[i]);
+    for (uint32_t i = 0; i < result->listed; i++, index++)
+        add_result(&records, txn, index,
+                   is_brief || is_range(&txn->steps[index]) ? &brief : &result->results[i]);
     json_t *object = NULL;
     if (output_manner.format == OUTPUT_JSON) {
         object = json_pack("{s:b, s:I}", "succeeded", result->succeeded, "revision",
@@ -122,15 +148,22 @@ static void print_txn_result(void *context, const struct conclave_result *result
 
 // ---------------------------------------------------------------- running
 
-// `action` counts from 0. Below 0, no action in particular was refused.
+// Actions are counted in their own list.
 static int report_failure(struct cli *cli, const struct txn_text *txn, enum conclave_status status,
-                          int action) {
+                          const struct conclave_result *result) {
     char what[64] = "The transaction";
-    if (action >= 0) (void)snprintf(what, sizeof what, "Action %d of the transaction", action + 1);
-    return (int)(txn->is_long ? txn_commit_failed : cli_failed)(cli, what, status);
+    if (result && result->step != CONCLAVE_NO_STEP && status != CONCLAVE_BAD_REQUEST) {
+        int action = (int)result->step - txn->condition_count;
+        if (action >= txn->then_count) action -= txn->then_count;
+        if (action >= 0)
+            (void)snprintf(what, sizeof what, "Action %d of the transaction", action + 1);
+    }
+    return transaction_failed(cli, what, status, result);
 }
 
-static int report_false_condition(const struct txn_text *txn) {
+static int report_outcome(const struct txn_text *txn, const struct conclave_result *result) {
+    print_txn_result(txn, result);
+    if (result->succeeded) return EXIT_DONE;
     if (output_manner.format == OUTPUT_JSON) return EXIT_CONFLICT; // "succeeded" says it
     output_error("conflict", "A condition does not hold, so %s.",
                  txn->else_count ? "the actions after 'else' were executed"
@@ -138,48 +171,28 @@ static int report_false_condition(const struct txn_text *txn) {
     return EXIT_CONFLICT;
 }
 
-static int run_short(struct cli *cli, struct txn_text *txn) {
-    struct answer answer = {.read = print_txn_result, .context = txn};
-    enum conclave_status status =
-        answer_wait(cli, &answer, conclave_txn_start(cli->handle, &txn->txn, answer_told, &answer));
-    if (status == CONCLAVE_OK)
-        return answer.result.succeeded ? EXIT_DONE : report_false_condition(txn);
-    bool refused = status != CONCLAVE_TIMEOUT && status != CONCLAVE_UNKNOWN &&
-                   status != CONCLAVE_OTHER_GROUP && answer.told;
-    return report_failure(cli, txn, status, refused ? (int)answer.result.count : -1);
-}
-
 // The cluster refuses a name of another group, but it would delete only its own part of a range.
 static enum exit_status check_ranges(struct cli *cli, const struct txn_text *txn) {
-    for (int i = 0; i < txn->condition_count + txn->then_count; i++) {
-        const struct txn_part *part = &txn->parts[i];
-        if (part->kind < TXN_DEL_PREFIX) continue;
-        enum exit_status checked = key_require_group(cli, part->name, txn_part_shared_length(part));
+    for (const struct conclave_step *step = txn->steps; step < txn->steps + count_steps(txn);
+         step++) {
+        if (!is_range(step)) continue;
+        enum exit_status checked = key_require_group(cli, step->name, txn_shared_length(step));
         if (checked != EXIT_DONE) return checked;
     }
     return EXIT_DONE;
 }
 
-static int run_long(struct cli *cli, struct txn_text *txn) {
-    enum exit_status checked = check_ranges(cli, txn);
-    if (checked != EXIT_DONE) return (int)checked;
-    struct txn_outcome outcome =
-        txn_commit(cli->handle, txn->parts, txn->condition_count + txn->then_count);
-    bool succeeded = outcome.status == CONCLAVE_OK;
-    int action = outcome.refused - txn->condition_count;
-    if (!succeeded && (outcome.status != CONCLAVE_CONFLICT || action >= 0))
-        return report_failure(cli, txn, outcome.status, action);
-    print_txn_result(
-        txn, &(struct conclave_result){.succeeded = succeeded,
-                                       .revision = outcome.revision,
-                                       .listed = succeeded ? (uint32_t)txn->then_count : 0});
-    return succeeded ? EXIT_DONE : report_false_condition(txn);
-}
-
-static int run_text(struct cli *cli, struct txn_text *txn) {
-    enum exit_status opened = key_open_for(cli, txn->parts->name, txn->parts->name_length);
-    if (opened != EXIT_DONE) return (int)opened;
-    return txn->is_long ? run_long(cli, txn) : run_short(cli, txn);
+static int run_text(struct cli *cli, const struct txn_text *txn) {
+    enum exit_status ready = key_open_for(cli, txn->steps->name, txn->steps->name_length);
+    if (ready == EXIT_DONE) ready = check_ranges(cli, txn);
+    if (ready != EXIT_DONE) return (int)ready;
+    const struct conclave_result *result;
+    enum conclave_status status =
+        conclave_transact(cli->handle, txn->steps, (size_t)count_steps(txn), &result);
+    int exit_status = status == CONCLAVE_OK ? report_outcome(txn, result)
+                                            : report_failure(cli, txn, status, result);
+    conclave_free(result);
+    return exit_status;
 }
 
 // ---------------------------------------------------------------- the verb
@@ -223,6 +236,7 @@ const struct verb verb_txn = {
         "  version NAME = 3        revision NAME < N       (0: the key does not exist)\n"
         "  value NAME != blue      exists NAME             missing NAME\n"
         "  lock NAME = TOKEN       leader NAME = TOKEN     (the token is current)\n"
+        "  exclusive NAME = TOKEN                          (and not shared)\n"
         "ACTION is one of\n"
         "  put NAME VALUE          create NAME VALUE       replace NAME VALUE\n"
         "  get NAME                del NAME                add NAME N\n"
@@ -233,9 +247,7 @@ const struct verb verb_txn = {
         "spaces, and < and > for your shell. Either all actions of a branch are executed, or "
         "none.\n"
         "\n"
-        "A transaction with get, add or else has at most 32 conditions and actions, about 1000 "
-        "bytes, "
-        "and no ttl or ranges. Others can have 1024, and values of 1.5 MiB.",
+        "A transaction can have 1024 conditions and actions, and each value 1.5 MiB.",
     .example = "  $ conclave txn if version config/mode = 3 then put config/mode green\n"
                "  put config/mode status=ok version=4 revision=1885657522765967\n"
                "  $ conclave txn 'if lock deploy = 1885657522765966 then put deployed v2'\n",

@@ -11,7 +11,7 @@ struct reader {
     struct txn_text *text;
     const struct token *at, *end;
     bool hex;
-    int parts, steps; // read so far, and what they would need in a commit
+    int parts; // read so far
 };
 
 __attribute__((format(printf, 3, 4))) static bool
@@ -42,12 +42,11 @@ static const struct token *take_any(struct reader *reader, const char *what, con
     return NULL;
 }
 
-static bool take_name(struct reader *reader, const char *after, const char **name,
-                      uint32_t *length) {
+static bool take_name(struct reader *reader, const char *after, const void **name, size_t *length) {
     const struct token *token = take_any(reader, "A name", after);
     if (!token) return false;
     *name = token->text;
-    *length = (uint32_t)token->length;
+    *length = token->length;
     return (token->length > 0 && token->length <= CONCLAVE_NAME_MAX) ||
            fail(reader, token, "A name has 1 to %d bytes.", CONCLAVE_NAME_MAX);
 }
@@ -60,155 +59,152 @@ static bool take_number(struct reader *reader, const char *after, uint64_t *numb
                 token->text);
 }
 
-static bool take_value(struct reader *reader, const char *after, struct txn_part *part) {
+static bool take_value(struct reader *reader, const char *after, struct conclave_step *step) {
     const struct token *token = take_any(reader, "A value", after);
     if (!token) return false;
     if (token->length > (reader->hex ? 2u : 1u) * CONCLAVE_LARGE_MAX)
         return fail(reader, token, "A value has at most %d bytes.", CONCLAVE_LARGE_MAX);
-    part->value = token->text;
-    part->value_length = (uint32_t)token->length;
-    return !reader->hex ||
-           bytes_of_hex(token->text, token->length, token->text, CONCLAVE_LARGE_MAX,
-                        &part->value_length) ||
-           fail(reader, token,
-                "With --hex, write a value with two hexadecimal digits for each byte.");
+    uint32_t length = (uint32_t)token->length;
+    bool good = !reader->hex ||
+                bytes_of_hex(token->text, token->length, token->text, CONCLAVE_LARGE_MAX, &length);
+    step->value = token->text;
+    step->value_length = length;
+    return good || fail(reader, token,
+                        "With --hex, write a value with two hexadecimal digits for each byte.");
 }
 
-// Reads the keyword of a part, one from `first` to `last`. False: it is none of these.
-static bool take_kind(struct reader *reader, enum txn_kind first, enum txn_kind last,
-                      struct txn_part *part) {
-    static const char *const words[TXN_KINDS] = {
-        "version", "revision", "value", "lock", "leader", "exists",     "missing",  "put",
-        "create",  "replace",  "get",   "del",  "add",    "del-prefix", "del-range"};
-    *part = (struct txn_part){.word = reader->at, .kind = first};
-    while (part->kind <= last && !take_word(reader, words[part->kind])) part->kind++;
-    return part->kind <= last;
+struct keyword {
+    const char *word; // NULL: the end of the list
+    uint8_t kind;
+    uint8_t relation; // or `how`
+    bool is_complete; // only a name follows
+};
+
+// Begins the step. NULL: the word is none of these.
+static const struct keyword *take_keyword(struct reader *reader, const struct keyword *keyword,
+                                          struct conclave_step *step) {
+    while (keyword->word && !take_word(reader, keyword->word)) keyword++;
+    *step = (struct conclave_step){.kind = keyword->kind};
+    step->relation = keyword->relation;
+    return keyword->word ? keyword : NULL;
 }
 
 // ---------------------------------------------------------------- compares
 
-static bool take_relation(struct reader *reader, const char *after,
-                          enum conclave_relation *relation) {
+static bool take_relation(struct reader *reader, const char *after, uint8_t *relation) {
     static const char *const signs[] = {[CONCLAVE_EQUAL] = "=",
                                         [CONCLAVE_NOT_EQUAL] = "!=",
                                         [CONCLAVE_LESS] = "<",
                                         [CONCLAVE_GREATER] = ">"};
     for (unsigned i = 0; i < sizeof signs / sizeof *signs; i++) {
         if (!take_word(reader, signs[i])) continue;
-        *relation = (enum conclave_relation)i;
+        *relation = (uint8_t)i;
         return true;
     }
     return fail(reader, reader->at, "Expected =, !=, < or > after '%s'.", after);
 }
 
-static bool read_compare(struct reader *reader, struct txn_part *part) {
-    if (!take_kind(reader, TXN_VERSION, TXN_MISSING, part)) {
-        return fail(
-            reader, part->word,
-            "Expected a condition: version, revision, value, exists, missing, lock or leader.");
+static bool read_compare(struct reader *reader, struct conclave_step *step) {
+    static const struct keyword keywords[] = {
+        {"version", CONCLAVE_IF_VERSION},
+        {"revision", CONCLAVE_IF_MODIFIED},
+        {"value", CONCLAVE_IF_VALUE},
+        {"exists", CONCLAVE_IF_VERSION, CONCLAVE_GREATER, true},
+        {"missing", CONCLAVE_IF_VERSION, CONCLAVE_EQUAL, true},
+        {"lock", CONCLAVE_IF_LOCK},
+        {"exclusive", CONCLAVE_IF_EXCLUSIVE},
+        {"leader", CONCLAVE_IF_LEADER},
+        {NULL}};
+    const struct keyword *keyword = take_keyword(reader, keywords, step);
+    if (!keyword) {
+        return fail(reader, reader->at,
+                    "Expected a condition: version, revision, value, exists, missing, lock, "
+                    "exclusive or leader.");
     }
-    if (!take_name(reader, part->word->text, &part->name, &part->name_length)) return false;
-    if (part->kind == TXN_EXISTS || part->kind == TXN_MISSING) return true;
+    if (!take_name(reader, keyword->word, &step->name, &step->name_length)) return false;
+    if (keyword->is_complete) return true;
     const struct token *sign = reader->at;
-    if (!take_relation(reader, part->name, &part->relation)) return false;
-    if ((part->kind == TXN_LOCK || part->kind == TXN_LEADER) && part->relation != CONCLAVE_EQUAL)
+    if (!take_relation(reader, step->name, &step->relation)) return false;
+    if (step->kind == CONCLAVE_IF_VALUE) return take_value(reader, sign->text, step);
+    if (step->kind != CONCLAVE_IF_VERSION && step->kind != CONCLAVE_IF_MODIFIED &&
+        step->relation != CONCLAVE_EQUAL)
         return fail(reader, sign, "A token can only be compared with =.");
-    return part->kind == TXN_VALUE ? take_value(reader, sign->text, part)
-                                   : take_number(reader, sign->text, &part->number);
+    return take_number(reader, sign->text, &step->version);
 }
 
 // ---------------------------------------------------------------- actions
 
-static bool read_put(struct reader *reader, struct txn_part *part) {
-    if (!take_value(reader, part->name, part)) return false;
-    if (take_word(reader, "lease")) return take_number(reader, "lease", &part->lease);
+static bool read_put(struct reader *reader, struct conclave_step *step) {
+    if (!take_value(reader, step->name, step)) return false;
+    if (take_word(reader, "lease")) return take_number(reader, "lease", &step->lease);
     if (!take_word(reader, "ttl")) return true;
     const struct token *token = take_any(reader, "A duration", "ttl");
     if (!token) return false;
-    return (duration_of(token->text, &part->ttl_ms) && part->ttl_ms > 0 &&
-            part->ttl_ms <= CONCLAVE_LONG_TTL_MS_MAX) ||
+    return (duration_of(token->text, &step->ttl_ms) && step->ttl_ms > 0 &&
+            step->ttl_ms <= CONCLAVE_LONG_TTL_MS_MAX) ||
            fail(reader, token, "'%s' is not a TTL: write, for example, 500ms, 30s or 1h30m.",
                 token->text);
 }
 
-static bool read_add(struct reader *reader, struct txn_part *part) {
-    const struct token *token = take_any(reader, "A number", part->name);
-    int64_t addend;
+static bool read_add(struct reader *reader, struct conclave_step *step) {
+    const struct token *token = take_any(reader, "A number", step->name);
     if (!token) return false;
-    if (!integer_of(token->text, &addend))
-        return fail(reader, token, "'%s' is not a whole number, or does not fit into 64 bits.",
-                    token->text);
-    part->number = (uint64_t)addend;
-    return true;
+    return integer_of(token->text, &step->addend) ||
+           fail(reader, token, "'%s' is not a whole number, or does not fit into 64 bits.",
+                token->text);
 }
 
-static bool read_action(struct reader *reader, struct txn_part *part) {
-    if (!take_kind(reader, TXN_PUT, TXN_DEL_RANGE, part)) {
-        return fail(reader, part->word, "Expected %sput, create, replace, get, del or add.",
+static bool read_action(struct reader *reader, struct conclave_step *step) {
+    static const struct keyword keywords[] = {
+        {"put", CONCLAVE_DO_PUT},
+        {"create", CONCLAVE_DO_PUT, CONCLAVE_PUT_CREATE},
+        {"replace", CONCLAVE_DO_PUT, CONCLAVE_PUT_REPLACE},
+        {"get", CONCLAVE_DO_GET, .is_complete = true},
+        {"del", CONCLAVE_DO_DELETE, .is_complete = true},
+        {"add", CONCLAVE_DO_ADD},
+        {"del-prefix", CONCLAVE_DO_DELETE_PREFIX, .is_complete = true},
+        {"del-range", CONCLAVE_DO_DELETE_RANGE},
+        {NULL}};
+    const struct keyword *keyword = take_keyword(reader, keywords, step);
+    if (!keyword) {
+        return fail(reader, reader->at, "Expected %sput, create, replace, get, del or add.",
                     reader->parts ? "" : "'if' or an action: ");
     }
-    if (!take_name(reader, part->word->text, &part->name, &part->name_length)) return false;
-    if (part->kind == TXN_ADD) return read_add(reader, part);
-    if (part->kind == TXN_DEL_RANGE)
-        return take_name(reader, part->name, &part->value, &part->value_length);
-    return part->kind > TXN_REPLACE || read_put(reader, part);
+    if (!take_name(reader, keyword->word, &step->name, &step->name_length)) return false;
+    if (keyword->is_complete) return true;
+    if (step->kind == CONCLAVE_DO_DELETE_RANGE)
+        return take_name(reader, step->name, &step->value, &step->value_length);
+    return step->kind == CONCLAVE_DO_ADD ? read_add(reader, step) : read_put(reader, step);
 }
 
-// ---------------------------------------------------------------- parts
-
-bool txn_add_part(struct conclave_txn *txn, const struct txn_part *part) {
-    const char *name = part->name;
-    if (strlen(name) != part->name_length || part->ttl_ms || part->kind >= TXN_DEL_PREFIX)
-        return false;
-    const struct conclave_put_options options = {
-        .how = part->kind == TXN_CREATE    ? CONCLAVE_PUT_CREATE
-               : part->kind == TXN_REPLACE ? CONCLAVE_PUT_REPLACE
-                                           : CONCLAVE_PUT_ANY,
-        .lease = part->lease};
-    if (part->kind == TXN_VERSION || part->kind == TXN_MISSING)
-        conclave_txn_if_version(txn, name, part->relation, part->number);
-    if (part->kind == TXN_EXISTS) conclave_txn_if_version(txn, name, CONCLAVE_GREATER, 0);
-    if (part->kind == TXN_REVISION)
-        conclave_txn_if_revision(txn, name, part->relation, part->number);
-    if (part->kind == TXN_VALUE)
-        conclave_txn_if_value(txn, name, part->relation, part->value, part->value_length);
-    if (part->kind == TXN_LOCK) conclave_txn_if_lock(txn, name, part->number);
-    if (part->kind == TXN_LEADER) conclave_txn_if_leader(txn, name, part->number);
-    if (part->kind >= TXN_PUT && part->kind <= TXN_REPLACE)
-        conclave_txn_put(txn, name, part->value, part->value_length, &options);
-    if (part->kind == TXN_GET) conclave_txn_get(txn, name);
-    if (part->kind == TXN_DEL) conclave_txn_delete(txn, name);
-    if (part->kind == TXN_ADD) conclave_txn_add(txn, name, (int64_t)part->number);
-    return txn->status == CONCLAVE_OK;
-}
-
-size_t txn_part_shared_length(const struct txn_part *part) {
-    if (part->kind != TXN_DEL_RANGE) return part->name_length;
-    const uint8_t *from = (const uint8_t *)part->name, *to = (const uint8_t *)part->value;
+size_t txn_shared_length(const struct conclave_step *step) {
+    if (step->kind != CONCLAVE_DO_DELETE_RANGE) return step->name_length;
+    const uint8_t *from = step->name, *to = step->value;
     size_t length = 0;
-    while (length < part->name_length && length < part->value_length && from[length] == to[length])
+    while (length < step->name_length && length < step->value_length && from[length] == to[length])
         length++;
     // From "ab" up to "ac" are the names that begin with "ab".
-    return length + (length < part->name_length && length + 1 == part->value_length &&
+    return length + (length < step->name_length && length + 1 == step->value_length &&
                      from[length] + 1 == to[length]);
 }
 
 // ---------------------------------------------------------------- the whole
 
-static bool read_part(struct reader *reader, bool (*read)(struct reader *, struct txn_part *),
+static bool read_part(struct reader *reader, bool (*read)(struct reader *, struct conclave_step *),
                       int *count) {
     struct txn_text *text = reader->text;
-    struct txn_part part;
-    if (!read(reader, &part)) return false;
-    reader->steps += part.kind == TXN_CREATE || part.kind == TXN_REPLACE ? 2 : 1;
-    if (reader->steps > CONCLAVE_STEPS_MAX)
-        return fail(reader, part.word,
+    const struct token *word = reader->at;
+    struct conclave_step step;
+    if (!read(reader, &step)) return false;
+    if (reader->parts == CONCLAVE_STEPS_MAX)
+        return fail(reader, word,
                     "The transaction is too long from here on: it can have at most %d conditions "
-                    "and actions. Create and replace count twice.",
+                    "and actions.",
                     CONCLAVE_STEPS_MAX);
-    text->parts[reader->parts++] = part;
+    if (count == &text->else_count) step.flags = CONCLAVE_STEP_ELSE;
+    text->words[reader->parts] = word;
+    text->steps[reader->parts++] = step;
     ++*count;
-    if (!txn_add_part(&text->txn, &part)) text->is_long = true;
     return true;
 }
 
@@ -228,19 +224,6 @@ static bool read_conditions(struct reader *reader) {
            fail(reader, reader->at, "Expected 'and' or 'then' after a condition.");
 }
 
-static bool fits_commit(struct reader *reader) {
-    const struct txn_text *text = reader->text;
-    for (int i = text->condition_count; i < reader->parts; i++) {
-        const struct txn_part *part = &text->parts[i];
-        if (part->kind != TXN_GET && part->kind != TXN_ADD && i < reader->parts - text->else_count)
-            continue;
-        return fail(reader, part->word,
-                    "A transaction with get, add or else can have at most 32 conditions and "
-                    "actions, about 1000 bytes, and no ttl, range or zero byte in a name.");
-    }
-    return true;
-}
-
 bool txn_text_read(struct txn_text *text, const struct tokens *tokens, bool hex) {
     memset(text, 0, sizeof *text);
     struct reader reader = {.text = text, .at = tokens->list, .end = tokens->list, .hex = hex};
@@ -248,14 +231,11 @@ bool txn_text_read(struct txn_text *text, const struct tokens *tokens, bool hex)
     if (take_word(&reader, "if") && !read_conditions(&reader)) return false;
     (void)take_word(&reader, "then");
     if (!read_actions(&reader, &text->then_count)) return false;
-    if (take_word(&reader, "else")) {
-        conclave_txn_else(&text->txn);
-        if (!read_actions(&reader, &text->else_count)) return false;
-    }
+    if (take_word(&reader, "else") && !read_actions(&reader, &text->else_count)) return false;
     if (reader.at < reader.end)
         return fail(&reader, reader.at, "A transaction can have only one 'else'.");
     if (reader.parts == 0)
         return fail(&reader, reader.at,
                     "The transaction has no conditions and no actions: see conclave txn --help.");
-    return !text->is_long || fits_commit(&reader);
+    return true;
 }

@@ -174,18 +174,15 @@ static int wait_for_events(struct watch *watch) {
 
 static enum conclave_status open_key_watch(struct watch *watch, const struct conclave_watch *wanted,
                                            uint64_t *id) {
-    static char buffer[CONCLAVE_BUFFER_BYTES];
-    const struct conclave_key_watch keys = {.name = watch->name.bytes,
-                                            .name_length = watch->name.length,
-                                            .prefix = wanted->prefix,
-                                            .present = watch->present,
-                                            .from = wanted->from,
-                                            .buffer = buffer,
-                                            .buffer_bytes = sizeof buffer,
-                                            .on_event = wanted->on_event,
-                                            .on_end = wanted->on_end,
-                                            .context = watch};
-    return conclave_key_watch_open(watch->cli->handle, &keys, id);
+    const struct conclave_keys_watch_options keys = {.name = watch->name.bytes,
+                                                     .name_length = watch->name.length,
+                                                     .prefix = wanted->prefix,
+                                                     .present = watch->present,
+                                                     .from = wanted->from,
+                                                     .on_event = wanted->on_event,
+                                                     .on_end = wanted->on_end,
+                                                     .context = watch};
+    return conclave_keys_watch(watch->cli->handle, &keys, id);
 }
 
 static int follow_watch(struct watch *watch, const struct conclave_watch *wanted) {

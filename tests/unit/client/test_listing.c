@@ -37,14 +37,22 @@ int conclave_timeout_ms(const conclave_t *c) {
     return 0;
 }
 
-enum conclave_status conclave_call(conclave_t *c, const struct conclave_request *request,
-                                   conclave_done_fn done, void *context) {
+enum conclave_status conclave_keys_list_start(conclave_t *c,
+                                              const struct conclave_list_options *options,
+                                              conclave_done_fn done, void *context) {
     if (c->open_count == OPERATIONS) return CONCLAVE_LIMIT;
     struct question *question = &c->open[c->open_count++];
     *question = (struct question){.done = done, .context = context};
-    assert_in_range(request->value_length, 0, CONCLAVE_NAME_MAX);
-    memcpy(question->after, request->value, request->value_length);
+    assert_in_range(options->after_length, 0, CONCLAVE_NAME_MAX);
+    memcpy(question->after, options->after, options->after_length);
     return CONCLAVE_OK;
+}
+
+enum conclave_status conclave_decisions_start(conclave_t *c, const char *prefix, const char *after,
+                                              uint32_t max, bool names_only, conclave_done_fn done,
+                                              void *context) {
+    const struct conclave_list_options options = {.after = after, .after_length = strlen(after)};
+    return conclave_keys_list_start(c, &options, done, context);
 }
 
 static void answer(conclave_t *c, const struct question *question) {
@@ -90,9 +98,12 @@ static void store_tree(char *name, size_t length, uint32_t depth) {
 }
 
 static void expect_keys(uint64_t limit) {
+    bool decisions = fake.random % 2;
     struct listing listing;
     assert_int_equal(
-        listing_read(&fake, &(struct listing_options){.prefix = "", .limit = limit}, &listing),
+        listing_read(
+            &fake, &(struct listing_options){.prefix = "", .decisions = decisions, .limit = limit},
+            &listing),
         CONCLAVE_OK);
     uint32_t at = 0;
     for (const struct listing_page *page = listing.pages; page; page = page->next) {

@@ -162,17 +162,18 @@ static void each_form_of_a_transaction_is_read(void **state) {
         {"if lock l = 5 and leader e = 6 and exists a and missing b then del a else get a get b", 4,
          1, 2},
         {"if exists then then get else else add if -5", 1, 1, 1},
+        {"if exclusive l = 5 then put exclusive 1", 1, 1, 0},
         {"create a 1 and replace b 2", 0, 2, 0},
     };
     for (size_t i = 0; i < sizeof good / sizeof *good; i++) {
         struct txn_text txn;
         int column;
         assert_true(reads(good[i].text, &txn, &column));
-        assert_int_equal(txn.txn.compares, good[i].compares);
+        assert_int_equal(txn.condition_count, good[i].compares);
         assert_int_equal(txn.then_count, good[i].thens);
-        assert_int_equal(txn.txn.thens, good[i].thens);
         assert_int_equal(txn.else_count, good[i].elses);
-        assert_int_equal(txn.txn.elses, good[i].elses);
+        for (int k = 0; k < good[i].compares + good[i].thens + good[i].elses; k++)
+            assert_int_equal(txn.steps[k].flags != 0, k >= good[i].compares + good[i].thens);
     }
 }
 
@@ -187,6 +188,7 @@ static void errors_in_a_transaction_name_the_place(void **state) {
                {"if version a then", 14},
                {"if version a = b then", 16},
                {"if lock a > 5 then", 11},
+               {"if exclusive a != 5 then", 16},
                {"if exists a get b", 13},
                {"put a", 0},
                {"put '' b", 5},
