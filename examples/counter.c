@@ -4,7 +4,7 @@
 //
 // The program reserves ten numbers at a time, so nine out of ten cost no packet. If a process dies
 // or an answer is lost, the numbers have a gap. To avoid gaps, increment the counter and write the
-// numbered item in one transaction (conclave_txn_add() and conclave_txn_put()).
+// numbered item in one transaction (conclave_transact()).
 #include <conclave.h>
 #include <inttypes.h>
 #include <stdio.h>

@@ -39,28 +39,27 @@ static enum conclave_status join(conclave_t *c, const char *me, uint64_t *lease)
 }
 
 static bool print_members(conclave_t *c) {
-    struct conclave_key keys[CONCLAVE_LIST_MAX]; // only the first ones of a larger group
-    char room[CONCLAVE_ROOM_BYTES];
-    uint32_t listed = 0;
-    if (conclave_range(c, "web/", "", true, keys, CONCLAVE_LIST_MAX, room, sizeof room, &listed,
-                       NULL) != CONCLAVE_OK)
-        return false;
-    fprintf(stderr, "here are");
-    for (uint32_t i = 0; i < listed; i++) fprintf(stderr, " %s", keys[i].name + strlen("web/"));
-    fprintf(stderr, "\n");
-    return true;
+    const struct conclave_list_options options = {CONCLAVE_NAMED("web/"),
+                                                  .flags = CONCLAVE_READ_NO_VALUES};
+    const struct conclave_result *page; // only the first ones of a larger group
+    enum conclave_status status = conclave_keys_list(c, &options, &page);
+    if (status == CONCLAVE_OK) {
+        fprintf(stderr, "here are");
+        for (uint32_t i = 0; i < page->listed; i++)
+            fprintf(stderr, " %s", page->entries[i].name + strlen("web/"));
+        fprintf(stderr, "\n");
+    }
+    conclave_free(page);
+    return status == CONCLAVE_OK;
 }
 
 int main(int argc, char **argv) {
     char error[CONCLAVE_ERROR_BYTES];
     struct conclave_options options = {.endpoints = getenv("CONCLAVE_ENDPOINTS")};
     struct group group = {0};
-    struct conclave_watch watch = {.space = CONCLAVE_SPACE_KEY,
-                                   .name = "web/",
-                                   .prefix = true,
-                                   .on_event = on_event,
-                                   .on_end = on_end,
-                                   .context = &group};
+    struct conclave_keys_watch_options watch = {CONCLAVE_NAMED("web/"), .prefix = true,
+                                                .on_event = on_event, .on_end = on_end,
+                                                .context = &group};
     uint64_t lease = 0;
     conclave_t *c = NULL;
     if (conclave_open(&options, &c, error) != CONCLAVE_OK) return fprintf(stderr, "%s\n", error), 1;
@@ -73,7 +72,7 @@ int main(int argc, char **argv) {
             if (status != CONCLAVE_OK) continue; // try again in the next round
         }
         if (!group.watched) {
-            group.watched = group.changed = conclave_watch_open(c, &watch, NULL) == CONCLAVE_OK;
+            group.watched = group.changed = conclave_keys_watch(c, &watch, NULL) == CONCLAVE_OK;
         }
         if (group.changed) group.changed = !print_members(c);
     }

@@ -16,20 +16,23 @@
 
 #define PARTITIONS 8
 
-// Finds our index in the list of members, of which it reads the first 48, and the number of
-// members.
+// Finds our index in the first page of the list of members, and the number of members.
+// CONCLAVE_NOT_FOUND: our lease has ended.
 static enum conclave_status find_place(conclave_t *c, const char *me, uint32_t *place,
                                        uint64_t *members) {
-    struct conclave_key keys[CONCLAVE_LIST_MAX];
-    char room[CONCLAVE_ROOM_BYTES];
-    uint32_t listed = 0;
-    enum conclave_status status = conclave_range(c, "resizers/", "", true, keys, CONCLAVE_LIST_MAX,
-                                                 room, sizeof room, &listed, members);
-    if (status != CONCLAVE_OK) return status;
-    for (*place = 0; *place < listed; ++*place) {
-        if (strcmp(keys[*place].name + strlen("resizers/"), me) == 0) return CONCLAVE_OK;
+    const struct conclave_list_options options = {CONCLAVE_NAMED("resizers/"),
+                                                  .flags = CONCLAVE_READ_NO_VALUES};
+    const struct conclave_result *page;
+    enum conclave_status status = conclave_keys_list(c, &options, &page);
+    if (status == CONCLAVE_OK) {
+        *members = page->count;
+        for (*place = 0; *place < page->listed; ++*place) {
+            if (strcmp(page->entries[*place].name + strlen("resizers/"), me) == 0) break;
+        }
+        if (*place == page->listed) status = CONCLAVE_NOT_FOUND;
     }
-    return CONCLAVE_NOT_FOUND; // our lease has ended
+    conclave_free(page);
+    return status;
 }
 
 // Releases partitions that now belong to others, and acquires ours. CONCLAVE_QUEUED: another

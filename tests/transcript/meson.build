@@ -11,7 +11,7 @@ test('transcript_upgrade', transcript_runner, args: [conclave_cli, files('upgrad
 # Runs the examples of the manual.
 test('transcript_manual', transcript_runner, args: [conclave_cli, files('../../docs/cli.md')],
   suite: 'transcript', timeout: 180, priority: 5)
-test('transcript_large_values', transcript_runner, args: [conclave_cli, files('../../docs/large-values.md')],
+test('transcript_keys_guide', transcript_runner, args: [conclave_cli, files('../../docs/keys.md')],
   suite: 'transcript', timeout: 180, priority: 5)
 # The daemon by itself.
 test('transcript_conclaved', transcript_runner, args: [conclaved, files('conclaved.txt')],
