@@ -15,6 +15,9 @@ pre-shared) cluster_secure "$OLD" --pre-shared; CLIENTS=([old-key]=$OLD [new-key
 *) die "the variant is certificates or pre-shared, not '$2'" ;;
 esac
 
+# Later releases turn pre-shared keys off in a cluster with certificates.
+sed -i 's/^pre_shared = off/pre_shared = on/' "$keys"/node-*/node.ini
+
 admit() { # BUILD NAME: makes credentials with this build. A name that ends with -key gets a pre-shared key
     local kind=()
     [[ $2 != *-key ]] || kind=(--pre-shared)
