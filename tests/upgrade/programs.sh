@@ -8,6 +8,10 @@ build=$(cd "$1" && pwd)
 cd "$(dirname "$0")/../.." || exit 1
 old=$build/released/$RELEASED.library
 suites=(live call recipes follower handles fork threads program large kept)
+# These expect faults: that conclave_lock_held() waits for another thread's callback, and that a watch cannot read a
+# large value that has just been replaced.
+declare -A outdated=([program]=a_call_waits_for_a_running_callback
+    [large]=several_large_values_of_one_revision_stay_in_order)
 
 # abidiff needs the debug information that released_build leaves out.
 build_released_library() {
@@ -38,8 +42,7 @@ run_released_tests() { # INCLUDE LIBRARIES
     export LD_LIBRARY_PATH=$build/client
     [[ $(ldd "$program") == *"=> $build/client/libconclave.so"* ]] || die "they would not use this library"
     for suite in "${suites[@]}"; do
-        # That test expects conclave_lock_held() to wait for another thread's callback, which was a fault.
-        TEST_SKIP=a_call_waits_for_a_running_callback "$program" "client_$suite" "$build/client/conclave" ||
+        TEST_SKIP=${outdated[$suite]:-none} "$program" "client_$suite" "$build/client/conclave" ||
             die "client_$suite has failed"
     done
 }
