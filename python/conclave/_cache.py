@@ -14,7 +14,7 @@ import time
 import weakref
 from typing import AsyncIterator, Callable, NamedTuple, Optional
 
-from . import _commits, _native, _reading, txn
+from . import _native, _reading, _transactions, txn
 from ._connection import LEASES_MAX, Link, Turns
 from ._errors import Busy, Error
 from ._grants import Terms, Token
@@ -154,4 +154,4 @@ async def put_cached(link: Link, name: str, value: Value | None, *, wait: float 
     deadline = deadline_of("wait", wait)
     async with _turn(_Cache.of(link, name, ttl).writers.setdefault(name, Turns(1)), name, deadline):
         async with _locked(link, name, _native.EXCLUSIVE, _left(wait, deadline), ttl) as token:
-            return (await _commits.commit(link, [token], [action])).revision
+            return (await _transactions.commit(link, [token], [action])).revision

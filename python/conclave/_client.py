@@ -6,7 +6,7 @@ import inspect
 import time
 from typing import TYPE_CHECKING, Any, Callable, Coroutine, Generic, Optional, TypeVar
 
-from . import _cache, _claims, _commits, _connection, _grants, _keys, _leases, _reading, _recipes, _transactions
+from . import _cache, _claims, _connection, _grants, _keys, _leases, _reading, _recipes, _transactions
 from ._base import BaseClient, documented_as
 from ._connection import Link
 from ._events import Events, Leaders, Stream
@@ -112,8 +112,8 @@ class Client(BaseClient[Hold[Token], Hold[Lease]]):
     put = _blocking(_keys.put)
     put_sequential = _blocking(_keys.put_sequential)
     delete = _blocking(_keys.delete)
-    delete_prefix = _blocking(_commits.delete_prefix)
-    delete_range = _blocking(_commits.delete_range)
+    delete_prefix = _blocking(_transactions.delete_prefix)
+    delete_range = _blocking(_transactions.delete_range)
     add = _blocking(_keys.add)
     raise_to = _blocking(_keys.raise_to)
     count = _blocking(_keys.count)
@@ -123,7 +123,7 @@ class Client(BaseClient[Hold[Token], Hold[Lease]]):
     forget = _blocking(_keys.forget)
 
     transaction = _blocking(_transactions.transaction)
-    commit = _blocking(_commits.commit)
+    commit = _blocking(_transactions.commit)
 
     holders = _blocking(_claims.holders)
     waiters = _blocking(_claims.waiters)

@@ -276,8 +276,7 @@ class Link:
         """Calls a function of the library that ends in _start. Statuses other than OK become exceptions."""
         pending = Operation()
 
-        # The library may use the arguments until the end, even if the caller is cancelled.
-        def finish(answer: Answer, _kept: object = arguments) -> None:
+        def finish(answer: Answer) -> None:
             worker.unregister(context)
             if answer.read_at:
                 self._answered = time.monotonic()
@@ -347,24 +346,6 @@ class Link:
 
     async def change(self, function: Any, name: bytes, *arguments: Any) -> Answer:
         return await self.request(function, name, name, *arguments)
-
-    async def ask(
-        self,
-        operation: int,
-        name: bytes,
-        value: bytes = b"",
-        *,
-        mode: int = 0,
-        group: int | None = None,
-        began: float | None = None,
-        **numbers: int,
-    ) -> Answer:
-        """An operation on keys. numbers: further fields of _native.Request."""
-        texts = {"name": name, "name_length": len(name), "value": value, "value_length": len(value)}
-        request = _native.Request(operation=operation, mode=mode | _native.ANY_BYTES, **texts, **numbers)
-        where: bytes | int = name if group is None else group
-        reads = operation in (_native.OP_GET, _native.OP_RANGE)
-        return await self.request(_native.call, where, ctypes.byref(request), reads=reads, began=began)
 
     async def within(self, wait: float | None, work: Callable[[], Coroutine[Any, Any, T]]) -> T:
         """Runs a coroutine that waits for `wait` seconds, and cancels it if a silent cluster keeps it longer."""

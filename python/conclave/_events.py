@@ -5,7 +5,6 @@ import collections
 import contextlib
 import ctypes
 import functools
-import mmap
 import os
 from typing import Callable, Generic, Optional, get_args
 
@@ -14,7 +13,7 @@ from ._claims import leader_of
 from ._connection import Link
 from ._errors import Compacted, Error, NotFound, Unavailable, error_of, invalid
 from ._native import Answer
-from ._values import LARGE_BYTES_MAX, VALUE_BYTES_MAX, Event, Leader, LeaseId, Name, Space
+from ._values import VALUE_BYTES_MAX, Event, Leader, LeaseId, Name, Space
 from ._values import choice, decode_text, encode_name, encode_text, in_range
 from ._worker import Pending, T, Task, until, worker
 
@@ -40,26 +39,19 @@ class Subscription:
         values: bool = False,
     ) -> None:
         self.group = link.group_of_prefix(name) if prefix else link.group_of(name)
-        self._link, self._id, self._receive = link, ctypes.c_uint64(), receive
-        self._context = worker.register(self._deliver)  # which keeps the buffer alive
+        self._link, self._id, self._context = link, ctypes.c_uint64(), worker.register(receive)
         common = {"on_event": _native.ON_EVENT, "on_end": _native.ON_END, "context": self._context}
         options: _native.Sized
         if space != "key":
             options = _native.WatchOptions(space=get_args(Space).index(space), name=name, **common)
         else:
-            options = _native.KeyWatchOptions(name=name, name_length=len(name), **common)
-        if space == "key" and values:
-            self._buffer = mmap.mmap(-1, LARGE_BYTES_MAX + 1, mmap.MAP_PRIVATE)  # takes memory only once it is used
-            options.buffer = ctypes.addressof(ctypes.c_char.from_buffer(self._buffer))
-            options.buffer_bytes = len(self._buffer)
+            flags = 0 if values else _native.NO_LARGE
+            options = _native.KeysWatchOptions(name=name, name_length=len(name), flags=flags, **common)
         options.prefix, options.start = prefix, start
-        function = _native.key_watch_open if space == "key" else _native.watch_open
+        function = _native.keys_watch if space == "key" else _native.watch_open
         if status := link.call(function, self.group, ctypes.byref(options), ctypes.byref(self._id)):
             worker.unregister(self._context)
             raise error_of(status)
-
-    def _deliver(self, answer: Answer) -> None:
-        self._receive(answer)
 
     def close(self) -> None:
         worker.unregister(self._context)
@@ -189,10 +181,14 @@ class Events(Stream[Event]):
         self._subscribe(await self._read_present(link) + 1 if self._present else self._start)
 
     async def _read_present(self, link: Link) -> int:
-        """Returns the revision of the read. Keys that have changed since then are left to the watch."""
+        """Returns the revision of the read. Keys that have changed since then are left to the watch.
+
+        The library could list them too, but watch() returns only when that is done.
+        """
         group = link.group_of_prefix(self._name) if self._prefix else link.group_of(self._name)
-        mode, what = (0, "put") if self._space == "key" else (_native.RANGE_DECISIONS, "decided")
-        keys = await _reading.list_group(link, mode, group, self._name, b"", None if self._prefix else 1)
+        what = "put" if self._space == "key" else "decided"
+        query = _reading.Query(self._name, limit=None if self._prefix else 1, of_decisions=what == "decided")
+        keys = await _reading.list_group(link, group, query)
         revision = keys.revision or 0
         for key in keys:
             if key.revision <= revision and (self._prefix or key.name == decode_text(self._name)):

@@ -265,9 +265,14 @@ class Grant(Lease):
             self.token, self.kind, self.wanted = token, _native.EXCLUSIVE, False
         return self.token
 
-    def fence(self, token: int) -> int:
-        """The number that a write of the running task compares, for a token of this grant."""
-        return token
+    def use_for(self, link: Link, name: bytes, token: int) -> _native.Grant | None:
+        """What the library takes as a fence. It would not say which of several names is refused."""
+        is_own = link is self._link and not self._ending
+        return self._use if is_own and (self.names, self.present_token()) == ([name], token) else None
+
+    def lend(self) -> bool:
+        """Lets a write of the running task compare the token as a number. False: this use has ended."""
+        return not self._ending or self._detached
 
     # Notices.
 

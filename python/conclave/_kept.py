@@ -104,14 +104,14 @@ class KeptGrant(Grant):
         users = [user for keeper in self._link.keepers.values() for user in keeper.users if user.alive]
         return not self.alive and any((user.name, user.token) == (self.name, self.token) for user in users)
 
-    def fence(self, token: int) -> int:
-        """The library follows the writes that it has got. This one may wait for a turn, or use another client."""
-        if self._ending:
-            return _native.VOID_TOKEN
+    def lend(self) -> bool:
+        """The library follows only the writes of its own handle, and this one belongs to another client."""
+        if self._ending or self._lost:
+            return False
         if write := worker.running:
             self._open_writes += 1
             write.then(functools.partial(self._written, write))
-        return token
+        return True
 
     def _written(self, write: Task[Any]) -> None:
         self._open_writes -= not isinstance(write.error, (Cancelled, UnknownOutcome))

@@ -1,34 +1,37 @@
 """Changes of keys, counters and decisions. These coroutines become methods of the clients."""
 from __future__ import annotations
 
+import ctypes
 import re
 
-from . import _commits, _native, _reading, txn
+from . import _native, _reading, _steps, txn
 from ._connection import Link
-from ._errors import InvalidArgument, LockLost, Mismatch, NotFound, Unavailable, UnknownOutcome, invalid
-from ._grants import AnyLease, grant_of, lease_for, plain_numbers_explained
+from ._errors import LockLost, Mismatch, NotFound, Unavailable, UnknownOutcome, invalid
+from ._grants import AnyLease, lease_for, plain_numbers_explained
 from ._native import Answer
-from ._transactions import Fence, check_fences, fenced, put_mode
-from ._values import LARGE_BYTES_MAX, OMITTED, VALUE_BYTES_MAX, Decision, Name, Omitted, Value, Written
+from ._steps import Fence, Step
+from ._transactions import demand, result_of
+from ._values import LARGE_BYTES_MAX, OMITTED, Decision, Name, Omitted, Value, Written
 from ._values import decode_text, encode_name, encode_text, encode_value, given, in_int64, in_range
 
 
-async def _put(link: Link, name: bytes, data: bytes, how: int, version: int, lease: AnyLease | None) -> Answer:
+async def _write(
+    link: Link, name: bytes, data: bytes | None, fences: list[Step], lease: AnyLease | None = None, **fields: int
+) -> Answer:
+    """data: None deletes the key. fields: of _native.WriteOptions."""
     began = await link.connect()
-    number = lease_for(link, lease, name)
-    with plain_numbers_explained(lease):
-        return await link.ask(_native.OP_PUT, name, data, mode=how, began=began, version=version, lease=number)
-
-
-async def _put_fenced(link: Link, fence: Fence | None, action: txn.Action, if_version: int | None) -> Written:
-    if b"\0" not in encode_name(action.name):
-        try:
-            result = await fenced(link, fence, action, if_version)
-            return Written(result.version, result.revision)
-        except InvalidArgument as error:
-            if error.status != "too_large":
-                raise
-    return await _commits.put(link, fence, action, if_version)
+    options = _native.WriteOptions(lease=lease_for(link, lease, name), **fields)
+    if fences:
+        _steps.group_of(link, [*fences, Step(_native.DO_PUT, name)])
+        options.fences, options.fence_count = _steps.native(fences), len(fences)
+    function, value = (_native.key_delete, ()) if data is None else (_native.key_put, (data, len(data)))
+    try:
+        with plain_numbers_explained(lease):
+            return await link.request(function, name, name, len(name), *value, ctypes.byref(options), began=began)
+    except LockLost as error:
+        if error.status == "stale_token":
+            raise _steps.refusal(fences[error._answer.step]) from None
+        raise
 
 
 async def put(
@@ -51,27 +54,24 @@ async def put(
     ttl: delete the key after this time, unless it is written again.
     """
     encoded, data = encode_name(name), encode_value(value, LARGE_BYTES_MAX)
-    fence = given("if_token", if_token)
+    fences = _steps.fences(link, given("if_token", if_token), lease)
     if if_version is not None:
         if if_exists not in (None, in_range("if_version", if_version, 0) != 0):
             raise invalid("if_version and if_exists contradict each other.")
         if_exists = None if if_version else False
-    needs_commit = ttl is not None or len(data) > VALUE_BYTES_MAX
-    if needs_commit or fence is not None or grant_of(lease):
-        action = txn.Action("put", name, data, lease=lease, if_exists=if_exists, ttl=ttl)
-        return await (_commits.put if needs_commit else _put_fenced)(link, fence, action, if_version or None)
-    answer = await _put(link, encoded, data, put_mode(if_exists), if_version or 0, lease)
+    how, ttl_ms = _steps.put_mode(if_exists), _steps.ttl_ms(ttl, lease)
+    answer = await _write(link, encoded, data, fences, lease, how=how, version=if_version or 0, ttl_ms=ttl_ms)
     return Written(answer.version, answer.revision)
 
 
 async def put_sequential(link: Link, prefix: Name, value: Value, *, lease: AnyLease | Omitted = OMITTED) -> str:
     """Creates a key whose name ends with a rising number, so that such names sort by age. Returns the name."""
-    start = encode_name(prefix)
-    answer = await _put(link, start, encode_value(value), _native.PUT_SEQUENTIAL, 0, given("lease", lease))
+    start, under = encode_name(prefix), given("lease", lease)
+    answer = await _write(link, start, encode_value(value), [], under, how=_native.PUT_SEQUENTIAL)
     name = b"%s%020d" % (start, answer.revision)
-    if grant := grant_of(lease):  # no transaction can create such a key, but it replaces nothing
+    if fences := _steps.fences(link, None, under):  # such a put takes no fence, but it replaces nothing
         try:
-            await check_fences(link, [grant])
+            await demand(link, fences, [])
         except LockLost:
             await delete(link, name)
             raise
@@ -83,28 +83,33 @@ async def put_sequential(link: Link, prefix: Name, value: Value, *, lease: AnyLe
 async def delete(link: Link, name: Name, *, if_version: int | None = None, if_token: Fence | Omitted = OMITTED) -> bool:
     """Deletes a key. False: it did not exist. The conditions are as for put()."""
     version = 0 if if_version is None else in_range("if_version", if_version, 1)
-    encoded, fence = encode_name(name), given("if_token", if_token)
     try:
-        if fence is None:
-            await link.ask(_native.OP_DELETE, encoded, version=version)
-            return True
-        if b"\0" in encoded:
-            return (await _commits.commit_one(link, fence, txn.delete(name), if_version)).changed > 0
-        return (await fenced(link, fence, txn.delete(name), if_version)).found
+        await _write(link, encode_name(name), None, _steps.fences(link, given("if_token", if_token)), version=version)
+        return True
     except NotFound:
         return False
 
 
+async def _calculate(link: Link, operation: int, name: Name, number: int) -> int:
+    """The library's own functions for these operations take no name with a zero byte."""
+    encoded = encode_name(name)
+    request = _native.Request(
+        operation=operation, mode=_native.ANY_BYTES, name=encoded, name_length=len(encoded), number=number
+    )
+    return (await link.request(_native.call, encoded, ctypes.byref(request))).sum
+
+
 async def add(link: Link, name: Name, number: int = 1, *, if_token: Fence | Omitted = OMITTED) -> int:
     """Adds to a counter, and returns the sum."""
-    if (fence := given("if_token", if_token)) is not None:
-        return (await fenced(link, fence, txn.add(name, number))).sum
-    return _native.signed((await link.ask(_native.OP_ADD, encode_name(name), number=in_int64("number", number))).sum)
+    if fences := _steps.fences(link, given("if_token", if_token)):
+        action = txn.add(name, number)
+        return result_of(action, (await demand(link, fences, [action])).items[0]).sum
+    return await _calculate(link, _native.OP_ADD, name, in_int64("number", number))
 
 
 async def raise_to(link: Link, name: Name, least: int) -> int:
     """Sets a counter to `least`, unless it is higher already. Returns its number."""
-    return _native.signed((await link.ask(_native.OP_RAISE, encode_name(name), number=in_int64("least", least))).sum)
+    return await _calculate(link, _native.OP_RAISE, name, in_int64("least", least))
 
 
 async def count(link: Link, name: Name) -> int | None:

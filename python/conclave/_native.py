@@ -12,16 +12,18 @@ library = ctypes.CDLL(_PATH)
 FOREVER = 2**64 - 1
 ERROR_BYTES = 256
 ALL_MAX = 16
-NOT_HOLDER, FORCED, LIMIT = 6, 24, 66  # statuses
+NOT_HOLDER, NOT_FOUND, FORCED, LIMIT = 6, 21, 24, 66  # statuses
 EXCLUSIVE, SHARED, PERMIT, LEADERSHIP = range(4)
 VOID_TOKEN = 1  # no grant has it
 KEEPALIVE_MAX = 128
 PUT_ANY, PUT_CREATE, PUT_REPLACE, PUT_SEQUENTIAL = range(4)
-OP_PUT, OP_DELETE, OP_ADD, OP_RAISE, OP_GET, OP_RANGE = 13, 14, 15, 20, 70, 71
-RANGE_NAMES, RANGE_DECISIONS, ANY_BYTES = 1, 2, 0x8000  # in the mode of a request
-SPACE_KEY = 2
+OP_ADD, OP_RAISE = 15, 20
+ANY_BYTES = 0x8000  # in the mode of a request
+NO_VALUES, NO_LARGE, DEADLINE = 1, 2, 4  # flags for reading
 IF_MODIFIED, IF_VERSION, IF_RANGE, IF_LOCK, IF_LEADER, DO_PUT, DO_DELETE, DO_DELETE_RANGE = range(1, 9)
-KEEP_VALUE, KEEP_LEASE = 2, 4
+IF_EXCLUSIVE, IF_VALUE, DO_GET, DO_ADD, IF_GRANT, DO_DELETE_PREFIX = 9, 10, 11, 12, 32, 33
+KEEP_VALUE, KEEP_LEASE, ELSE = 2, 4, 16  # flags of a step
+NO_STEP = 2**32 - 1
 STEPS_MAX = 1024
 TAG_MAX = 15
 
@@ -69,18 +71,14 @@ class GrantOptions(Sized):
     )
 
 
-class PutOptions(Sized):
-    _fields_ = _fields("int how; u64 version lease; size size")
-
-
 class WatchOptions(Sized):
     _fields_ = _fields("int space; text name; bool prefix; u64 start; pointer on_event on_end context; size size")
 
 
-class KeyWatchOptions(Sized):
+class KeysWatchOptions(Sized):
     _fields_ = _fields(
-        "size size; text name; size name_length; u32 prefix present; u64 start; pointer buffer; size buffer_bytes;"
-        "pointer on_event on_end context"
+        "size size; text name; size name_length; u32 prefix present; u64 start; pointer on_event on_end context;"
+        "u32 flags reserved"
     )
 
 
@@ -91,20 +89,23 @@ class Request(Sized):
     )
 
 
-class Scan(Sized):
+class ListOptions(Sized):
     _fields_ = _fields(
-        "size size; text start; size start_length; text end; size end_length; u32 most; u16 after names_only"
+        "size size; text name; size name_length; text end; size end_length; text after; size after_length;"
+        "u32 most flags"
     )
 
 
 class Step(ctypes.Structure):
     _fields_ = _fields(
-        "u8 kind flags tag; text name; size name_length; text value; size value_length; u64 number amount"
+        "u8 kind flags tag relation; text name; size name_length; text value; size value_length; u64 number amount"
     )
 
 
-class Txn(ctypes.Structure):
-    _fields_ = [*_fields("int status; u32 counts length"), ("bytes", c_uint64 * 128)]
+class WriteOptions(Sized):
+    _fields_ = _fields(
+        "size size; u64 version; pointer grant; Step* fences; size fence_count; u64 lease ttl_ms; int how; u32 tag"
+    )
 
 
 # Structs that the library fills in.
@@ -137,16 +138,16 @@ class Entry(ctypes.Structure):
 
 
 class TxnResult(ctypes.Structure):
-    _fields_ = _fields("int status; u64 revision version sum; char* value; u32 value_length")
+    _fields_ = _fields("int status; u64 revision version; i64 sum; char* value; u32 value_length")
 
 
 class Result(ctypes.Structure):
     _fields_ = _fields(
         "int status; text table; u64 lease ttl_ms remaining_ms renewed_low renewed_high token index revision version;"
-        "u64 sum; bool ours succeeded; text name; char* value; u32 value_length listed; u64 count next; Claim* claims;"
+        "i64 sum; bool ours succeeded; text name; char* value; u32 value_length listed; u64 count next; Claim* claims;"
         "Lease* leases; pointer keys; TxnResult* results; pointer counters node traces; u64 round_trip_us;"
         "pointer health; Place* places; Holder* holder; pointer release; Entry* entries; u64 time_ms; Grant grant;"
-        "text reason"
+        "text reason; u32 step more"
     )
 
 
@@ -170,10 +171,6 @@ def _function(name: str, result: Any, *arguments: Any, source: ctypes.CDLL = lib
 
 def _start(name: str, *arguments: Any) -> Any:
     return _function(name, c_int, c_void_p, *arguments, c_void_p, c_void_p)
-
-
-def _part(name: str, *arguments: Any) -> Any:
-    return _function("txn_" + name, None, c_void_p, *arguments)
 
 
 def _of_grant(name: str, result: Any, *arguments: Any) -> Any:
@@ -211,7 +208,7 @@ counter_name = _function("client_counter_name", c_char_p, c_uint32)
 counter = _function("client_counter", c_uint64, c_void_p, c_uint32)
 guard_admit = _function("guard_admit", c_bool, c_void_p, c_uint64)
 watch_open = _function("watch_open_v1", c_int, c_void_p, c_void_p, c_void_p)
-key_watch_open = _function("key_watch_open_v1", c_int, c_void_p, c_void_p, c_void_p)
+keys_watch = _function("keys_watch_v1", c_int, c_void_p, c_void_p, c_void_p)
 watch_close = _function("watch_close", c_int, c_void_p, c_uint64)
 lease_open = _start("lease_open_start_v1", c_void_p)
 lease_close = _start("lease_close_start", c_uint64)
@@ -237,24 +234,16 @@ proclaim = _start("proclaim_start", c_char_p, c_uint64, c_char_p, c_uint32)
 resign = _start("resign_start", c_char_p, c_uint64)
 leader = _start("leader_start", c_char_p)
 call = _start("call_v1", c_void_p)
-commit = _start("commit_start", c_void_p, c_uint32)
-read = _start("read_start", c_char_p, c_size_t, c_void_p, c_size_t)
-scan = _start("scan_start_v1", c_void_p)
+key_get = _start("key_get_start", c_char_p, c_size_t, c_uint32)
+key_put = _start("key_put_start_v1", c_char_p, c_size_t, c_char_p, c_size_t, c_void_p)
+key_delete = _start("key_delete_start_v1", c_char_p, c_size_t, c_void_p)
+keys_list = _start("keys_list_start_v1", c_void_p)
+transact = _start("transact_start", c_void_p, c_size_t)
 cluster_time = _start("time_start")
 decide = _start("decide_start", c_char_p, c_char_p, c_uint32)
 decided = _start("decided_start", c_char_p)
 forget = _start("forget_start", c_char_p, c_uint64)
-txn = _start("txn_start", c_void_p)
-txn_if_version = _part("if_version", c_char_p, c_int, c_uint64)
-txn_if_revision = _part("if_revision", c_char_p, c_int, c_uint64)
-txn_if_value = _part("if_value", c_char_p, c_int, c_char_p, c_uint32)
-txn_if_lock = _part("if_lock", c_char_p, c_uint64)
-txn_if_leader = _part("if_leader", c_char_p, c_uint64)
-txn_get = _part("get", c_char_p)
-txn_put = _part("put_v1", c_char_p, c_char_p, c_uint32, c_void_p)
-txn_delete = _part("delete", c_char_p)
-txn_add = _part("add", c_char_p, c_int64)
-txn_else = _part("else")
+decisions = _start("decisions_start", c_char_p, c_char_p, c_uint32, c_bool)
 
 # For locks, and for elections.
 _KINDS = ("lock", "election")
@@ -286,18 +275,16 @@ class Answer(NamedTuple):
     read_at: int = 0  # `index`
     total: int = 0  # `count`
     next: int = 0
-    sum: int = 0  # see signed()
+    sum: int = 0
     ttl_ms: int = 0
     remaining_ms: int = 0
     renewed: int = 0  # a bit for each lease
     time_ms: int = 0
     reason: bytes | None = None
+    step: int = NO_STEP
+    more: bool = False
     grant: tuple[int, int] = (0, 0)  # its handle and id
     group: int = 0  # set by the receiver
-
-
-def signed(number: int) -> int:
-    return number - 2**64 if number >= 2**63 else number
 
 
 def _value(of: Any) -> bytes:
@@ -314,8 +301,7 @@ def _place(name: bytes, c: Claim, holder: Item | None) -> Item:
 
 
 def _entry(e: Entry) -> Item:
-    name = e.name[: e.name_length]
-    return name, _value(e), e.version, e.modified, e.lease, e.created, e.value_length, e.deadline_ms, e.tag
+    return e.name[: e.name_length], _value(e), e.version, e.modified, e.lease, e.created, e.deadline_ms, e.tag
 
 
 def _items(r: Result) -> list[Item]:
@@ -324,7 +310,7 @@ def _items(r: Result) -> list[Item]:
     if r.entries:
         return list(map(_entry, r.entries[:count]))
     if r.results:
-        return [(b"", _value(a), a.status, a.version, a.revision, a.sum) for a in r.results[:count]]
+        return [(_value(a), a.status, a.version, a.revision, a.sum) for a in r.results[:count]]
     if r.leases:
         return [(e.lease, e.remaining_ms, e.ttl_ms, e.delay_ms, e.claims, e.keys) for e in r.leases[:count]]
     if r.places:
@@ -335,7 +321,7 @@ def _items(r: Result) -> list[Item]:
 def _result(context: int, r: Result) -> Answer:
     grant, renewed = r.grant, r.renewed_high << 64 | r.renewed_low
     first = context, r.status, b"", _value(r), r.revision, r.token, r.lease, r.version, r.ours or r.succeeded
-    rest = r.index, r.count, r.next, r.sum, r.ttl_ms, r.remaining_ms, renewed, r.time_ms, r.reason
+    rest = r.index, r.count, r.next, r.sum, r.ttl_ms, r.remaining_ms, renewed, r.time_ms, r.reason, r.step, r.more
     return Answer(_items(r), *first, *rest, (grant.handle, grant.id))
 
 

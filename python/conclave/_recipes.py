@@ -143,9 +143,8 @@ class _DoubleBarrier:
     async def open_round(self) -> int:
         if not await self.is_complete():
             return 0
-        lease = lease_for(self.link, self.lease, encode_text(self.opening)) or None  # a fenced write tells no revision
         try:
-            opening = (await _keys.put(self.link, self.opening, b"", if_exists=False, lease=lease)).revision
+            opening = (await _keys.put(self.link, self.opening, b"", if_exists=False, lease=self.lease)).revision
         except Conflict as error:
             opening = error._answer.revision
         if not await self.is_complete():

@@ -80,12 +80,12 @@ class Keys(list[Key]):
 
 
 class Written(NamedTuple):
-    version: int  # 0: not known. The write needed a commit, and the key has changed again or may not be read
+    version: int  # rarely 0, which means not known: during an upgrade, or if the cluster is full
     revision: int
 
 
 class Committed(NamedTuple):
-    revision: int  # if no key has changed: of the last change of any key
+    revision: int  # a watch from revision + 1 reports all later changes
     changed: int  # keys
 
 

@@ -11,7 +11,7 @@ from __future__ import annotations
 import functools
 from typing import TYPE_CHECKING, Any, Callable, Coroutine, Generic, Optional, TypeVar
 
-from . import _cache, _claims, _commits, _connection, _grants, _keys, _leases, _reading, _recipes, _transactions
+from . import _cache, _claims, _connection, _grants, _keys, _leases, _reading, _recipes, _transactions
 from ._base import BaseClient, documented_as
 from ._connection import Link
 from ._events import Events, Leaders, Stream
@@ -111,8 +111,8 @@ class Client(BaseClient[AsyncHold[Token], AsyncHold[Lease]]):
     put = _awaiting(_keys.put)
     put_sequential = _awaiting(_keys.put_sequential)
     delete = _awaiting(_keys.delete)
-    delete_prefix = _awaiting(_commits.delete_prefix)
-    delete_range = _awaiting(_commits.delete_range)
+    delete_prefix = _awaiting(_transactions.delete_prefix)
+    delete_range = _awaiting(_transactions.delete_range)
     add = _awaiting(_keys.add)
     raise_to = _awaiting(_keys.raise_to)
     count = _awaiting(_keys.count)
@@ -122,7 +122,7 @@ class Client(BaseClient[AsyncHold[Token], AsyncHold[Lease]]):
     forget = _awaiting(_keys.forget)
 
     transaction = _awaiting(_transactions.transaction)
-    commit = _awaiting(_commits.commit)
+    commit = _awaiting(_transactions.commit)
 
     holders = _awaiting(_claims.holders)
     waiters = _awaiting(_claims.waiters)

@@ -44,7 +44,7 @@ _T = TypeVar("_T", int, Value)
 
 @dataclass(frozen=True)
 class Comparison:
-    what: str  # version, revision, value, lock, leader
+    what: str  # version, revision, value, lock, exclusive, leader
     name: Name
     relation: str  # ==, !=, <, >
     operand: int | Value
@@ -87,9 +87,12 @@ def value(name: Name) -> Field[Value]:
     return Field("value", name)
 
 
-def holds(name: str, token: int) -> Comparison:
-    """True while this token holds the lock. A Token of this process is a comparison by itself."""
-    return Comparison("lock", name, "==", token)
+def holds(name: str, token: int, *, exclusive: bool = False) -> Comparison:
+    """True while this token holds the lock. A Token of this process is a comparison by itself.
+
+    exclusive: it must hold the lock exclusively, which it does not after a downgrade.
+    """
+    return Comparison("exclusive" if exclusive else "lock", name, "==", token)
 
 
 def leads(name: str, token: int) -> Comparison:
@@ -106,7 +109,7 @@ class Unchanged:
 
 
 def unchanged(start: Name, end: Name, *, count: int, revision: int) -> Unchanged:
-    """For commit(): the range has `count` keys, and none is newer than `revision`. See delete_range()."""
+    """True if the range has `count` keys, and none is newer than `revision`. See delete_range()."""
     return Unchanged(start, end, count, revision)
 
 
@@ -141,14 +144,14 @@ def put(
 
     lease: a token is also added to the comparisons, so it is allowed only in `success`.
 
-    Only for commit(): `ttl` deletes the key after this time. `tag`, up to 15, is stored with the value.
+    `ttl` deletes the key after this time. `tag`, up to 15, is stored with the value.
     `keep_lease` keeps the key's lease or deadline, if it has one.
     """
     return Action("put", name, value, 0, given("lease", lease), if_exists, ttl, tag, keep_lease)
 
 
 def touch(name: Name, *, lease: AnyLease | Omitted = OMITTED, ttl: float | None = None) -> Action:
-    """For commit(): keeps the value of a key, and gives it this lease, this TTL, or neither. The key must exist."""
+    """Keeps the value of a key, and gives it this lease, this TTL, or neither. The key must exist."""
     return Action("touch", name, lease=given("lease", lease), ttl=ttl)
 
 
@@ -157,7 +160,7 @@ def delete(name: Name) -> Action:
 
 
 def delete_range(start: Name, end: Name) -> Action:
-    """For commit(): deletes the keys from `start` up to, but not including, `end`. Empty means no bound.
+    """Deletes the keys from `start` up to, but not including, `end`. Empty means no bound.
 
     It leaves out the keys that other actions name.
     """
@@ -165,7 +168,7 @@ def delete_range(start: Name, end: Name) -> Action:
 
 
 def delete_prefix(prefix: Name) -> Action:
-    """For commit(): like delete_range(), for the keys that begin with `prefix`."""
+    """Like delete_range(), for the keys that begin with `prefix`."""
     return Action("delete_prefix", prefix)
 
 
@@ -182,7 +185,7 @@ class Result:
     _value: bytes | None
     version: int  # not after add
     revision: int
-    sum: int  # of add
+    sum: int  # of add. For a range or prefix: the number of deleted keys
     _too_large: bool = False
 
     @property
@@ -191,7 +194,7 @@ class Result:
         if self._too_large:
             raise Error(
                 f"The transaction was executed, but the value of {self.name!r} did not fit into its answer, and could "
-                "not be read afterwards at the same revision: read fewer keys in one transaction.",
+                "not be read afterwards: read fewer keys in one transaction, or raise the timeout.",
                 "too_large",
             )
         return self._value
@@ -199,11 +202,13 @@ class Result:
 
 @dataclass(frozen=True)
 class Outcome:
-    """It is true if all comparisons were."""
+    """It is true if all conditions were."""
 
     succeeded: bool
     results: list[Result]  # one for each action of the list that was executed
-    revision: int  # of the changes. A watch from revision + 1 reports all later ones
+    revision: int  # of the changes. A watch from revision + 1 reports all later ones. 0: the cluster was not asked
+    changed: int = 0  # keys
+    failed: int | None = None  # the position in `compare` of a false condition. Older clusters may not tell
 
     def __bool__(self) -> bool:
         return self.succeeded

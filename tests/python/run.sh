@@ -13,6 +13,11 @@ if [ "${1:-}" = --from ]; then
     git cat-file -e "$2^{commit}" 2> /dev/null || { echo "SKIPPED: this repository does not contain commit $2"; exit 77; }
     git archive "$2" tests/python docs | tar -x -C "$work"
     tests=$work/tests/python
+    # These assert that a transaction cannot have a TTL, or read a value that it replaces. It can now. Their present
+    # versions assert all the rest.
+    for name in test_a_commit_is_long_and_atomic test_values_that_do_not_fit_into_one_answer; do
+        sed -i "/^    def $name(/i\\    @unittest.skip('it asserts a limit that transactions no longer have')" "$tests"/*.py
+    done
     shift 2
 fi
 

@@ -5,7 +5,8 @@ import random
 import unittest
 
 import conclave
-from conclave import txn
+from conclave import _native, txn
+from conclave._transactions import result_of
 from support import soon
 
 LONGEST = random.Random(1).randbytes(1536 * 1024)
@@ -60,9 +61,43 @@ class Commits(unittest.TestCase):
         self.assertEqual(c.commit([same], [txn.delete_range(names[1], names[23])]).changed, 22)
         self.assertRaisesRegex(conclave.Conflict, "long", c.commit, [same], [txn.delete_prefix("{long}/")])
         self.assertRaisesRegex(conclave.InvalidArgument, "once", c.commit, [], [txn.delete(names[0])] * 2)
-        self.assertRaisesRegex(conclave.InvalidArgument, "commit", c.transaction, [], [txn.put("k", "", ttl=1)])
         self.assertRaisesRegex(conclave.InvalidArgument, "several groups", c.delete_prefix, "long/")
         self.assertEqual(c.delete_range("{long}/", "{long}0"), 1001)
+
+    def test_a_transaction_has_all_parts(self):
+        c, name = self.client, b"{all}/\0"
+        first = c.commit([], [txn.put(f"{{all}}/{i}", LARGE[:2000]) for i in range(3)])
+        compare = [txn.value("{all}/0") == LARGE[:2000], txn.unchanged("{all}/", "{all}0", count=3, revision=2**63)]
+        success = [txn.delete_prefix("{all}/"), txn.put(name, LARGE, ttl=3600, tag=3), txn.get(name)]
+        failure = [txn.touch(name), txn.add("{all}/n", -2)]
+        outcome = c.transaction(compare, success, failure)
+        self.assertEqual((outcome.changed, outcome.failed, outcome.revision > first.revision), (4, None, True))
+        self.assertEqual(
+            [(r.sum, r.version, r.value) for r in outcome.results], [(3, 0, None), (0, 1, None), (0, 1, LARGE)]
+        )
+        self.assertEqual([(key.tag, key.ttl > 3000) for key in c.scan("{all}/", "{all}0")], [(3, True)])
+        outcome = c.transaction([txn.version(name) == 1, *compare], success, failure)
+        self.assertEqual((outcome.failed, outcome.results[1].sum, c.key_remaining(name)), (1, -2, None))
+        self.assertRaisesRegex(conclave.InvalidArgument, "1024", c.transaction, [], [txn.get(name)] * 1025)
+        with self.assertRaisesRegex(conclave.NotFound, "none' at position 1 of `failure`"):
+            c.transaction(compare, success, [txn.get(name), txn.touch("{all}/none")])
+
+    def test_a_commit_raises_what_a_transaction_reports(self):
+        c = self.client
+        c.put("{raises}/a", "1")
+        self.assertRaisesRegex(conclave.Conflict, "/a", c.commit, [txn.value("{raises}/a") > "1"])
+        self.assertRaises(conclave.Conflict, c.commit, [], [txn.put("{raises}/a", "", if_exists=False)])
+        self.assertRaises(conclave.NotFound, c.commit, [], [txn.put("{raises}/b", "", if_exists=True)])
+        with c.lock("{raises}") as token:
+            self.assertEqual(c.commit([token], [txn.delete("{raises}/a"), txn.delete("{raises}/b")]).changed, 1)
+        self.assertRaises(conclave.LockLost, c.commit, [txn.version("{raises}/a") == 0, token])
+
+    def test_a_lost_result_is_not_taken_for_an_empty_one(self):
+        statuses = {_native.status_name(status): status for status in range(256)}
+        for status in statuses[b"too_large"], statuses[b"unknown"]:
+            item = b"", status, 0, 0, 0
+            self.assertRaisesRegex(conclave.Error, "executed", lambda: result_of(txn.get("a"), item).value)
+            self.assertRaisesRegex(conclave.UnknownOutcome, "executed", result_of, txn.add("a"), item)
 
     def test_keys_expire_and_leases_last(self):
         c = self.client

@@ -7,27 +7,18 @@ from pathlib import Path
 
 from conclave import _native
 
-STRUCTS = {"WatchOptions": "watch", "KeyWatchOptions": "key_watch"}
-FIELDS = {
-    "start": "from",
-    "start_length": "from_length",
-    "end": "to",
-    "end_length": "to_length",
-    "most": "max",
-    "renewed_low": "renewed[0]",
-    "renewed_high": "renewed[1]",
-}
+STRUCTS = {"WatchOptions": "watch"}
+FIELDS = {"start": "from", "most": "max", "renewed_low": "renewed[0]", "renewed_high": "renewed[1]"}
 UNIONS = {"Step.number": "revision", "Step.amount": "count", "Request.version": "token", "Request.number": "addend"}
-IN_ARRAYS = ("Claim", "Place", "Lease", "Entry", "TxnResult", "Step", "Txn", "Grant")
+IN_ARRAYS = ("Claim", "Place", "Lease", "Entry", "TxnResult", "Step", "Grant")
 
 
 def assertions(name, struct):
     declared = "struct conclave_" + STRUCTS.get(name, re.sub("(?<=.)([A-Z])", r"_\1", name).lower())
     for field, kind in struct._fields_:
-        if (name, field) != ("Txn", "counts"):  # four bytes that only the library uses
-            member = UNIONS.get(f"{name}.{field}") or FIELDS.get(field, field)
-            yield f"offsetof({declared}, {member}) == {getattr(struct, field).offset}"
-            yield f"sizeof((({declared} *)0)->{member}) == {ctypes.sizeof(kind)}"
+        member = UNIONS.get(f"{name}.{field}") or FIELDS.get(field, field)
+        yield f"offsetof({declared}, {member}) == {getattr(struct, field).offset}"
+        yield f"sizeof((({declared} *)0)->{member}) == {ctypes.sizeof(kind)}"
     if name in IN_ARRAYS:
         yield f"sizeof({declared}) == {ctypes.sizeof(struct)}"
 

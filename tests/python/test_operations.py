@@ -139,7 +139,7 @@ class Fencing(WithClient):
         gets = [txn.get("{big}/a"), txn.get("{big}/b")]
         self.assertEqual([result.value for result in c.transaction([], gets).results], values)
         outcome = c.transaction([], [*gets, txn.put("{big}/b", "new")])
-        self.assertRaisesRegex(conclave.Error, "did not fit", lambda: outcome.results[1].value)
+        self.assertEqual([result.value for result in outcome.results], [*values, None])
 
     def test_transactions(self):
         c = self.client

@@ -97,6 +97,47 @@ class Uses(unittest.IsolatedAsyncioTestCase):
                 self.assertGreater(self.use(holder), token)
                 await asyncio.gather(write, return_exceptions=True)
 
+    async def downgrade_overtakes_write(self, holder, writer, keep):
+        async with self.kept(holder, keep=keep) as token:
+            token.give_back()
+            with frozen_cluster():
+                write = asyncio.create_task(writer.put(self.name, bytes(1536 * 1024), if_token=token))
+                downgrade = asyncio.create_task(holder.downgrade(token))
+                await asyncio.sleep(0)
+                await holder.counters()  # the worker has started both
+            await downgrade
+            seen = await holder.keys(self.name, names_only=True)
+            (outcome,) = await asyncio.gather(write, return_exceptions=True)
+            self.assertEqual((await holder.keys(self.name, names_only=True), token.held), (seen, True))
+            await writer.put(self.name, "the shared token still fences", if_token=token)
+            for number in token, int(token):
+                self.assertFalse(await writer.transaction([txn.holds(self.name, number, exclusive=True)]))
+        return isinstance(outcome, conclave.LockLost)
+
+    async def test_a_late_write_does_not_follow_a_downgrade(self):
+        async with conclave.aio.Client(timeout=60) as holder, conclave.aio.Client(timeout=60) as other:
+            for writer, keep in (holder, 0), (holder, math.inf), (other, 0), (other, math.inf):
+                for _ in range(20):  # the write wins only if the request to downgrade is lost
+                    if await self.downgrade_overtakes_write(holder, writer, keep):
+                        break
+                else:
+                    self.fail("no write was refused")
+
+    def test_a_detached_lock_still_fences(self):
+        with self.kept(self.a, keep=0) as token:
+            token.lease.detach()
+        for client in self.a, self.b:
+            client.put(self.name, "", if_token=token)
+        self.b.force_release(self.name)
+        self.assertRaises(conclave.LockLost, self.a.put, self.name, "", if_token=token)
+
+    def test_an_ended_use_fences_nothing_beside_other_readers(self):
+        with self.kept(self.a, shared=True) as other:
+            with self.assertRaises(conclave.LockLost), self.kept(self.a, shared=True) as own:
+                self.a.release(self.name, own)
+                passed = [bool(client.transaction([own])) for client in (self.a, self.b)]
+            self.assertEqual((passed, bool(self.b.transaction([other]))), ([False, False], True))
+
     async def test_waiting_readers_get_in_together(self):
         async def read():
             async with self.kept(self.tasks, shared=True) as token:
