@@ -4,20 +4,27 @@ run(operation, steps) returns a dict with the fields that cases.txt names, and w
 
     status     the name of a status. `false`: a condition did not hold. `unsupported`: the cluster is too old
     revision   of a write, or of the key's last change
+    lacks      fields that this one result does not report, beside the LACKS of its class
     items      a dict for each action of a transaction, or for each key of a list or a watch (name, value)
 
 Names and values are bytes. A put or delete has its fences first, then perhaps a `version`, and then itself.
 """
+import importlib
 import json
+import operator
 import re
 import subprocess
+import sys
+import tempfile
 from dataclasses import dataclass
 from os.path import commonprefix
+from pathlib import Path
 from typing import Any
 
 Result = dict[str, Any]
 RELATIONS = ["=", "!=", "<", ">"]
 FENCES = ["lock", "exclusive", "leader"]
+CONDITIONS = ["version", "revision", "value", *FENCES]
 
 
 @dataclass
@@ -114,7 +121,7 @@ class CommandLine:
         lists: list[list[str]] = [[], [], []]
         for step in steps:
             value, number = f'"{escaped(step.value)}"', step.number
-            if step.word in ["version", "revision", "value", *FENCES]:
+            if step.word in CONDITIONS:
                 lists[0].append(
                     f'{step.word} "{escaped(step.name)}" {step.relation} '
                     f"{value if step.word == 'value' else number}"
@@ -172,4 +179,98 @@ class CommandLine:
         return result
 
 
-DRIVERS = {"c": Library, "cli": CommandLine}
+class Python:
+    """The package, with the sources of this tree."""
+
+    LACKS: set[str] = set()
+    EXISTS = {"create": False, "replace": True}
+    OPERATORS = dict(zip(RELATIONS, [operator.eq, operator.ne, operator.lt, operator.gt]))
+
+    def __init__(self, build: str) -> None:
+        sources = Path(__file__).resolve().parents[2] / "python/conclave"
+        with tempfile.TemporaryDirectory() as home:
+            Path(home, "conclave").mkdir()
+            for file in [*sources.glob("*.py"), Path(build, "python/_conclave.so").resolve()]:
+                Path(home, "conclave", file.name).symlink_to(file)
+            sys.path.insert(0, home)
+            self.conclave = importlib.import_module("conclave")
+        self.txn, self.client = self.conclave.txn, self.conclave.Client(timeout=90)
+
+    def close(self) -> None:
+        self.client.close()
+
+    def condition(self, step: Step) -> Any:
+        if step.word == "leader":
+            return self.txn.leads(step.name.decode(), step.number)
+        if step.word in FENCES:
+            return self.txn.holds(step.name.decode(), step.number, exclusive=step.word == "exclusive")
+        field = getattr(self.txn, step.word)(step.name)
+        return self.OPERATORS[step.relation](field, step.value if step.word == "value" else step.number)
+
+    def options(self, put: Step) -> dict[str, Any]:
+        options = {"if_exists": self.EXISTS.get(put.word), "ttl": put.amount / 1000 or None}
+        return {**options, "lease": put.number} if put.number else options
+
+    def action(self, step: Step) -> Any:
+        return {
+            "get": lambda: self.txn.get(step.name),
+            "del": lambda: self.txn.delete(step.name),
+            "add": lambda: self.txn.add(step.name, step.amount),
+            "del-range": lambda: self.txn.delete_range(step.name, step.value),
+            "del-prefix": lambda: self.txn.delete_prefix(step.name),
+        }.get(step.word, lambda: self.txn.put(step.name, step.value, **self.options(step)))()
+
+    def run_get(self, steps: list[Step]) -> Result:
+        if not (key := self.client.get(steps[0].name)):
+            return {"status": "not_found"}
+        return {**key._asdict(), "leased": key.lease != 0, "expires": bool(self.client.key_remaining(key.raw_name))}
+
+    def demands(self, conditions: list[Step]) -> dict[str, Any]:
+        """A put or delete takes one fence. So the first one that does not hold stands for all of them."""
+        fences = [self.condition(step) for step in conditions if step.word in FENCES]
+        fences[:-1] = [fence for fence in fences[:-1] if not self.client.transaction([fence])]
+        versions = {"if_version": step.number for step in conditions if step.word == "version"}
+        return {**versions, "if_token": fences[0]} if fences else versions
+
+    def run_put(self, steps: list[Step]) -> Result:
+        *conditions, put = steps
+        return {**self.client.put(put.name, put.value, **self.options(put), **self.demands(conditions))._asdict()}
+
+    def run_del(self, steps: list[Step]) -> Result:
+        found = self.client.delete(steps[-1].name, **self.demands(steps[:-1]))
+        return {"status": "ok" if found else "not_found", "revision": 0, "lacks": {"version"}}
+
+    def run_txn(self, steps: list[Step]) -> Result:
+        compare = [self.condition(step) for step in steps if step.word in CONDITIONS]
+        success = [self.action(step) for step in steps[len(compare) :] if not step.otherwise]
+        try:
+            outcome = self.client.transaction(compare, success, [self.action(step) for step in steps if step.otherwise])
+        except self.conclave.Error as error:
+            if not (place := re.search(r"position (\d+) of (`failure`)?", str(error))):
+                raise
+            return {"status": error.status, "step": len(compare) + len(success) * bool(place[2]) + int(place[1])}
+        items = [
+            {**vars(each), "status": "ok" if each.found else "not_found", "value": each.value, "deleted": each.sum}
+            for each in outcome.results
+        ]
+        return {**vars(outcome), "status": "ok" if outcome else "false", "step": outcome.failed, "items": items}
+
+    def run_list(self, steps: list[Step]) -> Result:
+        (step,) = steps
+        keys = self.client.scan(step.name, step.value) if step.value else self.client.keys(step.name)
+        return {"items": [{"name": key.raw_name, "value": key.value} for key in keys]}
+
+    def run_watch(self, steps: list[Step]) -> Result:
+        with self.client.watch(steps[0].name, prefix=True, present=True) as watch:
+            events = [next(watch) for _ in range(steps[0].amount)]
+        return {"items": [{"name": event.raw_name, "value": event.value} for event in events]}
+
+    def run(self, operation: str, steps: list[Step]) -> Result:
+        try:
+            return {"status": "ok", **getattr(self, "run_" + operation)(steps)}
+        except self.conclave.Error as error:
+            status = "unsupported" if "upgrade" in str(error) else error.status
+            return {"status": status, "version": getattr(error, "version", None)}
+
+
+DRIVERS = {"c": Library, "cli": CommandLine, "python": Python}

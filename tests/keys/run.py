@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 r"""Runs cases.txt against the cluster of CONCLAVE_ENDPOINTS. Exit status 1 if a result is wrong.
 
-    run.py BUILD [--old] --bytes N [--drivers c,cli]
+    run.py BUILD [--old] --bytes N [--drivers c,cli,python]
 
 Each case begins with `case TITLE`, and has keys of its own. A line is OPERATION => RESULT:
 
@@ -188,7 +188,7 @@ class Case:
         got = driver.run(operation, self.steps(operation, text.split()))
         if old and old_status and (large or not only_large):
             return [*self.differences([old_status], got, set(), old)], False
-        wrong = self.check(expected, got, driver.LACKS, old)
+        wrong = self.check(expected, got, driver.LACKS | got.get("lacks", set()), old)
         if operation in ("put", "del", "txn") and got["status"] == "ok":
             self.last = got["revision"]
         return wrong, not wrong
