@@ -88,17 +88,14 @@ static bool needed_new_level(const struct task_transaction *txn) {
     return txn->level == PLAN_LEVEL_NEW && (txn->form == PLAN_RESULTS || txn->shape.has_exclusive);
 }
 
-// A node has refused it before the log. If the cluster had the new level, it was set up again, or
-// the node lags behind. Then an earlier copy may have reached another one.
-static uint16_t take_too_old(struct key_task *task, const struct engine_result *refusal) {
+// It was refused before the log. If the cluster had the new level, it was restored, or the nodes
+// that have answered lag behind. Then another copy may run, even if the engine has sent only one:
+// networks duplicate packets, and in the Byzantine mode every node gets them.
+static uint16_t take_too_old(struct key_task *task) {
     struct task_transaction *txn = &task->transaction;
     if (needed_new_level(txn)) {
         task->transfers->has_results = false;
-        if (refusal->attempts > 1) return WIRE_UNKNOWN;
-        if (!txn->was_misled) {
-            txn->was_misled = true;
-            return transaction_start(task);
-        }
+        return WIRE_UNKNOWN;
     }
     if (txn->shape.lacks_room) {
         task->detail = txn->full;
@@ -136,7 +133,7 @@ static void on_answer(void *context, const struct engine_result *answer) {
     }
     uint32_t step = plan_find_refused(txn->steps, &txn->shape, txn->form, answer);
     if (answer->status == WIRE_BAD_REQUEST && answer->index == 0) {
-        go_on(task, take_too_old(task, answer));
+        transaction_end(task, take_too_old(task));
     } else if (plan_can_omit_results(&txn->shape, txn->form, answer)) {
         task_note(task, ENGINE_COUNT_RESULTS_OMITTED);
         txn->shape.lacks_room = true;

@@ -249,22 +249,25 @@ static void a_cluster_without_commits_runs_all_that_is_short(void **state) {
     assert_non_null(strstr(told.result.reason, "upgrade"));
 }
 
-static void fall_behind(void) {
-    world.level = OLD;
-    world.stalled_op = 0;
+static void upgrade(void) {
+    world.level = NEW;
 }
 
-static void a_late_refusal_falls_back_only_if_no_other_copy_was_sent(void **state) {
+static void fall_behind_for_one_packet(void) {
+    world.level = OLD;
+    at(WIRE_OP_COMMIT, upgrade);
+}
+
+static void a_refusal_for_a_level_that_has_fallen_repeats_nothing(void **state) {
     assert_int_equal(write_one(STEPS(PUT("k", 1, .ttl_ms = 60000))), WIRE_OK);
-    fall_behind();
+    h->duplication = 100;
+    at(WIRE_OP_COMMIT, fall_behind_for_one_packet);
+    uint16_t status = write_one(STEPS(PUT("k", 1, .ttl_ms = 60000)));
+    assert_int_equal(get("k"), WIRE_OK);
+    assert_int_equal(told.key.version, 2);
+    assert_int_equal(status, WIRE_UNKNOWN);
+    world.level = OLD;
     assert_int_equal(write_one(STEPS(PUT("k", 1, .ttl_ms = 60000))), WIRE_OK);
-    world.level = NEW;
-    harness_run(h, 3 * SECOND);
-    world.stalled_op = WIRE_OP_COMMIT;
-    assert_int_equal(start(STEPS(PUT("k", 1, .ttl_ms = 60000)), true), WIRE_OK);
-    harness_run(h, 100 * MS);
-    fall_behind();
-    assert_int_equal(await(WIRE_OK), WIRE_UNKNOWN);
 }
 
 // ---------------------------------------------------------------- emulation
@@ -561,7 +564,7 @@ SUITE(client_tasks) {
         TEST(bad_transactions_are_not_started),
         TEST(an_old_cluster_is_asked_now_and_then_and_gets_no_new_change),
         TEST(a_cluster_without_commits_runs_all_that_is_short),
-        TEST(a_late_refusal_falls_back_only_if_no_other_copy_was_sent),
+        TEST(a_refusal_for_a_level_that_has_fallen_repeats_nothing),
         TEST(a_key_that_changes_after_its_test_is_tested_again),
         TEST(all_requests_of_a_task_share_one_timeout),
         TEST(a_bad_network_changes_no_result_at_any_level),
