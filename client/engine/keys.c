@@ -102,6 +102,11 @@ static void end_fences(struct key_task *task, uint16_t status) {
         engine_fence_end(engine, txn->notes[i].fence, status);
 }
 
+// The cluster can't tell that, because a kept lock stays exclusive while it serves readers.
+static bool is_used_by_readers(enum engine_standing standing, struct grant_reference fence) {
+    return standing == ENGINE_STANDING_OTHER && fence.grant;
+}
+
 // Returns a fence that certainly does not hold, or CONCLAVE_NO_STEP.
 static uint32_t begin_fences(struct engine *engine, struct task_transaction *txn) {
     for (uint32_t i = 0; i < txn->shape.conditions && i < txn->ended; i++) {
@@ -110,6 +115,11 @@ static uint32_t begin_fences(struct engine *engine, struct task_transaction *txn
         enum engine_standing standing = engine_fence_begin(
             engine, step->name, (uint32_t)step->name_length, step->token, &txn->notes[i].fence);
         if (standing == ENGINE_STANDING_RELEASED) return i;
+        if (is_used_by_readers(standing, txn->notes[i].fence) &&
+            step->kind == CONCLAVE_IF_EXCLUSIVE) {
+            requests_count(&engine->requests, ENGINE_COUNT_FENCES_VOIDED);
+            return i;
+        }
         if (standing != ENGINE_STANDING_EXCLUSIVE) continue;
         step->kind = CONCLAVE_IF_EXCLUSIVE;
         txn->shape.has_exclusive = true;

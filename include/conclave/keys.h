@@ -311,7 +311,7 @@ struct conclave_txn_result {
 // cluster has no room for its results. In the second, the cluster is being upgraded and lacks
 // feature level 13. Versions and numbers of deleted keys can then be 0, also after a single put,
 // and the delete of a missing key can be CONCLAVE_OK. In the second case, also
-//   - all fences accept a shared lock,
+//   - every fence can accept a shared lock,
 //   - result.step can be CONCLAVE_NO_STEP although a condition does not hold,
 //   - get, add and else need a short transaction: at most 32 steps and about 1,000 bytes, without
 //     ranges, TTLs, tags and other flags.

@@ -530,6 +530,21 @@ static void a_use_that_has_ended_never_holds_although_its_lock_is_kept(void **st
     assert_int_equal(get("k"), WIRE_NOT_FOUND);
 }
 
+static void readers_of_a_kept_exclusive_lock_do_not_hold_it_exclusively(void **state) {
+    uint64_t lease = harness_keep(h, 60000);
+    const struct conclave_grant writer = acquire(lease, WIRE_MODE_EXCLUSIVE, UINT64_MAX);
+    const struct conclave_step fence = STEP(IF_EXCLUSIVE, "a", .token = writer.token);
+    release_grant(writer);
+    const struct conclave_grant reader = acquire(lease, WIRE_MODE_SHARED, UINT64_MAX);
+    assert_int_equal(reader.token, writer.token);
+    assert_int_equal(write_one(STEPS(fence, PUT("k", 1))), WIRE_STALE_TOKEN);
+    assert_string_equal(told.name, "a");
+    release_grant(reader);
+    assert_int_equal(acquire(lease, WIRE_MODE_EXCLUSIVE, UINT64_MAX).token, writer.token);
+    assert_int_equal(write_one(STEPS(fence, PUT("k", 1))), WIRE_OK);
+    assert_int_equal(told.result.version, 1);
+}
+
 // ---------------------------------------------------------------- early ends
 
 static void a_task_sends_no_change_after_a_fork_or_when_it_is_given_up(void **state) {
@@ -578,6 +593,7 @@ SUITE(client_tasks) {
         TEST(a_write_under_an_exclusive_grant_does_not_follow_its_downgrade),
         TEST(a_kept_lock_goes_back_if_its_use_ends_during_a_task),
         TEST(a_use_that_has_ended_never_holds_although_its_lock_is_kept),
+        TEST(readers_of_a_kept_exclusive_lock_do_not_hold_it_exclusively),
         TEST(a_task_sends_no_change_after_a_fork_or_when_it_is_given_up),
         TEST(a_task_ends_with_its_engine_at_any_moment),
     };
