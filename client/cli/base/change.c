@@ -60,28 +60,35 @@ static bool can_wait(const struct cli *cli) {
     return cli->pipeline && cli_keeps_handle(cli) && conclave_groups(cli->handle) != 0;
 }
 
-struct change *change_begin(struct cli *cli, const char *name,
-                            int (*finish)(struct cli *cli, const struct change *change)) {
-    static struct change alone;
-    struct change *change = &alone;
-    struct pipeline *pipeline = cli->pipeline;
-    if (can_wait(cli)) {
-        uint32_t before = pipeline->count;
-        while (before > 0 && strcmp(change_at(pipeline, before - 1)->name, name) != 0) before--;
-        finish_oldest(pipeline, before == 0 && pipeline->count == PIPELINE_DEPTH ? 1 : before);
-        change = change_at(pipeline, pipeline->count);
-        conclave_batch_begin(cli->handle);
-    } else {
-        pipeline_drain(pipeline);
-    }
+static struct change alone; // the one that is not in a pipeline
+
+static struct change *prepare(struct change *change, const struct cli *cli, const char *name,
+                              int (*finish)(struct cli *cli, const struct change *change)) {
     *change = (struct change){.finish = finish, .cli = *cli, .manner = output_manner};
     (void)snprintf(change->name, sizeof change->name, "%s", name);
     return change;
 }
 
+struct change *change_begin_alone(struct cli *cli, const char *name,
+                                  int (*finish)(struct cli *cli, const struct change *change)) {
+    pipeline_drain(cli->pipeline);
+    return prepare(&alone, cli, name, finish);
+}
+
+struct change *change_begin(struct cli *cli, const char *name,
+                            int (*finish)(struct cli *cli, const struct change *change)) {
+    if (!can_wait(cli)) return change_begin_alone(cli, name, finish);
+    struct pipeline *pipeline = cli->pipeline;
+    uint32_t before = pipeline->count;
+    while (before > 0 && strcmp(change_at(pipeline, before - 1)->name, name) != 0) before--;
+    finish_oldest(pipeline, before == 0 && pipeline->count == PIPELINE_DEPTH ? 1 : before);
+    conclave_batch_begin(cli->handle);
+    return prepare(change_at(pipeline, pipeline->count), cli, name, finish);
+}
+
 int change_end(struct cli *cli, struct change *change, enum conclave_status started) {
     if (started != CONCLAVE_OK) change_told(change, &(struct conclave_result){.status = started});
-    if (!can_wait(cli)) return wait_and_finish(change);
+    if (change == &alone) return wait_and_finish(change);
     cli->pipeline->count++;
     return CHANGE_PENDING;
 }

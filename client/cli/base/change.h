@@ -40,6 +40,9 @@ void pipeline_note(struct pipeline *pipeline, uint64_t line, int status);
 // Returns the context for change_told(). cli->handle is open.
 struct change *change_begin(struct cli *cli, const char *name,
                             int (*finish)(struct cli *cli, const struct change *change));
+// The same for a write that may take several requests. Later lines would overtake it, so they wait.
+struct change *change_begin_alone(struct cli *cli, const char *name,
+                                  int (*finish)(struct cli *cli, const struct change *change));
 void change_told(void *change, const struct conclave_result *result); // a conclave_done_fn
 // `started` is the result of the _start function. Returns the exit status, or CHANGE_PENDING.
 int change_end(struct cli *cli, struct change *change, enum conclave_status started);

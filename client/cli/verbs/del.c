@@ -151,7 +151,8 @@ static int run_del(struct cli *cli, struct args *args) {
         pipeline_drain(cli->pipeline);
         return keys_delete(cli, name.bytes, name.length, false);
     }
-    struct change *change = change_begin(cli, name.shown, key_changed);
+    struct change *change =
+        (options.fence_count ? change_begin_alone : change_begin)(cli, name.shown, key_changed);
     return change_end(cli, change,
                       conclave_key_delete_start(cli->handle, name.bytes, name.length, &options,
                                                 change_told, change));

@@ -143,9 +143,9 @@ static int run_put(struct cli *cli, struct args *args) {
         return EXIT_USAGE;
     enum exit_status opened = key_open_for(cli, name.bytes, name.length);
     if (opened != EXIT_DONE) return (int)opened;
-    // Large values would wait for each other, and that time counts towards their timeouts.
-    if (length > CONCLAVE_VALUE_MAX) pipeline_drain(cli->pipeline);
-    struct change *change = change_begin(cli, name.shown, key_changed);
+    bool is_long = length > CONCLAVE_VALUE_MAX || options.ttl_ms || options.fence_count;
+    struct change *change =
+        (is_long ? change_begin_alone : change_begin)(cli, name.shown, key_changed);
     change->sequential = put.sequential;
     return change_end(cli, change,
                       conclave_key_put_start(cli->handle, name.bytes, name.length, new_value,
