@@ -95,8 +95,9 @@ MODULES: dict[str, tuple[str, str]] = {
     "client/engine": ("engine.h", "client/engine/common client/engine/locks client/engine/watches "
                                   "client/engine/transfers"),
     "client/announce": ("announce.h", ""),
-    "client/library": ("door.h handle.h sized.h transport.h", f"{PUBLIC} protocol/wire protocol/names client/engine "
-                                                               "client/engine/common client/announce security"),
+    "client/library": ("blocking.h door.h handle.h sized.h transport.h",
+                       f"{PUBLIC} protocol/wire protocol/names client/engine client/engine/common client/announce "
+                       "security"),
     "client/dpdk": ("", f"{PUBLIC} protocol/wire dataplane/port client/library"),
     "client/recipes": ("", f"{PUBLIC} client/engine/common client/library"),
     "client/cli/base": ("cli.h", PUBLIC),

@@ -46,7 +46,7 @@ static enum conclave_status change(conclave_t *handle, enum wire_access mode, co
                       ? CONCLAVE_ROLE_MAX
                       : CONCLAVE_IDENTITY_MAX;
     size_t length = name ? strnlen(name, most + 1) : 0;
-    if (length == 0 || length > most) return CONCLAVE_BAD_REQUEST;
+    if (length == 0 || length > most) return blocking_refuse(CONCLAVE_BAD_REQUEST);
     struct engine_call call = {.op = WIRE_OP_ACCESS_CHANGE,
                                .mode = (uint8_t)mode,
                                .name = name,
@@ -62,7 +62,8 @@ enum conclave_status conclave_role_set(conclave_t *handle, const struct conclave
     for (uint32_t i = 0; fits && i < role->count; i++)
         fits =
             add_rule(&value, role->rules[i].permissions, role->rules[i].prefix, CONCLAVE_NAME_MAX);
-    return fits ? change(handle, WIRE_ACCESS_ROLE, role->name, &value) : CONCLAVE_BAD_REQUEST;
+    return fits ? change(handle, WIRE_ACCESS_ROLE, role->name, &value)
+                : blocking_refuse(CONCLAVE_BAD_REQUEST);
 }
 
 enum conclave_status conclave_identity_set(conclave_t *handle,
@@ -73,7 +74,7 @@ enum conclave_status conclave_identity_set(conclave_t *handle,
     for (uint32_t i = 0; fits && i < identity->count; i++)
         fits = add_rule(&value, 0, identity->roles[i], CONCLAVE_ROLE_MAX);
     return fits ? change(handle, WIRE_ACCESS_IDENTITY, identity->name, &value)
-                : CONCLAVE_BAD_REQUEST;
+                : blocking_refuse(CONCLAVE_BAD_REQUEST);
 }
 
 enum conclave_status conclave_role_remove(conclave_t *handle, const char *name) {

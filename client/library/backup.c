@@ -87,7 +87,7 @@ static uint16_t copy_stream(conclave_t *handle, struct conclave_backup_sink *bac
 }
 
 enum conclave_status conclave_backup(conclave_t *handle, struct conclave_backup_sink *backup) {
-    if (!SIZED_FITS(backup)) return CONCLAVE_BAD_REQUEST;
+    if (!SIZED_FITS(backup)) return blocking_refuse(CONCLAVE_BAD_REQUEST);
     POSTPONE_CANCEL();
     HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     struct copy *copy = calloc(1, sizeof *copy);

@@ -128,10 +128,10 @@ enum conclave_status conclave_member_change(conclave_t *handle,
     error[0] = 0;
     if (!SIZED_FITS(change) || change->action < CONCLAVE_MEMBER_ADD ||
         change->action > CONCLAVE_MEMBER_LEAD)
-        return CONCLAVE_BAD_REQUEST;
+        return blocking_refuse(CONCLAVE_BAD_REQUEST);
     if (change->address) {
         if (!endpoints_parse_one(change->address, handle->endpoints.timeout_ns, &endpoint, error))
-            return CONCLAVE_BAD_REQUEST;
+            return blocking_refuse(CONCLAVE_BAD_REQUEST);
         (void)endpoint_ip(endpoint, value.ip);
         value.port = (uint16_t)endpoint;
     }

@@ -13,7 +13,7 @@ static struct engine_result ask_about(conclave_t *handle, const char *name, stru
                                       void *value, size_t room) {
     size_t length = name ? strnlen(name, CONCLAVE_IDENTITY_MAX + 1) : 0;
     if (length == 0 || length > CONCLAVE_IDENTITY_MAX)
-        return (struct engine_result){.status = WIRE_BAD_REQUEST};
+        return (struct engine_result){.status = (uint16_t)blocking_refuse(CONCLAVE_BAD_REQUEST)};
     call.name = name;
     call.name_length = (uint8_t)length;
     return blocking_request(handle, &call, value, room);
@@ -66,7 +66,7 @@ static enum conclave_status raise_limit(conclave_t *handle, const char *name, ui
 enum conclave_status conclave_identity_revoke(conclave_t *handle, const char *name,
                                               uint64_t before_s) {
     struct conclave_standing standing;
-    if (before_s == 0) return CONCLAVE_BAD_REQUEST;
+    if (before_s == 0) return blocking_refuse(CONCLAVE_BAD_REQUEST);
     enum conclave_status status = conclave_standing_get(handle, name, &standing);
     return status == CONCLAVE_OK ? raise_limit(handle, name, before_s, &standing) : status;
 }

@@ -16,7 +16,7 @@
 // only if NAME? is still the same key. So none of the members that it counted has left.
 #include <string.h>
 
-#include "handle.h"
+#include "blocking.h"
 #include "recipe.h"
 
 enum conclave_status conclave_barrier_set(conclave_t *handle, const char *name, uint64_t lease) {
@@ -199,7 +199,8 @@ enum conclave_status conclave_double_barrier_enter(conclave_t *handle, const cha
     RECIPE_INTERRUPTIBLE(handle);
     char key[CONCLAVE_NAME_MAX + 1];
     struct barrier barrier;
-    if (!recipe_member(key, name, member) || count == 0) return CONCLAVE_BAD_REQUEST;
+    if (!recipe_member(key, name, member) || count == 0)
+        return blocking_refuse(CONCLAVE_BAD_REQUEST);
     init_barrier(&barrier, name, key);
     barrier.count = count;
     barrier.lease = lease;
@@ -231,7 +232,7 @@ enum conclave_status conclave_double_barrier_leave(conclave_t *handle, const cha
     char key[CONCLAVE_NAME_MAX + 1];
     struct barrier barrier;
     struct conclave_txn txn = {0};
-    if (!recipe_member(key, name, member)) return CONCLAVE_BAD_REQUEST;
+    if (!recipe_member(key, name, member)) return blocking_refuse(CONCLAVE_BAD_REQUEST);
     init_barrier(&barrier, name, key);
     barrier.round = round;
     // A newer key belongs to another process, which took this name after our lease had ended.

@@ -3,7 +3,7 @@
 #include <pthread.h>
 #include <string.h>
 
-#include "conclave.h"
+#include "blocking.h"
 
 static enum conclave_status acquire(const struct conclave_cache *cache,
                                     enum conclave_grant_kind kind, uint64_t wait_ms,
@@ -54,13 +54,14 @@ enum conclave_status conclave_cache_get(struct conclave_cache *cache, uint64_t w
     bool hit = cache->token != 0 &&
                conclave_lock_kept(cache->handle, cache->name, cache->lease) == cache->token;
     enum conclave_status status = hit ? CONCLAVE_OK : refresh(cache, wait_ms);
-    return status == CONCLAVE_OK && cache->revision == 0 ? CONCLAVE_NOT_FOUND : status;
+    return status == CONCLAVE_OK && cache->revision == 0 ? blocking_refuse(CONCLAVE_NOT_FOUND)
+                                                         : status;
 }
 
 // The write is fenced, so a delayed one can't change the key behind the next readers.
-static enum conclave_status store(const struct conclave_cache *cache,
-                                  const struct conclave_grant *grant, const void *value,
-                                  uint32_t value_length) {
+static enum conclave_status write_key(const struct conclave_cache *cache,
+                                      const struct conclave_grant *grant, const void *value,
+                                      uint32_t value_length) {
     const struct conclave_write_options fenced = {.grant = grant};
     size_t length = strlen(cache->name);
     if (value)
@@ -74,13 +75,13 @@ static enum conclave_status store(const struct conclave_cache *cache,
 enum conclave_status conclave_cache_put(struct conclave_cache *cache, const void *value,
                                         uint32_t value_length, uint64_t wait_ms) {
     struct conclave_grant grant;
-    if (value_length > CONCLAVE_VALUE_MAX) return CONCLAVE_TOO_LARGE;
+    if (value_length > CONCLAVE_VALUE_MAX) return blocking_refuse(CONCLAVE_TOO_LARGE);
     volatile enum conclave_status status = acquire(cache, CONCLAVE_EXCLUSIVE, wait_ms, &grant);
     if (status != CONCLAVE_OK) return status;
     // No reader of this handle may get the writer's token.
     (void)conclave_lock_give_back(cache->handle, cache->name, cache->lease);
     pthread_cleanup_push(release_at_once, &grant);
-    status = store(cache, &grant, value, value_length);
+    status = write_key(cache, &grant, value, value_length);
     (void)conclave_grant_release(&grant);
     pthread_cleanup_pop(0);
     return status;

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "blocking.h"
 #include "recipe.h"
 
 enum conclave_status conclave_count(conclave_t *handle, const char *name, int64_t *value) {
@@ -51,6 +52,7 @@ static enum conclave_status latch_is_open(conclave_t *handle, void *context) {
 
 enum conclave_status conclave_latch_wait(conclave_t *handle, const char *name, uint64_t wait_ms) {
     char copy[CONCLAVE_NAME_MAX + 1];
-    if (snprintf(copy, sizeof copy, "%s", name) > CONCLAVE_NAME_MAX) return CONCLAVE_BAD_REQUEST;
+    if (snprintf(copy, sizeof copy, "%s", name) > CONCLAVE_NAME_MAX)
+        return blocking_refuse(CONCLAVE_BAD_REQUEST);
     return recipe_wait(handle, name, false, wait_ms, latch_is_open, copy);
 }

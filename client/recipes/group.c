@@ -1,13 +1,15 @@
 // Groups: each member has a key, which is deleted when the member's lease ends.
 #include <stdio.h>
 
+#include "blocking.h"
 #include "recipe.h"
 
 enum conclave_status conclave_group_join(conclave_t *handle, const char *group, const char *member,
                                          const void *value, uint32_t value_length, uint64_t lease) {
     char name[CONCLAVE_NAME_MAX + 1];
     char room[CONCLAVE_ROOM_BYTES];
-    if (!recipe_member(name, group, member) || lease == 0) return CONCLAVE_BAD_REQUEST;
+    if (!recipe_member(name, group, member) || lease == 0)
+        return blocking_refuse(CONCLAVE_BAD_REQUEST);
     struct conclave_put_options options = {.how = CONCLAVE_PUT_CREATE, .lease = lease};
     enum conclave_status status =
         conclave_put(handle, name, value, value_length, &options, NULL, NULL);
@@ -22,7 +24,7 @@ enum conclave_status conclave_group_join(conclave_t *handle, const char *group, 
 enum conclave_status conclave_group_leave(conclave_t *handle, const char *group,
                                           const char *member) {
     char name[CONCLAVE_NAME_MAX + 1];
-    if (!recipe_member(name, group, member)) return CONCLAVE_BAD_REQUEST;
+    if (!recipe_member(name, group, member)) return blocking_refuse(CONCLAVE_BAD_REQUEST);
     return conclave_delete(handle, name, 0, NULL);
 }
 
@@ -45,7 +47,7 @@ enum conclave_status conclave_group_wait(conclave_t *handle, const char *group, 
                                          uint64_t wait_ms, uint64_t *members) {
     char prefix[CONCLAVE_NAME_MAX + 1];
     int length = snprintf(prefix, sizeof prefix, "%s/", group);
-    if (length > CONCLAVE_NAME_MAX) return CONCLAVE_BAD_REQUEST;
+    if (length > CONCLAVE_NAME_MAX) return blocking_refuse(CONCLAVE_BAD_REQUEST);
     struct group_wait wait = {.prefix = prefix, .count = count};
     enum conclave_status status =
         recipe_wait(handle, prefix, true, wait_ms, group_is_complete, &wait);

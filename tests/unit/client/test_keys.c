@@ -10,6 +10,9 @@
 
 #include <cmocka.h>
 
+#include "conclave/access.h"
+#include "conclave/admin.h"
+#include "conclave/proof.h"
 #include "live.h"
 #include "suite.h"
 
@@ -144,6 +147,47 @@ static void a_refusal_has_its_step_and_its_reason(void **state) {
     conclave_close(c);
 }
 
+static void leave_a_reason(conclave_t *c) {
+    const struct conclave_step del = {CONCLAVE_DO_DELETE, CONCLAVE_NAMED("twice")};
+    const struct conclave_result *result;
+    is(CONCLAVE_BAD_REQUEST, conclave_transact(c, (struct conclave_step[]){del, del}, 2, &result));
+    conclave_free(result);
+    assert_non_null(conclave_reason());
+}
+
+#define HAS_NO_REASON(status, call)                                                                \
+    do {                                                                                           \
+        leave_a_reason(c);                                                                         \
+        is(status, call);                                                                          \
+        assert_null(conclave_reason());                                                            \
+    } while (0)
+
+static void a_call_that_asks_nobody_has_no_earlier_reason(void **state) {
+    conclave_t *c = live_open();
+    const enum conclave_status bad = CONCLAVE_BAD_REQUEST;
+    char name[300] = {0}, error[CONCLAVE_ERROR_BYTES];
+    memset(name, 'n', sizeof name - 1);
+    struct conclave_cache cache = {.handle = c, .name = "uncached", .lease = live_lease(c, 60000)};
+    is(CONCLAVE_NOT_FOUND, conclave_cache_get(&cache, 0));
+    HAS_NO_REASON(CONCLAVE_NOT_FOUND, conclave_cache_get(&cache, 0));
+    HAS_NO_REASON(CONCLAVE_TOO_LARGE, conclave_cache_put(&cache, value, BYTES, 0));
+    HAS_NO_REASON(bad, conclave_double_barrier_enter(c, "b", "", 1, 0, 0, NULL));
+    HAS_NO_REASON(bad, conclave_double_barrier_leave(c, "b", "", 1, 0));
+    HAS_NO_REASON(bad, conclave_latch_wait(c, name, 0));
+    HAS_NO_REASON(bad, conclave_group_join(c, "g", "m", "", 0, 0));
+    HAS_NO_REASON(bad, conclave_group_leave(c, "g", ""));
+    HAS_NO_REASON(bad, conclave_group_wait(c, name, 1, 0, NULL));
+    HAS_NO_REASON(bad, conclave_role_remove(c, ""));
+    HAS_NO_REASON(bad, conclave_role_set(c, &(struct conclave_role){.count = 9999}));
+    HAS_NO_REASON(bad, conclave_identity_set(c, &(struct conclave_identity){.count = 9999}));
+    HAS_NO_REASON(bad, conclave_identity_revoke(c, "i", 0));
+    HAS_NO_REASON(bad, conclave_member_change(c, &(struct conclave_member_request){0}, error));
+    HAS_NO_REASON(bad, conclave_backup(c, &(struct conclave_backup_sink){.size = 1}));
+    HAS_NO_REASON(bad, conclave_proof_of_lock(c, NULL, 1, &(struct conclave_proof){0}));
+    HAS_NO_REASON(bad, conclave_revoke_all(c, "", NULL));
+    conclave_close(c);
+}
+
 static void abandoned_and_unheard_tasks_free_their_slot(void **state) {
     conclave_t *c = open_with((struct conclave_options){.operations = 1});
     enum conclave_status status = CONCLAVE_QUEUED;
@@ -247,6 +291,7 @@ SUITE(client_keys) {
         cmocka_unit_test(a_grant_fences_with_all_its_names_and_only_its_own_handle),
         cmocka_unit_test(bad_arguments_are_refused_at_once),
         cmocka_unit_test(a_refusal_has_its_step_and_its_reason),
+        cmocka_unit_test(a_call_that_asks_nobody_has_no_earlier_reason),
         cmocka_unit_test(abandoned_and_unheard_tasks_free_their_slot),
         cmocka_unit_test(a_thread_can_be_cancelled_at_any_moment),
         cmocka_unit_test(only_the_parent_completes_a_write),
