@@ -137,9 +137,9 @@ enum conclave_notice {
     CONCLAVE_NOTICE_LEADER = 3,         // value: address << 16 | port of the new leader
 };
 
-// Zero or NULL selects the default of a field. A handle with default limits uses 690 KB of memory.
-// Each additional operation takes 4.3 KB, each lease 1.0, each lock 0.4, each watch 2.2. Under
-// heavy load, buffers for packets take up to 300 KB more.
+// Zero or NULL selects the default of a field. A handle with default limits uses 1.1 MB of memory.
+// Each additional operation takes 10 KB (only keys touch 6 of them), each lease 1.1, each lock 0.6,
+// each watch 2.2. Under heavy load, buffers for packets take up to 300 KB more.
 struct conclave_options {
     // Required: "HOST:PORT,HOST:PORT,...", one to CONCLAVE_ENDPOINTS_MAX nodes of one cluster. A
     // host is an IPv4 address, an IPv6 address in brackets, or a name. At least one must resolve.

@@ -95,8 +95,8 @@ const char *problem_sentence(const struct engine_requests *requests) {
         [TROUBLE_TOO_OLD] =
             "The cluster is too old for this request: upgrade all nodes to the release of this "
             "client. "
-            "'conclave status' must show feature level 10 for commits, 11 for a put that begins "
-            "anew, and 12 for kept locks and conversions.",
+            "'conclave status' must show feature level 10 for large values, TTLs and long "
+            "transactions, 11 for a put that begins anew, and 12 for kept locks and conversions.",
         [TROUBLE_GROUP] = "The cluster has fewer groups than requested: use a lower number.",
     };
     if (requests->trouble == TROUBLE_BUSY && requests_agree(requests))
