@@ -39,7 +39,7 @@ class Step(NamedTuple):
 
     def native(self) -> _native.Step:
         if self.use:
-            return _native.Step(self.kind, number=ctypes.addressof(self.use))
+            return _native.Step(self.kind, self.flags, number=ctypes.addressof(self.use))
         texts = self.name, len(self.name), self.value, len(self.value)
         return _native.Step(self.kind, self.flags, self.tag, self.mode, *texts, self.number, self.amount)
 

@@ -31,12 +31,15 @@ def _explain(error: Error, steps: list[Step], thens: int, elses: int) -> None:
         error.args = (f"The action for {decode_text(steps[at].name)!r} at position {place} was refused. {error}",)
 
 
-async def _run(link: Link, conditions: list[Step], success: list[Action], failure: list[Action]) -> Answer:
+async def _run(
+    link: Link, conditions: list[Step], success: list[Action], failure: list[Action], flags: int = 0
+) -> Answer:
     if not 0 < (count := len(conditions) + len(success) + len(failure)) <= _native.STEPS_MAX:
         raise invalid(f"A transaction has 1 to {_native.STEPS_MAX} conditions and actions, not {count}.")
     began = await link.connect()
     steps = conditions + [_steps.action(link, action, 0) for action in success]
     steps += [_steps.action(link, action, _native.ELSE) for action in failure]
+    steps[-1] = steps[-1]._replace(flags=steps[-1].flags | flags)
     group = _steps.group_of(link, steps)
     try:
         with plain_numbers_explained(*(action.lease for action in success + failure)):
@@ -78,9 +81,9 @@ async def transaction(
     return Outcome(bool(answer.detail), results, answer.revision, answer.total, position)
 
 
-async def demand(link: Link, conditions: list[Step], actions: list[Action]) -> Answer:
+async def demand(link: Link, conditions: list[Step], actions: list[Action], flags: int = 0) -> Answer:
     """A transaction that raises LockLost or Conflict if a condition does not hold."""
-    answer = await _run(link, conditions, actions, [])
+    answer = await _run(link, conditions, actions, [], flags)
     if answer.detail:
         return answer
     if (failed := _failed(conditions, answer)) and failed.is_fence:
@@ -94,7 +97,8 @@ async def demand(link: Link, conditions: list[Step], actions: list[Action]) -> A
 async def commit(link: Link, compare: Iterable[Condition] = (), actions: Iterable[Action] = ()) -> Committed:
     """A transaction() without `failure`. Raises Conflict, or LockLost for a token, if a condition does not hold."""
     changes = _checked(actions)
-    answer = await demand(link, _steps.conditions(link, list(compare), [each.lease for each in changes]), changes)
+    conditions = _steps.conditions(link, list(compare), [each.lease for each in changes])
+    answer = await demand(link, conditions, changes, _native.LAST_CHANGE)
     return Committed(answer.revision, answer.total)
 
 

@@ -85,7 +85,7 @@ class Written(NamedTuple):
 
 
 class Committed(NamedTuple):
-    revision: int  # a watch from revision + 1 reports all later changes
+    revision: int  # if no key has changed: of the last change of any key
     changed: int  # keys
 
 

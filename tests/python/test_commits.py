@@ -64,6 +64,13 @@ class Commits(unittest.TestCase):
         self.assertRaisesRegex(conclave.InvalidArgument, "several groups", c.delete_prefix, "long/")
         self.assertEqual(c.delete_range("{long}/", "{long}0"), 1001)
 
+    def test_a_commit_that_changes_nothing_has_the_last_change(self):
+        c = self.client
+        last = c.put("{unchanged}/a", "1").revision
+        self.assertEqual(c.commit([], [txn.delete("{unchanged}/missing")]), (last, 0))
+        with c.lock("{unchanged}/lock") as token:
+            self.assertEqual(c.commit([token]), (last, 0))
+
     def test_a_transaction_has_all_parts(self):
         c, name = self.client, b"{all}/\0"
         first = c.commit([], [txn.put(f"{{all}}/{i}", LARGE[:2000]) for i in range(3)])

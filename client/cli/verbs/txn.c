@@ -98,10 +98,10 @@ static bool is_range(const struct conclave_step *step) {
     return step->kind == CONCLAVE_DO_DELETE_RANGE || step->kind == CONCLAVE_DO_DELETE_PREFIX;
 }
 
-// The simple format shows only the revision of a long transaction that has no get, add or else.
-// Scripts count on these fields.
-static bool shows_only_revision(const struct txn_text *txn) {
-    if (output_manner.format != OUTPUT_SIMPLE || txn->else_count > 0) return false;
+// A long transaction that has no get, add or else. Scripts count on its output: the simple format
+// shows only its revision, and that is the last change of any key if it has changed nothing.
+static bool is_long_and_plain(const struct txn_text *txn) {
+    if (txn->else_count > 0) return false;
     bool is_long = count_steps(txn) > SHORT_STEPS_MAX;
     size_t bytes = sizeof(uint64_t);
     for (int i = 0; i < count_steps(txn); i++) {
@@ -130,7 +130,7 @@ static void add_result(struct records *records, const struct txn_text *txn, int 
 
 static void print_txn_result(const struct txn_text *txn, const struct conclave_result *result) {
     const struct conclave_txn_result brief = {.revision = result->revision};
-    bool is_brief = shows_only_revision(txn);
+    bool is_brief = output_manner.format == OUTPUT_SIMPLE && is_long_and_plain(txn);
     int index = txn->condition_count + (result->succeeded ? 0 : txn->then_count);
     struct records records;
     records_begin(&records, columns);
@@ -182,10 +182,11 @@ static enum exit_status check_ranges(struct cli *cli, const struct txn_text *txn
     return EXIT_DONE;
 }
 
-static int run_text(struct cli *cli, const struct txn_text *txn) {
+static int run_text(struct cli *cli, struct txn_text *txn) {
     enum exit_status ready = key_open_for(cli, txn->steps->name, txn->steps->name_length);
     if (ready == EXIT_DONE) ready = check_ranges(cli, txn);
     if (ready != EXIT_DONE) return (int)ready;
+    if (is_long_and_plain(txn)) txn->steps[0].flags |= CONCLAVE_STEP_LAST_CHANGE;
     const struct conclave_result *result;
     enum conclave_status status =
         conclave_transact(cli->handle, txn->steps, (size_t)count_steps(txn), &result);

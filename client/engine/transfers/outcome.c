@@ -221,8 +221,9 @@ void outcome_take(struct key_task *task, const struct engine_result *answer) {
     if (outcome.failed != WIRE_NONE_FAILED) transaction_blame(task, outcome.failed);
     task->result.succeeded = holds && !txn->is_else;
     if (txn->form != PLAN_TXN) task->result.count = answer->total;
-    task->result.revision =
-        txn->form == PLAN_TXN || answer->total > 0 ? answer->revision : answer->index;
+    task->result.revision = txn->form == PLAN_TXN || answer->total > 0 || txn->tells_last_change
+                                ? answer->revision
+                                : answer->index;
     txn->first = txn->cursor = txn->shape.conditions + (holds ? 0 : txn->shape.thens);
     txn->end = txn->first + (holds ? txn->shape.thens : txn->shape.elses);
     txn->results = task->answer;

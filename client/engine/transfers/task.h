@@ -57,11 +57,12 @@ struct task_transaction {
     struct plan_shape shape;
     enum plan_level level; // these two were chosen for the last attempt
     enum plan_form form;
-    uint32_t ended; // the first grant that had ended at the start, or CONCLAVE_NO_STEP
-    bool is_single; // see struct engine_transaction
-    bool is_else;   // a fence was known to be lost, so `steps` are only the `else` actions
-    bool repeated;  // because a key has changed
-    uint16_t full;  // the table that had no room for the results
+    uint32_t ended;         // the first grant that had ended at the start, or CONCLAVE_NO_STEP
+    bool is_single;         // see struct engine_transaction
+    bool tells_last_change; // CONCLAVE_STEP_LAST_CHANGE
+    bool is_else;           // a fence was known to be lost, so `steps` are only the `else` actions
+    bool repeated;          // because a key has changed
+    uint16_t full;          // the table that had no room for the results
 
     const struct conclave_step *failed; // the condition that did not hold. NULL: not known ...
     uint16_t failure;                   // ... because a request has ended like this

@@ -41,6 +41,8 @@ uint16_t transaction_copy_step(struct key_task *task, const struct conclave_step
     txn->notes[txn->count] = (struct step_note){.origin = origin};
     struct conclave_step *copy = &txn->steps[txn->count++];
     *copy = *step;
+    txn->tells_last_change |= step->flags & CONCLAVE_STEP_LAST_CHANGE;
+    copy->flags &= (uint8_t)~CONCLAVE_STEP_LAST_CHANGE;
     copy->name = name;
     copy->value = value;
     return WIRE_OK;
@@ -55,6 +57,7 @@ uint16_t transaction_check(struct key_task *task) {
             return WIRE_BAD_REQUEST;
     }
     txn->shape = plan_shape_of(txn->steps, txn->count);
+    txn->shape.fits_txn &= !txn->tells_last_change;
     return WIRE_OK;
 }
 
