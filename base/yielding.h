@@ -20,13 +20,13 @@
 
 // The shortest time slice of Linux is 700 us.
 #define YIELDING_LONG_NS (600 * US_NS)
-// So many short yields in a row show that the neighbour has gone. Beside a busy one, there are a few
-// too, because the scheduler does not always choose it.
+// So many short yields in a row show that the neighbour has gone. Beside a busy one, there are a
+// few too, because the scheduler does not always choose it.
 #define YIELDING_SHORT_IN_A_ROW 256u
 #define YIELDING_PAUSE_MIN_NS   (16 * MS_NS)
-// Each pause ends with one long yield, so these take under 1 % of the time. Longer pauses would cost
-// more than they save: after a burst of a program on the same CPU, requests take a quarter longer
-// until the pause is over.
+// Each pause ends with one long yield, so these take under 1 % of the time. Longer pauses would
+// cost more than they save: after a burst of a program on the same CPU, requests take a quarter
+// longer until the pause is over.
 #define YIELDING_PAUSE_MAX_NS SECOND_NS
 // Work that takes at least so long is a large batch. For each nanosecond of it, others may run for
 // YIELDING_CREDIT_FACTOR. Beside its client on one CPU, a node then has 3 to 17 % more throughput.
@@ -82,8 +82,8 @@ static inline enum yielding_result yielding_try(struct yielding *yielding) {
     return yielding_note(yielding, before_ns, node_clock_ns());
 }
 
-// For a thread that polls, and that nothing can wake. The kernel's timer slack makes the sleep about
-// 50 us long.
+// For a thread that polls, and that nothing can wake. The kernel's timer slack makes the sleep
+// about 50 us long.
 static inline void yielding_try_or_nap(struct yielding *yielding) {
     if (yielding_try(yielding) == YIELDING_PAUSED)
         (void)nanosleep(&(struct timespec){.tv_nsec = US_NS}, NULL);

@@ -79,8 +79,8 @@ struct disk {
 // Opens `directory` with io_uring, and creates it if necessary. Locks it, so no other node can use
 // it. NULL: see `error`.
 struct disk *disk_uring_open(const char *directory, char error[256]);
-// An empty disk on the file system of an existing directory. Its files have no names (O_TMPFILE), so
-// the directory does not change, and they disappear however the process ends. NULL: see `error`.
+// An empty disk on the file system of an existing directory. Its files have no names (O_TMPFILE),
+// so the directory does not change, and they disappear however the process ends. NULL: see `error`.
 struct disk *disk_uring_open_nameless(const char *directory, char error[256]);
 // Makes workers of the kernel begin all operations (IOSQE_ASYNC). Each then takes a little longer, but
 // a file system or a device that is busy cannot block the thread that polls.

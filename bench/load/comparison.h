@@ -1,4 +1,5 @@
-// The figures of a comparison, and what may be concluded from them. Nothing here measures or prints.
+// The figures of a comparison, and what may be concluded from them. Nothing here measures or
+// prints.
 #ifndef CONCLAVE_LOAD_COMPARISON_H
 #define CONCLAVE_LOAD_COMPARISON_H
 

@@ -258,7 +258,8 @@ static void on_status(void *context, const struct conclave_result *result) {
     about->copies = library->is_byzantine ? bft_quorum_of(nodes) : nodes / 2 + 1;
 }
 
-// The status does not tell. But for a cluster that runs Raft, the library refuses to ask for a proof.
+// The status does not tell. But for a cluster that runs Raft, the library refuses to ask for a
+// proof.
 static bool gives_proofs(conclave_t *handle, const char *name) {
     struct conclave_proof proof;
     return conclave_proof_of_lock(handle, name, 1, &proof) != CONCLAVE_BAD_REQUEST;

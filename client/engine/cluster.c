@@ -1,4 +1,5 @@
-// What the engine knows about the cluster and its own credentials, and what its caller adds to that.
+// What the engine knows about the cluster and its own credentials, and what its caller adds to
+// that.
 #include "parts.h"
 
 void engine_set_addresses(struct engine *engine, uint32_t endpoint, const uint64_t *addresses,

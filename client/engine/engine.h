@@ -111,9 +111,11 @@ uint16_t engine_cancel_with(struct engine *engine, uint64_t now_ns,
                             const void *context); // the same
 // Ends the acquire with this context at once, if there is one, and calls its `done` with WIRE_CANCELLED.
 // The engine then settles it like one that has ended as WIRE_UNKNOWN.
-// A conversion of a use goes on instead, until the cluster has cancelled or granted it. False: there is none.
+// A conversion of a use goes on instead, until the cluster has cancelled or granted it. False:
+// there is none.
 bool engine_give_up_claim(struct engine *engine, uint64_t now_ns, const void *context);
-// Is the operation with this context an acquire that has re-entered? Only its result is still to come.
+// Is the operation with this context an acquire that has re-entered? Only its result is still to
+// come.
 bool engine_has_reentered(const struct engine *engine, const void *context);
 // The newest token with which the caller holds the name, under a lease that is certainly alive at
 // now_ns. 0: not held.
@@ -125,8 +127,9 @@ uint16_t engine_convert(struct engine *engine, uint64_t now_ns,
                         void *context);
 uint16_t engine_give_back(struct engine *engine, uint64_t now_ns, const char *name,
                           uint32_t name_length, uint64_t lease);
-// For the time before engine_close(): gives back all locks that are only kept. Returns how many of them
-// are still on their way, together with other releases and with acquires that are not yet settled.
+// For the time before engine_close(): gives back all locks that are only kept. Returns how many of
+// them are still on their way, together with other releases and with acquires that are not yet
+// settled.
 uint32_t engine_give_back_all(struct engine *engine, uint64_t now_ns);
 // Shortcuts for a kept lock, which are complete when they return. After token 0 and false, nothing has happened:
 // call engine_acquire() and engine_release().
@@ -145,8 +148,8 @@ bool engine_use_release_kept(struct engine *engine, uint64_t now_ns, uint64_t us
 bool engine_use_is_held(const struct engine *engine, uint64_t now_ns, uint64_t use);
 uint64_t engine_use_token(const struct engine *engine, uint64_t now_ns, uint64_t use,
                           uint32_t index);
-// One of its locks, with the present token. The name is valid until the next call into the engine. False: it has
-// no more, or it was lost or released.
+// One of its locks, with the present token. The name is valid until the next call into the engine.
+// False: it has no more, or it was lost or released.
 bool engine_use_describe(const struct engine *engine, uint64_t use, uint32_t index,
                          struct engine_release_options *grant);
 

@@ -15,8 +15,8 @@
 
 struct capture {
     char path[PATH_MAX + sizeof CAPTURE_PIPE];
-    // The rings are created for the first capture, and then stay: a port may still be writing to its
-    // ring when a capture has ended.
+    // The rings are created for the first capture, and then stay: a port may still be writing to
+    // its ring when a capture has ended.
     struct capture_sources sources;
     struct capture_writer *writer; // NULL: no capture is running
     uint64_t began_ns;

@@ -1,12 +1,12 @@
 // Lets an administrator see the frames of a node's ports, which tcpdump cannot do with DPDK.
 //
-// `conclave capture` creates the named pipe CAPTURE_PIPE in the data directory, and reads from it. The
-// node notices the pipe, and writes its frames into it as pcapng until the pipe is removed or has no
-// reader. So only those who may change the data can capture, it works without a network, and the
-// node writes nothing to its disk. Frames are copied at the port, so sealed ones stay sealed.
+// `conclave capture` creates the named pipe CAPTURE_PIPE in the data directory, and reads from it.
+// The node notices the pipe, and writes its frames into it as pcapng until the pipe is removed or
+// has no reader. So only those who may change the data can capture, it works without a network, and
+// the node writes nothing to its disk. Frames are copied at the port, so sealed ones stay sealed.
 //
-// A thread of its own writes to the pipe. If the reader is too slow, frames are left out and counted.
-// The program must ignore SIGPIPE.
+// A thread of its own writes to the pipe. If the reader is too slow, frames are left out and
+// counted. The program must ignore SIGPIPE.
 #ifndef CONCLAVE_CAPTURE_H
 #define CONCLAVE_CAPTURE_H
 

@@ -57,8 +57,8 @@ static void describe_interfaces(struct capture_writer *writer, uint32_t count) {
     }
 }
 
-// Puts headers before the payload of a kernel socket, with zeros for what only the kernel knows: MAC
-// addresses, and this node's address if the socket has several.
+// Puts headers before the payload of a kernel socket, with zeros for what only the kernel knows:
+// MAC addresses, and this node's address if the socket has several.
 static uint32_t add_headers(const struct captured_frame *frame, uint64_t own, uint8_t *out) {
     static const uint8_t no_mac[NET_MAC_BYTES], no_ipv6[16];
     uint64_t peer = frame->peer;

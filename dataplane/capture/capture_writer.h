@@ -1,5 +1,5 @@
-// The thread of one capture: takes frames from the rings of the ports, oldest first, and writes them
-// to a pipe as pcapng.
+// The thread of one capture: takes frames from the rings of the ports, oldest first, and writes
+// them to a pipe as pcapng.
 #ifndef CONCLAVE_CAPTURE_WRITER_H
 #define CONCLAVE_CAPTURE_WRITER_H
 

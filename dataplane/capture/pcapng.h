@@ -1,6 +1,6 @@
-// Writes and reads the four blocks of pcapng (draft-ietf-opsawg-pcapng) that a capture needs, in this
-// machine's byte order. A file has a section, then interfaces and frames, and at last statistics.
-// No system calls.
+// Writes and reads the four blocks of pcapng (draft-ietf-opsawg-pcapng) that a capture needs, in
+// this machine's byte order. A file has a section, then interfaces and frames, and at last
+// statistics. No system calls.
 #ifndef CONCLAVE_PCAPNG_H
 #define CONCLAVE_PCAPNG_H
 

@@ -32,8 +32,8 @@ typedef struct port *(*host_dpdk_fn)(const struct port_dpdk_options *options, ch
 // NULL for the first group itself. Returns NULL with a sentence in error.
 struct host *host_open(const struct config *config, host_dpdk_fn dpdk, const struct host *first,
                        char error[256]);
-// The same for a node with one group, on a port and a disk that are open. The host closes both, also if
-// this fails.
+// The same for a node with one group, on a port and a disk that are open. The host closes both,
+// also if this fails.
 struct host *host_open_on(const struct config *config, struct port *port, struct disk *disk,
                           char error[256]);
 void host_close(struct host *host); // after topology_stop()

@@ -1,5 +1,6 @@
-// Copies of the frames that a port sends and receives, on their way to a capture (capture/capture.h).
-// The thread that polls the port puts them in, and one other thread takes them out. Neither waits.
+// Copies of the frames that a port sends and receives, on their way to a capture
+// (capture/capture.h). The thread that polls the port puts them in, and one other thread takes them
+// out. Neither waits.
 #ifndef CONCLAVE_CAPTURE_RING_H
 #define CONCLAVE_CAPTURE_RING_H
 

@@ -251,9 +251,9 @@ static void set_host(struct dpdk_device *device, const struct port_dpdk_options 
     memcpy(host->mac, mac.addr_bytes, NET_MAC_BYTES);
 }
 
-// The driver of a card that stays with the kernel takes all broadcasts, and all frames for the card's
-// MAC. An isolated port would not help: the node needs ARP, and so does the host. af_xdp takes only
-// some queues, which may be intended, so the slow task just warns.
+// The driver of a card that stays with the kernel takes all broadcasts, and all frames for the
+// card's MAC. An isolated port would not help: the node needs ARP, and so does the host. af_xdp
+// takes only some queues, which may be intended, so the slow task just warns.
 static bool spares_host(struct dpdk_device *device, bool take_over, char error[256]) {
     char use[INTERFACE_USE_BYTES], name[RTE_ETH_NAME_MAX_LEN] = "";
     bool takes_frames = !device->is_virtual || strcmp(device->driver, "net_af_xdp") == 0;
@@ -342,8 +342,9 @@ bool dpdk_device_is_gone(const struct dpdk_device *device) {
     return device->is_virtual && device->interface != 0 && interface_is_gone(device->interface);
 }
 
-// DPDK does not pass on the errors of drivers. But these report a failed question as a link that is down
-// and has 100 Mbit/s, while a link without a carrier has no speed. bnxt writes a flag into that field.
+// DPDK does not pass on the errors of drivers. But these report a failed question as a link that is
+// down and has 100 Mbit/s, while a link without a carrier has no speed. bnxt writes a flag into
+// that field.
 static bool means_no_answer(const char *driver, const struct rte_eth_link *link) {
     static const struct {
         const char *driver;
@@ -435,8 +436,8 @@ static void flush_answers(struct dpdk_device *device, struct dpdk_sent *sent) {
     device->answer_count = 0;
 }
 
-// A driver may offer an offload that it refuses later: ENA does so for IPv6. Then this group computes all
-// checksums itself. Returns the number of staged frames that needed it.
+// A driver may offer an offload that it refuses later: ENA does so for IPv6. Then this group
+// computes all checksums itself. Returns the number of staged frames that needed it.
 static uint32_t prepare_checksums(struct dpdk_device *device) {
     uint16_t count = (uint16_t)device->staged_count;
     uint16_t good = rte_eth_tx_prepare(device->id, device->queue, device->staged, count);

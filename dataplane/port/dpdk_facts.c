@@ -34,7 +34,8 @@ static uint32_t read_speed(uint16_t id) {
     return known ? link.link_speed : 0;
 }
 
-// The drivers of virtual devices invent a speed, and mlx5 has no call for FEC. The kernel knows both.
+// The drivers of virtual devices invent a speed, and mlx5 has no call for FEC. The kernel knows
+// both.
 static void update_link(const struct dpdk_device *device, struct port_card *card, bool up) {
     struct wire_card facts = {0};
     if (up && !device->is_virtual) {

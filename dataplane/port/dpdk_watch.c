@@ -99,8 +99,8 @@ static bool read_stats(struct port_dpdk *dpdk, uint32_t link) {
     return true;
 }
 
-// Other drivers, such as sfc and qede, also count frames that no filter has wanted. A switch sends those
-// to all nodes, even while it forwards nothing.
+// Other drivers, such as sfc and qede, also count frames that no filter has wanted. A switch sends
+// those to all nodes, even while it forwards nothing.
 static bool misses_only_overflows(const char *driver) {
     static const char *const prefixes[] = {"net_ice", "net_i40e",    "net_iavf", "net_ixgbe",
                                            "net_igc", "net_e1000",   "net_bnxt", "net_ena",

@@ -126,7 +126,8 @@ bool port_has_failed(const struct port *port); // a link is PORT_LINK_FAILED
 // Writes "NAME=STATE" for each link, separated by commas, without a zero. Returns the length.
 #define PORT_LINKS_TEXT_MAX (PORT_DPDK_DEVICES_MAX * 80u)
 uint32_t port_links_text(const struct port *port, char text[PORT_LINKS_TEXT_MAX]);
-// Writes the answer to WIRE_OP_CARD, and returns its length. 0: there is no such card. It never waits.
+// Writes the answer to WIRE_OP_CARD, and returns its length. 0: there is no such card. It never
+// waits.
 uint32_t port_card_page(const struct port *port, uint64_t place, struct wire_card_page *page);
 
 const char *port_counter_name(enum port_counter counter);

@@ -53,8 +53,8 @@ struct config_key {
     const char *choices[5];
     enum { CONFIG_ANY_PORT, CONFIG_UDP_ONLY, CONFIG_DPDK_ONLY } port;
     bool secure; // only with [security] secret
-    // A later line may replace it. For keys that `cluster new` writes, and that scripts for a release
-    // which did not write them may append.
+    // A later line may replace it. For keys that `cluster new` writes, and that scripts for a
+    // release which did not write them may append.
     bool replaceable;
 };
 

@@ -1,6 +1,6 @@
 // What the kernel sockets of nodes and clients share: control messages, whether they use trains
-// (UDP_SEGMENT and UDP_GRO), and the destinations for which the kernel refuses them. That depends on the
-// route, so it can change.
+// (UDP_SEGMENT and UDP_GRO), and the destinations for which the kernel refuses them. That depends
+// on the route, so it can change.
 #ifndef CONCLAVE_TRAINS_H
 #define CONCLAVE_TRAINS_H
 

@@ -132,7 +132,8 @@ struct wire_card_page { // the answer ends after the last counter that it has
 };
 static_assert(sizeof(struct wire_card_page) == 992, "no padding, and it fits a value");
 
-// The field `skip` of a request for this card, with its counters from `first` on. Both count from 0.
+// The field `skip` of a request for this card, with its counters from `first` on. Both count from
+// 0.
 static inline uint64_t wire_card_place(uint32_t card, uint32_t first) {
     return (uint64_t)card << 32 | first;
 }

@@ -1,5 +1,5 @@
-// The endpoints of etcd, ZooKeeper and Redis in conclave-bench. Each accepted one must mean the same
-// when it is printed and read again.
+// The endpoints of etcd, ZooKeeper and Redis in conclave-bench. Each accepted one must mean the
+// same when it is printed and read again.
 #include <string.h>
 
 #include "endpoints.h"

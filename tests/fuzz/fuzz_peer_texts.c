@@ -1,5 +1,5 @@
-// What conclave-bench reads itself: a password file, INFO of Redis, srvr of ZooKeeper, and the frames
-// of gRPC. Each parser gets each input, and all that it returns must lie within that input.
+// What conclave-bench reads itself: a password file, INFO of Redis, srvr of ZooKeeper, and the
+// frames of gRPC. Each parser gets each input, and all that it returns must lie within that input.
 #include <string.h>
 
 #include "fuzz.h"

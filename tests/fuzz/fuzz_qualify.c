@@ -1,6 +1,6 @@
-// What `conclave qualify` takes from other hosts. The input is a datagram of node 2, once as it is and
-// once with a correct checksum. Then it is repeated to fill the results of that node. The report must
-// come out in all formats, with no control characters and no markup of the peer.
+// What `conclave qualify` takes from other hosts. The input is a datagram of node 2, once as it is
+// and once with a correct checksum. Then it is repeated to fill the results of that node. The
+// report must come out in all formats, with no control characters and no markup of the peer.
 #include <string.h>
 
 #include "fuzz.h"

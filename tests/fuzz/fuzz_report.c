@@ -1,5 +1,6 @@
-// What monitoring takes from other nodes: reports, settings, links, waits and cards. The input is repeated to fill those of
-// three nodes. The judgement must end, and its document must have no control characters.
+// What monitoring takes from other nodes: reports, settings, links, waits and cards. The input is
+// repeated to fill those of three nodes. The judgement must end, and its document must have no
+// control characters.
 #include "fuzz.h"
 #include "view.h"
 

@@ -1,6 +1,6 @@
-// For LD_PRELOAD: gives each DPDK device a firmware version and 30 counters, with texts that are hard to
-// show. Counter i has the value i. A ring device becomes a card that shares the interface lo with the
-// kernel.
+// For LD_PRELOAD: gives each DPDK device a firmware version and 30 counters, with texts that are
+// hard to show. Counter i has the value i. A ring device becomes a card that shares the interface
+// lo with the kernel.
 #include <dlfcn.h>
 #include <net/if.h>
 #include <stdio.h>

@@ -1,4 +1,5 @@
-// See capture_pipe.h. Root may run this in a directory of the service's user, so it follows no link.
+// See capture_pipe.h. Root may run this in a directory of the service's user, so it follows no
+// link.
 #include "capture_pipe.h"
 
 #include <errno.h>

@@ -1,6 +1,6 @@
-// The named pipe in a data directory with which `conclave capture` asks the node for its frames. See
-// dataplane/capture/capture.h. The reader locks the pipe, so one that is not locked was left by a
-// command that was killed.
+// The named pipe in a data directory with which `conclave capture` asks the node for its frames.
+// See dataplane/capture/capture.h. The reader locks the pipe, so one that is not locked was left by
+// a command that was killed.
 #ifndef CONCLAVE_CLI_CAPTURE_PIPE_H
 #define CONCLAVE_CLI_CAPTURE_PIPE_H
 

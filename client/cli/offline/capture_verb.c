@@ -1,5 +1,5 @@
-// conclave capture: copies the frames of a node on this host from its pipe to a file, until the time
-// is over or the file is large enough.
+// conclave capture: copies the frames of a node on this host from its pipe to a file, until the
+// time is over or the file is large enough.
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -57,8 +57,8 @@ static void end_capture(struct capturing *c, enum ending ending) {
     capture_pipe_remove(&c->pipe);
 }
 
-// Waits until the descriptor is ready, and meanwhile ends the capture when that is due. False: it has
-// not become ready in time.
+// Waits until the descriptor is ready, and meanwhile ends the capture when that is due. False: it
+// has not become ready in time.
 static bool await_ready(struct capturing *c, int fd, short events) {
     for (;;) {
         if (loop_now_ms() >= c->until_ms) {

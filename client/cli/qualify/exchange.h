@@ -1,8 +1,8 @@
-// Divides the configured port among its users, by the magic numbers of the datagrams: the meeting, the
-// probes, the node of the temporary cluster, and its client.
+// Divides the configured port among its users, by the magic numbers of the datagrams: the meeting,
+// the probes, the node of the temporary cluster, and its client.
 //
-// It is a port itself. Whoever polls it also drives the other users, and gets the frames for the node.
-// So they all run on the thread of the port stage, and no datagram waits for another thread.
+// It is a port itself. Whoever polls it also drives the other users, and gets the frames for the
+// node. So they all run on the thread of the port stage, and no datagram waits for another thread.
 #ifndef CONCLAVE_QUALIFY_EXCHANGE_H
 #define CONCLAVE_QUALIFY_EXCHANGE_H
 
@@ -14,8 +14,8 @@
 
 struct exchange {
     struct port port; // first: its functions get this
-    // The real ports, one for each group. Only the first one is measured. The others are polled too,
-    // because a card may put any frame into their queues.
+    // The real ports, one for each group. Only the first one is measured. The others are polled
+    // too, because a card may put any frame into their queues.
     uint32_t group_count;
     struct port *groups[WIRE_GROUPS_MAX];
     uint64_t own_endpoint; // as the other hosts know it

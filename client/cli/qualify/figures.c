@@ -64,8 +64,9 @@ static int compare_times(const void *a, const void *b) {
     return (first > second) - (first < second);
 }
 
-// A round trip to the leader, and the time until a majority has the entry: the leader after its write,
-// and each follower after a round trip and its write. All from medians. 0: some results are missing.
+// A round trip to the leader, and the time until a majority has the entry: the leader after its
+// write, and each follower after a round trip and its write. All from medians. 0: some results are
+// missing.
 static uint64_t lock_floor_ns(const struct gathered *gathered, const struct results *client) {
     uint64_t leader = client->is.locks.leader, stored_ns[HOSTS_MAX] = {0};
     for (uint32_t i = 0; i < gathered->count; i++) {

@@ -4,7 +4,8 @@
 
 #include "report.h"
 
-// A drive with protection against power loss needs a tenth of this. `conclave tune` has the same limit.
+// A drive with protection against power loss needs a tenth of this. `conclave tune` has the same
+// limit.
 #define WRITE_GOOD_NS    (2 * MS_NS)
 #define RING_SPARE_NS    (100 * US_NS) // above twice the floor
 #define WRITE_TAIL_TIMES 10u

@@ -1,7 +1,8 @@
-// The client of the temporary cluster: libconclave without a socket. It acquires and releases one lock
-// under a lease, one operation at a time, as `conclave-bench` does with one client.
+// The client of the temporary cluster: libconclave without a socket. It acquires and releases one
+// lock under a lease, one operation at a time, as `conclave-bench` does with one client.
 //
-// One thread at a time may use it. Only locker_start(), locker_stop() and locker_has_ended() are for any thread.
+// One thread at a time may use it. Only locker_start(), locker_stop() and locker_has_ended() are
+// for any thread.
 #ifndef CONCLAVE_QUALIFY_LOCKER_H
 #define CONCLAVE_QUALIFY_LOCKER_H
 
@@ -17,8 +18,8 @@ struct locker_options {
 
 struct locker;                                                                     // opaque
 struct locker *locker_open(const struct locker_options *options, char error[256]); // or NULL
-// Fills in the results, except for leader and elections. False with a sentence in `error`: an operation
-// has failed.
+// Fills in the results, except for leader and elections. False with a sentence in `error`: an
+// operation has failed.
 bool locker_close(struct locker *locker, struct lock_results *results, char error[256]);
 
 void locker_start(struct locker *locker, uint64_t duration_ns); // which includes a warm-up

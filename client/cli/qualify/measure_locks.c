@@ -1,5 +1,5 @@
-// Runs a node of the temporary cluster, with the configured stages. The host with the highest node id
-// also runs the client. Its own node does not lead, so each request crosses the network.
+// Runs a node of the temporary cluster, with the configured stages. The host with the highest node
+// id also runs the client. Its own node does not lead, so each request crosses the network.
 #include <stdlib.h>
 #include <string.h>
 
@@ -131,8 +131,8 @@ static bool has_client_finished(struct exchange *exchange) {
     return finished;
 }
 
-// The last step makes the results final, and the client's are known only when its node has stopped. So
-// the other nodes run until then.
+// The last step makes the results final, and the client's are known only when its node has stopped.
+// So the other nodes run until then.
 void measure_locks(struct run *run) {
     static struct trial trial;
     char error[256];

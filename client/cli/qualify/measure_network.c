@@ -6,7 +6,8 @@
 #include "clocks.h"
 #include "run.h"
 
-// The kernel cuts a datagram that is too long for its route into fragments, which probes cannot notice.
+// The kernel cuts a datagram that is too long for its route into fragments, which probes cannot
+// notice.
 static uint64_t route_mtu(uint64_t endpoint) {
     bool v6 = (endpoint & ENDPOINT_IPV6) != 0;
     union socket_address address;

@@ -1,9 +1,10 @@
-// How the hosts find each other, keep in step, and exchange their results. It has no port and no clock.
+// How the hosts find each other, keep in step, and exchange their results. It has no port and no
+// clock.
 //
-// No host is in charge. Each sends its state to all others every MEETING_TICK_NS, so any message may be
-// lost. Two hosts are partners once each has repeated the other's random number. A host begins when
-// all others are its partners, when its patience ends, or shortly after a partner has begun. From then
-// on it can only lose partners.
+// No host is in charge. Each sends its state to all others every MEETING_TICK_NS, so any message
+// may be lost. Two hosts are partners once each has repeated the other's random number. A host
+// begins when all others are its partners, when its patience ends, or shortly after a partner has
+// begun. From then on it can only lose partners.
 #ifndef CONCLAVE_QUALIFY_MEETING_H
 #define CONCLAVE_QUALIFY_MEETING_H
 
@@ -41,16 +42,17 @@ struct meeting {
 
 typedef void (*meeting_send_fn)(void *context, uint64_t endpoint, const void *data, uint32_t bytes);
 void meeting_tick(struct meeting *meeting, uint64_t now_ns, meeting_send_fn send, void *context);
-// For a state, a piece, or a message of another version, after message_check(). False: it was ignored.
+// For a state, a piece, or a message of another version, after message_check(). False: it was
+// ignored.
 bool meeting_receive(struct meeting *meeting, uint64_t now_ns, uint64_t from,
                      const struct message_head *head);
 void meeting_note_node(struct meeting *meeting, uint64_t from); // it has sent a frame of a cluster
 
-// The shortest time for measuring of this host and its partners. Otherwise one would end early, and the
-// others would take that for loss.
+// The shortest time for measuring of this host and its partners. Otherwise one would end early, and
+// the others would take that for loss.
 uint64_t meeting_measure_ns(const struct meeting *meeting);
-// This host has done the step, and has these results so far. After the last step, they are final: the
-// partners get them, and further calls change nothing.
+// This host has done the step, and has these results so far. After the last step, they are final:
+// the partners get them, and further calls change nothing.
 void meeting_finish_step(struct meeting *meeting, enum step step, const struct results *results);
 bool meeting_all_finished(const struct meeting *meeting, enum step step); // all partners
 // All hosts are partners, have the same settings, and do not refuse.

@@ -1,6 +1,6 @@
-// The datagrams between the hosts. Nodes and clients drop them, because they have another magic number.
-// All integers are little-endian. Only probes are longer than 512 bytes, so the hosts can also work
-// together on a path that is too narrow for a cluster.
+// The datagrams between the hosts. Nodes and clients drop them, because they have another magic
+// number. All integers are little-endian. Only probes are longer than 512 bytes, so the hosts can
+// also work together on a path that is too narrow for a cluster.
 #ifndef CONCLAVE_QUALIFY_MESSAGE_H
 #define CONCLAVE_QUALIFY_MESSAGE_H
 
@@ -71,8 +71,8 @@ union message {
 void message_finish(struct message_head *head, uint32_t bytes);
 
 enum message_verdict { MESSAGE_VALID, MESSAGE_GARBAGE, MESSAGE_OTHER_VERSION };
-// `data` is aligned to 8. In a valid message, the length fits the type, and numbers fit their arrays.
-// One of another version has a whole head.
+// `data` is aligned to 8. In a valid message, the length fits the type, and numbers fit their
+// arrays. One of another version has a whole head.
 enum message_verdict message_check(const void *data, uint32_t bytes);
 
 #endif

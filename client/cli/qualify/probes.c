@@ -52,8 +52,8 @@ void probes_close(struct probes *probes, struct results *results) {
     probes->path_count = 0;
 }
 
-// A length above the longest one that has arrived. Drawing it at random finds the limit almost as fast
-// as bisection, and a lost probe does not mislead it.
+// A length above the longest one that has arrived. Drawing it at random finds the limit almost as
+// fast as bisection, and a lost probe does not mislead it.
 static uint32_t draw_bytes(struct probes *probes, const struct probes_path *path) {
     uint32_t known = max_u32(path->longest_bytes, SHORT_BYTES), untried = path->full_bytes - known;
     if (untried == 0) return path->full_bytes;

@@ -1,7 +1,9 @@
-// Measures the paths to the other hosts. It has no port and no clock, and allocates only when it opens.
+// Measures the paths to the other hosts. It has no port and no clock, and allocates only when it
+// opens.
 //
-// A probe leaves every PROBES_GAP_NS, whether or not earlier ones were answered. The partners and the
-// kinds take turns. Answers are always short, and both ends count. So the loss of each direction is known.
+// A probe leaves every PROBES_GAP_NS, whether or not earlier ones were answered. The partners and
+// the kinds take turns. Answers are always short, and both ends count. So the loss of each
+// direction is known.
 #ifndef CONCLAVE_QUALIFY_PROBES_H
 #define CONCLAVE_QUALIFY_PROBES_H
 

@@ -54,7 +54,8 @@ static bool refuse_page(const char *path) {
     return false;
 }
 
-// Nobody wants to hear this after two minutes. It creates nothing yet, because the run may be stopped.
+// Nobody wants to hear this after two minutes. It creates nothing yet, because the run may be
+// stopped.
 static bool can_write_page(const char *path) {
     char copy[PATH_MAX];
     struct stat file;

@@ -1,7 +1,8 @@
-// The interface of cli/qualify: `conclave qualify` measures what the hosts of a future cluster can do.
+// The interface of cli/qualify: `conclave qualify` measures what the hosts of a future cluster can
+// do.
 //
-// The same command runs on every host, and each prints the whole report. The kernel may have no path
-// to the nodes' addresses, so everything between the hosts goes through the configured port.
+// The same command runs on every host, and each prints the whole report. The kernel may have no
+// path to the nodes' addresses, so everything between the hosts goes through the configured port.
 //
 //   run.c, measure_*.c    the steps, with the server's port, disk, topology and node
 //   exchange.c            divides the port among the next three, and the temporary node

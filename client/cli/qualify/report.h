@@ -1,5 +1,5 @@
-// The report: each figure beside its floor, and what to change. A pure function makes it from the results
-// of all hosts, so every host that has them all prints the same one.
+// The report: each figure beside its floor, and what to change. A pure function makes it from the
+// results of all hosts, so every host that has them all prints the same one.
 #ifndef CONCLAVE_QUALIFY_REPORT_H
 #define CONCLAVE_QUALIFY_REPORT_H
 
@@ -41,7 +41,8 @@ enum grade report_grade(const struct report *report); // the worst. GRADE_NOTE: 
 // ---------------------------------------------------------------- for its parts
 
 void figures_add_all(struct report *report);
-// Datagrams of this kind that did not arrive. If the other end has not told, also those whose answers did not.
+// Datagrams of this kind that did not arrive. If the other end has not told, also those whose
+// answers did not.
 uint64_t figures_lost(const struct gathered *gathered, uint16_t node,
                       const struct link_results *link, enum probe_kind kind);
 

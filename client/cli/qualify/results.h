@@ -1,5 +1,5 @@
-// What one host has measured. The hosts send each other this struct as it is, so a change of it needs
-// a new MESSAGE_VERSION.
+// What one host has measured. The hosts send each other this struct as it is, so a change of it
+// needs a new MESSAGE_VERSION.
 #ifndef CONCLAVE_QUALIFY_RESULTS_H
 #define CONCLAVE_QUALIFY_RESULTS_H
 
@@ -42,8 +42,8 @@ struct link_results {               // between this host and another one
     uint64_t sent[PROBE_KINDS];     // datagrams to it
     uint64_t answered[PROBE_KINDS]; // of those
     uint64_t received[PROBE_KINDS]; // probes from it
-    // Lengths of IP packets: of a full frame, of the longest answered single probe, and the MTU of the
-    // kernel's route. The last one is 0 if it is not known.
+    // Lengths of IP packets: of a full frame, of the longest answered single probe, and the MTU of
+    // the kernel's route. The last one is 0 if it is not known.
     uint64_t full_bytes, longest_bytes, route_bytes;
     struct spread round_trips[PROBE_TIMED];
 };
@@ -92,8 +92,8 @@ struct results {
     } says;
 };
 
-// Makes any bytes safe to judge and to print: counts fit their arrays, sums cannot overflow, and texts
-// end and have only printable ASCII.
+// Makes any bytes safe to judge and to print: counts fit their arrays, sums cannot overflow, and
+// texts end and have only printable ASCII.
 void results_clean(struct results *results);
 const struct link_results *results_link(const struct results *results, uint64_t peer); // or NULL
 

@@ -129,7 +129,8 @@ static void exchange_results(struct watch *watch, uint64_t limit_ns) {
     }
 }
 
-// The port may have to stay open for a worker that is stuck. Its poller then says farewell, if it can.
+// The port may have to stay open for a worker that is stuck. Its poller then says farewell, if it
+// can.
 static void leave(struct run *run, bool has_port) {
     struct exchange *exchange = &run->exchange;
     pthread_mutex_lock(&exchange->lock);

@@ -1,7 +1,8 @@
 // One host's part in a qualification.
 //
-// A worker thread does the steps. A disk can block it for any time, so the main thread only watches: it
-// shows the progress, takes signals, and ends the run without the worker if a step takes too long.
+// A worker thread does the steps. A disk can block it for any time, so the main thread only
+// watches: it shows the progress, takes signals, and ends the run without the worker if a step
+// takes too long.
 #ifndef CONCLAVE_QUALIFY_RUN_H
 #define CONCLAVE_QUALIFY_RUN_H
 
@@ -12,8 +13,8 @@
 #define RUN_SPARE_NS (20 * SECOND_NS)
 
 struct run {
-    // The caller sets these three, and the rest starts with zeros. The worker may outlive run_all(),
-    // so this memory must stay.
+    // The caller sets these three, and the rest starts with zeros. The worker may outlive
+    // run_all(), so this memory must stay.
     struct config config;
     uint64_t wait_ns, measure_ns;
 
@@ -36,8 +37,8 @@ struct run {
 };
 
 enum run_opening { RUN_OPEN, RUN_IN_USE, RUN_FAILED };
-// Checks the host, and opens the port. Unless that works, `error` has a sentence, and nothing is open.
-// Call it before any thread is created.
+// Checks the host, and opens the port. Unless that works, `error` has a sentence, and nothing is
+// open. Call it before any thread is created.
 enum run_opening run_open(struct run *run, char error[256]);
 // Does all steps and closes the port. Returns 0, or the number of the signal that has stopped it.
 int run_all(struct run *run, struct gathered *gathered);
@@ -45,8 +46,8 @@ void run_close_port(struct run *run);
 
 // ---------------------------------------------------------------- for the steps, on the worker
 
-// Begins a step that should take this many thirtieths of the time for measuring. Returns its duration,
-// which is shorter if the run is late.
+// Begins a step that should take this many thirtieths of the time for measuring. Returns its
+// duration, which is shorter if the run is late.
 uint64_t run_begin_step(struct run *run, enum step step, uint32_t thirtieths);
 // Tells the others that this host has done the step, and waits for them.
 void run_finish_step(struct run *run, enum step step);

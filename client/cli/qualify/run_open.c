@@ -59,8 +59,8 @@ static bool find_directory(struct run *run, char error[256]) {
     return false;
 }
 
-// A second process on a card can take frames from the first one, so this comes before the port. Nodes
-// of release 0.6.0 claim no port, but they lock their directory.
+// A second process on a card can take frames from the first one, so this comes before the port.
+// Nodes of release 0.6.0 claim no port, but they lock their directory.
 static bool is_in_use(struct run *run, char error[256]) {
     char text[ENDPOINT_TEXT_BYTES];
     uint64_t endpoint = config_bound_endpoint(&run->config);
@@ -96,8 +96,8 @@ static bool open_ports(struct run *run, char error[256]) {
     return exchange->group_count == run->config.groups;
 }
 
-// A DPDK port asks whether another machine has its address. Our datagrams must wait for the answer: the
-// neighbours would learn from them to send that machine's frames here.
+// A DPDK port asks whether another machine has its address. Our datagrams must wait for the answer:
+// the neighbours would learn from them to send that machine's frames here.
 static bool has_rival(struct run *run, char error[256]) {
     struct exchange *exchange = &run->exchange;
     struct port *first = exchange->groups[0];

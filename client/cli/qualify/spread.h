@@ -1,5 +1,5 @@
-// Durations and their percentiles. All samples are kept, so the percentiles are exact: the buckets of
-// base/histogram.h begin at 10 us, which is more than a round trip between good cards.
+// Durations and their percentiles. All samples are kept, so the percentiles are exact: the buckets
+// of base/histogram.h begin at 10 us, which is more than a round trip between good cards.
 #ifndef CONCLAVE_QUALIFY_SPREAD_H
 #define CONCLAVE_QUALIFY_SPREAD_H
 

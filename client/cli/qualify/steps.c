@@ -6,7 +6,8 @@
 #include "run.h"
 
 #define PAUSE_NS (20 * MS_NS)
-// A step may take this much longer than planned: a slow disk has to prepare a file and finish a write.
+// A step may take this much longer than planned: a slow disk has to prepare a file and finish a
+// write.
 #define LATE_NS (8 * SECOND_NS)
 
 bool run_pause(const struct run *run, uint64_t until_ns) {

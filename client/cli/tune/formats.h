@@ -32,8 +32,8 @@ struct texts format_row(const char *text, const char *word);
 
 // Reads systemd's unit files. Does a line for this key have one of these words as a value?
 bool format_unit_has(const char *text, const char *key, const char *words);
-// Reads the JSON with which a driver of DPDK describes itself. Returns the driver's name if it knows
-// this PCI device. The ids are as in /sys: "0x8086".
+// Reads the JSON with which a driver of DPDK describes itself. Returns the driver's name if it
+// knows this PCI device. The ids are as in /sys: "0x8086".
 const char *format_pmd(const char *text, const char *vendor, const char *device);
 
 #define EAL_CARDS_MAX 8u

@@ -49,8 +49,8 @@ static inline struct timer *timers_take_next(struct timers *timers) {
     return timer;
 }
 
-// Calls tick(owner, timer) for each timer that is due. Callbacks may set timers that are due at once,
-// and the limit keeps them from doing so for ever. They may also advance the time.
+// Calls tick(owner, timer) for each timer that is due. Callbacks may set timers that are due at
+// once, and the limit keeps them from doing so for ever. They may also advance the time.
 #define TIMERS_FIRE(timers, now_ns, tick, owner)                                                   \
     for (uint32_t left = (timers)->count; left > 0 && timers_next_ns(timers) <= (now_ns); left--)  \
     tick(owner, timers_take_next(timers))

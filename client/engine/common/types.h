@@ -195,7 +195,8 @@ struct engine_acquire_options {
     uint64_t lease;
     uint64_t wait_ms;            // as `amount` of WIRE_OP_LOCK_ACQUIRE
     struct engine_wishes wishes; // only for a lock
-    // Not NULL: the result has a use. That needs a lease that the engine renews. `wishes` has no callback then.
+    // Not NULL: the result has a use. That needs a lease that the engine renews. `wishes` has no
+    // callback then.
     const struct engine_user *user;
 };
 

@@ -235,8 +235,8 @@ void claim_queued(struct engine_locks *locks, struct engine_claim *claim,
     claim_wake_at(claim, locks->requests->now_ns); // it may have been cancelled meanwhile
 }
 
-// A shared use listens only so that later readers don't join it while a writer waits. A cluster below
-// FEATURE_KEPT_LOCKS refuses that.
+// A shared use listens only so that later readers don't join it while a writer waits. A cluster
+// below FEATURE_KEPT_LOCKS refuses that.
 static bool can_do_without_wishes(const struct engine_locks *locks,
                                   const struct engine_claim *claim,
                                   const struct engine_result *answer) {

@@ -122,7 +122,8 @@ static void report_taken(struct engine_locks *locks, struct engine_grant *grant,
 
 bool grant_event(struct engine_locks *locks, const struct wire_event *event) {
     uint16_t reason = event->status == WIRE_NOT_HOLDER ? WIRE_FORCED : event->status;
-    // Another session has released or converted it. Only a check tells whether that was one of ours.
+    // Another session has released or converted it. Only a check tells whether that was one of
+    // ours.
     bool is_stale = reason == WIRE_STALE_TOKEN;
     if (reason != WIRE_PREEMPTED && reason != WIRE_FORCED && !is_stale) return false;
     // The reply that reports this grant may still be on its way.
@@ -283,8 +284,8 @@ static bool is_inherited(const struct engine_locks *locks, const struct engine_g
     return false;
 }
 
-// For a release by token. Such a release can't mean one use that has an id, so it ends them all. Once the
-// lease is overdue, only the cluster knows whether the work was protected.
+// For a release by token. Such a release can't mean one use that has an id, so it ends them all.
+// Once the lease is overdue, only the cluster knows whether the work was protected.
 static bool outlives_release(const struct engine_locks *locks, const struct engine_grant *grant) {
     if (grant->depth == 1 && !grant_is_kept(grant)) return false;
     return !grant_has_only_uses(grant) && !lease_is_overdue(locks, grant->lease);

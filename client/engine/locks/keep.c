@@ -2,8 +2,8 @@
 //
 //   in use (depth > 0) <--> unused --wanted, or kept long enough--> returning --confirmed--> dropped
 //
-// A grant that is closed gets no new users. It stays in the table until the cluster has confirmed its
-// return, so that a refused return is repeated, and a new acquire can't overtake it.
+// A grant that is closed gets no new users. It stays in the table until the cluster has confirmed
+// its return, so that a refused return is repeated, and a new acquire can't overtake it.
 //
 // Returns start only in a tick, after the leases. A child process has lost its leases by then, and does not
 // give back what its parent still keeps.
@@ -40,8 +40,8 @@ static void return_at(struct engine_locks *locks, struct engine_grant *grant, ui
     timer_wake_at(&locks->kept.timers, &grant->timer, time_ns);
 }
 
-// The timer is usually running already, so that a release costs little. The time to keep begins at a
-// tick soon after it.
+// The timer is usually running already, so that a release costs little. The time to keep begins at
+// a tick soon after it.
 void keep_end_use(struct engine_locks *locks, struct engine_grant *grant) {
     local_wake_next(locks, &grant->name, grant->lease);
     if (grant->open_writes > 0) fence_close(locks, grant);

@@ -352,7 +352,8 @@ bool lease_forget(struct engine_locks *locks, uint64_t id) {
     return true;
 }
 
-// A lock that was released is not closed for the lock-delay. So those that are only kept go back first.
+// A lock that was released is not closed for the lock-delay. So those that are only kept go back
+// first.
 static uint16_t revoke_lease(struct engine_locks *locks, uint64_t id, bool delays,
                              engine_done_fn done, void *context) {
     struct engine_call call = {.op = WIRE_OP_LEASE_REVOKE, .urgent = true, .lease = id};

@@ -155,7 +155,8 @@ static inline bool keep_can_tell(const struct engine_grant *grant,
 void keep_use(struct engine_locks *locks, struct engine_grant *grant, uint8_t mode,
               const struct engine_wishes *wishes);
 void keep_end_use(struct engine_locks *locks, struct engine_grant *grant);
-// Ends one use without a result. If that was the last one of a grant that is not kept, it goes back.
+// Ends one use without a result. If that was the last one of a grant that is not kept, it goes
+// back.
 void keep_leave(struct engine_locks *locks, struct engine_grant *grant);
 void keep_give_back(struct engine_locks *locks,
                     struct engine_grant *grant); // as soon as it is unused
@@ -176,7 +177,8 @@ uint64_t use_reserve(struct engine_locks *locks, uint32_t count, const struct en
 struct engine_use *use_find(const struct engine_locks *locks, uint64_t id); // NULL: it has ended
 void use_attach(struct engine_use *use, struct engine_grant *grant);        // its next lock
 void use_free(struct engine_use *use);
-// These two only take note, and use_tell() calls back. A lost use no longer counts as a user of the grant.
+// These two only take note, and use_tell() calls back. A lost use no longer counts as a user of the
+// grant.
 void use_lose_all(struct engine_grant *grant, uint16_t reason);
 void use_want_all(struct engine_grant *grant);
 void use_tell(struct engine_locks *locks);
@@ -196,7 +198,8 @@ void wanted_compare(struct engine_locks *locks, uint64_t lease, uint32_t sum); /
 // ---- local.c
 void local_begin(struct engine_locks *locks, struct engine_claim *claim);
 void local_tick(struct engine_locks *locks, struct engine_claim *claim);
-// The cluster has granted this shared claim. Reports that, and admits the readers that wait behind it.
+// The cluster has granted this shared claim. Reports that, and admits the readers that wait behind
+// it.
 void local_finish_with_readers(struct engine_locks *locks, struct engine_claim *claim,
                                struct engine_grant *grant, const struct engine_result *answer);
 void local_wake_first(struct engine_locks *locks, const struct engine_name *name, uint64_t lease);

@@ -1,6 +1,6 @@
-// Uses: acquires that have an id of their own. The users of a grant share its token, so only an id can
-// tell whose acquire a release ends, and who must hear of a loss. Each use ends once: with its release,
-// or with one notice. Its id is invalid from then on.
+// Uses: acquires that have an id of their own. The users of a grant share its token, so only an id
+// can tell whose acquire a release ends, and who must hear of a loss. Each use ends once: with its
+// release, or with one notice. Its id is invalid from then on.
 //
 //   RESERVED --granted--> HELD --release--> RELEASING --answered--> FREE
 //                          |                   ^

@@ -1,6 +1,6 @@
 // The lowest part of the engine: it brings each request to the right node, exactly once, and its
-// reply back. It also has the engine's time, counters and random numbers. It reaches the parts above
-// only through the callbacks of requests, and through struct requests_hooks.
+// reply back. It also has the engine's time, counters and random numbers. It reaches the parts
+// above only through the callbacks of requests, and through struct requests_hooks.
 //
 //   requests.c     creates and ticks the part
 //   request.c      an operation, from its start to its callback
@@ -30,8 +30,8 @@
 // Timers: each request, claim, kept lock, lease and watch has one (timers.h). When it fires, the object's
 // *_tick() function tests all its times with timer_is_due(), which sets the timer to the earliest
 // one that has not come yet. Other code that changes such a time calls timer_wake_at(). It may name
-// a time that is too early. requests_is_due() and requests_wake_at() do the same for the times of the
-// engine itself, which engine_tick() and engine_send() test.
+// a time that is too early. requests_is_due() and requests_wake_at() do the same for the times of
+// the engine itself, which engine_tick() and engine_send() test.
 #ifndef CONCLAVE_CLIENT_REQUESTS_REQUESTS_H
 #define CONCLAVE_CLIENT_REQUESTS_REQUESTS_H
 
@@ -54,7 +54,8 @@ struct requests_hooks { // what the parts above must hear, or must be asked
     // One frame of the answer to a FEED, which is still open.
     void (*feed_frame)(struct engine_requests *requests, struct engine_request *feed,
                        const struct wire_reply *reply);
-    // Asked only while `unsettled` is not 0. True: the acquire has to wait, and is in another queue now.
+    // Asked only while `unsettled` is not 0. True: the acquire has to wait, and is in another queue
+    // now.
     bool (*holds_back)(struct engine_requests *requests, struct engine_request *acquire);
     bool (*renews)(const struct engine_requests *requests, uint64_t lease); // and it is alive
     uint64_t (*watch_opened_ago_ns)(const void *watch, uint64_t asked_ns); // the question's context
@@ -183,7 +184,8 @@ static inline bool paths_are_narrow(const struct engine_requests *requests, uint
 struct requests_room { // what the parts above need beside the caller's operations
     uint32_t requests, blocks;
 };
-// Takes the part's tables from the layout. What it takes last need not be zeroed: returns where that begins.
+// Takes the part's tables from the layout. What it takes last need not be zeroed: returns where
+// that begins.
 size_t requests_place(struct engine_requests *requests, struct layout *layout,
                       struct requests_room room);
 void requests_begin(struct engine_requests *requests, const struct requests_hooks *hooks,
@@ -202,7 +204,8 @@ uint16_t request_start(struct engine_requests *requests, const struct engine_cal
 void request_refuse_all(struct engine_requests *requests, uint64_t since_ns);
 void request_close_all(struct engine_requests *requests);
 
-// Sending has three steps. The rest of a frame goes first: a copy for another node, a half or a probe.
+// Sending has three steps. The rest of a frame goes first: a copy for another node, a half or a
+// probe.
 bool send_rest(struct engine_requests *requests, struct engine_datagram *datagram);
 void retry_requests(struct engine_requests *requests); // queues all whose turn has come
 bool send_next(struct engine_requests *requests, struct engine_datagram *datagram);

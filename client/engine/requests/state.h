@@ -267,8 +267,8 @@ struct engine_requests {
 
     // The parts above keep these up to date.
     uint32_t open_watches;
-    // They do not know their first revision yet. Until then no new request of the caller may be sent,
-    // so that they report what the request changes.
+    // They do not know their first revision yet. Until then no new request of the caller may be
+    // sent, so that they report what the request changes.
     uint32_t starting_watches;
     uint32_t unsettled; // acquires that have ended without an answer, see hooks.holds_back
 

@@ -1,4 +1,5 @@
-// A kept lock promises all that an ordinary one does. Here the network decides when a packet arrives.
+// A kept lock promises all that an ordinary one does. Here the network decides when a packet
+// arrives.
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>

@@ -1,5 +1,5 @@
-// Tests the idle policies beside other threads. Above all: a thread that spins must let the kernel's
-// workers run, and no thread may keep yielding to a busy neighbour.
+// Tests the idle policies beside other threads. Above all: a thread that spins must let the
+// kernel's workers run, and no thread may keep yielding to a busy neighbour.
 //
 // The scheduler of a test machine cannot be relied on, so this program has its own calls to it.
 #undef _FORTIFY_SOURCE // it would define ppoll()

@@ -1,5 +1,5 @@
-// Makes a ring device (ring_devices.h) behave like the driver of a real card, as the sources of DPDK
-// 22.11 and 24.11 describe it. The linker replaces the calls.
+// Makes a ring device (ring_devices.h) behave like the driver of a real card, as the sources of
+// DPDK 22.11 and 24.11 describe it. The linker replaces the calls.
 #ifndef CONCLAVE_FAKE_DRIVER_H
 #define CONCLAVE_FAKE_DRIVER_H
 

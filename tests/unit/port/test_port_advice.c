@@ -1,5 +1,5 @@
-// What a port says when DPDK lacks a card. The host is a directory, and the linker replaces the start of
-// DPDK. The worst bug: the advice to bind a card that is bound.
+// What a port says when DPDK lacks a card. The host is a directory, and the linker replaces the
+// start of DPDK. The worst bug: the advice to bind a card that is bound.
 //
 // DPDK starts only once in a process. With the argument "probe" or "addresses", that start fails.
 #include <dlfcn.h>

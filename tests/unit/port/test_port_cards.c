@@ -1,5 +1,5 @@
-// The DPDK port with the habits of real drivers (fake_driver.h). The worst bugs: a switch that restarts
-// ends all nodes, a node stays deaf for ever, and a node cuts its host off.
+// The DPDK port with the habits of real drivers (fake_driver.h). The worst bugs: a switch that
+// restarts ends all nodes, a node stays deaf for ever, and a node cuts its host off.
 #include <net/if.h>
 #include <string.h>
 

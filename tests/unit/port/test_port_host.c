@@ -1,5 +1,6 @@
-// Whether the host uses an interface, with real interfaces in a network namespace of the test's own.
-// The worst bug: the host has its address on a bond or a VLAN, and the node takes the card below it.
+// Whether the host uses an interface, with real interfaces in a network namespace of the test's
+// own. The worst bug: the host has its address on a bond or a VLAN, and the node takes the card
+// below it.
 #include <net/if.h>
 #include <sched.h>
 #include <stdlib.h>

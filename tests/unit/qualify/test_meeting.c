@@ -1,4 +1,5 @@
-// The hosts of `conclave qualify` meet on a simulated network, on which a host's endpoint is its node id.
+// The hosts of `conclave qualify` meet on a simulated network, on which a host's endpoint is its
+// node id.
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
