@@ -256,7 +256,7 @@ enum conclave_relation { // the current version, revision or value is ... the gi
 #define CONCLAVE_STEP_ANEW       8u  // put: `created` and `version` begin again
 #define CONCLAVE_STEP_ELSE       16u // the action is executed if a condition does not hold
 // On any step: if no key changes, result.revision is that of the last change of any key, and not
-// that of the transaction. Such a transaction is never short.
+// that of the transaction. Without a put, it is never short then.
 #define CONCLAVE_STEP_LAST_CHANGE 32u
 
 struct conclave_step { // start with zeros. The fields of a union share one place

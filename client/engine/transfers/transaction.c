@@ -57,7 +57,7 @@ uint16_t transaction_check(struct key_task *task) {
             return WIRE_BAD_REQUEST;
     }
     txn->shape = plan_shape_of(txn->steps, txn->count);
-    txn->shape.fits_txn &= !txn->tells_last_change;
+    txn->shape.fits_txn &= !txn->tells_last_change || txn->shape.has_puts;
     return WIRE_OK;
 }
 
