@@ -2,6 +2,7 @@
 checkers = static_library('sim_checkers', 'check_replay.c', 'check_rules.c', 'check_beliefs.c', 'check_keys.c',
   'check_watches.c', 'check_once.c', 'check_uses.c', dependencies: model_dep)
 sim_sources = liar_sources + files('sim_bft.c', 'sim_runs.c', 'sim_shrink.c', 'sim_world.c', 'sim_loop.c', 'sim_trace.c',
+  'sim_merges.c',
   'sim_net.c', 'sim_disk.c', 'sim_damage.c', 'sim_files.c', 'sim_losses.c', 'sim_witnesses.c', 'sim_restore.c', 'sim_file.c', 'sim_memory.c', 'sim_client.c', 'sim_check.c', 'sim_reader.c',
   'sim_mischief.c', 'sim_task.c', 'sim_kept.c', 'sim_belief.c', 'sim_keys.c', 'sim_commits.c', 'sim_watch.c', 'sim_logs.c', 'sim_faults.c', 'sim_ledger.c', 'sim_liveness.c', 'sim_members.c', 'sim_first_group.c', 'sim_operator.c', 'sim_orders.c', 'recorder.c',
   'sim_seal.c', 'sim_handshake.c', 'sim_keeper.c', 'sim_dialer.c', 'sim_thief.c', 'sim_stranger.c', 'sim_kills.c', 'sim_scatter.c',
@@ -10,7 +11,7 @@ sim_sources = liar_sources + files('sim_bft.c', 'sim_runs.c', 'sim_shrink.c', 's
   'scenario.c', 'scenario_world.c', 'scenario_caller.c', 'scenario_raft.c', 'scenario_links.c', 'scenario_access.c',
   'scenario_revocation.c', 'scenario_operator.c', 'scenario_keys.c',
   'scenario_snapshot.c', 'scenario_wal.c', 'scenario_disks.c', 'scenario_set_back.c', 'scenario_lock.c', 'scenario_service.c', 'scenario_engine.c', 'scenario_handover.c', 'scenario_members.c', '../disk/durable_names.c')
-sim_wraps = liar_wraps + ',--wrap=agree_take,--wrap=machine_apply,--wrap=wire_request_is_of,--wrap=gate_seal,--wrap=gate_receive,--wrap=gate_admits_plain'
+sim_wraps = liar_wraps + ',--wrap=agree_take,--wrap=machine_apply,--wrap=machine_snapshot_begin,--wrap=wire_request_is_of,--wrap=gate_seal,--wrap=gate_receive,--wrap=gate_admits_plain'
 sim = executable('sim', 'main.c', sim_sources, link_args: sim_wraps,
   link_with: checkers, include_directories: [inc_test_disk], dependencies: [model_dep, node_dep, engine_dep, salvage_dep])
 # A hundred lives take about 6 s on one core. Sanitizers make each life five times slower.

@@ -419,4 +419,7 @@ void sim_logs_destroy(struct sim_logs *logs);
 void sim_logs_forget(struct sim *sim, const struct sim_machine *machine); // it is a new node
 void sim_logs_check(struct sim *sim, const struct sim_machine *machine);
 
+// ---- sim_merges.c
+void sim_merges_set_real(bool real);
+
 #endif

@@ -192,6 +192,7 @@ static void create(struct sim *sim) {
     uint32_t founders = sim->node_count;
     if (sim->faults.rate[SIM_MEMBERS] != 0) sim->node_count = SIM_NODES_MAX;
     sim_faults_draw_atlas(sim);
+    sim_merges_set_real(false);
     sim->recorder.history = history_create();
     sim->recorder.agrees = sim->bft != NULL;
     sim->recorder.history->grace_ns = sim->bft != NULL ? MACHINE_GRACE_NS : 0;
@@ -344,6 +345,7 @@ bool sim_live(struct sim *sim, const struct sim_options *options) {
         sim_loop_run(sim, options->faulty_ns);
         sim_faults_heal(sim);
         sim->liveness.healed_ns = sim->now_ns;
+        sim_merges_set_real(sim->bft == NULL); // those nodes must all write the same parts
         sim_loop_start(sim);
         // The calm phase takes most of the time, since nothing delays the clients, and finds least.
         bool long_one = sim_draw(sim, 64) == 0 && !sim->busy;

@@ -1,0 +1,28 @@
+// Lives stretch the merges of snapshots over many more parts than a real node does (sim_world.c).
+// Each part repeats the history of events. So with a small log under load, the stream can be 40
+// times as large as the state, and is replaced before a follower has received it. Progress is
+// promised only for a real node's settings, so the nodes get those when the world has healed.
+#include "sim_internal.h"
+
+// As in dataplane/daemon/host.c, for the smallest log of a life.
+#define REAL_PERCENT 200u
+#define REAL_BYTES   (8u << 10)
+
+static bool are_real;
+
+void sim_merges_set_real(bool real) {
+    are_real = real;
+}
+
+// NOLINTBEGIN(bugprone-reserved-identifier)
+__typeof__(machine_snapshot_begin) __real_machine_snapshot_begin, __wrap_machine_snapshot_begin;
+
+struct machine_part __wrap_machine_snapshot_begin(struct machine *machine,
+                                                  const struct machine_merging *rules) {
+    if (rules == NULL || !are_real) return __real_machine_snapshot_begin(machine, rules);
+    struct machine_merging real = *rules;
+    real.percent = REAL_PERCENT;
+    real.bytes = REAL_BYTES;
+    return __real_machine_snapshot_begin(machine, &real);
+}
+// NOLINTEND(bugprone-reserved-identifier)
