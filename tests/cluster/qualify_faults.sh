@@ -126,6 +126,7 @@ ends_early() {
     small_disk "$4" 64
     before=$(content_of "$directory")
     qualify_start 1 2 3 && await_step "$4" "$5"
+    await_step 2 "$5" # only then has it heard that the other host has finished the step before
     kill "-$1" "${QUALIFY_PID[$4]}"
     qualify_ends "$2" "$4"
     # shellcheck disable=SC2086 # a list
