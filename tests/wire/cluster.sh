@@ -30,6 +30,7 @@ use_everything() {
     conclave get colour
     conclave add visits -- -5
     conclave txn if exists colour 'then' put shade dark 'else' get colour
+    conclave txn if exists colour 'then' put shade light
     conclave put large "$(printf '%030000d' 0)"
     conclave counters
 }
@@ -46,9 +47,10 @@ expect_line 'append term=[0-9]+ .*\[[0-9]+: acquire "nightly-backup" lease=[0-9]
 expect_line 'reply acquire "nightly-backup": ok token=[0-9]+ in [0-9]+ us'
 expect_line 'request acquire_all "first" "second" '
 expect_line 'request put "colour".*\|.*blue'
-expect_line 'reply scan "colour": ok .*\|.*blue'
+expect_line 'reply get "colour": ok .*\|.*blue'
 expect_line 'reply add "visits": ok revision=[0-9]+ sum=-5 '
-expect_line 'request txn "colour" "shade" "colour".*\|.*dark'
+expect_line 'request commit "colour" "shade" "colour" mode=results.*\|.*dark'
+expect_line 'request txn "colour" "shade".*\|.*light'
 expect_line 'vote_reply \(granted\) term='
 expect_line 'append_reply term=[0-9]+ match='
 ! grep -v '|||||$' "$captures/shown" || die "these sound frames have notes"
