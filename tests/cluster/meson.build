@@ -41,7 +41,7 @@ foreach name, seconds : {'lost_disk': 11, 'first_start': 11, 'grown': 11, 'disks
     'disk_space': 19, 'networks': 40, 'health': 16, 'mistakes': 4,
     'owners': 4, 'removal_in_groups': 4}
   test(name, find_program(name + '.sh'), args: [meson.project_build_root(), 'udp'], depends: cluster_programs,
-    suite: name == 'disk_space' ? ['cluster', 'full'] : 'cluster', timeout: cluster_timeout, priority: seconds)
+    suite: name in ['disk_space', 'disks_full', 'networks'] ? ['cluster', 'full'] : 'cluster', timeout: cluster_timeout, priority: seconds)
 endforeach
 test('restore_as_root', find_program('restore_as_root.sh'), args: [meson.project_build_root(), 'udp'],
   depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: 2)
@@ -64,7 +64,7 @@ test('trains', find_program('trains.sh'), args: [meson.project_build_root(), 'ud
 test('silent_names', find_program('silent_names.sh'), args: meson.project_build_root(),
   depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: 12)
 test('revocation', find_program('revocation.sh'), args: [meson.project_build_root(), 'udp'],
-  depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: 20)
+  depends: cluster_programs, suite: ['cluster', 'full'], timeout: cluster_timeout, priority: 20)
 test('credentials', find_program('credentials.sh'), args: [meson.project_build_root(), 'udp'],
   depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: 22)
 # Secure clusters from `conclave cluster new`. Tests with `grace` wait for the 60 s in which withdrawn tickets still work.
@@ -72,11 +72,11 @@ rush = executable('rush', 'rush.c', dependencies: security_dep)
 foreach name, how : {
     'expel_udp': [12, 'expel', 'udp'], 'expel_dpdk': [21, 'expel', 'dpdk'], 'expel_grace': [75, 'expel', 'udp', 'grace'],
     'expel_restore': [12, 'expel_restore', 'udp'],
-    'ticket_keys': [12, 'ticket_keys', 'udp', '3', '1'], 'ticket_keys_alone': [6, 'ticket_keys', 'udp', '1', '1'],
+    'ticket_keys': [21, 'ticket_keys', 'udp', '3', '1'], 'ticket_keys_alone': [6, 'ticket_keys', 'udp', '1', '1'],
     'ticket_keys_groups': [21, 'ticket_keys', 'udp', '3', '2'], 'ticket_keys_dpdk': [25, 'ticket_keys', 'dpdk', '3', '1'],
     'certificates': [15, 'certificates', 'udp'], 'certificates_grace': [75, 'certificates', 'udp', 'grace'],
-    'own_authority': [3, 'own_authority', 'udp'], 'pre_shared': [12, 'pre_shared', 'udp'],
-    'secret': [15, 'secret', 'udp'], 'rush': [3, 'rush', 'udp']}
+    'own_authority': [3, 'own_authority', 'udp'], 'pre_shared': [21, 'pre_shared', 'udp'],
+    'secret': [21, 'secret', 'udp'], 'rush': [3, 'rush', 'udp']}
   arguments = [meson.project_build_root()]
   foreach i : range(2, how.length())
     arguments += how[i]
@@ -87,7 +87,8 @@ endforeach
 foreach page, seconds : {'addresses': 1, 'backup': 3, 'disks': 2, 'members': 4, 'recovering': 3, 'upgrading': 2,
     'security': 14, 'securing': 3, 'roles': 3, 'revoking': 6}
   test('operating_' + page, find_program('operating.sh'), args: [meson.project_build_root(), page],
-    depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: seconds)
+    depends: cluster_programs, suite: page == 'security' ? ['cluster', 'full'] : 'cluster', timeout: cluster_timeout,
+    priority: seconds)
 endforeach
 test('damaged_disk', isolated,
   args: [files('damaged_disk.py'), meson.project_build_root(), '--trials', '12', '--jobs', '2'],

@@ -27,7 +27,7 @@ test('sim_regressions', sim, args: ['--regressions', files('regressions.txt')], 
 # The same seed must give the same life.
 test('sim_twice', sim, args: ['--twice', '--seeds', '40', '--from', '5000'], suite: 'sim', timeout: 120)
 # A stage that is polled before its wake-up time must do nothing, so the lives stay the same.
-test('sim_check_wake', sim, args: ['--check-wake', '--seeds', '40', '--from', '6000'], suite: 'sim', timeout: 120)
+test('sim_check_wake', sim, args: ['--check-wake', '--seeds', '40', '--from', '6000'], suite: ['sim', 'full'], timeout: 120)
 # The Byzantine mode, with liars. Its lives take twice as long.
 test('sim_bft', sim, args: ['--bft', '--seeds', (first / 5).to_string()], suite: 'sim', timeout: 480, priority: 20)
 # A disk is damaged during the first start; a forced holder converts down.
