@@ -95,7 +95,8 @@ class Servers(unittest.TestCase):
 
     def begin(self, *words):
         """A measurement that outlasts the test."""
-        command = list(map(str, (BENCH, "-t", 600, "-r", 500, *words)))
+        # Under nohup, it would ignore SIGHUP.
+        command = list(map(str, ("env", "--default-signal=HUP", BENCH, "-t", 600, "-r", 500, *words)))
         process = subprocess.Popen(command, env=os.environ | self.variables, stdout=-1, stderr=-1, text=True)
         self.addCleanup(process.__exit__, None, None, None)
         self.addCleanup(process.kill)
