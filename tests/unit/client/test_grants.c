@@ -349,6 +349,9 @@ static void *use_the_cache(void *context) {
 }
 
 static void a_cancelled_thread_leaves_the_cache(void **state) {
+#ifdef LIVE_SANITIZED
+    skip(); // a cancellation leaves their marks on the stack of the thread
+#endif
     static struct conclave_cache cache, writer;
     cache = (struct conclave_cache){c, "cached", lease};
     writer = (struct conclave_cache){other, "cached", other_lease};
