@@ -44,7 +44,7 @@ int main(int argc, char **argv) {
         rte_exit(1, "%s\n", error);
 
     struct conclave_grant_options lock = {.wait_ms = 10000};
-    struct conclave_grant grant;
+    struct conclave_grant grant = {0};
     struct conclave_lease_options keep = {.ttl_ms = 10000};
     enum conclave_status status = conclave_lease_open(c, &keep, &lock.lease);
     if (status == CONCLAVE_OK) status = conclave_grant_acquire(c, "orders", &lock, &grant);

@@ -5,17 +5,18 @@
 
 static void tell_read(void *context, struct conclave_result *result, uint16_t detail) {
     struct handle_call *call = context;
+    struct conclave_result told = *result;
     struct conclave_entry key;
     if (result->status == CONCLAVE_OK && !handle_call_is_dropped(call)) {
         key = *result->entries;
-        result->entries = &key;
+        told.entries = &key;
         bool fits = key.value_length < call->buffer_bytes;
         if (fits && key.value != call->buffer)
             memcpy(call->buffer, key.value, key.value_length + 1);
         key.value = fits ? call->buffer : NULL;
-        if (!fits) result->status = CONCLAVE_TOO_LARGE;
+        if (!fits) told.status = CONCLAVE_TOO_LARGE;
     }
-    handle_report(call, result);
+    handle_report(call, &told);
 }
 
 enum conclave_status conclave_read_start(conclave_t *handle, const void *name, size_t name_length,

@@ -1,8 +1,8 @@
 // Two correct nodes answer a watch with 3 and 5 events. The input changes a third answer, three bytes for each change. The client
 // must get the first events unchanged, at least 3, and a position that skips none.
-#include "requests/agree.h"
 #include "feed.h"
 #include "fuzz.h"
+#include "requests/agree.h"
 
 #define EVENT_BYTES (sizeof(struct wire_happened) + 8)
 

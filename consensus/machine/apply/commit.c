@@ -142,7 +142,7 @@ static bool plan(struct machine *m, const struct commit *commit, struct machine_
 // The operands, and the values of the other branch.
 static void end_unused_uploads(struct machine *m, const struct commit *commit) {
     for (uint32_t i = 0; i < commit->count; i++)
-        if (m->commit->steps[i].upload != 0 && (i < commit->first || i >= commit->end))
+        if ((i < commit->first || i >= commit->end) && m->commit->steps[i].upload != 0)
             upload_end(m, m->commit->steps[i].upload);
 }
 

@@ -5,9 +5,9 @@
 
 #include <cmocka.h>
 
+#include "common/timers.h"
 #include "conclave_random.h"
 #include "suite.h"
-#include "common/timers.h"
 
 #define TIMERS 100u
 
