@@ -55,14 +55,20 @@ enum conclave_status conclave_lock_cancel_with(conclave_t *handle, const void *c
 
 // ---------------------------------------------------------------- conversions
 
+static enum conclave_status start_conversion(conclave_t *handle,
+                                             struct engine_convert_options *convert,
+                                             conclave_done_fn done, void *context) {
+    if (!handle_take_name(convert->grant.name, &convert->grant.name_length))
+        return CONCLAVE_BAD_REQUEST;
+    return handle_convert(handle, convert, done, context);
+}
+
 enum conclave_status conclave_lock_downgrade_start(conclave_t *handle, const char *name,
                                                    uint64_t lease, uint64_t token,
                                                    conclave_done_fn done, void *context) {
     struct engine_convert_options convert = {
         .grant = {.name = name, .lease = lease, .token = token}, .mode = WIRE_MODE_SHARED};
-    return handle_take_name(name, &convert.grant.name_length)
-               ? handle_convert(handle, &convert, done, context)
-               : CONCLAVE_BAD_REQUEST;
+    return start_conversion(handle, &convert, done, context);
 }
 
 enum conclave_status conclave_lock_downgrade(conclave_t *handle, const char *name, uint64_t lease,
@@ -76,9 +82,7 @@ enum conclave_status conclave_lock_upgrade_start(conclave_t *handle, const char 
                                                  conclave_done_fn done, void *context) {
     struct engine_convert_options convert = {
         .grant = {.name = name, .lease = lease, .token = token}, .wait_ms = wait_ms};
-    return handle_take_name(name, &convert.grant.name_length)
-               ? handle_convert(handle, &convert, done, context)
-               : CONCLAVE_BAD_REQUEST;
+    return start_conversion(handle, &convert, done, context);
 }
 
 enum conclave_status conclave_lock_upgrade(conclave_t *handle, const char *name, uint64_t lease,

@@ -9,8 +9,7 @@
 // lease are suspect, and the engine asks the cluster for each of them.
 #include "private.h"
 
-static struct list *name_bucket(const struct engine_locks *locks, const char *name,
-                                uint32_t length) {
+struct list *grant_bucket(const struct engine_locks *locks, const char *name, uint32_t length) {
     return hash_bucket(&locks->grants_by_name, text_hash(name, length));
 }
 
@@ -18,14 +17,9 @@ static struct list *lease_bucket(const struct engine_locks *locks, uint64_t leas
     return hash_bucket(&locks->grants_by_lease, lease);
 }
 
-const struct list *grant_bucket(const struct engine_locks *locks, const char *name,
-                                uint32_t length) {
-    return name_bucket(locks, name, length);
-}
-
 struct engine_grant *grant_find_text(const struct engine_locks *locks, uint8_t space,
                                      const char *name, uint32_t length, uint64_t lease) {
-    EACH(engine_grant, grant, name_bucket(locks, name, length), by_name) {
+    EACH(engine_grant, grant, grant_bucket(locks, name, length), by_name) {
         if (grant->lease == lease && name_is(&grant->name, space, name, length)) return grant;
     }
     return NULL;
@@ -70,7 +64,7 @@ struct engine_grant *grant_add(struct engine_locks *locks, const struct engine_c
     if (slot) grant_drop(locks, slot);
     slot = OBJECT_OF(list_pop(&locks->free_grants), engine_grant, by_name);
     assert(slot); // claim_new() has counted the slots
-    struct list *bucket = name_bucket(locks, claim->name.text, claim->name.length);
+    struct list *bucket = grant_bucket(locks, claim->name.text, claim->name.length);
     slot->depth = 1; // a free slot is in no list and has no check
 
     slot->state = state;
@@ -265,7 +259,7 @@ struct engine_grant *grant_find_released(const struct engine_locks *locks,
                                          const struct engine_release_options *options) {
     struct engine_grant *found = NULL;
     if (grant_table_is_empty(locks)) return NULL;
-    EACH(engine_grant, grant, name_bucket(locks, options->name, options->name_length), by_name) {
+    EACH(engine_grant, grant, grant_bucket(locks, options->name, options->name_length), by_name) {
         if (!is_released_by(grant, options)) continue;
         if (found && found->depth > 0 && grant->depth > 0) return NULL;
         if (!found || grant->depth > 0) found = grant;
@@ -332,7 +326,7 @@ uint16_t grant_release(struct engine_locks *locks, const struct engine_release_o
 uint64_t grant_held_token(const struct engine_locks *locks, uint64_t now_ns, uint8_t space,
                           const char *name, uint32_t name_length) {
     uint64_t token = 0;
-    EACH(engine_grant, grant, name_bucket(locks, name, name_length), by_name) {
+    EACH(engine_grant, grant, grant_bucket(locks, name, name_length), by_name) {
         if (grant->depth == 0 || grant->token <= token) continue;
         if (!name_is(&grant->name, space, name, name_length)) continue;
         if (lease_remaining_ns(locks, now_ns, grant->lease) > 0) token = grant->token;

@@ -82,8 +82,8 @@ void orphan_create(struct engine_locks *locks, struct engine_claim *claim,
 void orphan_drop_all(struct engine_locks *locks);
 
 // ---- grant.c
-const struct list *grant_bucket(const struct engine_locks *locks, const char *name,
-                                uint32_t length); // also other names
+struct list *grant_bucket(const struct engine_locks *locks, const char *name,
+                          uint32_t length); // also other names
 struct engine_grant *grant_find_text(const struct engine_locks *locks, uint8_t space,
                                      const char *name, uint32_t length, uint64_t lease);
 static inline struct engine_grant *grant_find(const struct engine_locks *locks,
