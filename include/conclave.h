@@ -169,23 +169,25 @@ struct conclave_options {
     size_t size;
     uint32_t background; // true: a thread of the library drives the handle, for any thread to use
     uint32_t reserved;
-    // For a secure cluster: the file with this client's certificate and key, or its pre-shared key. Default:
-    // the variable CONCLAVE_CREDENTIALS. "", or neither: frames are not sealed. You can replace the file
-    // while the program runs: a handle in use notices that within a second. A file with another identity is
-    // used only when the old credentials must be replaced, and the handle's leases are then lost.
+    // For a secure cluster: the file with this client's certificate and key, or its pre-shared key.
+    // Default: the variable CONCLAVE_CREDENTIALS. "", or neither: frames are not sealed. You can
+    // replace the file while the program runs: a handle in use notices that within a second. A file
+    // with another identity is used only when the old credentials must be replaced, and the
+    // handle's leases are then lost.
     const char *credentials;
-    // true, or CONCLAVE_ACCEPT=both: nodes that do not answer sealed frames get plain ones. This gives no
-    // protection. Use it only while you secure an open cluster, so that the program keeps its leases.
+    // true, or CONCLAVE_ACCEPT=both: nodes that do not answer sealed frames get plain ones. This
+    // gives no protection. Use it only while you secure an open cluster, so that the program keeps
+    // its leases.
     uint32_t accept_open;
     uint32_t reserved2;
 };
 
 // Opens a handle: resolves the names and creates a socket, but sends nothing yet. Returns
 // CONCLAVE_OK, _BAD_REQUEST (an option is wrong) or _SYSTEM. After an error, *handle is NULL and
-// `error` contains a sentence. `error` has CONCLAVE_ERROR_BYTES bytes, or is NULL. With _BAD_REQUEST, errno
-// is EHOSTUNREACH if no name resolves at the moment, and otherwise EINVAL.
-// It waits at most timeout_ms for the name server, and at most 250 ms once one endpoint has an address. Slower
-// names are resolved in the background.
+// `error` contains a sentence. `error` has CONCLAVE_ERROR_BYTES bytes, or is NULL. With
+// _BAD_REQUEST, errno is EHOSTUNREACH if no name resolves at the moment, and otherwise EINVAL.
+// It waits at most timeout_ms for the name server, and at most 250 ms once one endpoint has an
+// address. Slower names are resolved in the background.
 enum conclave_status conclave_open(const struct conclave_options *options, conclave_t **handle,
                                    char *error) CONCLAVE_SIZED_2(conclave_open);
 // Ends open operations and watches with CONCLAVE_CLOSED, and frees everything. It calls no other
@@ -262,8 +264,8 @@ struct conclave_lease_options {
     conclave_lost_fn on_lost; // may be NULL
     void *context;            // for on_lost
     size_t size;
-    // lease_open tells the cluster the host, process and user of this program, and this note. Others
-    // can then see who holds a lock: conclave/holders.h. May be NULL.
+    // lease_open tells the cluster the host, process and user of this program, and this note.
+    // Others can then see who holds a lock: conclave/holders.h. May be NULL.
     const char *note;
     const char *program; // the program's name to show, of which 32 bytes count; NULL: its own
     uint32_t process;    // the process id to show; 0: this process
@@ -460,15 +462,16 @@ struct conclave_result {
 // ---------------------------------------------------------------- driving a handle
 //
 // With an event loop: wait until conclave_fd() is readable or conclave_timeout_ms() has passed,
-// then call conclave_process(). Ask for the timeout again after every call into the library. A handle
-// with `background` needs none of this: its descriptor and its timeout are -1, and conclave_pump()
-// only sleeps.
+// then call conclave_process(). Ask for the timeout again after every call into the library. A
+// handle with `background` needs none of this: its descriptor and its timeout are -1, and
+// conclave_pump() only sleeps.
 
 // The socket, for poll(2) and similar calls. Don't read from it or write to it. It is valid until
 // the handle is closed.
 int conclave_fd(const conclave_t *handle);
-// Milliseconds until conclave_process() must run even if no packet arrives. 0: now; -1: never. It is
-// shorter than necessary, and at most 1000, because poll(2) follows a clock that may be slewed or stopped.
+// Milliseconds until conclave_process() must run even if no packet arrives. 0: now; -1: never. It
+// is shorter than necessary, and at most 1000, because poll(2) follows a clock that may be slewed
+// or stopped.
 int conclave_timeout_ms(const conclave_t *handle);
 // Receives packets, retries requests, renews leases and calls callbacks. Never waits. Don't call it
 // from a callback.
@@ -487,12 +490,12 @@ void conclave_batch_end(conclave_t *handle);
 
 // ---------------------------------------------------------------- more about a handle
 
-// Ends the waits of blocking calls with CONCLAVE_CANCELLED: acquires, campaigns, and recipes that wait.
-// Present waits end within about 0.1 s, and later ones at once, until conclave_resume(). The handle settles
-// such an acquire like one that has ended with CONCLAVE_UNKNOWN. All other calls work as usual, so you can
-// still release locks and close leases. Any thread and any signal handler may call these two functions.
-// A recipe gives the cluster another 0.1 s to answer. If it does not, entering or leaving a double barrier
-// may end with CONCLAVE_UNKNOWN instead.
+// Ends the waits of blocking calls with CONCLAVE_CANCELLED: acquires, campaigns, and recipes that
+// wait. Present waits end within about 0.1 s, and later ones at once, until conclave_resume(). The
+// handle settles such an acquire like one that has ended with CONCLAVE_UNKNOWN. All other calls
+// work as usual, so you can still release locks and close leases. Any thread and any signal handler
+// may call these two functions. A recipe gives the cluster another 0.1 s to answer. If it does not,
+// entering or leaving a double barrier may end with CONCLAVE_UNKNOWN instead.
 void conclave_interrupt(conclave_t *handle); // NULL is allowed
 void conclave_resume(conclave_t *handle);
 

@@ -6,7 +6,7 @@
 // engine_tick() with the leases.
 #include "parts.h"
 
-// ---------------------------------------------------------------- what requests/ tells the other parts
+// ---------------------------------------------------------------- the hooks of requests/
 
 static struct engine *engine_of(struct engine_requests *requests) {
     return OBJECT_OF(requests, engine, requests);

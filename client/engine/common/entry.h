@@ -1,5 +1,5 @@
-// Converts the keys of answers and events. The results point into the engine's packet, so no zero follows
-// their texts.
+// Converts the keys of answers and events. The results point into the engine's packet, so no zero
+// follows their texts.
 #ifndef CONCLAVE_CLIENT_COMMON_ENTRY_H
 #define CONCLAVE_CLIENT_COMMON_ENTRY_H
 

@@ -75,7 +75,8 @@ struct engine_options {
     uint32_t more_sessions; // limit: sessions beside the first one
     uint32_t window;        // limit: open sequence numbers of a session; 0: WIRE_SESSION_WINDOW
     bool sealed;            // the caller seals all datagrams
-    // The ids of all nodes of a cluster in the Byzantine mode (agree.h), which also needs `cluster`. 0: it runs Raft.
+    // The ids of all nodes of a cluster in the Byzantine mode (agree.h), which also needs
+    // `cluster`. 0: it runs Raft.
     uint32_t voter_count;
     uint16_t voters[WIRE_VOTERS_MAX];
     engine_notice_fn notice;
@@ -141,8 +142,8 @@ struct engine_datagram {
     bool joins;        // it may be sent in one train with the previous datagram (train.c)
     bool opened;       // received: it was sealed, so it has no checksum
     bool outdated;     // if opened: its channel may be from credentials that have been replaced
-    // If opened with length 0, the node has lost its channel. 0: it gets the first frame again on a new
-    // one. Otherwise it has named this leader, without proof.
+    // If opened with length 0, the node has lost its channel. 0: it gets the first frame again on a
+    // new one. Otherwise it has named this leader, without proof.
     uint64_t leader;
 };
 

@@ -153,8 +153,8 @@ static uint32_t count_locks(const void *list, uint32_t length) {
     return at == length && count >= 2 && count <= WIRE_WANTED_MAX ? count : 0;
 }
 
-// WIRE_BUSY: the caller already holds one of these locks under this lease, or waits for it. Those that the
-// engine only keeps go back first.
+// WIRE_BUSY: the caller already holds one of these locks under this lease, or waits for it. Those
+// that the engine only keeps go back first.
 static uint16_t clear_names(struct engine_locks *locks, const void *list, uint32_t length,
                             uint64_t lease) {
     struct wanted_lock lock;

@@ -562,7 +562,8 @@ void claim_leader_changed(struct engine_locks *locks) {
     }
 }
 
-// Most claims end before anybody asks for those of a lease, so they are sorted into the table only then.
+// Most claims end before anybody asks for those of a lease, so they are sorted into the table only
+// then.
 static const struct list *lease_bucket(struct engine_locks *locks, uint64_t lease) {
     EACH(engine_claim, claim, &locks->new_claims, by_lease) {
         list_append(hash_bucket(&locks->claims_by_lease, claim->lease), &claim->by_lease);

@@ -1,7 +1,8 @@
 // Conversions between shared and exclusive.
 //
-// A conversion down counts at once, because it only takes rights away. A conversion up is a claim. It waits
-// for the grant's other users in this engine, ahead of the local queue, and then for those at the cluster.
+// A conversion down counts at once, because it only takes rights away. A conversion up is a claim.
+// It waits for the grant's other users in this engine, ahead of the local queue, and then for those
+// at the cluster.
 #include "private.h"
 
 uint16_t convert_down(struct engine_locks *locks, struct engine_grant *grant, engine_done_fn done,
@@ -80,7 +81,8 @@ uint16_t convert_start(struct engine_locks *locks, const struct engine_convert_o
     return grant->upgrade ? WIRE_CONFLICT : convert_up(locks, grant, options, done, context);
 }
 
-// The orphan will release the exclusive grant, if there is one. Then no shared grant is left either.
+// The orphan will release the exclusive grant, if there is one. Then no shared grant is left
+// either.
 void convert_ended(struct engine_locks *locks, const struct engine_claim *claim,
                    struct engine_result *result) {
     struct engine_grant *grant = grant_find(locks, &claim->name, claim->lease);

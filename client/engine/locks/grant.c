@@ -151,7 +151,8 @@ static void on_checked(void *context, const struct engine_result *result) {
     struct engine_locks *locks = grant->locks;
     grant->check = NULL;
     locks->checks--;
-    // This says nothing about the grant. Renewals are refused too, so the lease ends unless it passes.
+    // This says nothing about the grant. Renewals are refused too, so the lease ends unless it
+    // passes.
     if (reply_refuses_client(result->status, result->detail)) {
         lease_check_grants_later(locks, grant->lease);
         return;

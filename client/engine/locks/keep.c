@@ -1,12 +1,12 @@
 // Kept locks: grants that outlive their release.
 //
-//   in use (depth > 0) <--> unused --wanted, or kept long enough--> returning --confirmed--> dropped
+//   in use (depth > 0) <--> unused --wanted, or time is up--> returning --confirmed--> dropped
 //
 // A grant that is closed gets no new users. It stays in the table until the cluster has confirmed
 // its return, so that a refused return is repeated, and a new acquire can't overtake it.
 //
-// Returns start only in a tick, after the leases. A child process has lost its leases by then, and does not
-// give back what its parent still keeps.
+// Returns start only in a tick, after the leases. A child process has lost its leases by then, and
+// does not give back what its parent still keeps.
 #include "private.h"
 
 static bool lease_is_alive(const struct engine_locks *locks, const struct engine_grant *grant) {

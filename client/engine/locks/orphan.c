@@ -1,6 +1,6 @@
 // Orphans: claims that the caller no longer waits for, but that the cluster may have, or may still
-// get. Their acquires have ended as WIRE_UNKNOWN. If one is granted, the lock would stay held for as
-// long as its lease is renewed. So the engine finds out what has become of it, and ends it:
+// get. Their acquires have ended as WIRE_UNKNOWN. If one is granted, the lock would stay held for
+// as long as its lease is renewed. So the engine finds out what has become of it, and ends it:
 //
 //   FENCE --> QUEUE --not there--> HOLDERS --not there--> settled
 //     ^         |                    |  |
@@ -11,9 +11,9 @@
 //
 // FENCE makes sure that a delayed copy of the request can't be executed any more. It is a command
 // without effect, whose sequence number moves the session's window past the request. The request
-// itself is never sent again: it could take a lock, or replace a leader, that nobody wants any more.
-// TRY acquires without waiting, which ends a wait and tells the token of a grant. All these requests
-// are known to nodes of every release.
+// itself is never sent again: it could take a lock, or replace a leader, that nobody wants any
+// more. TRY acquires without waiting, which ends a wait and tells the token of a grant. All these
+// requests are known to nodes of every release.
 //
 // The engine must never end a grant that a caller knows of:
 //   - New acquires of the name under the same lease wait until the orphan is settled.
@@ -28,7 +28,8 @@ static void go_to(struct engine_orphan *orphan, enum orphan_step step) {
     list_append(&orphan->locks->due_orphans, &orphan->due);
 }
 
-// The first ORPHANS_SPARE have slots of their own. Each further one keeps the slots of its operation.
+// The first ORPHANS_SPARE have slots of their own. Each further one keeps the slots of its
+// operation.
 void orphan_create(struct engine_locks *locks, struct engine_claim *claim,
                    const struct engine_result *end) {
     struct engine_orphan *orphan = OBJECT_OF(list_pop(&locks->free_orphans), engine_orphan, link);
@@ -145,7 +146,8 @@ static void on_listed(struct engine_orphan *orphan, const struct engine_result *
     }
 }
 
-// A grant that is to be kept is refused to all other sessions, and the try may have used another one.
+// A grant that is to be kept is refused to all other sessions, and the try may have used another
+// one.
 static bool is_own_token(const struct engine_orphan *orphan, const struct engine_result *answer) {
     return answer->status == WIRE_OK || (answer->status == WIRE_MISMATCH && orphan->keeps);
 }

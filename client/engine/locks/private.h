@@ -18,7 +18,8 @@ bool lease_ended(struct engine_locks *locks, uint64_t lease, uint16_t reason);
 void lease_note_taken(struct engine_locks *locks, uint64_t lease, uint64_t index);
 void lease_check_grants_later(struct engine_locks *locks, uint64_t lease); // after its next renewal
 bool lease_grant_is_suspect(const struct engine_locks *locks, uint64_t lease, uint64_t token);
-// WIRE_OK: the engine renews it, and it is alive. Otherwise WIRE_LEASE_EXPIRED, or WIRE_BAD_REQUEST.
+// WIRE_OK: the engine renews it, and it is alive. Otherwise WIRE_LEASE_EXPIRED, or
+// WIRE_BAD_REQUEST.
 uint16_t lease_status(const struct engine_locks *locks, uint64_t lease);
 bool lease_is_overdue(const struct engine_locks *locks, uint64_t lease); // the next tick loses it
 bool lease_is_copied(const struct engine_locks *locks, uint64_t lease);  // see lease_expire_all()
@@ -160,7 +161,8 @@ void keep_end_use(struct engine_locks *locks, struct engine_grant *grant);
 void keep_leave(struct engine_locks *locks, struct engine_grant *grant);
 void keep_give_back(struct engine_locks *locks,
                     struct engine_grant *grant); // as soon as it is unused
-// Drops an unused grant now. Its release counts as an operation of the caller. False: there are too many.
+// Drops an unused grant now. Its release counts as an operation of the caller. False: there are too
+// many.
 bool keep_evict(struct engine_locks *locks, struct engine_grant *grant);
 struct engine_request *keep_release_now(struct engine_locks *locks,
                                         struct engine_grant *grant); // the same, or NULL
@@ -212,7 +214,8 @@ static inline void local_wake_next(struct engine_locks *locks, const struct engi
 // ---- convert.c
 uint16_t convert_down(struct engine_locks *locks, struct engine_grant *grant, engine_done_fn done,
                       void *context);
-// Converts a wanted grant down if its users only read, so that other readers need not wait for them.
+// Converts a wanted grant down if its users only read, so that other readers need not wait for
+// them.
 void convert_for_readers(struct engine_locks *locks, struct engine_grant *grant);
 // A conversion up is about to end with this result, which it may change.
 void convert_ended(struct engine_locks *locks, const struct engine_claim *claim,

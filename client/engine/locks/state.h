@@ -109,9 +109,9 @@ struct engine_orphan { // a claim that the cluster may have, although its acquir
 
 enum grant_state {
     GRANT_FREE = 0,
-    GRANT_OPEN,   // in use or kept. It may get more users
-    GRANT_CLOSED, // gets no more users, and goes back as soon as it is unused
-    GRANT_INHERITED, // a copy of this process holds it. It is only in locks.inherited and kept.by_token
+    GRANT_OPEN,      // in use or kept. It may get more users
+    GRANT_CLOSED,    // gets no more users, and goes back as soon as it is unused
+    GRANT_INHERITED, // held by a copy of this process. Only in locks.inherited and kept.by_token
 };
 
 enum grant_told { // what its users know about others who want it

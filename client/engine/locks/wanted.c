@@ -1,9 +1,9 @@
 // How a holder learns that another client wants its lock.
 //
-// The cluster *recalls* the grant, and sends an event. The event may be lost, and a new leader does not know
-// where to send it. So a lease with such grants is renewed at least every LISTEN_NS. That tells the leader the
-// address, and its answer has a sum over the recalled grants. If the engine's own sum differs, it asks for
-// each grant of the lease.
+// The cluster *recalls* the grant, and sends an event. The event may be lost, and a new leader does
+// not know where to send it. So a lease with such grants is renewed at least every LISTEN_NS. That
+// tells the leader the address, and its answer has a sum over the recalled grants. If the engine's
+// own sum differs, it asks for each grant of the lease.
 #include "private.h"
 
 void wanted_listen(struct engine_locks *locks, struct engine_grant *grant) {

@@ -123,7 +123,8 @@ static bool decide(const struct ballot *ballot, uint32_t newest, const struct wi
            agree_on_standing(ballot, newest, agreed);
 }
 
-// One node's word must not change what the engine believes about the cluster or about its credentials. With a second id, it could accuse another node twice.
+// One node's word must not change what the engine believes about the cluster or about its
+// credentials. With a second id, it could accuse another node twice.
 static bool take_word(struct agreed *agreed, uint16_t node, const struct wire_reply *reply) {
     const struct wire_status *status = (const void *)(reply + 1);
     bool has_status =

@@ -1,5 +1,5 @@
-// The Byzantine mode: requests go to all nodes, and an answer counts when enough of them give it. The rest of the
-// engine sees one node that never lies and always leads.
+// The Byzantine mode: requests go to all nodes, and an answer counts when enough of them give it.
+// The rest of the engine sees one node that never lies and always leads.
 //
 //   replies from the log, events, backups   f + 1 equal ones: one of them is from a correct node
 //   refusals before the log                 a quorum, because a correct node may be behind
@@ -49,8 +49,8 @@ struct ballot { // the replies to one request, by seat
          rest_##seat != 0 && (seat = (uint32_t)__builtin_ctz(rest_##seat), true);                  \
          rest_##seat &= rest_##seat - 1)
 
-// For a reply or an event from *endpoint. Returns what the engine may believe now, or NULL. Sets *endpoint to the one that
-// it expects.
+// For a reply or an event from *endpoint. Returns what the engine may believe now, or NULL. Sets
+// *endpoint to the one that it expects.
 const struct wire_head *agree_take(struct engine_requests *requests, uint32_t *endpoint,
                                    const struct wire_head *head);
 // The next copy of the frame in requests.frame. False: all nodes have it.

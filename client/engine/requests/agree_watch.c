@@ -1,8 +1,9 @@
-// Answers to a watch differ even among correct nodes, because each answers at a time of its own. But they all begin at the
-// same position, so the shorter one is the beginning of the longer one.
+// Answers to a watch differ even among correct nodes, because each answers at a time of its own.
+// But they all begin at the same position, so the shorter one is the beginning of the longer one.
 //
-// The answer that counts is the longest one that f + 1 nodes support. A quorum has f + 1 correct nodes, so a liar can neither
-// add nor hide an event. The watch can end if one correct node has lost its history.
+// The answer that counts is the longest one that f + 1 nodes support. A quorum has f + 1 correct
+// nodes, so a liar can neither add nor hide an event. The watch can end if one correct node has
+// lost its history.
 #include "private.h"
 
 static uint32_t header_bytes(const struct wire_reply *reply) {

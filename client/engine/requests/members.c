@@ -1,10 +1,12 @@
-// The cluster's members change, so the endpoints that a program was given go out of date. While nodes send
-// anything, the engine asks one of them for the table now and then, and sooner after trouble. (Nodes can't
-// announce changes: released clients drop frames with new fields.) The engine never forgets a configured
-// endpoint: the nodes may know each other by addresses that this client can't reach.
+// The cluster's members change, so the endpoints that a program was given go out of date. While
+// nodes send anything, the engine asks one of them for the table now and then, and sooner after
+// trouble. (Nodes can't announce changes: released clients drop frames with new fields.) The engine
+// never forgets a configured endpoint: the nodes may know each other by addresses that this client
+// can't reach.
 //
-// A client with a watch or a lease may hear nothing for long, and all nodes can move meanwhile. So it also asks
-// by the clock. A member that has just become silent may be moving, and the next one may follow soon.
+// A client with a watch or a lease may hear nothing for long, and all nodes can move meanwhile. So
+// it also asks by the clock. A member that has just become silent may be moving, and the next one
+// may follow soon.
 #include "members.h"
 
 #include "private.h"
@@ -61,7 +63,8 @@ void members_note_status(struct engine_requests *requests, const struct wire_sta
     if (status->nodes > requests->options.endpoint_count) members_suspect(requests);
 }
 
-// A handle that was given the cluster's id has not asked for a status, and knows nothing before its first question.
+// A handle that was given the cluster's id has not asked for a status, and knows nothing before its
+// first question.
 static bool may_have_table(const struct engine_requests *requests) {
     if (requests_agree(requests)) return false;
     return requests->members.supported ||
@@ -90,7 +93,8 @@ void members_ask(struct engine_requests *requests, uint32_t endpoint) {
     members->request = request_create(requests, &call, false, on_members, requests);
 }
 
-// Watches pass over silent nodes. If nobody tried these again, a watch could stay with one node that is cut off.
+// Watches pass over silent nodes. If nobody tried these again, a watch could stay with one node
+// that is cut off.
 static bool is_worth_another_try(const struct engine_requests *requests, uint32_t index) {
     const struct engine_endpoint *endpoint = &requests->endpoints[index];
     return requests->open_watches > 0 && endpoint->silent >= ROUTE_SILENT &&
@@ -98,8 +102,8 @@ static bool is_worth_another_try(const struct engine_requests *requests, uint32_
            route_is_worth_trying(requests, index);
 }
 
-// The leader has the newest table, and its channel is open anyway. Otherwise the others have their turns, those
-// that answer first.
+// The leader has the newest table, and its channel is open anyway. Otherwise the others have their
+// turns, those that answer first.
 static uint32_t node_to_ask(const struct engine_requests *requests) {
     for (uint32_t i = 0; i < requests->endpoint_count; i++)
         if (is_worth_another_try(requests, i)) return i;

@@ -1,11 +1,11 @@
 // Paths to nodes that work only in part.
 //
-// Narrow paths (path.h). When a request gets no answer, the engine probes the node. If the path turns out
-// to be narrow, it cuts its long frames in two, and asks the node to do the same.
+// Narrow paths (path.h). When a request gets no answer, the engine probes the node. If the path
+// turns out to be narrow, it cuts its long frames in two, and asks the node to do the same.
 //
-// Relays. A follower may name a leader that this client can't reach. The engine then asks that follower to
-// pass its requests on. It stops after a second, and probes the leader. If the leader is still silent, the
-// next redirection begins another second.
+// Relays. A follower may name a leader that this client can't reach. The engine then asks that
+// follower to pass its requests on. It stops after a second, and probes the leader. If the leader
+// is still silent, the next redirection begins another second.
 #include "private.h"
 
 #define ROUNDS         3u
@@ -27,7 +27,8 @@ void paths_suspect(struct engine_requests *requests, uint32_t endpoint) {
     requests_wake_at(requests, requests->now_ns);
 }
 
-// From when on a follower may pass requests on to the leader that it names. NEVER: it is not silent.
+// From when on a follower may pass requests on to the leader that it names. NEVER: it is not
+// silent.
 static uint64_t unreachable_from_ns(const struct engine_requests *requests, uint64_t hint) {
     uint32_t leader = hint != 0 ? route_find(requests, hint) : ROUTE_MAX;
     if (!requests->members.supported || leader == ROUTE_MAX) return NEVER;

@@ -73,7 +73,8 @@ static bool note_refusal(struct engine_requests *requests, const struct wire_rep
     return true;
 }
 
-// The engine sends only valid requests. So if a node refuses one before the log, it lacks the feature.
+// The engine sends only valid requests. So if a node refuses one before the log, it lacks the
+// feature.
 static bool is_too_new(const struct engine_request *request, const struct wire_reply *reply) {
     const struct wire_request *wire = &request->wire;
     if (reply->status != WIRE_BAD_REQUEST || reply->index != 0) return false;
@@ -81,14 +82,16 @@ static bool is_too_new(const struct engine_request *request, const struct wire_r
            (wire->op == WIRE_OP_LEASE_GRANT && wire->ttl_ms > WIRE_TTL_MS_MAX);
 }
 
-// A refusal of the client itself does not come from its session, so an earlier copy may have been executed.
+// A refusal of the client itself does not come from its session, so an earlier copy may have been
+// executed.
 static bool may_have_happened(const struct engine_request *request,
                               const struct wire_reply *reply) {
     return reply_refuses_client(reply->status, reply->detail) && request->wire.session != 0 &&
            request->attempts > request->redirects + 1;
 }
 
-// The engine repeats a release whose result the caller does not learn. New credentials may let it through.
+// The engine repeats a release whose result the caller does not learn. New credentials may let it
+// through.
 static bool release_goes_on(const struct engine_request *request, const struct wire_reply *reply) {
     return request->wire.op == WIRE_OP_RELEASE && !request->settles &&
            reply_refuses_client(reply->status, reply->detail) &&

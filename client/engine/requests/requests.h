@@ -27,11 +27,11 @@
 // are found through queues and hash tables (list.h). Only rare events, such as a new leader or a
 // lost session, visit all of them.
 //
-// Timers: each request, claim, kept lock, lease and watch has one (timers.h). When it fires, the object's
-// *_tick() function tests all its times with timer_is_due(), which sets the timer to the earliest
-// one that has not come yet. Other code that changes such a time calls timer_wake_at(). It may name
-// a time that is too early. requests_is_due() and requests_wake_at() do the same for the times of
-// the engine itself, which engine_tick() and engine_send() test.
+// Timers: each request, claim, kept lock, lease and watch has one (timers.h). When it fires, the
+// object's *_tick() function tests all its times with timer_is_due(), which sets the timer to the
+// earliest one that has not come yet. Other code that changes such a time calls timer_wake_at(). It
+// may name a time that is too early. requests_is_due() and requests_wake_at() do the same for the
+// times of the engine itself, which engine_tick() and engine_send() test.
 #ifndef CONCLAVE_CLIENT_REQUESTS_REQUESTS_H
 #define CONCLAVE_CLIENT_REQUESTS_REQUESTS_H
 

@@ -1,8 +1,10 @@
-// Nodes that the cluster has removed. Their certificates stay valid, so whoever has the files of such a node
-// could pass for the cluster. The engine keeps the newest table of members, and refuses the ids it has retired.
+// Nodes that the cluster has removed. Their certificates stay valid, so whoever has the files of
+// such a node could pass for the cluster. The engine keeps the newest table of members, and refuses
+// the ids it has retired.
 //
-// A cluster that was restored or recovered can have these ids again. So the engine forgets its table when
-// it has met only retired nodes and older tables for FORGET_NS, and no member has confirmed the table.
+// A cluster that was restored or recovered can have these ids again. So the engine forgets its
+// table when it has met only retired nodes and older tables for FORGET_NS, and no member has
+// confirmed the table.
 #include "members.h"
 #include "private.h"
 

@@ -88,8 +88,8 @@ void retry_all_at(struct engine_requests *requests, uint32_t leader) {
     }
 }
 
-// The node has probably restarted, and all its clients return with this one. If they took the delay for a
-// dead leader, each would open channels to all nodes. The next answers correct the estimate.
+// The node has probably restarted, and all its clients return with this one. If they took the delay
+// for a dead leader, each would open channels to all nodes. The next answers correct the estimate.
 void retry_after_reset(struct engine_requests *requests, uint32_t endpoint, uint64_t leader) {
     if (requests->variation_ns < CROWD_NS / 4) requests->variation_ns = CROWD_NS / 4;
     uint64_t next_ns = requests->now_ns + round_trip_patience_ns(requests);

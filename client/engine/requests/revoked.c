@@ -1,13 +1,15 @@
-// Denials of revoked credentials. Operators often replace the file a moment after they have revoked it. So
-// an engine that the cluster has served before keeps such a denial from its caller for a short time. The
-// request waits without being repeated, and is sent again when there are new credentials or the time is over.
+// Denials of revoked credentials. Operators often replace the file a moment after they have revoked
+// it. So an engine that the cluster has served before keeps such a denial from its caller for a
+// short time. The request waits without being repeated, and is sent again when there are new
+// credentials or the time is over.
 #include "private.h"
 
 #define GRACE_NS    (2 * SECOND_NS) // from the first denial
 #define RENEWING_NS SECOND_NS       // between two attempts while a new file waits for its handshake
 #define RELEASE_NS  (5 * SECOND_NS) // between two attempts at a release that nobody waits for
 
-// A question of a watch is sent only once. It ends without an answer, and the watch asks the next one.
+// A question of a watch is sent only once. It ends without an answer, and the watch asks the next
+// one.
 static void wait_until(struct engine_requests *requests, struct engine_request *request,
                        uint64_t time_ns) {
     if (wire_op_watches(request->wire.op))
@@ -26,7 +28,8 @@ static void postpone(struct engine_requests *requests, struct engine_request *re
     wait_until(requests, request, until_ns);
 }
 
-// The last attempt is early enough for its answer, so that the caller gets a denial and not a timeout.
+// The last attempt is early enough for its answer, so that the caller gets a denial and not a
+// timeout.
 static uint64_t next_attempt_ns(const struct engine_requests *requests,
                                 const struct engine_request *request) {
     const struct engine_credentials *credentials = &requests->credentials;
@@ -41,8 +44,8 @@ static uint64_t next_attempt_ns(const struct engine_requests *requests,
     return min_u64(until_ns, request->deadline_ns - min_u64(request->deadline_ns, 2 * patience_ns));
 }
 
-// The engine no longer lists what it releases. If the lease lives on with new credentials, nobody else
-// would release it.
+// The engine no longer lists what it releases. If the lease lives on with new credentials, nobody
+// else would release it.
 static bool releases_own(const struct engine_requests *requests,
                          const struct engine_request *request) {
     return request->wire.op == WIRE_OP_RELEASE &&
@@ -58,7 +61,8 @@ bool revoked_postpone(struct engine_requests *requests, struct engine_request *r
         return true;
     }
     if (!releases_own(requests, request)) return false;
-    // After an outdated denial the new credentials are already in use, so nothing would end a long pause.
+    // After an outdated denial the new credentials are already in use, so nothing would end a long
+    // pause.
     uint64_t pause_ns = requests->frame_is_outdated ? round_trip_patience_ns(requests) : RELEASE_NS;
     postpone(requests, request, requests->now_ns + pause_ns);
     return request->deadline_ns == NEVER || request_release_in_background(requests, request);

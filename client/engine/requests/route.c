@@ -35,7 +35,8 @@ uint32_t route_find_or_add(struct engine_requests *requests, uint64_t address) {
     return slot;
 }
 
-// The addresses of a name are tried in turn only until one has answered: they may belong to different nodes.
+// The addresses of a name are tried in turn only until one has answered: they may belong to
+// different nodes.
 uint32_t route_to_node(struct engine_requests *requests, uint32_t configured, uint32_t attempts) {
     const struct engine_addresses *addresses = &requests->addresses[configured];
     uint32_t group = wire_group_number(requests->group);

@@ -3,8 +3,8 @@
 // A slow disk and a dead machine look the same to a client, but the other nodes know more. So long
 // before it sends a request again, the engine asks another node to reply as soon as it knows
 // another leader. Then all requests go to that leader. The engine asks in the same way when a node
-// names no leader, or the silent one. That node may be down, too. So each time the silence has lasted
-// twice as long, the engine asks the next one.
+// names no leader, or the silent one. That node may be down, too. So each time the silence has
+// lasted twice as long, the engine asks the next one.
 #include "private.h"
 
 // A silence of this length is worth a question. It is ten times as long as a synced write, so that

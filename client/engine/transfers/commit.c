@@ -5,9 +5,9 @@
 //   3. the commit, with the last pack. It does not wait for the answers to the parts
 //   4. after a refusal: drops the uploads, so that they don't take the cluster's space for a minute
 //
-// If the commit has overtaken a part, the cluster refuses it. It is then sent again when all parts have been
-// answered. If a part is still missing, everything begins again with new uploads. A commit is repeated only
-// after such a refusal, so it never runs twice.
+// If the commit has overtaken a part, the cluster refuses it. It is then sent again when all parts
+// have been answered. If a part is still missing, everything begins again with new uploads. A
+// commit is repeated only after such a refusal, so it never runs twice.
 #include "steps.h"
 #include "transfer.h"
 
@@ -165,7 +165,8 @@ static void take_missing_part(struct commit *commit) {
     }
 }
 
-// A drop must not overtake a part, which would begin the upload again. True: nothing remains to be done.
+// A drop must not overtake a part, which would begin the upload again. True: nothing remains to be
+// done.
 static bool clean_up(struct commit *commit) {
     if (commit->transfer.slots.count > 0) return false;
     if (!commit->dropping) commit->step = 0;

@@ -7,7 +7,8 @@
 struct steps {
     const struct conclave_step *list;
     uint32_t count;
-    // The id of the upload for step i is first_upload + i. With `count` as i, it is that of the steps.
+    // The id of the upload for step i is first_upload + i. With `count` as i, it is that of the
+    // steps.
     uint64_t first_upload;
 };
 
@@ -26,8 +27,8 @@ static inline bool step_is_fence(const struct conclave_step *step) {
 }
 // Does its value not fit into a request together with its name?
 bool step_needs_upload(const struct conclave_step *step);
-// Writes as many steps as fit into WIRE_VALUE_MAX bytes, beginning with *next, which it moves behind them.
-// Returns their bytes.
+// Writes as many steps as fit into WIRE_VALUE_MAX bytes, beginning with *next, which it moves
+// behind them. Returns their bytes.
 uint16_t steps_pack(const struct steps *steps, uint32_t *next, void *pack);
 
 #endif

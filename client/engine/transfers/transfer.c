@@ -1,6 +1,6 @@
 // Transfers share a fixed number of *slots*, each for one open request. So large values can neither
-// fill the windows of the sessions nor flood the leader. The oldest transfer gets a free slot first, but it
-// never gets all of them.
+// fill the windows of the sessions nor flood the leader. The oldest transfer gets a free slot
+// first, but it never gets all of them.
 //
 // A transfer counts as one operation of the caller, and has one deadline. Its requests have none.
 #include "transfer.h"
@@ -90,7 +90,8 @@ static void end_transfer(struct engine_transfers *transfers, struct transfer *tr
     if (ended.done) ended.done(ended.context, &ended.result);
 }
 
-// Ends it without waiting for answers. `status` is for a transfer that has certainly changed nothing.
+// Ends it without waiting for answers. `status` is for a transfer that has certainly changed
+// nothing.
 static void stop_transfer(struct engine_transfers *transfers, struct transfer *transfer,
                           uint16_t status) {
     bool may_have_happened = false;

@@ -8,8 +8,8 @@
 struct transfer;
 
 struct transfer_kind {
-    // Fills in the next request. `label` comes back with its answer, and `room` has WIRE_VALUE_MAX bytes
-    // for its value. False: there is none before another answer has come.
+    // Fills in the next request. `label` comes back with its answer, and `room` has WIRE_VALUE_MAX
+    // bytes for its value. False: there is none before another answer has come.
     bool (*next)(struct transfer *transfer, struct engine_call *call, uint32_t *label, void *room);
     // True: the transfer is over, and has its result. Its other requests are cancelled.
     bool (*answered)(struct transfer *transfer, uint32_t label, const struct engine_result *answer);

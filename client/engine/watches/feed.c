@@ -1,11 +1,12 @@
 // The questions of watches as WIRE_OP_FEED, whose answers have several frames (feed.h).
 //
-// The engine keeps no frame for later. If one does not begin where the watch is, the question is given up, and
-// the next one begins at the gap. Losses usually mean that a queue on the way is short. So the watch then asks
-// for half as many frames, and for more again after complete answers, as in TCP.
+// The engine keeps no frame for later. If one does not begin where the watch is, the question is
+// given up, and the next one begins at the gap. Losses usually mean that a queue on the way is
+// short. So the watch then asks for half as many frames, and for more again after complete answers,
+// as in TCP.
 //
-// A lost question shows only when its wait is over, and the history of a busy cluster may last only a second. So
-// the questions of a busy watch wait briefly.
+// A lost question shows only when its wait is over, and the history of a busy cluster may last only
+// a second. So the questions of a busy watch wait briefly.
 #include "private.h"
 
 #define BUSY_FOR_NS   (100 * MS_NS)
@@ -17,7 +18,8 @@ void feed_set_busy(struct engine_watch *watch, bool busy) {
     watch->feed.busy = busy;
 }
 
-// The watches share a socket, and one change can concern them all. So those that were not busy before get only one frame.
+// The watches share a socket, and one change can concern them all. So those that were not busy
+// before get only one frame.
 static uint16_t frames_for(const struct engine_watch *watch) {
     if (requests_agree(watch->watches->requests))
         return 1; // it keeps one of each node, to compare them
@@ -26,8 +28,8 @@ static uint16_t frames_for(const struct engine_watch *watch) {
     return (uint16_t)max_u32(1, min_u32(share, watch->feed.window));
 }
 
-// How long a frame may take once its events are there. A loaded node or a busy caller is slower than the round
-// trips of reads suggest, and a timeout may have the same cause.
+// How long a frame may take once its events are there. A loaded node or a busy caller is slower
+// than the round trips of reads suggest, and a timeout may have the same cause.
 static uint64_t patience_ns(const struct engine_watch *watch) {
     uint64_t ns = round_trip_patience_ns(watch->watches->requests) + 3 * watch->feed.delay_ns;
     return min_u64(ns << watch->feed.timeouts / 2, RETRY_NS_MAX);

@@ -1,10 +1,11 @@
-// Watches that keep a copy of the keys. Other requests wait for their events, so delays matter more than packets.
+// Watches that keep a copy of the keys. Other requests wait for their events, so delays matter more
+// than packets.
 //
-// A mirror stays with the leader, which is the first to apply an entry. Without a known leader, it asks the nodes
-// in turn like other watches.
+// A mirror stays with the leader, which is the first to apply an entry. Without a known leader, it
+// asks the nodes in turn like other watches.
 //
-// A lost packet or a dead node shows only when the question's wait is over. So a mirror's questions wait about as
-// long as it has had no events, within narrow limits.
+// A lost packet or a dead node shows only when the question's wait is over. So a mirror's questions
+// wait about as long as it has had no events, within narrow limits.
 #include "private.h"
 
 #define WAIT_MS_MAX 100u

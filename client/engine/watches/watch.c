@@ -1,6 +1,6 @@
 // Watches. The engine asks one question after another: "what has happened since this position?" The
-// node that gets the question waits until there is an event, for a second at most. Its answer may have
-// several frames (feed.c).
+// node that gets the question waits until there is an event, for a second at most. Its answer may
+// have several frames (feed.c).
 //
 //   READING: what is the present revision? --> LOCATING: what was it when the watch was opened?
 //                                                  |
@@ -351,8 +351,8 @@ void watch_ask_again(struct engine_watches *watches) {
 
 // ---------------------------------------------------------------- time
 
-// More of the next nodes may be dead, and each would cost the whole wait. If all are known to be silent,
-// there is no hurry.
+// More of the next nodes may be dead, and each would cost the whole wait. If all are known to be
+// silent, there is no hurry.
 static bool is_searching(const struct engine_watches *watches, const struct engine_watch *watch) {
     return (watch->unanswered || watch->compacted) &&
            watches->requests->endpoints[watch->endpoint].silent < ROUTE_SILENT;
